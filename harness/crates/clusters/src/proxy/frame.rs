@@ -5,6 +5,7 @@ use std::io;
 use bytes::{Buf, Bytes, BytesMut};
 use kafka_protocol::messages::ResponseHeader;
 use kafka_protocol::protocol::{Decodable, Encodable, HeaderVersion};
+use plimsoll_workloads::clients::kafka::Untrusted;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
 /// Above Kafka's default `socket.request.max.bytes` of 100 MiB.
@@ -63,7 +64,7 @@ pub async fn write_frame(to: &mut (impl AsyncWrite + Unpin), frame: &[u8]) -> io
 
 /// Returns the body of a response, unless it cannot be decoded.
 pub fn decode<R: Decodable + HeaderVersion>(frame: &Bytes, version: i16) -> Option<R> {
-    let mut body = frame.clone();
+    let mut body = Untrusted::new(frame);
     ResponseHeader::decode(&mut body, R::header_version(version)).ok()?;
     R::decode(&mut body, version).ok()
 }
@@ -87,13 +88,14 @@ pub fn edit<R: Decodable + Encodable + HeaderVersion>(
     version: i16,
     change: impl FnOnce(&mut R) -> bool,
 ) -> Option<Bytes> {
-    let mut body = frame.clone();
+    let mut body = Untrusted::new(frame);
     ResponseHeader::decode(&mut body, R::header_version(version)).ok()?;
-    let header = &frame[..frame.len() - body.len()];
-    let mut response = R::decode(&mut body, version)
-        .ok()
-        .filter(|_| body.is_empty())?;
-    let mut edited = change(&mut response).then(|| BytesMut::from(header))?;
+    let header = &frame[..frame.len() - body.unread_bytes()];
+    let mut response = R::decode(&mut body, version).ok()?;
+    if body.has_remaining() || !change(&mut response) {
+        return None;
+    }
+    let mut edited = BytesMut::from(header);
     response.encode(&mut edited, version).ok()?;
     Some(edited.freeze())
 }

@@ -7,6 +7,7 @@ use bytes::{Buf, Bytes, BytesMut};
 use kafka_protocol::messages::{ApiKey, EndTxnRequest, ProduceRequest, RequestHeader};
 use kafka_protocol::protocol::{self, Decodable, Encodable, HeaderVersion};
 use plimsoll_nemesis::faults::Api;
+use plimsoll_workloads::clients::kafka::Untrusted;
 
 #[derive(Clone, Copy)]
 pub struct Request {
@@ -71,7 +72,7 @@ impl Request {
     }
 
     pub fn body<R: Decodable + HeaderVersion>(&self, frame: &Bytes) -> Option<R> {
-        let mut rest = frame.clone();
+        let mut rest = Untrusted::new(frame);
         RequestHeader::decode(&mut rest, R::header_version(self.version)).ok()?;
         R::decode(&mut rest, self.version).ok()
     }
