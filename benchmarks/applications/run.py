@@ -65,7 +65,7 @@ def audit(binary, options, expected, out):
     return is_right, "; ".join(parts) or "passed"
 
 
-def trial(arguments, extra, index, seed):
+def audit_case(arguments, extra, index, seed):
     """Audits one case with its own database. Returns whether the result is right, and its row."""
     name, expected, options = CASES[index]
     with environment():
@@ -93,8 +93,8 @@ def main():
     print("| Service | Seed | Expected | Result | Right | Seconds |\n|---|--:|---|---|---|--:|")
     scores = []
     with concurrent.futures.ProcessPoolExecutor(arguments.jobs) as pool:
-        trials = [pool.submit(trial, arguments, extra, index, seed) for seed in arguments.seeds.split(",") for index in selected]
-        for finished in concurrent.futures.as_completed(trials):
+        audits = [pool.submit(audit_case, arguments, extra, index, seed) for seed in arguments.seeds.split(",") for index in selected]
+        for finished in concurrent.futures.as_completed(audits):
             is_right, row = finished.result()
             scores.append(is_right)
             print(f"| {' | '.join(row.values())} |", flush=True)

@@ -51,13 +51,13 @@ CONDITIONS = {
 
 def spares_the_followers(run):
     """Whether the last replica lost power after the others had left without a crash, which keeps them eligible."""
-    episodes = run.get("plan", {}).get("episodes", [])
-    return any(it["label"].startswith("last-replica power") and "kill" not in it["needs"] for it in episodes)
+    parts = run.get("plan", {}).get("parts", [])
+    return any(part["label"].startswith("last-replica power") and "kill" not in part["needs"] for part in parts)
 
 
 def findings(out, condition=bool):
     """Yields the time and the signatures of each run with a finding."""
-    log = out / "latest" / "soak.jsonl"
+    log = out / "latest" / "runs.jsonl"
     lines = log.read_text().splitlines(keepends=True) if log.exists() else []
     for run in (json.loads(line) for line in lines if line.endswith("\n")):
         if run.get("signatures") and condition(run):
@@ -120,7 +120,7 @@ def main():
         extra = random_faults(bugs[0][1]) if arguments.mode == "random" else []
         download(arguments.binary, options, out)
         soak([arguments.binary, "soak", *options.split(), *extra, "--seed", arguments.seed], out, bugs, arguments.limit)
-        if not (out / "latest" / "soak.jsonl").exists():
+        if not (out / "latest" / "runs.jsonl").exists():
             sys.exit(f"the soak did not start; see {out}.log")
         others = {it[0] for _, it in findings(out) if not any(re.match(pattern, it[0]) for _, pattern in bugs)}
         for bug in bugs:

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant, SystemTime};
 
 use anyhow::{Context, ensure};
 use clap::Args;
-use plimsoll_campaign::engine::run_child;
+use plimsoll_campaign::driver::run_child;
 use plimsoll_campaign::index;
 use plimsoll_engine::exit::Exit;
 use plimsoll_spec::options::Overrides;

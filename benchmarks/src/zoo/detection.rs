@@ -5,8 +5,7 @@ use std::time::{Duration, Instant};
 
 use nix::time::{ClockId, clock_gettime};
 use plimsoll_broker::core::bugs::BugInfo;
-use plimsoll_campaign::engine::Pool;
-use plimsoll_campaign::soak::SimulatedTest;
+use plimsoll_campaign::driver::{Pool, SimulatedTest};
 use plimsoll_checkers::quantile;
 use plimsoll_run::simulated::Outcome;
 

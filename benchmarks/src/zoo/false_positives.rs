@@ -1,6 +1,6 @@
 //! Runs the broker with no bug enabled, where no run may report a violation.
 
-use plimsoll_campaign::engine::Pool;
+use plimsoll_campaign::driver::Pool;
 use plimsoll_checkers::Validity;
 use plimsoll_engine::exit::Exit;
 use plimsoll_run::simulated::Outcome;

@@ -4,8 +4,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use plimsoll_campaign::engine::{Pool, default_jobs, interrupt_flag, run_child};
-use plimsoll_campaign::soak::{SimulatedTest, with_search_defaults};
+use plimsoll_campaign::driver::{Pool, SimulatedTest, default_jobs, interrupt_flag, run_child};
+use plimsoll_campaign::soak::with_search_defaults;
 use plimsoll_checkers::StoredVerdict;
 use plimsoll_spec::options::{Overrides, Setting};
 

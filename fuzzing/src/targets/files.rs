@@ -54,12 +54,12 @@ topic-config = { segment.ms = 500 }
 [[soak.canary]]
 bug = "ack-all-on-local-append"
 anomalies = "lost-write"
-trials = 3
+runs = 3
 "#;
         vec![suite.as_bytes().to_vec()]
     },
     read: parse_suite,
-    // Lists expand to as many as 2,000 cells, and each cell can hold several copies of the input.
+    // Lists expand to as many as 2,000 configurations, and each can hold several copies of the input.
     heap: HeapLimit {
         per_byte: 8 << 10,
         ..TOML
@@ -71,8 +71,8 @@ pub const RESULT_FILES: Target = Target {
     name: "result-files",
     seeds: || {
         let texts = [
-            r#"{"nth":1,"run":1,"cell":"a","seed":7,"status":"valid","attempted":1,"acked":1,"lost_acked":0,"faults":1,"writes_unavailable_ms":0,"wall_ms":1,"run_rss_kib":1,"soak_rss_kib":1,"disk_bytes":1,"at_ms":1,"started_utc":"","replay":""}"#,
-            r#"{"":[{"situations":["failover"],"plan":{"theme":"power","settings":["rate=100"],"episodes":[{"label":"a","needs":[],"steps":["sleep = 1"]}]}}]}"#,
+            r#"{"nth":1,"run":1,"configuration":"a","seed":7,"status":"valid","attempted":1,"acked":1,"lost_acked":0,"faults":1,"writes_unavailable_ms":0,"wall_ms":1,"run_rss_kib":1,"soak_rss_kib":1,"disk_bytes":1,"at_ms":1,"started_utc":"","replay":""}"#,
+            r#"{"":[{"situations":["failover"],"plan":{"profile":"power","settings":["rate=100"],"parts":[{"label":"a","needs":[],"steps":[{"sleep":1}]}]}}]}"#,
             r#"{"nodes":{"n1":{"partitions":{"log-0":[[0,17,3]]},"n2":{"unreadable":["x"]}}}}"#,
             r#"{"file":"nodes/n1/broker.log","bytes":10,"crc32c":[7]}"#,
         ];

@@ -162,7 +162,7 @@ const RUN_DIR_MARKERS: [&str; 10] = [
     "manifest.jsonl",
     "verdict.json",
     "nodes",
-    "soak.jsonl",
+    "runs.jsonl",
     "jepsen.log",
     "results.edn",
     "test.edn",

@@ -32,11 +32,11 @@ pub struct AuditArgs {
     like_topic: Option<String>,
     /// Runs per incident and per verified change
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = count_up_to(100))]
-    trials: usize,
-    /// Fail an incident if a trial loses more acknowledged records [default: 0, or any tail of a mirror]
+    runs: usize,
+    /// Fail an incident if a run loses more acknowledged records [default: 0, or any tail of a mirror]
     #[arg(long, value_name = "N")]
     max_lost: Option<u64>,
-    /// Fail an incident if a trial duplicates more records [default: whatever the settings permit]
+    /// Fail an incident if a run duplicates more records [default: whatever the settings permit]
     #[arg(long, value_name = "N")]
     max_duplicates: Option<u64>,
     /// Fail an incident if producers or consumers are down for longer, such as 15s
@@ -50,7 +50,7 @@ pub struct AuditArgs {
     no_reruns: bool,
     /// Continue an interrupted audit with its original options
     #[arg(long, value_name = "DIR", conflicts_with_all = [
-        "incident", "skip", "trials", "max_lost", "max_duplicates", "max_downtime", "baseline", "no_reruns",
+        "incident", "skip", "runs", "max_lost", "max_duplicates", "max_downtime", "baseline", "no_reruns",
     ])]
     resume: Option<PathBuf>,
     /// Directory for the audit [default: results/TIMESTAMP-audit]
@@ -94,15 +94,13 @@ impl AuditArgs {
             return audit::resume(&dir, format);
         }
         let (overrides, notes) = subject(given, self.like_topic.as_deref())?;
-        // Every mirror loses a tail with its primary, so only the user can say how much is too much.
-        let is_mirror = overrides.options().workload.is_mirror();
-        let default_max_lost = if is_mirror { u64::MAX } else { 0 };
+        let default_max_lost = audit::default_max_lost(&overrides.options());
         let options = AuditOptions {
             overrides,
             dir: self.dir,
             incidents: self.incident,
             skip: self.skip,
-            trials: self.trials,
+            runs: self.runs,
             thresholds: Thresholds {
                 max_lost: self.max_lost.unwrap_or(default_max_lost),
                 max_duplicates: self.max_duplicates,

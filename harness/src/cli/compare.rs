@@ -4,8 +4,8 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
-use plimsoll_campaign::Shard;
 use plimsoll_campaign::compare::{self, CompareOptions};
+use plimsoll_campaign::driver::Shard;
 use plimsoll_engine::exit::Exit;
 use plimsoll_engine::usage::UsageError;
 

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
-use plimsoll_campaign::Shard;
+use plimsoll_campaign::driver::Shard;
 use plimsoll_campaign::soak::{self, SOAK_OPTIONS, SoakOptions, Suite};
 use plimsoll_engine::exit::Exit;
 use plimsoll_spec::options::{Key, Overrides, Setting};

@@ -183,9 +183,9 @@ fn each_weak_setting_fails_its_incident_and_gets_its_own_fix() {
             kind,
             "{options}"
         );
-        let advice = &incident(&result, name)["recommendation"];
-        assert_eq!(advice["verified"], true, "{options}");
-        assert_eq!(advice["changes"], changes, "{options}");
+        let recommendation = &incident(&result, name)["recommendation"];
+        assert_eq!(recommendation["verified"], true, "{options}");
+        assert_eq!(recommendation["changes"], changes, "{options}");
     }
 }
 
@@ -193,9 +193,9 @@ fn each_weak_setting_fails_its_incident_and_gets_its_own_fix() {
 fn a_broker_bug_fails_its_incident_and_no_change_is_claimed_to_fix_it() {
     let options = format!("{SIMULATED} --incident isolated-leader --bug ack-all-on-local-append");
     let result = audit(&Sandbox::new(), &options, 1);
-    let advice = &incident(&result, "isolated-leader")["recommendation"];
+    let recommendation = &incident(&result, "isolated-leader")["recommendation"];
     assert_eq!(
-        (&advice["verified"], &result["changes"]),
+        (&recommendation["verified"], &result["changes"]),
         (&json!(false), &json!({}))
     );
 }
@@ -264,7 +264,7 @@ fn an_interrupted_audit_is_inconclusive_and_resumes_on_a_shared_cluster() {
         .stderr(Stdio::piped())
         .spawn()
         .unwrap();
-    let log = || fs::read_to_string(sandbox.path().join("audit/trials.jsonl")).unwrap_or_default();
+    let log = || fs::read_to_string(sandbox.path().join("audit/runs.jsonl")).unwrap_or_default();
     let (timeout, interval) = (Duration::from_secs(120), Duration::from_millis(20));
     assert!(poll(timeout, interval, || log().ends_with('\n')));
     send_signal(&child, Signal::SIGTERM);

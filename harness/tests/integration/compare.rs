@@ -16,20 +16,20 @@ fn compare(options: &str) -> Value {
 
 #[track_caller]
 fn assert_separates_the_settings(result: &Value) {
-    let cell = |label: &str, incident: &str| {
-        let mut cells = result["cells"].as_array().unwrap().iter();
-        cells
+    let entry = |label: &str, incident: &str| {
+        let mut entries = result["results"].as_array().unwrap().iter();
+        entries
             .find(|it| it["label"] == label && it["incident"] == incident)
             .unwrap()
     };
-    let lost = |label, incident| cell(label, incident)["lost"].as_u64().unwrap();
+    let lost = |label, incident| entry(label, incident)["lost"].as_u64().unwrap();
     assert!(lost("acks=1", "isolated-leader") > 0, "{result:#}");
     assert_eq!(lost("acks=all min-insync=1", "isolated-leader"), 0);
     assert!(lost("acks=all min-insync=1", "forced-election") > 0);
     assert_eq!(lost("acks=all min-insync=2", "forced-election"), 0);
-    let strict = cell("acks=all min-insync=3", "broker-crash");
+    let strict = entry("acks=all min-insync=3", "broker-crash");
     assert_eq!(strict["failures"][0]["kind"], "writes-stopped");
-    let unacknowledged = cell("acks=0", "forced-election");
+    let unacknowledged = entry("acks=0", "forced-election");
     assert!(unacknowledged["missing"].as_u64() > Some(0));
     assert!(unacknowledged["lost"].is_null() && unacknowledged["producer_downtime_ms"].is_null());
     let headline = result["headline"].as_str().unwrap();

@@ -130,7 +130,7 @@ fn a_soak_needs_no_suite() {
     let sandbox = with_config(&format!("{SHORT}faults = 'none'\n"));
     assert_exit_code(&sandbox.run("soak --acks 1 --runs 2"), 0);
     assert_exit_code(&sandbox.run("soak --resume results/latest --runs 3"), 0);
-    let log = fs::read_to_string(sandbox.results().join("latest/soak.jsonl")).unwrap();
+    let log = fs::read_to_string(sandbox.results().join("latest/runs.jsonl")).unwrap();
     assert!(
         log.contains(r#""run":2"#) && log.lines().all(|it| it.contains("--acks 1")),
         "{log}"
@@ -145,7 +145,7 @@ fn flags_override_the_table_of_a_command_which_overrides_the_top_level() {
          [soak]\nruns = 2\njobs = 3\nacks = 1\npartitions = 2\nout = 'night'\n"
     ));
     assert_exit_code(&sandbox.run("soak --jobs 1 --partitions 3"), 0);
-    let soak = read_json(&sandbox, "night/latest/soak.json");
+    let soak = read_json(&sandbox, "night/latest/soak-plan.json");
     assert_eq!([&soak["runs"], &soak["jobs"]], [2, 1]);
     let options = soak["options"].as_array().unwrap();
     for setting in ["rate=20", "acks=1", "partitions=3"] {
@@ -242,12 +242,12 @@ fn a_suite_is_in_the_file_and_is_resumed_without_it() {
     let output = sandbox.run("soak --resume results/latest --runs 4 --format json");
     assert_exit_code(&output, 0);
     let summary = stdout_json(&output);
-    let cells = summary["cells"].as_array().unwrap().iter();
+    let configurations = summary["configurations"].as_array().unwrap().iter();
     assert_eq!(
-        Vec::from_iter(cells.map(|it| format!("{} {}", it["name"], it["runs"]))),
+        Vec::from_iter(configurations.map(|it| format!("{} {}", it["name"], it["runs"]))),
         [r#""a [acks=1]" 2"#, r#""a [acks=all]" 2"#]
     );
-    let log = fs::read_to_string(sandbox.results().join("latest/soak.jsonl")).unwrap();
+    let log = fs::read_to_string(sandbox.results().join("latest/runs.jsonl")).unwrap();
     let is_complete = |line: &str| line.contains("--config none") && line.contains("--rate 10");
     assert!(log.lines().all(is_complete), "{log}");
 }
@@ -267,7 +267,13 @@ fn compare_takes_arrays_and_other_commands_refuse_them() {
     ));
     let output = sandbox.run("compare --partitions 1,2 --format json");
     assert_exit_code(&output, 0);
-    assert_eq!(stdout_json(&output)["cells"].as_array().unwrap().len(), 4);
+    assert_eq!(
+        stdout_json(&output)["configurations"]
+            .as_array()
+            .unwrap()
+            .len(),
+        4
+    );
     let output = sandbox.run("test");
     assert_exit_code(&output, 64);
     assert!(stderr(&output).contains("--acks has several values"));

@@ -36,13 +36,13 @@ fn a_finding_gets_a_page_and_a_smaller_scenario_that_repeats_it() {
         .max_by_key(|it| it["hits"].as_u64());
     let (finding, soak_dir) = (finding.expect("a loss"), Path::new(text(&summary["dir"])));
     // Other seeds measure the hit rate only if time is left, so the scenario is replayed below instead.
-    assert!(finding["trials"].is_u64(), "{finding:#}");
+    assert!(finding["repeated_runs"].is_u64(), "{finding:#}");
     let page = std::fs::read_to_string(soak_dir.join(text(&finding["page"]))).unwrap();
     for part in ["Shrunk", "Hit rate", "acks", "inject =", "is missing"] {
         assert!(page.contains(part), "{part}: {page}");
     }
     assert!(page.contains("without faults"), "{page}");
-    let log = std::fs::read_to_string(soak_dir.join("soak.jsonl")).unwrap();
+    let log = std::fs::read_to_string(soak_dir.join("runs.jsonl")).unwrap();
     let examined = log.rfind("\"awaits_shrinking\":true").unwrap();
     assert!(log[examined..].contains("\"awaits_shrinking\":false"));
     let html = std::fs::read_to_string(soak_dir.join("summary.html")).unwrap();
@@ -113,7 +113,7 @@ fn known_findings_keep_a_soak_green_until_another_appears() {
 }
 
 #[test]
-#[ignore = "slow: a run of every theme"]
+#[ignore = "slow: a run of every profile"]
 fn nightly_a_correct_broker_passes_and_the_next_night_continues_from_the_corpus() {
     let dir = tempfile::tempdir().unwrap();
     let first = soak(dir.path(), "soak --simulate --runs 14 --seed 1 --jobs 1", 0);
@@ -252,7 +252,7 @@ fn a_violation_stands_if_its_report_cannot_be_written() {
 fn nightly_a_violation_fails_the_soak_if_it_occurs_while_a_permitted_loss_is_shrunk() {
     let dir = tempfile::tempdir().unwrap();
     let first = soak(dir.path(), &format!("{BUGGY} --stop-on-violation"), 1);
-    let log = dir.path().join("results/latest/soak.jsonl");
+    let log = dir.path().join("results/latest/runs.jsonl");
     let lines = std::fs::read_to_string(&log).unwrap();
     let disguised = lines
         .replace("\"invalid\"", "\"permitted-loss\"")

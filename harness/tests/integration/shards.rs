@@ -37,7 +37,7 @@ fn merged_shards_match_an_unsharded_search() {
     let unsharded = plimsoll(dir.path(), &format!("{line} --format json"));
     assert_exit_code(&unsharded, 0);
     let (merged, unsharded) = (stdout_json(&merged), stdout_json(&unsharded));
-    for name in ["valid", "runs", "seed", "cells", "coverage"] {
+    for name in ["valid", "runs", "seed", "configurations", "coverage"] {
         assert_eq!(merged[name], unsharded[name], "{name}: {merged:#}");
     }
     assert_eq!(merged["runs"], 10);
@@ -69,14 +69,19 @@ fn merge_reports_missing_and_mismatched_shards() {
     );
 }
 
-/// Returns the run number, seed, cell and acknowledgment count of each run, in plan order.
+/// Returns the run number, seed, configuration and acknowledgment count of each run, in plan order.
 fn lines(soak: &Path) -> Vec<(u64, u64, String, u64)> {
-    let text = std::fs::read_to_string(soak.join("soak.jsonl")).unwrap();
+    let text = std::fs::read_to_string(soak.join("runs.jsonl")).unwrap();
     let line = |line: &str| {
         let line: Value = serde_json::from_str(line).unwrap();
         let number = |name: &str| line[name].as_u64().unwrap();
-        let cell = line["cell"].as_str().unwrap().to_owned();
-        (number("run"), number("seed"), cell, number("acked"))
+        let configuration = line["configuration"].as_str().unwrap().to_owned();
+        (
+            number("run"),
+            number("seed"),
+            configuration,
+            number("acked"),
+        )
     };
     let mut lines: Vec<_> = text.lines().map(line).collect();
     lines.sort_unstable();
@@ -89,7 +94,7 @@ fn nightly_soak_shards_execute_each_run_and_canary_once() {
     let dir = tempfile::tempdir().unwrap();
     let suite = "[soak]\ncanary-every=3\nsimulate=true\ntime-limit='3s'\n[[soak.run]]\nname='a'\n[[soak.run]]\nname='b'\n\
                  acks='1'\n[[soak.canary]]\nbug='ignores-deposition'\n\
-                 anomalies='two-leaders'\nsimulate=true\ntrials=100\nfaults='partition'\n\
+                 anomalies='two-leaders'\nsimulate=true\nruns=100\nfaults='partition'\n\
                  fault-target='leader'\nfault-interval='2s'\ntime-limit='6s'\n";
     std::fs::write(dir.path().join("suite.toml"), suite).unwrap();
     let line = "soak --config suite.toml --runs 7 --seed 3 --jobs 1";
@@ -121,10 +126,10 @@ fn nightly_merged_compare_shards_match_an_unsharded_comparison_after_resume() {
     assert_exit_code(&merged, 0);
     let unsharded = plimsoll(dir.path(), &format!("{line} --out alone --format json"));
     let (merged, unsharded) = (stdout_json(&merged), stdout_json(&unsharded));
-    for cell in 0..2 {
-        for name in ["label", "trials", "acked", "lost", "lost_share"] {
+    for index in 0..2 {
+        for name in ["label", "runs", "acked", "lost", "lost_share"] {
             assert_eq!(
-                merged["cells"][cell][name], unsharded["cells"][cell][name],
+                merged["results"][index][name], unsharded["results"][index][name],
                 "{name}"
             );
         }
@@ -135,7 +140,7 @@ fn nightly_merged_compare_shards_match_an_unsharded_comparison_after_resume() {
         .map(|entry| entry.path())
         .find(|path| path.is_dir())
         .unwrap();
-    let run = merged["cells"][0]["run_dirs"][1].as_str().unwrap();
+    let run = merged["results"][0]["run_dirs"][1].as_str().unwrap();
     assert!(report.join(run).join("report.html").exists(), "{run}");
 }
 

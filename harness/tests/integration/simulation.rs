@@ -340,7 +340,7 @@ fn assert_deterministic(runs: u32) {
         assert_exit_code(&output, 0);
         let found = stdout_json(&output);
         assert_eq!(found["runs"], runs);
-        [found["cells"].clone(), found["coverage"].clone()]
+        [found["configurations"].clone(), found["coverage"].clone()]
     };
     let first = totals(2, 1);
     assert_eq!(first, totals(3, 1));

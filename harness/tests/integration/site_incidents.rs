@@ -90,9 +90,9 @@ fn no_site_is_destroyed_if_the_quorum_would_go_with_it() {
     let result = audit(&Sandbox::new(), &options, 2);
     let reason = incident(&result, "site-destroyed")["reason"].to_string();
     assert!(reason.contains("controller quorum"), "{reason}");
-    let advice = recommendation(&result, "site-destroyed")["advice"].to_string();
+    let text = recommendation(&result, "site-destroyed")["text"].to_string();
     let sites = "--set sites=r1=n1+n3+c1,r2=n2+n4+c2,third=c3";
-    assert!(advice.contains(sites), "{advice}");
+    assert!(text.contains(sites), "{text}");
 }
 
 #[test]
@@ -234,7 +234,7 @@ fn writes_resume_without_either_site_if_a_third_has_a_controller() {
 }
 
 #[test]
-fn a_higher_minimum_is_verified_and_its_price_keeps_it_out_of_the_recipe() {
+fn a_higher_minimum_is_verified_and_its_price_keeps_it_out_of_the_recommended_files() {
     let sandbox = Sandbox::new();
     let options =
         format!("{WITH_RERUNS} {STRETCHED} --min-insync 2 --incident site-destroyed --out audit");
@@ -257,7 +257,7 @@ fn a_lower_minimum_is_not_recommended_if_a_site_could_then_acknowledge_alone() {
     let result = audit(&Sandbox::new(), &options, 1);
     let fix = recommendation(&result, "rack-outage");
     assert_eq!(fix["attempts"], json!([]));
-    assert!(fix["advice"].to_string().contains("CAP choice"), "{fix:#}");
+    assert!(fix["text"].to_string().contains("CAP choice"), "{fix:#}");
 }
 
 #[test]

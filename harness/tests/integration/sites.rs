@@ -59,8 +59,8 @@ fn a_comparison_takes_each_list_of_sites_as_one_value() {
     ));
     assert_exit_code(&output, 0);
     let result = stdout_json(&output);
-    let cells = result["cells"].as_array().unwrap().iter();
-    let labels = Vec::from_iter(cells.map(|it| it["label"].as_str().unwrap()));
+    let entries = result["results"].as_array().unwrap().iter();
+    let labels = Vec::from_iter(entries.map(|it| it["label"].as_str().unwrap()));
     assert_eq!(labels, ["east + west + third", "east + west + north"]);
 }
 

@@ -1,6 +1,6 @@
 //! Reproduces the published bugs in `docs/reference/track-record.md`.
 //!
-//! A bug must appear within three runs, and its fix must pass. `PLIMSOLL_TRIALS=5` runs every
+//! A bug must appear within three runs, and its fix must pass. `PLIMSOLL_RUNS=5` runs every
 //! reproduction five times instead, and prints its hit rate.
 
 use serde_json::Value;
@@ -8,7 +8,7 @@ use serde_json::Value;
 use crate::binary::stdout_json;
 use crate::sandbox::Sandbox;
 
-const TRIALS_DEFAULT: u32 = 3;
+const RUNS_DEFAULT: u32 = 3;
 
 fn run(line: &str) -> Value {
     stdout_json(&Sandbox::new().run(&format!("{line} --format json")))
@@ -23,19 +23,19 @@ fn has_symptom(verdict: &Value, symptom: &str) -> bool {
 fn reproduce(command: &str, affected: &str, symptom: &str, fixed: Option<&str>) {
     let line = format!("{command} {affected}");
     let hit = |seed: &u32| has_symptom(&run(&format!("{line} --seed {seed}")), symptom);
-    let hits = match std::env::var("PLIMSOLL_TRIALS") {
-        Ok(trials) => {
-            let hits = (1..=trials.parse().unwrap()).filter(hit).count();
-            println!("{symptom} in {hits} of {trials} runs: plimsoll {line}");
+    let hits = match std::env::var("PLIMSOLL_RUNS") {
+        Ok(runs) => {
+            let hits = (1..=runs.parse().unwrap()).filter(hit).count();
+            println!("{symptom} in {hits} of {runs} runs: plimsoll {line}");
             hits
         }
-        Err(_) => (1..=TRIALS_DEFAULT).find(hit).iter().count(),
+        Err(_) => (1..=RUNS_DEFAULT).find(hit).iter().count(),
     };
     assert!(hits > 0, "no run of `plimsoll {line}` had {symptom}");
     if let Some(fixed) = fixed {
         // A scenario that misses the state it aims for tests nothing, so it is run again.
         let is_finished = |verdict: &Value| !has_symptom(verdict, "the scenario did not finish");
-        let verdict = (1..=TRIALS_DEFAULT)
+        let verdict = (1..=RUNS_DEFAULT)
             .map(|seed| run(&format!("{command} {fixed} --seed {seed}")))
             .find(is_finished)
             .unwrap_or_else(|| panic!("`plimsoll {command} {fixed}` never finished its scenario"));

@@ -1,6 +1,6 @@
 //! Entry points for fuzzing the parsers of campaign files. Results are discarded.
 
-use crate::engine::parse_log;
+use crate::driver::parse_log;
 use crate::soak::{Record, StoredCorpus, Suite};
 
 /// Parses a config file with a suite.
@@ -8,7 +8,7 @@ pub fn parse_suite(bytes: &[u8]) {
     drop(Suite::parse("suite", &String::from_utf8_lossy(bytes)));
 }
 
-/// Parses the contents of `soak.jsonl`.
+/// Parses the contents of `runs.jsonl`.
 pub fn parse_soak_log(bytes: &[u8]) {
     drop(parse_log::<Record>(bytes));
 }

@@ -8,7 +8,7 @@
 //! | [`cap`] | replication scheme | no | no |
 //! | [`shrink`] | delta debugging | no | no |
 //!
-//! The [`engine`] module provides the job pool, resumable directories and shard merging.
+//! Each is a strategy over the [`driver`], which schedules runs, reports progress, resumes and shards.
 //! [`index`] lists the runs and campaigns of a results directory.
 
 #[macro_use]
@@ -17,14 +17,12 @@ extern crate plimsoll_report;
 pub mod audit;
 pub mod cap;
 pub mod compare;
-pub mod engine;
+pub mod driver;
 #[doc(hidden)]
 pub mod fuzzing;
 pub mod index;
 pub mod merge;
-mod shard;
+
 pub mod shrink;
 pub mod soak;
 pub mod status;
-
-pub use self::shard::Shard;

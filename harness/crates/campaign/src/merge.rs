@@ -7,7 +7,7 @@ use plimsoll_engine::exit::Exit;
 use plimsoll_engine::usage::{UsageError, usage_error};
 use plimsoll_spec::options::Format;
 
-use crate::engine::Manifest;
+use crate::driver::Manifest;
 use crate::{compare, soak};
 
 type MergeFn = fn(&[PathBuf], &Path, Format) -> anyhow::Result<Exit>;

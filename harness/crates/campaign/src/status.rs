@@ -8,7 +8,8 @@ use plimsoll_engine::exit::Exit;
 use plimsoll_engine::usage::UsageError;
 use plimsoll_report::escape::printable;
 
-use crate::engine::{Manifest, Progress, entries};
+use crate::driver::progress::Snapshot;
+use crate::driver::{Manifest, entries};
 use crate::{audit, compare, soak};
 
 const RESULTS: &str = "results";
@@ -58,16 +59,16 @@ fn newest() -> Option<PathBuf> {
         .max()
 }
 
-fn read_progress(dir: &Path) -> anyhow::Result<Progress> {
+fn read_progress(dir: &Path) -> anyhow::Result<Snapshot> {
     if soak::SoakManifest::exists(dir) {
-        soak::progress(dir)
+        Snapshot::read(dir, soak::summarize_log)
     } else if compare::CompareManifest::exists(dir) {
-        compare::progress(dir)
+        Snapshot::read(dir, compare::summarize_log)
     } else if audit::AuditManifest::exists(dir) {
-        audit::progress(dir)
+        Snapshot::read(dir, audit::summarize_log)
     } else {
-        let advice =
+        let hint =
             "pass a directory created by `plimsoll audit`, `plimsoll soak` or `plimsoll compare`";
-        Err(UsageError(format!("no campaign in {}; {advice}", dir.display())).into())
+        Err(UsageError(format!("no campaign in {}; {hint}", dir.display())).into())
     }
 }

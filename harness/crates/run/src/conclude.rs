@@ -222,7 +222,10 @@ mod tests {
     use super::*;
 
     fn verdict(name: &str) -> Verdict {
-        let dir = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../checkers/tests/golden");
+        let dir = concat!(
+            env!("CARGO_MANIFEST_DIR"),
+            "/../../../checkers/tests/golden"
+        );
         let text = std::fs::read(format!("{dir}/{name}.jsonl")).expect("a golden history");
         let history = formats::read(&text[..]).expect("a history");
         let guarantees = history.header().expect("a header").guarantees.clone();

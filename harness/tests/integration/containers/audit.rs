@@ -1,4 +1,4 @@
-//! An audit of a compose file finds the cluster's own weak settings, and its recipes fix them.
+//! An audit of a compose file finds the cluster's own weak settings, and its recommendations fix them.
 
 use serde_json::json;
 
@@ -12,7 +12,7 @@ const AUDIT: &str = "audit --system compose:compose.yml --replication-factor 3 -
 
 #[test]
 #[ignore = "nightly: requires Docker, FUSE, Java, Maven and confluent-kafka"]
-fn nightly_the_recipes_fix_a_new_kafka_cluster_and_one_that_has_data() {
+fn nightly_the_recommendations_fix_a_new_kafka_cluster_and_one_that_has_data() {
     let fixture = Fixture::kafka("orders-cluster.yml", "4.4.0");
     let before = (fixture.inventory(), fixture.shell("cat compose.yml"));
     let output = plimsoll(&fixture.path(""), &format!("{AUDIT} --out first"));
@@ -32,8 +32,12 @@ fn nightly_the_recipes_fix_a_new_kafka_cluster_and_one_that_has_data() {
             "offsets.topic.replication.factor": "3",
         })
     );
-    for recipe in ["new_cluster", "existing_cluster"] {
-        assert_eq!(audit[recipe]["verified"], true, "{}", audit[recipe]);
+    for cluster_kind in ["new_cluster", "existing_cluster"] {
+        assert_eq!(
+            audit[cluster_kind]["verified"], true,
+            "{}",
+            audit[cluster_kind]
+        );
     }
     let fixed = format!("{AUDIT} --compose-override first/recommended.override.yml");
     assert_exit_code(&plimsoll(&fixture.path(""), &fixed), 0);
@@ -70,7 +74,7 @@ fn nightly_a_rack_outage_fails_unless_no_zone_has_a_majority() {
 
 #[test]
 #[ignore = "nightly: requires Docker, Java and Maven"]
-fn nightly_a_dedicated_controller_in_a_third_site_is_verified_and_in_no_recipe() {
+fn nightly_a_dedicated_controller_in_a_third_site_is_verified_and_in_no_recommended_file() {
     let fixture = Fixture::kafka("two-data-centers.yml", "4.4.0");
     let line = "audit --system compose:compose.yml --incident rack-outage --format json";
     let output = plimsoll(&fixture.path(""), line);
@@ -111,8 +115,12 @@ fn nightly_recreated_containers_lose_records_only_without_a_volume() {
     for (file, code) in [("two-zones.yml", 0), ("separate-controllers.yml", 1)] {
         let fixture = Fixture::kafka(file, "4.4.0");
         let audit = audit_once(&fixture, "--incident recreated-containers", code);
-        let advice = incident(&audit, "recreated-containers")["recommendation"].to_string();
-        assert_eq!(advice.contains(" of quorum-0"), code == 1, "{audit:#}");
+        let recommendation = incident(&audit, "recreated-containers")["recommendation"].to_string();
+        assert_eq!(
+            recommendation.contains(" of quorum-0"),
+            code == 1,
+            "{audit:#}"
+        );
     }
 }
 

@@ -58,7 +58,7 @@ fn nightly_an_audit_finds_mirror_maker_and_measures_each_incident() {
 fn nightly_a_distant_mirror_loses_a_tail_which_max_lost_bounds() {
     let fixture = with_mirror_maker();
     let line = "audit --system compose:compose.yml --format json --incident site-destroyed \
-                --set site-latency=200ms --max-lost 0 --trials 2";
+                --set site-latency=200ms --max-lost 0 --runs 2";
     let output = plimsoll(&fixture.path(""), line);
     assert_exit_code(&output, 1);
     let audit = stdout_json(&output);

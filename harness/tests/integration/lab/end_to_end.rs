@@ -133,13 +133,13 @@ fn nightly_compare_has_one_cell_per_combination() {
     let message = stderr(&output);
     let table: serde_json::Value =
         serde_json::from_slice(&output.stdout).unwrap_or_else(|e| panic!("{e}: {message}"));
-    let cells = table["cells"].as_array().unwrap();
-    assert_eq!(cells.len(), 2, "{message}");
-    for cell in cells {
-        assert_eq!(cell["trials"], 2, "{message}");
-        assert!(cell["acked"].as_u64() > Some(0), "{cell:#}");
+    let entries = table["results"].as_array().unwrap();
+    assert_eq!(entries.len(), 2, "{message}");
+    for entry in entries {
+        assert_eq!(entry["runs"], 2, "{message}");
+        assert!(entry["acked"].as_u64() > Some(0), "{entry:#}");
     }
-    assert_eq!(cells[1]["lost"], 0, "acks=all loses nothing: {message}");
+    assert_eq!(entries[1]["lost"], 0, "acks=all loses nothing: {message}");
 }
 
 #[test]

@@ -14,7 +14,7 @@ const QUIET: &str =
     "[soak]\ntime-limit='1s'\nfaults='none'\npartitions=1\n[[soak.run]]\nname='quiet'\n";
 
 fn lines(dir: &Path) -> Vec<Value> {
-    let text = std::fs::read_to_string(dir.join("soak.jsonl")).unwrap_or_default();
+    let text = std::fs::read_to_string(dir.join("runs.jsonl")).unwrap_or_default();
     let complete = text.rfind('\n').map_or("", |end| &text[..end]);
     let parsed = complete
         .lines()
@@ -113,7 +113,7 @@ fn missed_canary_fails_the_soak() {
     let sandbox = Sandbox::new();
     // The bug has no effect without faults.
     let text = format!(
-        "{QUIET}[[soak.canary]]\nbug='ack-all-on-local-append'\nanomalies='lost-write'\ntrials=2\n\
+        "{QUIET}[[soak.canary]]\nbug='ack-all-on-local-append'\nanomalies='lost-write'\nruns=2\n\
          time-limit='1s'\nfaults='none'\npartitions=1\n"
     );
     std::fs::write(sandbox.path().join("missed.toml"), text).unwrap();

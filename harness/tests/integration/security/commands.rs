@@ -65,7 +65,7 @@ fn a_campaign_passes_the_password_to_its_runs_and_is_not_resumed_without_it() {
         &[],
     );
     assert_exit_code(&output, 3);
-    let log = fs::read_to_string(sandbox.results().join("latest/soak.jsonl")).unwrap();
+    let log = fs::read_to_string(sandbox.results().join("latest/runs.jsonl")).unwrap();
     assert!(log.contains("[hidden] length 13"), "{log}");
     assert_refused(&run(&sandbox, "soak --resume results/latest", &[]));
     let hidden = "[[soak.run]]\nname = 'app'\napp = 'PASSWORD=[hidden] ./app'\n";

@@ -39,9 +39,9 @@ fn runs_without_a_final_read_are_not_summarized_as_lossless() {
         let searched = run(dir, &format!("soak --simulate {options}"), 2);
         let soaked = run(dir, "soak --config suite.toml --runs 2 --seed 1", 2);
         for summary in [
-            &compared["cells"][0],
-            &searched["cells"][0],
-            &soaked["cells"][0],
+            &compared["results"][0],
+            &searched["configurations"][0],
+            &soaked["configurations"][0],
         ] {
             assert_eq!(summary["unknown"], 2, "{summary:#}");
             assert!(summary["acked"].as_u64() > Some(0), "{summary:#}");

@@ -66,18 +66,18 @@ fn assert_sums(summary: &Value, verdicts: &[Value], names: &[&str]) {
     }
 }
 
-/// Returns the counts of a comparison's cell under the names that a verdict has for them.
-fn counts(cell: &Value) -> Value {
-    json!({ "runs": cell["trials"], "acked": cell["acked"], "lost_acked": cell["lost"],
-        "duplicates": cell["duplicated"] })
+/// Returns the counts of a comparison's entry under the names that a verdict has for them.
+fn counts(entry: &Value) -> Value {
+    json!({ "runs": entry["runs"], "acked": entry["acked"], "lost_acked": entry["lost"],
+        "duplicates": entry["duplicated"] })
 }
 
-fn cell_verdicts(comparison: &Path, cell: &Value) -> Vec<Value> {
+fn entry_verdicts(comparison: &Path, entry: &Value) -> Vec<Value> {
     let read = |dir: &Value| {
         let json = std::fs::read(comparison.join(text(dir)).join("verdict.json"));
         serde_json::from_slice(&json.unwrap()).unwrap()
     };
-    list(&cell["run_dirs"]).iter().map(read).collect()
+    list(&entry["run_dirs"]).iter().map(read).collect()
 }
 
 /// Runs a command in two shards and returns the merged summary.
@@ -103,13 +103,17 @@ fn compare_soak_merge_and_check_report_the_losses_of_their_runs() {
             "--scenario partition.toml --workload {workload} --runs 2 --seed 1 --mode primary-async"
         );
         let compared = run(dir, &format!("compare {options} --mode raft --out c"), 0);
-        let (lossy, safe) = (&compared["cells"][0], &compared["cells"][1]);
+        let (lossy, safe) = (&compared["results"][0], &compared["results"][1]);
         let names = ["acked", "lost_acked", "duplicates"];
-        for cell in [lossy, safe] {
-            assert_sums(&counts(cell), &cell_verdicts(&dir.join("c"), cell), &names);
-            assert!(cell["latency_p99_ms"].is_number(), "{cell:#}");
+        for entry in [lossy, safe] {
+            assert_sums(
+                &counts(entry),
+                &entry_verdicts(&dir.join("c"), entry),
+                &names,
+            );
+            assert!(entry["latency_p99_ms"].is_number(), "{entry:#}");
             assert_eq!(
-                cell["duplicated"].is_null(),
+                entry["duplicated"].is_null(),
                 matches!(workload, "register" | "counter")
             );
         }
@@ -119,20 +123,20 @@ fn compare_soak_merge_and_check_report_the_losses_of_their_runs() {
         let headline = compared["headline"].as_str().unwrap();
         assert!(headline.starts_with("1 of 2 configurations lost records ("));
 
-        let verdicts = cell_verdicts(&dir.join("c"), lossy);
+        let verdicts = entry_verdicts(&dir.join("c"), lossy);
         assert_sums(
-            &counts(&merged(dir, &format!("compare {options}"), 0)["cells"][0]),
+            &counts(&merged(dir, &format!("compare {options}"), 0)["results"][0]),
             &verdicts,
             &names,
         );
         let search = format!("soak --simulate {options}");
         for summary in [run(dir, &search, 0), merged(dir, &search, 0)] {
-            assert_sums(&summary["cells"][0], &verdicts, &names[..2]);
+            assert_sums(&summary["configurations"][0], &verdicts, &names[..2]);
         }
 
         let dirs = [lossy, safe]
             .into_iter()
-            .flat_map(|cell| list(&cell["run_dirs"]));
+            .flat_map(|entry| list(&entry["run_dirs"]));
         let dirs: Vec<&str> = dirs.map(text).collect();
         let checked = stderr(&plimsoll(
             &dir.join("c"),
@@ -157,7 +161,7 @@ fn soak_reports_the_losses_of_its_runs() {
         std::fs::write(dir.join("suite.toml"), suite).unwrap();
         let soak = "soak --config suite.toml --runs 2 --seed 1";
         let summary = run(dir, &format!("{soak} --out s"), 0);
-        let records = std::fs::read_to_string(dir.join("s/latest/soak.jsonl")).unwrap();
+        let records = std::fs::read_to_string(dir.join("s/latest/runs.jsonl")).unwrap();
         let replay = |line: &str| {
             let record: Value = serde_json::from_str(line).unwrap();
             run(
@@ -169,7 +173,7 @@ fn soak_reports_the_losses_of_its_runs() {
         let verdicts: Vec<Value> = records.lines().map(replay).collect();
         for summary in [summary, merged(dir, soak, 0)] {
             assert_sums(
-                &summary["cells"][0],
+                &summary["configurations"][0],
                 &verdicts,
                 &["attempted", "acked", "lost_acked", "faults"],
             );

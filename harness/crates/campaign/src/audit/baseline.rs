@@ -7,12 +7,13 @@ use plimsoll_engine::usage::UsageError;
 use plimsoll_report::numbers::{count, outage_ms};
 use serde::Serialize;
 
-use super::gate::{FailureKind, Status, Summary, Thresholds};
 use super::stored::{JSON_FILE, StoredAudit};
-use crate::engine::read_text;
+use super::summary::{Status, Summary};
+use super::thresholds::{FailureKind, Thresholds};
+use crate::driver::read_text;
 
 /// The results of an earlier audit, by incident.
-pub type Baseline = BTreeMap<String, Summary>;
+pub(crate) type Baseline = BTreeMap<String, Summary>;
 
 /// A failover's duration depends on where in its session a broker fails, and on the machine's load.
 /// So does the number of records that it puts at risk.
@@ -21,10 +22,11 @@ const DOWNTIME_MARGIN_MS: u64 = 3000;
 const LOSS_MARGIN: u64 = 100;
 
 /// Reads an audit's directory, or its `audit.json`.
-pub fn read(path: &Path) -> Result<Baseline, UsageError> {
-    let file = match path.is_dir() {
-        true => path.join(JSON_FILE),
-        false => path.to_owned(),
+pub(crate) fn read(path: &Path) -> Result<Baseline, UsageError> {
+    let file = if path.is_dir() {
+        path.join(JSON_FILE)
+    } else {
+        path.to_owned()
     };
     let parsed = read_text(&file).and_then(|text| Ok(serde_json::from_str::<StoredAudit>(&text)?));
     let audit = parsed.map_err(|error| {
@@ -40,7 +42,7 @@ pub fn read(path: &Path) -> Result<Baseline, UsageError> {
 /// How an incident's result is worse than the baseline's. It is stored as its message.
 #[derive(Debug, Serialize)]
 #[serde(transparent)]
-pub struct Regression {
+pub(crate) struct Regression {
     pub message: String,
     /// Whether it is one of the incident's failures.
     #[serde(skip)]
@@ -48,7 +50,7 @@ pub struct Regression {
 }
 
 /// Describes how `now` is worse than `before`.
-pub fn regression(
+pub(crate) fn regression(
     before: Option<&Summary>,
     now: &Summary,
     limits: &Thresholds,
@@ -58,8 +60,8 @@ pub fn regression(
         is_failure,
     };
     let mut failures = now.failures.iter();
-    if let Some(new) =
-        failures.find(|it| before.is_none_or(|before| !limits.would_fail(before, it.kind)))
+    if let Some(new) = failures
+        .find(|failure| before.is_none_or(|before| !before.would_fail(failure.kind, limits)))
     {
         return Some(match before {
             Some(_) => regression(&new.message, true),
@@ -108,12 +110,12 @@ pub fn regression(
 }
 
 fn larger_loss(before: &Summary, now: &Summary) -> Option<String> {
-    let (lost_before, lost_now) = (before.lost_per_trial()?, now.lost_per_trial()?);
+    let (lost_before, lost_now) = (before.lost_per_run()?, now.lost_per_run()?);
     let limit = lost_before
         .saturating_mul(NOISE_FACTOR)
         .saturating_add(LOSS_MARGIN);
     (now.has(FailureKind::Loss) && lost_now > limit).then(|| {
         let [before, now] = [lost_before, lost_now].map(count);
-        format!("the loss per trial rose from {before} to {now} records")
+        format!("the loss per run rose from {before} to {now} records")
     })
 }

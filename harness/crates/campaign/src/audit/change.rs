@@ -1,4 +1,4 @@
-//! A change to one setting: how to apply it to a trial, and how to print it for the user.
+//! A change to one setting: how to apply it to a run, and how to print it for the user.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -14,16 +14,19 @@ use plimsoll_spec::options::{Acks, Flush, Key, Overrides, Setting};
 
 use serde::{Deserialize, Serialize};
 
-use super::placement::TRADE_OFF;
-use super::subject::{edit_pairs, speaks_kafka};
+use super::setup::{edit_pairs, speaks_kafka};
 
+/// Three replicas allow one to be down while two acknowledge.
+pub(crate) const REPLICAS: u16 = 3;
+/// Why a placement cannot be both safe and available.
+pub(crate) const TRADE_OFF: &str = "This is the CAP choice: the loss of a site that has half of a partition's replicas either loses acknowledged records or stops writes. To avoid both, put replicas in three sites, with fewer than half in each, and set min.insync.replicas to a majority of them. One replica in each of three sites is enough.";
 const OFFSETS_REPLICAS: &str = "offsets.topic.replication.factor";
 const DEFAULT_REPLICAS: &str = "default.replication.factor";
 
 /// A setting and its new value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Change {
+pub(crate) enum Change {
     AcksAll,
     Idempotence,
     ReplicationFactor(u16),
@@ -45,7 +48,7 @@ pub enum Change {
 
 /// Where the user makes a change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Scope {
+pub(crate) enum Scope {
     Producer,
     Topic,
     Broker,
@@ -57,7 +60,7 @@ pub enum Scope {
 
 impl Change {
     /// Returns Kafka's name for the setting, and the value.
-    pub fn property(self) -> (&'static str, String) {
+    pub(crate) fn property(self) -> (&'static str, String) {
         let property = |name, value: &dyn ToString| (name, value.to_string());
         match self {
             Self::AcksAll => property("acks", &"all"),
@@ -92,7 +95,7 @@ impl Change {
     }
 
     /// Returns the test option that makes the change.
-    pub fn option(self) -> Option<Setting> {
+    pub(crate) fn option(self) -> Option<Setting> {
         Some(match self {
             Self::AcksAll => Setting::Acks(Acks::All),
             Self::Idempotence => Setting::Idempotent(true),
@@ -114,9 +117,11 @@ impl Change {
 
     /// Returns where the setting of `setup` comes from. A discovered cluster provides the topic settings
     /// that no option sets.
-    pub fn scope(self, setup: &Overrides) -> Scope {
+    pub(crate) fn scope(self, setup: &Overrides) -> Scope {
         let (name, options) = (self.property().0, setup.options());
-        let is_given = self.option().is_some_and(|it| setup.contains(it.key()))
+        let is_given = self
+            .option()
+            .is_some_and(|setting| setup.contains(setting.key()))
             || options.topic_config.iter().any(|(other, _)| other == name);
         match self {
             Self::AcksAll | Self::Idempotence => Scope::Producer,
@@ -130,7 +135,7 @@ impl Change {
     }
 
     /// Returns whether a cluster with these facts has the change.
-    pub fn is_in_effect(self, facts: &ClusterFacts) -> bool {
+    pub(crate) fn is_in_effect(self, facts: &ClusterFacts) -> bool {
         match self {
             Self::AcksAll => facts.acks_all,
             Self::Idempotence => facts.idempotent,
@@ -152,7 +157,7 @@ impl Change {
     }
 
     /// Returns the brokers' value of a setting that has no test option.
-    pub fn reported(self, facts: &ClusterFacts) -> Option<u16> {
+    pub(crate) fn reported(self, facts: &ClusterFacts) -> Option<u16> {
         match self {
             Self::DefaultReplicationFactor(_) => facts.default_replication_factor,
             Self::OffsetsReplicationFactor(_) => facts.offsets_replication_factor,
@@ -163,7 +168,7 @@ impl Change {
     }
 
     /// Returns what a healthy cluster pays for the change. One with a price is never recommended.
-    pub fn price(self) -> Option<&'static str> {
+    pub(crate) fn price(self) -> Option<&'static str> {
         match self {
             Self::SyncBatches => Some(
                 "Every replica syncs each batch to disk, which raises latency and lowers throughput by an amount that depends on the disk. Most operators accept this loss instead, and spread the replicas over independent power supplies. Otherwise, set it only on the topics that need it.",
@@ -180,7 +185,7 @@ impl Change {
     }
 
     /// Returns what an operator should know before making the change.
-    pub fn caveat(self) -> Option<&'static str> {
+    pub(crate) fn caveat(self) -> Option<&'static str> {
         Some(match self {
             Self::MinInsync(_) => {
                 "A partition refuses acks=all writes while it has fewer in-sync replicas than min.insync.replicas."
@@ -208,7 +213,7 @@ impl fmt::Display for Change {
 }
 
 /// Returns the changes in a fixed order, with the highest value of a setting that has several.
-pub fn combine(changes: &[Change]) -> Vec<Change> {
+pub(crate) fn combine(changes: &[Change]) -> Vec<Change> {
     let mut sorted = changes.to_vec();
     sorted.sort_unstable_by(|a, b| b.cmp(a));
     sorted.dedup_by_key(|change| change.property().0);
@@ -217,33 +222,32 @@ pub fn combine(changes: &[Change]) -> Vec<Change> {
 }
 
 /// Formats changes as `a=1 and b=2`.
-pub fn describe(changes: &[Change]) -> String {
+pub(crate) fn describe(changes: &[Change]) -> String {
     and_list(&Vec::from_iter(changes.iter().map(Change::to_string)))
 }
 
 /// Returns the options of `setup` with the changes, except the placement and those that need a
 /// [`compose_override`]. `facts` describe the unchanged setup.
-pub fn apply(changes: &[Change], setup: &Overrides, facts: &ClusterFacts) -> Overrides {
+pub(crate) fn apply(changes: &[Change], setup: &Overrides, facts: &ClusterFacts) -> Overrides {
     let options = &setup.options();
     let is_discovered = capabilities(options).is_discovered;
     let mut changed = setup.clone();
     // In a cluster that plimsoll configures, these would follow the replication factor unnoticed.
     let adds_replicas = changes
         .iter()
-        .any(|it| matches!(it, Change::ReplicationFactor(_)));
-    let offsets = facts
-        .offsets_replication_factor
-        .filter(|_| options.system.properties.may_be_kafka);
-    let unchanged = [
-        Some(Change::MinInsync(facts.min_insync)),
-        offsets.map(Change::OffsetsReplicationFactor),
-    ];
-    let has_isr = speaks_kafka(options);
-    let unchanged = unchanged
-        .into_iter()
-        .flatten()
-        .filter(|_| adds_replicas && has_isr && !is_discovered);
-    for change in unchanged.chain(changes.iter().copied()) {
+        .any(|change| matches!(change, Change::ReplicationFactor(_)));
+    let mut unchanged = Vec::new();
+    if adds_replicas && speaks_kafka(options) && !is_discovered {
+        unchanged.push(Change::MinInsync(facts.min_insync));
+        if options.system.properties.may_be_kafka {
+            unchanged.extend(
+                facts
+                    .offsets_replication_factor
+                    .map(Change::OffsetsReplicationFactor),
+            );
+        }
+    }
+    for change in unchanged.iter().chain(changes).copied() {
         let scope = change.scope(setup);
         if scope == Scope::Placement || is_discovered && scope == Scope::Broker {
             continue;
@@ -255,7 +259,9 @@ pub fn apply(changes: &[Change], setup: &Overrides, facts: &ClusterFacts) -> Ove
         }
         match change.option() {
             Some(setting) => changed.set(setting),
-            None => edit_pairs(&mut changed, Key::BrokerConfig, |it| it.with(name, &value)),
+            None => edit_pairs(&mut changed, Key::BrokerConfig, |pairs| {
+                pairs.with(name, &value)
+            }),
         }
     }
     changed
@@ -263,14 +269,17 @@ pub fn apply(changes: &[Change], setup: &Overrides, facts: &ClusterFacts) -> Ove
 
 /// Returns a compose file that makes the changes of broker scope, or `None` if there are none or no
 /// service takes its settings from variables. `services` has the variable prefix of each service.
-pub fn compose_override(
+pub(crate) fn compose_override(
     changes: &[Change],
     setup: &Overrides,
     services: &BTreeMap<String, String>,
 ) -> Option<String> {
-    let changes = changes.iter().filter(|it| it.scope(setup) == Scope::Broker);
-    let settings =
-        Vec::from_iter(changes.filter_map(|it| Some((it.broker_name()?, it.property().1))));
+    let changes = changes
+        .iter()
+        .filter(|change| change.scope(setup) == Scope::Broker);
+    let settings = Vec::from_iter(
+        changes.filter_map(|change| Some((change.broker_name()?, change.property().1))),
+    );
     if settings.is_empty() || services.is_empty() {
         return None;
     }
@@ -286,14 +295,14 @@ pub fn compose_override(
 }
 
 /// Returns the changes as properties, under a comment for each scope.
-pub fn properties(changes: &[Change], setup: &Overrides) -> String {
+pub(crate) fn properties(changes: &[Change], setup: &Overrides) -> String {
     let mut scopes: BTreeMap<Scope, String> = BTreeMap::new();
     for change in changes {
         let (scope, (name, value)) = (change.scope(setup), change.property());
-        let name = change
-            .broker_name()
-            .filter(|_| scope == Scope::Broker)
-            .unwrap_or(name);
+        let name = match change.broker_name() {
+            Some(broker_name) if scope == Scope::Broker => broker_name,
+            _ => name,
+        };
         let command = text_if(
             scope == Scope::Feature,
             "# kafka-features upgrade --feature ",
@@ -321,7 +330,7 @@ mod tests {
     fn a_feature_level_is_not_written_as_a_property() {
         let changes = [Change::AcksAll, Change::EligibleLeaderReplicas];
         let text = properties(&changes, &Overrides::default());
-        let settings = Vec::from_iter(text.lines().filter(|it| !it.starts_with('#')));
+        let settings = Vec::from_iter(text.lines().filter(|line| !line.starts_with('#')));
         assert_eq!(settings, ["acks=all"]);
         assert!(text.contains("--feature eligible.leader.replicas.version=1"));
     }

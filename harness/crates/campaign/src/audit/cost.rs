@@ -2,36 +2,36 @@
 
 use serde::Serialize;
 
-use super::trial::Measurements;
+use crate::driver::record::Measurements;
 
-/// The number of trials, both without and with a change, that a cost needs.
-pub const TRIALS_MIN: usize = 3;
-/// Few trials can agree closely by chance, so the noise is at least this share of a value.
+/// The number of runs, both without and with a change, that a cost needs.
+pub(crate) const RUNS_MIN: usize = 3;
+/// Few runs can agree closely by chance, so the noise is at least this share of a value.
 const NOISE_SHARE_MIN: f64 = 0.2;
 
 type Measure = (&'static str, fn(&Measurements) -> Option<f64>);
 
 const MEASURES: [Measure; 3] = [
-    ("median latency", |it| it.totals.latency_ms.p50),
-    ("p99 latency", |it| it.totals.latency_ms.p99),
-    ("producer downtime in a broker crash", |it| {
-        Some(it.totals.unavailable_ms? as f64)
+    ("median latency", |run| run.totals.latency_ms.p50),
+    ("p99 latency", |run| run.totals.latency_ms.p99),
+    ("producer downtime in a broker crash", |run| {
+        Some(run.totals.unavailable_ms? as f64)
     }),
 ];
 
 /// A measure that a change made worse, with its lowest and highest value on each side.
 #[derive(Debug, PartialEq, Serialize)]
-pub struct Cost {
+pub(crate) struct Cost {
     pub measure: &'static str,
     pub before_ms: [f64; 2],
     pub after_ms: [f64; 2],
 }
 
 /// Returns the measures whose two ranges are further apart than either is wide, or `None` if nothing
-/// was measured. Further trials can only remove costs.
-pub fn above_noise(before: &[&Measurements], after: &[&Measurements]) -> Option<Vec<Cost>> {
+/// was measured. Further runs can only remove costs.
+pub(crate) fn above_noise(before: &[&Measurements], after: &[&Measurements]) -> Option<Vec<Cost>> {
     let compare = |(measure, get): Measure| {
-        let range_of = |runs: &[&Measurements]| range(runs.iter().map(|it| get(it)));
+        let range_of = |runs: &[&Measurements]| range(runs.iter().map(|run| get(run)));
         Some(Cost {
             measure,
             before_ms: range_of(before)?,
@@ -39,19 +39,19 @@ pub fn above_noise(before: &[&Measurements], after: &[&Measurements]) -> Option<
         })
     };
     let compared = Vec::from_iter(MEASURES.into_iter().filter_map(compare));
-    let is_cost = |it: &Cost| exceeds_noise(it.before_ms, it.after_ms);
+    let is_cost = |cost: &Cost| exceeds_noise(cost.before_ms, cost.after_ms);
     (!compared.is_empty()).then(|| compared.into_iter().filter(is_cost).collect())
 }
 
 /// Returns the lowest and the highest value, or `None` if there is none or one was not measured.
-pub fn range(values: impl Iterator<Item = Option<f64>>) -> Option<[f64; 2]> {
+pub(crate) fn range(values: impl Iterator<Item = Option<f64>>) -> Option<[f64; 2]> {
     let mut values: Vec<f64> = values.collect::<Option<_>>()?;
     values.sort_by(f64::total_cmp);
     Some([*values.first()?, *values.last()?])
 }
 
 /// Returns whether the second range is above the first by more than the noise.
-pub fn exceeds_noise([low, high]: [f64; 2], [after_low, after_high]: [f64; 2]) -> bool {
+pub(crate) fn exceeds_noise([low, high]: [f64; 2], [after_low, after_high]: [f64; 2]) -> bool {
     let noise = (high - low).max(after_high - after_low);
     after_low - high > noise.max(high * NOISE_SHARE_MIN)
 }

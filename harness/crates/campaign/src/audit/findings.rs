@@ -6,34 +6,34 @@ use plimsoll_checkers::Validity;
 use plimsoll_checkers::diagnosis::{Diagnosed, Diagnosis};
 use serde::Serialize;
 
-use super::trial::TrialRecord;
+use super::run_key::AuditRecord;
 
 /// Stands for the runs without faults among the incidents of a finding.
-pub const NO_FAULT: &str = "no fault";
+pub(crate) const NO_FAULT: &str = "no fault";
 
-/// One bug, and the trials that showed it.
+/// One bug, and the runs that showed it.
 #[derive(Debug, Serialize)]
-pub struct Finding {
-    /// The evidence of the trial in which most inputs had this diagnosis.
+pub(crate) struct Finding {
+    /// The evidence of the run in which most inputs had this diagnosis.
     pub example: Diagnosed,
     /// The other diagnoses that the same bug got.
     pub related: Vec<Diagnosis>,
     /// The incidents, in the order of the audit.
     pub incidents: Vec<String>,
-    /// The affected inputs of all those trials.
+    /// The affected inputs of all those runs.
     pub inputs: u64,
-    /// The trials of those incidents that showed it.
-    pub trials_with: usize,
+    /// The runs of those incidents that showed it.
+    pub runs_with: usize,
     /// Those that met their fault with work in flight, had a verdict, and did not show it.
-    pub trials_without: usize,
-    /// The report of the example's trial, relative to the audit's directory.
+    pub runs_without: usize,
+    /// The report of the example's run, relative to the audit's directory.
     pub evidence: Option<String>,
 }
 
 impl Finding {
     /// Returns whether the application has this bug even without faults.
-    pub fn needs_no_fault(&self) -> bool {
-        self.incidents.iter().any(|it| it == NO_FAULT)
+    pub(crate) fn needs_no_fault(&self) -> bool {
+        self.incidents.iter().any(|incident| incident == NO_FAULT)
     }
 
     fn includes(&self, found: &Diagnosed) -> bool {
@@ -43,15 +43,20 @@ impl Finding {
             && (!new.is_unknown() || self.example.anomaly == found.anomaly)
     }
 
-    fn count(&mut self, record: &TrialRecord) {
-        let is_own = self.incidents.contains(&record.trial.incident);
-        let Some(run) = record.measurements().filter(|_| is_own) else {
+    fn count(&mut self, record: &AuditRecord) {
+        if !self.incidents.contains(&record.key.incident) {
+            return;
+        }
+        let Some(run) = record.measurements() else {
             return;
         };
         if run.detail.diagnoses.iter().any(|it| self.includes(it)) {
-            self.trials_with += 1;
-        } else if run.valid != Validity::Unknown && run.detail.missed_count.is_none() {
-            self.trials_without += 1;
+            self.runs_with += 1;
+        } else if run.valid != Validity::Unknown
+            && run.not_tested.is_none()
+            && run.detail.missed_count.is_none()
+        {
+            self.runs_without += 1;
         }
     }
 
@@ -60,18 +65,17 @@ impl Finding {
         // A loss without faults is the simplest example.
         let is_larger = found.inputs > self.example.inputs && !self.needs_no_fault();
         let is_better = new.explains(own) && (is_larger || !own.explains(new));
-        let other = match is_better {
-            true => {
-                self.evidence = evidence;
-                std::mem::replace(&mut self.example, found.clone()).diagnosis
-            }
-            false => found.diagnosis,
+        let other = if is_better {
+            self.evidence = evidence;
+            std::mem::replace(&mut self.example, found.clone()).diagnosis
+        } else {
+            found.diagnosis
         };
         if !self.related.contains(&other) {
             self.related.push(other);
         }
         self.related.retain(|it| *it != self.example.diagnosis);
-        if !self.incidents.iter().any(|it| it == incident) {
+        if !self.incidents.iter().any(|name| name == incident) {
             self.incidents.push(incident.to_owned());
         }
         self.inputs += found.inputs;
@@ -79,9 +83,9 @@ impl Finding {
 }
 
 /// Returns the findings: any without faults, then those with a diagnosis, by the number of their incidents.
-pub fn group<'a>(
+pub(crate) fn group<'a>(
     without_faults: &[Diagnosed],
-    records: impl Iterator<Item = &'a TrialRecord> + Clone,
+    records: impl Iterator<Item = &'a AuditRecord> + Clone,
 ) -> Vec<Finding> {
     let mut findings: Vec<Finding> = Vec::new();
     let mut add = |incident: &str, found: &Diagnosed, evidence: Option<String>| match findings
@@ -94,8 +98,8 @@ pub fn group<'a>(
             related: Vec::new(),
             incidents: vec![incident.to_owned()],
             inputs: found.inputs,
-            trials_with: 0,
-            trials_without: 0,
+            runs_with: 0,
+            runs_without: 0,
             evidence,
         }),
     };
@@ -108,7 +112,7 @@ pub fn group<'a>(
             .iter()
             .flat_map(|it| &it.detail.diagnoses)
         {
-            add(&record.trial.incident, found, record.report());
+            add(&record.key.incident, found, record.report());
         }
     }
     for record in records {

@@ -7,18 +7,19 @@ use plimsoll_report::index::Entry;
 use plimsoll_report::text::{join, text_if};
 use plimsoll_spec::options::{Key, Setting};
 
-use super::gate::Status;
 use super::manifest::AuditManifest;
 use super::stored::{JSON_FILE, StoredAudit};
-use crate::index::fields::{first_existing, outcome, read_json, settings, system_names};
+use super::summary::Status;
+use crate::driver::index_entry::{first_existing, outcome, settings, system_names};
+use crate::driver::read_json;
 
 impl StoredAudit {
     /// Names the failures, which a baseline can allow in a valid audit.
     fn summary(&self) -> String {
         let names = |status| {
             let incidents = self.incidents.iter();
-            let matching = incidents.filter(|it| it.summary.status == status);
-            Vec::from_iter(matching.map(|it| it.name.as_str()))
+            let matching = incidents.filter(|incident| incident.summary.status == status);
+            Vec::from_iter(matching.map(|incident| incident.name.as_str()))
         };
         let (survived, failed) = (names(Status::Survived).len(), names(Status::Failed));
         let all = self.incidents.len();
@@ -30,7 +31,9 @@ impl StoredAudit {
             text_if(inapplicable > 0, format!("{inapplicable} not applicable")),
             text_if(!failed.is_empty(), format!("failed {}", failed.join(", "))),
             text_if(
-                self.incidents.iter().any(|it| it.regression.is_some()),
+                self.incidents
+                    .iter()
+                    .any(|incident| incident.regression.is_some()),
                 "worse than its baseline".to_owned(),
             ),
         ];
@@ -38,18 +41,18 @@ impl StoredAudit {
     }
 }
 
-pub fn index_entry(dir: &Path, manifest: AuditManifest) -> anyhow::Result<Entry> {
+pub(crate) fn index_entry(dir: &Path, manifest: AuditManifest) -> anyhow::Result<Entry> {
     let (header, overrides) = (manifest.header, manifest.overrides);
     let audit = read_json::<StoredAudit>(&dir.join(JSON_FILE))?;
     let exit = audit
         .as_ref()
-        .map_or(Exit::Unknown, |it| Exit::from_validity(it.valid));
+        .map_or(Exit::Unknown, |audit| Exit::from_validity(audit.valid));
     Ok(Entry {
         link: first_existing(dir, &["audit.html", "audit-plan.json"]),
         outcome: outcome(exit, header.finished && audit.is_some()),
         system: system_names([overrides.get(Key::System).map(Setting::text)]),
         settings: settings(&overrides.with(Setting::Seed(manifest.seed))),
-        summary: audit.map(|it| it.summary()).unwrap_or_default(),
+        summary: audit.map(|audit| audit.summary()).unwrap_or_default(),
         started: header.started_utc,
         ..Entry::default()
     })

@@ -6,18 +6,18 @@ use plimsoll_checkers::history::pipeline::Reference;
 use plimsoll_clusters::capabilities;
 use plimsoll_spec::options::Options;
 
-use crate::engine::{default_jobs, millis};
+use crate::driver::{default_jobs, millis};
 
 /// The most incidents at once, however little CPU time they need.
 const JOBS_MAX: usize = 6;
 const SAMPLE_TIME: Duration = Duration::from_millis(300);
 
 /// Returns the number of runs that fit into the idle CPU time, if the runs share no state.
-pub fn for_audit(options: &Options, reference: Option<&Reference>) -> usize {
+pub(crate) fn for_audit(options: &Options, reference: Option<&Reference>) -> usize {
     let is_separate = options.is_self_contained() && !capabilities(options).is_discovered;
-    let reference = reference.filter(|it| is_separate && it.has_namespaces);
-    let run_percent = reference.and_then(|it| it.cpu_percent);
-    let jobs = run_percent.and_then(|it| Some(fitting(it, idle_percent()?)));
+    let reference = reference.filter(|reference| is_separate && reference.has_namespaces);
+    let run_percent = reference.and_then(|reference| reference.cpu_percent);
+    let jobs = run_percent.and_then(|percent| Some(fitting(percent, idle_percent()?)));
     jobs.unwrap_or(1)
 }
 

@@ -6,13 +6,16 @@ use plimsoll_checkers::Coverage;
 use plimsoll_report::document::{TestCase, TestResult, TestSuite};
 
 use super::findings::NO_FAULT;
-use super::gate::Status;
 use super::manifest::AuditManifest;
 use super::result::{AuditResult, IncidentResult};
+use super::summary::Status;
 
-pub fn suite(manifest: &AuditManifest, result: &AuditResult) -> TestSuite {
+pub(crate) fn suite(manifest: &AuditManifest, result: &AuditResult) -> TestSuite {
     let options = manifest.overrides.iter();
-    let cases = result.incidents.iter().map(|it| case(manifest, it));
+    let cases = result
+        .incidents
+        .iter()
+        .map(|incident| case(manifest, incident));
     let skipped = result.skipped.iter().map(|name| TestCase {
         class: "audit".to_owned(),
         name: (*name).to_owned(),
@@ -20,11 +23,14 @@ pub fn suite(manifest: &AuditManifest, result: &AuditResult) -> TestSuite {
         ..TestCase::default()
     });
     let mut cases = Vec::from_iter(cases.chain(skipped));
-    let without_faults = result.findings.iter().filter(|it| it.needs_no_fault());
-    cases.extend(without_faults.take(1).map(|it| TestCase {
+    let without_faults = result
+        .findings
+        .iter()
+        .filter(|finding| finding.needs_no_fault());
+    cases.extend(without_faults.take(1).map(|finding| TestCase {
         class: "audit".to_owned(),
         name: NO_FAULT.to_owned(),
-        result: TestResult::Failed(it.example.message.clone()),
+        result: TestResult::Failed(finding.example.message.clone()),
         ..TestCase::default()
     }));
     if result.count(Status::NotApplicable) == result.incidents.len() as u64 {
@@ -40,7 +46,7 @@ pub fn suite(manifest: &AuditManifest, result: &AuditResult) -> TestSuite {
         started_utc: Some(manifest.header.started_utc.clone()),
         duration: Some(Duration::from_millis(result.wall_ms)),
         properties: options
-            .map(|it| (it.key().name().to_owned(), it.text()))
+            .map(|setting| (setting.key().name().to_owned(), setting.text()))
             .collect(),
         cases,
         output: String::new(),
@@ -53,7 +59,9 @@ fn case(manifest: &AuditManifest, incident: &IncidentResult) -> TestCase {
     let result = match manifest.coverage(summary) {
         _ if incident.fails_audit => {
             let regression = incident.regression.as_ref();
-            TestResult::Failed(regression.map_or(explanation, |it| it.message.clone()))
+            TestResult::Failed(
+                regression.map_or(explanation, |regression| regression.message.clone()),
+            )
         }
         Coverage::Exercised if summary.status == Status::Survived => TestResult::Passed,
         Coverage::Exercised => {

@@ -1,6 +1,6 @@
-//! The stored form of an audit: `audit-plan.json`, `trials.jsonl` and the `runs` directory.
+//! The stored form of an audit: `audit-plan.json`, `runs.jsonl` and the `runs` directory.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use plimsoll_checkers::Coverage;
 use plimsoll_spec::options::Overrides;
@@ -8,29 +8,29 @@ use serde::{Deserialize, Serialize};
 
 use super::baseline::Baseline;
 use super::catalog;
-use super::gate::{Status, Summary, Thresholds};
-use super::trial::{Trial, TrialRecord};
-use crate::engine::{CampaignDir, Header, Identity, Manifest, Resumable};
+use super::run_key::{AuditRecord, RunKey};
+use super::summary::{RUNS_MISSING, Status, Summary};
+use super::thresholds::Thresholds;
+use crate::driver::{CampaignDir, Header, Identity, Manifest};
 
-pub type AuditDir = CampaignDir<AuditManifest>;
+pub(crate) type AuditDir = CampaignDir<AuditManifest>;
 
 /// The contents of `audit-plan.json`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct AuditManifest {
+pub(crate) struct AuditManifest {
     #[serde(flatten)]
     pub header: Header,
     /// The options that describe the setup.
     #[serde(rename = "options")]
     pub overrides: Overrides,
     /// Whether only the audit's defaults give the cluster sites, so that its report is not about them.
-    #[serde(default)]
     pub has_default_racks: bool,
     pub incidents: Vec<String>,
     /// Whether the user named the incidents, so that one that does not apply prevents a pass.
     pub are_required: bool,
-    /// The seed of each incident's first trial.
+    /// The seed of each incident's first run.
     pub seed: u64,
-    pub trials: usize,
+    pub runs: usize,
     pub thresholds: Thresholds,
     /// A copy, so that the audit can be resumed after the original is gone.
     pub baseline: Option<Baseline>,
@@ -42,53 +42,47 @@ pub struct AuditManifest {
 
 impl AuditManifest {
     /// Returns the default incidents that the user left out.
-    pub fn skipped(&self) -> Vec<&'static str> {
-        let mut names = catalog::defaults(&self.overrides.options());
-        names.retain(|name| !self.incidents.iter().any(|it| it == name));
+    pub(crate) fn skipped(&self) -> Vec<&'static str> {
+        let mut names = catalog::default_incidents(&self.overrides.options());
+        names.retain(|name| !self.incidents.iter().any(|incident| incident == name));
         names
     }
 
     /// Returns how the incident with this `summary` counts toward a pass.
-    pub fn coverage(&self, summary: &Summary) -> Coverage {
+    pub(crate) fn coverage(&self, summary: &Summary) -> Coverage {
         let missing = match summary.status {
             Status::NotApplicable if !self.are_required => return Coverage::NotApplicable,
             Status::NotApplicable | Status::Inconclusive => summary.explanation(),
-            // A baseline can accept the failure, but not what the other trials would have shown.
-            Status::Failed if summary.trials < self.trials => "not every trial has run".to_owned(),
+            // A baseline can accept the failure, but not what the other runs would have shown.
+            Status::Failed if summary.runs < self.runs => RUNS_MISSING.to_owned(),
             Status::Survived | Status::Failed => return Coverage::Exercised,
         };
         Coverage::Untested(missing.into())
     }
 
-    /// Returns whether `trial` was planned from the start, unlike a rerun.
-    pub fn plans(&self, trial: &Trial) -> bool {
-        trial.changes.is_empty()
-            && trial.number < self.trials
-            && self.incidents.contains(&trial.incident)
+    /// Returns whether `run` was planned from the start, unlike a rerun.
+    pub(crate) fn plans(&self, key: &RunKey) -> bool {
+        key.changes.is_empty() && key.number < self.runs && self.incidents.contains(&key.incident)
     }
 }
 
 impl Manifest for AuditManifest {
     const COMMAND: &str = "audit";
+    type Record = AuditRecord;
 
-    fn file(path: &Path) -> PathBuf {
-        path.join("audit-plan.json")
+    fn header(&self) -> &Header {
+        &self.header
     }
 
     fn header_mut(&mut self) -> &mut Header {
         &mut self.header
     }
 
+    fn run_dir(record: &mut AuditRecord) -> &mut Option<String> {
+        &mut record.run_dir
+    }
+
     fn identity(&self) -> Identity {
         vec![("set of options", self.overrides.flags())]
-    }
-}
-
-impl Resumable for AuditManifest {
-    const LOG: &str = "trials.jsonl";
-    type Record = TrialRecord;
-
-    fn run_dir(record: &mut TrialRecord) -> &mut Option<String> {
-        &mut record.run_dir
     }
 }

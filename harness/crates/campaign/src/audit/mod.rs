@@ -1,59 +1,72 @@
 //! Runs a catalog of incidents against one setup, and verifies a configuration change for each
 //! incident that it does not survive.
 //!
-//! `result::evaluate` derives the result, and the trials that it still lacks, from the
-//! run log alone. An audit runs those trials until none is missing, so resuming needs no other state.
+//! Data flows in one direction, and each stage imports only earlier ones:
+//!
+//! | Stage | Modules |
+//! |---|---|
+//! | The setup, its incidents and the changes that it can take | `setup`, `catalog`, `defaults`, `change` |
+//! | What one run shows | `placement`, `thresholds`, `not_tested`, `cost` |
+//! | What the runs of one incident show | `summary`, `baseline`, `findings` |
+//! | What may fix a failure, and whether it does | `recommendation`, `run_log`, `reruns` |
+//! | The result, and the runs that it still lacks | `evaluate`, `plan` |
+//! | What the user gets | `script`, `report`, `junit`, `output` |
+//!
+//! `evaluate` needs only the manifest and the run log. The driver executes the runs that it lacks until
+//! none is missing, so resuming needs no other state.
 
-mod application;
 mod baseline;
 pub(crate) mod catalog;
 mod change;
 pub(crate) mod cost;
-mod execute;
-pub(crate) mod executor;
+pub(crate) mod defaults;
+mod evaluate;
 mod findings;
-pub(crate) mod gate;
 mod index;
 mod jobs;
 mod junit;
-mod luck;
 mod manifest;
-mod mirror;
-
+mod not_tested;
 mod output;
-pub(crate) mod placement;
+mod placement;
+mod plan;
 mod progress;
-mod recipe;
-mod remedy;
+mod recommendation;
 pub(crate) mod report;
+mod reruns;
 mod result;
+mod run_key;
+mod run_log;
+mod script;
+mod setup;
 mod stored;
-pub(crate) mod subject;
+pub(crate) mod summary;
 #[cfg(test)]
 pub(crate) mod tests;
-pub(crate) mod trial;
+pub(crate) mod thresholds;
 
 use std::path::{Path, PathBuf};
-use std::sync::atomic::Ordering;
 
 use plimsoll_checkers::guarantees::Delivery;
 use plimsoll_clusters::random_seed;
 use plimsoll_engine::exit::Exit;
 use plimsoll_engine::usage::{UsageError, usage_error};
 use plimsoll_run::{read_reference, record_reference};
-use plimsoll_spec::options::{Format, Key, Overrides, shell_quote};
+use plimsoll_spec::options::{Format, Key, Overrides};
 
-pub use self::catalog::{all_incident_names, incident_names};
-use self::execute::AuditPlan;
-pub use self::gate::Thresholds;
+use self::catalog::Catalog;
+pub use self::catalog::{all_incident_names, default_max_lost, incident_names};
+use self::evaluate::evaluate;
 pub(crate) use self::index::index_entry;
 use self::manifest::AuditDir;
 pub(crate) use self::manifest::AuditManifest;
-pub(crate) use self::progress::progress;
-use self::recipe::{Recipe, SCRIPT_FILE};
-pub use self::subject::FAULT_OPTIONS;
-use crate::engine::{Header, Manifest, interrupt_flag};
-use crate::shard::Shard;
+use self::plan::AuditPlan;
+pub(crate) use self::progress::summarize_log;
+use self::script::{RecommendedScript, SCRIPT_FILE};
+pub use self::setup::FAULT_OPTIONS;
+pub use self::thresholds::Thresholds;
+use crate::driver::progress::Pace;
+use crate::driver::{Campaign, Header, Manifest, Shard};
 
 /// The parameters of a new audit.
 #[derive(Debug, Default)]
@@ -67,7 +80,7 @@ pub struct AuditOptions {
     /// The incidents to leave out.
     pub skip: Vec<String>,
     /// The number of runs per incident and configuration.
-    pub trials: usize,
+    pub runs: usize,
     /// The limits beyond which an incident fails.
     pub thresholds: Thresholds,
     /// An earlier audit. Only regressions from it fail this one.
@@ -101,7 +114,7 @@ pub fn run(options: AuditOptions, format: Format) -> anyhow::Result<Exit> {
             "an audit runs the application many times; add a --setup-command that empties its source and its sink"
         )
     );
-    let overrides = subject::with_audit_defaults(&options.overrides)?;
+    let overrides = defaults::with_audit_defaults(&options.overrides)?;
     let mut thresholds = options.thresholds;
     if given.expect == Delivery::AtMostOnce {
         thresholds.max_lost = u64::MAX;
@@ -114,7 +127,7 @@ pub fn run(options: AuditOptions, format: Format) -> anyhow::Result<Exit> {
         are_required: !options.incidents.is_empty(),
         seed: given.seed.unwrap_or_else(random_seed),
         overrides,
-        trials: options.trials,
+        runs: options.runs,
         thresholds,
         baseline: options
             .baseline
@@ -129,48 +142,36 @@ pub fn run(options: AuditOptions, format: Format) -> anyhow::Result<Exit> {
     complete(AuditDir::create(&path, manifest)?, format)
 }
 
-/// Continues the audit in `path`, and repeats the trials in which the harness failed.
+/// Continues the audit in `path`, and repeats the runs in which the harness failed.
 ///
 /// # Errors
 /// The same as [`run`].
 pub fn resume(path: &Path, format: Format) -> anyhow::Result<Exit> {
-    let dir = AuditDir::resume(path, |_| {})?;
-    dir.remove_unfinished_runs();
-    complete(dir, format)
+    complete(AuditDir::resume(path, |_| {})?, format)
 }
 
-fn complete(mut dir: AuditDir, format: Format) -> anyhow::Result<Exit> {
-    say!("audit: {}", dir.path().display());
-    let interrupted = interrupt_flag("audit")?;
-    let (mut setup, options) = (
-        dir.manifest.overrides.clone(),
-        dir.manifest.overrides.options(),
-    );
-    if application::is_subject(&options) && options.reference.is_none() {
-        setup = record_reference(&setup, &dir.path().join("reference"), &interrupted)?;
+fn complete(dir: AuditDir, format: Format) -> anyhow::Result<Exit> {
+    let mut campaign = Campaign::start(dir)?;
+    let (dir, interrupted) = (&campaign.dir, &campaign.interrupted);
+    let mut setup = dir.manifest.overrides.clone();
+    let options = setup.options();
+    if Catalog::of(&options).tests_application && options.reference.is_none() {
+        setup = record_reference(&setup, &dir.path().join("reference"), interrupted)?;
     }
     let reference = read_reference(&setup.options())?;
-    let jobs = jobs::for_audit(&options, reference.as_ref());
-    let plan = AuditPlan {
-        dir: &dir,
-        setup,
-        jobs,
-    };
-    let records = executor::execute(&plan, &dir, jobs, &interrupted)?;
-    let (mut result, _) = result::evaluate(&dir.manifest, &records);
-    result.add_application(reference.as_ref(), &records);
-    if let Some(recipe) = Recipe::of(&result, &dir.manifest.overrides)
-        && let Some(script) = recipe.script().filter(|_| result.is_complete)
+    let pace = Pace::unlimited(jobs::for_audit(&options, reference.as_ref()));
+    let records = campaign.execute(&AuditPlan { dir, setup }, pace)?;
+    let mut result = evaluate(&dir.manifest, reference.as_ref(), &records);
+    if result.is_complete
+        && let Some(script) = RecommendedScript::of(&result, &dir.manifest.overrides)
+        && let Some(text) = script.text()
     {
-        dir.write(SCRIPT_FILE, &script)?;
-        result.existing_cluster = Some(recipe::verify(&recipe, &dir, &interrupted));
-        result.is_complete = !interrupted.load(Ordering::Relaxed);
+        dir.write(SCRIPT_FILE, &text)?;
+        result.existing_cluster = Some(script::verify(&script, dir, interrupted));
+        result.is_complete = !campaign.is_interrupted();
     }
-    dir.finish(!result.is_complete)?;
-    output::publish(&dir, &result, reference.as_ref(), format)?;
-    if !result.is_complete {
-        let path = shell_quote(&dir.path().to_string_lossy());
-        say!("Resume:  plimsoll audit --resume {path}");
-    }
+    campaign.finish(result.is_complete)?;
+    output::publish(&campaign.dir, &result, reference.as_ref(), format)?;
+    campaign.print_resume_command();
     Ok(Exit::from_validity(result.valid))
 }

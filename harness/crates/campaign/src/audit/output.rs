@@ -5,20 +5,19 @@ use std::os::unix::fs::symlink;
 use std::path::Path;
 
 use plimsoll_checkers::history::pipeline::Reference;
-use plimsoll_report::escape::printable_json;
+
 use plimsoll_report::render;
 use plimsoll_spec::options::Format;
 use serde_json::json;
 
 use super::manifest::AuditDir;
-use super::report::{OVERRIDE_FILE, PROPERTIES_FILE, Report, publish_document};
+use super::report::{OVERRIDE_FILE, PROPERTIES_FILE, Report};
 use super::result::AuditResult;
-use super::stored::JSON_FILE;
-use super::{junit, subject};
-use crate::engine::print_json;
+use super::{junit, setup};
+use crate::driver;
 
 /// Writes the report files and prints the summary.
-pub fn publish(
+pub(crate) fn publish(
     dir: &AuditDir,
     result: &AuditResult,
     reference: Option<&Reference>,
@@ -31,19 +30,18 @@ pub fn publish(
         result,
         reference,
         options,
-        names_kafka_settings: subject::speaks_kafka(options),
+        names_kafka_settings: setup::speaks_kafka(options),
         dir: dir.path(),
     };
     let mut json = serde_json::to_value(result)?;
     json["plimsoll"] = json!(manifest.header.version);
     json["started_utc"] = json!(manifest.header.started_utc);
-    json["system"] = json!(result.setup.as_ref().map(|it| &it.system));
-    json["settings"] = json!(result.setup.as_ref().map(|it| &it.facts));
-    json["site_map"] = json!(result.setup.as_ref().map(|it| &it.site_map));
+    json["system"] = json!(result.setup.as_ref().map(|run| &run.system));
+    json["settings"] = json!(result.setup.as_ref().map(|run| &run.facts));
+    json["site_map"] = json!(result.setup.as_ref().map(|run| &run.site_map));
     json["notes"] = json!(manifest.notes);
     json["replay"] = json!(report.replay());
-    let json = format!("{json:#}");
-    dir.write(JSON_FILE, &(printable_json(&json) + "\n"))?;
+
     for (name, text) in [
         (OVERRIDE_FILE, report.compose_override()),
         (PROPERTIES_FILE, report.properties()),
@@ -55,8 +53,13 @@ pub fn publish(
         "junit.xml",
         &render::junit("plimsoll", &[junit::suite(manifest, result)])?,
     )?;
-    publish_document(dir, |medium| report.document(medium))?;
-    print_json(format, &json)
+    driver::publish(
+        dir.path(),
+        "audit",
+        &|medium| report.document(medium),
+        &json,
+        format,
+    )
 }
 
 /// Links each incident's name to its decisive run, because a terminal table has no room for paths.

@@ -3,18 +3,18 @@
 use plimsoll_checkers::Validity;
 use serde::Deserialize;
 
-use super::gate::Summary;
+use super::summary::Summary;
 
-pub const JSON_FILE: &str = "audit.json";
+pub(crate) const JSON_FILE: &str = "audit.json";
 
 #[derive(Deserialize)]
-pub struct StoredAudit {
+pub(crate) struct StoredAudit {
     pub incidents: Vec<StoredIncident>,
     pub valid: Validity,
 }
 
 #[derive(Deserialize)]
-pub struct StoredIncident {
+pub(crate) struct StoredIncident {
     pub name: String,
     #[serde(flatten)]
     pub summary: Summary,

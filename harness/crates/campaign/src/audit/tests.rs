@@ -1,4 +1,4 @@
-//! Audits of imaginary setups, whose trials are computed instead of run.
+//! Audits of imaginary setups, whose runs are computed instead of run.
 
 use std::collections::BTreeMap;
 
@@ -12,18 +12,21 @@ use plimsoll_run::ClusterFacts;
 use plimsoll_spec::options::{Key, Overrides};
 use plimsoll_spec::scenario::{INCIDENTS, MIRROR_INCIDENTS};
 
-use super::catalog;
+use super::catalog::{self, application, mirror};
 use super::change::{self, Change};
-use super::gate::{Status, Thresholds};
-use super::luck::require_acks_all;
+use super::defaults::with_audit_defaults;
+use super::evaluate::evaluate;
 use super::manifest::AuditManifest;
-use super::mirror;
-use super::progress;
+use super::not_tested::note_hidden_loss;
 use super::report::headline::limits_of_pass;
-use super::result::{AuditResult, Recommendation, evaluate};
-use super::subject;
-use super::trial::{Measurements, Outcome, Trial, TrialRecord};
-use crate::engine::Header;
+use super::result::{AuditResult, Recommendation};
+use super::run_key::{AuditRecord, RunKey};
+use super::setup::workload;
+use super::summary::Status;
+use super::thresholds::Thresholds;
+use crate::driver::Header;
+use crate::driver::progress::{self, Pace};
+use crate::driver::record::{Measurements, Outcome};
 
 fn overrides(line: &str) -> Overrides {
     line.parse().unwrap()
@@ -33,11 +36,11 @@ pub(super) fn manifest(incidents: &[&str]) -> AuditManifest {
     AuditManifest {
         header: Header::new(Default::default()),
         overrides: overrides("system=kafka"),
-        incidents: incidents.iter().map(|it| (*it).to_owned()).collect(),
+        incidents: incidents.iter().map(|name| (*name).to_owned()).collect(),
         has_default_racks: false,
         are_required: false,
         seed: 1,
-        trials: 1,
+        runs: 1,
         thresholds: Thresholds::default(),
         baseline: None,
         baseline_path: None,
@@ -47,11 +50,12 @@ pub(super) fn manifest(incidents: &[&str]) -> AuditManifest {
 }
 
 /// Returns a valid run on three brokers with Kafka's default `min.insync.replicas`.
-pub fn run(edit: impl FnOnce(&mut Measurements)) -> Outcome {
+pub(crate) fn run(edit: impl FnOnce(&mut Measurements)) -> Outcome {
     let mut run = Measurements {
         finding: None,
         valid: Validity::Valid,
         reason: None,
+        not_tested: None,
         violations: Vec::new(),
         totals: Totals {
             acked: Some(100),
@@ -88,31 +92,37 @@ pub fn run(edit: impl FnOnce(&mut Measurements)) -> Outcome {
 }
 
 fn losing(count: u64) -> Outcome {
-    run(|it| it.totals.lost_acked = Some(count))
+    run(|run| run.totals.lost_acked = Some(count))
 }
 
-pub(super) fn audit(manifest: &AuditManifest, outcome: impl Fn(&Trial) -> Outcome) -> AuditResult {
+pub(super) fn audit(manifest: &AuditManifest, outcome: impl Fn(&RunKey) -> Outcome) -> AuditResult {
     audit_with_progress(manifest, outcome).0
 }
 
 fn audit_with_progress(
     manifest: &AuditManifest,
-    outcome: impl Fn(&Trial) -> Outcome,
+    outcome: impl Fn(&RunKey) -> Outcome,
 ) -> (AuditResult, Vec<String>) {
     let (mut records, mut lines) = (Vec::new(), Vec::new());
     loop {
-        let (result, missing) = evaluate(manifest, &records);
-        let Some(trial) = missing.first().cloned() else {
+        let result = evaluate(manifest, None, &records);
+        let Some(key) = result.missing.first().cloned() else {
             return (result, lines);
         };
         assert!(records.len() < 100, "the audit does not end");
-        records.push(TrialRecord {
-            outcome: outcome(&trial),
-            trial,
+        records.push(AuditRecord {
+            outcome: outcome(&key),
+            key,
             run_dir: None,
             wall_ms: 0,
         });
-        lines.push(progress::line(manifest, &records, &missing, 1));
+        let missing = evaluate(manifest, None, &records).missing;
+        lines.push(progress::line(
+            manifest,
+            &records,
+            &missing,
+            Pace::unlimited(1),
+        ));
     }
 }
 
@@ -122,13 +132,13 @@ pub(super) fn recommendation(result: &AuditResult, index: usize) -> &Recommendat
 
 #[test]
 fn the_catalog_lists_every_incident_scenario() {
-    let others = catalog::all_incident_names().filter(|it| !mirror::OWN_INCIDENTS.contains(it));
-    let mut names = Vec::from_iter(others.map(catalog::scenario_name));
+    let others = catalog::all_incident_names().filter(|name| !mirror::OWN_INCIDENTS.contains(name));
+    let options = Overrides::default().options();
+    let mut names = Vec::from_iter(others.map(|name| catalog::scenario_name(name, &options)));
     let mut scenarios = Vec::from_iter(INCIDENTS.iter().map(|(name, _)| *name));
     names.sort();
     scenarios.sort_unstable();
     assert_eq!(names, scenarios);
-    let options = Overrides::default().options();
     assert!(catalog::all_incident_names().all(|name| !catalog::title(name, &options).is_empty()));
 }
 
@@ -139,7 +149,7 @@ fn an_application_without_commits_gets_a_crash_whatever_its_input_and_output() {
         ("app=x input-command=y output=z", "post-output-crash"),
         ("app=x output-command=y", "post-fetch-crash"),
     ] {
-        let incidents = catalog::defaults(&overrides(setup).options());
+        let incidents = catalog::default_incidents(&overrides(setup).options());
         assert!(incidents.contains(&crash), "{setup}: {incidents:?}");
     }
 }
@@ -156,27 +166,27 @@ fn an_incident_does_not_apply_if_the_reference_lacks_what_it_acts_on() {
     ] {
         let reference = format!(r#"{{"has_members":true,{observed}}}"#);
         std::fs::write(&file, reference).unwrap();
-        let incident = super::application::find(incident).unwrap();
+        let incident = application::find(incident).unwrap();
         let error = incident.adapt(setup.clone()).err();
-        let found = error.map(|it| it.is::<NotApplicable>());
+        let found = error.map(|error| error.is::<NotApplicable>());
         assert_eq!(found, (!applies).then_some(true), "{observed}");
     }
 }
 
 #[test]
-fn an_incident_without_a_conclusive_trial_never_counts_as_survived() {
+fn an_incident_without_a_conclusive_run_never_counts_as_survived() {
     let manifest = manifest(&["broker-crash", "long-pause"]);
     for (outcome, valid) in [
         (Outcome::Error("no Java".to_owned()), Validity::Unknown),
-        (run(|it| it.valid = Validity::Unknown), Validity::Unknown),
-        (run(|it| it.totals.faults = Some(0)), Validity::Unknown),
+        (run(|run| run.valid = Validity::Unknown), Validity::Unknown),
+        (run(|run| run.totals.faults = Some(0)), Validity::Unknown),
         (Outcome::Unsupported("no lab".to_owned()), Validity::Unknown),
         (
             Outcome::NotApplicable("no racks".to_owned()),
             Validity::Valid,
         ),
     ] {
-        let result = audit(&manifest, |trial| match trial.incident.as_str() {
+        let result = audit(&manifest, |key| match key.incident.as_str() {
             "long-pause" => outcome.clone(),
             _ => losing(0),
         });
@@ -189,7 +199,7 @@ fn an_incident_without_a_conclusive_trial_never_counts_as_survived() {
     }
     let nothing = audit(&manifest, |_| Outcome::NotApplicable(String::new()));
     assert_eq!(nothing.valid, Validity::Unknown);
-    assert_eq!(evaluate(&manifest, &[]).0.valid, Validity::Unknown);
+    assert_eq!(evaluate(&manifest, None, &[]).valid, Validity::Unknown);
 }
 
 #[test]
@@ -207,8 +217,8 @@ fn an_incident_that_cannot_be_injected_differs_from_one_that_cannot_happen() {
         ("system=kafka", "recreated-containers", false),
         ("system=kafka", "zombie", false),
     ] {
-        let test = subject::for_incident(&overrides(setup), incident, None);
-        let error = test.and_then(|it| resolve(&it)).unwrap_err();
+        let test = catalog::for_incident(&overrides(setup), incident, None);
+        let error = test.and_then(|test| resolve(&test)).unwrap_err();
         assert!(error.is::<Unsupported>(), "{setup}: {error}");
         assert_eq!(!error.is::<NotApplicable>(), applies, "{setup}: {error}");
     }
@@ -217,22 +227,26 @@ fn an_incident_that_cannot_be_injected_differs_from_one_that_cannot_happen() {
 #[test]
 fn an_incident_runs_without_an_optional_fault_that_cannot_be_injected() {
     let setup = overrides("system=compose:x.yml app-service=a");
-    let test = subject::for_incident(&setup, "rebalance", None).unwrap();
+    let test = catalog::for_incident(&setup, "rebalance", None).unwrap();
     let spec = resolve(&test).unwrap();
-    assert!(!spec.faults().any(|it| it.affects_requests()));
+    assert!(!spec.faults().any(|kind| kind.affects_requests()));
 }
 
 #[test]
-fn a_known_failure_does_not_stand_in_for_the_other_trials() {
+fn a_known_failure_does_not_stand_in_for_the_other_runs() {
     let mut manifest = AuditManifest {
         reruns: false,
-        trials: 2,
+        runs: 2,
         ..manifest(&["power-outage"])
     };
     let before = audit(&manifest, |_| losing(31)).incidents.into_iter();
-    manifest.baseline = Some(before.map(|it| (it.name, it.summary)).collect());
+    manifest.baseline = Some(
+        before
+            .map(|incident| (incident.name, incident.summary))
+            .collect(),
+    );
     assert_eq!(audit(&manifest, |_| losing(31)).valid, Validity::Valid);
-    let result = audit(&manifest, |trial| match trial.number {
+    let result = audit(&manifest, |key| match key.number {
         0 => losing(31),
         _ => Outcome::Error("no Java".to_owned()),
     });
@@ -240,17 +254,17 @@ fn a_known_failure_does_not_stand_in_for_the_other_trials() {
 }
 
 #[test]
-fn one_failed_trial_fails_the_incident_unless_the_threshold_allows_it() {
+fn one_failed_run_fails_the_incident_unless_the_threshold_allows_it() {
     let mut manifest = AuditManifest {
-        trials: 3,
+        runs: 3,
         reruns: false,
         ..manifest(&["power-outage"])
     };
-    let outcome = |trial: &Trial| losing(if trial.number == 1 { 5 } else { 0 });
+    let outcome = |key: &RunKey| losing(if key.number == 1 { 5 } else { 0 });
     let result = audit(&manifest, outcome);
     let summary = &result.incidents[0].summary;
     assert_eq!(
-        (result.valid, summary.failed_trials, summary.lost),
+        (result.valid, summary.failed_runs, summary.lost),
         (Validity::Invalid, 1, Some(5))
     );
     assert!(!recommendation(&result, 0).verified);
@@ -265,12 +279,16 @@ fn changes_are_added_only_until_the_incident_survives() {
     let manifest = manifest(&["lagging-followers"]);
     let needed = [Change::MinInsync(2), Change::EligibleLeaderReplicas];
     for count in [1, 2] {
-        let is_fixed = |trial: &Trial| needed[..count].iter().all(|it| trial.changes.contains(it));
-        let result = audit(&manifest, |trial| losing(u64::from(!is_fixed(trial))));
-        let advice = recommendation(&result, 0);
-        assert!(advice.verified && advice.costs == Some(Vec::new()));
+        let is_fixed = |key: &RunKey| {
+            needed[..count]
+                .iter()
+                .all(|change| key.changes.contains(change))
+        };
+        let result = audit(&manifest, |key| losing(u64::from(!is_fixed(key))));
+        let recommendation = recommendation(&result, 0);
+        assert!(recommendation.verified && recommendation.costs == Some(Vec::new()));
         assert_eq!(
-            (&advice.changes[..], advice.attempts.len()),
+            (&recommendation.changes[..], recommendation.attempts.len()),
             (&needed[..count], count)
         );
     }
@@ -279,10 +297,13 @@ fn changes_are_added_only_until_the_incident_survives() {
 #[test]
 fn a_change_whose_rerun_failed_or_was_inconclusive_is_not_verified() {
     let manifest = manifest(&["power-outage"]);
-    for rerun in [losing(3), run(|it| it.valid = Validity::Unknown)] {
-        let result = audit(&manifest, |trial| match trial.changes.is_empty() {
-            true => losing(9),
-            false => rerun.clone(),
+    for rerun in [losing(3), run(|run| run.valid = Validity::Unknown)] {
+        let result = audit(&manifest, |key| {
+            if key.changes.is_empty() {
+                losing(9)
+            } else {
+                rerun.clone()
+            }
         });
         assert!(!recommendation(&result, 0).verified && result.changes.is_empty());
     }
@@ -292,8 +313,8 @@ fn a_change_whose_rerun_failed_or_was_inconclusive_is_not_verified() {
 fn changes_that_work_alone_are_also_rerun_together() {
     let result = audit(
         &manifest(&["coordinator-loss", "lagging-followers"]),
-        |trial| match (trial.incident.as_str(), trial.changes.len()) {
-            ("coordinator-loss", 0 | 2) => run(|it| it.consumers_stalled_ms = Some(78_000)),
+        |key| match (key.incident.as_str(), key.changes.len()) {
+            ("coordinator-loss", 0 | 2) => run(|run| run.consumers_stalled_ms = Some(78_000)),
             ("lagging-followers", 0) => losing(7),
             _ => losing(0),
         },
@@ -306,7 +327,7 @@ fn changes_that_work_alone_are_also_rerun_together() {
         recommendation(&result, index)
             .with_all_changes
             .as_ref()
-            .map(|it| it.status)
+            .map(|summary| summary.status)
     };
     assert_eq!(
         [together(0), together(1)],
@@ -317,10 +338,10 @@ fn changes_that_work_alone_are_also_rerun_together() {
 
 #[test]
 fn a_change_with_a_price_is_verified_but_not_recommended() {
-    let result = audit(&manifest(&["lagging-followers", "power-outage"]), |trial| {
-        let is_fixed = match trial.incident.as_str() {
-            "lagging-followers" => trial.changes.contains(&Change::MinInsync(2)),
-            "power-outage" => trial.changes.contains(&Change::SyncBatches),
+    let result = audit(&manifest(&["lagging-followers", "power-outage"]), |key| {
+        let is_fixed = match key.incident.as_str() {
+            "lagging-followers" => key.changes.contains(&Change::MinInsync(2)),
+            "power-outage" => key.changes.contains(&Change::SyncBatches),
             _ => true,
         };
         losing(u64::from(!is_fixed))
@@ -331,7 +352,7 @@ fn a_change_with_a_price_is_verified_but_not_recommended() {
 }
 
 #[test]
-fn a_cost_must_exceed_the_noise_of_repeated_trials() {
+fn a_cost_must_exceed_the_noise_of_repeated_runs() {
     let manifest = manifest(&["broker-crash", "power-outage"]);
     for (before, after, is_cost) in [
         ([34.0, 34.0, 34.0], [11.0, 11.0, 11.0], false),
@@ -340,17 +361,17 @@ fn a_cost_must_exceed_the_noise_of_repeated_trials() {
         ([10.0, 10.0, 10.0], [11.0, 11.0, 11.0], false),
         ([10.0, 11.0, 12.0], [30.0, 34.0, 32.0], true),
     ] {
-        let result = audit(&manifest, |trial| {
-            let is_changed = !trial.changes.is_empty();
+        let result = audit(&manifest, |key| {
+            let is_changed = !key.changes.is_empty();
             let latencies = if is_changed { after } else { before };
-            match trial.incident.as_str() {
+            match key.incident.as_str() {
                 "power-outage" => losing(u64::from(!is_changed)),
-                _ => run(|it| it.totals.latency_ms.p99 = Some(latencies[trial.number])),
+                _ => run(|run| run.totals.latency_ms.p99 = Some(latencies[key.number])),
             }
         });
         let costs = recommendation(&result, 1).costs.as_ref().unwrap();
         assert_eq!(costs.len(), usize::from(is_cost), "{before:?} {after:?}");
-        assert_eq!(result.incidents[0].summary.trials, 1);
+        assert_eq!(result.incidents[0].summary.runs, 1);
     }
 }
 
@@ -358,12 +379,12 @@ fn a_cost_must_exceed_the_noise_of_repeated_trials() {
 fn weak_broker_settings_are_found_without_a_failed_incident() {
     let mut manifest = manifest(&["long-pause"]);
     let with = |replicas, min_insync| {
-        move |_: &Trial| {
-            run(|it| {
-                it.facts.default_replication_factor = Some(replicas);
-                it.facts.offsets_replication_factor = Some(3);
-                it.facts.transaction_replication_factor = Some(replicas);
-                it.facts.transaction_min_insync = Some(min_insync);
+        move |_: &RunKey| {
+            run(|run| {
+                run.facts.default_replication_factor = Some(replicas);
+                run.facts.offsets_replication_factor = Some(3);
+                run.facts.transaction_replication_factor = Some(replicas);
+                run.facts.transaction_min_insync = Some(min_insync);
             })
         }
     };
@@ -384,12 +405,12 @@ fn weak_broker_settings_are_found_without_a_failed_incident() {
 
 #[test]
 fn reruns_do_not_change_the_progress_total() {
-    let (_, lines) = audit_with_progress(&manifest(&["long-pause", "power-outage"]), |trial| {
+    let (_, lines) = audit_with_progress(&manifest(&["long-pause", "power-outage"]), |key| {
         losing(u64::from(
-            trial.incident == "power-outage" && trial.changes.is_empty(),
+            key.incident == "power-outage" && key.changes.is_empty(),
         ))
     });
-    let counters = Vec::from_iter(lines.iter().filter_map(|it| it.split(']').next()));
+    let counters = Vec::from_iter(lines.iter().filter_map(|line| line.split(']').next()));
     assert_eq!(
         counters,
         ["[1/2", "[2/2", "[rerun 1", "[rerun 2", "[rerun 3"]
@@ -404,7 +425,7 @@ fn exactly_the_incidents_with_a_power_fault_keep_its_options() {
         ("power-loss", true),
         ("full-disk", false),
     ] {
-        let test = subject::for_incident(&setup, incident, None).unwrap();
+        let test = catalog::for_incident(&setup, incident, None).unwrap();
         assert_eq!(test.contains(Key::TornWrites), keeps, "{incident}");
     }
 }
@@ -416,8 +437,8 @@ fn only_a_regression_from_the_baseline_fails_an_audit() {
         ..manifest(&["long-pause", "power-outage"])
     };
     let with = |pause: Outcome, outage: Outcome| {
-        move |trial: &Trial| {
-            if trial.incident == "long-pause" {
+        move |key: &RunKey| {
+            if key.incident == "long-pause" {
                 pause.clone()
             } else {
                 outage.clone()
@@ -427,23 +448,27 @@ fn only_a_regression_from_the_baseline_fails_an_audit() {
     let before = audit(&manifest, with(losing(0), losing(50)))
         .incidents
         .into_iter();
-    manifest.baseline = Some(before.map(|it| (it.name, it.summary)).collect());
+    manifest.baseline = Some(
+        before
+            .map(|incident| (incident.name, incident.summary))
+            .collect(),
+    );
     for (pause, outage, valid) in [
         (losing(0), losing(80), Validity::Valid),
         (losing(0), losing(201), Validity::Invalid),
         (losing(1), losing(50), Validity::Invalid),
         (
             losing(0),
-            run(|it| it.valid = Validity::Invalid),
+            run(|run| run.valid = Validity::Invalid),
             Validity::Invalid,
         ),
         (
-            run(|it| it.totals.unavailable_ms = Some(12_000)),
+            run(|run| run.totals.unavailable_ms = Some(12_000)),
             losing(0),
             Validity::Valid,
         ),
         (
-            run(|it| it.totals.unavailable_ms = Some(30_000)),
+            run(|run| run.totals.unavailable_ms = Some(30_000)),
             losing(0),
             Validity::Invalid,
         ),
@@ -505,10 +530,10 @@ fn a_compose_override_has_only_the_settings_that_come_from_the_file() {
 
 #[test]
 fn a_change_that_breaks_a_broker_crash_is_not_recommended() {
-    let result = audit(&manifest(&["lagging-followers"]), |trial| {
-        match (trial.incident.as_str(), trial.changes.len()) {
+    let result = audit(&manifest(&["lagging-followers"]), |key| {
+        match (key.incident.as_str(), key.changes.len()) {
             ("lagging-followers", 0) => losing(7),
-            ("broker-crash", 1) => run(|it| it.writes_stalled_ms = Some(78_000)),
+            ("broker-crash", 1) => run(|run| run.writes_stalled_ms = Some(78_000)),
             _ => losing(0),
         }
     });
@@ -520,7 +545,7 @@ fn a_downtime_limit_is_not_met_by_consumers_that_were_not_measured() {
     let mut manifest = manifest(&["broker-crash"]);
     manifest.thresholds.max_downtime_ms = Some(10_000);
     assert_eq!(audit(&manifest, |_| losing(0)).valid, Validity::Valid);
-    let unmeasured = |_: &Trial| run(|it| it.totals.reads_unavailable_ms = None);
+    let unmeasured = |_: &RunKey| run(|run| run.totals.reads_unavailable_ms = None);
     assert_eq!(audit(&manifest, unmeasured).valid, Validity::Unknown);
 }
 
@@ -531,7 +556,11 @@ fn a_baseline_does_not_excuse_a_threshold_that_it_would_have_met() {
         ..manifest(&["power-outage"])
     };
     let before = audit(&manifest, |_| losing(31)).incidents.into_iter();
-    manifest.baseline = Some(before.map(|it| (it.name, it.summary)).collect());
+    manifest.baseline = Some(
+        before
+            .map(|incident| (incident.name, incident.summary))
+            .collect(),
+    );
     manifest.thresholds.max_lost = 50;
     assert_eq!(audit(&manifest, |_| losing(74)).valid, Validity::Invalid);
 }
@@ -544,9 +573,12 @@ fn a_crash_that_missed_is_repeated_and_never_counts_as_survived() {
         (4, 1, Status::Failed),
         (5, 0, Status::Inconclusive),
     ] {
-        let result = audit(&manifest, |trial| match trial.number < misses {
-            true => run(|it| it.detail.missed_count = Some(1)),
-            false => losing(lost),
+        let result = audit(&manifest, |key| {
+            if key.number < misses {
+                run(|run| run.detail.missed_count = Some(1))
+            } else {
+                losing(lost)
+            }
         });
         assert_eq!(result.incidents[0].summary.status, status, "{misses}");
     }
@@ -559,10 +591,11 @@ fn a_failover_is_survived_only_with_acks_all_or_without_followers() {
         (Some(1), 1, Validity::Valid),
         (None, 3, Validity::Valid),
     ] {
-        let result = audit(&manifest(&["failover"]), |trial| {
-            run(|it| {
-                (it.detail.output_acks, it.facts.replication_factor) = (acks, replicas);
-                require_acks_all(&trial.incident, it);
+        let result = audit(&manifest(&["failover"]), |key| {
+            run(|run| {
+                (run.detail.output_acks, run.facts.replication_factor) = (acks, replicas);
+                note_hidden_loss(&overrides("app=x"), &key.incident, run);
+                assert_eq!(run.valid, Validity::Valid, "the verdict stays");
             })
         });
         assert_eq!(result.valid, valid, "{acks:?} {replicas}");
@@ -589,9 +622,9 @@ fn an_audit_of_registers_can_fail_but_not_pass() {
         let mut manifest = manifest(&["long-pause"]);
         (manifest.overrides, manifest.reruns) = (overrides(options), false);
         let result = audit(&manifest, |_| {
-            run(|it| {
-                it.totals.lost_acked = Some(lost);
-                super::luck::require_visible_loss(&manifest.overrides, it);
+            run(|run| {
+                run.totals.lost_acked = Some(lost);
+                note_hidden_loss(&manifest.overrides, "long-pause", run);
             })
         });
         assert_eq!(result.valid, valid, "{options}, {lost} lost");
@@ -605,8 +638,8 @@ fn a_key_value_store_is_audited_with_a_set_unless_a_workload_is_named() {
         ("system=redis workload=register", "register"),
         ("system=kafka", "log"),
     ] {
-        let setup = subject::with_audit_defaults(&overrides(options)).unwrap();
-        assert_eq!(subject::workload(&setup).unwrap().name(), expected);
+        let setup = with_audit_defaults(&overrides(options)).unwrap();
+        assert_eq!(workload(&setup).unwrap().name(), expected);
     }
 }
 
@@ -638,15 +671,15 @@ fn one_bug_is_one_finding_whichever_incidents_showed_it() {
         ("stalled-output", CommittedBeforeAck, 2),
         ("shutdown", CommittedBeforeWork, 40),
     ];
-    let records = records.map(|(incident, diagnosis, inputs)| TrialRecord {
-        trial: Trial {
+    let records = records.map(|(incident, diagnosis, inputs)| AuditRecord {
+        key: RunKey {
             incident: incident.to_owned(),
             changes: Vec::new(),
             number: 0,
         },
         run_dir: Some(incident.to_owned()),
         wall_ms: 0,
-        outcome: run(|it| it.detail.diagnoses = vec![diagnosed(diagnosis, inputs)]),
+        outcome: run(|run| run.detail.diagnoses = vec![diagnosed(diagnosis, inputs)]),
     });
     let [first, second] = &super::findings::group(&[], records.iter())[..] else {
         panic!("expected two findings");
@@ -661,17 +694,17 @@ fn one_bug_is_one_finding_whichever_incidents_showed_it() {
 }
 
 #[test]
-fn a_finding_counts_the_trials_of_its_incident_that_failed_in_another_way() {
+fn a_finding_counts_the_runs_of_its_incident_that_failed_in_another_way() {
     use Diagnosis::{IgnoredDeliveryError, Stalled};
-    let diagnosed = |diagnosis| run(|it| it.detail.diagnoses = vec![diagnosed(diagnosis, 1)]);
-    let trials = [
+    let diagnosed = |diagnosis| run(|run| run.detail.diagnoses = vec![diagnosed(diagnosis, 1)]);
+    let runs = [
         ("rejected-output", diagnosed(Stalled)),
         ("rejected-output", diagnosed(IgnoredDeliveryError)),
         ("zombie", diagnosed(Stalled)),
-        ("zombie", run(|it| it.valid = Validity::Unknown)),
+        ("zombie", run(|run| run.valid = Validity::Unknown)),
     ];
-    let records = trials.map(|(incident, outcome)| TrialRecord {
-        trial: Trial {
+    let records = runs.map(|(incident, outcome)| AuditRecord {
+        key: RunKey {
             incident: incident.to_owned(),
             changes: Vec::new(),
             number: 0,
@@ -683,7 +716,7 @@ fn a_finding_counts_the_trials_of_its_incident_that_failed_in_another_way() {
     let findings = super::findings::group(&[], records.iter());
     let counts = findings
         .iter()
-        .map(|it| (it.trials_with, it.trials_without));
+        .map(|finding| (finding.runs_with, finding.runs_without));
     assert_eq!(Vec::from_iter(counts), [(2, 1), (1, 1)]);
 }
 
@@ -694,12 +727,21 @@ fn a_loss_without_faults_fails_an_audit_whose_incidents_were_all_survived() {
         (vec![diagnosed(Diagnosis::Dropped, 5)], Validity::Invalid),
         (Vec::new(), Validity::Valid),
     ] {
-        let mut result = audit(&manifest, |_| losing(0));
+        let record = AuditRecord {
+            key: RunKey {
+                incident: "shutdown".to_owned(),
+                changes: Vec::new(),
+                number: 0,
+            },
+            run_dir: None,
+            wall_ms: 0,
+            outcome: losing(0),
+        };
         let reference = Reference {
             losses,
             ..Reference::default()
         };
-        result.add_application(Some(&reference), &[]);
+        let result = evaluate(&manifest, Some(&reference), &[record]);
         assert_eq!(
             (result.valid, result.findings.len()),
             (valid, reference.losses.len())
@@ -716,9 +758,9 @@ fn the_defaults_leave_out_the_incidents_of_other_kinds_of_cluster() {
         ("racks=3 workload=set", false, false),
         ("system=compose:x.yml", true, true),
     ] {
-        let incidents = catalog::defaults(&overrides(setup).options());
+        let incidents = catalog::default_incidents(&overrides(setup).options());
         let found = ["link-cut", "site-destroyed", "recreated-containers"]
-            .map(|it| incidents.contains(&it));
+            .map(|name| incidents.contains(&name));
         assert_eq!(found, [has_sites, has_sites, has_containers], "{setup}");
     }
 }
@@ -726,7 +768,7 @@ fn the_defaults_leave_out_the_incidents_of_other_kinds_of_cluster() {
 #[test]
 fn a_cluster_that_turns_out_to_have_no_sites_gets_one_row_for_them() {
     let mut manifest = manifest(&["broker-crash", "rack-outage", "link-cut", "site-destroyed"]);
-    let outcome = |trial: &Trial| match trial.incident.as_str() {
+    let outcome = |key: &RunKey| match key.incident.as_str() {
         "broker-crash" => losing(0),
         _ => Outcome::NotApplicable(String::new()),
     };
@@ -739,10 +781,10 @@ fn a_cluster_that_turns_out_to_have_no_sites_gets_one_row_for_them() {
 fn writes_may_stop_until_a_destroyed_site_is_replaced_but_none_may_be_lost() {
     for (lost, status) in [(0, Status::Survived), (5, Status::Failed)] {
         let result = audit(&manifest(&["site-destroyed"]), |_| {
-            run(|it| {
-                (it.facts.site_count, it.totals.lost_acked) = (2, Some(lost));
-                it.writes_stalled_ms = Some(10_000);
-                it.detail.sites.destroyed_sites = vec![LostSite {
+            run(|run| {
+                (run.facts.site_count, run.totals.lost_acked) = (2, Some(lost));
+                run.writes_stalled_ms = Some(10_000);
+                run.detail.sites.destroyed_sites = vec![LostSite {
                     site: "west".to_owned(),
                     writes: None,
                 }];
@@ -753,18 +795,18 @@ fn writes_may_stop_until_a_destroyed_site_is_replaced_but_none_may_be_lost() {
 }
 
 #[test]
-fn the_advice_for_recreated_containers_names_the_directory_without_a_volume() {
+fn the_recommendation_for_recreated_containers_names_the_directory_without_a_volume() {
     let result = audit(&manifest(&["recreated-containers"]), |_| {
-        run(|it| {
-            it.totals.lost_acked = Some(100);
-            it.facts.volatile_dirs = [("quorum".to_owned(), vec!["/tmp/kraft".to_owned()])].into();
+        run(|run| {
+            run.totals.lost_acked = Some(100);
+            run.facts.volatile_dirs = [("quorum".to_owned(), vec!["/tmp/kraft".to_owned()])].into();
         })
     });
-    let advice = recommendation(&result, 0);
-    assert!(advice.attempts.is_empty());
+    let recommendation = recommendation(&result, 0);
+    assert!(recommendation.attempts.is_empty());
     assert!(
-        advice
-            .advice
+        recommendation
+            .text
             .as_ref()
             .unwrap()
             .contains("/tmp/kraft of quorum")
@@ -775,16 +817,16 @@ const MIRROR: &str = "system=compose:two.yml workload=mirror app-service=copier"
 
 #[test]
 fn a_mirror_has_incidents_and_scenarios_of_its_own() {
-    let setup = subject::with_audit_defaults(&overrides(MIRROR)).unwrap();
+    let setup = with_audit_defaults(&overrides(MIRROR)).unwrap();
     let incidents = catalog::select(&[], &[], &setup.options()).unwrap();
     assert_eq!(incidents.len(), MIRROR_INCIDENTS.len());
     for (incident, (scenario, _)) in incidents.iter().zip(MIRROR_INCIDENTS) {
-        let test = subject::for_incident(&setup, incident, None).unwrap();
+        let test = catalog::for_incident(&setup, incident, None).unwrap();
         assert_eq!(test.get(Key::Scenario).unwrap().text(), *scenario);
         resolve(&test).unwrap();
     }
     for (setup, incident) in [(MIRROR, "broker-crash"), ("system=kafka", "retention-gap")] {
-        let error = subject::for_incident(&overrides(setup), incident, None).unwrap_err();
+        let error = catalog::for_incident(&overrides(setup), incident, None).unwrap_err();
         assert!(error.is::<NotApplicable>(), "{incident}");
     }
 }
@@ -793,32 +835,37 @@ fn a_mirror_has_incidents_and_scenarios_of_its_own() {
 fn max_lost_bounds_the_tail_of_a_mirror_but_not_a_gap_and_nothing_is_rerun() {
     let mut manifest = manifest(&["site-destroyed", "retention-gap"]);
     manifest.overrides = overrides(MIRROR);
-    let outcome = |trial: &Trial| {
-        assert!(trial.changes.is_empty());
-        let gap = (trial.incident == "retention-gap").then_some(GapFigures {
+    let outcome = |key: &RunKey| {
+        assert!(key.changes.is_empty());
+        let gap = (key.incident == "retention-gap").then_some(GapFigures {
             deleted: 40,
             skipped: 0,
             has_stale_position: false,
             alarm: Alarm::Exited,
         });
-        run(|it| {
-            it.totals.lost_acked = Some(40);
-            it.detail.mirror = Some(MirrorFigures {
+        run(|run| {
+            run.totals.lost_acked = Some(40);
+            run.detail.mirror = Some(MirrorFigures {
                 gap,
                 ..MirrorFigures::default()
             });
         })
     };
     let result = audit(&manifest, outcome);
-    let statuses = Vec::from_iter(result.incidents.iter().map(|it| it.summary.status));
+    let statuses = Vec::from_iter(
+        result
+            .incidents
+            .iter()
+            .map(|incident| incident.summary.status),
+    );
     assert_eq!(statuses, [Status::Failed, Status::Survived]);
-    assert!(result.changes.is_empty() && recommendation(&result, 0).advice.is_some());
+    assert!(result.changes.is_empty() && recommendation(&result, 0).text.is_some());
     manifest.thresholds.max_lost = 40;
     assert_eq!(audit(&manifest, outcome).valid, Validity::Valid);
 }
 
 #[test]
-fn the_advice_for_a_mirror_follows_what_it_did_and_not_the_incident() {
+fn the_recommendation_for_a_mirror_follows_what_it_did_and_not_the_incident() {
     let mut manifest = manifest(&["topic-recreated"]);
     manifest.overrides = overrides(MIRROR);
     for (skipped, has_stale_position, start) in [
@@ -827,11 +874,11 @@ fn the_advice_for_a_mirror_follows_what_it_did_and_not_the_incident() {
         // Neither a gap nor a lost tail explains these nine records.
         (0, false, "The incident's report has the affected records"),
     ] {
-        let outcome = |_: &Trial| {
-            run(|it| {
-                it.valid = Validity::Invalid;
-                it.totals.lost_acked = Some(49);
-                it.detail.mirror = Some(MirrorFigures {
+        let outcome = |_: &RunKey| {
+            run(|run| {
+                run.valid = Validity::Invalid;
+                run.totals.lost_acked = Some(49);
+                run.detail.mirror = Some(MirrorFigures {
                     gap: Some(GapFigures {
                         deleted: 40,
                         skipped,
@@ -843,7 +890,7 @@ fn the_advice_for_a_mirror_follows_what_it_did_and_not_the_incident() {
             })
         };
         let result = audit(&manifest, outcome);
-        let advice = recommendation(&result, 0).advice.clone().unwrap();
-        assert!(advice.starts_with(start), "{advice}");
+        let recommendation = recommendation(&result, 0).text.clone().unwrap();
+        assert!(recommendation.starts_with(start), "{recommendation}");
     }
 }

@@ -35,7 +35,7 @@ choice_enum! {
 
 impl CapClass {
     /// Classifies a scheme by its minority-side availability and its anomalies.
-    pub fn classify(figures: &Figures) -> CapClass {
+    pub(crate) fn classify(figures: &Figures) -> CapClass {
         let served = |share: fn(&SideAvailability) -> Share| minority_served(figures, share);
         let lost = figures.lost.is_some_and(|lost| lost > 0);
         let is_lossy = lost || figures.loss_permitted == Some(true);
@@ -69,7 +69,7 @@ fn minority_served(figures: &Figures, share: fn(&SideAvailability) -> Share) -> 
 }
 
 /// Describes how a scheme behaved during the partitions.
-pub fn describe(figures: &Figures) -> String {
+pub(crate) fn describe(figures: &Figures) -> String {
     let anomalies = anomalies(figures);
     let PartitionFigures {
         minority, majority, ..
@@ -154,7 +154,7 @@ fn anomalies(figures: &Figures) -> String {
 }
 
 /// Formats a fraction as a whole percentage.
-pub fn percent(share: f64) -> String {
+pub(crate) fn percent(share: f64) -> String {
     format!("{:.0} %", share * 100.0)
 }
 
@@ -163,7 +163,7 @@ pub(super) mod tests {
     use super::*;
 
     /// Returns a valid run in which the isolated leader had this availability.
-    pub fn figures(reads: f64, writes: f64) -> Figures {
+    pub(crate) fn figures(reads: f64, writes: f64) -> Figures {
         let side = |reads, writes| SideAvailability {
             reads: Some(reads),
             writes: Some(writes),

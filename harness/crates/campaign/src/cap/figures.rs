@@ -11,11 +11,11 @@ use plimsoll_report::ChangedTimers;
 use serde::{Deserialize, Serialize};
 
 /// A fraction from 0 to 1, or `None` if there were no requests.
-pub type Share = Option<f64>;
+pub(crate) type Share = Option<f64>;
 
 /// The availability of one side of a network partition.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize)]
-pub struct SideAvailability {
+pub(crate) struct SideAvailability {
     /// The fraction of time in which reads succeeded. Blocked clients send fewer requests, so this
     /// measures availability better than the fraction of operations does.
     pub reads: Share,
@@ -27,7 +27,7 @@ pub struct SideAvailability {
 
 /// The availability of both sides of one network partition.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize)]
-pub struct PartitionFigures {
+pub(crate) struct PartitionFigures {
     pub majority: SideAvailability,
     pub minority: SideAvailability,
     /// Whether it ended too early to show that a side stays available.
@@ -36,7 +36,7 @@ pub struct PartitionFigures {
 
 /// The consistency, availability and latency of one replication scheme.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
-pub struct Figures {
+pub(crate) struct Figures {
     /// The network partition that isolates the leader.
     pub leader_alone: PartitionFigures,
     /// The network partition that isolates a follower.
@@ -70,7 +70,7 @@ pub struct Figures {
 
 /// The key-value detail of a verdict, as far as `cap` needs it.
 #[derive(Debug, Serialize, Deserialize)]
-pub struct StoreFigures {
+pub(crate) struct StoreFigures {
     pub windows: Vec<StoreWindow>,
     staleness: BTreeMap<ReadLevel, Staleness>,
     siblings: Siblings,
@@ -80,11 +80,11 @@ pub struct StoreFigures {
     pub changed_timers: ChangedTimers,
 }
 
-pub type RowVerdict = StoredVerdict<StoreFigures>;
+pub(crate) type RowVerdict = StoredVerdict<StoreFigures>;
 
 impl Figures {
     /// Extracts the figures from a run of `cuts.toml`.
-    pub fn from_verdict(verdict: &RowVerdict) -> anyhow::Result<Figures> {
+    pub(crate) fn from_verdict(verdict: &RowVerdict) -> anyhow::Result<Figures> {
         let (totals, store) = (&verdict.totals, &verdict.detail.0);
         let windows = &store.windows;
         // By position in cuts.toml, because either partition may have been skipped.

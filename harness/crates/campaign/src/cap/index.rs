@@ -11,13 +11,14 @@ use plimsoll_spec::options::{Key, Setting};
 
 use super::options::CapOptions;
 use super::rows::Row;
-use crate::index::fields::{outcome, read_json, system_names};
+use crate::driver::index_entry::{outcome, system_names};
+use crate::driver::read_json;
 
 /// A comparison has no manifest, and `cap.json` has neither the options nor the verdict.
 const FILE: &str = "cap-summary.json";
 
 /// Stores the entry of a comparison that has ended.
-pub fn save(dir: &Path, options: &CapOptions, rows: &[Row], exit: Exit, is_finished: bool) {
+pub(crate) fn save(dir: &Path, options: &CapOptions, rows: &[Row], exit: Exit, is_finished: bool) {
     let rtts = join(options.rtt_ms.iter().map(u64::to_string), ",");
     let settings = [
         text_if(options.test.simulate, "--simulate"),
@@ -44,6 +45,6 @@ pub fn save(dir: &Path, options: &CapOptions, rows: &[Row], exit: Exit, is_finis
     }
 }
 
-pub fn index_entry(dir: &Path) -> anyhow::Result<Option<Entry>> {
+pub(crate) fn index_entry(dir: &Path) -> anyhow::Result<Option<Entry>> {
     read_json(&dir.join(FILE))
 }

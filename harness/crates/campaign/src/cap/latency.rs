@@ -13,14 +13,14 @@ use super::figures::RowVerdict;
 use super::options::CapOptions;
 use super::rows::Row;
 use super::run::run_row;
-use crate::engine::Pool;
+use crate::driver::Pool;
 
 /// The duration of each run.
 const SECONDS: u64 = 4;
 
 /// The median latencies at one round-trip time.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
-pub struct Latency {
+pub(crate) struct Latency {
     pub rtt_ms: u64,
     pub read_ms: Option<f64>,
     pub write_ms: Option<f64>,
@@ -28,7 +28,7 @@ pub struct Latency {
 
 /// One scheme at every round-trip time.
 #[derive(Clone, Debug, PartialEq, Serialize)]
-pub struct Curve {
+pub(crate) struct Curve {
     pub scheme: String,
     pub points: Vec<Latency>,
 }
@@ -51,7 +51,7 @@ fn delay_scenario(rtt_ms: u64) -> String {
 
 /// Runs every row at every round-trip time, sequentially to avoid interference.
 /// Returns the complete curves and the status of every run.
-pub fn measure(
+pub(crate) fn measure(
     options: &CapOptions,
     rows: &[Row],
     dir: &Path,

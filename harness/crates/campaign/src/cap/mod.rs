@@ -14,14 +14,14 @@ mod run;
 use std::sync::atomic::Ordering;
 
 use anyhow::Context;
-use plimsoll_checkers::Validity;
+use plimsoll_checkers::{Conclusion, Coverage, Validity};
 use plimsoll_engine::exit::Exit;
 use plimsoll_engine::run_dir::RunDir;
 
 pub(crate) use self::index::index_entry;
 pub use self::options::CapOptions;
 pub use self::rows::Scheme;
-use crate::engine::interrupt_flag;
+use crate::driver::{exit_code, interrupt_flag};
 
 /// Runs every row and writes the reports.
 ///
@@ -36,26 +36,27 @@ pub fn run(options: &CapOptions) -> anyhow::Result<Exit> {
         let results = run::run_partitions(options, &rows, dir.path(), &interrupted)?;
         output::publish_partitions(options, dir.path(), &results)?;
         let figures = results.into_iter().map(|result| result.figures.ok());
-        figures.map(|it| Some(it?.valid)).collect()
+        figures.map(|figures| Some(figures?.valid)).collect()
     } else {
         let (curves, statuses) = latency::measure(options, &rows, dir.path(), &interrupted)?;
         output::publish_latency(options, dir.path(), &rows, &curves)?;
         statuses.into_iter().map(Some).collect()
     };
-    let (exit, interrupted) = (exit(&statuses), interrupted.load(Ordering::Relaxed));
-    index::save(dir.path(), options, &rows, exit, !interrupted);
-    Ok(exit.unless_interrupted(interrupted))
+    let is_interrupted = interrupted.load(Ordering::Relaxed);
+    let exit = exit(&statuses, is_interrupted);
+    index::save(dir.path(), options, &rows, exit, !is_interrupted);
+    Ok(exit)
 }
 
-/// Returns the exit code for the most serious status. `None` is a run without a verdict.
-fn exit(statuses: &[Option<Validity>]) -> Exit {
-    if statuses.contains(&Some(Validity::Invalid)) {
-        Exit::Violation
-    } else if statuses.contains(&None) {
-        Exit::HarnessFailure
-    } else if statuses.contains(&Some(Validity::Unknown)) {
-        Exit::Unknown
-    } else {
-        Exit::Valid
-    }
+/// Applies the rule for a pass. `None` is a run without a verdict.
+fn exit(statuses: &[Option<Validity>], is_interrupted: bool) -> Exit {
+    let untested = |reason: &str| Coverage::Untested(reason.to_owned().into());
+    let runs = statuses.iter().map(|status| match status {
+        Some(Validity::Valid | Validity::Invalid) => Coverage::Exercised,
+        Some(Validity::Unknown) | None => untested("a run was not conclusive"),
+    });
+    let interruption = is_interrupted.then(|| untested("the comparison was interrupted"));
+    let has_violation = statuses.contains(&Some(Validity::Invalid));
+    let conclusion = Conclusion::new(has_violation, runs.chain(interruption));
+    exit_code(conclusion.valid, statuses.contains(&None))
 }

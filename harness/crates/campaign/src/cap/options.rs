@@ -23,7 +23,7 @@ pub struct CapOptions {
 
 impl CapOptions {
     /// Returns the seed of every run. It is fixed by default, so that the rows can be compared with the docs.
-    pub fn seed(&self) -> u64 {
+    pub(crate) fn seed(&self) -> u64 {
         self.test.seed.unwrap_or(1)
     }
 }

@@ -2,10 +2,8 @@
 
 use std::path::Path;
 
-use plimsoll_engine::run_dir::replace;
-use plimsoll_report::document::{Block, Document, Section};
-use plimsoll_report::{Screen, render};
-use plimsoll_spec::options::Format;
+use plimsoll_report::document::{Block, Section};
+
 use serde_json::{Value, json};
 
 use super::classification::{CapClass, describe};
@@ -14,39 +12,41 @@ use super::options::CapOptions;
 use super::report;
 use super::rows::Row;
 use super::run::{RowResult, command};
-use crate::engine::print_json;
+use crate::driver::publish;
 
 /// Reports how each row behaved during the network partitions.
-pub fn publish_partitions(
+pub(crate) fn publish_partitions(
     options: &CapOptions,
     dir: &Path,
     results: &[RowResult],
 ) -> anyhow::Result<()> {
     let rows = Vec::from_iter(results.iter().map(|result| result.row.clone()));
-    let mut document = report::partitions::document(results, dir);
-    document
-        .sections
-        .push(commands(options, &rows, "cuts.toml"));
+    let document = |_| {
+        let mut document = report::partitions::document(results, dir);
+        document
+            .sections
+            .push(commands(options, &rows, "cuts.toml"));
+        document
+    };
     let json = json!({ "rows": Vec::from_iter(results.iter().map(row_json)) });
-    publish(options.test.format, dir, &document, &json)
+    publish(dir, "cap", &document, &json, options.test.format)
 }
 
 /// Reports each row's latency by round-trip time.
-pub fn publish_latency(
+pub(crate) fn publish_latency(
     options: &CapOptions,
     dir: &Path,
     rows: &[Row],
     curves: &[Curve],
 ) -> anyhow::Result<()> {
     let scenario = format!("rtt-{}ms.toml", options.rtt_ms.iter().max().unwrap_or(&0));
-    let mut document = report::latency::document(curves);
-    document.sections.push(commands(options, rows, &scenario));
-    publish(
-        options.test.format,
-        dir,
-        &document,
-        &json!({ "curves": curves }),
-    )
+    let document = |_| {
+        let mut document = report::latency::document(curves);
+        document.sections.push(commands(options, rows, &scenario));
+        document
+    };
+    let json = json!({ "curves": curves });
+    publish(dir, "cap", &document, &json, options.test.format)
 }
 
 fn commands(options: &CapOptions, rows: &[Row], scenario: &str) -> Section {
@@ -56,18 +56,6 @@ fn commands(options: &CapOptions, rows: &[Row], scenario: &str) -> Section {
         rows.iter().map(block).collect(),
     );
     Section::new("Repeat a run", vec![Block::Details(commands)])
-}
-
-fn publish(format: Format, dir: &Path, document: &Document, json: &Value) -> anyhow::Result<()> {
-    let (page, json) = (dir.join("cap.html"), format!("{json:#}"));
-    replace(&page, render::html(document).as_bytes())?;
-    replace(&dir.join("cap.md"), render::markdown(document).as_bytes())?;
-    replace(&dir.join("cap.json"), json.as_bytes())?;
-    if format == Format::Human {
-        say!("{}", render::terminal(document, Screen::stderr()));
-        say!("Report:  {}", page.display());
-    }
-    print_json(format, &json)
 }
 
 fn row_json(result: &RowResult) -> Value {

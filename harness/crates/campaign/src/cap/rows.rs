@@ -6,7 +6,7 @@ use plimsoll_workloads::clients::registers::ReadLevel;
 
 /// One key-value store configuration.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Row {
+pub(crate) struct Row {
     /// The name in the reports.
     pub label: String,
     /// The test options that select it.
@@ -47,11 +47,12 @@ impl Scheme {
             None => (text, ReadLevel::Newest),
         };
         let mode = ModeChoice::parse(mode)?;
-        match mode.writes.max(mode.reads) > REPLICAS {
-            true => Err(format!(
+        if mode.writes.max(mode.reads) > REPLICAS {
+            Err(format!(
                 "a key has {REPLICAS} replicas, so W and R are at most {REPLICAS}"
-            )),
-            false => Ok(Scheme { mode, reads }),
+            ))
+        } else {
+            Ok(Scheme { mode, reads })
         }
     }
 
@@ -69,7 +70,7 @@ impl Scheme {
 }
 
 /// Returns a row for each scheme and system, or the default rows if both are empty.
-pub fn rows(schemes: &[Scheme], systems: &[SystemChoice]) -> Vec<Row> {
+pub(crate) fn rows(schemes: &[Scheme], systems: &[SystemChoice]) -> Vec<Row> {
     let defaults = SCHEMES
         .into_iter()
         .filter_map(|text| Some(Scheme::parse(text).ok()?.row()));

@@ -4,18 +4,19 @@ use std::path::Path;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use anyhow::Context;
-use plimsoll_clusters::{ResolvedSystem, capabilities, resolve};
+use plimsoll_clusters::capabilities;
 use plimsoll_engine::run_dir::replace;
-use plimsoll_run::simulated::Simulation;
+
 use plimsoll_spec::options::{Overrides, PER_RUN_OPTIONS, Setting};
 
 use super::figures::{Figures, RowVerdict};
 use super::options::CapOptions;
 use super::rows::Row;
-use crate::engine::{Pool, run_child};
+use crate::driver::progress::counted_line;
+use crate::driver::{Pool, SimulatedTest, run_child};
 
 /// A completed row.
-pub struct RowResult {
+pub(crate) struct RowResult {
     pub row: Row,
     /// The measurements, or the reason that there are none.
     pub figures: Result<Figures, String>,
@@ -24,7 +25,7 @@ pub struct RowResult {
 }
 
 /// Runs each row under the network partitions in `cuts.toml`. Interrupted rows are omitted.
-pub fn run_partitions(
+pub(crate) fn run_partitions(
     options: &CapOptions,
     rows: &[Row],
     dir: &Path,
@@ -36,7 +37,8 @@ pub fn run_partitions(
     Pool::new(options.jobs, interrupted).map(rows, &|row| {
         if !capabilities(&options.test).has_virtual_time {
             let number = started.fetch_add(1, Ordering::Relaxed) + 1;
-            say!("cap: running {} ({number} of {})", row.label, rows.len());
+            let text = format!("running {}", row.label);
+            say!("cap: {}", counted_line(number, rows.len(), &text));
         }
         let verdict = run_row(options, row, &scenario, interrupted);
         let run = verdict.as_ref().ok().and_then(run_dir_name);
@@ -50,7 +52,7 @@ pub fn run_partitions(
 }
 
 /// Runs one row under `scenario`. A real run is stored in `runs/` next to the scenario file.
-pub fn run_row(
+pub(crate) fn run_row(
     options: &CapOptions,
     row: &Row,
     scenario: &Path,
@@ -61,9 +63,8 @@ pub fn run_row(
         let child = run_child(&overrides, &scenario.with_file_name("runs"), interrupted);
         return child.verdict.map_err(anyhow::Error::msg);
     }
-    let spec = resolve(&overrides)?;
-    let system = ResolvedSystem::find(spec.options(), None)?;
-    let simulation = Simulation::new(&spec, &system, options.seed())?;
+    let test = SimulatedTest::new(&overrides)?;
+    let simulation = test.simulation(options.seed())?;
     let json = serde_json::to_vec(&simulation.run_key_value(interrupted)?)?;
     // Read it back exactly like the verdict of a child process.
     let mut verdict: RowVerdict = serde_json::from_slice(&json).context("reading the verdict")?;
@@ -72,7 +73,7 @@ pub fn run_row(
 }
 
 /// Returns the command that repeats a row from within the output directory.
-pub fn command(options: &CapOptions, row: &Row, scenario: &str) -> String {
+pub(crate) fn command(options: &CapOptions, row: &Row, scenario: &str) -> String {
     overrides(options, row, Path::new(scenario)).command_line("test")
 }
 

@@ -11,12 +11,13 @@ use plimsoll_spec::options::{Acks, Key, Matrix, Options, Overrides, Setting};
 
 use super::labels;
 use super::manifest::CompareManifest;
+use crate::audit::FAULT_OPTIONS;
 use crate::audit::catalog::{
-    self, BETWEEN_SITES, FORCED_ELECTION, LAGGING_FOLLOWERS, POWER_OUTAGE, REFERENCE,
+    self, BETWEEN_SITES, Catalog, FORCED_ELECTION, LAGGING_FOLLOWERS, POWER_OUTAGE, REFERENCE,
     SITE_INCIDENTS,
 };
-use crate::audit::{FAULT_OPTIONS, subject};
-use crate::engine::default_jobs;
+use crate::audit::defaults::incident_defaults;
+use crate::driver::default_jobs;
 
 const CONFIGURATIONS_MAX: usize = 200;
 /// Random faults differ between seeds, so they need more runs than an incident.
@@ -46,7 +47,7 @@ const RELEVANT: [(Key, &[&str]); 9] = [
 
 /// One combination of settings.
 #[derive(Debug)]
-pub struct Configuration {
+pub(crate) struct Configuration {
     /// The settings in which it differs from the others, such as `acks=all min-insync=2`.
     pub label: String,
     /// The options of its runs, without an incident.
@@ -57,7 +58,7 @@ pub struct Configuration {
 
 /// What a comparison runs.
 #[derive(Debug)]
-pub struct Comparison {
+pub(crate) struct Comparison {
     pub configurations: Vec<Configuration>,
     /// The only element is `None` if the options choose the faults.
     pub incidents: Vec<Option<String>>,
@@ -74,9 +75,9 @@ impl Configuration {
         let mut setup = given.with_all(varied);
         let spec = if has_incidents {
             // The brokers' default of one replica would leave nothing to compare.
-            let defaults = Overrides::from_iter(subject::defaults(&setup.options()));
+            let defaults = Overrides::from_iter(incident_defaults(&setup.options()));
             setup = defaults.without(&[Key::ClusterDefaults]).with_all(&setup);
-            subject::resolve_any_incident(&setup)?
+            catalog::resolve_any_incident(&setup)?
         } else {
             resolve(&setup)?
         };
@@ -87,23 +88,28 @@ impl Configuration {
         Ok(Self { label, setup, spec })
     }
 
-    pub fn is_mirror(&self) -> bool {
-        self.spec.options().workload.is_mirror()
+    pub(crate) fn catalog(&self) -> &'static Catalog {
+        Catalog::of(self.spec.options())
     }
 
     /// Returns the value of an option, also if a Kafka setting implies it.
-    pub fn get(&self, key: Key) -> Option<Setting> {
+    pub(crate) fn get(&self, key: Key) -> Option<Setting> {
         self.spec.options().get(key)
     }
 }
 
 impl Comparison {
-    pub fn new(manifest: &CompareManifest) -> anyhow::Result<Self> {
+    pub(crate) fn new(manifest: &CompareManifest) -> anyhow::Result<Self> {
         let given = manifest.matrix.last();
         // The incidents assume a bundled system and workload.
-        let custom = given.iter().find(|it| it.is_custom()).map(Setting::key);
+        let custom = given
+            .iter()
+            .find(|setting| setting.is_custom())
+            .map(Setting::key);
         let fault_option = given.first_of(&FAULT_OPTIONS).or(custom);
-        if let Some(key) = fault_option.filter(|_| !manifest.incidents.is_empty()) {
+        if let Some(key) = fault_option
+            && !manifest.incidents.is_empty()
+        {
             let message = format!("--incident cannot be used with {key}; remove one of them");
             return Err(UsageError(message).into());
         }
@@ -121,25 +127,27 @@ impl Comparison {
         });
         let first = configurations
             .first()
-            .and_then(|it| it.spec.options().seed)
+            .and_then(|configuration| configuration.spec.options().seed)
             .unwrap_or(1);
         let seeds = first..first.saturating_add(runs as u64);
         let mut comparison = Self {
             configurations,
             incidents: vec![None],
             seeds: seeds
-                .filter(|it| manifest.header.shard.contains_seed(*it))
+                .filter(|seed| manifest.header.shard.contains_seed(*seed))
                 .collect(),
             fault_option,
-            layout_axes: match varies_layout(manifest) {
-                true => manifest.matrix.axes(),
-                false => Vec::new(),
+            layout_axes: if varies_layout(manifest) {
+                manifest.matrix.axes()
+            } else {
+                Vec::new()
             },
         };
         if has_incidents {
-            let names = match manifest.incidents.is_empty() {
-                true => &comparison.relevant_incidents(&manifest.matrix),
-                false => &manifest.incidents,
+            let names = if manifest.incidents.is_empty() {
+                &comparison.relevant_incidents(&manifest.matrix)
+            } else {
+                &manifest.incidents
             };
             comparison.incidents = catalog::select(names, &[], &Options::default())?
                 .into_iter()
@@ -150,24 +158,25 @@ impl Comparison {
     }
 
     fn relevant_incidents(&self, matrix: &Matrix) -> Vec<String> {
-        if self.has_only_mirrors() {
+        if self.has_only_site_incidents() {
             return BETWEEN_SITES.map(str::to_owned).into();
         }
         // The controllers and replicas that a layout implies are tested by the incidents of its sites.
         let is_chosen = |key: Key| {
-            let axes = self.layout_axes.iter().filter(|it| **it != Key::Sites);
-            let mut settings = axes.flat_map(|it| matrix.values(*it));
-            !self.compares_layouts() || settings.any(|it| it.sets(key))
+            let axes = self.layout_axes.iter().filter(|axis| **axis != Key::Sites);
+            let mut settings = axes.flat_map(|axis| matrix.values(*axis));
+            !self.compares_layouts() || settings.any(|setting| setting.sets(key))
         };
-        let always: &[&str] = match self.compares_layouts() {
-            true => &SITE_INCIDENTS,
-            false => &ALWAYS,
+        let always: &[&str] = if self.compares_layouts() {
+            &SITE_INCIDENTS
+        } else {
+            &ALWAYS
         };
         let varied = RELEVANT
             .iter()
             .filter(|(key, _)| self.varies(*key) && is_chosen(*key));
         let has_sites = matrix.last().contains(Key::Sites);
-        let of_sites = SITE_INCIDENTS.iter().filter(|_| has_sites);
+        let of_sites: &[&str] = if has_sites { &SITE_INCIDENTS } else { &[] };
         let names = varied
             .flat_map(|(_, names)| *names)
             .chain(always)
@@ -176,16 +185,17 @@ impl Comparison {
     }
 
     /// Returns whether the configurations are layouts of sites that meet incidents.
-    pub fn compares_layouts(&self) -> bool {
-        self.has_incidents() && (!self.layout_axes.is_empty() || self.has_only_mirrors())
+    pub(crate) fn compares_layouts(&self) -> bool {
+        self.has_incidents() && (!self.layout_axes.is_empty() || self.has_only_site_incidents())
     }
 
-    fn has_only_mirrors(&self) -> bool {
-        self.configurations.iter().all(Configuration::is_mirror)
+    fn has_only_site_incidents(&self) -> bool {
+        let mut catalogs = self.configurations.iter().map(Configuration::catalog);
+        catalogs.all(|catalog| catalog.has_only_site_incidents)
     }
 
     /// Returns what a report calls one configuration.
-    pub fn row_noun(&self) -> &'static str {
+    pub(crate) fn row_noun(&self) -> &'static str {
         match self.layout_axes.len() {
             1 => "layout",
             _ => "configuration",
@@ -193,22 +203,22 @@ impl Comparison {
     }
 
     /// Returns whether the configurations differ in an option.
-    pub fn varies(&self, key: Key) -> bool {
+    pub(crate) fn varies(&self, key: Key) -> bool {
         let mut pairs = self.configurations.windows(2);
         pairs.any(|pair| pair[0].get(key) != pair[1].get(key))
     }
 
-    pub fn has_incidents(&self) -> bool {
+    pub(crate) fn has_incidents(&self) -> bool {
         self.fault_option.is_none()
     }
 
     /// Returns the number of runs, if none is left out.
-    pub fn run_count(&self) -> usize {
+    pub(crate) fn run_count(&self) -> usize {
         self.configurations.len() * self.incidents.len() * self.seeds.len()
     }
 
     /// The built-in broker spends an incident waiting for its timers, so one core is enough for it.
-    pub fn default_jobs(&self) -> usize {
+    pub(crate) fn default_jobs(&self) -> usize {
         let is_light = |options: &Options| {
             let is_fast = options.system.properties.is_fast && options.workload.is_log();
             capabilities(options).has_virtual_time
@@ -217,7 +227,7 @@ impl Comparison {
         default_jobs(
             self.configurations
                 .iter()
-                .all(|it| is_light(it.spec.options())),
+                .all(|configuration| is_light(configuration.spec.options())),
         )
     }
 }
@@ -235,14 +245,15 @@ impl fmt::Display for Comparison {
 }
 
 /// Returns whether `matrix` has several systems, each of which is a compose file with racks or a mirror.
-pub fn varies_compose_sites(matrix: &Matrix) -> bool {
+pub(crate) fn varies_compose_sites(matrix: &Matrix) -> bool {
     let has_racks = |setting: &Setting| match setting {
         Setting::System(system) => system.compose_file().is_some_and(declares_racks),
         _ => false,
     };
     let has_mirror = |system: &Setting| has_compose_mirror(&matrix.last().with(system.clone()));
     let mut systems = matrix.values(Key::System);
-    matrix.axes().contains(&Key::System) && systems.all(|it| has_racks(it) || has_mirror(it))
+    matrix.axes().contains(&Key::System)
+        && systems.all(|system| has_racks(system) || has_mirror(system))
 }
 
 fn varies_layout(manifest: &CompareManifest) -> bool {
@@ -257,15 +268,15 @@ fn plain(given: &Overrides, has_incidents: bool) -> Vec<Configuration> {
             Some(Setting::Acks(acks)),
             min_insync.map(Setting::MinInsync),
         ];
-        let is_free = |setting: &Setting| !given.iter().any(|it| it.sets(setting.key()));
+        let is_free = |setting: &Setting| !given.iter().any(|other| other.sets(setting.key()));
         Overrides::from_iter(settings.into_iter().flatten().filter(is_free))
     }));
-    variations.retain(|it| *it != Overrides::default());
+    variations.retain(|variation| *variation != Overrides::default());
     variations.dedup();
     let allowed = |varied| Configuration::new(given.clone(), varied, has_incidents).ok();
     let allowed = variations.iter().filter_map(allowed);
     allowed
-        .filter(|it| it.spec.options().workload.is_log())
+        .filter(|configuration| configuration.spec.options().workload.is_log())
         .collect()
 }
 

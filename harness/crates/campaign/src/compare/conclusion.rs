@@ -8,49 +8,83 @@ use plimsoll_report::text::{and_list, join, sentence, text_if};
 use plimsoll_run::Situation;
 use plimsoll_spec::options::Key;
 
-use super::result::{Cell, ComparisonResult};
-use crate::audit::gate::{FailureKind, Status};
+use super::result::{ComparisonResult, ConfigurationResult};
+use crate::audit::summary::Status;
+use crate::audit::thresholds::FailureKind;
 
 /// With more configurations, the matrix is easier to read than a sentence for each.
 const SENTENCES_MAX: usize = 6;
 const INCONCLUSIVE: &str = "The comparison is inconclusive";
 const NO_IN_SYNC_REPLICA: &str = "no in-sync replica is left to replace a leader";
 /// The situation that decides whether a setting prevents loss, and a clause that describes it.
-const REQUIRED: [(Key, Situation, &str); 5] = [
-    (Key::Acks, Situation::Failover, "a leader is replaced"),
-    (
-        Key::MinInsync,
-        Situation::LastReplicaLost,
-        "the ISR shrinks and its last members lose their data",
-    ),
-    (
-        Key::UncleanElections,
-        Situation::NoInSyncReplica,
-        NO_IN_SYNC_REPLICA,
-    ),
-    (Key::Elr, Situation::NoInSyncReplica, NO_IN_SYNC_REPLICA),
-    (Key::Flush, Situation::PowerLoss, "a node loses power"),
+struct Requirement {
+    key: Key,
+    situation: Situation,
+    clause: &'static str,
+}
+
+const REQUIRED: [Requirement; 5] = [
+    Requirement {
+        key: Key::Acks,
+        situation: Situation::Failover,
+        clause: "a leader is replaced",
+    },
+    Requirement {
+        key: Key::MinInsync,
+        situation: Situation::LastReplicaLost,
+        clause: "the ISR shrinks and its last members lose their data",
+    },
+    Requirement {
+        key: Key::UncleanElections,
+        situation: Situation::NoInSyncReplica,
+        clause: NO_IN_SYNC_REPLICA,
+    },
+    Requirement {
+        key: Key::Elr,
+        situation: Situation::NoInSyncReplica,
+        clause: NO_IN_SYNC_REPLICA,
+    },
+    Requirement {
+        key: Key::Flush,
+        situation: Situation::PowerLoss,
+        clause: "a node loses power",
+    },
 ];
 
 impl ComparisonResult<'_> {
     /// Returns the varied settings of which some value never met the situation in which it matters.
-    pub fn unexercised(&self) -> Vec<(&'static str, &'static str)> {
-        let all = || self.comparison.configurations.iter().zip(&self.rows);
-        let is_exercised = |key, situation| {
-            let has_met = |row: &[Cell]| row.iter().any(|it| it.situations.contains(&situation));
-            let met = Vec::from_iter(all().filter(|it| has_met(it.1)).map(|it| it.0.get(key)));
-            all().all(|(it, _)| met.contains(&it.get(key)))
-        };
-        let varied = REQUIRED.iter().filter(|it| self.comparison.varies(it.0));
-        let unmet = varied.filter(|it| !is_exercised(it.0, it.1));
-        unmet
-            .map(|(key, _, clause)| (key.name(), *clause))
-            .collect()
+    fn unexercised(&self) -> Vec<&'static Requirement> {
+        let is_unmet =
+            |required: &&Requirement| self.comparison.varies(required.key) && !self.meets(required);
+        REQUIRED.iter().filter(is_unmet).collect()
+    }
+
+    /// Returns the names of the settings about which the runs show nothing.
+    pub(crate) fn unexercised_names(&self) -> Vec<&'static str> {
+        let unexercised = self.unexercised().into_iter();
+        unexercised.map(|required| required.key.name()).collect()
+    }
+
+    /// Returns whether every value of the setting has a run that reached the situation.
+    fn meets(&self, required: &Requirement) -> bool {
+        let configurations = &self.comparison.configurations;
+        let mut values = Vec::new();
+        for (configuration, row) in configurations.iter().zip(&self.rows) {
+            if row
+                .iter()
+                .any(|result| result.situations.contains(&required.situation))
+            {
+                values.push(configuration.get(required.key));
+            }
+        }
+        configurations
+            .iter()
+            .all(|configuration| values.contains(&configuration.get(required.key)))
     }
 
     /// Returns the main result in one sentence, which names the systems that ran.
-    pub fn headline(&self) -> String {
-        let systems = BTreeSet::from_iter(self.runs.iter().map(|it| &it.system));
+    pub(crate) fn headline(&self) -> String {
+        let systems = BTreeSet::from_iter(self.runs.iter().map(|run| &run.system));
         match join(systems, "; ").as_str() {
             "" => format!("{}.", self.main_result()),
             systems => format!("{} ({systems}).", self.main_result()),
@@ -58,19 +92,22 @@ impl ComparisonResult<'_> {
     }
 
     fn main_result(&self) -> String {
-        let rows_with =
-            |has: fn(&Cell) -> bool| self.rows.iter().filter(|row| row.iter().any(has)).count();
+        let rows_with = |has: fn(&ConfigurationResult) -> bool| {
+            self.rows.iter().filter(|row| row.iter().any(has)).count()
+        };
         let all = counted(self.rows.len() as u64, self.comparison.row_noun());
         let (invalid, lossy) = (
-            rows_with(|it| it.invalid > 0),
-            rows_with(|it| it.runs_with_loss > 0),
+            rows_with(|result| result.invalid > 0),
+            rows_with(|result| result.runs_with_loss > 0),
         );
-        let is_inconclusive = rows_with(Cell::is_inconclusive) > 0 || self.runs.is_empty();
-        let unexercised = Vec::from_iter(self.unexercised().iter().map(|it| it.0));
-        let has_survived = |cell: &Cell| cell.summary.status == Status::Survived;
+        let is_inconclusive =
+            rows_with(ConfigurationResult::is_inconclusive) > 0 || self.runs.is_empty();
+        let unexercised = self.unexercised_names();
+        let has_survived = |result: &ConfigurationResult| result.summary.status == Status::Survived;
         let survivors = self.rows.iter().filter(|row| row.iter().all(has_survived));
         let survivors = Vec::from_iter(survivors.filter_map(|row| Some(&row.first()?.label)));
-        let is_decided = self.comparison.has_incidents() && self.cells().all(Cell::applies);
+        let is_decided =
+            self.comparison.has_incidents() && self.results().all(ConfigurationResult::applies);
         let incidents = counted(self.rows.first().map_or(0, Vec::len) as u64, "incident");
         let result = match &survivors[..] {
             _ if invalid > 0 => format!("{invalid} of {all} violated a guarantee"),
@@ -88,7 +125,7 @@ impl ComparisonResult<'_> {
                 survivors.len()
             ),
         };
-        let untested = rows_with(|it| it.untested_site.is_some());
+        let untested = rows_with(|result| result.summary.untested_site.is_some());
         result
             + &text_if(
                 untested > 0,
@@ -98,25 +135,29 @@ impl ComparisonResult<'_> {
 
     /// A layout can survive an incident by refusing writes, so its survival would say too little.
     fn layout_result(&self, lossy: usize, all: &str) -> String {
-        if self.rows.iter().any(|row| !row.iter().any(Cell::applies)) {
+        if self
+            .rows
+            .iter()
+            .any(|row| !row.iter().any(ConfigurationResult::applies))
+        {
             return INCONCLUSIVE.to_owned();
         }
         // No layout takes writes on both sides of a cut, so one side's outage does not count.
         let rows = self.rows.iter();
         let unavailable = rows
-            .filter(|row| row.iter().any(Cell::has_stopped_writes))
+            .filter(|row| row.iter().any(ConfigurationResult::has_stopped_writes))
             .count();
         let outages = format!(", and {unavailable} stopped taking writes");
         format!("{lossy} of {all} lost records") + &text_if(unavailable > 0, outages)
     }
 
     /// Returns a few sentences about what each configuration lost and how long it was down.
-    pub fn tradeoffs(&self) -> Vec<String> {
+    pub(crate) fn tradeoffs(&self) -> Vec<String> {
         let unexercised = self.unexercised();
-        let mut sentences = Vec::from_iter(self.gaps.iter().map(|it| sentence(it)));
+        let mut sentences = Vec::from_iter(self.gaps.iter().map(|gap| sentence(gap)));
         if self.rows.len() <= SENTENCES_MAX {
-            let is_shown = |row: &&Vec<Cell>| {
-                unexercised.is_empty() || row.iter().any(|it| it.runs_with_loss > 0)
+            let is_shown = |row: &&Vec<ConfigurationResult>| {
+                unexercised.is_empty() || row.iter().any(|result| result.runs_with_loss > 0)
             };
             sentences.extend(
                 self.rows
@@ -128,7 +169,8 @@ impl ComparisonResult<'_> {
         if self.runs.is_empty() {
             return sentences;
         }
-        for (name, clause) in &unexercised {
+        for Requirement { key, clause, .. } in &unexercised {
+            let name = key.name();
             sentences.push(format!(
                 "No conclusion follows about {name}: it decides what is lost when {clause}, and not every value was tested in that state."
             ));
@@ -146,20 +188,21 @@ impl ComparisonResult<'_> {
 }
 
 /// Describes one configuration, unless none of its runs has a verdict.
-fn describe(row: &[Cell], is_layout: bool) -> Option<String> {
-    let label = &row.iter().find(|it| it.summary.trials > 0)?.label;
-    let sum =
-        |get: fn(&Cell) -> Option<u64>| sum_measured(row.iter().map(get)).filter(|it| *it > 0);
-    let lossy = during(row, |it| it.runs_with_loss > 0).unwrap_or_default();
-    let inconclusive = during(row, Cell::is_inconclusive);
+fn describe(row: &[ConfigurationResult], is_layout: bool) -> Option<String> {
+    let label = &row.iter().find(|result| result.summary.runs > 0)?.label;
+    let sum = |get: fn(&ConfigurationResult) -> Option<u64>| {
+        sum_measured(row.iter().map(get)).filter(|sum| *sum > 0)
+    };
+    let lossy = during(row, |result| result.runs_with_loss > 0).unwrap_or_default();
+    let inconclusive = during(row, ConfigurationResult::is_inconclusive);
     let share = |lost: u64, noun: &str| {
-        let cells = row.iter().filter(|it| it.runs_with_loss > 0);
-        let all = sum_measured(cells.map(|it| Some(it.checked))).unwrap_or(lost);
+        let results = row.iter().filter(|result| result.runs_with_loss > 0);
+        let all = sum_measured(results.map(|result| Some(result.checked))).unwrap_or(lost);
         format!("lost {} of {}{lossy}", count(lost), counted(all, noun))
     };
     let loss = match (
-        sum(|it| it.summary.missing),
-        sum(|it| it.summary.lost),
+        sum(|result| result.summary.missing),
+        sum(|result| result.summary.lost),
         inconclusive,
     ) {
         (Some(missing), ..) => share(missing, "unacknowledged record"),
@@ -172,20 +215,23 @@ fn describe(row: &[Cell], is_layout: bool) -> Option<String> {
     };
     let longest_ms = row
         .iter()
-        .filter_map(|it| match is_layout {
-            true => it.resumed_ms(),
-            false => it.summary.producer_downtime_ms,
+        .filter_map(|result| {
+            if is_layout {
+                result.resumed_ms()
+            } else {
+                result.summary.producer_downtime_ms
+            }
         })
         .max();
-    let has_failover = row.iter().any(|it| it.summary.failover().is_some());
-    let outages = Vec::from_iter(row.iter().flat_map(Cell::site_outages));
+    let has_failover = row.iter().any(|result| result.summary.failover().is_some());
+    let outages = Vec::from_iter(row.iter().flat_map(ConfigurationResult::site_outages));
     let downtime = match (
-        during(row, |it| it.summary.has(FailureKind::WritesStopped)),
+        during(row, |result| result.summary.has(FailureKind::WritesStopped)),
         longest_ms,
     ) {
         _ if !outages.is_empty() => format!("writes failed {}", and_list(&outages)),
         (Some(incidents), _) => format!("writes stopped until the fault was healed{incidents}"),
-        (_, Some(0)) if row.iter().any(Cell::is_inconclusive) => String::new(),
+        (_, Some(0)) if row.iter().any(ConfigurationResult::is_inconclusive) => String::new(),
         (_, Some(0)) if !has_failover => "writes were never down".to_owned(),
         (_, Some(ms)) if is_layout => format!(
             "writes resumed within {}{}",
@@ -194,27 +240,35 @@ fn describe(row: &[Cell], is_layout: bool) -> Option<String> {
         ),
         (_, Some(ms)) => format!("writes were down for up to {}", duration_ms(ms as f64)),
         (_, None) => text_if(
-            row.iter().any(|it| it.summary.missing.is_some()),
+            row.iter().any(|result| result.summary.missing.is_some()),
             "its downtime is not measurable",
         ),
     };
-    let untested = row.iter().find_map(|it| it.untested_site.as_ref());
+    let untested = row
+        .iter()
+        .find_map(|result| result.summary.untested_site.as_ref());
     let caveat = untested
-        .map(|it| format!(" But {}.", it.reason))
+        .map(|site| format!(" But {}.", site.reason))
         .unwrap_or_default();
     Some(format!("{label} {}.{caveat}", join([loss, downtime], "; ")))
 }
 
-fn has_undelayed_mirror(cell: &Cell) -> bool {
-    let map = cell.first_run.as_ref().and_then(|it| it.site_map.as_ref());
+fn has_undelayed_mirror(result: &ConfigurationResult) -> bool {
+    let map = result
+        .first_run
+        .as_ref()
+        .and_then(|run| run.site_map.as_ref());
     map.is_some_and(SiteMap::has_undelayed_mirror)
 }
 
-/// Returns " in a and b" for the incidents whose cell matches, or `None` if none does.
-fn during(row: &[Cell], matches: fn(&Cell) -> bool) -> Option<String> {
-    let cells = Vec::from_iter(row.iter().filter(|it| matches(it)));
-    let names = Vec::from_iter(cells.iter().filter_map(|it| it.incident.as_ref()));
-    (!cells.is_empty()).then(|| match names.len() {
+/// Returns " in a and b" for the incidents whose result matches, or `None` if none does.
+fn during(
+    row: &[ConfigurationResult],
+    matches: fn(&ConfigurationResult) -> bool,
+) -> Option<String> {
+    let results = Vec::from_iter(row.iter().filter(|result| matches(result)));
+    let names = Vec::from_iter(results.iter().filter_map(|result| result.incident.as_ref()));
+    (!results.is_empty()).then(|| match names.len() {
         0 => String::new(),
         count @ 2.. if count == row.len() => format!(" in all {count} incidents"),
         _ => format!(" in {}", and_list(&names)),

@@ -16,14 +16,14 @@ const SEED: u64 = 0x626f_6f74;
 
 /// A point estimate with its 95% confidence interval.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
-pub struct Interval {
+pub(crate) struct Interval {
     pub point: f64,
     /// `None` for a single run or an estimate of 0, for which both methods degenerate.
     pub bounds: Option<[f64; 2]>,
 }
 
 /// Estimates sum(part) / sum(whole) from (part, whole) pairs whose ratios are at most `max`.
-pub fn ratio(runs: &[(u64, u64)], max: f64) -> Option<Interval> {
+pub(crate) fn ratio(runs: &[(u64, u64)], max: f64) -> Option<Interval> {
     let runs = Vec::from_iter(runs.iter().map(|run| (run.0 as f64, run.1 as f64)));
     let point = ratio_of(runs.iter().copied());
     let bounds = (runs.len() > 1 && point > 0.0).then(|| {

@@ -4,22 +4,22 @@ use plimsoll_report::text::join;
 use plimsoll_spec::options::{Matrix, Overrides, Setting};
 
 /// Returns a label such as `acks=all min-insync=2`.
-pub fn full(varied: &Overrides) -> String {
+pub(crate) fn full(varied: &Overrides) -> String {
     join(varied.iter().map(Setting::to_string), " ")
 }
 
 /// Returns a label such as `east + west, min-insync=2`. A layout keeps its full text if another one in
 /// `matrix` has the same short name.
-pub fn of_layout(varied: &Overrides, matrix: &Matrix) -> String {
+pub(crate) fn of_layout(varied: &Overrides, matrix: &Matrix) -> String {
     let name = |setting: &Setting| {
         let short = short_name(setting);
         let alike = matrix
             .values(setting.key())
-            .filter(|it| short_name(it) == short);
-        let is_unique = alike.count() == 1;
-        short
-            .filter(|_| is_unique)
-            .unwrap_or_else(|| setting.to_string())
+            .filter(|other| short_name(other) == short);
+        match short.clone() {
+            Some(short) if alike.count() == 1 => short,
+            _ => setting.to_string(),
+        }
     };
     join(varied.iter().map(name), ", ")
 }

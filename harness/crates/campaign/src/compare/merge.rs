@@ -10,11 +10,11 @@ use super::comparison::Comparison;
 use super::manifest::{CompareDir, CompareManifest};
 use super::output::publish;
 use super::result::{ComparisonResult, StoredResult};
-use crate::engine::Shards;
-use crate::index::fields::read_json;
+use crate::driver::Shards;
+use crate::driver::read_json;
 
 /// Merges the shards at `paths` into a new directory in `out`.
-pub fn merge(paths: &[PathBuf], out: &Path, format: Format) -> anyhow::Result<Exit> {
+pub(crate) fn merge(paths: &[PathBuf], out: &Path, format: Format) -> anyhow::Result<Exit> {
     let shards = Shards::<CompareManifest>::load(paths)?;
     let comparison = Comparison::new(&shards.merged)?;
     let dir = CompareDir::create(

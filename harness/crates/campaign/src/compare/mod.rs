@@ -1,7 +1,7 @@
 //! Runs the same incidents, or the same random faults, under several configurations.
 //!
 //! A comparison is an [audit](crate::audit)'s catalog times configurations. It uses the audit's
-//! executor, measurements and tables, and recommends no change.
+//! summaries and tables, and recommends no change.
 
 mod comparison;
 mod conclusion;
@@ -20,12 +20,12 @@ mod result;
 mod tests;
 
 use std::path::PathBuf;
-use std::sync::atomic::Ordering;
+
 use std::time::{Duration, Instant};
 
 use plimsoll_engine::exit::Exit;
-use plimsoll_spec::Invocation;
-use plimsoll_spec::options::{Key, Matrix, shell_quote};
+
+use plimsoll_spec::options::{Key, Matrix};
 
 use self::comparison::{Comparison, varies_compose_sites};
 pub(crate) use self::index::index_entry;
@@ -33,11 +33,10 @@ use self::manifest::CompareDir;
 pub(crate) use self::manifest::CompareManifest;
 pub(crate) use self::merge::merge;
 use self::plan::ComparePlan;
-pub(crate) use self::plan::progress;
+pub(crate) use self::plan::summarize_log;
 use self::result::ComparisonResult;
-use crate::audit::executor::execute;
-use crate::engine::{Header, interrupt_flag};
-use crate::shard::Shard;
+use crate::driver::progress::Pace;
+use crate::driver::{Campaign, Header, Shard};
 
 /// The parameters of a comparison.
 #[derive(Debug)]
@@ -66,42 +65,39 @@ pub struct CompareOptions {
 /// If a configuration is invalid, the directory is in use or not writable, or the system cannot be
 /// tested at all.
 pub fn run(options: &CompareOptions) -> anyhow::Result<Exit> {
-    let (comparison, mut dir) = open(options)?;
-    let shard = dir.manifest.header.shard.label_suffix();
-    say!("compare: {}{shard}", dir.path().display());
+    let (comparison, dir) = open(options)?;
+    let mut campaign = Campaign::start(dir)?;
     say!("compare: {comparison}");
-    let interrupted = interrupt_flag("compare")?;
     let plan = ComparePlan {
         comparison: &comparison,
-        runs_dir: dir.runs_dir(),
-        deadline: options.budget.and_then(|it| Instant::now().checked_add(it)),
+        runs_dir: campaign.dir.runs_dir(),
     };
-    let jobs = options.jobs.unwrap_or_else(|| comparison.default_jobs());
-    let records = execute(&plan, &dir, jobs, &interrupted)?;
-    let interrupted = interrupted.load(Ordering::Relaxed);
-    dir.finish(interrupted)?;
-    let result = ComparisonResult::new(
-        &comparison,
-        &dir.manifest,
-        &records,
-        Vec::new(),
-        interrupted,
-    );
-    output::publish(&dir, &result, dir.manifest.matrix.last().options().format)?;
-    if interrupted {
-        let path = shell_quote(&dir.path().to_string_lossy());
-        say!(
-            "Resume:  {} compare --resume {path}",
-            Invocation::current().program
-        );
-    }
+    let pace = Pace {
+        jobs: options.jobs.unwrap_or_else(|| comparison.default_jobs()),
+        deadline: options
+            .budget
+            .and_then(|budget| Instant::now().checked_add(budget)),
+    };
+    let records = campaign.execute(&plan, pace)?;
+    let is_interrupted = campaign.is_interrupted();
+    campaign.finish(!is_interrupted)?;
+    let manifest = &campaign.dir.manifest;
+    let result = ComparisonResult::new(&comparison, manifest, &records, Vec::new(), is_interrupted);
+    output::publish(
+        &campaign.dir,
+        &result,
+        manifest.matrix.last().options().format,
+    )?;
+    campaign.print_resume_command();
     Ok(result.exit)
 }
 
 fn open(options: &CompareOptions) -> anyhow::Result<(Comparison, CompareDir)> {
     if let Some(path) = &options.resume {
-        let dir = CompareDir::resume(path, |it| it.runs = options.runs.or(it.runs))?;
-        dir.remove_unfinished_runs();
+        let dir = CompareDir::resume(path, |manifest| {
+            manifest.runs = options.runs.or(manifest.runs)
+        })?;
+
         return Ok((Comparison::new(&dir.manifest)?, dir));
     }
     let manifest = CompareManifest {

@@ -14,19 +14,20 @@ use plimsoll_spec::options::Key;
 
 use super::intervals::Interval;
 use super::latency;
-use super::result::{Cell, ComparisonResult};
+use super::result::{ComparisonResult, ConfigurationResult};
 use crate::audit::catalog::{self, REFERENCE};
-use crate::audit::gate::FailureKind;
-use crate::audit::report::{Medium, SETTINGS, summary_table};
+use crate::audit::report::{SETTINGS, summary_table};
+use crate::audit::thresholds::FailureKind;
+use crate::driver::Medium;
 
 const KEY_COLUMN: &str = "configuration";
 
 impl ComparisonResult<'_> {
     /// Builds the report. If there are incidents, a terminal gets only their matrix.
-    pub fn document(&self, medium: Medium) -> Document {
+    pub(crate) fn document(&self, medium: Medium) -> Document {
         let header = &self.manifest.header;
         let runs = counted(self.runs.len() as u64, "run");
-        let has_violation = self.cells().any(|it| it.invalid > 0);
+        let has_violation = self.results().any(|result| result.invalid > 0);
         let mut document = Document::new(Headline {
             // Permitted loss is expected in a comparison, so only a violation sets the status.
             status: has_violation.then_some(document::Status::Invalid),
@@ -41,19 +42,20 @@ impl ComparisonResult<'_> {
         let tradeoffs = self.tradeoffs().into_iter().map(Item::from);
         document.summary = vec![Block::List(tradeoffs.collect())];
         let has_layouts = self.comparison.compares_layouts();
-        document.summary.extend(match has_layouts {
-            true => self.layout_matrix(medium),
-            false => vec![self.matrix().into(), Block::Note(self.legend())],
+        document.summary.extend(if has_layouts {
+            self.layout_matrix(medium)
+        } else {
+            vec![self.matrix().into(), Block::Note(self.legend())]
         });
         document.summary.extend([
-            ChangedTimers::union(self.runs.iter().map(|it| &it.facts.changed_timers)).note(),
+            ChangedTimers::union(self.runs.iter().map(|run| &run.facts.changed_timers)).note(),
             Block::List(self.problems()),
             Block::Settings(self.shared_settings()),
         ]);
         let is_file = matches!(medium, Medium::Markdown | Medium::Html);
         if is_file || !self.comparison.has_incidents() {
             let columns = 0..self.comparison.incidents.len();
-            document.sections = columns.map(|it| self.section(it, medium)).collect();
+            document.sections = columns.map(|column| self.section(column, medium)).collect();
         }
         if is_file && has_layouts {
             document.stylesheet = sites::STYLESHEET;
@@ -68,18 +70,27 @@ impl ComparisonResult<'_> {
 
     fn matrix(&self) -> Table {
         let incidents = self.comparison.incidents.iter();
-        let names = incidents.map(|it| it.as_deref().unwrap_or("loss and write downtime"));
+        let names =
+            incidents.map(|incident| incident.as_deref().unwrap_or("loss and write downtime"));
         let mut table = Table::new(&Vec::from_iter([KEY_COLUMN].into_iter().chain(names)));
-        for (configuration, cells) in self.comparison.configurations.iter().zip(&self.rows) {
+        for (configuration, results) in self.comparison.configurations.iter().zip(&self.rows) {
             let mut row = row![&configuration.label];
-            row.extend(cells.iter().map(|it| it.linked(it.to_string())));
+            row.extend(
+                results
+                    .iter()
+                    .map(|result| result.linked(result.to_string())),
+            );
             table.push(row);
         }
         table
     }
 
     fn legend(&self) -> String {
-        let runs = self.cells().map(|it| it.summary.trials).max().unwrap_or(0);
+        let runs = self
+            .results()
+            .map(|result| result.summary.runs)
+            .max()
+            .unwrap_or(0);
         let sentences = [
             "Downtime is the time in which the worst partition acknowledged no write.".to_owned(),
             text_if(
@@ -91,7 +102,7 @@ impl ComparisonResult<'_> {
             text_if(
                 self.runs
                     .iter()
-                    .any(|it| it.detail.unacknowledged.is_some()),
+                    .any(|run| run.detail.unacknowledged.is_some()),
                 "With acks=0 nothing is acknowledged, so records are missing rather than lost, and downtime is not measurable.",
             ),
         ];
@@ -100,29 +111,29 @@ impl ComparisonResult<'_> {
 
     /// Lists what the matrix does not explain.
     fn problems(&self) -> Vec<Item> {
-        let explain = |cell: &Cell| {
-            let status = match cell.invalid {
+        let explain = |result: &ConfigurationResult| {
+            let status = match result.invalid {
                 1.. => document::Status::Invalid,
-                _ if cell.unknown > 0
-                    || !cell.applies()
-                    || cell.summary.has(FailureKind::ConsumersStopped) =>
+                _ if result.unknown > 0
+                    || !result.applies()
+                    || result.summary.has(FailureKind::ConsumersStopped) =>
                 {
                     document::Status::Unknown
                 }
                 _ => return None,
             };
-            let name = join(cell.incident.iter().chain([&cell.label]), " with ");
+            let name = join(result.incident.iter().chain([&result.label]), " with ");
             // The summary gives no reason for a run that also has failures.
-            let reason = cell
-                .unknown_reason
-                .as_ref()
-                .filter(|_| cell.summary.reason.is_none());
+            let reason = match result.summary.reason {
+                Some(_) => None,
+                None => result.unknown_reason.as_ref(),
+            };
             let unknown = text_if(
-                cell.unknown > 0,
-                counted(cell.unknown as u64, "UNKNOWN run"),
+                result.unknown > 0,
+                counted(result.unknown as u64, "UNKNOWN run"),
             );
             let text = join(
-                [&unknown, &cell.summary.explanation()]
+                [&unknown, &result.summary.explanation()]
                     .into_iter()
                     .chain(reason),
                 "; ",
@@ -131,7 +142,7 @@ impl ComparisonResult<'_> {
         };
         let failed =
             |reason| Item::new(document::Status::Unknown, format!("A run failed: {reason}"));
-        self.cells()
+        self.results()
             .filter_map(explain)
             .chain(self.failures.iter().map(failed))
             .collect()
@@ -142,28 +153,31 @@ impl ComparisonResult<'_> {
         if self
             .rows
             .iter()
-            .any(|row| row.iter().all(|it| it.summary.trials == 0))
+            .any(|row| row.iter().all(|result| result.summary.runs == 0))
         {
             return Vec::new();
         }
         let shared = |name: &str, values: BTreeSet<Option<&String>>| {
-            Some(Fact::new(
-                name,
-                (*values.first().filter(|_| values.len() == 1)?)?,
-            ))
+            if values.len() > 1 {
+                return None;
+            }
+            let value = (*values.first()?)?;
+            Some(Fact::new(name, value))
         };
         let system = shared(
             "system",
-            self.runs.iter().map(|it| Some(&it.system)).collect(),
+            self.runs.iter().map(|run| Some(&run.system)).collect(),
         );
-        let faults = [Key::Faults, Key::TimeLimit]
-            .iter()
-            .filter(|_| !self.comparison.has_incidents());
+        let faults: &[Key] = if self.comparison.has_incidents() {
+            &[]
+        } else {
+            &[Key::Faults, Key::TimeLimit]
+        };
         let settings = SETTINGS.iter().chain(faults).filter_map(|key| {
             let name = setting_label(*key);
             shared(
                 name,
-                self.runs.iter().map(|it| it.settings.get(name)).collect(),
+                self.runs.iter().map(|run| run.settings.get(name)).collect(),
             )
         });
         system.into_iter().chain(settings).collect()
@@ -172,43 +186,50 @@ impl ComparisonResult<'_> {
     /// Describes `incident`, which is a different scenario for a mirror than for one cluster.
     fn titles(&self, incident: &str) -> String {
         let configurations = self.comparison.configurations.iter();
-        let titles = configurations.map(|it| catalog::title(incident, it.spec.options()) + ".");
+        let titles = configurations
+            .map(|configuration| catalog::title(incident, configuration.spec.options()) + ".");
         join(BTreeSet::from_iter(titles), " ")
     }
 
     /// Shows the details of the incident in one `column` of the matrix.
     fn section(&self, column: usize, medium: Medium) -> Section {
-        let cells = Vec::from_iter(self.rows.iter().map(|row| &row[column]));
+        let results = Vec::from_iter(self.rows.iter().map(|row| &row[column]));
         let incident = self.comparison.incidents[column].as_deref();
-        let rows = cells.iter().map(|it| (it.label.clone(), &it.summary));
+        let rows = results
+            .iter()
+            .map(|result| (result.label.clone(), &result.summary));
         let mut blocks = vec![
-            Block::Paragraph(incident.map(|it| self.titles(it)).unwrap_or_default()),
+            Block::Paragraph(incident.map(|name| self.titles(name)).unwrap_or_default()),
             summary_table(KEY_COLUMN, rows, medium).into(),
         ];
-        if cells.iter().any(|it| it.summary.trials > 1) {
-            blocks.extend(averages(&cells));
+        if results.iter().any(|result| result.summary.runs > 1) {
+            blocks.extend(averages(&results));
         }
         // The other incidents start too soon to measure a healthy cluster. Layouts have their own column.
-        if incident.is_none_or(|it| it == REFERENCE) && !self.comparison.compares_layouts() {
-            blocks.extend(self.latencies(&cells));
+        if incident.is_none_or(|name| name == REFERENCE) && !self.comparison.compares_layouts() {
+            blocks.extend(self.latencies(&results));
         }
         // Only a mirror has metrics among layouts, and the matrix has them for every layout.
         if !self.comparison.compares_layouts() {
-            blocks.push(metrics(&cells).into());
+            blocks.push(metrics(&results).into());
         }
         Section::new(incident.unwrap_or("Details"), blocks)
     }
 
-    fn latencies(&self, cells: &[&Cell]) -> Vec<Block> {
-        let mut blocks = latency::blocks(KEY_COLUMN, cells);
-        let mut specs = self.comparison.configurations.iter().map(|it| &it.spec);
-        let uses_fuse = specs.any(|it| capabilities(it.options()).uses_fuse(&it.faults()));
+    fn latencies(&self, results: &[&ConfigurationResult]) -> Vec<Block> {
+        let mut blocks = latency::blocks(KEY_COLUMN, results);
+        let mut specs = self
+            .comparison
+            .configurations
+            .iter()
+            .map(|configuration| &configuration.spec);
+        let uses_fuse = specs.any(|spec| capabilities(spec.options()).uses_fuse(&spec.faults()));
         blocks.push(Block::Note(text_if(uses_fuse, FUSE_LATENCY_NOTE)));
         blocks
     }
 }
 
-fn averages(cells: &[&Cell]) -> [Block; 2] {
+fn averages(results: &[&ConfigurationResult]) -> [Block; 2] {
     let estimate = |interval: Option<Interval>, scale: f64, unit: &str| {
         let Some(Interval { point, bounds }) = interval else {
             return NOT_MEASURED.to_owned();
@@ -219,7 +240,7 @@ fn averages(cells: &[&Cell]) -> [Block; 2] {
             2
         };
         let number = |value: f64| format!("{:.decimals$}", value * scale);
-        let bounds = bounds.map(|it| format!(" [{}]", it.map(number).join(", ")));
+        let bounds = bounds.map(|bounds| format!(" [{}]", bounds.map(number).join(", ")));
         format!("{} {unit}{}", number(point), bounds.unwrap_or_default())
     };
     let mut table = Table::new(&[
@@ -228,15 +249,15 @@ fn averages(cells: &[&Cell]) -> [Block; 2] {
         "loss rate",
         "mean write downtime",
     ]);
-    for cell in cells {
-        let lossy = cell
+    for result in results {
+        let lossy = result
             .lost_share
-            .map(|_| format!("{} of {}", cell.runs_with_loss, cell.summary.trials));
+            .map(|_| format!("{} of {}", result.runs_with_loss, result.summary.runs));
         table.push(row![
-            &cell.label,
+            &result.label,
             lossy.as_deref().unwrap_or(NOT_MEASURED),
-            estimate(cell.lost_share, 100.0, "%"),
-            estimate(cell.mean_downtime_ms, 0.001, "s"),
+            estimate(result.lost_share, 100.0, "%"),
+            estimate(result.mean_downtime_ms, 0.001, "s"),
         ]);
     }
     let note = "Brackets are 95 % confidence intervals over runs.";
@@ -244,18 +265,18 @@ fn averages(cells: &[&Cell]) -> [Block; 2] {
 }
 
 /// Shows the mean of each measurement of a pipeline workload, with a column per configuration.
-fn metrics(cells: &[&Cell]) -> Table {
-    let labels = cells.iter().map(|it| it.label.as_str());
+fn metrics(results: &[&ConfigurationResult]) -> Table {
+    let labels = results.iter().map(|result| result.label.as_str());
     let mut table =
         Table::new(&Vec::from_iter(["mean"].into_iter().chain(labels))).align_right(1..);
     let mut listed = BTreeSet::new();
-    for metric in cells
+    for metric in results
         .iter()
-        .flat_map(|it| &it.metrics)
-        .filter(|it| listed.insert(&it.label))
+        .flat_map(|result| &result.metrics)
+        .filter(|metric| listed.insert(&metric.label))
     {
-        let value = |cell: &&Cell| {
-            let own = cell.metrics.iter().find(|own| own.label == metric.label);
+        let value = |result: &&ConfigurationResult| {
+            let own = result.metrics.iter().find(|own| own.label == metric.label);
             document::Cell::from(match (own.and_then(|own| own.value), metric.unit) {
                 (Some(ms), Unit::Milliseconds) => duration_ms(ms as f64),
                 (value, _) => measured(value),
@@ -264,7 +285,7 @@ fn metrics(cells: &[&Cell]) -> Table {
         table.push(
             row![&metric.label]
                 .into_iter()
-                .chain(cells.iter().map(value))
+                .chain(results.iter().map(value))
                 .collect(),
         );
     }

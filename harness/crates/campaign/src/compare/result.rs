@@ -1,7 +1,7 @@
 //! The result of a comparison, from which all of its reports are rendered.
 //!
 //! Every measured value is included, whatever the verdict. The absence of loss is evidence only in a
-//! conclusive cell.
+//! conclusive result.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -17,14 +17,15 @@ use serde::{Deserialize, Serialize};
 
 use super::comparison::Comparison;
 use super::intervals::{Interval, ratio};
-use super::manifest::{CompareManifest, RunRecord};
-use crate::audit::gate::{FailureKind, Status, Summary, Thresholds};
-use crate::audit::placement::UntestedSite;
-use crate::audit::trial::{Measurements, Metric, Outcome};
+use super::manifest::{CompareManifest, CompareRecord};
+use crate::audit::summary::{Status, Summary};
+use crate::audit::thresholds::{FailureKind, Thresholds};
+use crate::driver::exit_code;
+use crate::driver::record::{Measurements, Metric, Outcome};
 
 /// The runs of one configuration under one incident. docs/reference/results.md describes the fields.
 #[derive(Debug, Serialize)]
-pub struct Cell {
+pub(crate) struct ConfigurationResult {
     pub label: String,
     pub incident: Option<String>,
     #[serde(flatten)]
@@ -34,7 +35,7 @@ pub struct Cell {
     /// The reason of the first UNKNOWN run.
     pub unknown_reason: Option<String>,
     /// Runs that have no verdict because the harness failed.
-    pub failed_runs: usize,
+    pub harness_failures: usize,
     pub runs_with_loss: usize,
     /// The denominator of `lost` or `missing`: the records of the runs that measured loss.
     pub checked: u64,
@@ -51,17 +52,14 @@ pub struct Cell {
     /// The first run that has a verdict, which describes the setup.
     #[serde(skip)]
     pub first_run: Option<Measurements>,
-    /// A site whose loss the runs leave open, unless the incident failed anyway.
-    #[serde(skip)]
-    pub untested_site: Option<UntestedSite>,
 }
 
-/// The cells of a comparison.
-pub struct ComparisonResult<'a> {
+/// The results of all configurations.
+pub(crate) struct ComparisonResult<'a> {
     pub comparison: &'a Comparison,
     pub manifest: &'a CompareManifest,
-    /// One row per configuration, with one cell per incident.
-    pub rows: Vec<Vec<Cell>>,
+    /// One row per configuration, with one result per incident.
+    pub rows: Vec<Vec<ConfigurationResult>>,
     /// The runs that have a verdict.
     pub runs: Vec<&'a Measurements>,
     /// Why runs have no verdict.
@@ -73,77 +71,91 @@ pub struct ComparisonResult<'a> {
 
 /// The part of `compare.json` that merging and the results index read.
 #[derive(Default, Deserialize)]
-#[serde(default)]
-pub struct StoredResult {
+pub(crate) struct StoredResult {
     pub exit_code: Option<i32>,
-    #[serde(alias = "recommendation")]
+
     pub headline: String,
     pub failures: Vec<String>,
 }
 
-impl Cell {
-    pub fn new(label: &str, incident: Option<&str>, records: &[&RunRecord]) -> Self {
-        let runs = Vec::from_iter(records.iter().filter_map(|it| it.measurements()));
-        let with = |valid| runs.iter().filter(|it| it.valid == valid).count();
-        let losses = Vec::from_iter(runs.iter().filter_map(|it| losses(it)));
+impl ConfigurationResult {
+    pub(crate) fn new(label: &str, incident: Option<&str>, records: &[&CompareRecord]) -> Self {
+        let runs = Vec::from_iter(records.iter().filter_map(|record| record.measurements()));
+        let with = |valid| runs.iter().filter(|run| run.valid == valid).count();
+        let losses = Vec::from_iter(runs.iter().filter_map(|run| losses(run)));
         let downtimes = runs
             .iter()
-            .filter_map(|it| Some((it.totals.unavailable_ms?, 1)));
-        let latencies = runs.iter().map(|it| it.totals.latency_ms);
+            .filter_map(|run| Some((run.totals.unavailable_ms?, 1)));
+        let latencies = runs.iter().map(|run| run.totals.latency_ms);
         let errors = records
             .iter()
-            .filter(|it| matches!(it.outcome, Outcome::Error(_)));
+            .filter(|record| matches!(record.outcome, Outcome::Error(_)));
         let summary = Summary::new(records, 1, &Thresholds::default());
-        let untested_site = runs.iter().find_map(|it| UntestedSite::of(it));
+
         Self {
             label: label.to_owned(),
             incident: incident.map(str::to_owned),
-            untested_site: untested_site.filter(|_| summary.status == Status::Inconclusive),
+
             summary,
             invalid: with(Validity::Invalid),
             unknown: with(Validity::Unknown),
-            unknown_reason: runs.iter().find_map(|it| it.reason.clone()),
-            failed_runs: errors.count(),
+            unknown_reason: runs.iter().find_map(|run| run.reason.clone()),
+            harness_failures: errors.count(),
             runs_with_loss: losses.iter().filter(|(lost, _)| *lost > 0).count(),
             checked: sum_measured(losses.iter().map(|(_, all)| Some(*all))).unwrap_or(0),
-            unverified: sum_measured(runs.iter().map(|it| it.totals.unverified)),
+            unverified: sum_measured(runs.iter().map(|run| run.totals.unverified)),
             lost_share: ratio(&losses, 1.0),
             mean_downtime_ms: ratio(&Vec::from_iter(downtimes), f64::INFINITY),
-            situations: runs.iter().flat_map(|it| it.situations.clone()).collect(),
+            situations: runs.iter().flat_map(|run| run.situations.clone()).collect(),
             metrics: mean_metrics(&runs),
-            run_dirs: records.iter().filter_map(|it| it.run_dir.clone()).collect(),
-            latencies: latencies.filter(|it| it.p50.is_some()).collect(),
+            run_dirs: records
+                .iter()
+                .filter_map(|record| record.run_dir.clone())
+                .collect(),
+            latencies: latencies.filter(|latency| latency.p50.is_some()).collect(),
             first_run: runs.first().copied().cloned(),
         }
     }
 
-    pub fn applies(&self) -> bool {
+    pub(crate) fn applies(&self) -> bool {
         self.summary.status != Status::NotApplicable
     }
 
-    /// Returns whether the cell applies, and has no run or one without a definite verdict.
-    pub fn is_inconclusive(&self) -> bool {
-        self.applies() && (self.summary.trials == 0 || self.unknown + self.failed_runs > 0)
+    /// Returns whether the result applies, and has no run or one without a definite verdict.
+    pub(crate) fn is_inconclusive(&self) -> bool {
+        self.applies() && (self.summary.runs == 0 || self.unknown + self.harness_failures > 0)
+    }
+
+    /// Returns how it counts toward a pass. An incident that `is_required` by the user must apply.
+    fn coverage(&self, is_required: bool) -> Coverage {
+        let is_missing = is_required && !self.applies();
+        if is_missing || self.is_inconclusive() || self.summary.untested_site.is_some() {
+            Coverage::Untested(self.summary.explanation().into())
+        } else if self.applies() {
+            Coverage::Exercised
+        } else {
+            Coverage::NotApplicable
+        }
     }
 
     /// Returns a phrase for each fault on a site during which writes did not resume.
-    pub fn site_outages(&self) -> Vec<String> {
+    pub(crate) fn site_outages(&self) -> Vec<String> {
         let recoveries = SiteRecovery::all(&self.summary.sites);
         recoveries.iter().filter_map(SiteRecovery::outage).collect()
     }
 
     /// Returns what is notable besides the loss and the downtime. Each remark may be empty.
-    pub fn remarks(&self) -> [String; 6] {
+    pub(crate) fn remarks(&self) -> [String; 6] {
         let extra = |number: Option<u64>, what: &str| {
             number
-                .filter(|it| *it > 0)
-                .map(|it| format!("{} {what}", count(it)))
+                .filter(|number| *number > 0)
+                .map(|number| format!("{} {what}", count(number)))
                 .unwrap_or_default()
         };
-        let untested_site = self.untested_site.as_ref();
+        let untested_site = self.summary.untested_site.as_ref();
         [
             untested_site
-                .map(|it| it.remark.clone())
+                .map(|site| site.remark.clone())
                 .unwrap_or_default(),
             extra(self.summary.duplicated, "duplicated"),
             extra(self.summary.reordered, "reordered"),
@@ -154,22 +166,22 @@ impl Cell {
     }
 
     /// Returns a table cell with `text`, which links to the report of the decisive run.
-    pub fn linked(&self, text: String) -> document::Cell {
-        let cell = document::Cell::from(text).alert_if(self.summary.status == Status::Failed);
+    pub(crate) fn linked(&self, text: String) -> document::Cell {
+        let result = document::Cell::from(text).alert_if(self.summary.status == Status::Failed);
         match &self.summary.evidence {
-            Some(path) => cell.link(format!("./{path}")),
-            None => cell,
+            Some(path) => result.link(format!("./{path}")),
+            None => result,
         }
     }
 }
 
 /// Formats the loss and the write downtime, as in "481 of 2,310 lost, 12.0 s down".
-impl fmt::Display for Cell {
+impl fmt::Display for ConfigurationResult {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let summary = &self.summary;
         let loss = match (summary.missing, summary.lost) {
             _ if !self.applies() => "not applicable".to_owned(),
-            _ if summary.trials == 0 => "no verdict".to_owned(),
+            _ if summary.runs == 0 => "no verdict".to_owned(),
             (Some(missing), _) => format!("{} of {} missing", count(missing), count(self.checked)),
             (_, Some(lost)) => format!("{} of {} lost", count(lost), count(self.checked)),
             _ => "loss not measured".to_owned(),
@@ -214,17 +226,17 @@ fn mean_metrics(runs: &[&Measurements]) -> Vec<Metric> {
     };
     let mut seen = BTreeSet::new();
     all()
-        .filter(|it| seen.insert(&it.label))
+        .filter(|metric| seen.insert(&metric.label))
         .map(mean)
         .collect()
 }
 
 impl<'a> ComparisonResult<'a> {
     /// Builds the result. `failures` are those that `records` do not have.
-    pub fn new(
+    pub(crate) fn new(
         comparison: &'a Comparison,
         manifest: &'a CompareManifest,
-        records: &'a [RunRecord],
+        records: &'a [CompareRecord],
         mut failures: Vec<String>,
         interrupted: bool,
     ) -> Self {
@@ -232,37 +244,41 @@ impl<'a> ComparisonResult<'a> {
         let mut records = Vec::from_iter(
             records
                 .iter()
-                .filter(|it| comparison.seeds.contains(&it.trial.seed)),
+                .filter(|record| comparison.seeds.contains(&record.key.seed)),
         );
-        records.sort_by_key(|it| &it.trial);
-        let mut groups: BTreeMap<_, Vec<&RunRecord>> = BTreeMap::new();
+        records.sort_by_key(|record| &record.key);
+        let mut groups: BTreeMap<_, Vec<&CompareRecord>> = BTreeMap::new();
         for record in &records {
-            let key = (record.trial.configuration, &record.trial.incident);
+            let key = (record.key.configuration, &record.key.incident);
             groups.entry(key).or_default().push(record);
             if let Outcome::Error(reason) = &record.outcome {
                 let label = &comparison.configurations[key.0].label;
-                failures.push(format!("{label}, seed {}: {reason}", record.trial.seed));
+                failures.push(format!("{label}, seed {}: {reason}", record.key.seed));
             }
         }
         let rows = comparison
             .configurations
             .iter()
             .enumerate()
-            .map(|(index, it)| {
+            .map(|(index, configuration)| {
                 Vec::from_iter(comparison.incidents.iter().map(|incident| {
                     let records = groups
                         .get(&(index, incident))
                         .map_or(&[][..], Vec::as_slice);
-                    Cell::new(&it.label, incident.as_deref(), records)
+                    ConfigurationResult::new(&configuration.label, incident.as_deref(), records)
                 }))
             });
         let rows = Vec::from_iter(rows);
         let mut gaps = manifest.header.incomplete_shards.clone();
         gaps.extend(interrupted.then(|| "The comparison was interrupted".to_owned()));
-        let exit = exit(&rows, &failures, manifest).unless_incomplete(&gaps);
+        let conclusion = conclude(&rows, &gaps, manifest);
+        let exit = exit_code(conclusion.valid, !failures.is_empty());
         let (done, planned) = (records.len(), comparison.run_count());
         gaps.extend((done < planned).then(|| format!("It has {done} of {planned} runs")));
-        let runs = records.iter().filter_map(|it| it.measurements()).collect();
+        let runs = records
+            .iter()
+            .filter_map(|record| record.measurements())
+            .collect();
         Self {
             comparison,
             manifest,
@@ -274,34 +290,25 @@ impl<'a> ComparisonResult<'a> {
         }
     }
 
-    pub fn cells(&self) -> impl Iterator<Item = &Cell> {
+    pub(crate) fn results(&self) -> impl Iterator<Item = &ConfigurationResult> {
         self.rows.iter().flatten()
     }
 }
 
-/// A violation takes precedence, and permitted loss is not a failure.
-fn exit(rows: &[Vec<Cell>], failures: &[String], manifest: &CompareManifest) -> Exit {
-    let cells = || rows.iter().flatten();
-    let coverage = |cell: &Cell| {
-        // An incident that the user named must apply.
-        let is_missing = !cell.applies() && !manifest.incidents.is_empty();
-        if is_missing || cell.is_inconclusive() || cell.untested_site.is_some() {
-            Coverage::Untested(cell.summary.explanation().into())
-        } else if cell.applies() {
-            Coverage::Exercised
-        } else {
-            Coverage::NotApplicable
-        }
-    };
-    let is_untested =
-        |row: &Vec<Cell>| Conclusion::new(false, row.iter().map(coverage)).valid != Validity::Valid;
-    if cells().any(|cell| cell.invalid > 0) {
-        Exit::Violation
-    } else if !failures.is_empty() {
-        Exit::HarnessFailure
-    } else if rows.iter().any(is_untested) {
-        Exit::Unknown
-    } else {
-        Exit::Valid
+/// Applies the rule for a pass. Every configuration must pass it alone, and no run may be left out for
+/// one of the `incomplete` reasons. Permitted loss is not a violation.
+fn conclude(
+    rows: &[Vec<ConfigurationResult>],
+    incomplete: &[String],
+    manifest: &CompareManifest,
+) -> Conclusion {
+    let is_required = !manifest.incidents.is_empty();
+    let mut gaps = Vec::new();
+    for row in rows {
+        let parts = row.iter().map(|result| result.coverage(is_required));
+        gaps.extend(Conclusion::new(false, parts).reason());
     }
+    gaps.extend_from_slice(incomplete);
+    let has_violation = rows.iter().flatten().any(|result| result.invalid > 0);
+    Conclusion::of_run(has_violation, gaps)
 }

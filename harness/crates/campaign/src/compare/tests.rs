@@ -7,14 +7,14 @@ use plimsoll_report::{Screen, render};
 use plimsoll_run::{Situation, can_share_cluster};
 
 use super::comparison::{Comparison, varies_compose_sites};
-use super::manifest::{CompareManifest, RunRecord, Trial};
+use super::manifest::{CompareManifest, CompareRecord, RunKey};
 use super::plan::ComparePlan;
-use super::result::{Cell, ComparisonResult};
-use crate::audit::executor::Strategy;
-use crate::audit::report::Medium;
+use super::result::{ComparisonResult, ConfigurationResult};
 use crate::audit::tests::run;
-use crate::audit::trial::Outcome;
-use crate::engine::Header;
+use crate::driver::Header;
+use crate::driver::Medium;
+use crate::driver::RunPlan;
+use crate::driver::record::Outcome;
 
 const STRETCH: &str = "sites=east=n1+n2+c1+c2,west=n3+n4+c3";
 const THREE_SITES: &str = "sites=east=n1,west=n2,north=n3";
@@ -24,7 +24,7 @@ fn manifest(line: &str) -> CompareManifest {
         header: Header::new(Default::default()),
         matrix: line
             .split_whitespace()
-            .map(|it| it.parse().unwrap())
+            .map(|setting| setting.parse().unwrap())
             .collect(),
         varies_compose_sites: false,
         incidents: Vec::new(),
@@ -40,13 +40,12 @@ fn plan(comparison: &Comparison) -> ComparePlan<'_> {
     ComparePlan {
         comparison,
         runs_dir: "runs".into(),
-        deadline: None,
     }
 }
 
-fn record(trial: Trial, outcome: Outcome) -> RunRecord {
-    RunRecord {
-        trial,
+fn record(key: RunKey, outcome: Outcome) -> CompareRecord {
+    CompareRecord {
+        key,
         run_dir: None,
         wall_ms: 0,
         outcome,
@@ -54,13 +53,13 @@ fn record(trial: Trial, outcome: Outcome) -> RunRecord {
 }
 
 /// Returns the exit code and the Markdown report of a comparison with these outcomes.
-fn compare(line: &str, outcome: impl Fn(&Trial) -> Outcome) -> (Exit, String) {
+fn compare(line: &str, outcome: impl Fn(&RunKey) -> Outcome) -> (Exit, String) {
     compare_manifest(manifest(line), outcome)
 }
 
 fn compare_manifest(
     manifest: CompareManifest,
-    outcome: impl Fn(&Trial) -> Outcome,
+    outcome: impl Fn(&RunKey) -> Outcome,
 ) -> (Exit, String) {
     let (exit, document) = report(manifest, Medium::Markdown, outcome);
     (exit, render::markdown(&document))
@@ -69,10 +68,10 @@ fn compare_manifest(
 fn report(
     manifest: CompareManifest,
     medium: Medium,
-    outcome: impl Fn(&Trial) -> Outcome,
+    outcome: impl Fn(&RunKey) -> Outcome,
 ) -> (Exit, Document) {
     let comparison = Comparison::new(&manifest).unwrap();
-    let ended = |trial: Trial| record(trial.clone(), outcome(&trial));
+    let ended = |key: RunKey| record(key.clone(), outcome(&key));
     let records = Vec::from_iter(plan(&comparison).missing(&[]).into_iter().map(ended));
     let result = ComparisonResult::new(&comparison, &manifest, &records, Vec::new(), false);
     (result.exit, result.document(medium))
@@ -102,7 +101,7 @@ fn without_a_repeated_option_it_compares_the_durability_settings_that_are_free()
         let all = comparison(line)
             .configurations
             .into_iter()
-            .map(|it| it.label);
+            .map(|configuration| configuration.label);
         assert_eq!(Vec::from_iter(all).join(", "), labels);
     }
 }
@@ -125,8 +124,8 @@ fn the_varied_settings_choose_the_incidents_unless_an_option_chooses_the_faults(
 
 #[test]
 fn an_invalid_or_oversized_matrix_is_refused() {
-    let axes =
-        ["rate", "keys"].map(|name| String::from_iter((2..50).map(|it| format!("{name}={it} "))));
+    let axes = ["rate", "keys"]
+        .map(|name| String::from_iter((2..50).map(|value| format!("{name}={value} "))));
     for (line, hint) in [
         ("min-insync=1 min-insync=4", "--min-insync 4"),
         (&axes.concat(), "more than 200"),
@@ -154,26 +153,26 @@ fn configurations_share_a_cluster_unless_one_would_inherit_a_setting() {
         Vec::from_iter(
             plan.missing(&[])
                 .iter()
-                .map(|it| plan.resolve(it, &[]).unwrap()),
+                .map(|key| plan.resolve(key, &[]).unwrap()),
         )
     };
     let plain = specs("system=kafka");
-    assert!(plain.iter().all(|it| can_share_cluster(&plain[0], it)));
+    assert!(plain.iter().all(|spec| can_share_cluster(&plain[0], spec)));
     assert!(!can_share_cluster(&plain[2], &plain[0]));
     let elr = specs("elr=false elr=true");
     assert!(!can_share_cluster(&elr[0], &elr[1]));
 }
 
 #[test]
-fn a_cell_marks_what_is_not_a_plain_measurement() {
-    let unread = run(|it| (it.valid, it.totals.lost_acked) = (Validity::Unknown, None));
-    let violation = run(|it| (it.valid, it.totals.lost_acked) = (Validity::Invalid, Some(7)));
+fn a_result_marks_what_is_not_a_plain_measurement() {
+    let unread = run(|run| (run.valid, run.totals.lost_acked) = (Validity::Unknown, None));
+    let violation = run(|run| (run.valid, run.totals.lost_acked) = (Validity::Invalid, Some(7)));
     for (outcome, text) in [
         (run(|_| {}), "0 of 100 lost, 9.0 s down"),
         (unread, "loss not measured, 9.0 s down, inconclusive"),
         (violation, "7 of 100 lost, 9.0 s down, VIOLATION"),
         (
-            run(|it| it.writes_stalled_ms = Some(1)),
+            run(|run| run.writes_stalled_ms = Some(1)),
             "0 of 100 lost, down until healed",
         ),
         (Outcome::Error(String::new()), "no verdict, inconclusive"),
@@ -183,13 +182,13 @@ fn a_cell_marks_what_is_not_a_plain_measurement() {
             "no verdict, inconclusive",
         ),
     ] {
-        let trial = Trial {
+        let key = RunKey {
             configuration: 0,
             incident: None,
             seed: 1,
         };
         assert_eq!(
-            Cell::new("", None, &[&record(trial, outcome)]).to_string(),
+            ConfigurationResult::new("", None, &[&record(key, outcome)]).to_string(),
             text
         );
     }
@@ -197,10 +196,10 @@ fn a_cell_marks_what_is_not_a_plain_measurement() {
 
 #[test]
 fn the_headline_names_the_system_and_a_loss_has_its_denominator() {
-    let (_, text) = compare("retries=0 retries=1", |trial| {
-        run(|it| {
-            it.system = "Apache Kafka 4.4.0".to_owned();
-            it.totals.lost_acked = Some(7 * trial.configuration as u64);
+    let (_, text) = compare("retries=0 retries=1", |key| {
+        run(|run| {
+            run.system = "Apache Kafka 4.4.0".to_owned();
+            run.totals.lost_acked = Some(7 * key.configuration as u64);
         })
     });
     for expected in [
@@ -216,9 +215,9 @@ fn latency_differs_only_beyond_the_noise() {
     let report = |runs| {
         let mut manifest = manifest("retries=0 retries=1 retries=2 seed=1");
         manifest.runs = Some(runs);
-        let (_, text) = compare_manifest(manifest, |trial| {
-            let ms = [20.0, 23.0, 80.0][trial.configuration] + trial.seed as f64;
-            run(|it| it.totals.latency_ms.p50 = Some(ms))
+        let (_, text) = compare_manifest(manifest, |key| {
+            let ms = [20.0, 23.0, 80.0][key.configuration] + key.seed as f64;
+            run(|run| run.totals.latency_ms.p50 = Some(ms))
         });
         text
     };
@@ -236,10 +235,10 @@ fn latency_differs_only_beyond_the_noise() {
 fn a_noisy_configuration_does_not_hide_the_difference_between_two_others() {
     let mut manifest = manifest("retries=0 retries=1 retries=2 seed=1");
     manifest.runs = Some(3);
-    let (_, text) = compare_manifest(manifest, |trial| {
-        let seed = trial.seed as f64;
-        let ms = [20.0 + seed, 100.0 * seed - 90.0, 80.0 + seed][trial.configuration];
-        run(|it| it.totals.latency_ms.p50 = Some(ms))
+    let (_, text) = compare_manifest(manifest, |key| {
+        let seed = key.seed as f64;
+        let ms = [20.0 + seed, 100.0 * seed - 90.0, 80.0 + seed][key.configuration];
+        run(|run| run.totals.latency_ms.p50 = Some(ms))
     });
     for part in ["21 ms to 23 ms", "noise of retries=0", "81 ms to 83 ms"] {
         assert_eq!(text.matches(part).count(), 1, "{text}");
@@ -249,11 +248,10 @@ fn a_noisy_configuration_does_not_hide_the_difference_between_two_others() {
 #[test]
 fn a_setting_is_exercised_only_if_every_value_met_its_situation() {
     for reached_by in [0, 1, 2] {
-        let (exit, text) = compare("min-insync=1 min-insync=2 faults=kill", |trial| {
-            run(|it| {
-                it.situations.extend(
-                    (trial.configuration < reached_by).then_some(Situation::LastReplicaLost),
-                )
+        let (exit, text) = compare("min-insync=1 min-insync=2 faults=kill", |key| {
+            run(|run| {
+                run.situations
+                    .extend((key.configuration < reached_by).then_some(Situation::LastReplicaLost))
             })
         });
         assert_eq!(exit, Exit::Valid);
@@ -269,11 +267,11 @@ fn a_setting_is_exercised_only_if_every_value_met_its_situation() {
 #[test]
 fn runs_without_a_definite_verdict_support_no_conclusion() {
     for (outcome, expected) in [
-        (run(|it| it.valid = Validity::Unknown), Exit::Unknown),
+        (run(|run| run.valid = Validity::Unknown), Exit::Unknown),
         (Outcome::Error("no Java".to_owned()), Exit::HarnessFailure),
         (Outcome::NotApplicable("no racks".to_owned()), Exit::Unknown),
     ] {
-        let (exit, text) = compare("retries=0 retries=1", |trial| match trial.configuration {
+        let (exit, text) = compare("retries=0 retries=1", |key| match key.configuration {
             0 => run(|_| {}),
             _ => outcome.clone(),
         });
@@ -289,7 +287,12 @@ fn runs_without_a_definite_verdict_support_no_conclusion() {
 fn layouts_have_short_labels_their_own_replication_and_the_site_incidents() {
     let layouts = comparison(&format!("{STRETCH} {THREE_SITES}"));
     let rows = layouts.configurations.iter();
-    let rows = rows.map(|it| (it.label.as_str(), it.spec.options().replication_factor));
+    let rows = rows.map(|configuration| {
+        (
+            configuration.label.as_str(),
+            configuration.spec.options().replication_factor,
+        )
+    });
     assert_eq!(
         Vec::from_iter(rows),
         [("east + west", 4), ("east + west + north", 3)]
@@ -312,7 +315,10 @@ fn only_the_layout_with_a_mirror_gets_its_workload() {
     let layouts = comparison(&format!("{STRETCH} {mirror}"));
     let rows = layouts.configurations.iter();
     assert_eq!(
-        Vec::from_iter(rows.map(|it| (it.label.as_str(), it.is_mirror()))),
+        Vec::from_iter(rows.map(|configuration| (
+            configuration.label.as_str(),
+            configuration.catalog().has_backup_cluster
+        ))),
         [("east + west", false), ("east + mirror in west", true)]
     );
     assert_eq!(
@@ -351,9 +357,9 @@ fn compose_files_are_layouts_only_if_all_have_racks() {
 }
 
 /// The first layout loses records, and no writes resume in its site `west`. The second has no rack outage.
-fn site_outcome(trial: &Trial) -> Outcome {
-    let is_first = trial.configuration == 0;
-    let incident = trial.incident.as_deref().unwrap();
+fn site_outcome(key: &RunKey) -> Outcome {
+    let is_first = key.configuration == 0;
+    let incident = key.incident.as_deref().unwrap();
     if incident == "rack-outage" && !is_first {
         return Outcome::NotApplicable("it has a mirror".to_owned());
     }
@@ -368,18 +374,18 @@ fn site_outcome(trial: &Trial) -> Outcome {
         sites: vec![site.to_owned()],
         writes: Some(writes(resumes)),
     };
-    run(|it| {
-        it.totals.latency_ms.p50 = Some(if is_first { 41.0 } else { 1.5 });
-        it.settings = [("min.insync.replicas".to_owned(), "2".to_owned())].into();
+    run(|run| {
+        run.totals.latency_ms.p50 = Some(if is_first { 41.0 } else { 1.5 });
+        run.settings = [("min.insync.replicas".to_owned(), "2".to_owned())].into();
         let (site, writes) = ("west".to_owned(), Some(writes(true)));
-        let sites = &mut it.detail.sites;
+        let sites = &mut run.detail.sites;
         match incident {
             "rack-outage" => sites.down_sites = vec![LostSite { site, writes }],
             "link-cut" => sites.sides = vec![side("west", !is_first), side("east", true)],
             _ => sites.destroyed_sites = vec![LostSite { site, writes }],
         }
         if incident == "site-destroyed" && is_first {
-            (it.totals.lost_acked, it.totals.lost_ms) = (Some(95), Some(3100));
+            (run.totals.lost_acked, run.totals.lost_ms) = (Some(95), Some(3100));
         }
     })
 }
@@ -412,11 +418,11 @@ fn one_table_has_the_latency_loss_and_outages_of_each_layout() {
 fn a_layout_that_was_not_tested_supports_no_headline() {
     for outcome in [
         Outcome::NotApplicable("no racks".to_owned()),
-        run(|it| (it.valid, it.totals.lost_acked) = (Validity::Unknown, None)),
+        run(|run| (run.valid, run.totals.lost_acked) = (Validity::Unknown, None)),
     ] {
         let line = format!("{STRETCH} {THREE_SITES}");
-        let (exit, text) = compare(&line, |trial| match trial.configuration {
-            0 => site_outcome(trial),
+        let (exit, text) = compare(&line, |key| match key.configuration {
+            0 => site_outcome(key),
             _ => outcome.clone(),
         });
         assert_eq!(exit, Exit::Unknown);

@@ -7,7 +7,6 @@
 //! To list another kind of campaign, add its function to `READERS` and call [`update_or_warn`] when
 //! the campaign ends.
 
-pub(crate) mod fields;
 mod run;
 #[cfg(test)]
 mod tests;
@@ -23,13 +22,13 @@ use plimsoll_engine::run_dir::replace;
 use plimsoll_report::index::{self, Entry, Outcome};
 use plimsoll_report::text::join;
 
-use crate::engine::Manifest;
+use crate::driver::Manifest;
 use crate::{audit, cap, compare, soak};
 
 /// The name of the page.
 pub const FILE: &str = "index.html";
 /// If this variable is set and not empty, only `plimsoll index` updates the index.
-pub const DISABLE_VARIABLE: &str = "PLIMSOLL_NO_INDEX";
+const DISABLE_VARIABLE: &str = "PLIMSOLL_NO_INDEX";
 const LOCK_FILE: &str = ".index.lock";
 /// Bounds the wait for a writer that is stopped while it holds the lock.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(30);
@@ -98,7 +97,7 @@ fn reconcile(out: &Path, reuses_entries: bool) -> anyhow::Result<Vec<Entry>> {
         let is_current = |entry: &Entry| modified_ns.is_some() && entry.modified_ns == modified_ns;
         let kept = known
             .remove(&name)
-            .filter(|it| reuses_entries && is_current(it));
+            .filter(|entry| reuses_entries && is_current(entry));
         let entry = kept.or_else(|| read_entry(out, name));
         entries.extend(entry.map(|entry| Entry {
             modified_ns,
@@ -169,9 +168,10 @@ fn settled_modification_ns(item: &DirEntry) -> Option<u64> {
     let modified = item.metadata().ok()?.modified().ok()?;
     let since_epoch = modified.duration_since(SystemTime::UNIX_EPOCH).ok()?;
     let is_settled = modified.elapsed().is_ok_and(|age| age > RECENT);
-    u64::try_from(since_epoch.as_nanos())
-        .ok()
-        .filter(|_| is_settled)
+    if !is_settled {
+        return None;
+    }
+    u64::try_from(since_epoch.as_nanos()).ok()
 }
 
 /// Describes the result `name`. One that cannot be read is listed as UNKNOWN, with the reason.

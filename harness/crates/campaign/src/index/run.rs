@@ -13,7 +13,8 @@ use plimsoll_spec::options::{Key, Overrides, Setting};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
-use super::fields::{BUILT_IN, first_existing, read_json, settings, system_names};
+use crate::driver::index_entry::{BUILT_IN, first_existing, settings, system_names};
+use crate::driver::read_json;
 
 const HEADER_BYTES_MAX: u64 = 1 << 20;
 
@@ -38,14 +39,17 @@ struct StoredResult {
     lost_acked: Option<u64>,
 }
 
-pub fn entry(dir: &Path) -> anyhow::Result<Option<Entry>> {
+pub(crate) fn entry(dir: &Path) -> anyhow::Result<Option<Entry>> {
     let Some(test) = read_json::<StoredTest>(&dir.join("test.json"))? else {
         return Ok(None);
     };
     let result = read_json::<StoredResult>(&dir.join("verdict.json"))?;
-    let known = test.options.iter().filter_map(|it| it.parse().ok());
+    let known = test.options.iter().filter_map(|option| option.parse().ok());
     let overrides = Overrides::from_iter(known).with(Setting::Seed(test.seed));
-    let system = match overrides.get(Key::System).filter(|it| !it.is_custom()) {
+    let system = match overrides
+        .get(Key::System)
+        .filter(|system| !system.is_custom())
+    {
         Some(system) => system_names([Some(system.text())]),
         // A scenario or a program can choose the system.
         _ => recorded_system(dir).unwrap_or_default(),
@@ -60,7 +64,7 @@ pub fn entry(dir: &Path) -> anyhow::Result<Option<Entry>> {
         settings: settings(&overrides),
         summary: result.map_or_else(
             || "Still running, or ended without a verdict".to_owned(),
-            |it| it.summary(),
+            |result| result.summary(),
         ),
         started: test.started_utc,
         ..Entry::default()
@@ -71,18 +75,11 @@ impl StoredResult {
     fn outcome(&self) -> Outcome {
         match self.valid {
             Validity::Invalid => Outcome::Invalid,
-            Validity::Unknown if self.has_harness_failed() => Outcome::HarnessFailure,
+            Validity::Unknown if self.harness_failure.is_some() => Outcome::HarnessFailure,
             Validity::Unknown => Outcome::Unknown,
             Validity::Valid if self.lost_acked > Some(0) => Outcome::LossPermitted,
             Validity::Valid => Outcome::Valid,
         }
-    }
-
-    fn has_harness_failed(&self) -> bool {
-        /// How the reason began in verdicts without `harness_failure`. It is frozen.
-        const OLD_PREFIX: &str = "the harness failed";
-        let reason = self.reason.as_deref().unwrap_or_default();
-        self.harness_failure.is_some() || reason.starts_with(OLD_PREFIX)
     }
 
     fn summary(&self) -> String {
@@ -101,8 +98,8 @@ impl StoredResult {
 fn recorded_system(dir: &Path) -> Option<String> {
     let open = |name| {
         Some(dir.join(name))
-            .filter(|it| it.is_file())
-            .and_then(|it| File::open(it).ok())
+            .filter(|path| path.is_file())
+            .and_then(|path| File::open(path).ok())
     };
     let history: Box<dyn Read> = match open("history.jsonl.zst") {
         Some(file) => Box::new(zstd::Decoder::new(file).ok()?),
@@ -113,8 +110,11 @@ fn recorded_system(dir: &Path) -> Option<String> {
         .next()?
         .ok()?;
     let header = Header::parse(&line).ok()?;
-    Some(match header.setup.is_some_and(|it| it.is_built_in_broker) {
-        true => BUILT_IN.to_owned(),
-        false => header.system,
-    })
+    Some(
+        if header.setup.is_some_and(|setup| setup.is_built_in_broker) {
+            BUILT_IN.to_owned()
+        } else {
+            header.system
+        },
+    )
 }

@@ -30,7 +30,7 @@ use self::oracle::Oracle;
 pub(crate) use self::steps::{cut_after, episode_alone, reduce_steps, without_faults};
 use self::stored_run::StoredRun;
 use self::target::Target;
-use crate::engine::{check_writable, interrupt_flag};
+use crate::driver::{check_writable, interrupt_flag};
 
 /// The number of seeds tried to reproduce the original run in simulation.
 const INITIAL_SEEDS: usize = 200;

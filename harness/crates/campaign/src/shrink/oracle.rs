@@ -14,7 +14,7 @@ use plimsoll_spec::options::{Overrides, Setting};
 
 use super::case::Case;
 use super::target::Target;
-use crate::engine::{Pool, Scheduler, default_jobs, run_child};
+use crate::driver::{Pool, default_jobs, run_child};
 
 /// The approximate time to spend simulating a candidate before rejecting it.
 const CANDIDATE_BUDGET: Duration = Duration::from_millis(600);
@@ -85,15 +85,13 @@ impl Oracle<'_> {
             ),
         };
         let start = Instant::now();
-        let mut search = FirstMatch {
-            pending: 0..seeds.len(),
-            first: None,
-        };
-        Pool::new(jobs, self.interrupted)
-            .run(&mut search, &|index| self.reproduces(&spec, seeds[*index]))?;
-        self.runs += search.pending.start as u64;
+        let reproduces = |seed: &u64| self.reproduces(&spec, *seed);
+        let results =
+            Pool::new(jobs, self.interrupted).map_until(&seeds, &reproduces, |is_hit| *is_hit)?;
+        self.runs += results.len() as u64;
         self.elapsed += start.elapsed();
-        Ok(search.first.map(|index| seeds[index]))
+        let first_hit = results.into_iter().find(|(_, is_hit)| *is_hit);
+        Ok(first_hit.map(|(index, _)| seeds[index]))
     }
 
     /// Counts the `seeds` that reproduce the anomaly in simulation.
@@ -122,30 +120,5 @@ impl Oracle<'_> {
                 .map(|verdict| self.target.is_in(&verdict)),
         };
         found.or_else(|error| error.downcast::<HarnessError>().map(|_| false))
-    }
-}
-
-/// Finds the lowest index whose job returns `true`, regardless of the order of completion.
-struct FirstMatch {
-    pending: std::ops::Range<usize>,
-    first: Option<usize>,
-}
-
-impl Scheduler for FirstMatch {
-    type Job = usize;
-    type Output = anyhow::Result<bool>;
-
-    fn next_job(&mut self) -> Option<usize> {
-        match self.first {
-            None => self.pending.next(),
-            Some(_) => None,
-        }
-    }
-
-    fn record(&mut self, index: usize, matched: Self::Output) -> anyhow::Result<()> {
-        if matched? && self.first.is_none_or(|first| index < first) {
-            self.first = Some(index);
-        }
-        Ok(())
     }
 }

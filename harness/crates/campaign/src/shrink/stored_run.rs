@@ -13,7 +13,7 @@ use serde::de::DeserializeOwned;
 
 use super::case::Case;
 use super::target::Target;
-use crate::index::fields::read_json;
+use crate::driver::read_json;
 
 const CANNOT_SIMULATE: &str = "only the built-in broker and client can be simulated; add --real 3";
 

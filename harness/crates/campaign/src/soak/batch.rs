@@ -6,19 +6,21 @@ use plimsoll_report::numbers::sum_measured;
 
 use super::record::{Record, RunStatus};
 
-/// The lines that are not in the log yet, by cell.
+/// The lines that are not in the log yet, by configuration.
 #[derive(Default)]
-pub struct Batches(BTreeMap<String, Record>);
+pub(crate) struct Batches {
+    lines: BTreeMap<String, Record>,
+}
 
 impl Batches {
-    /// Adds `record` to its cell's line. Returns `false` if it needs a line of its own.
-    pub fn add(&mut self, record: &Record) -> bool {
+    /// Adds `record` to its configuration's line. Returns `false` if it needs a line of its own.
+    pub(crate) fn add(&mut self, record: &Record) -> bool {
         let has_details =
             record.plan.is_some() || record.dir.is_some() || !record.signatures.is_empty();
         if has_details || !record.status.is_valid() || record.lost_acked.is_none() {
             return false;
         }
-        let sum = self.0.remove(&record.cell).unwrap_or_default();
+        let sum = self.lines.remove(&record.configuration).unwrap_or_default();
         let mut batch = sum.batch.unwrap_or_default();
         batch.runs.push(record.run);
         batch.permitted_losses += usize::from(record.status == RunStatus::PermittedLoss);
@@ -38,17 +40,17 @@ impl Batches {
             batch: Some(batch),
             ..record.clone()
         };
-        self.0.insert(record.cell.clone(), line);
+        self.lines.insert(record.configuration.clone(), line);
         true
     }
 
-    pub fn take(&mut self) -> Vec<Record> {
-        std::mem::take(&mut self.0).into_values().collect()
+    pub(crate) fn take(&mut self) -> Vec<Record> {
+        std::mem::take(&mut self.lines).into_values().collect()
     }
 }
 
 /// Returns one record for each run of a line. Together they have the totals and counts of those runs.
-pub fn unbatch(mut line: Record) -> Vec<Record> {
+pub(crate) fn unbatch(mut line: Record) -> Vec<Record> {
     let Some(batch) = line.batch.take() else {
         return vec![line];
     };
@@ -60,19 +62,23 @@ pub fn unbatch(mut line: Record) -> Vec<Record> {
         wall_ms: 0,
         ..line.clone()
     };
-    let record = |(index, run): (usize, &u64)| Record {
-        run: *run,
-        status: match index < batch.permitted_losses {
-            true => RunStatus::PermittedLoss,
-            false => RunStatus::Valid,
-        },
-        situations: batch
-            .situations
-            .iter()
-            .filter(|(_, count)| index < **count)
-            .map(|(it, _)| *it)
-            .collect(),
-        ..if index == 0 { &line } else { &empty }.clone()
-    };
-    batch.runs.iter().enumerate().map(record).collect()
+    let mut records = Vec::new();
+    for (index, run) in batch.runs.iter().enumerate() {
+        // The first record has the sums of all.
+        let mut record = if index == 0 {
+            line.clone()
+        } else {
+            empty.clone()
+        };
+        record.run = *run;
+        record.status = if index < batch.permitted_losses {
+            RunStatus::PermittedLoss
+        } else {
+            RunStatus::Valid
+        };
+        let reached = batch.situations.iter().filter(|(_, count)| index < **count);
+        record.situations = reached.map(|(situation, _)| *situation).collect();
+        records.push(record);
+    }
+    records
 }

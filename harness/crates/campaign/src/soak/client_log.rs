@@ -12,7 +12,7 @@ use plimsoll_report::secret::redact;
 use plimsoll_report::text::{join, truncate};
 use serde::{Deserialize, Serialize};
 
-use crate::engine::entries;
+use crate::driver::entries;
 
 const KINDS_MAX: usize = 16;
 /// A library may dump its state after the line that gives the reason for a crash.
@@ -33,37 +33,43 @@ const TROUBLE: [&str; 9] = [
 
 /// The first of several lines that differ only in their numbers.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct LogLine {
+pub(crate) struct LogLine {
     pub text: String,
     pub count: u64,
 }
 
 /// The log files of a run's clients.
-pub struct ClientLogs {
+pub(crate) struct ClientLogs {
     files: Vec<PathBuf>,
     secrets: Vec<String>,
 }
 
 impl ClientLogs {
     /// Finds the files in `dir`. Their excerpts never have one of the `secrets`.
-    pub fn new(dir: Option<&Path>, secrets: Vec<String>) -> Self {
+    pub(crate) fn new(dir: Option<&Path>, secrets: Vec<String>) -> Self {
         let mut files = Vec::from_iter(dir.into_iter().flat_map(entries));
         files.sort();
         Self { files, secrets }
     }
 
     /// Condenses the logs of the clients that sent the `cited` requests, or else of all.
-    pub fn condensed(&self, cited: &[CitedRequest]) -> Vec<LogLine> {
+    pub(crate) fn condensed(&self, cited: &[CitedRequest]) -> Vec<LogLine> {
         let is_cited = |file: &Path| cited.iter().any(|it| is_log_of(file, &it.request.client));
-        let has_cited = self.files.iter().any(|it| is_cited(it));
-        let files = self.files.iter().filter(|it| !has_cited || is_cited(it));
-        let logs = Vec::from_iter(files.filter_map(|it| std::fs::read(it).ok()));
+        let has_cited = self.files.iter().any(|file| is_cited(file));
+        let files = self
+            .files
+            .iter()
+            .filter(|file| !has_cited || is_cited(file));
+        let logs = Vec::from_iter(files.filter_map(|file| std::fs::read(file).ok()));
         condense(&self.text(&logs.join(&b'\n')))
     }
 
     /// Returns the last lines that a process wrote before its `exit`.
-    pub fn last_lines(&self, exit: &InstanceExit) -> Option<String> {
-        let file = self.files.iter().find(|it| is_log_of(it, &exit.instance))?;
+    pub(crate) fn last_lines(&self, exit: &InstanceExit) -> Option<String> {
+        let file = self
+            .files
+            .iter()
+            .find(|file| is_log_of(file, &exit.instance))?;
         let log = std::fs::read(file).ok()?;
         let text = self.text(log.get(..usize::try_from(exit.log_bytes?).ok()?)?);
         let skipped = text.lines().count().saturating_sub(LAST_LINES_MAX);
@@ -84,39 +90,63 @@ fn is_log_of(file: &Path, client: &str) -> bool {
     file.ends_with(format!("{client}.log"))
 }
 
+/// The lines of a log that differ only in their numbers.
+struct LineKind<'a> {
+    first_position: usize,
+    first_line: &'a str,
+    count: u64,
+}
+
+impl LineKind<'_> {
+    fn is_trouble(&self) -> bool {
+        let line = self.first_line.to_lowercase();
+        TROUBLE.iter().any(|word| line.contains(word))
+    }
+}
+
 /// Returns the most telling kinds of line in the order of their first appearance.
 fn condense(log: &str) -> Vec<LogLine> {
     let mut kinds = BTreeMap::new();
-    for (position, line) in log.lines().filter(|it| !it.trim().is_empty()).enumerate() {
-        let words = line.split(|c: char| !c.is_ascii_alphanumeric());
-        let is_word = |it: &&str| !it.is_empty() && !it.contains(|c: char| c.is_ascii_digit());
-        let kind = kinds.entry(Vec::from_iter(words.filter(is_word)));
-        kind.or_insert((position, line, 0)).2 += 1;
+    let lines = log.lines().filter(|line| !line.trim().is_empty());
+    for (position, line) in lines.enumerate() {
+        let kind = kinds
+            .entry(words_without_numbers(line))
+            .or_insert(LineKind {
+                first_position: position,
+                first_line: line,
+                count: 0,
+            });
+        kind.count += 1;
     }
     let mut kinds = Vec::from_iter(kinds.into_values());
-    kinds.sort_by_cached_key(|&(position, line, count)| {
-        let line = line.to_lowercase();
-        let is_trouble = TROUBLE.iter().any(|it| line.contains(it));
-        (!is_trouble, Reverse(count), position)
-    });
+    kinds.sort_by_cached_key(|kind| (!kind.is_trouble(), Reverse(kind.count), kind.first_position));
     kinds.truncate(KINDS_MAX);
-    kinds.sort_unstable();
-    let line = |(_, text, count)| LogLine {
-        text: printable(text),
-        count,
+    kinds.sort_by_key(|kind| kind.first_position);
+    let line = |kind: LineKind<'_>| LogLine {
+        text: printable(kind.first_line),
+        count: kind.count,
     };
     kinds.into_iter().map(line).collect()
+}
+
+fn words_without_numbers(line: &str) -> Vec<&str> {
+    line.split(|c: char| !c.is_ascii_alphanumeric())
+        .filter(|word| !word.is_empty() && !word.contains(|c: char| c.is_ascii_digit()))
+        .collect()
 }
 
 #[cfg(test)]
 #[test]
 fn repeated_lines_are_counted_and_noise_does_not_displace_an_error() {
-    let noise = String::from_iter(('a'..='z').map(|it| format!("connected to {it}\n").repeat(9)));
-    let bumps = String::from_iter((1..=959).map(|it| format!("12:00:{it} bumped to epoch {it}\n")));
+    let noise =
+        String::from_iter(('a'..='z').map(|host| format!("connected to {host}\n").repeat(9)));
+    let bumps = String::from_iter(
+        (1..=959).map(|number| format!("12:00:{number} bumped to epoch {number}\n")),
+    );
     let lines = condense(&format!("{noise}{bumps}send failed\n"));
     let last = lines[KINDS_MAX - 2..]
         .iter()
-        .map(|it| (it.text.as_str(), it.count));
+        .map(|line| (line.text.as_str(), line.count));
     assert_eq!(
         Vec::from_iter(last),
         [("12:00:1 bumped to epoch 1", 959), ("send failed", 1)]
@@ -148,7 +178,7 @@ fn only_the_logs_of_the_cited_clients_are_condensed() {
             is_involved: false,
         }]);
         assert_eq!(
-            Vec::from_iter(lines.iter().map(|it| it.text.as_str())),
+            Vec::from_iter(lines.iter().map(|line| line.text.as_str())),
             expected
         );
     }

@@ -1,6 +1,6 @@
 //! Applies the rule for a pass to a soak.
 //!
-//! A soak is a sample of the size that the user chose, so a theme or configuration that never had its
+//! A soak is a sample of the size that the user chose, so a profile or configuration that never had its
 //! turn does not prevent a pass. One that had its turn needs a conclusive run.
 
 use plimsoll_checkers::{Conclusion, Coverage, Gap, Validity};
@@ -10,27 +10,28 @@ use plimsoll_nemesis::faults::FaultKind;
 use plimsoll_report::numbers::{count, counted};
 use plimsoll_report::text::{join, text_if, truncate};
 
-use super::generate::theme_refusal;
-use super::ledger::{CellTally, Ledger, Outcomes};
+use super::generate::profile_refusal;
+use super::ledger::{ConfigurationTally, Ledger, Outcomes};
 use super::manifest::{SoakManifest, Source};
-use super::suite::Cell;
+use super::suite::WeightedConfiguration;
+use crate::driver::exit_code;
 
 /// Fewer inconclusive runs than this can be chance, even in a short soak.
 const INCONCLUSIVE_RUNS_MIN: u64 = 3;
 const REASON_CHARS_MAX: usize = 200;
-/// The faults that every theme draws on. They can happen to any system.
+/// The faults that every profile draws on. They can happen to any system.
 const BASIC_FAULTS: [FaultKind; 3] = [FaultKind::Kill, FaultKind::Pause, FaultKind::Partition];
 
 /// When a soak is evaluated. One that is killed leaves a summary that says `Running`.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Phase {
+pub(crate) enum Phase {
     Running,
     Interrupted,
     Finished,
 }
 
 /// Returns the result of the runs in `ledger`, apart from the canaries.
-pub fn conclude(ledger: &Ledger, manifest: &SoakManifest, phase: Phase) -> Conclusion {
+pub(crate) fn conclude(ledger: &Ledger, manifest: &SoakManifest, phase: Phase) -> Conclusion {
     let total = ledger.total.outcomes;
     let unfinished = match phase {
         Phase::Running => Some("the soak has not finished".to_owned()),
@@ -38,10 +39,10 @@ pub fn conclude(ledger: &Ledger, manifest: &SoakManifest, phase: Phase) -> Concl
         Phase::Finished => None,
     };
     let shards = manifest.header.incomplete_shards.iter().cloned();
-    let gaps = untested_cells(ledger)
+    let gaps = untested_configurations(ledger)
         .into_iter()
         .chain(mostly_inconclusive(total))
-        .chain(refused_themes(ledger, manifest))
+        .chain(refused_profiles(ledger, manifest))
         .chain(refused_fault(ledger, manifest))
         .chain(no_fault(ledger, manifest))
         .chain(no_acknowledgment(ledger, manifest))
@@ -51,26 +52,28 @@ pub fn conclude(ledger: &Ledger, manifest: &SoakManifest, phase: Phase) -> Concl
 }
 
 /// Returns the exit code of a soak whose runs have this result and these `outcomes`.
-pub fn exit(valid: Validity, outcomes: Outcomes, missed_canary: bool) -> Exit {
-    match valid {
-        Validity::Invalid => Exit::Violation,
-        _ if missed_canary => Exit::MissedCanary,
-        _ if outcomes.only_failures() => Exit::HarnessFailure,
-        _ => Exit::from_validity(valid),
+pub(crate) fn exit(valid: Validity, outcomes: Outcomes, missed_canary: bool) -> Exit {
+    if missed_canary && valid != Validity::Invalid {
+        return Exit::MissedCanary;
     }
+    exit_code(valid, outcomes.only_failures())
 }
 
-fn untested_cells(ledger: &Ledger) -> Option<Gap> {
-    let cells = ledger.cells.iter();
-    let mut untested = cells.filter(|cell| cell.outcomes.are_inconclusive());
+fn untested_configurations(ledger: &Ledger) -> Option<Gap> {
+    let configurations = ledger.configurations.iter();
+    let mut untested =
+        configurations.filter(|configuration| configuration.outcomes.are_inconclusive());
     let name = &untested.next()?.name;
     let others = untested.count() as u64;
     let others = text_if(
         others > 0,
         format!(" or of {}", counted(others, "other configuration")),
     );
-    let last = ledger.inconclusive.iter().rfind(|it| it.cell == *name);
-    let reason = last.map(|it| truncate(&it.finding, REASON_CHARS_MAX));
+    let last = ledger
+        .inconclusive
+        .iter()
+        .rfind(|record| record.configuration == *name);
+    let reason = last.map(|record| truncate(&record.finding, REASON_CHARS_MAX));
     let reason = reason.unwrap_or_default();
     let reason = text_if(!reason.is_empty(), format!(" ({reason})"));
     Some(Gap::new(
@@ -90,24 +93,20 @@ fn mostly_inconclusive(total: Outcomes) -> Option<Gap> {
     })
 }
 
-/// Returns a gap for the themes without a run that the system has refused: either their own scenarios,
-/// or something that they need and another theme tried first.
-fn refused_themes(ledger: &Ledger, manifest: &SoakManifest) -> Option<Gap> {
-    let refusal = |theme| {
-        let own = ledger.refusals.get(theme).map(String::as_str);
-        Some((
-            theme,
-            own.or_else(|| theme_refusal(theme, &ledger.experience))?,
-        ))
-    };
-    let refused = ledger
-        .without_runs(&manifest.themes)
-        .into_iter()
-        .filter_map(refusal);
-    let (names, reasons): (Vec<&str>, Vec<&str>) = refused.unzip();
+/// Returns a gap for the profiles without a run that the system has refused: either their own scenarios,
+/// or something that they need and another profile tried first.
+fn refused_profiles(ledger: &Ledger, manifest: &SoakManifest) -> Option<Gap> {
+    let (mut names, mut reasons) = (Vec::new(), Vec::new());
+    for profile in ledger.without_runs(&manifest.profiles) {
+        let own = ledger.refusals.get(profile).map(String::as_str);
+        if let Some(reason) = own.or_else(|| profile_refusal(profile, &ledger.search_state)) {
+            names.push(profile);
+            reasons.push(reason);
+        }
+    }
     let (reason, names) = (reasons.first()?, join(names, ", "));
     Some(Gap::new(
-        format!("these themes could not run: {names} ({reason})"),
+        format!("these profiles could not run: {names} ({reason})"),
         "Remove the cause, or narrow the soak with --workload or --faults",
     ))
 }
@@ -119,9 +118,9 @@ fn refused_fault(ledger: &Ledger, manifest: &SoakManifest) -> Option<Gap> {
     }
     let cluster = capabilities(&manifest.options.options());
     BASIC_FAULTS.into_iter().find_map(|kind| {
-        let mut observed = ledger.experience.refusals();
+        let mut observed = ledger.search_state.refusals();
         let observed = observed.find(|(need, _)| *need == kind.name());
-        let reason = cluster.refusal(kind).or(observed.map(|(_, it)| it))?;
+        let reason = cluster.refusal(kind).or(observed.map(|(_, error)| error))?;
         Some(Gap::new(
             format!("no {} fault could be injected ({reason})", kind.name()),
             "Remove the cause, or choose the faults with --faults",
@@ -131,14 +130,14 @@ fn refused_fault(ledger: &Ledger, manifest: &SoakManifest) -> Option<Gap> {
 
 /// Returns a gap if the runs recorded no fault, unless the user asked for none.
 fn no_fault(ledger: &Ledger, manifest: &SoakManifest) -> Option<Gap> {
-    let is_baseline = |cell: &Cell| {
-        let spec = resolve(&cell.overrides);
-        spec.is_ok_and(|it| !it.faults().any(|_| true))
+    let is_baseline = |configuration: &WeightedConfiguration| {
+        let spec = resolve(&configuration.overrides);
+        spec.is_ok_and(|spec| !spec.faults().any(|_| true))
     };
     let are_baselines = || {
         manifest
             .to_suite()
-            .is_ok_and(|it| it.cells.iter().all(is_baseline))
+            .is_ok_and(|suite| suite.configurations.iter().all(is_baseline))
     };
     let total = &ledger.total;
     (total.outcomes.conclusive() > 0 && total.faults == Some(0) && !are_baselines()).then(|| {
@@ -151,10 +150,12 @@ fn no_fault(ledger: &Ledger, manifest: &SoakManifest) -> Option<Gap> {
 
 /// Returns a gap if runs passed without an acknowledgment. A suite may have such runs beside others.
 fn no_acknowledgment(ledger: &Ledger, manifest: &SoakManifest) -> Option<Gap> {
-    let has_none = |cell: &CellTally| cell.outcomes.valid > 0 && cell.acked == Some(0);
+    let has_none = |configuration: &ConfigurationTally| {
+        configuration.outcomes.valid > 0 && configuration.acked == Some(0)
+    };
     let is_untested = match manifest.source {
         Source::Suite => has_none(&ledger.total),
-        Source::Test | Source::Generated => ledger.cells.iter().any(has_none),
+        Source::Test | Source::Generated => ledger.configurations.iter().any(has_none),
     };
     is_untested.then(|| {
         Gap::without_acknowledgments(
@@ -173,9 +174,9 @@ mod tests {
     use super::super::record::tests::passed;
     use super::super::suite::Suite;
     use super::*;
-    use crate::shard::Shard;
+    use crate::driver::Shard;
 
-    /// Returns the ledger of a suite with the cells `a` and `b`, after these runs of `a`.
+    /// Returns the ledger of a suite with the configurations `a` and `b`, after these runs of `a`.
     fn ledger(statuses: &[RunStatus]) -> Ledger {
         let suite = Suite::parse("mine", "[[soak.run]]\nname='a'\n[[soak.run]]\nname='b'\n");
         let mut ledger = Ledger::new(&suite.expect("valid"), Shard::WHOLE);
@@ -210,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cell_that_had_its_turn_needs_a_conclusive_run() {
+    fn a_configuration_that_had_its_turn_needs_a_conclusive_run() {
         let mut ledger = ledger(&[Valid]);
         let reason = |ledger: &Ledger| conclude(ledger, &manifest(), Phase::Finished).reason();
         assert_eq!(reason(&ledger), None);
@@ -226,14 +227,14 @@ mod tests {
     }
 
     #[test]
-    fn a_refused_theme_prevents_a_pass_but_one_that_never_had_its_turn_does_not() {
+    fn a_refused_profile_prevents_a_pass_but_one_that_never_had_its_turn_does_not() {
         let mut manifest = manifest();
-        manifest.themes = ["power", "fsync", "producer", "group"]
+        manifest.profiles = ["power", "fsync", "producer", "group"]
             .map(String::from)
             .into();
         let reason = |ledger: &Ledger| conclude(ledger, &manifest, Phase::Finished).reason();
         assert_eq!(reason(&ledger(&[Valid])), None);
-        for (cell, need, themes) in [
+        for (configuration, need, profiles) in [
             ("power", "rate=100", "power"),
             ("a", "power", "power, fsync"),
             ("a", "flush=batch", "fsync"),
@@ -245,10 +246,10 @@ mod tests {
                 status: Refused,
                 finding: "why".to_owned(),
                 needs: vec![need.to_owned()],
-                ..passed(1, cell)
+                ..passed(1, configuration)
             });
             let gap = reason(&ledger).expect(need);
-            assert!(gap.contains(&format!("run: {themes} (why)")), "{gap}");
+            assert!(gap.contains(&format!("run: {profiles} (why)")), "{gap}");
         }
     }
 
@@ -292,7 +293,7 @@ mod tests {
     }
 
     #[test]
-    fn a_soak_needs_acknowledgments_in_each_theme_or_somewhere_in_its_suite() {
+    fn a_soak_needs_acknowledgments_in_each_profile_or_somewhere_in_its_suite() {
         for (source, acked, expected) in [
             (Source::Suite, [0, 0], Validity::Unknown),
             (Source::Suite, [0, 9], Validity::Valid),
@@ -301,10 +302,10 @@ mod tests {
         ] {
             let (mut ledger, mut manifest) = (ledger(&[]), manifest());
             manifest.source = source;
-            for (run, cell, acked) in [(0, "a", acked[0]), (1, "b", acked[1])] {
+            for (run, configuration, acked) in [(0, "a", acked[0]), (1, "b", acked[1])] {
                 ledger.add(&Record {
                     acked: Some(acked),
-                    ..passed(run, cell)
+                    ..passed(run, configuration)
                 });
             }
             let valid = conclude(&ledger, &manifest, Phase::Finished).valid;

@@ -6,8 +6,15 @@ use plimsoll_run::Situation;
 
 use super::record::Record;
 
+/// The situations that a soak never reached.
+pub(crate) struct Missing {
+    /// Those that the workloads of its runs can reach.
+    pub reachable: Vec<Situation>,
+    pub in_other_workloads: Vec<Situation>,
+}
+
 #[derive(Clone, Debug, Default)]
-pub struct Coverage {
+pub(crate) struct Coverage {
     /// The number of runs that reached each situation.
     pub runs: BTreeMap<Situation, u64>,
     workloads: BTreeSet<String>,
@@ -17,14 +24,14 @@ pub struct Coverage {
 
 impl Coverage {
     /// An inconclusive run does not count: it could have hidden a bug in any of its situations.
-    pub fn add(&mut self, record: &Record) {
+    pub(crate) fn add(&mut self, record: &Record) {
         if record.status.is_conclusive() {
             self.workloads.insert(record.workload.clone());
             record.add_fault_kinds(&mut self.fault_kinds);
             for situation in record
                 .situations
                 .iter()
-                .filter(|it| applies(**it, &record.workload))
+                .filter(|situation| applies(**situation, &record.workload))
             {
                 *self.runs.entry(*situation).or_default() += 1;
             }
@@ -32,7 +39,7 @@ impl Coverage {
     }
 
     /// Returns the requested kinds of fault that no run injected.
-    pub fn missing_faults(&self) -> Vec<&str> {
+    pub(crate) fn missing_faults(&self) -> Vec<&str> {
         let missing = self
             .fault_kinds
             .iter()
@@ -40,19 +47,22 @@ impl Coverage {
         missing.map(|(kind, _)| kind.as_str()).collect()
     }
 
-    /// Returns the situations that were never reached: those that the workloads of the runs can reach,
-    /// and those that need another workload.
-    pub fn missing(&self) -> (Vec<Situation>, Vec<Situation>) {
-        let missing = Situation::ALL
+    pub(crate) fn missing(&self) -> Missing {
+        let is_reachable = |situation: Situation| {
+            applies(situation, "") || self.workloads.iter().any(|name| applies(situation, name))
+        };
+        let (reachable, in_other_workloads) = Situation::ALL
             .iter()
-            .filter(|it| !self.runs.contains_key(it));
-        missing.partition(|it| {
-            applies(**it, "") || self.workloads.iter().any(|name| applies(**it, name))
-        })
+            .filter(|situation| !self.runs.contains_key(situation))
+            .partition(|situation| is_reachable(**situation));
+        Missing {
+            reachable,
+            in_other_workloads,
+        }
     }
 }
 
 fn applies(situation: Situation, workload: &str) -> bool {
     let mut workloads = situation.workloads().split(',');
-    workloads.any(|it| it.is_empty() || it == workload)
+    workloads.any(|name| name.is_empty() || name == workload)
 }

@@ -17,8 +17,7 @@ const SENTENCES_MAX: usize = 8;
 
 /// What a finding's page needs from its first run, whose directory may be thinned later.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[serde(default)]
-pub struct Evidence {
+pub(crate) struct Evidence {
     pub system: String,
     /// The version that the scenario upgrades nodes to. Empty if it does not.
     pub upgrade_version: String,
@@ -43,7 +42,7 @@ pub struct Evidence {
 
 impl Evidence {
     /// `explained` has the position of each signature among the run's explanations.
-    pub fn new(
+    pub(crate) fn new(
         run: &Finished,
         verdict: &StoredVerdict,
         explained: Vec<(String, usize)>,
@@ -64,7 +63,7 @@ impl Evidence {
         let violated = verdict.checked_anomalies.iter();
         let violated = violated.filter(|it| it.violations > 0 && !it.definition.is_empty());
         let explanations = BTreeMap::from_iter(explained.into_iter().filter_map(explanation));
-        let dir = run.client.as_ref().map(|it| run.dir.join(&it.logs));
+        let dir = run.client.as_ref().map(|client| run.dir.join(&client.logs));
         let logs = ClientLogs::new(dir.as_deref(), options.client_config.secrets());
         let narrative = run.verdict["loss_report"]["narrative"].as_str();
         let ruling = join([run.headline.as_str(), narrative.unwrap_or_default()], " ");
@@ -93,7 +92,7 @@ impl Evidence {
 
 /// The result of shrinking and repeating a finding.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct Triage {
+pub(crate) struct Triage {
     pub signature: String,
     /// The smallest scenario that hit.
     #[serde(serialize_with = "write_steps", deserialize_with = "read_steps")]
@@ -103,45 +102,48 @@ pub struct Triage {
     pub seed: u64,
     pub original_steps: usize,
     /// Its conclusive runs after the one that made the finding, and those that hit.
-    pub trials: u64,
+    pub runs: u64,
     pub hits: u64,
     /// The first of those runs, which ended with the hit for which these steps were adopted.
-    #[serde(default)]
-    pub selection_trials: u64,
+    pub selection_runs: u64,
     /// Empty unless a client library may be at fault.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub replays: Vec<Replay>,
     /// The conclusive runs of the scenario without its faults, if none of them hit.
-    #[serde(default)]
     pub misses_without_faults: u64,
     /// Whether the finding was repeated, and shrinking has yet to be tried.
-    #[serde(default)]
     pub awaits_shrinking: bool,
 }
 
 impl Triage {
-    /// Returns the hits and the trials without those that selected the steps, which always have a hit.
-    pub fn hit_rate(&self) -> (u64, u64) {
-        let selection_hits = u64::from(self.selection_trials > 0);
+    /// Returns the hits and the runs without those that selected the steps, which always have a hit.
+    pub(crate) fn hit_rate(&self) -> (u64, u64) {
+        let selection_hits = u64::from(self.selection_runs > 0);
         (
             self.hits.saturating_sub(selection_hits),
-            self.trials.saturating_sub(self.selection_trials),
+            self.runs.saturating_sub(self.selection_runs),
         )
     }
 
-    pub fn is_shrunk(&self) -> bool {
+    pub(crate) fn is_shrunk(&self) -> bool {
         self.steps.len() < self.original_steps
     }
 
-    pub fn is_better_than(&self, other: &Self) -> bool {
-        let rank = |it: &Self| (it.hits == 0, it.steps.len(), it.awaits_shrinking);
+    pub(crate) fn is_better_than(&self, other: &Self) -> bool {
+        let rank = |triage: &Self| {
+            (
+                triage.hits == 0,
+                triage.steps.len(),
+                triage.awaits_shrinking,
+            )
+        };
         rank(self) < rank(other)
     }
 }
 
 /// The runs of a finding's scenario with one component replaced.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Replay {
+pub(crate) struct Replay {
     pub target: ReplayTarget,
     /// The name and version of the replacement.
     pub subject: String,
@@ -150,22 +152,22 @@ pub struct Replay {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum ReplayTarget {
+pub(crate) enum ReplayTarget {
     ApacheKafka,
     /// The newest version of the library that plimsoll knows.
     NewestVersion,
 }
 
-/// An inconclusive run is no trial.
+/// Only conclusive runs count.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum ReplayResult {
+pub(crate) enum ReplayResult {
     /// The soak itself tested the target.
     FoundThere,
-    /// The last trial had the finding.
-    Hit { trials: u64 },
-    /// No trial had it. `others` are the signatures that they had instead.
-    Missed { trials: u64, others: Vec<String> },
-    /// There was no trial, for this reason.
+    /// The last run had the finding.
+    Hit { runs: u64 },
+    /// No run had it. `others` are the signatures that they had instead.
+    Missed { runs: u64, others: Vec<String> },
+    /// There was no conclusive run, for this reason.
     NotTried(String),
 }

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use plimsoll_checkers::Conclusion;
+use plimsoll_checkers::{Conclusion, Coverage};
 use plimsoll_report::index::{Entry, TrendPoint};
 use plimsoll_spec::options::{Key, Setting};
 use serde::Deserialize;
@@ -10,7 +10,8 @@ use serde::Deserialize;
 use super::conclusion::exit;
 use super::ledger::Outcomes;
 use super::manifest::SoakManifest;
-use crate::index::fields::{first_existing, outcome, read_json, system_names};
+use crate::driver::index_entry::{first_existing, outcome, system_names};
+use crate::driver::read_json;
 
 #[derive(Default, Deserialize)]
 struct StoredSummary {
@@ -18,17 +19,17 @@ struct StoredSummary {
     #[serde(flatten)]
     outcomes: Outcomes,
     missed_canary: bool,
-    /// What a pass lacks. An older summary does not say.
-    gaps: Option<Vec<String>>,
-    cells: Vec<StoredCell>,
+    /// What a pass lacks.
+    gaps: Vec<String>,
+    configurations: Vec<StoredConfiguration>,
 }
 
 #[derive(Deserialize)]
-struct StoredCell {
+struct StoredConfiguration {
     writes_unavailable_ms_max: Option<u64>,
 }
 
-pub fn index_entry(dir: &Path, manifest: SoakManifest) -> anyhow::Result<Entry> {
+pub(crate) fn index_entry(dir: &Path, manifest: SoakManifest) -> anyhow::Result<Entry> {
     let tests = manifest.to_suite().unwrap_or_default();
     let (header, suite, options) = (manifest.header, manifest.suite, manifest.options);
     let summary: StoredSummary = read_json(&dir.join("summary.json"))?.unwrap_or_default();
@@ -38,22 +39,25 @@ pub fn index_entry(dir: &Path, manifest: SoakManifest) -> anyhow::Result<Entry> 
         &tests.title
     };
     let systems = tests
-        .cells
+        .configurations
         .iter()
-        .map(|cell| cell.overrides.get(Key::System).map(Setting::text));
-    let (outcomes, cells) = (summary.outcomes, summary.cells.iter());
-    let is_doubtful = outcomes.conclusive() < outcomes.runs.max(1);
-    let gaps = summary
+        .map(|configuration| configuration.overrides.get(Key::System).map(Setting::text));
+    let (outcomes, configurations) = (summary.outcomes, summary.configurations.iter());
+    let untested = summary
         .gaps
-        .unwrap_or_else(|| Vec::from_iter(is_doubtful.then(String::new)));
-    let valid = Conclusion::of_run(outcomes.invalid > 0, gaps).valid;
+        .into_iter()
+        .map(|gap| Coverage::Untested(gap.into()));
+    let exercised = (outcomes.conclusive() > 0).then_some(Coverage::Exercised);
+    let valid = Conclusion::new(outcomes.invalid > 0, untested.chain(exercised)).valid;
     let exit = exit(valid, outcomes, summary.missed_canary);
     let point = TrendPoint {
         suite: title.clone(),
         valid: outcomes.valid,
         invalid: outcomes.invalid,
         inconclusive: outcomes.unknown.saturating_add(outcomes.harness_failures),
-        outage_ms_max: cells.filter_map(|it| it.writes_unavailable_ms_max).max(),
+        outage_ms_max: configurations
+            .filter_map(|configuration| configuration.writes_unavailable_ms_max)
+            .max(),
     };
     Ok(Entry {
         link: first_existing(dir, &["summary.html", "summary.md"]),

@@ -10,14 +10,14 @@ use plimsoll_spec::options::Overrides;
 
 /// Installs each system and client library once.
 #[derive(Default)]
-pub struct Installer {
+pub(crate) struct Installer {
     seen: BTreeSet<String>,
 }
 
 impl Installer {
     /// Fills the cache for a run with `options`, and returns how long that took. An error is left to that
     /// run, which reports it.
-    pub fn install(&mut self, options: &Overrides) -> Duration {
+    pub(crate) fn install(&mut self, options: &Overrides) -> Duration {
         let start = Instant::now();
         let Ok(spec) = resolve(options) else {
             return Duration::ZERO;

@@ -1,4 +1,4 @@
-//! Executes one run of a cell or one trial of a canary.
+//! Executes one run of a configuration or of a canary.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -8,14 +8,22 @@ use std::time::{Duration, Instant, SystemTime};
 use plimsoll_spec::options::{Overrides, Setting};
 
 use super::plan::Plan;
-use super::record::{CanaryTrial, Record, RunStatus};
+use super::record::{CanaryRun, Record, RunStatus};
 use super::retention::{RUNNING, SCENARIOS};
 use super::runner::Runner;
-use super::suite::{Canary, Cell};
-use crate::engine::millis;
+use super::suite::{Canary, WeightedConfiguration};
+use crate::driver::millis;
+
+/// One of the runs in a canary's round.
+#[derive(Clone, Copy)]
+struct CanaryAttempt<'a> {
+    canary: &'a Canary,
+    /// Starts at 1.
+    number: u32,
+}
 
 /// A run that has been scheduled.
-pub struct Job<'a> {
+pub(crate) struct Job<'a> {
     /// The backoff before the run starts.
     pub delay: Duration,
     /// The run's index in the run order, or the canary's round.
@@ -24,8 +32,7 @@ pub struct Job<'a> {
     seed: u64,
     overrides: &'a Overrides,
 
-    /// The canary and the trial number, starting at 1.
-    canary: Option<(&'a Canary, u32)>,
+    canary: Option<CanaryAttempt<'a>>,
     /// The generated scenario.
     plan: Option<Plan>,
     /// The signatures that already have a run with a report.
@@ -33,13 +40,17 @@ pub struct Job<'a> {
 }
 
 impl<'a> Job<'a> {
-    pub fn for_cell(run: u64, cell: &'a Cell, seed: u64) -> Self {
+    pub(crate) fn for_configuration(
+        run: u64,
+        configuration: &'a WeightedConfiguration,
+        seed: u64,
+    ) -> Self {
         Self {
             delay: Duration::ZERO,
             run,
-            name: cell.name.clone(),
+            name: configuration.name.clone(),
             seed,
-            overrides: &cell.overrides,
+            overrides: &configuration.overrides,
 
             canary: None,
             plan: None,
@@ -47,11 +58,11 @@ impl<'a> Job<'a> {
         }
     }
 
-    pub fn for_plan(run: u64, given: &'a Overrides, plan: Plan, seed: u64) -> Self {
+    pub(crate) fn for_plan(run: u64, given: &'a Overrides, plan: Plan, seed: u64) -> Self {
         Self {
             delay: Duration::ZERO,
             run,
-            name: plan.theme.clone(),
+            name: plan.profile.clone(),
             seed,
             overrides: given,
             canary: None,
@@ -61,12 +72,12 @@ impl<'a> Job<'a> {
     }
 
     /// Returns the file of the generated scenario, if there is one.
-    pub fn scenario_file(&self, soak_dir: &Path) -> Option<PathBuf> {
+    pub(crate) fn scenario_file(&self, soak_dir: &Path) -> Option<PathBuf> {
         let name = format!("{SCENARIOS}/{}-{}.toml", self.run, self.seed);
-        self.plan.as_ref().map(|_| soak_dir.join(name))
+        self.plan.is_some().then(|| soak_dir.join(name))
     }
 
-    pub fn for_canary(round: u64, canary: &'a Canary, trial: u32, seed: u64) -> Self {
+    pub(crate) fn for_canary(round: u64, canary: &'a Canary, number: u32, seed: u64) -> Self {
         Self {
             delay: Duration::ZERO,
             run: round,
@@ -74,28 +85,28 @@ impl<'a> Job<'a> {
             seed,
             overrides: &canary.overrides,
 
-            canary: Some((canary, trial)),
+            canary: Some(CanaryAttempt { canary, number }),
             plan: None,
             documented: BTreeSet::new(),
         }
     }
 
     /// Returns the options of the run, including those of its generated scenario.
-    pub fn options(&self) -> Overrides {
-        let varied = self.plan.as_ref().map(|it| it.settings.clone());
+    pub(crate) fn options(&self) -> Overrides {
+        let varied = self.plan.as_ref().map(|plan| plan.settings.clone());
         varied.unwrap_or_default().with_all(self.overrides)
     }
 
     /// Returns the directory that the job writes to while it runs.
-    pub fn scratch_dir(&self, soak_dir: &Path) -> PathBuf {
+    pub(crate) fn scratch_dir(&self, soak_dir: &Path) -> PathBuf {
         soak_dir.join(RUNNING).join(match self.canary {
-            Some((_, trial)) => format!("canary-{}-{trial}", self.run),
+            Some(CanaryAttempt { number, .. }) => format!("canary-{}-{number}", self.run),
             None => format!("run-{}", self.run),
         })
     }
 
     /// Returns the name under which the run is kept. `nth` is its number in reports.
-    pub fn label(&self, nth: u64) -> String {
+    pub(crate) fn label(&self, nth: u64) -> String {
         let plain = |c: char| if c.is_ascii_alphanumeric() { c } else { '-' };
         let mut slug: String = self.name.chars().map(plain).collect();
         while slug.contains("--") {
@@ -105,73 +116,78 @@ impl<'a> Job<'a> {
         format!("{nth:06}-{}-{}", slug.trim_matches('-'), self.seed)
     }
 
-    /// Runs the job. The scheduler fills in the fields that describe the soak as a whole.
-    pub fn execute(&self, runner: &Runner<'_>) -> Record {
+    /// Runs the job. The strategy fills in the fields that describe the soak as a whole.
+    pub(crate) fn execute(&self, runner: &Runner<'_>) -> Record {
         let not_before = Instant::now() + self.delay;
         while Instant::now() < not_before && !runner.interrupted.load(Ordering::Relaxed) {
             std::thread::sleep(Duration::from_millis(20));
         }
         let started_utc = humantime::format_rfc3339_seconds(SystemTime::now()).to_string();
         let start = Instant::now();
-        let file = self.scenario_file(runner.dir.path());
-        let overrides = (file.clone().map(Setting::Scenario).into_iter())
-            .fold(self.overrides.clone(), Overrides::with);
-        let written = file
-            .zip(self.plan.as_ref())
-            .map(|(file, plan)| std::fs::write(file, plan.to_toml()));
+        let mut overrides = self.overrides.clone();
+        let mut written = Ok(());
+        if let Some(plan) = &self.plan
+            && let Some(file) = self.scenario_file(runner.dir.path())
+        {
+            written = std::fs::write(&file, plan.to_toml());
+            overrides.set(Setting::Scenario(file));
+        }
         let result = match written {
-            Some(Err(error)) => Record {
+            Ok(()) => self.run(&overrides, runner),
+            Err(error) => Record {
                 finding: format!("writing the scenario: {error}"),
                 ..Record::default()
             },
-            _ => self.run(&overrides, runner),
         };
-        let episodes = self.plan.iter().flat_map(|it| &it.episodes);
+        let parts = self.plan.iter().flat_map(|plan| &plan.parts);
         let mut record = Record {
             run: self.run,
-            cell: self.name.clone(),
+            configuration: self.name.clone(),
             seed: self.seed,
             wall_ms: millis(start.elapsed()),
             started_utc,
             replay: overrides.replay_command(self.seed),
-            episodes: episodes.map(|it| it.label.clone()).collect(),
+            part_labels: parts.map(|part| part.label.clone()).collect(),
             needs: self.plan.iter().flat_map(Plan::needs).collect(),
             plan: self.plan.clone(),
             ..result
         };
-        record.canary = self.canary_trial(&record);
+        record.canary = self.canary_run(&record);
         record
     }
 
     /// A simulation is deterministic, so one that found something new is repeated to write its report.
     fn run(&self, overrides: &Overrides, runner: &Runner<'_>) -> Record {
-        let needs_no_report = |it: &Record| {
-            let is_documented = it.signatures.iter().all(|it| self.documented.contains(it));
-            is_documented && it.status.is_conclusive()
+        let needs_no_report = |record: &Record| {
+            let mut signatures = record.signatures.iter();
+            record.status.is_conclusive()
+                && signatures.all(|signature| self.documented.contains(signature))
         };
         let mut simulated = runner.simulate(overrides, self.seed);
-        if let Some(record) = simulated.take_if(|it| needs_no_report(it)) {
+        if let Some(record) = simulated.take_if(|record| needs_no_report(record)) {
             return record;
         }
         let repeated = runner.run(overrides, self.seed, &self.scratch_dir(runner.dir.path()));
         // A violation stands even if its report cannot be written.
         simulated
-            .filter(|it| it.status == RunStatus::Invalid && !repeated.status.is_conclusive())
+            .filter(|record| {
+                record.status == RunStatus::Invalid && !repeated.status.is_conclusive()
+            })
             .unwrap_or(repeated)
     }
 
-    /// Evaluates a canary trial. Only an expected anomaly counts as catching the bug.
-    fn canary_trial(&self, record: &Record) -> Option<CanaryTrial> {
-        let (canary, trial) = self.canary?;
+    /// Evaluates a canary run. Only an expected anomaly counts as catching the bug.
+    fn canary_run(&self, record: &Record) -> Option<CanaryRun> {
+        let CanaryAttempt { canary, number } = self.canary?;
         let is_expected = canary
             .expect
             .iter()
             .any(|anomaly| record.violations.contains_key(anomaly));
-        Some(CanaryTrial {
+        Some(CanaryRun {
             bug: canary.bug.clone(),
             round: self.run,
-            trial,
-            trials_max: canary.trials,
+            number,
+            runs_max: canary.runs,
             caught: record.status == RunStatus::Invalid && is_expected,
         })
     }
@@ -186,7 +202,7 @@ mod tests {
         let canary = Canary {
             bug: "ignores-deposition".to_owned(),
             expect: vec!["two-leaders".to_owned()],
-            trials: 3,
+            runs: 3,
             overrides: Overrides::default(),
         };
         let job = Job::for_canary(4, &canary, 2, 99);
@@ -196,7 +212,7 @@ mod tests {
                 violations: [(anomaly.to_owned(), 1)].into(),
                 ..Record::default()
             };
-            job.canary_trial(&record).is_some_and(|trial| trial.caught)
+            job.canary_run(&record).is_some_and(|run| run.caught)
         };
         assert!(caught(RunStatus::Invalid, "two-leaders"));
         assert!(!caught(RunStatus::Invalid, "duplicate"));
@@ -205,13 +221,13 @@ mod tests {
 
     #[test]
     fn a_kept_run_has_a_short_name_that_sorts_by_time() {
-        let cell = Cell {
+        let configuration = WeightedConfiguration {
             name: "acks all [faults=kill,pause]".to_owned(),
             weight: 1,
             overrides: Overrides::default(),
         };
         assert_eq!(
-            Job::for_cell(11, &cell, 5).label(12),
+            Job::for_configuration(11, &configuration, 5).label(12),
             "000012-acks-all-faults-kill-pause-5"
         );
     }

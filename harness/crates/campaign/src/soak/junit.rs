@@ -1,6 +1,6 @@
-//! Converts a soak's results to JUnit test suites: one per cell, and one for the canaries.
+//! Converts a soak's results to JUnit test suites: one per configuration, and one for the canaries.
 //!
-//! A cell's valid runs share one test case. A violation or missed canary is a failure, an UNKNOWN
+//! A configuration's valid runs share one test case. A violation or missed canary is a failure, an UNKNOWN
 //! run is skipped, and a harness failure is an error.
 
 use std::time::Duration;
@@ -8,16 +8,21 @@ use std::time::Duration;
 use plimsoll_report::document::{TestCase, TestResult, TestSuite};
 use plimsoll_report::numbers::counted;
 
-use super::ledger::{CanaryTally, CellTally, Ledger};
+use super::ledger::{CanaryTally, ConfigurationTally, Ledger};
 use super::record::{Record, RunStatus};
 
 /// Returns the content of `junit.xml`. `error` says why the soak as a whole is inconclusive.
-pub fn render(ledger: &Ledger, error: Option<String>) -> std::io::Result<String> {
-    let cells = ledger.cells.iter().filter(|cell| cell.outcomes.runs > 0);
-    let mut suites = Vec::from_iter(cells.map(|cell| cell_suite(cell, ledger)));
+pub(crate) fn render(ledger: &Ledger, error: Option<String>) -> std::io::Result<String> {
+    let configurations = ledger
+        .configurations
+        .iter()
+        .filter(|configuration| configuration.outcomes.runs > 0);
+    let mut suites = Vec::from_iter(
+        configurations.map(|configuration| configuration_suite(configuration, ledger)),
+    );
     let findings = ledger.findings.0.iter();
     let accepted = findings
-        .filter(|it| it.first.status != RunStatus::Invalid)
+        .filter(|finding| finding.first.status != RunStatus::Invalid)
         .map(|finding| TestCase {
             class: finding.kind().into(),
             name: finding.signature.clone(),
@@ -58,27 +63,30 @@ fn error_suite(error: String) -> TestSuite {
     }
 }
 
-fn cell_suite(cell: &CellTally, ledger: &Ledger) -> TestSuite {
-    let (valid, permitted) = (cell.outcomes.valid, cell.outcomes.permitted_losses);
+fn configuration_suite(configuration: &ConfigurationTally, ledger: &Ledger) -> TestSuite {
+    let (valid, permitted) = (
+        configuration.outcomes.valid,
+        configuration.outcomes.permitted_losses,
+    );
     let passed = (valid > 0).then(|| TestCase {
-        class: cell.name.clone(),
+        class: configuration.name.clone(),
         name: format!(
             "{}, {permitted} with permitted losses",
             counted(valid, "valid run")
         ),
-        duration: Some(Duration::from_millis(cell.passed_wall_ms)),
+        duration: Some(Duration::from_millis(configuration.passed_wall_ms)),
         ..TestCase::default()
     });
     let records = ledger.violations.iter().chain(&ledger.inconclusive);
     let others = records
-        .filter(|record| record.cell == cell.name)
+        .filter(|record| record.configuration == configuration.name)
         .map(run_case);
     TestSuite {
-        name: cell.name.clone(),
-        duration: Some(Duration::from_millis(cell.wall_ms)),
+        name: configuration.name.clone(),
+        duration: Some(Duration::from_millis(configuration.wall_ms)),
         properties: vec![
-            ("runs".into(), cell.outcomes.runs.to_string()),
-            ("invalid".into(), cell.outcomes.invalid.to_string()),
+            ("runs".into(), configuration.outcomes.runs.to_string()),
+            ("invalid".into(), configuration.outcomes.invalid.to_string()),
         ],
         cases: passed.into_iter().chain(others).collect(),
         ..TestSuite::default()
@@ -93,7 +101,7 @@ fn run_case(record: &Record) -> TestCase {
     };
     let dir = record.dir.as_deref().unwrap_or("not retained");
     TestCase {
-        class: record.cell.clone(),
+        class: record.configuration.clone(),
         name: format!("run {}, seed {}", record.nth, record.seed),
         duration: Some(Duration::from_millis(record.wall_ms)),
         result: result(record.finding.clone()),
@@ -113,7 +121,7 @@ fn canary_case(canary: &CanaryTally) -> Option<TestCase> {
         (_, missed) => {
             let (times, runs) = (
                 counted(missed, "time"),
-                counted(canary.trials_allowed.into(), "run"),
+                counted(canary.runs_allowed.into(), "run"),
             );
             let reason = format!("canary missed {times}: {bug} was not caught within {runs}");
             (bug.clone(), TestResult::Failed(reason))
@@ -129,11 +137,11 @@ fn canary_case(canary: &CanaryTally) -> Option<TestCase> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::record::CanaryTrial;
+    use super::super::record::CanaryRun;
     use super::super::record::tests::passed;
     use super::super::suite::Suite;
     use super::*;
-    use crate::shard::Shard;
+    use crate::driver::Shard;
 
     #[test]
     fn maps_each_status_to_its_junit_element() {
@@ -154,11 +162,11 @@ mod tests {
                 ..passed(run, "a <1>")
             });
         }
-        let canary = Some(CanaryTrial {
+        let canary = Some(CanaryRun {
             bug: "ignores-deposition".to_owned(),
             round: 0,
-            trial: 1,
-            trials_max: 1,
+            number: 1,
+            runs_max: 1,
             caught: false,
         });
         ledger.add(&Record {

@@ -1,6 +1,6 @@
-//! The running totals of a soak, in bounded memory. They can be rebuilt from `soak.jsonl` alone.
+//! The running totals of a soak, in bounded memory. They can be rebuilt from `runs.jsonl` alone.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, VecDeque};
 
 use plimsoll_report::ChangedTimers;
 use plimsoll_report::numbers::sum_measured;
@@ -8,25 +8,24 @@ use serde::{Deserialize, Serialize};
 
 use super::coverage::Coverage;
 use super::findings::Findings;
-use super::generate::Experience;
-use super::record::{CanaryTrial, Record, RunStatus};
+use super::generate::SearchState;
+use super::record::{CanaryRun, Record, RunStatus};
 use super::series::Series;
 use super::suite::Suite;
-use crate::shard::Shard;
+use crate::driver::{RunNumbers, Shard};
 
 /// The number of recent violations, and of inconclusive runs, that are kept for the summary.
 const RECENT_MAX: usize = 200;
 
 /// The number of runs by status.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
-pub struct Outcomes {
+pub(crate) struct Outcomes {
     pub runs: u64,
     /// Includes the runs with permitted losses.
     pub valid: u64,
     pub permitted_losses: u64,
     pub invalid: u64,
     /// The runs whose violations are all known.
-    #[serde(default)]
     pub known: u64,
     pub unknown: u64,
     pub harness_failures: u64,
@@ -45,26 +44,26 @@ impl Outcomes {
         }
     }
 
-    pub fn conclusive(&self) -> u64 {
+    pub(crate) fn conclusive(&self) -> u64 {
         self.valid
             .saturating_add(self.invalid)
             .saturating_add(self.known)
     }
 
     /// Returns whether there were runs and none produced a verdict.
-    pub fn only_failures(&self) -> bool {
+    pub(crate) fn only_failures(&self) -> bool {
         self.runs > 0 && self.harness_failures == self.runs
     }
 
     /// Returns whether there were runs and none was conclusive.
-    pub fn are_inconclusive(&self) -> bool {
+    pub(crate) fn are_inconclusive(&self) -> bool {
         self.runs > 0 && self.conclusive() == 0
     }
 }
 
-/// The runs of a cell, or of all cells. It is serialized into `summary.json`.
+/// The runs of a configuration, or of all configurations. It is serialized into `summary.json`.
 #[derive(Clone, Debug, Default, Serialize)]
-pub struct CellTally {
+pub(crate) struct ConfigurationTally {
     pub name: String,
     #[serde(flatten)]
     pub outcomes: Outcomes,
@@ -86,11 +85,11 @@ pub struct CellTally {
     pub passed_wall_ms: u64,
 }
 
-impl CellTally {
-    fn new(name: &str) -> CellTally {
-        CellTally {
+impl ConfigurationTally {
+    fn new(name: &str) -> ConfigurationTally {
+        ConfigurationTally {
             name: name.to_owned(),
-            ..CellTally::default()
+            ..ConfigurationTally::default()
         }
     }
 
@@ -106,8 +105,11 @@ impl CellTally {
         if let (Some(acked), Some(_)) = (record.acked, record.lost_acked) {
             self.acked_verified += acked;
         }
-        let lost = self.lost_acked.filter(|_| self.acked_verified > 0);
-        self.lost_share = lost.map(|lost| lost as f64 / self.acked_verified as f64);
+        if let Some(lost) = self.lost_acked
+            && self.acked_verified > 0
+        {
+            self.lost_share = Some(lost as f64 / self.acked_verified as f64);
+        }
         self.wall_ms += record.wall_ms;
         if record.status.is_valid() {
             self.passed_wall_ms += record.wall_ms;
@@ -117,65 +119,37 @@ impl CellTally {
 
 /// One canary's rounds.
 #[derive(Clone, Debug, Default, Serialize)]
-pub struct CanaryTally {
+pub(crate) struct CanaryTally {
     pub bug: String,
     pub caught: u64,
     pub missed: u64,
-    /// Trials that produced a verdict, over all rounds.
-    pub trials: u64,
-    /// The most trials that any round needed to catch the bug.
-    pub trials_max: u64,
-    pub trials_allowed: u32,
+    /// Runs that produced a verdict, over all rounds.
+    pub runs: u64,
+    /// The most runs that any round needed to catch the bug.
+    pub runs_to_catch_max: u64,
+    pub runs_allowed: u32,
 }
 
-/// The completed runs or rounds of a shard, stored as a contiguous prefix plus later indices.
-#[derive(Clone, Debug, Default)]
-struct CompletedSet {
-    shard: Shard,
-    prefix_len: u64,
-    sparse: BTreeSet<u64>,
-}
-
-impl CompletedSet {
-    fn new(shard: Shard) -> CompletedSet {
-        CompletedSet {
-            shard,
-            ..CompletedSet::default()
-        }
-    }
-
-    fn add(&mut self, number: u64) {
-        let index = self.shard.local_index(number);
-        if index >= self.prefix_len {
-            self.sparse.insert(index);
-        }
-        while self.sparse.remove(&self.prefix_len) {
-            self.prefix_len += 1;
-        }
-    }
-
-    fn first_free(&self, taken: &BTreeSet<u64>) -> u64 {
-        let mut index = self.prefix_len;
-        while self.sparse.contains(&index) || taken.contains(&self.shard.run(index)) {
-            index += 1;
-        }
-        self.shard.run(index)
-    }
-}
-
-/// The trial counts of an unfinished canary round.
+/// The numbers of runs in an unfinished canary round.
 #[derive(Clone, Copy, Debug, Default)]
 struct Round {
     with_verdict: u32,
     attempts: u32,
 }
 
+/// The time of a soak's jobs, and the part of it inside the scenarios of the search.
+#[derive(Clone, Copy)]
+pub(crate) struct SearchTime {
+    pub in_scenarios_ms: u64,
+    pub total_ms: u64,
+}
+
 /// The results so far, and the runs and canary rounds in progress.
 #[derive(Clone, Debug, Default)]
-pub struct Ledger {
-    pub cells: Vec<CellTally>,
-    /// The sum of `cells`.
-    pub total: CellTally,
+pub(crate) struct Ledger {
+    pub configurations: Vec<ConfigurationTally>,
+    /// The sum of `configurations`.
+    pub total: ConfigurationTally,
     pub canaries: Vec<CanaryTally>,
     pub violations: VecDeque<Record>,
     pub violations_count: u64,
@@ -187,10 +161,10 @@ pub struct Ledger {
     pub at_ms: u64,
     pub coverage: Coverage,
     pub findings: Findings,
-    pub experience: Experience,
+    pub search_state: SearchState,
     /// The generated scenarios that the system could not run.
     pub refused: u64,
-    /// The reason for the last of them in each theme.
+    /// The reason for the last of them in each profile.
     pub refusals: BTreeMap<String, String>,
     /// The time spent on shrinking and repeating findings.
     pub triage_ms: u64,
@@ -198,36 +172,37 @@ pub struct Ledger {
     scenario_ms: Option<u64>,
     /// The time of all jobs, including triage and refused runs.
     jobs_ms: u64,
-    /// The records that got a run number. Canary trials and refused runs do, and a triage does not.
+    /// The records that got a run number. Canary runs and refused runs do, and a triage does not.
     pub numbered: u64,
-    runs: CompletedSet,
-    rounds: CompletedSet,
+    runs: RunNumbers,
+    rounds: RunNumbers,
     open: BTreeMap<u64, Round>,
-    taken_runs: BTreeSet<u64>,
-    taken_rounds: BTreeSet<u64>,
 }
 
 impl Ledger {
     /// Creates an empty ledger that hands out only the runs and rounds of `shard`.
-    pub fn new(suite: &Suite, shard: Shard) -> Ledger {
-        let cells = suite.cells.iter().map(|cell| CellTally::new(&cell.name));
+    pub(crate) fn new(suite: &Suite, shard: Shard) -> Ledger {
+        let configurations = suite
+            .configurations
+            .iter()
+            .map(|configuration| ConfigurationTally::new(&configuration.name));
         let canaries = suite.canaries.iter().map(|canary| CanaryTally {
             bug: canary.bug.clone(),
-            trials_allowed: canary.trials,
+            runs_allowed: canary.runs,
             ..CanaryTally::default()
         });
         Ledger {
-            cells: cells.collect(),
-            total: CellTally::new("all"),
+            configurations: configurations.collect(),
+            total: ConfigurationTally::new("all"),
             canaries: canaries.collect(),
-            runs: CompletedSet::new(shard),
-            rounds: CompletedSet::new(shard),
+            runs: RunNumbers::new(shard),
+            rounds: RunNumbers::new(shard),
             ..Ledger::default()
         }
     }
 
-    /// Adds a completed run or canary trial.
-    pub fn add(&mut self, record: &Record) {
+    /// Adds a completed run or canary run.
+    pub(crate) fn add(&mut self, record: &Record) {
         self.jobs_ms += record.wall_ms;
         self.at_ms = self.at_ms.max(record.at_ms);
         if record.triage.is_some() {
@@ -235,43 +210,56 @@ impl Ledger {
             return self.findings.add(record);
         }
         self.numbered += 1;
-        self.experience.learn(record);
+        self.search_state.learn(record);
         if record.status == RunStatus::Refused {
             self.refused += 1;
             self.refusals
-                .insert(record.cell.clone(), record.finding.clone());
-            self.taken_runs.remove(&record.run);
+                .insert(record.configuration.clone(), record.finding.clone());
+            self.runs.release(record.run);
             return;
         }
         self.soak_rss_kib.add(record.soak_rss_kib);
         self.run_rss_kib.add(record.run_rss_kib);
         self.disk_bytes.add(record.disk_bytes);
         match &record.canary {
-            Some(trial) => self.add_trial(record, trial),
+            Some(canary_run) => self.add_canary_run(record, canary_run),
             None => self.add_run(record),
         }
     }
 
-    /// Returns the time inside the scenarios of the search, and the time of all jobs.
-    pub fn search_ms(&self) -> Option<(u64, u64)> {
-        Some((self.scenario_ms?, self.jobs_ms.max(1)))
+    /// Returns how the time of all jobs was spent, if any run measured its scenario.
+    pub(crate) fn search_time(&self) -> Option<SearchTime> {
+        Some(SearchTime {
+            in_scenarios_ms: self.scenario_ms?,
+            total_ms: self.jobs_ms.max(1),
+        })
     }
 
     fn add_run(&mut self, record: &Record) {
-        self.runs.add(record.run);
-        self.taken_runs.remove(&record.run);
+        self.runs.complete(record.run);
         self.coverage.add(record);
         self.findings.add(record);
         if let Some(ms) = record.scenario_ms {
             *self.scenario_ms.get_or_insert(0) += ms;
         }
-        // The cells of generated runs are their themes.
-        if !record.episodes.is_empty() && self.cells.iter().all(|cell| cell.name != record.cell) {
-            self.cells.retain(|cell| cell.outcomes.runs > 0);
-            self.cells.push(CellTally::new(&record.cell));
+        // The configurations of generated runs are their profiles.
+        if !record.part_labels.is_empty()
+            && self
+                .configurations
+                .iter()
+                .all(|configuration| configuration.name != record.configuration)
+        {
+            self.configurations
+                .retain(|configuration| configuration.outcomes.runs > 0);
+            self.configurations
+                .push(ConfigurationTally::new(&record.configuration));
         }
-        if let Some(cell) = self.cells.iter_mut().find(|cell| cell.name == record.cell) {
-            cell.add(record);
+        if let Some(configuration) = self
+            .configurations
+            .iter_mut()
+            .find(|configuration| configuration.name == record.configuration)
+        {
+            configuration.add(record);
             self.total.add(record);
         }
         match record.status {
@@ -287,61 +275,63 @@ impl Ledger {
         }
     }
 
-    fn add_trial(&mut self, record: &Record, trial: &CanaryTrial) {
-        // An unfinished round becomes available again for its next trial.
-        self.taken_rounds.remove(&trial.round);
-        let round = self.open.entry(trial.round).or_default();
+    fn add_canary_run(&mut self, record: &Record, canary_run: &CanaryRun) {
+        // An unfinished round becomes available again for its next run.
+        self.rounds.release(canary_run.round);
+        let round = self.open.entry(canary_run.round).or_default();
         round.attempts += 1;
         round.with_verdict += u32::from(record.status.has_verdict());
         let (with_verdict, attempts) = (round.with_verdict, round.attempts);
-        let Some(tally) = self.canaries.iter_mut().find(|c| c.bug == trial.bug) else {
+        let Some(tally) = self
+            .canaries
+            .iter_mut()
+            .find(|tally| tally.bug == canary_run.bug)
+        else {
             return;
         };
-        tally.trials += u64::from(record.status.has_verdict());
-        // Harness failures do not use up trials, but they must not prolong the round forever.
-        let is_exhausted =
-            with_verdict >= trial.trials_max || attempts >= trial.trials_max.saturating_mul(2);
-        if trial.caught {
+        tally.runs += u64::from(record.status.has_verdict());
+        // Harness failures do not use up runs, but they must not prolong the round forever.
+        let is_exhausted = with_verdict >= canary_run.runs_max
+            || attempts >= canary_run.runs_max.saturating_mul(2);
+        if canary_run.caught {
             tally.caught += 1;
-            tally.trials_max = tally.trials_max.max(u64::from(with_verdict));
+            tally.runs_to_catch_max = tally.runs_to_catch_max.max(u64::from(with_verdict));
         } else if is_exhausted {
             tally.missed += 1;
         } else {
             return;
         }
-        self.open.remove(&trial.round);
-        self.rounds.add(trial.round);
+        self.open.remove(&canary_run.round);
+        self.rounds.complete(canary_run.round);
     }
 
     /// Claims the first run that is neither completed nor in progress.
-    pub fn take_run(&mut self) -> u64 {
-        let run = self.runs.first_free(&self.taken_runs);
-        self.taken_runs.insert(run);
-        run
+    pub(crate) fn take_run(&mut self) -> u64 {
+        self.runs.claim()
     }
 
-    /// Claims the first available canary round for one trial, if its index is less than `due`.
-    pub fn take_round(&mut self, due: u64) -> Option<u64> {
-        let round = self.rounds.first_free(&self.taken_rounds);
-        (round < due).then(|| {
-            self.taken_rounds.insert(round);
-            round
-        })
+    /// Claims the first available canary round for one run, if its index is less than `due`.
+    pub(crate) fn take_round(&mut self, due: u64) -> Option<u64> {
+        (self.rounds.first_free() < due).then(|| self.rounds.claim())
     }
 
-    pub fn trials_made(&self, round: u64) -> u32 {
+    pub(crate) fn runs_made(&self, round: u64) -> u32 {
         self.open.get(&round).map_or(0, |round| round.attempts)
     }
 
     /// Returns the run that [`Self::take_run`] would claim.
-    pub fn next_run(&self) -> u64 {
-        self.runs.first_free(&self.taken_runs)
+    pub(crate) fn next_run(&self) -> u64 {
+        self.runs.first_free()
     }
 
-    /// Returns those of `themes` that have had no run.
-    pub fn without_runs<'t>(&self, themes: &'t [String]) -> Vec<&'t str> {
-        let has_no_run = |theme: &&str| self.cells.iter().all(|it| it.name != *theme);
-        themes
+    /// Returns those of `profiles` that have had no run.
+    pub(crate) fn without_runs<'t>(&self, profiles: &'t [String]) -> Vec<&'t str> {
+        let has_no_run = |profile: &&str| {
+            self.configurations
+                .iter()
+                .all(|tally| tally.name != *profile)
+        };
+        profiles
             .iter()
             .map(String::as_str)
             .filter(has_no_run)
@@ -349,7 +339,7 @@ impl Ledger {
     }
 
     /// Returns whether any canary round ended without detecting its bug.
-    pub fn missed_canary(&self) -> bool {
+    pub(crate) fn missed_canary(&self) -> bool {
         self.canaries.iter().any(|canary| canary.missed > 0)
     }
 }
@@ -372,17 +362,17 @@ mod tests {
 
     fn suite() -> Suite {
         let text = "[[soak.run]]\nname='a'\n[[soak.canary]]\nbug='ignores-deposition'\nanomalies='two-leaders'\n\
-                    trials=2\n";
+                    runs=2\n";
         Suite::parse("mine", text).expect("valid input")
     }
 
-    fn trial(round: u64, trial: u32, caught: bool, status: RunStatus) -> Record {
+    fn canary_run(round: u64, number: u32, caught: bool, status: RunStatus) -> Record {
         Record {
-            canary: Some(CanaryTrial {
+            canary: Some(CanaryRun {
                 bug: "ignores-deposition".to_owned(),
                 round,
-                trial,
-                trials_max: 2,
+                number,
+                runs_max: 2,
                 caught,
             }),
             status,
@@ -421,20 +411,23 @@ mod tests {
     }
 
     #[test]
-    fn a_canary_is_missed_when_its_trials_run_out() {
+    fn a_canary_is_missed_when_its_runs_are_used_up() {
         let mut ledger = Ledger::new(&suite(), Shard::WHOLE);
         assert_eq!(ledger.take_round(1), Some(0));
         assert_eq!(ledger.take_round(1), None);
-        ledger.add(&trial(0, 1, false, RunStatus::Valid));
+        ledger.add(&canary_run(0, 1, false, RunStatus::Valid));
         assert!(!ledger.missed_canary() && ledger.take_round(1) == Some(0));
-        ledger.add(&trial(0, 2, true, RunStatus::Invalid));
+        ledger.add(&canary_run(0, 2, true, RunStatus::Invalid));
         assert!(!ledger.missed_canary() && ledger.take_round(1).is_none());
         assert_eq!(
-            (ledger.canaries[0].caught, ledger.canaries[0].trials_max),
+            (
+                ledger.canaries[0].caught,
+                ledger.canaries[0].runs_to_catch_max
+            ),
             (1, 2)
         );
-        ledger.add(&trial(1, 1, false, RunStatus::Valid));
-        ledger.add(&trial(1, 2, false, RunStatus::Valid));
+        ledger.add(&canary_run(1, 1, false, RunStatus::Valid));
+        ledger.add(&canary_run(1, 2, false, RunStatus::Valid));
         assert!(ledger.missed_canary());
         assert_eq!(
             (ledger.total.outcomes.runs, ledger.violations_count),
@@ -446,12 +439,12 @@ mod tests {
     fn harness_failures_extend_a_round_up_to_a_limit() {
         let mut ledger = Ledger::new(&suite(), Shard::WHOLE);
         for nth in 1..=3 {
-            ledger.add(&trial(0, nth, false, RunStatus::HarnessFailure));
+            ledger.add(&canary_run(0, nth, false, RunStatus::HarnessFailure));
             assert!(!ledger.missed_canary());
         }
-        ledger.add(&trial(0, 4, false, RunStatus::HarnessFailure));
+        ledger.add(&canary_run(0, 4, false, RunStatus::HarnessFailure));
         assert!(ledger.missed_canary());
-        assert_eq!(ledger.canaries[0].trials, 0);
+        assert_eq!(ledger.canaries[0].runs, 0);
     }
 
     #[test]

@@ -1,10 +1,11 @@
-//! The parameters of a soak, which are stored in `soak.json`.
+//! The parameters of a soak, which are stored in `soak-plan.json`.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::Context;
 use plimsoll_clusters::capabilities;
+use plimsoll_engine::duration::Duration as TestDuration;
 use plimsoll_engine::run_dir::RunDir;
 use plimsoll_engine::usage::{UsageError, usage_error};
 use plimsoll_spec::options::{Key, Options, Overrides, Setting};
@@ -12,19 +13,17 @@ use plimsoll_systems::client_library::Library;
 use serde::{Deserialize, Serialize};
 
 use super::record::Record;
-use super::simulate::with_search_defaults;
+
 use super::suite::Suite;
-use crate::engine::{
-    CampaignDir, Header, Identity, Manifest, Resumable, default_jobs, millis, run_limit_identity,
-};
-use crate::shard::Shard;
+use crate::driver::Shard;
+use crate::driver::{CampaignDir, Header, Identity, Manifest, default_jobs, millis};
 
 const TIME_LIMIT_MS_DEFAULT: u64 = 3_600_000;
 /// The time limit of a soak that is bounded only by `--runs`: 136 years.
 const UNLIMITED_MS: u64 = u32::MAX as u64 * 1000;
 const MAX_DISK_BYTES_DEFAULT: u64 = 2_000_000_000;
 
-pub type SoakDir = CampaignDir<SoakManifest>;
+pub(crate) type SoakDir = CampaignDir<SoakManifest>;
 
 /// The parameters of a soak. `None` selects the default, or the stored value when resuming.
 #[derive(Debug)]
@@ -65,11 +64,10 @@ pub const FAULT_OPTIONS: [Key; 7] = [
 ];
 
 /// Where the runs of a soak come from.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Source {
+pub(crate) enum Source {
     /// The suite of a config file.
-    #[default]
     Suite,
     /// The test that the options describe, with a new seed each time.
     Test,
@@ -103,9 +101,10 @@ impl SoakOptions {
 
     /// Returns the options that every run gets.
     pub(super) fn run_options(&self) -> Overrides {
-        match self.source() == Source::Test && self.test.options().simulate {
-            true => with_search_defaults(&self.given()),
-            false => self.given(),
+        if self.source() == Source::Test && self.test.options().simulate {
+            with_search_defaults(&self.given())
+        } else {
+            self.given()
         }
     }
 
@@ -124,6 +123,26 @@ impl SoakOptions {
     }
 }
 
+/// Returns `given` with the defaults of a simulated search: short and light runs, whose random faults
+/// overlap and follow cluster events. A scenario keeps its own options.
+pub fn with_search_defaults(given: &Overrides) -> Overrides {
+    let defaults = [
+        Setting::Rate(50.0),
+        Setting::Concurrency(8),
+        Setting::Partitions(2),
+        Setting::TimeLimit(TestDuration { ms: 15_000 }),
+        Setting::FaultInterval(TestDuration { ms: 2_000 }),
+        Setting::TriggeredFaults(true),
+    ];
+    let mut options = given.clone();
+    for default in defaults {
+        if !given.contains(Key::Scenario) && !given.contains(default.key()) {
+            options.set(default);
+        }
+    }
+    options.with(Setting::Simulate(true))
+}
+
 /// Generated scenarios spend most of their time waiting, unless they start JVMs or unknown programs.
 fn runs_per_core(test: &Options) -> usize {
     let is_light = test.system.properties.is_light;
@@ -134,24 +153,22 @@ fn runs_per_core(test: &Options) -> usize {
     if is_light && has_light_client { 2 } else { 1 }
 }
 
-/// The contents of `soak.json`. See [`SoakOptions`] for the fields.
+/// The contents of `soak-plan.json`. See [`SoakOptions`] for the fields.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct SoakManifest {
+pub(crate) struct SoakManifest {
     #[serde(flatten)]
     pub header: Header,
     /// The name of the suite.
     pub suite: String,
     /// Empty unless the source is a suite.
-    #[serde(default)]
     pub definition: Suite,
-    #[serde(default)]
     pub source: Source,
-    /// The themes that apply to the system, if the scenarios are generated.
+    /// The profiles that apply to the system, if the scenarios are generated.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub themes: Vec<String>,
-    /// The themes that the system, the client or the options rule out.
+    pub profiles: Vec<String>,
+    /// The profiles that the system, the client or the options rule out.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub unsupported_themes: Vec<String>,
+    pub unsupported_profiles: Vec<String>,
     /// The signatures of the known findings.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub known: Vec<String>,
@@ -166,7 +183,7 @@ pub struct SoakManifest {
 }
 
 impl SoakManifest {
-    pub fn new(options: &SoakOptions, seed: u64) -> Self {
+    pub(crate) fn new(options: &SoakOptions, seed: u64) -> Self {
         let (suite, definition) = match (&options.suite, options.source()) {
             (Some(named), _) => named.clone(),
             (None, Source::Test) => ("of one test".to_owned(), Suite::default()),
@@ -177,12 +194,16 @@ impl SoakManifest {
             suite,
             definition,
             source: options.source(),
-            themes: Vec::new(),
-            unsupported_themes: Vec::new(),
+            profiles: Vec::new(),
+            unsupported_profiles: Vec::new(),
             known: Vec::new(),
             options: options.run_options(),
             seed,
-            time_limit_ms: options.runs.map_or(TIME_LIMIT_MS_DEFAULT, |_| UNLIMITED_MS),
+            time_limit_ms: if options.runs.is_some() {
+                UNLIMITED_MS
+            } else {
+                TIME_LIMIT_MS_DEFAULT
+            },
             runs: None,
             jobs: options.default_jobs(),
             stop_on_violation: false,
@@ -194,44 +215,49 @@ impl SoakManifest {
     }
 
     /// Returns the tests of the soak, or an error if the manifest lacks them.
-    pub fn to_suite(&self) -> Result<Suite, UsageError> {
+    pub(crate) fn to_suite(&self) -> Result<Suite, UsageError> {
         let options = self.options.clone();
         Ok(match self.source {
-            Source::Suite if self.definition.cells.is_empty() => {
+            Source::Suite if self.definition.configurations.is_empty() => {
                 return Err(usage_error(
-                    "soak.json does not list the runs of its suite; use the plimsoll that wrote it",
+                    "soak-plan.json does not list the runs of its suite",
                 ));
             }
             Source::Suite => self.definition.clone(),
-            Source::Test => Suite::of_one_cell("", "test", options),
-            Source::Generated => Suite::of_one_cell("Generated scenarios", "generated", options),
+            Source::Test => Suite::of_one_configuration("", "test", options),
+            Source::Generated => {
+                Suite::of_one_configuration("Generated scenarios", "generated", options)
+            }
         })
     }
 
     /// Returns whether the runs are simulated in memory.
-    pub fn is_simulated_search(&self) -> bool {
+    pub(crate) fn is_simulated_search(&self) -> bool {
         self.source != Source::Suite
             && self.options.get(Key::Simulate) == Some(&Setting::Simulate(true))
     }
 
     /// Returns the name of the system in the corpus.
-    pub fn subject(&self) -> String {
+    pub(crate) fn subject(&self) -> String {
         self.options.flags()
     }
 
     /// Overrides the limits that are set in `options`.
-    pub fn apply(&mut self, options: &SoakOptions) {
+    pub(crate) fn apply(&mut self, options: &SoakOptions) {
         let test = options.test.options();
         self.time_limit_ms = options.time_budget.map_or(self.time_limit_ms, millis);
         self.runs = options.runs.or(self.runs);
         self.jobs = options.jobs.unwrap_or(self.jobs);
         self.stop_on_violation |= test.stop_on_violation;
         self.max_disk_bytes = options.max_disk_bytes.unwrap_or(self.max_disk_bytes);
-        self.run_limit_ms = test.run_timeout.map(|it| it.ms).or(self.run_limit_ms);
+        self.run_limit_ms = test
+            .run_timeout
+            .map(|timeout| timeout.ms)
+            .or(self.run_limit_ms);
     }
 
     /// Creates the soak's directory in `out`.
-    pub fn create_dir(self, out: &Path) -> anyhow::Result<SoakDir> {
+    pub(crate) fn create_dir(self, out: &Path) -> anyhow::Result<SoakDir> {
         let (dir, _) = RunDir::create(out, "soak", self.seed)
             .with_context(|| format!("creating a directory in {}", out.display()))?;
         SoakDir::create(&dir.path().canonicalize()?, self)
@@ -240,13 +266,18 @@ impl SoakManifest {
 
 impl Manifest for SoakManifest {
     const COMMAND: &str = "soak";
+    type Record = Record;
 
-    fn file(path: &Path) -> PathBuf {
-        path.join("soak.json")
+    fn header(&self) -> &Header {
+        &self.header
     }
 
     fn header_mut(&mut self) -> &mut Header {
         &mut self.header
+    }
+
+    fn run_dir(record: &mut Record) -> &mut Option<String> {
+        &mut record.dir
     }
 
     fn identity(&self) -> Identity {
@@ -255,17 +286,12 @@ impl Manifest for SoakManifest {
             ("set of options", self.options.flags()),
             ("seed", self.seed.to_string()),
             ("list of known findings", self.known.join("\n")),
-            run_limit_identity(self.runs),
+            (
+                "value of --runs",
+                self.runs
+                    .map_or("unlimited".to_owned(), |runs| runs.to_string()),
+            ),
         ]
-    }
-}
-
-impl Resumable for SoakManifest {
-    const LOG: &str = "soak.jsonl";
-    type Record = Record;
-
-    fn run_dir(record: &mut Record) -> &mut Option<String> {
-        &mut record.dir
     }
 }
 
@@ -276,11 +302,11 @@ pub(super) mod tests {
     use super::*;
 
     /// The manifest of a soak that runs a suite.
-    pub fn manifest() -> SoakManifest {
+    pub(crate) fn manifest() -> SoakManifest {
         serde_json::from_value(json!({ "plimsoll": "0", "suite": "mine.toml", "seed": 7,
             "started_utc": "2026-01-01T00:00:00Z", "time_limit_ms": 1000, "runs": null, "jobs": 1,
             "stop_on_violation": false, "max_disk_bytes": 2_000_000_000, "run_limit_ms": null,
-            "finished": false, "options": [] }))
+            "finished": false, "options": [], "source": "suite", "definition": Suite::default() }))
         .expect("manifest")
     }
 

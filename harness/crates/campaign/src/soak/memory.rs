@@ -2,7 +2,7 @@
 
 /// Returns freed heap memory to the operating system. Parsing one large verdict would otherwise
 /// inflate the process for the rest of the soak.
-pub fn release_unused() {
+pub(crate) fn release_unused() {
     #[cfg(target_env = "gnu")]
     // SAFETY: `malloc_trim` is thread-safe and releases only memory that is already free.
     unsafe {
@@ -11,7 +11,7 @@ pub fn release_unused() {
 }
 
 /// Returns this process's resident set size in KiB, or 0 if `/proc` is unavailable.
-pub fn rss_kib() -> u64 {
+pub(crate) fn rss_kib() -> u64 {
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
     parse(&status).unwrap_or(0)
 }

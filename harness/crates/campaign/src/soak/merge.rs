@@ -9,11 +9,11 @@ use super::conclusion::Phase;
 use super::generate::CORPUS_FILE;
 use super::manifest::{SoakManifest, Source};
 use super::retention::kept_and_thinned;
-use super::scheduler::SoakScheduler;
-use crate::engine::{Shards, print_json};
+use super::strategy::SoakStrategy;
+use crate::driver::Shards;
 
 /// Merges the shards at `paths` into a new directory in `out`.
-pub fn merge(paths: &[PathBuf], out: &Path, format: Format) -> anyhow::Result<Exit> {
+pub(crate) fn merge(paths: &[PathBuf], out: &Path, format: Format) -> anyhow::Result<Exit> {
     let shards = Shards::<SoakManifest>::load(paths)?;
     let parts = &shards.parts;
     let manifest = SoakManifest {
@@ -32,26 +32,24 @@ pub fn merge(paths: &[PathBuf], out: &Path, format: Format) -> anyhow::Result<Ex
     dir.append(&records)?;
 
     let suite = dir.manifest.to_suite()?;
-    let mut state = SoakScheduler::load(&suite, &dir)?;
+    let mut strategy = SoakStrategy::load(&suite, &dir)?;
     for part in parts
         .iter()
-        .filter(|it| it.manifest.source == Source::Generated)
+        .filter(|part| part.manifest.source == Source::Generated)
     {
         let file = part.path.canonicalize()?.with_file_name(CORPUS_FILE);
-        state
+        strategy
             .ledger
-            .experience
+            .search_state
             .load(&file, &part.manifest.subject())?;
     }
-    state.save(Phase::Finished)?;
-    let mut summary = state.summary(Phase::Finished);
-    summary.elapsed_ms = state.ledger.at_ms;
+    strategy.save(Phase::Finished)?;
+    let mut summary = strategy.summary(Phase::Finished);
+    summary.elapsed_ms = strategy.ledger.at_ms;
     for (kept, thinned) in parts.iter().map(|part| kept_and_thinned(&part.path)) {
         summary.kept += kept;
         summary.thinned += thinned;
     }
     summary.write(&dir)?;
-    say!("{}", summary.terminal().trim_end());
-    print_json(format, &summary.json().to_string())?;
-    Ok(summary.exit())
+    summary.print(format)
 }

@@ -1,6 +1,6 @@
 //! Runs generated scenarios, one test or a suite for hours, with a new seed for each run.
 //!
-//! A passing run leaves only a line in `soak.jsonl`. Other runs keep their directories, within a
+//! A passing run leaves only a line in `runs.jsonl`. Other runs keep their directories, within a
 //! disk limit. At intervals the soak runs a *canary*: a broker with a known bug. If the bug is not
 //! detected, the soak fails, because its lack of findings cannot be trusted.
 
@@ -20,19 +20,17 @@ mod manifest;
 mod memory;
 mod merge;
 mod plan;
-mod progress;
+
 mod record;
 mod retention;
 mod run_order;
 mod runner;
-mod scheduler;
 mod search;
 mod series;
-mod simulate;
+mod strategy;
+
 mod suite;
 mod summary;
-
-use std::sync::atomic::Ordering;
 
 use plimsoll_clusters::random_seed;
 use plimsoll_engine::exit::Exit;
@@ -44,52 +42,56 @@ use self::conclusion::Phase;
 pub(crate) use self::generate::StoredCorpus;
 pub(crate) use self::index::index_entry;
 pub(crate) use self::manifest::SoakManifest;
-pub use self::manifest::{FAULT_OPTIONS, SOAK_OPTIONS, SoakOptions};
+pub use self::manifest::{FAULT_OPTIONS, SOAK_OPTIONS, SoakOptions, with_search_defaults};
 use self::manifest::{SoakDir, Source};
 pub(crate) use self::merge::merge;
-pub(crate) use self::progress::progress;
 pub(crate) use self::record::Record;
 use self::runner::Runner;
-use self::scheduler::SoakScheduler;
 use self::search::Search;
-pub use self::simulate::{SimulatedTest, with_search_defaults};
+use self::strategy::SoakStrategy;
+pub(crate) use self::summary::summarize_log;
+
 pub use self::suite::{SUITE_KEYS, Suite};
-use crate::engine::{Manifest, Pool, interrupt_flag, print_json};
+use crate::driver::{Campaign, Manifest};
 
 /// Starts or resumes a soak, and writes its summaries.
 ///
 /// # Errors
 /// If the suite is invalid, or the directory is in use or not writable.
 pub fn run(options: &SoakOptions) -> anyhow::Result<Exit> {
-    let mut dir = open(options)?;
+    let mut campaign = Campaign::start(open(options)?)?;
+    let (dir, interrupted) = (&campaign.dir, &campaign.interrupted);
     let suite = dir.manifest.to_suite()?;
     retention::reset(dir.path())?;
-    let interrupted = interrupt_flag("soak")?;
     let is_generated = dir.manifest.source == Source::Generated;
     let given = is_generated
-        .then(|| search::run_options(&dir, &interrupted))
+        .then(|| search::run_options(dir, interrupted))
         .transpose()?;
-    // It may install a library, so it precedes the start of the scheduler's clock.
-    let search = given.as_ref().map(|it| Search::new(&dir, it)).transpose()?;
-    let mut scheduler = SoakScheduler::load(&suite, &dir)?;
-    scheduler.search = search;
-    print_banner(&dir, &suite, &scheduler.ledger);
-    scheduler.save(Phase::Running)?;
-    let runner = Runner::new(&dir, &interrupted);
-    Pool::new(dir.manifest.jobs, &interrupted)
-        .run(&mut scheduler, &|task| task.execute(&runner))?;
+    // It may install a library, so it precedes the start of the strategy's clock.
+    let search = given
+        .as_ref()
+        .map(|given| Search::new(dir, given))
+        .transpose()?;
+    let mut strategy = SoakStrategy::load(&suite, dir)?;
+    strategy.search = search;
+    print_banner(dir, &suite, &strategy.ledger);
+    strategy.save(Phase::Running)?;
+
+    let runner = Runner::new(dir, interrupted);
+    let pool = campaign.pool(dir.manifest.jobs);
+    pool.run(&mut strategy, &|task, report| report(task.execute(&runner)))?;
+
     retention::reset(dir.path())?;
-    let interrupted = interrupted.load(Ordering::Relaxed);
-    let phase = match interrupted {
-        true => Phase::Interrupted,
-        false => Phase::Finished,
+    let phase = if campaign.is_interrupted() {
+        Phase::Interrupted
+    } else {
+        Phase::Finished
     };
-    scheduler.save(phase)?;
-    let summary = scheduler.summary(phase);
-    say!("{}", summary.terminal().trim_end());
-    let (json, exit) = (summary.json(), summary.exit());
-    dir.finish(interrupted)?;
-    print_json(options.test.options().format, &json.to_string())?;
+    strategy.save(phase)?;
+    let exit = strategy
+        .summary(phase)
+        .print(options.test.options().format)?;
+    campaign.finish(phase == Phase::Finished)?;
     Ok(exit)
 }
 
@@ -99,7 +101,8 @@ fn open(options: &SoakOptions) -> anyhow::Result<SoakDir> {
         let path = path.canonicalize().unwrap_or_else(|_| path.clone());
         // The other shards have spent the time budget, so the missing runs would never start.
         anyhow::ensure!(
-            !SoakManifest::read(&path).is_ok_and(|it| !it.header.incomplete_shards.is_empty()),
+            !SoakManifest::read(&path)
+                .is_ok_and(|manifest| !manifest.header.incomplete_shards.is_empty()),
             usage_error(
                 "--resume: this merge is incomplete; run or resume its shards, and merge them again"
             )
@@ -113,15 +116,12 @@ fn open(options: &SoakOptions) -> anyhow::Result<SoakDir> {
     let mut manifest = SoakManifest::new(options, test.seed.unwrap_or_else(random_seed));
     manifest.to_suite()?.check()?;
     if manifest.source == Source::Generated {
-        manifest.themes = generate::theme_names(&manifest.options)?;
-        manifest.unsupported_themes = generate::unsupported_themes(&manifest.options)?;
+        manifest.profiles = generate::profile_names(&manifest.options)?;
+        manifest.unsupported_profiles = generate::unsupported_profiles(&manifest.options)?;
     }
-    manifest.known = options
-        .known
-        .as_deref()
-        .map(findings::read_known)
-        .transpose()?
-        .unwrap_or_default();
+    if let Some(file) = &options.known {
+        manifest.known = findings::read_known(file)?;
+    }
     manifest.create_dir(&test.out)
 }
 
@@ -131,14 +131,14 @@ fn print_banner(dir: &SoakDir, suite: &Suite, ledger: &ledger::Ledger) {
     match (manifest.source, manifest.options.first_of(&FAULT_OPTIONS)) {
         (Source::Generated, _) => say!(
             "soak: generating scenarios, with {} in the corpus",
-            ledger.experience.corpus_size()
+            ledger.search_state.corpus_size()
         ),
         (Source::Test, Some(key)) => say!(
             "soak: repeating one test; without {key} and other fault options, a soak generates scenarios"
         ),
         _ => say!("soak: suite {}{title}", manifest.suite),
     }
-    if manifest.options.iter().any(|it| !it.is_custom()) {
+    if manifest.options.iter().any(|setting| !setting.is_custom()) {
         let except = text_if(!suite.canaries.is_empty(), " except the canaries");
         say!("soak: every run{except} has{}", manifest.options.flags());
     }
@@ -151,17 +151,15 @@ fn print_banner(dir: &SoakDir, suite: &Suite, ledger: &ledger::Ledger) {
         1 => "1 canary".to_owned(),
         number => format!("{number} canaries"),
     };
-    let cells = format!(
+    let configurations = format!(
         "{}, {canaries}, ",
-        counted(suite.cells.len() as u64, "cell")
+        counted(suite.configurations.len() as u64, "configuration")
     );
     say!(
-        "soak: {}seed {}{}, {} at a time, in {}",
-        text_if(manifest.source == Source::Suite, cells),
+        "soak: {}seed {}, {} at a time",
+        text_if(manifest.source == Source::Suite, configurations),
         manifest.seed,
-        manifest.header.shard.label_suffix(),
-        manifest.jobs,
-        dir.path().display()
+        manifest.jobs
     );
     if ledger.numbered > 0 {
         say!("soak: resuming after {}", counted(completed, "run"));

@@ -1,4 +1,4 @@
-//! A generated scenario, in the parts that the search keeps apart.
+//! A generated scenario, in the parts from which the search has built it.
 
 use plimsoll_nemesis::schedule::script::Step;
 use plimsoll_spec::options::Overrides;
@@ -6,13 +6,13 @@ use plimsoll_spec::scenario::{Scenario, parse_steps, step_table};
 use serde::de::Error;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-/// Ends the label of an episode that hits a new topic.
-pub const FIRST: &str = " first";
+/// Ends the label of a part that hits a new topic.
+pub(crate) const FIRST: &str = " first";
 
-/// One application of a failure mechanism, and the recovery from it.
+/// The steps with which a scenario makes something fail once, and waits for the recovery.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct Episode {
-    /// The mechanism and its main choices.
+pub(crate) struct ScenarioPart {
+    /// Its template and the main choices.
     pub label: String,
     /// The fault kinds and other features that a system may lack.
     pub needs: Vec<String>,
@@ -21,38 +21,33 @@ pub struct Episode {
     pub steps: Vec<Step>,
 }
 
-pub fn write_steps<S: Serializer>(steps: &[Step], serializer: S) -> Result<S::Ok, S::Error> {
+pub(crate) fn write_steps<S: Serializer>(steps: &[Step], serializer: S) -> Result<S::Ok, S::Error> {
     serializer.collect_seq(steps.iter().map(step_table))
 }
 
-pub fn read_steps<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<Step>, D::Error> {
-    let table = |step| match step {
-        // Older soaks stored the text between the braces.
-        toml::Value::String(fields) => format!("{{ {fields} }}").parse::<toml::Value>()?.try_into(),
-        step => step.try_into(),
-    };
-    let tables = Vec::deserialize(deserializer)?.into_iter().map(table);
-    let tables: Result<_, toml::de::Error> = tables.collect();
-    parse_steps(tables.map_err(D::Error::custom)?).map_err(D::Error::custom)
+pub(crate) fn read_steps<'de, D: Deserializer<'de>>(
+    deserializer: D,
+) -> Result<Vec<Step>, D::Error> {
+    parse_steps(Vec::deserialize(deserializer)?).map_err(D::Error::custom)
 }
 
 /// The settings and the steps of a run.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Plan {
-    pub theme: String,
+pub(crate) struct Plan {
+    pub profile: String,
     /// The options that were varied. None of them is one that the user gave.
     pub settings: Overrides,
-    pub episodes: Vec<Episode>,
+    pub parts: Vec<ScenarioPart>,
 }
 
 impl Plan {
-    pub fn steps(&self) -> impl Iterator<Item = &Step> {
-        self.episodes.iter().flat_map(|it| &it.steps)
+    pub(crate) fn steps(&self) -> impl Iterator<Item = &Step> {
+        self.parts.iter().flat_map(|part| &part.steps)
     }
 
     /// Returns the scenario file.
-    pub fn to_toml(&self) -> String {
-        let labels = Vec::from_iter(self.episodes.iter().map(|it| it.label.as_str()));
+    pub(crate) fn to_toml(&self) -> String {
+        let labels = Vec::from_iter(self.parts.iter().map(|part| part.label.as_str()));
         let scenario = Scenario {
             title: format!("Generated: {}", labels.join("; ")),
             options: self.settings.clone(),
@@ -63,8 +58,11 @@ impl Plan {
     }
 
     /// Returns the settings and features without which the run cannot start.
-    pub fn needs(&self) -> Vec<String> {
-        let faults = self.episodes.iter().flat_map(|it| it.needs.iter().cloned());
+    pub(crate) fn needs(&self) -> Vec<String> {
+        let faults = self
+            .parts
+            .iter()
+            .flat_map(|part| part.needs.iter().cloned());
         let mut needs = Vec::from_iter(self.settings.parts().into_iter().chain(faults));
         needs.sort_unstable();
         needs.dedup();

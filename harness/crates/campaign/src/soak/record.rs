@@ -1,4 +1,4 @@
-//! The summary of one run, stored as a line of `soak.jsonl`.
+//! The summary of one run, stored as a line of `runs.jsonl`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,7 +14,7 @@ use super::plan::Plan;
 /// The outcome of a run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum RunStatus {
+pub(crate) enum RunStatus {
     Valid,
     /// Valid, with losses that the settings permit.
     PermittedLoss,
@@ -30,7 +30,7 @@ pub enum RunStatus {
 }
 
 impl RunStatus {
-    pub fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
             RunStatus::Valid => "valid",
             RunStatus::PermittedLoss => "permitted loss",
@@ -42,34 +42,34 @@ impl RunStatus {
         }
     }
 
-    pub fn is_valid(self) -> bool {
+    pub(crate) fn is_valid(self) -> bool {
         matches!(self, RunStatus::Valid | RunStatus::PermittedLoss)
     }
 
-    pub fn has_verdict(self) -> bool {
+    pub(crate) fn has_verdict(self) -> bool {
         !matches!(self, RunStatus::HarnessFailure | RunStatus::Refused)
     }
 
-    pub fn is_conclusive(self) -> bool {
+    pub(crate) fn is_conclusive(self) -> bool {
         self.has_verdict() && self != RunStatus::Unknown
     }
 }
 
 /// One attempt to detect a canary's bug.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct CanaryTrial {
+pub(crate) struct CanaryRun {
     pub bug: String,
-    /// The index of the round. A round repeats one canary until it is caught or runs out of trials.
+    /// The index of the round. A round repeats one canary until it is caught or has used up its runs.
     pub round: u64,
-    /// The trial's number within the round, starting at 1.
-    pub trial: u32,
-    pub trials_max: u32,
+    /// The run's number within the round, starting at 1.
+    pub number: u32,
+    pub runs_max: u32,
     pub caught: bool,
 }
 
 /// The runs that one line of the log stands for. The line has their sums.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct Batch {
+pub(crate) struct Batch {
     pub runs: Vec<u64>,
     pub permitted_losses: usize,
     pub situations: BTreeMap<Situation, usize>,
@@ -77,7 +77,7 @@ pub struct Batch {
 
 /// The place of a violation in a scenario, as indices of steps. `None` is unknown, or after the last.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ViolationSteps {
+pub(crate) struct ViolationSteps {
     /// The step at the time of the violation, such as when a lost record was acknowledged.
     pub suspect: Option<usize>,
     /// The step at the last event that proves it. No later fault can have caused it.
@@ -87,15 +87,15 @@ pub struct ViolationSteps {
 /// One run.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(remote = "Self")]
-pub struct Record {
+pub(crate) struct Record {
     /// The number by which reports identify the run, starting at 1. A triage has that of the next run.
     pub nth: u64,
     /// The run's index in the run order, or the canary's round.
     pub run: u64,
-    /// The cell's name, or the canary's.
-    pub cell: String,
+    /// The configuration's name, or the canary's.
+    pub configuration: String,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub canary: Option<CanaryTrial>,
+    pub canary: Option<CanaryRun>,
     pub seed: u64,
     pub status: RunStatus,
     /// The main violation, or the reason that the run is inconclusive.
@@ -154,9 +154,9 @@ pub struct Record {
     /// The time from the scenario's first action until the cluster had recovered from its last.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub scenario_ms: Option<u64>,
-    /// The labels of a generated scenario's episodes.
+    /// The labels of a generated scenario's parts.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub episodes: Vec<String>,
+    pub part_labels: Vec<String>,
     /// Its settings and kinds of fault.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub needs: Vec<String>,
@@ -172,7 +172,7 @@ pub struct Record {
     pub batch: Option<Batch>,
 }
 
-/// The stored form of a record that is not a run, and so has no status, cell or seed.
+/// The stored form of a record that is not a run, and so has no status, configuration or seed.
 #[derive(Serialize, Deserialize)]
 struct TriageLine {
     nth: u64,
@@ -220,7 +220,7 @@ impl<'de> Deserialize<'de> for Record {
 
 impl Record {
     /// Summarizes a run that was simulated in memory. It counts each violated anomaly once.
-    pub fn from_simulation(run: RunSummary) -> Self {
+    pub(crate) fn from_simulation(run: RunSummary) -> Self {
         let mut record = Self {
             situations: run.situations,
             fault_kinds: run.fault_kinds,
@@ -233,7 +233,7 @@ impl Record {
             }
             Outcome::Valid => (RunStatus::Valid, String::new()),
             Outcome::Invalid(names) => {
-                record.violations = names.iter().map(|it| ((*it).to_owned(), 1)).collect();
+                record.violations = names.iter().map(|name| ((*name).to_owned(), 1)).collect();
                 (RunStatus::Invalid, names.join(", "))
             }
             Outcome::Unknown(reason) => (RunStatus::Unknown, reason),
@@ -243,7 +243,7 @@ impl Record {
     }
 
     /// Adds the run's kinds of fault to those of other runs.
-    pub fn add_fault_kinds(&self, kinds: &mut BTreeMap<String, bool>) {
+    pub(crate) fn add_fault_kinds(&self, kinds: &mut BTreeMap<String, bool>) {
         for (kind, was_injected) in &self.fault_kinds {
             *kinds.entry(kind.clone()).or_default() |= was_injected;
         }
@@ -259,7 +259,7 @@ impl Record {
     }
 
     /// Copies the status, totals and main finding from `verdict`.
-    pub fn apply_verdict(&mut self, verdict: &StoredVerdict) {
+    pub(crate) fn apply_verdict(&mut self, verdict: &StoredVerdict) {
         self.apply_totals(verdict.totals);
         self.removed = verdict.counts.get("removed_count").copied();
         self.violations = violations(verdict);
@@ -279,7 +279,7 @@ impl Record {
 
 /// A run still counts if its scenario has a fault that only another program knows.
 fn readable_plan<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Plan>, D::Error> {
-    serde_json::Value::deserialize(deserializer).map(|it| Plan::deserialize(it).ok())
+    serde_json::Value::deserialize(deserializer).map(|json| Plan::deserialize(json).ok())
 }
 
 fn violations(verdict: &StoredVerdict) -> BTreeMap<String, u64> {
@@ -310,11 +310,11 @@ pub(super) mod tests {
     use plimsoll_checkers::{AnomalySummary, Stored, StoredFinding};
 
     /// A run that passed.
-    pub fn passed(run: u64, cell: &str) -> Record {
+    pub(crate) fn passed(run: u64, configuration: &str) -> Record {
         Record {
             nth: run + 1,
             run,
-            cell: cell.to_owned(),
+            configuration: configuration.to_owned(),
             seed: 100 + run,
             status: RunStatus::Valid,
             attempted: Some(1000),
@@ -394,14 +394,11 @@ pub(super) mod tests {
         };
         let read = |line: &serde_json::Value| serde_json::from_str::<Record>(&line.to_string());
         let mut line = serde_json::to_value(&record).unwrap();
-        for field in ["status", "cell", "seed"] {
+        for field in ["status", "configuration", "seed"] {
             assert!(line.get(field).is_none(), "{line}");
         }
         assert_eq!(read(&line).unwrap(), record);
-        // Older logs have every field.
-        let older = Record::serialize(&record, serde_json::value::Serializer).unwrap();
-        assert_eq!(older["status"], "harness-failure");
-        assert_eq!(read(&older).unwrap(), record);
+
         line.as_object_mut().unwrap().remove("triage");
         assert!(read(&line).is_err());
     }

@@ -10,11 +10,11 @@ use std::{fs, io};
 use plimsoll_engine::run_dir::MANIFEST;
 use plimsoll_spec::options::CONFIG_FILE;
 
-use crate::engine::entries;
+use crate::driver::entries;
 
-pub const RUNNING: &str = "running";
+pub(crate) const RUNNING: &str = "running";
 /// Has the generated scenarios of the runs in progress and of those that were kept.
-pub const SCENARIOS: &str = "scenarios";
+pub(crate) const SCENARIOS: &str = "scenarios";
 const KEPT: &str = "kept";
 /// The unit of `st_blocks`.
 const BLOCK_BYTES: u64 = 512;
@@ -45,7 +45,7 @@ const STEPS: [(&str, &[&str]); 3] = [
 ];
 
 /// Removes unfinished runs and creates the subdirectories.
-pub fn reset(soak_dir: &Path) -> io::Result<()> {
+pub(crate) fn reset(soak_dir: &Path) -> io::Result<()> {
     remove(&soak_dir.join(RUNNING));
     fs::create_dir_all(soak_dir.join(RUNNING))?;
     fs::create_dir_all(soak_dir.join(KEPT))
@@ -53,14 +53,16 @@ pub fn reset(soak_dir: &Path) -> io::Result<()> {
 
 /// Moves the run directory in `scratch`, and the log of a child that crashed or hung, to `kept/`.
 /// Returns the relative path, if there was anything to move.
-pub fn keep(soak_dir: &Path, scratch: &Path, label: &str) -> io::Result<Option<String>> {
+pub(crate) fn keep(soak_dir: &Path, scratch: &Path, label: &str) -> io::Result<Option<String>> {
     let destination = format!("{KEPT}/{label}");
     let kept = soak_dir.join(&destination);
     remove(&kept);
     if let Some(run) = entries(scratch).find(|path| path.is_dir() && !path.is_symlink()) {
         fs::rename(run, &kept)?;
     }
-    for log in entries(scratch).filter(|path| path.extension().is_some_and(|it| it == "log")) {
+    for log in
+        entries(scratch).filter(|path| path.extension().is_some_and(|extension| extension == "log"))
+    {
         fs::create_dir_all(&kept)?;
         fs::rename(&log, kept.join(log.file_name().unwrap_or_default()))?;
     }
@@ -68,7 +70,7 @@ pub fn keep(soak_dir: &Path, scratch: &Path, label: &str) -> io::Result<Option<S
 }
 
 /// Returns the size of the soak's directory in bytes, excluding runs in progress.
-pub fn disk_usage(soak_dir: &Path) -> u64 {
+pub(crate) fn disk_usage(soak_dir: &Path) -> u64 {
     entries(soak_dir)
         .filter(|path| !path.ends_with(RUNNING))
         .map(|path| size(&path))
@@ -77,7 +79,7 @@ pub fn disk_usage(soak_dir: &Path) -> u64 {
 
 /// Thins kept runs, oldest first, until the directory fits in `max_bytes`. The newest run is never
 /// thinned. Returns a message for each change.
-pub fn thin(soak_dir: &Path, max_bytes: u64) -> io::Result<Vec<String>> {
+pub(crate) fn thin(soak_dir: &Path, max_bytes: u64) -> io::Result<Vec<String>> {
     let (mut total, mut messages) = (disk_usage(soak_dir), Vec::new());
     let mut runs = Vec::from_iter(entries(&soak_dir.join(KEPT)));
     runs.sort();
@@ -106,7 +108,7 @@ pub fn thin(soak_dir: &Path, max_bytes: u64) -> io::Result<Vec<String>> {
 }
 
 /// Returns the number of kept runs, and how many of them are thinned.
-pub fn kept_and_thinned(soak_dir: &Path) -> (usize, usize) {
+pub(crate) fn kept_and_thinned(soak_dir: &Path) -> (usize, usize) {
     let runs = Vec::from_iter(entries(&soak_dir.join(KEPT)));
     let thinned = runs.iter().filter(|run| run.join(THINNED).exists()).count();
     (runs.len(), thinned)
@@ -114,7 +116,7 @@ pub fn kept_and_thinned(soak_dir: &Path) -> (usize, usize) {
 
 /// Removes a file or directory on a best-effort basis. Retries for a second, because the processes
 /// of a killed run may still be writing to it.
-pub fn remove(path: &Path) {
+pub(crate) fn remove(path: &Path) {
     for _ in 0..20 {
         let result = match fs::symlink_metadata(path) {
             Err(_) => return,

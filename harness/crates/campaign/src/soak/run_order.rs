@@ -1,7 +1,7 @@
-//! Derives each run's cell and seed from the soak's seed and the run's index, so that resumed and
+//! Derives each run's configuration and seed from the soak's seed and the run's index, so that resumed and
 //! sharded soaks follow the same order.
 //!
-//! Runs form shuffled blocks in which each cell appears as often as its weight. The weights are
+//! Runs form shuffled blocks in which each configuration appears as often as its weight. The weights are
 //! therefore exact after every block.
 
 use rand::rngs::ChaCha8Rng;
@@ -16,45 +16,47 @@ const STREAM_CANARY: u64 = 0x6361_6e61;
 /// 2^64 divided by the golden ratio, for multiplicative hashing.
 const GOLDEN_RATIO: u64 = 0x9e37_79b9_7f4a_7c15;
 
-/// The cells and seeds of one soak's runs.
+/// The configurations and seeds of one soak's runs.
 #[derive(Clone, Debug)]
-pub struct RunOrder {
+pub(crate) struct RunOrder {
     seed: u64,
-    /// Cell indices, each repeated according to its weight.
-    weighted_cells: Vec<usize>,
+    /// Configuration indices, each repeated according to its weight.
+    weighted_configurations: Vec<usize>,
 }
 
 impl RunOrder {
-    pub fn new(seed: u64, weights: impl Iterator<Item = u32>) -> RunOrder {
-        let repeat = |(cell, weight): (usize, u32)| std::iter::repeat_n(cell, weight as usize);
+    pub(crate) fn new(seed: u64, weights: impl Iterator<Item = u32>) -> RunOrder {
+        let repeat = |(configuration, weight): (usize, u32)| {
+            std::iter::repeat_n(configuration, weight as usize)
+        };
         RunOrder {
             seed,
-            weighted_cells: weights.enumerate().flat_map(repeat).collect(),
+            weighted_configurations: weights.enumerate().flat_map(repeat).collect(),
         }
     }
 
-    /// Returns the cell index for `run`, which starts at 0.
-    pub fn cell(&self, run: u64) -> usize {
-        let length = self.weighted_cells.len().max(1) as u64;
-        let mut block = self.weighted_cells.clone();
+    /// Returns the configuration index for `run`, which starts at 0.
+    pub(crate) fn configuration(&self, run: u64) -> usize {
+        let length = self.weighted_configurations.len().max(1) as u64;
+        let mut block = self.weighted_configurations.clone();
         block.shuffle(&mut self.rng(STREAM_ORDER, run / length));
         block.get((run % length) as usize).copied().unwrap_or(0)
     }
 
-    pub fn run_seed(&self, run: u64) -> u64 {
+    pub(crate) fn run_seed(&self, run: u64) -> u64 {
         short_seed(&mut self.rng(STREAM_RUN, run))
     }
 
     /// Returns the randomness for a generated scenario. Each refusal leads to a different one.
-    pub fn scenario_rng(&self, run: u64, refusals: u64) -> ChaCha8Rng {
+    pub(crate) fn scenario_rng(&self, run: u64, refusals: u64) -> ChaCha8Rng {
         self.rng(
             STREAM_SCENARIO,
             run.wrapping_mul(1 << 20).wrapping_add(refusals),
         )
     }
 
-    pub fn canary_seed(&self, round: u64, trial: u64) -> u64 {
-        let nth = round.wrapping_mul(1 << 20).wrapping_add(trial);
+    pub(crate) fn canary_seed(&self, round: u64, number: u64) -> u64 {
+        let nth = round.wrapping_mul(1 << 20).wrapping_add(number);
         short_seed(&mut self.rng(STREAM_CANARY, nth))
     }
 
@@ -83,7 +85,7 @@ mod tests {
     fn the_seed_determines_the_order() {
         let all = |order: RunOrder| -> Vec<(usize, u64)> {
             (0..60)
-                .map(|run| (order.cell(run), order.run_seed(run)))
+                .map(|run| (order.configuration(run), order.run_seed(run)))
                 .collect()
         };
         assert_eq!(all(order(7)), all(order(7)));
@@ -93,8 +95,11 @@ mod tests {
     #[test]
     fn blocks_match_the_weights_and_differ_in_order() {
         let order = order(7);
-        let block =
-            |nth: u64| -> Vec<usize> { (nth * 6..nth * 6 + 6).map(|n| order.cell(n)).collect() };
+        let block = |nth: u64| -> Vec<usize> {
+            (nth * 6..nth * 6 + 6)
+                .map(|n| order.configuration(n))
+                .collect()
+        };
         let mut orders = BTreeSet::new();
         for nth in 0..20 {
             let mut sorted = block(nth);
@@ -106,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn runs_and_canary_trials_have_distinct_seeds() {
+    fn runs_and_canary_runs_have_distinct_seeds() {
         let order = order(7);
         let mut seeds: BTreeSet<u64> = (0..500).map(|run| order.run_seed(run)).collect();
         seeds.extend(

@@ -16,8 +16,8 @@ use super::evidence::Evidence;
 use super::findings::{Symptoms, already_tested};
 use super::manifest::{SoakDir, Source};
 use super::record::{Record, RunStatus, ViolationSteps};
-use super::simulate::SimulatedTest;
-use crate::engine::run_child;
+
+use crate::driver::{SimulatedTest, run_child};
 
 /// The anomalies that are complete at the last event that they cite. Others may cite only the writes of
 /// records that a later fault lost, or the start of a stall.
@@ -33,7 +33,7 @@ const IMMEDIATE: [&str; 8] = [
 ];
 
 /// What the jobs of a soak share.
-pub struct Runner<'a> {
+pub(crate) struct Runner<'a> {
     pub dir: &'a SoakDir,
     pub interrupted: &'a AtomicBool,
     /// The test of a soak that repeats one.
@@ -41,7 +41,7 @@ pub struct Runner<'a> {
 }
 
 impl<'a> Runner<'a> {
-    pub fn new(dir: &'a SoakDir, interrupted: &'a AtomicBool) -> Self {
+    pub(crate) fn new(dir: &'a SoakDir, interrupted: &'a AtomicBool) -> Self {
         Self {
             dir,
             interrupted,
@@ -50,10 +50,12 @@ impl<'a> Runner<'a> {
     }
 
     /// Runs a test in memory if the soak is a simulated search. The record has no files or evidence.
-    pub fn simulate(&self, overrides: &Overrides, seed: u64) -> Option<Record> {
+    pub(crate) fn simulate(&self, overrides: &Overrides, seed: u64) -> Option<Record> {
         let manifest = &self.dir.manifest;
         // A program's own checkers run only in a child.
-        (manifest.is_simulated_search() && Invocation::current().is_plimsoll()).then_some(())?;
+        if !manifest.is_simulated_search() || !Invocation::current().is_plimsoll() {
+            return None;
+        }
         let new = || SimulatedTest::new(overrides).ok();
         let own;
         let test = match manifest.source {
@@ -74,14 +76,12 @@ impl<'a> Runner<'a> {
     }
 
     /// Runs a test in a child process, with its run directory in `scratch`.
-    pub fn run(&self, overrides: &Overrides, seed: u64, scratch: &Path) -> Record {
-        let timeout = self
-            .dir
-            .manifest
-            .run_limit_ms
-            .map(|ms| Setting::RunTimeout(Duration { ms }));
-        let limited = timeout.into_iter().fold(overrides.clone(), Overrides::with);
-        let limited = limited.with(Setting::Seed(seed));
+    pub(crate) fn run(&self, overrides: &Overrides, seed: u64, scratch: &Path) -> Record {
+        let mut limited = overrides.clone();
+        if let Some(ms) = self.dir.manifest.run_limit_ms {
+            limited.set(Setting::RunTimeout(Duration { ms }));
+        }
+        limited.set(Setting::Seed(seed));
         let child = run_child(&limited, scratch, self.interrupted);
         let mut record = Record {
             run_rss_kib: child.max_rss_kib,
@@ -96,15 +96,21 @@ impl<'a> Runner<'a> {
                 record.fault_kinds.clone_from(&finished.fault_kinds);
                 // Virtual time is no share of the run's real time.
                 let is_real = !plimsoll_clusters::capabilities(&limited.options()).has_virtual_time;
-                record.scenario_ms = finished
+                if is_real {
+                    record.scenario_ms = finished
+                        .scenario
+                        .as_ref()
+                        .map(|scenario| scenario.active_ms);
+                }
+                if finished
                     .scenario
-                    .as_ref()
-                    .filter(|_| is_real)
-                    .map(|it| it.active_ms);
-                if finished.scenario.iter().any(|it| it.is_wipe_fatal) {
+                    .iter()
+                    .any(|scenario| scenario.is_wipe_fatal)
+                {
                     record.culprits.push(FaultKind::Wipe.name().to_owned());
                 }
-                let options = plimsoll_clusters::resolve(&limited).map(|it| it.options().clone());
+                let options =
+                    plimsoll_clusters::resolve(&limited).map(|spec| spec.options().clone());
                 let options = options.unwrap_or_else(|_| limited.options());
                 record.workload = options.workload.name().to_owned();
                 let explained = Symptoms::new(&finished, &verdict, &options).apply_to(&mut record);
@@ -134,10 +140,14 @@ impl<'a> Runner<'a> {
 /// Returns the steps during which `violation` occurred.
 fn locate(violation: &Violation, scenario: &ScenarioMeasures) -> ViolationSteps {
     let is_immediate = IMMEDIATE.contains(&violation.anomaly.as_str());
-    let last_event = violation.ops.iter().max().filter(|_| is_immediate);
+    let last_event = if is_immediate {
+        violation.ops.iter().max()
+    } else {
+        None
+    };
     ViolationSteps {
         suspect: scenario.step_at(violation.time_ns),
-        proven: last_event.and_then(|it| scenario.step_at_event(*it)),
+        proven: last_event.and_then(|event| scenario.step_at_event(*event)),
     }
 }
 

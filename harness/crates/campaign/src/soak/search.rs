@@ -25,7 +25,7 @@ const SHRINK_MAX: Duration = Duration::from_secs(900);
 /// A simulation is hundreds of times faster.
 const SIMULATED_SHRINK: Duration = Duration::from_secs(20);
 
-pub struct Search<'a> {
+pub(crate) struct Search<'a> {
     dir: &'a SoakDir,
     given: &'a Overrides,
     generator: Generator,
@@ -37,20 +37,20 @@ pub struct Search<'a> {
 }
 
 /// Returns the file that carries the corpus between the soaks of a results directory.
-pub fn corpus_file(dir: &SoakDir) -> PathBuf {
+pub(crate) fn corpus_file(dir: &SoakDir) -> PathBuf {
     dir.path().with_file_name(CORPUS_FILE)
 }
 
 /// Returns the options of every run. For an application, this first records its reference.
-pub fn run_options(dir: &SoakDir, interrupted: &AtomicBool) -> anyhow::Result<Overrides> {
+pub(crate) fn run_options(dir: &SoakDir, interrupted: &AtomicBool) -> anyhow::Result<Overrides> {
     let mut given = dir.manifest.options.clone();
     if needs_reference(plimsoll_clusters::resolve(&given)?.options()) {
         let seeded = given.with(Setting::Seed(dir.manifest.seed));
         given = record_reference(&seeded, &dir.path().join("reference"), interrupted)?
             .without(&[Key::Seed]);
     }
-    if let Some(reference) =
-        read_reference(&given.options())?.filter(|_| !given.contains(Key::Rate))
+    if let Some(reference) = read_reference(&given.options())?
+        && !given.contains(Key::Rate)
     {
         given.set(Setting::Rate(pace(&reference, Some(90)).min(APP_RATE_MAX)));
     }
@@ -58,7 +58,7 @@ pub fn run_options(dir: &SoakDir, interrupted: &AtomicBool) -> anyhow::Result<Ov
 }
 
 impl<'a> Search<'a> {
-    pub fn new(dir: &'a SoakDir, given: &'a Overrides) -> anyhow::Result<Self> {
+    pub(crate) fn new(dir: &'a SoakDir, given: &'a Overrides) -> anyhow::Result<Self> {
         std::fs::create_dir_all(dir.path().join(super::retention::SCENARIOS))?;
         let generator = Generator::new(given, dir.manifest.header.shard)?;
         let library = generator.library_options().and_then(consumer_features);
@@ -72,20 +72,21 @@ impl<'a> Search<'a> {
         })
     }
 
-    /// Returns the job for `run`, unless the system has refused every theme.
-    pub fn job(&mut self, run: u64, ledger: &mut Ledger) -> Option<Job<'a>> {
+    /// Returns the job for `run`, unless the system has refused every profile.
+    pub(crate) fn job(&mut self, run: u64, ledger: &mut Ledger) -> Option<Job<'a>> {
         let mut rng = self.order.scenario_rng(run, ledger.refused);
-        let plan = match self.has_room_for_kafka() {
-            true => self.generator.plan(&ledger.experience, &mut rng)?,
-            false => self.generator.light_plan(&ledger.experience, &mut rng)?,
+        let plan = if self.has_room_for_kafka() {
+            self.generator.plan(&ledger.search_state, &mut rng)?
+        } else {
+            self.generator.light_plan(&ledger.search_state, &mut rng)?
         };
         if plan.settings.contains(Key::System) {
             self.runs_on_kafka.insert(run);
         }
-        let labels = plan.episodes.iter().map(|it| it.label.clone());
+        let labels = plan.parts.iter().map(|part| part.label.clone());
         ledger
-            .experience
-            .count_run(&plan.theme, labels.chain(plan.needs()));
+            .search_state
+            .count_run(&plan.profile, labels.chain(plan.needs()));
         Some(Job::for_plan(
             run,
             self.given,
@@ -103,27 +104,27 @@ impl<'a> Search<'a> {
 
     /// Returns the next stage of a triage, if it is time for one. Once the last run has started, it
     /// always is. Every finding is examined before any is shrunk, the most serious first.
-    pub fn triage(
+    pub(crate) fn triage(
         &mut self,
         ledger: &Ledger,
         elapsed_ms: u64,
         has_runs_left: bool,
     ) -> Option<TriageJob<'a>> {
         let manifest = &self.dir.manifest;
-        // The first run of a theme is more likely to find something than any later one.
-        let is_early = !self.generator.has_tried_all(&ledger.experience)
+        // The first run of a profile is more likely to find something than any later one.
+        let is_early = !self.generator.has_tried_all(&ledger.search_state)
             && elapsed_ms < manifest.time_limit_ms / 2;
         if has_runs_left && is_early {
             return None;
         }
-        let new = ledger.findings.0.iter().filter(|it| {
-            let is_explained =
-                it.is_recognized() || it.is_by_design() && !manifest.is_simulated_search();
-            !is_explained && !manifest.known.contains(&it.signature)
+        let new = ledger.findings.0.iter().filter(|finding| {
+            let is_explained = finding.is_recognized()
+                || finding.is_by_design() && !manifest.is_simulated_search();
+            !is_explained && !manifest.known.contains(&finding.signature)
         });
         let (stage, finding) = new
-            .filter_map(|it| Some((it.next_stage()?, it)))
-            .min_by_key(|(stage, it)| (*stage, it.first.status != RunStatus::Invalid))?;
+            .filter_map(|finding| Some((finding.next_stage()?, finding)))
+            .min_by_key(|(stage, finding)| (*stage, finding.first.status != RunStatus::Invalid))?;
         if self.running_stages.contains(&stage) {
             return None;
         }
@@ -163,18 +164,20 @@ impl Clock {
         let remaining = Duration::from_millis(self.limit_ms.saturating_sub(self.elapsed_ms));
         let unspent = |ms: u64| {
             let share_ms = ms.saturating_mul(self.jobs) / TRIAGE_SHARE;
-            match has_runs_left {
-                true => share_ms
+            if has_runs_left {
+                share_ms
                     .checked_sub(self.triage_ms)
-                    .map(Duration::from_millis),
-                false => Some(Duration::MAX),
+                    .map(Duration::from_millis)
+            } else {
+                Some(Duration::MAX)
             }
         };
         let left = unspent(self.limit_ms)?;
         match stage {
             TriageStage::Examine => Some(remaining),
             TriageStage::Shrink => {
-                unspent(self.elapsed_ms).map(|_| left.min(remaining).min(SHRINK_MAX))
+                let has_caught_up = unspent(self.elapsed_ms).is_some();
+                has_caught_up.then(|| left.min(remaining).min(SHRINK_MAX))
             }
         }
     }
@@ -196,7 +199,11 @@ fn triage_keeps_to_its_share_while_runs_are_left() {
             triage_ms: triage_s * 1000,
             jobs: 4,
         };
-        let budget = |stage| clock.budget(stage, has_runs_left).map(|it| it.as_secs());
+        let budget = |stage| {
+            clock
+                .budget(stage, has_runs_left)
+                .map(|time| time.as_secs())
+        };
         let stages = [TriageStage::Examine, TriageStage::Shrink];
         assert_eq!(stages.map(budget), expected_s, "{triage_s}");
     }

@@ -6,7 +6,7 @@ const SAMPLES_MAX: usize = 1024;
 
 /// A series with exact first, last and maximum values. Long series are downsampled for the median.
 #[derive(Clone, Debug, Default)]
-pub struct Series {
+pub(crate) struct Series {
     first: Option<u64>,
     last: u64,
     max: u64,
@@ -18,7 +18,7 @@ pub struct Series {
 
 /// The summary of a [`Series`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize)]
-pub struct SeriesStats {
+pub(crate) struct SeriesStats {
     pub first: u64,
     pub median: u64,
     pub last: u64,
@@ -26,7 +26,7 @@ pub struct SeriesStats {
 }
 
 impl Series {
-    pub fn add(&mut self, value: u64) {
+    pub(crate) fn add(&mut self, value: u64) {
         self.first.get_or_insert(value);
         self.last = value;
         self.max = self.max.max(value);
@@ -40,7 +40,7 @@ impl Series {
         }
     }
 
-    pub fn stats(&self) -> Option<SeriesStats> {
+    pub(crate) fn stats(&self) -> Option<SeriesStats> {
         let mut sorted = self.samples.clone();
         sorted.sort_unstable();
         Some(SeriesStats {

@@ -16,7 +16,10 @@ use plimsoll_checkers::{AnyVerdict, Checker, LogChecker, Verdict, formats};
 
 use crate::{RunMeta, RunReport, Screen};
 
-const GOLDEN: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../checkers/tests/golden");
+const GOLDEN: &str = concat!(
+    env!("CARGO_MANIFEST_DIR"),
+    "/../../../checkers/tests/golden"
+);
 
 fn parse(text: &str) -> History {
     formats::read(text.as_bytes()).unwrap()

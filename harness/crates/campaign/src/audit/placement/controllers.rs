@@ -8,34 +8,34 @@ use plimsoll_report::text::{and_list, join};
 use super::facts::SiteNode;
 
 /// Returns whether no site has half of the controllers.
-pub fn are_spread(nodes: &[SiteNode]) -> bool {
+pub(crate) fn are_spread(nodes: &[SiteNode]) -> bool {
     critical_sites(nodes).is_empty()
 }
 
 /// Returns whether the controllers stop writes when a site is lost, or else cut off.
-pub fn can_lose_quorum(nodes: &[SiteNode], is_cut: bool) -> bool {
+pub(crate) fn can_lose_quorum(nodes: &[SiteNode], is_cut: bool) -> bool {
     // One side of a cut between two sites keeps the quorum, unless each has half.
     let keeps_quorum = is_cut && site_names(nodes).len() == 2 && critical_sites(nodes).len() == 1;
     !are_spread(nodes) && !keeps_quorum
 }
 
-/// Returns the advice for a cluster whose quorum outlives none of the sites that have brokers.
-pub fn advice_if_no_site_can_be_lost(nodes: &[SiteNode]) -> Option<String> {
+/// Returns the recommendation for a cluster whose quorum outlives none of the sites that have brokers.
+pub(crate) fn recommendation_if_no_site_can_be_lost(nodes: &[SiteNode]) -> Option<String> {
     let critical = critical_sites(nodes);
-    let mut brokers = nodes.iter().filter(|it| it.is_broker);
+    let mut brokers = nodes.iter().filter(|node| node.is_broker);
     brokers
-        .all(|it| critical.contains(&it.site))
-        .then(|| advice(nodes))
+        .all(|node| critical.contains(&node.site))
+        .then(|| recommendation(nodes))
 }
 
 /// Names the sites that the quorum depends on, and says how to change that.
-pub fn advice(nodes: &[SiteNode]) -> String {
+pub(crate) fn recommendation(nodes: &[SiteNode]) -> String {
     format!("{} {}", causes(nodes), instructions(nodes))
 }
 
-/// Returns the advice for an incident that has another cause too. It has no value to paste, because
+/// Returns the recommendation for an incident that has another cause too. It has no value to paste, because
 /// that layout would still fail.
-pub fn partial_advice(nodes: &[SiteNode]) -> String {
+pub(crate) fn partial_recommendation(nodes: &[SiteNode]) -> String {
     format!(
         "{} Spreading the controllers over three sites is necessary, but not enough.",
         causes(nodes)
@@ -56,11 +56,12 @@ fn causes(nodes: &[SiteNode]) -> String {
 }
 
 /// Says how to spread the controllers.
-pub fn instructions(nodes: &[SiteNode]) -> String {
+pub(crate) fn instructions(nodes: &[SiteNode]) -> String {
     let describe = |(node, site): &(&SiteNode, String)| {
-        let target = match site_names(nodes).contains(site) {
-            true => site.as_str(),
-            false => "a third site",
+        let target = if site_names(nodes).contains(site) {
+            site.as_str()
+        } else {
+            "a third site"
         };
         format!("{} from {} to {target}", display_name(node), node.site)
     };
@@ -75,26 +76,28 @@ pub fn instructions(nodes: &[SiteNode]) -> String {
     format!("{action}, so that no site has half of the controllers.")
 }
 
-/// Returns whether a trial can run with spread controllers.
-pub fn can_rerun(nodes: &[SiteNode]) -> bool {
+/// Returns whether an incident can be rerun with spread controllers.
+pub(crate) fn can_rerun(nodes: &[SiteNode]) -> bool {
     sites_option(nodes).is_some() || compose_override(nodes).is_some()
 }
 
 /// Returns the `sites` with spread controllers, unless a compose file decides the nodes. The brokers
 /// stay where they are, so the controllers become dedicated ones if necessary.
-pub fn sites_option(nodes: &[SiteNode]) -> Option<Sites> {
-    if nodes.iter().any(|it| it.service.is_some()) {
+pub(crate) fn sites_option(nodes: &[SiteNode]) -> Option<Sites> {
+    if nodes.iter().any(|node| node.service.is_some()) {
         return None;
     }
-    let are_dedicated = !nodes.iter().any(|it| it.is_broker && it.is_controller);
-    let kept = spread(nodes).filter(|_| are_dedicated);
+    let are_dedicated = !nodes
+        .iter()
+        .any(|node| node.is_broker && node.is_controller);
+    let kept = if are_dedicated { spread(nodes) } else { None };
     let moved = kept.or_else(|| spread(&with_three_controllers(nodes)))?;
     let mut names = Vec::from_iter(site_names(&moved));
     // A new site comes last.
-    names.sort_by_key(|name| nodes.iter().all(|it| it.site != *name));
+    names.sort_by_key(|name| nodes.iter().all(|node| node.site != *name));
     let sites = names.into_iter().map(|name| {
-        let members = moved.iter().filter(|it| it.site == name);
-        let nodes = Vec::from_iter(members.map(|it| it.name.clone()));
+        let members = moved.iter().filter(|node| node.site == name);
+        let nodes = Vec::from_iter(members.map(|node| node.name.clone()));
         Site { name, nodes }
     });
     Some(Sites::List(sites.collect()))
@@ -102,10 +105,13 @@ pub fn sites_option(nodes: &[SiteNode]) -> Option<Sites> {
 
 /// Returns a compose file that assigns dedicated controllers to other sites. A label cannot move a
 /// broker, because Kafka places replicas by `broker.rack`.
-pub fn compose_override(nodes: &[SiteNode]) -> Option<String> {
+pub(crate) fn compose_override(nodes: &[SiteNode]) -> Option<String> {
     let mut file = "services:\n".to_owned();
     for (node, site) in moves(nodes)? {
-        let service = node.service.as_ref().filter(|_| !node.is_broker)?;
+        if node.is_broker {
+            return None;
+        }
+        let service = node.service.as_ref()?;
         file += &format!("  {service}:\n    labels:\n      plimsoll.rack: {site:?}\n");
     }
     Some(file)
@@ -131,12 +137,14 @@ fn spread(nodes: &[SiteNode]) -> Option<Vec<SiteNode>> {
     }
     let mut nodes = nodes.to_vec();
     while let Some(source) = critical_sites(&nodes).pop() {
-        let target = sites.iter().min_by_key(|it| in_site(&nodes, it).len())?;
+        let target = sites
+            .iter()
+            .min_by_key(|site| in_site(&nodes, site).len())?;
         if 2 * (in_site(&nodes, target).len() + 1) >= count(&nodes) {
             return None;
         }
-        let mut controllers = nodes.iter_mut().filter(|it| it.is_controller);
-        let node = controllers.rfind(|it| it.site == source)?;
+        let mut controllers = nodes.iter_mut().filter(|node| node.is_controller);
+        let node = controllers.rfind(|node| node.site == source)?;
         node.site.clone_from(target);
     }
     Some(nodes)
@@ -144,10 +152,13 @@ fn spread(nodes: &[SiteNode]) -> Option<Vec<SiteNode>> {
 
 /// Replaces the controllers with three dedicated ones in the existing sites.
 fn with_three_controllers(nodes: &[SiteNode]) -> Vec<SiteNode> {
-    let brokers = nodes.iter().filter(|it| it.is_broker).map(|it| SiteNode {
-        is_controller: false,
-        ..it.clone()
-    });
+    let brokers = nodes
+        .iter()
+        .filter(|node| node.is_broker)
+        .map(|node| SiteNode {
+            is_controller: false,
+            ..node.clone()
+        });
     let sites = site_names(nodes);
     let numbered = (1..=3).zip(sites.iter().cycle());
     let controllers = numbered.map(|(number, site)| SiteNode {
@@ -167,16 +178,16 @@ fn critical_sites(nodes: &[SiteNode]) -> Vec<String> {
 }
 
 fn site_names(nodes: &[SiteNode]) -> BTreeSet<String> {
-    nodes.iter().map(|it| it.site.clone()).collect()
+    nodes.iter().map(|node| node.site.clone()).collect()
 }
 
 fn in_site<'a>(nodes: &'a [SiteNode], site: &str) -> Vec<&'a SiteNode> {
-    let controllers = nodes.iter().filter(|it| it.is_controller);
-    controllers.filter(|it| it.site == site).collect()
+    let controllers = nodes.iter().filter(|node| node.is_controller);
+    controllers.filter(|node| node.site == site).collect()
 }
 
 fn count(nodes: &[SiteNode]) -> usize {
-    nodes.iter().filter(|it| it.is_controller).count()
+    nodes.iter().filter(|node| node.is_controller).count()
 }
 
 /// The user knows the nodes of a compose cluster by their services.

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use plimsoll_report::sites::{MappedNode, MappedSite, SiteRole};
 
-use crate::audit::trial::Measurements;
+use crate::driver::record::Measurements;
 
 /// The placement of one Kafka cluster.
-pub struct SiteFacts {
+pub(crate) struct SiteFacts {
     pub nodes: Vec<SiteNode>,
     /// The most replicas of one partition that were seen in one site.
     pub replicas_max: u16,
@@ -15,7 +15,7 @@ pub struct SiteFacts {
 
 /// A node and its site.
 #[derive(Clone)]
-pub struct SiteNode {
+pub(crate) struct SiteNode {
     pub name: String,
     pub site: String,
     pub is_broker: bool,
@@ -27,15 +27,15 @@ pub struct SiteNode {
 
 impl SiteFacts {
     /// Returns `None` if there are no sites, or one site has a cluster of its own.
-    pub fn of(run: &Measurements) -> Option<Self> {
-        let map = run.site_map.as_ref().filter(|it| it.mirror.is_none())?;
+    pub(crate) fn of(run: &Measurements) -> Option<Self> {
+        let map = run.site_map.as_ref().filter(|map| map.mirror.is_none())?;
         let mut nodes: Vec<SiteNode> = Vec::new();
         for site in &map.sites {
             nodes.extend(site.nodes.iter().map(|node| SiteNode::new(node, site)));
         }
         // A node in no site may be a controller, so nothing can be said about the quorum.
         if !map.unplaced.is_empty() {
-            nodes.iter_mut().for_each(|it| it.is_controller = false);
+            nodes.iter_mut().for_each(|node| node.is_controller = false);
         }
         let replicas_max = map.sites.iter().map(most_replicas).max()?;
         Some(Self {
@@ -58,7 +58,7 @@ impl SiteNode {
 }
 
 /// Returns the most replicas of one partition that `site` has.
-pub fn most_replicas(site: &MappedSite) -> u16 {
+pub(crate) fn most_replicas(site: &MappedSite) -> u16 {
     let mut replicas: BTreeMap<u16, u16> = BTreeMap::new();
     for node in &site.nodes {
         for partition in node.leads.iter().chain(&node.follows) {

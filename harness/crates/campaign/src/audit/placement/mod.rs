@@ -1,106 +1,12 @@
-//! Explains the failure of a site incident by where the controllers and the replicas are, and derives
-//! the changes that fix it.
+//! What follows from the sites of a cluster's controllers and replicas, whatever an incident's result.
 
-pub mod controllers;
+pub(super) mod controllers;
 mod facts;
 mod replicas;
 #[cfg(test)]
 mod tests;
 mod untested;
 
-use plimsoll_report::text::join;
-use plimsoll_run::ClusterFacts;
-
-pub use self::facts::SiteFacts;
-use self::facts::SiteNode;
-use self::replicas::Replicas;
-pub use self::untested::{UntestedSite, spared_sites};
-use super::change::Change;
-use super::gate::{FailureKind, Summary};
-use super::trial::Measurements;
-
-/// Why a placement cannot be both safe and available.
-pub const TRADE_OFF: &str = "This is the CAP choice: the loss of a site that has half of a partition's replicas either loses acknowledged records or stops writes. To avoid both, put replicas in three sites, with fewer than half in each, and set min.insync.replicas to a majority of them. One replica in each of three sites is enough.";
-
-/// A property of the placement that makes a site incident fail.
-#[derive(Clone, Copy)]
-enum Cause {
-    /// One site has `min.insync.replicas` replicas, and so acknowledges records that no other has.
-    SiteAcknowledgesAlone,
-    /// Without one site, a partition has fewer than `min.insync.replicas` replicas.
-    TooFewReplicas,
-    /// Without one site, the controllers have no majority.
-    NoQuorum,
-}
-
-/// A placement that explains a failure.
-pub struct Placement<'a> {
-    nodes: &'a [SiteNode],
-    replicas: Replicas,
-    causes: Vec<Cause>,
-}
-
-impl<'a> Placement<'a> {
-    /// Returns `None` unless the placement explains the failure in `summary`. `has_site_stall` says that
-    /// clients were awaited in vain during a fault on a site.
-    pub fn new(
-        facts: &ClusterFacts,
-        sites: &'a SiteFacts,
-        summary: &Summary,
-        has_site_stall: bool,
-    ) -> Option<Self> {
-        let (nodes, replicas) = (sites.nodes.as_slice(), Replicas::new(facts, sites));
-        let is_destroyed = !summary.sites.destroyed_sites.is_empty();
-        let is_cut = !summary.sites.sides.is_empty();
-        let mut causes = Vec::new();
-        if is_destroyed && summary.has(FailureKind::Loss) && replicas.is_one_site_enough() {
-            causes.push(Cause::SiteAcknowledgesAlone);
-        }
-        if (has_site_stall || is_destroyed) && summary.has_stopped() {
-            if replicas.depend_on_one_site() {
-                causes.push(Cause::TooFewReplicas);
-            }
-            // A site that the quorum needs is never destroyed.
-            if !is_destroyed && controllers::can_lose_quorum(nodes, is_cut) {
-                causes.push(Cause::NoQuorum);
-            }
-        }
-        (!causes.is_empty()).then_some(Self {
-            nodes,
-            replicas,
-            causes,
-        })
-    }
-
-    /// Returns the changes that are needed together, or none if one cause has no fix that can be rerun.
-    pub fn changes(&self) -> Vec<Change> {
-        let fix = |cause: &Cause| match cause {
-            Cause::SiteAcknowledgesAlone => self.replicas.against_loss(),
-            Cause::TooFewReplicas => self.replicas.against_stop().map(|it| vec![it]),
-            Cause::NoQuorum => {
-                controllers::can_rerun(self.nodes).then(|| vec![Change::SpreadControllers])
-            }
-        };
-        let fixes: Option<Vec<Vec<Change>>> = self.causes.iter().map(fix).collect();
-        fixes.unwrap_or_default().concat()
-    }
-
-    /// Describes each cause, and what to do about it.
-    pub fn advice(&self) -> String {
-        let advice = self.causes.iter().rev().map(|cause| match cause {
-            Cause::SiteAcknowledgesAlone => self.replicas.loss_advice(),
-            Cause::TooFewReplicas => self.replicas.stop_advice(),
-            Cause::NoQuorum if self.causes.len() > 1 => controllers::partial_advice(self.nodes),
-            Cause::NoQuorum => controllers::advice(self.nodes),
-        });
-        join(advice, " ")
-    }
-}
-
-/// Returns whether `changes` can make a site incident fail although the crash of one broker does not.
-pub fn is_affected(run: &Measurements, changes: &[Change]) -> bool {
-    let changes_replicas =
-        |it: &Change| matches!(it, Change::ReplicationFactor(_) | Change::MinInsync(_));
-    let has_large_site = |sites: SiteFacts| Replicas::new(&run.facts, &sites).can_share_a_site();
-    changes.iter().any(changes_replicas) && SiteFacts::of(run).is_some_and(has_large_site)
-}
+pub(super) use self::facts::{SiteFacts, SiteNode};
+pub(super) use self::replicas::Replicas;
+pub(super) use self::untested::{UntestedSite, spared_sites};

@@ -7,12 +7,11 @@ use std::collections::BTreeMap;
 
 use plimsoll_run::ClusterFacts;
 
-use super::{SiteFacts, TRADE_OFF};
-use crate::audit::change::{self, Change};
-use crate::audit::remedy::REPLICAS;
+use super::facts::SiteFacts;
+use crate::audit::change::{self, Change, REPLICAS, TRADE_OFF};
 
 /// The replicas of a topic, and the brokers that could host more.
-pub struct Replicas {
+pub(crate) struct Replicas {
     /// The number of brokers in each site that has any.
     site_brokers: Vec<u16>,
     factor: u16,
@@ -22,9 +21,9 @@ pub struct Replicas {
 }
 
 impl Replicas {
-    pub fn new(facts: &ClusterFacts, sites: &SiteFacts) -> Self {
+    pub(crate) fn new(facts: &ClusterFacts, sites: &SiteFacts) -> Self {
         let mut site_brokers: BTreeMap<&str, u16> = BTreeMap::new();
-        for node in sites.nodes.iter().filter(|it| it.is_broker) {
+        for node in sites.nodes.iter().filter(|node| node.is_broker) {
             *site_brokers.entry(&node.site).or_default() += 1;
         }
         Self {
@@ -36,38 +35,39 @@ impl Replicas {
     }
 
     /// Returns whether a site has more than one broker.
-    pub fn can_share_a_site(&self) -> bool {
+    pub(crate) fn can_share_a_site(&self) -> bool {
         self.site_brokers.iter().any(|count| *count > 1)
     }
 
     /// Returns whether one site can acknowledge a record alone.
-    pub fn is_one_site_enough(&self) -> bool {
+    pub(crate) fn is_one_site_enough(&self) -> bool {
         self.inside(self.factor) >= self.min_insync
     }
 
     /// Returns whether there is a site without which a partition refuses writes.
-    pub fn depend_on_one_site(&self) -> bool {
+    pub(crate) fn depend_on_one_site(&self) -> bool {
         self.outside(self.factor) < self.min_insync
     }
 
     /// Returns the changes with which no site acknowledges alone. Writes continue without a site if the
     /// brokers allow that, and in any case without one broker.
-    pub fn against_loss(&self) -> Option<Vec<Change>> {
+    pub(crate) fn against_loss(&self) -> Option<Vec<Change>> {
         let factors = || self.factor..=self.brokers();
-        let (factor, minimum) = match factors().find(|it| self.outside(*it) > self.inside(*it)) {
-            Some(factor) => (factor, Change::MinInsync(self.inside(factor) + 1)),
-            None => {
-                let factor = factors().find(|it| self.outside(*it) > 1)?;
-                (factor, Change::MinInsyncOverSites(self.inside(factor) + 1))
-            }
-        };
+        let (factor, minimum) =
+            match factors().find(|factor| self.outside(*factor) > self.inside(*factor)) {
+                Some(factor) => (factor, Change::MinInsync(self.inside(factor) + 1)),
+                None => {
+                    let factor = factors().find(|factor| self.outside(*factor) > 1)?;
+                    (factor, Change::MinInsyncOverSites(self.inside(factor) + 1))
+                }
+            };
         let more = (factor > self.factor).then_some(Change::ReplicationFactor(factor));
         Some(more.into_iter().chain([minimum]).collect())
     }
 
     /// Returns a change with which writes continue without any one site. It never gives a site the
     /// ability to acknowledge alone.
-    pub fn against_stop(&self) -> Option<Change> {
+    pub(crate) fn against_stop(&self) -> Option<Change> {
         let outside = self.outside(self.factor);
         if outside > self.inside(self.factor) {
             return Some(Change::MinInsync(outside));
@@ -81,7 +81,7 @@ impl Replicas {
         Some(Change::ReplicationFactor(factor))
     }
 
-    pub fn loss_advice(&self) -> String {
+    pub(crate) fn loss_recommendation(&self) -> String {
         let fix = match self.against_loss() {
             Some(changes) => format!("Set {}.", change::describe(&changes)),
             None => "With these brokers, no min.insync.replicas prevents that and also lets writes continue when one broker fails.".to_owned(),
@@ -93,7 +93,7 @@ impl Replicas {
         )
     }
 
-    pub fn stop_advice(&self) -> String {
+    pub(crate) fn stop_recommendation(&self) -> String {
         let fix = match self.against_stop() {
             Some(change) => format!("Set {change}."),
             None => format!(
@@ -119,8 +119,12 @@ impl Replicas {
     /// Returns the most replicas in one site, for the current `factor` or a higher one. Kafka spreads
     /// them as evenly as the brokers allow (KIP-36), if it knows their racks.
     fn inside(&self, factor: u16) -> u16 {
-        let capacity =
-            |each: u16| -> u16 { self.site_brokers.iter().map(|it| each.min(*it)).sum() };
+        let capacity = |each: u16| -> u16 {
+            self.site_brokers
+                .iter()
+                .map(|brokers| each.min(*brokers))
+                .sum()
+        };
         let even = (1..=factor).find(|each| capacity(*each) >= factor);
         even.unwrap_or(factor).max(self.observed_max)
     }

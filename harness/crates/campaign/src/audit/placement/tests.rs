@@ -1,18 +1,21 @@
 //! Audits of imaginary clusters that span sites.
 
-use plimsoll_checkers::{LostSite, SideAvailability, Validity};
+use plimsoll_checkers::{LostSite, SideAvailability, SiteWrites, Validity};
 use plimsoll_engine::system::{Site, Sites};
 use plimsoll_report::sites::{MappedNode, MappedSite, SiteMap, SiteRole};
 
+use super::controllers;
 use super::facts::{SiteFacts, SiteNode};
 use super::replicas::Replicas;
-use super::{TRADE_OFF, controllers};
 use crate::audit::change::Change::{
     self, MinInsync, MinInsyncOverSites, ReplicationFactor, SpreadControllers,
 };
+use crate::audit::change::TRADE_OFF;
 use crate::audit::result::AuditResult;
+use crate::audit::run_key::RunKey;
+use crate::audit::summary::Status;
 use crate::audit::tests::{audit, manifest, recommendation, run};
-use crate::audit::trial::{Measurements, Outcome, Trial};
+use crate::driver::record::{Measurements, Outcome};
 
 const TWO_SITES: &str = "a=n1+n2+c1+c2,b=n3+n4+c3";
 const WITH_TIEBREAKER: &str = "a=n1+n2+c1,b=n3+n4+c3,third=c2";
@@ -27,7 +30,7 @@ fn cluster(sites: &str, replication_factor: u16, min_insync: u16) -> Measurement
         panic!("invalid sites: {sites}");
     };
     let is_dedicated = |name: &String| name.starts_with('c');
-    let has_dedicated = list.iter().flat_map(|it| &it.nodes).any(is_dedicated);
+    let has_dedicated = list.iter().flat_map(|site| &site.nodes).any(is_dedicated);
     let node = |name: &String| MappedNode {
         name: name.clone(),
         role: match (is_dedicated(name), has_dedicated) {
@@ -66,11 +69,11 @@ fn replicas(run: &Measurements) -> Replicas {
     Replicas::new(&run.facts, &SiteFacts::of(run).unwrap())
 }
 
-/// Edits `run` as a cluster with two equal sites of brokers would behave in `trial`.
-fn simulate(trial: &Trial, run: &mut Measurements) {
+/// Edits `run` as a cluster with two equal sites of brokers would behave in `run`.
+fn simulate(key: &RunKey, run: &mut Measurements) {
     let mut has_quorum = controllers::are_spread(&SiteFacts::of(run).unwrap().nodes);
     let facts = &mut run.facts;
-    for change in &trial.changes {
+    for change in &key.changes {
         match *change {
             ReplicationFactor(count) => facts.replication_factor = count,
             MinInsync(count) | MinInsyncOverSites(count) => facts.min_insync = count,
@@ -80,7 +83,7 @@ fn simulate(trial: &Trial, run: &mut Measurements) {
     }
     let (factor, min_insync) = (facts.replication_factor, facts.min_insync);
     let has_replicas = factor / 2 >= min_insync;
-    let stops = match trial.incident.as_str() {
+    let stops = match key.incident.as_str() {
         "rack-outage" => !has_replicas || !has_quorum,
         "link-cut" => {
             run.detail.sites.sides = vec![SideAvailability {
@@ -109,10 +112,10 @@ fn simulate(trial: &Trial, run: &mut Measurements) {
 }
 
 fn audit_of(cluster: &Measurements, incidents: &[&str]) -> AuditResult {
-    audit(&manifest(incidents), |trial| {
-        run(|it| {
-            it.clone_from(cluster);
-            simulate(trial, it);
+    audit(&manifest(incidents), |key| {
+        run(|run| {
+            run.clone_from(cluster);
+            simulate(key, run);
         })
     })
 }
@@ -173,7 +176,7 @@ fn the_new_sites_keep_the_brokers_and_give_no_site_half_of_the_controllers() {
         ("a=n1,west=n2", Some("a=n1+c1,west=n2+c2,third=c3")),
         ("a=n1+n2+n3", None),
     ] {
-        let found = controllers::sites_option(&nodes(sites)).map(|it| it.to_string());
+        let found = controllers::sites_option(&nodes(sites)).map(|sites| sites.to_string());
         assert_eq!(found.as_deref(), expected, "{sites}");
     }
 }
@@ -187,7 +190,7 @@ fn a_label_moves_only_a_dedicated_controller() {
     let combined = compose_nodes(TWO_ZONES);
     assert!(!controllers::can_rerun(&combined));
     assert_eq!(
-        controllers::advice(&combined),
+        controllers::recommendation(&combined),
         "There is no quorum without site a, which has 2 of 3 controllers (kafka-n1 and kafka-n2). \
          Move kafka-n2 from a to a third site, so that no site has half of the controllers."
     );
@@ -217,7 +220,7 @@ fn changes_that_only_help_together_are_rerun_together() {
 }
 
 #[test]
-fn neither_side_of_the_trade_off_is_in_the_recipe() {
+fn neither_side_of_the_trade_off_is_in_the_recommended_files() {
     let incidents = ["rack-outage", "link-cut", "site-destroyed"];
     let available = audit_of(&cluster(WITH_TIEBREAKER, 4, 2), &incidents);
     assert_eq!(available.costly_changes, [MinInsyncOverSites(3)]);
@@ -226,41 +229,77 @@ fn neither_side_of_the_trade_off_is_in_the_recipe() {
     let safe = audit_of(&cluster(WITH_TIEBREAKER, 4, 3), &incidents);
     assert!(safe.changes.is_empty() && safe.costly_changes.is_empty());
     for index in [0, 1] {
-        let advice = recommendation(&safe, index).advice.as_ref().unwrap();
-        assert!(advice.ends_with(TRADE_OFF), "{advice}");
+        let text = recommendation(&safe, index).text.as_ref().unwrap();
+        assert!(text.ends_with(TRADE_OFF), "{text}");
     }
 }
 
 #[test]
-fn a_recipe_that_breaks_a_survived_site_incident_is_not_verified() {
+fn a_recommendation_that_breaks_a_survived_site_incident_is_not_verified() {
     for (factor, is_verified) in [(3, false), (4, true)] {
         let cluster = cluster(WITH_TIEBREAKER, factor, 1);
         let result = audit_of(&cluster, &["rack-outage", "lagging-followers"]);
         assert_eq!(result.changes, [MinInsync(2)]);
-        let recipe = result.new_cluster.unwrap();
-        assert_eq!(recipe.verified, is_verified);
-        assert!(recipe.detail.contains("rack-outage"), "{}", recipe.detail);
+        let combined = result.new_cluster.unwrap();
+        assert_eq!(combined.verified, is_verified);
+        assert!(
+            combined.detail.contains("rack-outage"),
+            "{}",
+            combined.detail
+        );
     }
 }
 
 #[test]
-fn an_untested_site_gets_the_advice_on_controllers_only_if_they_are_the_reason() {
-    for (sites, has_advice) in [(TWO_LARGE_SITES, true), (TWO_SITES, false)] {
+fn an_untested_site_gets_the_recommendation_on_controllers_only_if_they_are_the_reason() {
+    for (sites, has_recommendation) in [(TWO_LARGE_SITES, true), (TWO_SITES, false)] {
         let result = audit(&manifest(&["site-destroyed"]), |_| {
-            run(|it| {
-                *it = cluster(sites, 4, 2);
-                it.valid = Validity::Unknown;
+            run(|run| {
+                *run = cluster(sites, 4, 2);
+                run.valid = Validity::Unknown;
             })
         });
-        let advice = result.incidents[0].recommendation.as_ref();
-        assert_eq!(advice.is_some(), has_advice, "{sites}");
+        let recommendation = result.incidents[0].recommendation.as_ref();
+        assert_eq!(recommendation.is_some(), has_recommendation, "{sites}");
     }
 }
 
 #[test]
 fn a_move_that_does_not_fix_the_incident_has_no_value_to_paste() {
     let result = audit_of(&cluster(TWO_ZONES, 3, 2), &["rack-outage"]);
-    let advice = recommendation(&result, 0).advice.as_ref().unwrap();
-    assert!(advice.contains("not enough"), "{advice}");
-    assert!(!advice.contains("--set"), "{advice}");
+    let text = recommendation(&result, 0).text.as_ref().unwrap();
+    assert!(text.contains("not enough"), "{text}");
+    assert!(!text.contains("--set"), "{text}");
+}
+
+#[test]
+fn writes_are_said_to_continue_without_a_quorum_only_if_they_resumed() {
+    let writes = |resumed_ms| SiteWrites {
+        fault_ms: 20_000,
+        attempted: 9,
+        acked: 1,
+        resumed_ms,
+    };
+    for (writes, has_continued) in [
+        (Some(writes(Some(50))), true),
+        (Some(writes(None)), false),
+        (None, false),
+    ] {
+        let result = audit(&manifest(&["rack-outage"]), |_| {
+            run(|measured| {
+                *measured = cluster(TWO_SITES, 4, 2);
+                let site = "a".to_owned();
+                measured.detail.sites.down_sites = vec![LostSite { site, writes }];
+            })
+        });
+        let summary = &result.incidents[0].summary;
+        let reason = summary.explanation();
+        assert_eq!(summary.status, Status::Inconclusive);
+        assert!(summary.untested_site.is_some() && reason.contains("no quorum without site a"));
+        assert_eq!(
+            reason.contains("writes continued"),
+            has_continued,
+            "{reason}"
+        );
+    }
 }

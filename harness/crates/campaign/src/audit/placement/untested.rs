@@ -1,13 +1,14 @@
 //! Finds a site whose loss a run leaves open, because the controller quorum needs that site.
 
+use plimsoll_checkers::{SiteMeasures, SiteWrites};
 use plimsoll_report::sites::SiteMap;
 
 use super::facts::most_replicas;
-use crate::audit::trial::Measurements;
+use crate::driver::record::Measurements;
 
 /// Why a run without a failure does not show that the layout survives the loss of a site.
-#[derive(Debug)]
-pub struct UntestedSite {
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct UntestedSite {
     /// A few words for a table.
     pub remark: String,
     /// What was observed and what to change, as a sentence without its final period.
@@ -15,21 +16,17 @@ pub struct UntestedSite {
 }
 
 impl UntestedSite {
-    /// Returns `None` if `run` leaves no doubt, or lost no site.
-    pub fn of(run: &Measurements) -> Option<Self> {
+    /// Returns `None` if `run` tested the loss of a site in full, or lost none.
+    pub(crate) fn of(run: &Measurements) -> Option<Self> {
         Self::spared(run).or_else(|| Self::lost_with_quorum(run))
     }
 
     /// Finds a site that can acknowledge records alone, in a run that destroyed another one.
     fn spared(run: &Measurements) -> Option<Self> {
-        let spared = spared_sites(run);
-        let sites = run
-            .site_map
-            .as_ref()?
-            .sites
-            .iter()
-            .filter(|it| spared.contains(&it.name));
-        let site = sites.max_by_key(|it| most_replicas(it))?;
+        let map = run.site_map.as_ref()?;
+        let spared = spared_sites(map, &run.detail.sites);
+        let sites = map.sites.iter().filter(|site| spared.contains(&site.name));
+        let site = sites.max_by_key(|site| most_replicas(site))?;
         let (replicas, min_insync) = (most_replicas(site), run.facts.min_insync);
         (replicas >= min_insync.max(1)).then(|| Self {
             remark: format!("{}: not tested", site.name),
@@ -41,32 +38,48 @@ impl UntestedSite {
         })
     }
 
-    /// Finds a site that the quorum needs, and without which the other sites still took writes.
+    /// Finds a site that the quorum needs, and that was down or cut off without a failure.
     fn lost_with_quorum(run: &Measurements) -> Option<Self> {
         let quorum_sites = run.site_map.as_ref()?.quorum_sites();
         let sites = &run.detail.sites;
-        let down = sites.down_sites.iter().map(|it| &it.site);
+        let down = sites
+            .down_sites
+            .iter()
+            .map(|lost| (&lost.site, lost.writes));
+        // A cut needs writes on only one side, so the other sites need not take any.
         let cut = sites
             .sides
             .iter()
-            .filter(|it| !it.sites.contains(&it.cut_site))
-            .filter(|it| it.writes.is_some_and(|writes| writes.resumed_ms.is_some()))
-            .map(|it| &it.cut_site);
-        let site = down.chain(cut).find(|it| quorum_sites.contains(it))?;
+            .filter(|side| !side.sites.contains(&side.cut_site) && have_resumed(side.writes))
+            .map(|side| (&side.cut_site, side.writes));
+        let (site, writes) = down
+            .chain(cut)
+            .find(|(site, _)| quorum_sites.contains(site))?;
+        let observation = if have_resumed(writes) {
+            "writes continued only because no partition needed a new leader or ISR"
+        } else {
+            "writes were not seen to resume on every partition"
+        };
         Some(Self {
             remark: format!("no quorum without {site}"),
             reason: format!(
-                "the controllers had no quorum without site {site}, and writes continued only because no partition needed a new leader or ISR; spread the controllers over three sites"
+                "the controllers had no quorum without site {site}, and {observation}; spread the controllers over three sites"
             ),
         })
     }
 }
 
-/// Returns the sites that the controller quorum needs, if `run` destroyed another one.
-pub fn spared_sites(run: &Measurements) -> Vec<String> {
-    let destroyed = &run.detail.sites.destroyed_sites;
-    let map = run.site_map.as_ref().filter(|_| !destroyed.is_empty());
-    let mut spared = map.map(SiteMap::quorum_sites).unwrap_or_default();
-    spared.retain(|name| destroyed.iter().all(|it| it.site != *name));
+fn have_resumed(writes: Option<SiteWrites>) -> bool {
+    writes.is_some_and(|writes| writes.resumed_ms.is_some())
+}
+
+/// Returns the sites of `map` that the controller quorum needs, if a run destroyed another one.
+pub(crate) fn spared_sites(map: &SiteMap, measures: &SiteMeasures) -> Vec<String> {
+    let destroyed = &measures.destroyed_sites;
+    if destroyed.is_empty() {
+        return Vec::new();
+    }
+    let mut spared = map.quorum_sites();
+    spared.retain(|name| destroyed.iter().all(|lost| lost.site != *name));
     spared
 }

@@ -8,8 +8,9 @@ use plimsoll_report::numbers::counted;
 use plimsoll_report::text::{and_list, capitalize, join, text_if, truncate};
 use plimsoll_spec::options::{Key, Overrides, Setting};
 
-use super::{Medium, Report};
+use super::inputs::Report;
 use crate::audit::findings::{Finding, NO_FAULT};
+use crate::driver::Medium;
 
 const NAME_WORDS_MAX: usize = 3;
 const NAME_CHARS_MAX: usize = 50;
@@ -18,13 +19,15 @@ const NAME_CHARS_MAX: usize = 50;
 pub(super) fn name(setup: &Overrides) -> Option<String> {
     let setting = setup.get(Key::App).or(setup.get(Key::AppService));
     let command = setting.map(Setting::text)?;
-    let commands = command.split(';').flat_map(|it| it.split("&&"));
-    let last = commands.filter(|it| !it.trim().is_empty()).last()?;
+    let commands = command.split(';').flat_map(|command| command.split("&&"));
+    let last = commands
+        .filter(|command| !command.trim().is_empty())
+        .last()?;
     let words = last
         .split_whitespace()
-        .map(|it| it.trim_matches(['"', '\'']));
-    let words = words.filter(|it| !it.starts_with('-') && !it.contains(['=', '*', '>']));
-    let name = words.filter_map(|it| it.rsplit('/').next());
+        .map(|word| word.trim_matches(['"', '\'']));
+    let words = words.filter(|word| !word.starts_with('-') && !word.contains(['=', '*', '>']));
+    let name = words.filter_map(|word| word.rsplit('/').next());
     let name = join(name.take(NAME_WORDS_MAX), " ");
     Some(truncate(&name, NAME_CHARS_MAX))
 }
@@ -52,10 +55,12 @@ impl Report<'_> {
             payload.as_deref(),
             medium == Medium::Html,
         ));
-        let link = finding.evidence.iter().filter(|_| medium == Medium::Html);
-        let link =
-            link.map(|path| Fact::new("Evidence", Cell::from("the report of this run").link(path)));
-        blocks.push(Block::Facts(link.collect()));
+        if let Some(path) = &finding.evidence
+            && medium == Medium::Html
+        {
+            let link = Cell::from("the report of this run").link(path);
+            blocks.push(Block::Facts(vec![Fact::new("Evidence", link)]));
+        }
         blocks
     }
 
@@ -69,7 +74,12 @@ impl Report<'_> {
 
 fn describe(finding: &Finding) -> String {
     let example = &finding.example;
-    let incidents = Vec::from_iter(finding.incidents.iter().filter(|it| *it != NO_FAULT));
+    let incidents = Vec::from_iter(
+        finding
+            .incidents
+            .iter()
+            .filter(|incident| *incident != NO_FAULT),
+    );
     let occasions = [
         text_if(finding.needs_no_fault(), "without any fault"),
         text_if(
@@ -89,9 +99,9 @@ fn describe(finding: &Finding) -> String {
         format!("It also showed as: {}.", join(related, "; ")),
     );
     let seen = format!("It happened{inputs} {}.", join(occasions, ", and "));
-    let (with, without) = (finding.trials_with, finding.trials_without);
+    let (with, without) = (finding.runs_with, finding.runs_without);
     let varied = format!(
-        "It showed in {with} of {} trials, so the result varied.",
+        "It showed in {with} of {} runs, so the result varied.",
         with + without
     );
     join(
@@ -147,7 +157,7 @@ fn declarations(reference: &Reference) -> Vec<String> {
             reference
                 .ignored
                 .iter()
-                .filter(|it| !it.is_empty())
+                .filter(|field| !field.is_empty())
                 .collect(),
         ),
     ]

@@ -6,11 +6,12 @@ use plimsoll_report::numbers::counted;
 use plimsoll_report::text::{and_list, join, text_if};
 use plimsoll_workloads::WorkloadChoice;
 
-use super::{Report, application, is_subject};
-use crate::audit::gate::Status;
+use super::application;
+use super::inputs::Report;
 use crate::audit::manifest::AuditManifest;
 use crate::audit::result::AuditResult;
-use crate::audit::subject;
+use crate::audit::setup;
+use crate::audit::summary::Status;
 
 impl Report<'_> {
     pub(super) fn headline(&self) -> Headline {
@@ -23,20 +24,20 @@ impl Report<'_> {
             Validity::Invalid => (document::Status::Invalid, "Failed"),
             Validity::Unknown => (document::Status::Unknown, "Inconclusive"),
         };
-        let system = result.setup.as_ref().map_or("", |it| &it.system);
+        let system = result.setup.as_ref().map_or("", |run| &run.system);
         let explanation = match result.valid {
             Validity::Valid => limits_of_pass(self.manifest, result),
             Validity::Unknown => self.gaps(),
             Validity::Invalid => String::new(),
         };
         let name = application::name(&self.manifest.overrides);
-        let (subject, text, explanation) = match name.filter(|_| is_subject(self.options)) {
-            Some(name) => (
+        let (subject, text, explanation) = match name {
+            Some(name) if self.catalog().tests_application => (
                 format!("{name} on {system}"),
                 format!("{name} has {}.", self.findings_count()),
                 join([self.counts(), explanation], " "),
             ),
-            None => (system.to_owned(), self.counts(), explanation),
+            _ => (system.to_owned(), self.counts(), explanation),
         };
         Headline {
             label,
@@ -69,7 +70,10 @@ impl Report<'_> {
         text += &text_if(skipped > 0, format!("; skipped {skipped} more"));
         text.push('.');
         if self.manifest.baseline.is_some() {
-            let regressions = result.incidents.iter().filter(|it| it.regression.is_some());
+            let regressions = result
+                .incidents
+                .iter()
+                .filter(|incident| incident.regression.is_some());
             let regressions = counted(regressions.count() as u64, "regression");
             text += &format!(" {regressions} from the baseline.");
         }
@@ -101,7 +105,7 @@ impl Report<'_> {
 
 /// Says what a pass does not cover by design.
 pub(in crate::audit) fn limits_of_pass(manifest: &AuditManifest, result: &AuditResult) -> String {
-    let workload = subject::workload(&manifest.overrides).ok();
+    let workload = setup::workload(&manifest.overrides).ok();
     let minority = text_if(
         matches!(workload, Some(WorkloadChoice::KeyValue(_))),
         "No incident tests clients on the minority side of a partition; `plimsoll cap` does.",

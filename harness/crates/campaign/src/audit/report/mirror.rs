@@ -1,29 +1,13 @@
-//! What the report on a mirror says besides its table of site incidents.
+//! The opening and the results of the report on a mirror, all of whose incidents are in the table of sites.
 
 use plimsoll_checkers::mirror::{FAILOVER_NOTE, MirrorFigures};
 use plimsoll_report::document::{Block, Item};
-use plimsoll_report::numbers::{after_ms, counted};
+use plimsoll_report::numbers::counted;
 use plimsoll_report::text::{join, sentence, text_if};
 
-use super::{Medium, Report};
-use crate::audit::gate::{Status, Summary};
+use super::inputs::Report;
 use crate::audit::result::IncidentResult;
-
-impl Summary {
-    /// Returns for how long a mirror's primary took no writes, in an incident without a failover.
-    pub fn primary_downtime_ms(&self) -> Option<u64> {
-        let has_failover = self.mirror.as_ref()?.writes_resumed_ms.is_some();
-        // An inconclusive scenario may have ended between the loss of the primary and the failover.
-        let is_known = !has_failover && self.status != Status::Inconclusive;
-        self.producer_downtime_ms.filter(|_| is_known)
-    }
-
-    /// Says when writes resumed after a mirror's failover, as in "in the backup: 12 ms".
-    pub fn failover(&self) -> Option<String> {
-        let ms = self.mirror.as_ref()?.writes_resumed_ms?;
-        Some(format!("in the backup: {}", after_ms(ms)))
-    }
-}
+use crate::driver::Medium;
 
 impl Report<'_> {
     /// Returns the settings, and the sentences about duplicates, the group and the gaps.
@@ -37,19 +21,21 @@ impl Report<'_> {
         ]
     }
 
-    /// Returns what the legend of the table adds for a mirror.
-    pub(super) fn mirror_legend(&self) -> String {
+    /// Returns the layout and the table of all incidents.
+    pub(super) fn mirror_sites(&self, medium: Medium) -> Vec<Block> {
         let is_unbounded = self.manifest.thresholds.max_lost == u64::MAX;
         let tail = "A lost tail fails an incident only with --max-lost.";
-        join([sentence(FAILOVER_NOTE), text_if(is_unbounded, tail)], " ")
+        let legend = join([sentence(FAILOVER_NOTE), text_if(is_unbounded, tail)], " ");
+        let incidents: Vec<_> = self.result.incidents.iter().collect();
+        self.site_table(&incidents, legend, medium)
     }
 }
 
 fn sentences(incident: &IncidentResult) -> Vec<Item> {
     let summary = &incident.summary;
-    let duplicated = summary.duplicated.filter(|it| *it > 0);
+    let duplicated = summary.duplicated.filter(|count| *count > 0);
     let duplicates =
-        duplicated.map(|it| format!("the mirror duplicated {}", counted(it, "record")));
+        duplicated.map(|count| format!("the mirror duplicated {}", counted(count, "record")));
     let figures = summary.mirror.iter().flat_map(MirrorFigures::sentences);
     let item = |text: String| Item::from(format!("{}: {text}.", incident.name));
     duplicates.into_iter().chain(figures).map(item).collect()

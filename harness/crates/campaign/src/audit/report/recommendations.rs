@@ -5,11 +5,13 @@ use plimsoll_report::numbers::duration_ms;
 use plimsoll_report::text::join;
 use plimsoll_spec::options::Overrides;
 
-use super::{Medium, Report, summary_table};
+use super::inputs::Report;
+use super::table::summary_table;
 use crate::audit::change::{self, Change};
 use crate::audit::cost::Cost;
-use crate::audit::gate::Status;
 use crate::audit::result::{IncidentResult, Recommendation};
+use crate::audit::summary::Status;
+use crate::driver::Medium;
 
 impl Report<'_> {
     pub(super) fn recommendations(&self, medium: Medium) -> Vec<Block> {
@@ -41,8 +43,9 @@ impl Report<'_> {
 
     fn select(&self, is_costly: bool, medium: Medium) -> Vec<Block> {
         let blocks = |incident: &IncidentResult| {
-            let advice = incident.recommendation.as_ref()?;
-            (advice.is_costly() == is_costly).then(|| self.recommendation(incident, advice, medium))
+            let recommendation = incident.recommendation.as_ref()?;
+            (recommendation.is_costly() == is_costly)
+                .then(|| self.recommendation(incident, recommendation, medium))
         };
         let incidents = self.result.incidents.iter();
         incidents.filter_map(blocks).flatten().collect()
@@ -63,7 +66,7 @@ impl Report<'_> {
     /// Says so if `change` has a price, and the recommended files give its setting another value.
     fn alternative(&self, change: Change) -> Option<String> {
         let mut recommended = self.result.changes.iter();
-        let other = recommended.find(|it| it.property().0 == change.property().0)?;
+        let other = recommended.find(|other| other.property().0 == change.property().0)?;
         let text = format!("Choose either {change} or {other}, which the recommended files have.");
         change.price().is_some().then_some(text)
     }
@@ -71,25 +74,26 @@ impl Report<'_> {
     fn recommendation(
         &self,
         incident: &IncidentResult,
-        advice: &Recommendation,
+        recommendation: &Recommendation,
         medium: Medium,
     ) -> Vec<Block> {
-        let (name, changes) = (&incident.name, self.describe(&advice.changes));
-        let heading = match (advice.verified, &advice.advice) {
-            (true, _) if advice.is_costly() => {
+        let (name, changes) = (&incident.name, self.describe(&recommendation.changes));
+        let heading = match (recommendation.verified, &recommendation.text) {
+            (true, _) if recommendation.is_costly() => {
                 format!("{name}: survives with {changes} (verified)")
             }
             (true, _) => format!("{name}: set {changes} (verified)"),
             (_, Some(_)) => format!("{name}: no verified change"),
             (_, None) => format!("{name}: try {changes} (not verified)"),
         };
-        let status = match advice.verified {
-            true => document::Status::Valid,
-            false => document::Status::Unknown,
+        let status = if recommendation.verified {
+            document::Status::Valid
+        } else {
+            document::Status::Unknown
         };
         let mut rows = vec![("before".to_owned(), &incident.summary)];
-        let mut notes = Vec::from_iter(advice.placement.clone());
-        for (attempt, number) in advice.attempts.iter().zip(1..) {
+        let mut notes = Vec::from_iter(recommendation.placement.clone());
+        for (attempt, number) in recommendation.attempts.iter().zip(1..) {
             let summary = &attempt.summary;
             if summary.status == Status::Survived {
                 rows.push(("after".to_owned(), summary));
@@ -99,7 +103,7 @@ impl Report<'_> {
                 notes.push(format!("Attempt {number}, with {changes}: {reason}."));
             }
         }
-        if let Some(summary) = &advice.with_all_changes {
+        if let Some(summary) = &recommendation.with_all_changes {
             rows.push(("combined".to_owned(), summary));
             if summary.status != Status::Survived {
                 notes.push(format!(
@@ -108,35 +112,40 @@ impl Report<'_> {
                 ));
             }
         }
-        if let Some((last, harm)) = advice.attempts.last().zip(advice.harm.as_ref()) {
+        if let Some((last, harm)) = recommendation
+            .attempts
+            .last()
+            .zip(recommendation.harm.as_ref())
+        {
             notes.push(format!(
                 "It survived with {}, but that breaks broker-crash: {harm}.",
                 self.describe(&last.changes)
             ));
         }
-        for change in &advice.changes {
+        for change in &recommendation.changes {
             let name = self.describe(&[*change]);
             notes.extend(
                 change
                     .price()
-                    .map(|it| format!("The price of {name}: {it}")),
+                    .map(|price| format!("The price of {name}: {price}")),
             );
             notes.extend(self.alternative(*change));
         }
-        let costs = describe_costs(advice.costs.as_deref(), self.options.simulate);
-        notes.extend(advice.verified.then_some(costs));
+        let costs = describe_costs(recommendation.costs.as_deref(), self.options.simulate);
+        notes.extend(recommendation.verified.then_some(costs));
         notes.extend(
-            advice
-                .advice
+            recommendation
+                .text
                 .as_ref()
-                .map(|text| format!("Advice, not rerun: {text}")),
+                .map(|text| format!("Recommendation, not rerun: {text}")),
         );
-        let caveats = advice.changes.iter().filter_map(|change| change.caveat());
-        notes.extend(
-            caveats
-                .filter(|_| self.names_kafka_settings)
-                .map(str::to_owned),
-        );
+        let caveats = recommendation
+            .changes
+            .iter()
+            .filter_map(|change| change.caveat());
+        if self.names_kafka_settings {
+            notes.extend(caveats.map(str::to_owned));
+        }
         let table = (rows.len() > 1).then(|| summary_table("", rows.into_iter(), medium).into());
         let list = Block::List(notes.into_iter().map(Item::from).collect());
         let heading = Block::Heading(Item::new(status, heading));
@@ -148,27 +157,28 @@ impl Report<'_> {
 }
 
 fn describe_costs(costs: Option<&[Cost]>, is_simulated: bool) -> String {
-    let place = match is_simulated {
-        true => "in the simulator",
-        false => "on this machine",
+    let place = if is_simulated {
+        "in the simulator"
+    } else {
+        "on this machine"
     };
     let range = |ms: [f64; 2]| ms.map(duration_ms).join(" to ");
-    let describe = |it: &Cost| {
-        let (before, after) = (range(it.before_ms), range(it.after_ms));
+    let describe = |cost: &Cost| {
+        let (before, after) = (range(cost.before_ms), range(cost.after_ms));
         format!(
             "{} was {before} without the change, and {after} with it",
-            it.measure
+            cost.measure
         )
     };
     match costs {
         None => {
-            "The cost was not measured, because a trial of broker-crash has no result.".to_owned()
+            "The cost was not measured, because a run of broker-crash has no result.".to_owned()
         }
         Some([]) => {
             format!("In broker-crash, no rise in latency or downtime exceeded the noise {place}.")
         }
         Some(costs) => format!(
-            "Cost {place}, in repeated trials: {}.",
+            "Cost {place}, in repeated runs: {}.",
             join(costs.iter().map(describe), "; ")
         ),
     }

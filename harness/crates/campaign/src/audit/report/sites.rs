@@ -6,10 +6,12 @@ use plimsoll_report::numbers::{NOT_MEASURED, after_ms, measured};
 use plimsoll_report::sites::{SiteMap, SiteRecovery};
 use plimsoll_report::text::{join, text_if};
 
-use super::{Medium, Report};
-use crate::audit::application::is_subject;
+use super::inputs::Report;
 use crate::audit::catalog::{SITE_DESTROYED, SITE_INCIDENTS};
-use crate::audit::gate::{Status, Summary};
+use crate::audit::placement::spared_sites;
+use crate::audit::result::IncidentResult;
+use crate::audit::summary::{Status, Summary};
+use crate::driver::Medium;
 
 /// The line breaks leave a terminal's width to the last column.
 const COLUMNS: [&str; 5] = [
@@ -21,63 +23,63 @@ const COLUMNS: [&str; 5] = [
 ];
 const LEGEND: &str = "Seconds of data lost is the time in which the lost records were acknowledged. Writes have resumed once every partition accepts them.";
 const DESTRUCTION_LEGEND: &str = "In site-destroyed, the time is counted from the destruction, and assumes that an operator forces an election at once. Its downtime below also includes the degraded link before.";
-const TRIALS_LEGEND: &str = "Records are summed over the trials, seconds are those of the worst trial, and writes those of the one that decided the result.";
-
-impl Medium {
-    /// Returns `map` as a drawing, or else as a table.
-    pub fn site_map(self, map: &SiteMap) -> Vec<Block> {
-        match self {
-            Self::Html => map.drawing(),
-            _ => map.listing(),
-        }
-    }
-
-    /// Joins the lines of a table cell. One in Markdown cannot have several.
-    pub fn cell_lines(self, lines: impl IntoIterator<Item = String>) -> String {
-        join(lines, if self == Self::Markdown { "; " } else { "\n" })
-    }
-}
+const RUNS_LEGEND: &str = "Records are summed over the runs, seconds are those of the worst run, and writes those of the one that decided the result.";
 
 impl Report<'_> {
-    /// Returns no blocks unless the subject is a mirror, or a cluster whose sites the user chose.
+    /// Returns no blocks unless the subject is a cluster whose sites the user chose.
     pub(super) fn sites(&self, medium: Medium) -> Vec<Block> {
-        let setup = self.result.setup.as_ref();
-        let map = setup.and_then(|it| it.site_map.as_ref());
-        let is_chosen = !self.manifest.has_default_racks && !is_subject(self.options);
-        let is_mirror = self.options.workload.is_mirror();
-        if !is_mirror && map.filter(|_| is_chosen).is_none() {
+        let is_chosen = !self.manifest.has_default_racks && self.catalog().tests_settings;
+        if !is_chosen || self.site_map().is_none() {
             return Vec::new();
         }
-        let mut incidents = Vec::from_iter(&self.result.incidents);
-        incidents.retain(|it| is_mirror || SITE_INCIDENTS.contains(&it.name.as_str()));
+        let mut incidents: Vec<_> = self.result.incidents.iter().collect();
+        incidents.retain(|incident| SITE_INCIDENTS.contains(&incident.name.as_str()));
+        let mut legend = vec![SiteRecovery::LEGEND.to_owned()];
+        if let Some(destruction) = incidents
+            .iter()
+            .find(|incident| incident.name == SITE_DESTROYED)
+        {
+            legend.push(DESTRUCTION_LEGEND.to_owned());
+            legend.extend(
+                self.site_map()
+                    .map(|map| spared_sites_note(map, &destruction.summary)),
+            );
+        }
+        self.site_table(&incidents, join(legend, " "), medium)
+    }
+
+    /// Returns the layout and a table of `incidents`, whose legend includes `details`.
+    pub(super) fn site_table(
+        &self,
+        incidents: &[&IncidentResult],
+        details: String,
+        medium: Medium,
+    ) -> Vec<Block> {
         let mut table = Table::new(&COLUMNS).align_right(2..4);
-        for incident in &incidents {
+        for incident in incidents {
             table.push(cells(&incident.name, &incident.summary, medium));
         }
-        let has_destruction = incidents.iter().any(|it| it.name == SITE_DESTROYED);
+        let map = self.site_map();
         let legend = [
             LEGEND.to_owned(),
-            match is_mirror {
-                true => self.mirror_legend(),
-                false => SiteRecovery::LEGEND.to_owned(),
-            },
-            text_if(has_destruction && !is_mirror, DESTRUCTION_LEGEND),
+            details,
             map.map(SiteMap::mirror_caveat).unwrap_or_default(),
-            map.filter(|_| has_destruction)
-                .map(spared_sites)
-                .unwrap_or_default(),
-            text_if(self.manifest.trials > 1, TRIALS_LEGEND),
+            text_if(self.manifest.runs > 1, RUNS_LEGEND),
         ];
         let legend = text_if(!incidents.is_empty(), join(legend, " "));
-        let mut blocks = map.map(|it| medium.site_map(it)).unwrap_or_default();
+        let mut blocks = map.map(|map| medium.site_map(map)).unwrap_or_default();
         blocks.extend([Block::Table(table), Block::Note(legend)]);
         blocks
+    }
+
+    fn site_map(&self) -> Option<&SiteMap> {
+        self.result.setup.as_ref()?.site_map.as_ref()
     }
 }
 
 /// Keeps the survival of a small site's loss from reading as that of any site's.
-fn spared_sites(map: &SiteMap) -> String {
-    let sentences = map.quorum_sites().into_iter().map(|site| {
+fn spared_sites_note(map: &SiteMap, destruction: &Summary) -> String {
+    let sentences = spared_sites(map, &destruction.sites).into_iter().map(|site| {
         format!(
             "Site {site} has half or more of the controllers. It was not destroyed, because no election repairs that, so {SITE_DESTROYED} says nothing about its loss."
         )

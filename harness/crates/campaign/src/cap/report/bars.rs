@@ -36,19 +36,19 @@ const CLASSES: [(CapClass, &str); 6] = [
 ];
 
 /// Returns the fraction of reads that were stale.
-pub fn stale_rate(figures: &Figures) -> f64 {
+pub(crate) fn stale_rate(figures: &Figures) -> f64 {
     figures.stale_reads as f64 / figures.reads.max(1) as f64
 }
 
 /// Returns the fraction of acknowledged writes that are known to be lost.
-pub fn loss_rate(figures: &Figures) -> f64 {
+pub(crate) fn loss_rate(figures: &Figures) -> f64 {
     figures
         .lost
         .map_or(0.0, |lost| lost as f64 / figures.acknowledged.max(1) as f64)
 }
 
 /// Draws one row per scheme, with reads above writes.
-pub fn figure(rows: &[(Cell, &Figures)]) -> Markup {
+pub(crate) fn figure(rows: &[(Cell, &Figures)]) -> Markup {
     let rates = rows
         .iter()
         .flat_map(|(_, figures)| [stale_rate(figures), loss_rate(figures)]);

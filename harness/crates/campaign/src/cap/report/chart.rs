@@ -14,7 +14,7 @@ const MIN_TICK_GAP_PERCENT: f64 = 20.0;
 const MAX_GRID_LINES: u32 = 5;
 
 /// The latency of one scheme.
-pub struct Line<'a> {
+pub(crate) struct Line<'a> {
     pub name: &'a str,
     /// Round-trip time and latency in milliseconds, by ascending round-trip time.
     pub points: Vec<(f64, f64)>,
@@ -32,7 +32,7 @@ impl Line<'_> {
 }
 
 /// The axes, which several charts can share.
-pub struct Scale {
+pub(crate) struct Scale {
     rtts_ms: Vec<u64>,
     top_ms: f64,
     height_px: f64,
@@ -40,7 +40,7 @@ pub struct Scale {
 
 impl Scale {
     /// Returns a scale with room for `lines` labels. `rtts_ms` must be sorted.
-    pub fn new(rtts_ms: Vec<u64>, max_ms: f64, lines: usize) -> Self {
+    pub(crate) fn new(rtts_ms: Vec<u64>, max_ms: f64, lines: usize) -> Self {
         Self {
             rtts_ms,
             top_ms: max_ms.max(1.0) * 1.03,
@@ -58,7 +58,7 @@ impl Scale {
 }
 
 /// Draws `lines`, with the highlighted ones on top.
-pub fn chart(title: &str, lines: &[Line<'_>], scale: &Scale) -> Markup {
+pub(crate) fn chart(title: &str, lines: &[Line<'_>], scale: &Scale) -> Markup {
     let mut layers = Vec::from_iter(lines.iter().filter(|line| !line.points.is_empty()));
     layers.sort_by_key(|line| line.is_highlighted);
     let height = scale.height_px;

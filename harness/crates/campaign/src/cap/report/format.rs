@@ -1,7 +1,7 @@
 //! Formats the table cells that both reports use.
 
 /// Adds spaces to a scheme's name so that it can wrap.
-pub fn wrappable(label: &str) -> String {
+pub(crate) fn wrappable(label: &str) -> String {
     label
         .replace(", ", ",")
         .replace(',', ", ")
@@ -9,7 +9,7 @@ pub fn wrappable(label: &str) -> String {
 }
 
 /// Formats a read and a write measurement as "1.4 / 2.1". A missing value is "-".
-pub fn read_write(values: [Option<f64>; 2], decimals: usize) -> String {
+pub(crate) fn read_write(values: [Option<f64>; 2], decimals: usize) -> String {
     values
         .map(|value| value.map_or("-".into(), |value| format!("{value:.decimals$}")))
         .join(" / ")

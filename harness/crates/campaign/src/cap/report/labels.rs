@@ -2,7 +2,7 @@
 
 /// Returns positions in `0..=height` that are at least `gap` from each other and as close as
 /// possible to `preferred`, which must be sorted.
-pub fn spread(preferred: &[f64], gap: f64, height: f64) -> Vec<f64> {
+pub(crate) fn spread(preferred: &[f64], gap: f64, height: f64) -> Vec<f64> {
     let mut clusters: Vec<Cluster> = Vec::new();
     for &position in preferred {
         let mut cluster = Cluster {

@@ -21,7 +21,7 @@ const READ: Metric = |point| point.read_ms;
 const WRITE: Metric = |point| point.write_ms;
 
 /// Builds the report.
-pub fn document(curves: &[Curve]) -> Document {
+pub(crate) fn document(curves: &[Curve]) -> Document {
     let mut curves = curves.to_vec();
     for curve in &mut curves {
         curve.points.sort_by_key(|point| point.rtt_ms);

@@ -4,7 +4,7 @@ mod bars;
 mod chart;
 mod format;
 mod labels;
-pub mod latency;
-pub mod partitions;
+pub(crate) mod latency;
+pub(crate) mod partitions;
 #[cfg(test)]
 mod tests;

@@ -27,7 +27,7 @@ const METHOD: &str = "Each client is next to one node and uses only that node. T
     as available at 80 % or more, and as unavailable at 60 % or less.";
 
 /// Builds the report. Rows link to the run reports that exist in `dir`.
-pub fn document(results: &[RowResult], dir: &Path) -> Document {
+pub(crate) fn document(results: &[RowResult], dir: &Path) -> Document {
     let rows = Vec::from_iter(
         results
             .iter()

@@ -15,7 +15,7 @@ pub struct Effort {
     /// The seeds that a candidate gets.
     attempts: u64,
     /// The most runs that measure a hit rate.
-    trials: u64,
+    runs: u64,
     /// Whether a seed repeats its run exactly, so that a rare hit is enough for shrinking.
     is_deterministic: bool,
 }
@@ -23,12 +23,12 @@ pub struct Effort {
 impl Effort {
     pub const REAL: Self = Self {
         attempts: 1,
-        trials: 3,
+        runs: 3,
         is_deterministic: false,
     };
     pub const SIMULATED: Self = Self {
         attempts: 4,
-        trials: 20,
+        runs: 20,
         is_deterministic: true,
     };
 }
@@ -65,7 +65,7 @@ impl Triage {
         if !calm.is_empty() && calm.len() < self.steps.len() {
             let candidate = self.try_candidate(&calm, effort, runs)?;
             if candidate.hits == 0 {
-                self.misses_without_faults = candidate.trials;
+                self.misses_without_faults = candidate.runs;
             }
         }
         Ok(())
@@ -73,13 +73,13 @@ impl Triage {
 
     /// Measures the hit rate, and shrinks the scenario if most runs hit.
     pub fn shrink(&mut self, effort: Effort, runs: &impl Trials) -> anyhow::Result<()> {
-        let is_reliable = |it: &Self| effort.is_deterministic || 2 * it.hits > effort.trials;
-        self.measure(effort.trials.saturating_sub(self.trials), runs, is_reliable)?;
+        let is_reliable = |it: &Self| effort.is_deterministic || 2 * it.hits > effort.runs;
+        self.measure(effort.runs.saturating_sub(self.runs), runs, is_reliable)?;
         if is_reliable(self) {
             reduce_steps(self.steps.clone(), &mut |steps| {
                 Ok(self.try_candidate(steps, effort, runs)?.hits > 0)
             })?;
-            self.measure(effort.trials.saturating_sub(self.trials), runs, |_| false)?;
+            self.measure(effort.runs.saturating_sub(self.runs), runs, |_| false)?;
         }
         Ok(())
     }
@@ -93,14 +93,14 @@ impl Triage {
     ) -> anyhow::Result<Self> {
         let mut candidate = Self {
             steps: steps.to_vec(),
-            trials: 0,
+            runs: 0,
             hits: 0,
             ..self.clone()
         };
         candidate.measure(effort.attempts, runs, |it| it.hits > 0)?;
         if candidate.hits > 0 {
             self.clone_from(&candidate);
-            self.selection_trials = candidate.trials;
+            self.selection_runs = candidate.runs;
             runs.report(steps.len());
         }
         Ok(candidate)
@@ -113,13 +113,13 @@ impl Triage {
         runs: &impl Trials,
         is_done: impl Fn(&Self) -> bool,
     ) -> anyhow::Result<()> {
-        let first_seed = self.seed.wrapping_add(self.trials);
+        let first_seed = self.seed.wrapping_add(self.runs);
         for seed in (0..count).map(|it| first_seed.wrapping_add(it)) {
             if is_done(self) || !runs.may_run() {
                 break;
             }
             let hit = runs.hits(&self.steps, seed)?;
-            self.trials += u64::from(hit.is_some());
+            self.runs += u64::from(hit.is_some());
             if hit == Some(true) {
                 self.hits += 1;
                 self.seed = seed;
@@ -185,7 +185,7 @@ mod tests {
     fn the_suspect_episode_is_replayed_and_tried_without_faults_before_it_is_shrunk() {
         let (found, log) = triage(99, |steps, _| Some(steps.contains(&"5")));
         assert_eq!(log[..4], ["56", "replay", "6", "56"]);
-        assert_eq!((found.steps.len(), found.hits, found.trials), (1, 3, 3));
+        assert_eq!((found.steps.len(), found.hits, found.runs), (1, 3, 3));
         assert_eq!(found.misses_without_faults, 1);
     }
 
@@ -200,14 +200,14 @@ mod tests {
     fn a_finding_that_does_not_recur_is_still_replayed() {
         let (found, log) = triage(99, |_, _| Some(false));
         assert_eq!(log, ["56", "123456", "replay", "246"]);
-        assert_eq!((found.steps.len(), found.hits, found.trials), (6, 0, 1));
+        assert_eq!((found.steps.len(), found.hits, found.runs), (6, 0, 1));
     }
 
     #[test]
     fn a_scenario_that_rarely_hits_is_not_shrunk() {
         let (found, log) = triage(99, |steps, seed| Some(steps.contains(&"5") && seed == 0));
         assert_eq!(log, ["56", "replay", "6", "56", "56"]);
-        assert_eq!((found.hits, found.trials, found.seed), (1, 3, 0));
+        assert_eq!((found.hits, found.runs, found.seed), (1, 3, 0));
     }
 
     #[test]
@@ -236,6 +236,6 @@ mod tests {
     #[test]
     fn the_hit_rate_is_not_measured_after_the_deadline() {
         let (found, log) = triage(3, |steps, _| Some(steps.contains(&"5")));
-        assert_eq!((log.len(), found.trials), (3, 1));
+        assert_eq!((log.len(), found.runs), (3, 1));
     }
 }

@@ -135,8 +135,8 @@ impl Finding {
 
     /// Returns how often the scenario repeats the finding, such as `2 of 3`.
     pub fn hit_rate(&self) -> Option<String> {
-        let (hits, trials) = self.triage.as_ref()?.hit_rate();
-        (trials > 0).then(|| format!("{hits} of {trials}"))
+        let (hits, runs) = self.triage.as_ref()?.hit_rate();
+        (runs > 0).then(|| format!("{hits} of {runs}"))
     }
 }
 
@@ -273,7 +273,7 @@ mod tests {
             replays: vec![Replay {
                 target: ReplayTarget::ApacheKafka,
                 subject: "Apache Kafka 4.4.0".to_owned(),
-                result: ReplayResult::Hit { trials: 2 },
+                result: ReplayResult::Hit { runs: 2 },
             }],
             ..Triage::default()
         });

@@ -214,7 +214,7 @@ impl Page<'_> {
             (Some(_), Some(_)) => "the library has no bundled adapter, or the triage failed",
         };
         let triage = finding.triage.as_ref();
-        let is_rare = triage.is_some_and(|it| it.trials > 0 && it.hits == 0);
+        let is_rare = triage.is_some_and(|it| it.runs > 0 && it.hits == 0);
         let describe = |result: &ReplayResult| wording::replay(result, &finding.signatures);
         let fact = |(target, label)| {
             let replays = finding.triage.iter().flat_map(|it| &it.replays);
@@ -419,6 +419,7 @@ fn the_page_of_a_crash_names_the_library_and_has_only_its_own_log() {
     }]);
     let evidence = json!({
         "system": "Apache Kafka 4.4.0",
+        "upgrade_version": "", "settings": {}, "sentences": [], "tested": [],
         "client": {"title": "confluent-kafka 2.10.0", "producer": {}, "consumer": {}, "logs": ""},
         "definitions": {"client-crash": "a process exited"},
         "explanations": {CRASH: {"violation": violation, "requests": [], "calls": calls}},

@@ -18,7 +18,7 @@ use crate::soak::retention::{self, RUNNING};
 use crate::soak::runner::Runner;
 
 /// A replay ends with its first hit, or after this many runs. A finding that did not recur gets one.
-const TRIALS_MAX: u64 = 2;
+const RUNS_MAX: u64 = 2;
 
 /// Replays the scenario of `triage`. No run starts unless `may_run` returns true, and `install`
 /// prepares each.
@@ -42,7 +42,7 @@ pub(super) fn replay(
     for (target, subject, changes) in targets(plimsoll_clusters::resolve(&given)?.options()) {
         let Some(changes) = changes else { continue };
         let overrides = given.clone().with_all(&changes);
-        let result = run_trials(triage, may_run, |seed| {
+        let result = repeat(triage, may_run, |seed| {
             say!("soak: replaying {} with {subject}", triage.signature);
             install(&overrides);
             retention::remove(&scratch);
@@ -100,21 +100,21 @@ fn targets(options: &Options) -> Vec<(ReplayTarget, String, Option<Overrides>)> 
     [on_kafka].into_iter().chain(on_newest).collect()
 }
 
-fn run_trials(
+fn repeat(
     triage: &Triage,
     may_run: &dyn Fn() -> bool,
     mut run: impl FnMut(u64) -> Record,
 ) -> ReplayResult {
-    let trials_max = if triage.hits > 0 { TRIALS_MAX } else { 1 };
-    let (mut trials, mut others) = (0, Vec::new());
+    let runs_max = if triage.hits > 0 { RUNS_MAX } else { 1 };
+    let (mut runs, mut others) = (0, Vec::new());
     let mut obstacle = "the soak had no time left".to_owned();
-    for offset in (0..trials_max).take_while(|_| may_run()) {
+    for offset in (0..runs_max).take_while(|_| may_run()) {
         let record = run(triage.seed.wrapping_add(offset));
         let mut signatures = record.signatures.iter();
         if signatures.any(|it| is_same_bug(it, &triage.signature)) {
-            return ReplayResult::Hit { trials: trials + 1 };
+            return ReplayResult::Hit { runs: runs + 1 };
         } else if record.status.is_conclusive() {
-            trials += 1;
+            runs += 1;
             others.extend(record.signatures);
         } else if record.status.has_verdict() {
             obstacle = format!("the run was inconclusive: {}", record.finding);
@@ -125,9 +125,9 @@ fn run_trials(
     }
     others.sort_unstable();
     others.dedup();
-    match trials {
+    match runs {
         0 => ReplayResult::NotTried(obstacle),
-        trials => ReplayResult::Missed { trials, others },
+        runs => ReplayResult::Missed { runs, others },
     }
 }
 
@@ -145,7 +145,7 @@ mod tests {
             hits: 1,
             ..Triage::default()
         };
-        run_trials(&triage, &|| !runs.is_empty(), |seed| {
+        repeat(&triage, &|| !runs.is_empty(), |seed| {
             let (status, signature) = runs[seed as usize];
             Record {
                 status,
@@ -157,15 +157,15 @@ mod tests {
 
     #[test]
     fn only_the_same_mechanism_is_a_hit_and_only_a_conclusive_run_is_a_miss() {
-        assert_eq!(result(&[(Invalid, FOUND)]), ReplayResult::Hit { trials: 1 });
+        assert_eq!(result(&[(Invalid, FOUND)]), ReplayResult::Hit { runs: 1 });
         assert_eq!(
             result(&[(Valid, ""), (Invalid, FOUND)]),
-            ReplayResult::Hit { trials: 2 }
+            ReplayResult::Hit { runs: 2 }
         );
         let others = vec![OTHER.to_owned()];
         assert_eq!(
             result(&[(Unknown, ""), (Invalid, OTHER)]),
-            ReplayResult::Missed { trials: 1, others }
+            ReplayResult::Missed { runs: 1, others }
         );
         for runs in [&[][..], &[(Refused, "")], &[(Unknown, ""), (Unknown, "")]] {
             assert!(
@@ -178,14 +178,14 @@ mod tests {
     #[test]
     fn a_finding_that_did_not_recur_gets_one_run() {
         let triage = Triage {
-            trials: 2,
+            runs: 2,
             ..Triage::default()
         };
-        let result = run_trials(&triage, &|| true, |_| Record {
+        let result = repeat(&triage, &|| true, |_| Record {
             status: Valid,
             ..Record::default()
         });
-        assert!(matches!(result, ReplayResult::Missed { trials: 1, .. }));
+        assert!(matches!(result, ReplayResult::Missed { runs: 1, .. }));
     }
 
     #[test]

@@ -14,7 +14,7 @@ use super::Finding;
 use super::minimize::{Effort, Trials};
 use super::replay::replay;
 use super::signature::{NO_RECOVERY, anomaly, is_same_bug};
-use crate::engine::millis;
+use crate::driver::millis;
 use crate::shrink::cut_after;
 use crate::soak::evidence::{Replay, Triage};
 use crate::soak::install::Installer;
@@ -81,7 +81,7 @@ pub struct TriageJob<'a> {
     pub stage: TriageStage,
     /// What is known before this stage.
     earlier: Triage,
-    theme: String,
+    profile: String,
     suspect_step: Option<usize>,
     suspects_client: bool,
     given: &'a Overrides,
@@ -107,7 +107,7 @@ impl<'a> TriageJob<'a> {
         Some(Self {
             stage: finding.next_stage()?,
             earlier: earlier.or_else(|| finding.initial_triage(given))?,
-            theme: finding.first.plan.as_ref()?.theme.clone(),
+            profile: finding.first.plan.as_ref()?.profile.clone(),
             suspect_step: finding.violation_steps().suspect,
             suspects_client: finding.suspects_client(),
             given,
@@ -165,7 +165,7 @@ impl<'a> TriageJob<'a> {
         std::fs::rename(scratch.join(CANDIDATE), &file)?;
         let violation = Record {
             run: self.run,
-            cell: self.theme.clone(),
+            configuration: self.profile.clone(),
             seed,
             replay: self
                 .given()
@@ -206,10 +206,10 @@ impl<'a> TriageJob<'a> {
             true => Effort::SIMULATED,
             false => Effort::REAL,
         };
-        let trials = JobTrials { job: self, runner };
+        let runs = JobTrials { job: self, runner };
         match self.stage {
-            TriageStage::Examine => triage.examine(self.suspect_step, effort, &trials),
-            TriageStage::Shrink => triage.shrink(effort, &trials),
+            TriageStage::Examine => triage.examine(self.suspect_step, effort, &runs),
+            TriageStage::Shrink => triage.shrink(effort, &runs),
         }
     }
 
@@ -290,18 +290,18 @@ impl Trials for JobTrials<'_> {
 mod tests {
     use super::TriageStage::{Examine, Shrink};
     use super::*;
-    use crate::soak::plan::{Episode, Plan};
+    use crate::soak::plan::{Plan, ScenarioPart};
 
     /// Returns a finding of a run that violated `early` before its only fault, and `late` after it.
     fn finding(signature: &str) -> Finding {
         let text =
             "title = 't'\nsteps = [{sleep='9s'}, {inject='kill'}, {heal='all'}, {wait='writes'}]";
         let plan = Plan {
-            theme: String::new(),
+            profile: String::new(),
             settings: Overrides::default(),
-            episodes: vec![Episode {
+            parts: vec![ScenarioPart {
                 steps: Scenario::parse("t", text).unwrap().steps,
-                ..Episode::default()
+                ..ScenarioPart::default()
             }],
         };
         let steps = [("early", Some(0)), ("late", Some(3))].map(|(name, step)| {
@@ -345,7 +345,7 @@ mod tests {
         ] {
             let text = format!("title = 't'\nsteps = [{step}]");
             let mut finding = finding("early");
-            let episode = &mut finding.first.plan.as_mut().unwrap().episodes[0];
+            let episode = &mut finding.first.plan.as_mut().unwrap().parts[0];
             episode
                 .steps
                 .extend(Scenario::parse("t", &text).unwrap().steps);
@@ -374,7 +374,7 @@ mod tests {
     }
 
     #[test]
-    fn an_installation_postpones_the_last_trial() {
+    fn an_installation_postpones_the_last_run() {
         let given = Overrides::default();
         let job = TriageJob::new(&finding("late"), &given, Duration::ZERO, false).unwrap();
         assert!(!job.has_time_left());

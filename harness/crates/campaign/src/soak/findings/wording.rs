@@ -117,8 +117,8 @@ fn recurred<'a>(result: &'a ReplayResult, own: &BTreeSet<String>) -> Vec<&'a Str
 pub fn replay_briefly(result: &ReplayResult, own: &BTreeSet<String>) -> String {
     match result {
         _ if !recurred(result, own).is_empty() => "its other symptoms recurred".to_owned(),
-        ReplayResult::Missed { trials, .. } => {
-            format!("not reproduced in {}", counted(*trials, "run"))
+        ReplayResult::Missed { runs, .. } => {
+            format!("not reproduced in {}", counted(*runs, "run"))
         }
         ReplayResult::NotTried(_) => "not tried".to_owned(),
         _ => replay(result, own),
@@ -129,15 +129,15 @@ pub fn replay_briefly(result: &ReplayResult, own: &BTreeSet<String>) -> String {
 pub fn replay(result: &ReplayResult, own: &BTreeSet<String>) -> String {
     let symptoms = join(recurred(result, own), ", ");
     match result {
-        ReplayResult::Missed { trials, .. } if !symptoms.is_empty() => format!(
+        ReplayResult::Missed { runs, .. } if !symptoms.is_empty() => format!(
             "its other symptoms recurred ({symptoms}), though not this signature, in {}",
-            counted(*trials, "run")
+            counted(*runs, "run")
         ),
         ReplayResult::FoundThere => "found there".to_owned(),
-        ReplayResult::Hit { trials } => format!("reproduced in 1 of {}", counted(*trials, "run")),
-        ReplayResult::Missed { trials, others } => format!(
+        ReplayResult::Hit { runs } => format!("reproduced in 1 of {}", counted(*runs, "run")),
+        ReplayResult::Missed { runs, others } => format!(
             "not reproduced in {}{}",
-            counted(*trials, "run"),
+            counted(*runs, "run"),
             text_if(
                 !others.is_empty(),
                 format!(", which had {}", others.join(", "))
@@ -322,7 +322,7 @@ fn a_replay_with_other_symptoms_of_the_finding_does_not_read_as_a_fix() {
         ("duplicate.log.new-epoch.sarama", "not reproduced in 1 run"),
     ] {
         let result = ReplayResult::Missed {
-            trials: 1,
+            runs: 1,
             others: vec![other.to_owned()],
         };
         let text = replay(&result, &own);

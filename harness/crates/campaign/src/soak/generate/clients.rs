@@ -1,4 +1,4 @@
-//! The mechanisms by which requests, group members and their dependencies fail.
+//! The templates of steps in which requests, group members and their dependencies fail.
 
 use plimsoll_nemesis::faults::Api::{
     AddOffsetsToTxn, EndTxn, Fetch, Heartbeat, ListOffsets, OffsetCommit, OffsetForLeaderEpoch,
@@ -16,7 +16,7 @@ use plimsoll_nemesis::schedule::script::Span::Millis;
 use plimsoll_nemesis::schedule::script::{Action, ApplicationState, Condition, Feed, Span};
 use plimsoll_workloads::group::{Churn, SHORT_ASSIGNMENT_LIMIT_MS};
 
-use super::episode::Builder;
+use super::builder::Builder;
 use super::failure::{A, Failure, Target};
 use super::requests::{self, Occasion, Roles, has_requests};
 
@@ -82,7 +82,7 @@ fn expiry(b: &Builder<'_>) -> Span {
 }
 
 /// Requests are applied, or not, and the client cannot tell which.
-pub fn lost_response(b: &mut Builder<'_>) {
+pub(crate) fn lost_response(b: &mut Builder<'_>) {
     if !has_requests(b) {
         return member_fails(b);
     }
@@ -99,11 +99,11 @@ pub fn lost_response(b: &mut Builder<'_>) {
     if action != ResetConnection && b.choose(&[(2, "slow", true), (1, "prompt", false)]) {
         fault.delay_ms = Some(b.pick(&[1200, 1200, 2000]));
     }
-    let lasts;
-    (fault.chance, lasts) = b.choose(&[
+    let (chance, lasts) = b.choose(&[
         (1, "sometimes", (Some(Percent::whole(20)), Millis(5000))),
         (1, "always", (None, expiry(b))),
     ]);
+    fault.chance = chance;
     requests::overlap(b, Occasion::Failover);
     intercept(b, fault, None);
     if b.replicas().len() > 1 && b.chance(0.3) {
@@ -113,19 +113,21 @@ pub fn lost_response(b: &mut Builder<'_>) {
 }
 
 /// A request reaches the broker after the client has moved on.
-pub fn late_request(b: &mut Builder<'_>) {
+pub(crate) fn late_request(b: &mut Builder<'_>) {
     if !has_requests(b) {
         return member_fails(b);
     }
     b.label("late");
     let api = choose_write(b);
     let mut fault = repeated(HoldRequest, api);
-    match b.choose(&[
+    let follows_retry = b.choose(&[
         (1, "after its retry", true),
         (2, "in the next round", false),
-    ]) {
-        true => fault.chance = Some(Percent::whole(30)),
-        false => fault.release_after = Some(round(b, api).into()),
+    ]);
+    if follows_retry {
+        fault.chance = Some(Percent::whole(30));
+    } else {
+        fault.release_after = Some(round(b, api).into());
     }
     requests::overlap(b, Occasion::Failover);
     intercept(b, fault, None);
@@ -134,14 +136,15 @@ pub fn late_request(b: &mut Builder<'_>) {
 
 /// Returns the request that ends a unit of work that includes `api`, and the one that begins the next.
 fn round(b: &Builder<'_>, api: Api) -> [Api; 2] {
-    match Roles::of(&b.stage.options).has_transactions {
-        true => [EndTxn, Produce],
-        false => [api, api],
+    if Roles::of(&b.stage.options).has_transactions {
+        [EndTxn, Produce]
+    } else {
+        [api, api]
     }
 }
 
 /// A write and its retries are lost until the client gives up. Then the first attempt arrives.
-pub fn abandoned_request(b: &mut Builder<'_>) {
+pub(crate) fn abandoned_request(b: &mut Builder<'_>) {
     if !has_requests(b) {
         return member_fails(b);
     }
@@ -165,7 +168,7 @@ pub fn abandoned_request(b: &mut Builder<'_>) {
 }
 
 /// Brokers return errors instead of applying requests, and the client's reaction fails too.
-pub fn rejected_requests(b: &mut Builder<'_>) {
+pub(crate) fn rejected_requests(b: &mut Builder<'_>) {
     if !has_requests(b) {
         return member_fails(b);
     }
@@ -185,25 +188,24 @@ pub fn rejected_requests(b: &mut Builder<'_>) {
 ///
 /// The proxy spares a library's retries, which a correct client would duplicate. Nothing else fails
 /// meanwhile, because it does not recognize those of other clients.
-pub fn refused_batch(b: &mut Builder<'_>) {
+pub(crate) fn refused_batch(b: &mut Builder<'_>) {
     if !has_requests(b) {
         return member_fails(b);
     }
     let options = &b.stage.options;
     let has_transactions = Roles::of(options).has_transactions;
-    // The last two may end a producer for good, and only a transactional one is then replaced.
-    let errors = [
-        (ErrorCode::MessageTooLarge, true),
-        (
-            ErrorCode::UnknownProducerId,
-            !has_transactions && options.idempotent && options.client.is_library(),
-        ),
-        (ErrorCode::OutOfOrderSequenceNumber, has_transactions),
-        (ErrorCode::InvalidProducerEpoch, has_transactions),
-    ];
-    let error = b.pick(&Vec::from_iter(
-        errors.iter().filter(|it| it.1).map(|it| it.0),
-    ));
+
+    let mut errors = vec![ErrorCode::MessageTooLarge];
+    if has_transactions {
+        // These may end a producer for good, and only a transactional one is then replaced.
+        errors.extend([
+            ErrorCode::OutOfOrderSequenceNumber,
+            ErrorCode::InvalidProducerEpoch,
+        ]);
+    } else if options.idempotent && options.client.is_library() {
+        errors.push(ErrorCode::UnknownProducerId);
+    }
+    let error = b.pick(&errors);
     b.label(&format!("refused {error}"));
     for _ in 0..2 {
         let fault = RequestFault {
@@ -220,7 +222,7 @@ pub fn refused_batch(b: &mut Builder<'_>) {
 /// Brokers know of a leader epoch that the metadata does not show yet (KIP-320).
 ///
 /// A client may wait for that epoch, so an outage then gives every partition a new one.
-pub fn fenced_epoch(b: &mut Builder<'_>) {
+pub(crate) fn fenced_epoch(b: &mut Builder<'_>) {
     if !has_requests(b) {
         return member_fails(b);
     }
@@ -235,7 +237,7 @@ pub fn fenced_epoch(b: &mut Builder<'_>) {
 }
 
 /// A broker or a member restarts, and the rare requests that this causes fail.
-pub fn disturbed_recovery(b: &mut Builder<'_>) {
+pub(crate) fn disturbed_recovery(b: &mut Builder<'_>) {
     if !has_requests(b) {
         return member_fails(b);
     }
@@ -251,7 +253,7 @@ pub fn disturbed_recovery(b: &mut Builder<'_>) {
 
 /// A member restarts while most partitions seem to have no leader, as when the broker that it asks has
 /// lost sight of them. The others must keep moving, and the leaders return with the same epochs.
-pub fn partial_outage(b: &mut Builder<'_>) {
+pub(crate) fn partial_outage(b: &mut Builder<'_>) {
     if !has_requests(b) {
         return member_fails(b);
     }
@@ -266,7 +268,7 @@ pub fn partial_outage(b: &mut Builder<'_>) {
 
 /// The clients lose all brokers. Unlike after an outage, no leader, epoch or coordinator has changed
 /// when they return, so nothing prompts a client to start over.
-pub fn disconnection(b: &mut Builder<'_>) {
+pub(crate) fn disconnection(b: &mut Builder<'_>) {
     if !has_requests(b) {
         return member_fails(b);
     }
@@ -289,7 +291,7 @@ pub fn disconnection(b: &mut Builder<'_>) {
 /// The application stops sending just after a request has failed, with more records behind its slow retry.
 ///
 /// Steady traffic hides a library that forgets a waiting record, because the next record wakes it.
-pub fn last_sends(b: &mut Builder<'_>) {
+pub(crate) fn last_sends(b: &mut Builder<'_>) {
     b.label("last sends");
     let slow = RequestFault {
         delay_ms: Some(600),
@@ -342,7 +344,7 @@ fn restart(b: &mut Builder<'_>, target: Target) {
 }
 
 /// Members leave and rejoin by themselves, with nothing to excuse a redelivery.
-pub fn calm(b: &mut Builder<'_>) {
+pub(crate) fn calm(b: &mut Builder<'_>) {
     b.label("calm");
     b.sleep(Millis(25_000));
 }
@@ -356,7 +358,7 @@ fn backlog(b: &mut Builder<'_>) {
     }
 }
 
-/// Injects a fault that needs no parameters and lasts until the episode ends.
+/// Injects a fault that needs no parameters and lasts until the part ends.
 fn disturb(b: &mut Builder<'_>, kind: FaultKind, role: TargetRole) {
     b.start(
         Fault::on_nodes(kind, TargetSelector::new(role, 0)),
@@ -366,7 +368,7 @@ fn disturb(b: &mut Builder<'_>, kind: FaultKind, role: TargetRole) {
 }
 
 /// A member fails or joins, and something else fails during the rebalance.
-pub fn member_fails(b: &mut Builder<'_>) {
+pub(crate) fn member_fails(b: &mut Builder<'_>) {
     if !b.stage.options.workload.is_pipeline() {
         return super::nodes::failovers(b);
     }
@@ -382,9 +384,10 @@ pub fn member_fails(b: &mut Builder<'_>) {
         rescale,
     ]);
     b.label(kind.name());
-    match kind == rescale {
-        true => disturb(b, kind.kind(), TargetRole::App),
-        false => _ = b.inject(kind, Target::App),
+    if kind == rescale {
+        disturb(b, kind.kind(), TargetRole::App);
+    } else {
+        b.inject(kind, Target::App);
     }
     let rebalance = Condition::Application(ApplicationState::Rebalancing);
     b.allow(rebalance, Some(Millis(9000)));
@@ -393,8 +396,12 @@ pub fn member_fails(b: &mut Builder<'_>) {
         (1, "and coordinator", Some(Target::Coordinator)),
         (1, "and another member", Some(Target::App)),
     ]) {
-        Some(Target::App) => _ = b.inject(Failure::Shutdown, Target::App),
-        Some(node) => _ = b.fail(node),
+        Some(Target::App) => {
+            b.inject(Failure::Shutdown, Target::App);
+        }
+        Some(node) => {
+            b.fail(node);
+        }
         None => {}
     }
     b.sleep(Millis(3000));
@@ -402,7 +409,7 @@ pub fn member_fails(b: &mut Builder<'_>) {
 }
 
 /// An application's writes stall or are rejected, and it may then crash.
-pub fn stalled_output(b: &mut Builder<'_>) {
+pub(crate) fn stalled_output(b: &mut Builder<'_>) {
     if !has_requests(b) {
         return member_fails(b);
     }
@@ -419,9 +426,9 @@ pub fn stalled_output(b: &mut Builder<'_>) {
 }
 
 /// A service that the application uses fails, and an instance may fail meanwhile.
-pub fn dependency_fails(b: &mut Builder<'_>) {
+pub(crate) fn dependency_fails(b: &mut Builder<'_>) {
     let kind = b.pick(&FaultGroup::Dependency.kinds());
-    if !b.stage.has_dependencies || b.experience.is_refused(kind.name()) {
+    if !b.stage.has_dependencies || b.state.is_refused(kind.name()) {
         return member_fails(b);
     }
     b.label(kind.name());

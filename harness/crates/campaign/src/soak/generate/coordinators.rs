@@ -1,13 +1,13 @@
-//! The mechanism by which group and transaction coordinators lose their state and load it again.
+//! The template of steps in which group and transaction coordinators lose their state and load it again.
 //!
 //! A coordinator is the leader of a partition of `__consumer_offsets` or `__transaction_state`. The next
-//! election repairs a bad load and so hides it, which is why each episode ends soon after its last one.
+//! election repairs a bad load and so hides it, which is why each part ends soon after its last one.
 
 use plimsoll_nemesis::schedule::script::Condition::{InIsr, OutOfIsr};
 use plimsoll_nemesis::schedule::script::Span::{self, Millis, PercentOfSession};
 use rand::seq::SliceRandom;
 
-use super::episode::Builder;
+use super::builder::Builder;
 use super::failure::{Failure, Target};
 use super::nodes;
 
@@ -18,7 +18,7 @@ const BLOCKED: Span = Millis(6000);
 ///
 /// No process restarts, so the responses reach a coordinator that has been loaded again since it asked.
 /// With fewer brokers, they all restart instead.
-pub fn handovers(b: &mut Builder<'_>) {
+pub(crate) fn handovers(b: &mut Builder<'_>) {
     let mut others = b.replicas();
     if others.len() < 3 || !b.can_lag() {
         return nodes::outage(b);

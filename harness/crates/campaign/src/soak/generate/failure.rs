@@ -1,10 +1,10 @@
-//! What a mechanism does to a node, and which node it means.
+//! What a template does to a node, and which node it means.
 
 use plimsoll_nemesis::faults::{Effect, FaultKind, TargetRole};
 
 /// A kind of fault, or a variant of one that the search counts separately.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Failure {
+pub(crate) enum Failure {
     Of(FaultKind),
     /// A kill with SIGTERM.
     Shutdown,
@@ -13,10 +13,10 @@ pub enum Failure {
 }
 
 impl Failure {
-    pub const KILL: Self = Self::Of(FaultKind::Kill);
-    pub const PAUSE: Self = Self::Of(FaultKind::Pause);
+    pub(crate) const KILL: Self = Self::Of(FaultKind::Kill);
+    pub(crate) const PAUSE: Self = Self::Of(FaultKind::Pause);
 
-    pub fn kind(self) -> FaultKind {
+    pub(crate) fn kind(self) -> FaultKind {
         match self {
             Self::Of(kind) => kind,
             Self::Shutdown => FaultKind::Kill,
@@ -24,7 +24,7 @@ impl Failure {
         }
     }
 
-    pub fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self {
             Self::Of(kind) => kind.name(),
             Self::Shutdown => "shutdown",
@@ -33,7 +33,7 @@ impl Failure {
     }
 
     /// Returns the feature that gets the blame if a system refuses the fault.
-    pub fn need(self) -> &'static str {
+    pub(crate) fn need(self) -> &'static str {
         match self {
             Self::Lag => "plane",
             _ => self.name(),
@@ -41,12 +41,12 @@ impl Failure {
     }
 
     /// Returns whether the node may have to start again when the fault is healed.
-    pub fn restarts_node(self) -> bool {
+    pub(crate) fn restarts_node(self) -> bool {
         self.kind().stops_node() || self.kind().spec().restarts_node
     }
 
     /// Returns whether the controllers stop hearing from the node.
-    pub fn silences_node(self) -> bool {
+    pub(crate) fn silences_node(self) -> bool {
         let kind = self.kind();
         self != Self::Lag && (kind.disables_node() || kind.spec().effect == Effect::Partition)
     }
@@ -54,8 +54,8 @@ impl Failure {
 
 /// The nodes or the instance that a step refers to.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Target {
-    /// A replica of the first partition, by the name that it got at the start of the episode.
+pub(crate) enum Target {
+    /// A replica of the first partition, by the name that it got at the start of the part.
     Replica(char),
     Leader,
     Controller,
@@ -64,11 +64,11 @@ pub enum Target {
     All,
 }
 
-/// The leader at the start of the episode.
-pub const A: Target = Target::Replica('A');
+/// The leader at the start of the part.
+pub(crate) const A: Target = Target::Replica('A');
 
 impl Target {
-    pub fn role(self) -> TargetRole {
+    pub(crate) fn role(self) -> TargetRole {
         match self {
             Self::Replica(name) => TargetRole::Node(name.to_string()),
             Self::Leader => TargetRole::Leader,

@@ -1,4 +1,4 @@
-//! The mechanisms by which nodes fail. `A` is the leader when the episode begins.
+//! The templates of steps in which nodes fail. `A` is the leader when the part begins.
 
 use plimsoll_nemesis::faults::{FaultKind, Operation, OperationKind, TargetSelector};
 use plimsoll_nemesis::schedule::script::Action;
@@ -8,21 +8,22 @@ use plimsoll_nemesis::schedule::script::Condition::{
 };
 use plimsoll_nemesis::schedule::script::Span::{Millis, PercentOfSession};
 
-use super::episode::{Builder, Injected};
+use super::builder::{Builder, Injected};
 use super::failure::{A, Failure, Target};
 
 /// Takes a follower out of the ISR. It keeps its vote if the controllers need it.
 fn fall_behind(b: &mut Builder<'_>, follower: Target) -> Injected {
-    let fault = match b.can_lag() && (!b.has_quorum(1) || b.chance(0.3)) {
-        true => b.inject(Failure::Lag, follower),
-        false => b.fail(follower),
+    let fault = if b.can_lag() && (!b.has_quorum(1) || b.chance(0.3)) {
+        b.inject(Failure::Lag, follower)
+    } else {
+        b.fail(follower)
     };
     b.react(OutOfIsr(follower.role()));
     fault
 }
 
 /// Leaders fail in quick succession, each before it has replicated its log or repaired the others'.
-pub fn failovers(b: &mut Builder<'_>) {
+pub(crate) fn failovers(b: &mut Builder<'_>) {
     b.label("failovers");
     if b.can_lag() && b.choose(&[(2, "unreplicated", true), (1, "replicated", false)]) {
         b.inject(Failure::Lag, A);
@@ -46,7 +47,7 @@ pub fn failovers(b: &mut Builder<'_>) {
 
 /// A leader with an unreplicated tail is deposed, and returns when all other replicas have failed. Each
 /// log then has records of an epoch that the other has never seen (the Raft paper, figure 8).
-pub fn comeback(b: &mut Builder<'_>) {
+pub(crate) fn comeback(b: &mut Builder<'_>) {
     b.label("comeback");
     if b.can_lag() {
         b.inject(Failure::Lag, A);
@@ -56,7 +57,9 @@ pub fn comeback(b: &mut Builder<'_>) {
     b.react(LeaderChanges);
     let count = b.pick(&[10, 150]);
     b.fill(count);
-    b.followers().into_iter().for_each(|it| _ = b.fail(it));
+    for follower in b.followers() {
+        b.fail(follower);
+    }
     b.heal(&deposed);
     b.react(Leader(A.role()));
     b.traffic(50);
@@ -64,7 +67,7 @@ pub fn comeback(b: &mut Builder<'_>) {
 }
 
 /// The leader fails while a replica is catching up, or just after it has.
-pub fn catch_up(b: &mut Builder<'_>) {
+pub(crate) fn catch_up(b: &mut Builder<'_>) {
     b.label("catch-up");
     let follower = b.followers().pop().unwrap_or(A);
     let absence = fall_behind(b, follower);
@@ -89,7 +92,7 @@ pub fn catch_up(b: &mut Builder<'_>) {
 }
 
 /// The followers leave the ISR one after the other, and then the leader fails.
-pub fn last_replica(b: &mut Builder<'_>) {
+pub(crate) fn last_replica(b: &mut Builder<'_>) {
     b.label("last-replica");
     for follower in b.followers() {
         fall_behind(b, follower);
@@ -106,13 +109,13 @@ pub fn last_replica(b: &mut Builder<'_>) {
 fn crash_kind(b: &mut Builder<'_>) -> Failure {
     match b.own_kind() {
         power @ Failure::Of(FaultKind::Power) => power,
-        _ if b.experience.is_refused(Failure::KILL.need()) => Failure::PAUSE,
+        _ if b.state.is_refused(Failure::KILL.need()) => Failure::PAUSE,
         _ => Failure::KILL,
     }
 }
 
 /// Every node goes down at once, and they come back together.
-pub fn outage(b: &mut Builder<'_>) {
+pub(crate) fn outage(b: &mut Builder<'_>) {
     b.label("outage");
     let kind = crash_kind(b);
     b.inject(kind, Target::All);
@@ -120,27 +123,31 @@ pub fn outage(b: &mut Builder<'_>) {
 }
 
 /// The same, with writes that the nodes have had no time to sync.
-pub fn blackout(b: &mut Builder<'_>) {
+pub(crate) fn blackout(b: &mut Builder<'_>) {
     b.fill(300);
     outage(b);
 }
 
 /// The leader crashes, its followers fail at the same time, and they come back in random order.
-pub fn outage_in_turn(b: &mut Builder<'_>) {
+pub(crate) fn outage_in_turn(b: &mut Builder<'_>) {
     b.label("staggered-outage");
     let (followers, kind) = (b.followers(), crash_kind(b));
-    if let Some(follower) = followers.first().copied().filter(|_| b.chance(0.5)) {
+    if let Some(&follower) = followers.first()
+        && b.chance(0.5)
+    {
         fall_behind(b, follower);
         b.traffic(50);
     }
     b.inject(kind, A);
-    followers.into_iter().for_each(|it| _ = b.fail(it));
+    for follower in followers {
+        b.fail(follower);
+    }
     b.sleep(Millis(1000));
     b.restore();
 }
 
 /// One disk fails. Sometimes the leader fails too, before the node has been repaired.
-pub fn damage(b: &mut Builder<'_>) {
+pub(crate) fn damage(b: &mut Builder<'_>) {
     let (kind, node) = (b.own_kind(), b.any_replica());
     b.label(kind.name());
     b.label(if node == A { "leader" } else { "follower" });
@@ -155,7 +162,7 @@ pub fn damage(b: &mut Builder<'_>) {
 }
 
 /// One node is slow or has a wrong clock, while leadership moves.
-pub fn degradation(b: &mut Builder<'_>) {
+pub(crate) fn degradation(b: &mut Builder<'_>) {
     let (kind, node) = (b.own_kind(), b.any_replica());
     b.label(kind.name());
     b.inject(kind, node);
@@ -181,8 +188,8 @@ pub fn degradation(b: &mut Builder<'_>) {
     b.restore();
 }
 
-/// Faults and heals follow each other at random, for the interleavings that no other mechanism has.
-pub fn walk(b: &mut Builder<'_>) {
+/// Faults and heals follow each other at random, for the interleavings that no other template has.
+pub(crate) fn walk(b: &mut Builder<'_>) {
     b.label("walk");
     for number in 0..b.pick(&[3, 4, 5]) {
         let has_healed = (b.chance(0.4) || !b.has_quorum(0)) && b.heal_any();
@@ -206,7 +213,7 @@ pub fn walk(b: &mut Builder<'_>) {
 }
 
 /// A node fails during an operator's work.
-pub fn maintenance(b: &mut Builder<'_>) {
+pub(crate) fn maintenance(b: &mut Builder<'_>) {
     use OperationKind::{ElectLeaders, ForceElection, Reassign, ReplaceDisk};
     let node = b.followers().pop().unwrap_or(A);
     let kind = b.pick(&[Reassign, ReplaceDisk, ElectLeaders, ForceElection]);
@@ -236,7 +243,7 @@ pub fn maintenance(b: &mut Builder<'_>) {
 }
 
 /// Returns the step of an operation, which acts on `node` if it takes a target.
-pub fn operate(kind: OperationKind, node: Target, in_background: bool) -> Action {
+pub(crate) fn operate(kind: OperationKind, node: Target, in_background: bool) -> Action {
     let role = kind.has_target().then(|| node.role());
     let operation = Operation {
         kind,
@@ -252,14 +259,16 @@ pub fn operate(kind: OperationKind, node: Target, in_background: bool) -> Action
 /// Leaves a partition with only replicas that are out of sync.
 fn last_replica_down(b: &mut Builder<'_>) {
     let followers = b.followers().into_iter();
-    let absences = Vec::from_iter(followers.map(|it| fall_behind(b, it)));
+    let absences = Vec::from_iter(followers.map(|follower| fall_behind(b, follower)));
     b.inject(Failure::KILL, A);
-    absences.iter().for_each(|it| b.heal(it));
+    for absence in &absences {
+        b.heal(absence);
+    }
     b.react(NotLeader(A.role()));
 }
 
 /// A replica is away for longer than the others keep their tombstones and transaction markers.
-pub fn absence(b: &mut Builder<'_>) {
+pub(crate) fn absence(b: &mut Builder<'_>) {
     let (kind, node) = (b.ordinary_kind(), b.any_replica());
     b.label("absence");
     b.label(kind.name());

@@ -13,18 +13,18 @@ use plimsoll_nemesis::faults::{
 };
 use plimsoll_spec::options::Options;
 
-use super::episode::Builder;
+use super::builder::Builder;
 
-/// The share of ordinary episodes that also have a fault on another API.
+/// The share of ordinary parts that also have a fault on another API.
 const OVERLAP_SHARE: f64 = 0.4;
 /// The share of the restarts from which consumers recover slowly.
 const SLOW_SHARE: f64 = 0.6;
-/// Longer than any episode, whose heal ends the wait.
+/// Longer than any part, whose heal ends the wait.
 const TIMEOUT_MS: u64 = 600_000;
 
 /// What makes a client send a request.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Occasion {
+pub(crate) enum Occasion {
     /// It is working.
     Traffic,
     /// It has lost a connection, a leader or its coordinator.
@@ -35,14 +35,14 @@ pub enum Occasion {
 
 /// What the clients of a run do.
 #[derive(Clone, Copy)]
-pub struct Roles {
+pub(crate) struct Roles {
     pub produces: bool,
     pub consumes: bool,
     pub has_transactions: bool,
 }
 
 impl Roles {
-    pub fn of(options: &Options) -> Self {
+    pub(crate) fn of(options: &Options) -> Self {
         let workload = options.workload.properties();
         Self {
             produces: workload.runs_producer || workload.has_user_clients,
@@ -52,25 +52,26 @@ impl Roles {
     }
 }
 
-pub fn has_requests(b: &Builder<'_>) -> bool {
-    b.stage.has_request_faults && !b.experience.is_refused(DropResponse.spec().name)
+pub(crate) fn has_requests(b: &Builder<'_>) -> bool {
+    b.stage.has_request_faults && !b.state.is_refused(DropResponse.spec().name)
 }
 
 /// Returns the API that takes the place of `api` in the run's rebalance protocol.
-pub fn in_protocol(options: &Options, api: Api) -> Api {
+pub(crate) fn in_protocol(options: &Options, api: Api) -> Api {
     let is_classic = matches!(
         api,
         Api::JoinGroup | Api::SyncGroup | Api::Heartbeat | Api::LeaveGroup
     );
-    match is_classic && options.rebalance == RebalanceProtocol::Consumer {
-        true => Api::ConsumerGroupHeartbeat,
-        false => api,
+    if is_classic && options.rebalance == RebalanceProtocol::Consumer {
+        Api::ConsumerGroupHeartbeat
+    } else {
+        api
     }
 }
 
 /// Chooses an API that the run's clients use on `occasion`.
 #[rustfmt::skip]
-pub fn choose_api(b: &mut Builder<'_>, occasion: Occasion) -> Api {
+pub(crate) fn choose_api(b: &mut Builder<'_>, occasion: Occasion) -> Api {
     use Api::*;
     let Roles { produces, consumes, has_transactions } = Roles::of(&b.stage.options);
     // Repeats are weights. An idempotent producer asks for a new id or epoch after some errors.
@@ -103,9 +104,10 @@ pub fn choose_api(b: &mut Builder<'_>, occasion: Occasion) -> Api {
 /// Chooses something that can happen to a request of `api`.
 fn choose_action(b: &mut Builder<'_>, api: Api) -> RequestAction {
     // A dropped response counts as a request that was applied without the client's knowledge.
-    let loss = match api.is_read() {
-        true => ResetConnection,
-        false => DropResponse,
+    let loss = if api.is_read() {
+        ResetConnection
+    } else {
+        DropResponse
     };
     let mut actions = vec![DelayResponse, DelayResponse, loss, ResetConnection];
     if !api.errors().recoverable.is_empty() {
@@ -150,8 +152,10 @@ fn draw(b: &mut Builder<'_>, action: RequestAction, api: Api, count: u32) -> Req
         } else if error.is_per_partition(api) && b.chance(0.5) {
             let all = Vec::from_iter((0..).take(b.stage.options.partitions as usize));
             let first = b.pick(&all);
-            fault.partitions =
-                Vec::from_iter(all.into_iter().filter(|it| *it == first || b.chance(0.3)));
+            fault.partitions = Vec::from_iter(
+                all.into_iter()
+                    .filter(|partition| *partition == first || b.chance(0.3)),
+            );
         }
     }
     if fault.count.is_none() {
@@ -166,14 +170,14 @@ fn arm(b: &mut Builder<'_>, fault: RequestFault) {
 }
 
 /// Rejects some or all requests of `api`.
-pub fn reject(b: &mut Builder<'_>, api: Api) {
+pub(crate) fn reject(b: &mut Builder<'_>, api: Api) {
     let count = b.pick(&[1, 3, 0, 0]);
     let fault = draw(b, RejectRequest, api, count);
     arm(b, fault);
 }
 
 /// Returns `FENCED_LEADER_EPOCH` for the next requests of `api`. A newer epoch must follow.
-pub fn fence(b: &mut Builder<'_>, api: Api) {
+pub(crate) fn fence(b: &mut Builder<'_>, api: Api) {
     let fault = RequestFault {
         error: Some(ErrorCode::FencedLeaderEpoch),
         count: NonZeroU32::new(b.pick(&[1, 3, 10])),
@@ -183,17 +187,17 @@ pub fn fence(b: &mut Builder<'_>, api: Api) {
 }
 
 /// Arms any fault on a few of the requests of `occasion`.
-pub fn disturb(b: &mut Builder<'_>, occasion: Occasion) {
+pub(crate) fn disturb(b: &mut Builder<'_>, occasion: Occasion) {
     let api = choose_api(b, occasion);
     let (action, count) = (choose_action(b, api), b.pick(&[1, 1, 2, 5]));
     let fault = draw(b, action, api, count);
     arm(b, fault);
 }
 
-/// Sometimes disturbs the requests with which clients react to the episode.
+/// Sometimes disturbs the requests with which clients react to the part.
 ///
-/// The label stays the same, so that the search still tries each mechanism as often.
-pub fn overlap(b: &mut Builder<'_>, occasion: Occasion) {
+/// The label stays the same, so that the search still tries each template as often.
+pub(crate) fn overlap(b: &mut Builder<'_>, occasion: Occasion) {
     // The diagnosis of an application looks for the one fault that explains a symptom.
     let is_own_client = !b.stage.options.workload.properties().has_user_clients;
     if is_own_client && has_requests(b) && b.chance(OVERLAP_SHARE) {
@@ -205,7 +209,7 @@ pub fn overlap(b: &mut Builder<'_>, occasion: Occasion) {
 ///
 /// A slow lookup is still pending when the application next seeks or aborts. If only some members get a
 /// late response during a rebalance, the others go on to the next generation without them.
-pub fn slow_recovery(b: &mut Builder<'_>, occasion: Occasion) {
+pub(crate) fn slow_recovery(b: &mut Builder<'_>, occasion: Occasion) {
     let options = &b.stage.options;
     if !options.workload.properties().runs_consumer || !b.chance(SLOW_SHARE) {
         return;
@@ -230,11 +234,11 @@ pub fn slow_recovery(b: &mut Builder<'_>, occasion: Occasion) {
 }
 
 /// Makes Metadata name no leader for all partitions but one, unless there is only one.
-pub fn hide_leaders(b: &mut Builder<'_>) {
+pub(crate) fn hide_leaders(b: &mut Builder<'_>) {
     let mut partitions = Vec::from_iter((0..).take(b.stage.options.partitions as usize));
     if partitions.len() > 1 {
         let healthy = b.pick(&partitions);
-        partitions.retain(|it| *it != healthy);
+        partitions.retain(|partition| *partition != healthy);
     }
     let fault = RequestFault {
         error: Some(ErrorCode::LeaderNotAvailable),

@@ -7,18 +7,17 @@ use plimsoll_clusters::{capabilities, resolve};
 use plimsoll_nemesis::faults::{FaultKind, RequestAction};
 use plimsoll_run::group_config;
 use plimsoll_spec::options::{Key, Options, Overrides, Setting};
-use plimsoll_systems::Description;
 use plimsoll_systems::client_library::Library;
+use plimsoll_systems::{Description, check_version};
 use plimsoll_workloads::clients::library::Ready;
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::SliceRandom;
 
-use super::dimensions::kafka_is_at_least;
-use super::episode::Stage;
-use super::experience::Experience;
+use super::builder::Stage;
 use super::failure::Failure;
-use super::theme::{self, Candidate, THEMES, Theme};
+use super::profile::{self, Candidate, PROFILES, Profile};
+use super::search_state::SearchState;
 
 const SHAPE: &[Key] = &[
     Key::Nodes,
@@ -50,12 +49,17 @@ const RELATED: [(&[Key], &[Key]); 6] = [
 ];
 /// A compose file decides these, also where a topic could override them.
 const DISCOVERED: [&[Key]; 3] = [SHAPE, TIMERS, &[Key::UncleanElections, Key::Flush]];
-/// The probability that a run has each of its theme's kinds.
+/// The probability that a run has each of its profile's kinds.
 const KIND_SHARE: f64 = 0.6;
+
+/// Any other system counts as the default version.
+pub(crate) fn kafka_is_at_least(options: &Options, minor: (u32, u32)) -> bool {
+    check_version(options.system.kafka_version()).is_ok_and(|version| version >= minor)
+}
 
 /// The system under test, with the options that the user gave.
 #[derive(Clone)]
-pub struct Subject {
+pub(crate) struct Subject {
     given: Overrides,
     pub options: Options,
     is_discovered: bool,
@@ -69,9 +73,10 @@ pub struct Subject {
 }
 
 impl Subject {
-    pub fn new(given: &Overrides) -> anyhow::Result<Self> {
+    pub(crate) fn new(given: &Overrides) -> anyhow::Result<Self> {
         let options = resolve(given)?.options().clone();
-        let description = Description::load(&options.system).map_err(|it| anyhow::anyhow!(it.0))?;
+        let description =
+            Description::load(&options.system).map_err(|error| anyhow::anyhow!(error.0))?;
         Ok(Self {
             given: given.clone(),
             is_discovered: capabilities(&options).is_discovered,
@@ -84,42 +89,42 @@ impl Subject {
     }
 
     /// Returns the same subject, whose runs stay on the system that the options select.
-    pub fn without_moves_to_kafka(self) -> Self {
+    pub(crate) fn without_moves_to_kafka(self) -> Self {
         Self {
             may_move_to_kafka: false,
             ..self
         }
     }
 
-    pub fn may_move_to_kafka(&self) -> bool {
+    pub(crate) fn may_move_to_kafka(&self) -> bool {
         self.may_move_to_kafka
     }
 
-    pub fn is_apache_kafka(&self) -> bool {
+    pub(crate) fn is_apache_kafka(&self) -> bool {
         self.options.system.properties.kafka.is_some()
     }
 
-    pub fn is_bundled(&self) -> bool {
+    pub(crate) fn is_bundled(&self) -> bool {
         !self.options.system.properties.is_user_defined
     }
 
-    pub fn is_store(&self) -> bool {
+    pub(crate) fn is_store(&self) -> bool {
         self.options.workload.data_type().is_some()
     }
 
-    pub fn names_client(&self) -> bool {
+    pub(crate) fn names_client(&self) -> bool {
         self.given.contains(Key::Client) && self.options.client.is_library()
     }
 
-    pub fn is_slow_to_start(&self) -> bool {
+    pub(crate) fn is_slow_to_start(&self) -> bool {
         self.is_apache_kafka() || self.is_discovered
     }
 
     /// Returns the options of a run with `settings`, unless they are invalid.
-    pub fn resolve(&mut self, settings: &Overrides) -> Option<&Options> {
+    pub(crate) fn resolve(&mut self, settings: &Overrides) -> Option<&Options> {
         let resolved = self.resolved.entry(settings.flags()).or_insert_with(|| {
             let spec = resolve(&settings.clone().with_all(&self.given));
-            spec.ok().map(|it| it.options().clone())
+            spec.ok().map(|spec| spec.options().clone())
         });
         resolved.as_ref()
     }
@@ -167,20 +172,38 @@ impl Subject {
     }
 
     /// Adds the `NAME=VALUE` pairs in `text` to `settings`, if all of them may be varied.
-    pub fn vary(&mut self, settings: &Overrides, text: &str) -> Option<Overrides> {
+    pub(crate) fn vary(&mut self, settings: &Overrides, text: &str) -> Option<Overrides> {
         let added: Overrides = text.parse().ok()?;
         let varied = settings.clone().merged(&added);
-        (varied.iter().all(|it| self.may_vary(it, &varied))).then_some(())?;
-        self.resolve(&varied).is_some().then_some(varied)
+        self.accepts(&varied).then_some(varied)
+    }
+
+    /// Like [`Self::vary`], unless the system has refused one of the pairs in an earlier run.
+    pub(crate) fn vary_unless_refused(
+        &mut self,
+        settings: &Overrides,
+        text: &str,
+        state: &SearchState,
+    ) -> Option<Overrides> {
+        if profile::setting_parts(text)
+            .iter()
+            .any(|part| state.is_refused(part))
+        {
+            return None;
+        }
+        self.vary(settings, text)
     }
 
     /// Returns whether `settings` are valid, and all of them may be varied.
-    pub fn accepts(&mut self, settings: &Overrides) -> bool {
-        settings.iter().all(|it| self.may_vary(it, settings)) && self.resolve(settings).is_some()
+    pub(crate) fn accepts(&mut self, settings: &Overrides) -> bool {
+        settings
+            .iter()
+            .all(|setting| self.may_vary(setting, settings))
+            && self.resolve(settings).is_some()
     }
 
     /// Returns whether a run with `settings` has real Kafka clients that the harness configures.
-    pub fn has_kafka_clients(&mut self, settings: &Overrides) -> bool {
+    pub(crate) fn has_kafka_clients(&mut self, settings: &Overrides) -> bool {
         // The proxy needs the same.
         !self.options.workload.properties().has_user_clients
             && self.supports(settings, FaultKind::Request(RequestAction::DropResponse))
@@ -190,62 +213,72 @@ impl Subject {
         self.given.contains(Key::Workload) || !self.options.workload.is_log()
     }
 
-    /// Returns the settings that select the workload of `theme`, if the system can run it.
-    pub fn base(&mut self, theme: &Theme) -> Option<Overrides> {
-        let (none, workload) = (Overrides::default(), self.options.workload);
-        let mut settings = match theme.workload {
-            // Faults on nodes suit any workload.
-            "" => Some(none),
-            name if name == workload.name() => Some(none),
-            _ if self.has_fixed_workload() => None,
-            // The built-in broker needs no download, unless the user asks for a library.
-            _ if self.options.system.properties.is_fast && !self.options.client.is_library() => {
-                None
-            }
-            name => {
-                let with_java =
-                    self.vary(&none, &format!("workload={name} {}", theme::DEFAULT_CLIENT));
-                with_java
-                    .or_else(|| self.vary(&none, &format!("workload={name}")))
-                    .or_else(|| self.vary(&none, &format!("workload={name} {}", theme::ON_KAFKA)))
-            }
-        }?;
-        if !theme.requires.is_empty() {
-            settings = self.vary(&settings, theme.requires)?;
+    /// Returns the settings that select the workload of `profile`, if the system can run it.
+    pub(crate) fn base(&mut self, profile: &Profile) -> Option<Overrides> {
+        let mut settings = self.workload_settings(profile.workload)?;
+        if !profile.requires.is_empty() {
+            settings = self.vary(&settings, profile.requires)?;
         }
-        let kinds = (theme.own_kinds)();
-        (kinds.is_empty() || kinds.iter().any(|it| self.supports(&settings, *it)))
+        let kinds = (profile.own_kinds)();
+        (kinds.is_empty() || kinds.iter().any(|kind| self.supports(&settings, *kind)))
             .then_some(settings)
     }
 
-    /// Returns the share of `theme`, unless it says nothing about this kind of subject.
-    fn weight(&self, theme: &Theme) -> Option<u32> {
+    /// Returns the settings that select the workload `name`, unless the user's options rule it out.
+    fn workload_settings(&mut self, name: &str) -> Option<Overrides> {
+        let none = Overrides::default();
+        // A profile without a workload has faults on nodes, which suit any.
+        if name.is_empty() || name == self.options.workload.name() {
+            return Some(none);
+        }
+        // The built-in broker needs no download, unless the user asks for a library.
+        let needs_no_download =
+            self.options.system.properties.is_fast && !self.options.client.is_library();
+        if self.has_fixed_workload() || needs_no_download {
+            return None;
+        }
+        self.vary(
+            &none,
+            &format!("workload={name} {}", profile::DEFAULT_CLIENT),
+        )
+        .or_else(|| self.vary(&none, &format!("workload={name}")))
+        .or_else(|| self.vary(&none, &format!("workload={name} {}", profile::ON_KAFKA)))
+    }
+
+    /// Returns the share of `profile`, unless it says nothing about this kind of subject.
+    fn weight(&self, profile: &Profile) -> Option<u32> {
         let is_about_client =
             self.options.workload.properties().has_user_clients || self.names_client();
-        Some(theme.weights[usize::from(is_about_client)]).filter(|it| *it > 0)
-    }
-
-    /// Returns the themes that the options allow.
-    pub fn candidates(&mut self) -> Vec<Candidate> {
-        let candidate = |theme: &'static Theme| {
-            let weight = self.weight(theme)?;
-            self.base(theme).map(|_| Candidate { theme, weight })
+        let weight = if is_about_client {
+            profile.weights.for_client
+        } else {
+            profile.weights.for_system
         };
-        THEMES.iter().filter_map(candidate).collect()
+        (weight > 0).then_some(weight)
     }
 
-    /// Returns the names of the themes that concern the subject, but cannot run.
-    pub fn unsupported_themes(&mut self) -> Vec<String> {
-        let is_unsupported = |theme: &&Theme| {
-            let has_workload = ["", self.options.workload.name()].contains(&theme.workload);
+    /// Returns the profiles that the options allow.
+    pub(crate) fn candidates(&mut self) -> Vec<Candidate> {
+        let candidate = |profile: &'static Profile| {
+            let weight = self.weight(profile)?;
+            let can_run = self.base(profile).is_some();
+            can_run.then_some(Candidate { profile, weight })
+        };
+        PROFILES.iter().filter_map(candidate).collect()
+    }
+
+    /// Returns the names of the profiles that concern the subject, but cannot run.
+    pub(crate) fn unsupported_profiles(&mut self) -> Vec<String> {
+        let is_unsupported = |profile: &&Profile| {
+            let has_workload = ["", self.options.workload.name()].contains(&profile.workload);
             // Only the user can supply an application.
-            let may_get_workload = !self.has_fixed_workload() && theme.workload != "app";
+            let may_get_workload = !self.has_fixed_workload() && profile.workload != "app";
             (has_workload || may_get_workload)
-                && self.weight(theme).is_some()
-                && self.base(theme).is_none()
+                && self.weight(profile).is_some()
+                && self.base(profile).is_none()
         };
-        let themes = THEMES.iter().filter(is_unsupported);
-        themes.map(|it| it.name.to_owned()).collect()
+        let profiles = PROFILES.iter().filter(is_unsupported);
+        profiles.map(|profile| profile.name.to_owned()).collect()
     }
 
     fn supports(&mut self, settings: &Overrides, kind: FaultKind) -> bool {
@@ -256,11 +289,15 @@ impl Subject {
         let chosen = [Key::Workload, Key::System].map(|key| settings.get(key).cloned());
         let workload = Overrides::from_iter(chosen.into_iter().flatten());
         let faults = Key::Faults.parse(kind.name());
-        faults.is_ok_and(|it| self.resolve(&workload.with(it)).is_some())
+        faults.is_ok_and(|faults| self.resolve(&workload.with(faults)).is_some())
     }
 
-    /// Returns what the episodes of a run with `settings` can use, unless the settings are invalid.
-    pub fn stage(&mut self, settings: &Overrides, kinds: [Vec<Failure>; 2]) -> Option<Stage> {
+    /// Returns what the parts of a run with `settings` can use, unless the settings are invalid.
+    pub(crate) fn stage(
+        &mut self,
+        settings: &Overrides,
+        kinds: [Vec<Failure>; 2],
+    ) -> Option<Stage> {
         let [own_kinds, ordinary_kinds] = kinds;
         let request_fault = FaultKind::Request(RequestAction::DropResponse);
         Some(Stage {
@@ -275,26 +312,26 @@ impl Subject {
         })
     }
 
-    /// Returns a random subset of the theme's own kinds, and one of the ordinary kinds. Each has its
+    /// Returns a random subset of the profile's own kinds, and one of the ordinary kinds. Each has its
     /// least tried kind.
-    pub fn kinds(
+    pub(crate) fn kinds(
         &mut self,
-        theme: &Theme,
-        experience: &Experience,
+        profile: &Profile,
+        state: &SearchState,
         rng: &mut ChaCha8Rng,
     ) -> [Vec<Failure>; 2] {
-        let settings = self.base(theme).unwrap_or_default();
-        let own = (theme.own_kinds)().into_iter().map(Failure::Of).collect();
-        [own, theme::ordinary_kinds()].map(|mut kinds| {
-            kinds.retain(|it| {
-                self.supports(&settings, it.kind()) && !experience.is_refused(it.need())
+        let settings = self.base(profile).unwrap_or_default();
+        let own = (profile.own_kinds)().into_iter().map(Failure::Of).collect();
+        [own, profile::ordinary_kinds()].map(|mut kinds| {
+            kinds.retain(|failure| {
+                self.supports(&settings, failure.kind()) && !state.is_refused(failure.need())
             });
             kinds.shuffle(rng);
             let certain = kinds
                 .iter()
                 .copied()
-                .min_by_key(|it| experience.tries(theme.name, it.need()));
-            kinds.retain(|it| Some(*it) == certain || rng.random_bool(KIND_SHARE));
+                .min_by_key(|failure| state.tries(profile.name, failure.need()));
+            kinds.retain(|failure| Some(*failure) == certain || rng.random_bool(KIND_SHARE));
             kinds
         })
     }

@@ -9,12 +9,12 @@ use plimsoll_run::Situation;
 use plimsoll_spec::options::{Key, Setting};
 use rand::SeedableRng;
 
-use super::episode::Mechanism;
+use super::builder::StepTemplate;
 use super::failure::{A, Failure};
 use super::*;
 use crate::soak::record::{Record, RunStatus};
 
-/// The errors that a correct client survives only in some episodes.
+/// The errors that a correct client survives only in some parts.
 const STATE_ERRORS: [ErrorCode; 5] = [
     ErrorCode::FencedLeaderEpoch,
     ErrorCode::MessageTooLarge,
@@ -23,33 +23,33 @@ const STATE_ERRORS: [ErrorCode; 5] = [
     ErrorCode::InvalidProducerEpoch,
 ];
 
-fn plans(given: &str, experience: &Experience) -> Vec<Plan> {
-    shard_plans(given, experience, Shard::WHOLE)
+fn plans(given: &str, state: &SearchState) -> Vec<Plan> {
+    shard_plans(given, state, Shard::WHOLE)
 }
 
-fn shard_plans(given: &str, experience: &Experience, shard: Shard) -> Vec<Plan> {
-    draw_plans(given, experience, shard, 40)
+fn shard_plans(given: &str, state: &SearchState, shard: Shard) -> Vec<Plan> {
+    draw_plans(given, state, shard, 40)
 }
 
 /// Returns enough plans that rare choices are among them.
 fn many_plans(given: &str) -> Vec<Plan> {
-    draw_plans(given, &Experience::default(), Shard::WHOLE, 150)
+    draw_plans(given, &SearchState::default(), Shard::WHOLE, 150)
 }
 
-fn draw_plans(given: &str, experience: &Experience, shard: Shard, count: usize) -> Vec<Plan> {
+fn draw_plans(given: &str, state: &SearchState, shard: Shard, count: usize) -> Vec<Plan> {
     let mut generator = Generator::new(&given.parse().unwrap(), shard).unwrap();
-    let (mut experience, mut rng) = (experience.clone(), ChaCha8Rng::seed_from_u64(1));
+    let (mut state, mut rng) = (state.clone(), ChaCha8Rng::seed_from_u64(1));
     let plan = |_| {
-        let plan = generator.plan(&experience, &mut rng).expect(given);
-        experience.count_run(&plan.theme, []);
+        let plan = generator.plan(&state, &mut rng).expect(given);
+        state.count_run(&plan.profile, []);
         plan
     };
     (0..count).map(plan).collect()
 }
 
-fn themes(plans: &[Plan]) -> String {
+fn profiles(plans: &[Plan]) -> String {
     Vec::from_iter(BTreeSet::from_iter(
-        plans.iter().map(|it| it.theme.as_str()),
+        plans.iter().map(|plan| plan.profile.as_str()),
     ))
     .join(",")
 }
@@ -114,12 +114,12 @@ fn every_scenario_is_valid_for_its_system() {
             "blackout,disk,fsync,gray failure,power,producer,replication",
         ),
     ] {
-        let mut experience = Experience::default();
-        for (plan, situation) in plans(given, &experience).iter().zip(Situation::ALL) {
-            experience.learn(&record(RunStatus::Valid, plan, &[*situation]));
+        let mut state = SearchState::default();
+        for (plan, situation) in plans(given, &state).iter().zip(Situation::ALL) {
+            state.learn(&record(RunStatus::Valid, plan, &[*situation]));
         }
-        let plans = plans(given, &experience);
-        assert_eq!(themes(&plans), expected, "{given}");
+        let plans = plans(given, &state);
+        assert_eq!(profiles(&plans), expected, "{given}");
         let options = given
             .parse::<Overrides>()
             .unwrap()
@@ -139,10 +139,10 @@ fn request_faults_reach_every_api_and_leave_clients_able_to_recover() {
         "workload=group",
         "workload=group rebalance=consumer",
     ]
-    .map(|it| {
+    .map(|options| {
         plans(
-            &format!("system=kafka client=java {it}"),
-            &Experience::default(),
+            &format!("system=kafka client=java {options}"),
+            &SearchState::default(),
         )
     });
     let mut missing = Vec::from(Api::ALL);
@@ -153,24 +153,25 @@ fn request_faults_reach_every_api_and_leave_clients_able_to_recover() {
         } = &step.action
         {
             fault.validate().unwrap();
-            missing.retain(|it| fault.apis == Api::ALL || !fault.apis.contains(it));
+            missing
+                .retain(|missing_api| fault.apis == Api::ALL || !fault.apis.contains(missing_api));
             let is_fatal = |api: &Api| {
                 let error = fault
                     .error_for(*api)
-                    .filter(|it| !STATE_ERRORS.contains(it));
-                error.is_some_and(|it| api.errors().fatal.contains(&it))
+                    .filter(|error| !STATE_ERRORS.contains(error));
+                error.is_some_and(|error| api.errors().fatal.contains(&error))
             };
             assert!(!fault.apis.iter().any(is_fatal), "{fault:?}");
-            let is_read = fault.apis.iter().any(|it| it.is_read());
+            let is_read = fault.apis.iter().any(|api| api.is_read());
             assert!(!is_read || fault.action != RequestAction::DropResponse);
         }
     }
     assert_eq!(missing, []);
 }
 
-/// Returns the error of each fault that `episode` injects, if it has one.
-fn injected_errors(episode: &Episode) -> Vec<Option<ErrorCode>> {
-    let errors = episode.steps.iter().filter_map(|it| match &it.action {
+/// Returns the error of each fault that `part` injects, if it has one.
+fn injected_errors(part: &ScenarioPart) -> Vec<Option<ErrorCode>> {
+    let errors = part.steps.iter().filter_map(|step| match &step.action {
         Action::Inject {
             fault: Fault::Request(fault),
             ..
@@ -183,23 +184,23 @@ fn injected_errors(episode: &Episode) -> Vec<Option<ErrorCode>> {
 
 #[test]
 fn a_refused_batch_is_the_only_fault_and_a_fenced_epoch_precedes_an_outage() {
-    let (given, experience) = ("system=kafka client=java", Experience::default());
+    let (given, state) = ("system=kafka client=java", SearchState::default());
     let mut subject = Subject::new(&given.parse().unwrap()).unwrap();
     let stage = subject
         .stage(&Overrides::default(), [Vec::new(), Vec::new()])
         .unwrap();
     let (mut missing, mut rng) = (Vec::from(STATE_ERRORS), ChaCha8Rng::seed_from_u64(1));
-    for episode in many_plans(given).iter().flat_map(|it| &it.episodes) {
-        let errors = injected_errors(episode);
+    for part in many_plans(given).iter().flat_map(|plan| &plan.parts) {
+        let errors = injected_errors(part);
         let mut named = errors.iter().flatten().copied();
-        let Some(error) = named.find(|it| STATE_ERRORS.contains(it)) else {
+        let Some(error) = named.find(|error| STATE_ERRORS.contains(error)) else {
             continue;
         };
-        missing.retain(|it| *it != error);
+        missing.retain(|other| *other != error);
         if error == ErrorCode::FencedLeaderEpoch {
-            assert!(episode.label.ends_with("outage"), "{}", episode.label);
+            assert!(part.label.ends_with("outage"), "{}", part.label);
         } else {
-            let mutated = Builder::new(&stage, &experience, &mut rng).mutate(episode);
+            let mutated = Builder::new(&stage, &state, &mut rng).mutate(part);
             assert_eq!(injected_errors(&mutated), [Some(error); 2]);
         }
     }
@@ -209,21 +210,21 @@ fn a_refused_batch_is_the_only_fault_and_a_fenced_epoch_precedes_an_outage() {
 #[test]
 fn a_transactional_producer_is_never_told_that_it_is_unknown() {
     let plans = many_plans("system=kafka client=java workload=txn");
-    let episodes = plans.iter().flat_map(|it| &it.episodes);
-    let errors = Vec::from_iter(episodes.flat_map(injected_errors).flatten());
+    let parts = plans.iter().flat_map(|plan| &plan.parts);
+    let errors = Vec::from_iter(parts.flat_map(injected_errors).flatten());
     assert!(errors.contains(&ErrorCode::OutOfOrderSequenceNumber));
     assert!(!errors.contains(&ErrorCode::UnknownProducerId));
 }
 
 #[test]
 fn a_broker_is_not_asked_to_shut_down_while_a_link_is_impaired() {
-    let (experience, mut rng) = (Experience::default(), ChaCha8Rng::seed_from_u64(1));
+    let (state, mut rng) = (SearchState::default(), ChaCha8Rng::seed_from_u64(1));
     let mut subject = Subject::new(&"system=kafka".parse().unwrap()).unwrap();
     let stage = subject.stage(&Overrides::default(), [Vec::new(), Vec::new()]);
     let stage = stage.unwrap();
-    let mut shuts_down = |mechanism: Mechanism| {
-        let episode = Builder::new(&stage, &experience, &mut rng).build(mechanism, false);
-        episode.needs.iter().any(|it| it == "shutdown")
+    let mut shuts_down = |template: StepTemplate| {
+        let part = Builder::new(&stage, &state, &mut rng).build(template, false);
+        part.needs.iter().any(|need| need == "shutdown")
     };
     assert!(shuts_down(|b| _ = b.inject(Failure::Shutdown, A)));
     assert!(!shuts_down(|b| {
@@ -257,33 +258,33 @@ fn settings_of_the_user_and_of_a_compose_file_are_not_varied() {
             ],
         ),
     ] {
-        for plan in plans(given, &Experience::default()) {
+        for plan in plans(given, &SearchState::default()) {
             assert_eq!(plan.settings.first_of(fixed), None, "{given}");
         }
     }
 }
 
 #[test]
-fn a_theme_starts_with_the_usual_settings_and_then_varies_them() {
-    let plans = plans("client=java", &Experience::default());
-    let groups = plans.iter().filter(|it| it.theme == "group");
-    let commits = Vec::from_iter(groups.map(|it| it.settings.get(Key::Commit).unwrap().text()));
+fn a_profile_starts_with_the_usual_settings_and_then_varies_them() {
+    let plans = plans("client=java", &SearchState::default());
+    let groups = plans.iter().filter(|plan| plan.profile == "group");
+    let commits = Vec::from_iter(groups.map(|plan| plan.settings.get(Key::Commit).unwrap().text()));
     assert_eq!(commits[0], "auto");
-    assert!(commits.iter().any(|it| it != "auto"), "{commits:?}");
-    let first = plans.iter().find(|it| it.theme == "group").unwrap();
+    assert!(commits.iter().any(|mode| mode != "auto"), "{commits:?}");
+    let first = plans.iter().find(|plan| plan.profile == "group").unwrap();
     let unusual = [Key::Rebalance, Key::StaticMembership];
     assert_eq!(first.settings.first_of(&unusual), None);
 }
 
 #[test]
-fn the_runs_of_a_library_draw_every_dimension_with_the_steps_that_it_needs() {
-    let (mut experience, mut all) = (Experience::default(), Vec::new());
+fn the_runs_of_a_library_draw_every_variation_with_the_steps_that_it_needs() {
+    let (mut state, mut all) = (SearchState::default(), Vec::new());
     let given = "client=franz-go".parse().unwrap();
     let mut generator = Generator::new(&given, Shard::WHOLE).unwrap();
     let mut rng = ChaCha8Rng::seed_from_u64(1);
     for _ in 0..150 {
-        let plan = generator.plan(&experience, &mut rng).unwrap();
-        experience.count_run(&plan.theme, plan.needs());
+        let plan = generator.plan(&state, &mut rng).unwrap();
+        state.count_run(&plan.profile, plan.needs());
         let text = plan.to_toml();
         let expires = text.contains("expiration.ms") || text.contains("offsets.retention");
         assert_eq!(text.contains("idle = "), expires, "{text}");
@@ -296,7 +297,7 @@ fn the_runs_of_a_library_draw_every_dimension_with_the_steps_that_it_needs() {
     }
     let drawn = "max.in.flight up-to- compression.type= linger.ms fetch. \"topics\" \"empty\" client.rack retention.ms expiration.ms";
     for word in drawn.split(' ') {
-        let count = all.iter().filter(|it| it.contains(word)).count();
+        let count = all.iter().filter(|text| text.contains(word)).count();
         assert!((1..100).contains(&count), "{word}: {count}");
     }
 }
@@ -318,11 +319,14 @@ fn a_steady_group_begins_with_the_newest_protocol_of_its_library() {
         let given = "client=java".parse().unwrap();
         let mut generator = Generator::new(&given, Shard::WHOLE).unwrap();
         generator = generator.for_library(Some(library));
-        let theme = THEMES.iter().find(|it| it.name == "steady group").unwrap();
+        let profile = PROFILES
+            .iter()
+            .find(|profile| profile.name == "steady group")
+            .unwrap();
         let mut rng = ChaCha8Rng::seed_from_u64(1);
         let settings = generator
             .planner
-            .settings(theme, &Experience::default(), &mut rng);
+            .settings(profile, &SearchState::default(), &mut rng);
         let protocol = settings.get(Key::Rebalance).map(Setting::text);
         assert_eq!(protocol.as_deref(), expected);
     }
@@ -334,7 +338,7 @@ fn only_the_producer_of_a_library_must_finish_its_last_sends() {
         ("client=sarama workload=log", true),
         ("system=builtin", false),
     ] {
-        for plan in plans(given, &Experience::default()) {
+        for plan in plans(given, &SearchState::default()) {
             assert_eq!(plan.to_toml().contains("flushed"), expected, "{given}");
         }
     }
@@ -343,22 +347,22 @@ fn only_the_producer_of_a_library_must_finish_its_last_sends() {
 #[test]
 fn both_guarantees_of_order_are_tested_under_a_backlog() {
     let mut plans = many_plans("client=sarama workload=log");
-    plans.retain(|it| it.settings.options().rate > 500.0);
+    plans.retain(|plan| plan.settings.options().rate > 500.0);
     for guarantee in ["idempotent=true", "max.in.flight"] {
         let mut needs = plans.iter().flat_map(Plan::needs);
-        assert!(needs.any(|it| it.contains(guarantee)), "{guarantee}");
+        assert!(needs.any(|need| need.contains(guarantee)), "{guarantee}");
     }
 }
 
 #[test]
 fn some_runs_of_the_newest_kafka_mix_versions() {
     let mut plans = many_plans("system=kafka");
-    plans.retain(|plan| plan.episodes.iter().any(|it| it.label == "upgrade"));
-    let themes = themes(&plans);
-    assert!(!themes.is_empty());
+    plans.retain(|plan| plan.parts.iter().any(|part| part.label == "upgrade"));
+    let profiles = profiles(&plans);
+    assert!(!profiles.is_empty());
     assert!(
-        !themes.contains("power") && !themes.contains("transactions"),
-        "{themes}"
+        !profiles.contains("power") && !profiles.contains("transactions"),
+        "{profiles}"
     );
 }
 
@@ -368,7 +372,7 @@ fn a_version_of_kafka_gets_only_the_features_that_it_has() {
     for (version, count) in [("2.8.2", 1), ("3.7.2", 2), ("4.0.1", 3)] {
         let plans = many_plans(&format!("system=kafka:{version}"));
         let needs = Vec::from_iter(plans.iter().flat_map(Plan::needs));
-        let is_drawn = |feature: &&str| needs.iter().any(|it| it.contains(*feature));
+        let is_drawn = |feature: &&str| needs.iter().any(|need| need.contains(*feature));
         let drawn = Vec::from_iter(features.into_iter().filter(is_drawn));
         assert_eq!(drawn, features[..count], "{version}");
     }
@@ -377,25 +381,25 @@ fn a_version_of_kafka_gets_only_the_features_that_it_has() {
 #[test]
 fn coordinators_move_without_a_restart() {
     let plans = many_plans("system=kafka workload=txn nodes=3");
-    let episodes = plans.iter().flat_map(|it| &it.episodes);
-    let handovers = episodes.filter(|it| it.label.starts_with("handovers"));
-    let needs = BTreeSet::from_iter(handovers.flat_map(|it| &it.needs).map(String::as_str));
+    let parts = plans.iter().flat_map(|plan| &plan.parts);
+    let handovers = parts.filter(|part| part.label.starts_with("handovers"));
+    let needs = BTreeSet::from_iter(handovers.flat_map(|part| &part.needs).map(String::as_str));
     assert_eq!(Vec::from_iter(needs), ["pause", "plane"]);
 }
 
 #[test]
 fn no_run_starts_on_an_older_kafka_than_the_user_named() {
     let given = format!("system=kafka:{}", plimsoll_systems::DEFAULT_VERSION);
-    let mut episodes = many_plans(&given).into_iter().flat_map(|it| it.episodes);
-    assert!(episodes.all(|it| it.label != "upgrade"));
+    let mut parts = many_plans(&given).into_iter().flat_map(|plan| plan.parts);
+    assert!(parts.all(|part| part.label != "upgrade"));
 }
 
 #[test]
 fn only_an_adapter_that_resets_by_itself_runs_without_a_reset_policy() {
     for (given, expected) in [("client=java", true), ("client=franz-go", false)] {
-        let mut needs = many_plans(given).into_iter().flat_map(|it| it.needs());
+        let mut needs = many_plans(given).into_iter().flat_map(|plan| plan.needs());
         assert_eq!(
-            needs.any(|it| it.contains("reset=none")),
+            needs.any(|need| need.contains("reset=none")),
             expected,
             "{given}"
         );
@@ -403,19 +407,22 @@ fn only_an_adapter_that_resets_by_itself_runs_without_a_reset_policy() {
 }
 
 #[test]
-fn a_slow_theme_gets_fewer_runs_only_if_the_subject_is_a_library() {
+fn a_slow_profile_gets_fewer_runs_only_if_the_subject_is_a_library() {
     let count = |given, wall_ms| {
-        let mut experience = Experience::default();
-        for (theme, wall_ms) in [("replication", 1000), ("producer", wall_ms)] {
-            experience.learn(&Record {
-                cell: theme.to_owned(),
+        let mut state = SearchState::default();
+        for (profile, wall_ms) in [("replication", 1000), ("producer", wall_ms)] {
+            state.learn(&Record {
+                configuration: profile.to_owned(),
                 status: RunStatus::Valid,
                 wall_ms,
                 ..Record::default()
             });
         }
-        let plans = plans(given, &experience);
-        plans.iter().filter(|it| it.theme == "producer").count()
+        let plans = plans(given, &state);
+        plans
+            .iter()
+            .filter(|plan| plan.profile == "producer")
+            .count()
     };
     assert!(count("client=sarama", 10_000) < count("client=sarama", 1000));
     assert_eq!(
@@ -426,19 +433,19 @@ fn a_slow_theme_gets_fewer_runs_only_if_the_subject_is_a_library() {
 
 #[test]
 fn a_refused_fault_is_not_tried_again() {
-    let mut experience = Experience::default();
-    let all = plans("simulate", &experience);
-    let plan = all.iter().find(|it| it.theme == "power").unwrap();
-    experience.learn(&Record {
+    let mut state = SearchState::default();
+    let all = plans("simulate", &state);
+    let plan = all.iter().find(|plan| plan.profile == "power").unwrap();
+    state.learn(&Record {
         culprits: vec!["power".into()],
         ..record(RunStatus::Refused, plan, &[])
     });
     assert_eq!(
-        Vec::from_iter(experience.refusals().map(|it| it.0)),
+        Vec::from_iter(state.refusals().map(|(need, _)| need)),
         ["power"]
     );
     assert_eq!(
-        themes(&plans("simulate", &experience)),
+        profiles(&plans("simulate", &state)),
         "disk,gray failure,replication,unclean elections"
     );
 }
@@ -449,14 +456,14 @@ fn one_run_ends_every_kind_that_its_error_names() {
         (RunStatus::Refused, &["clock-drift", "clock-jump"][..]),
         (RunStatus::Unknown, &["wipe"]),
     ] {
-        let mut experience = Experience::default();
-        experience.learn(&Record {
+        let mut state = SearchState::default();
+        state.learn(&Record {
             status,
             needs: ["kill", culprits[0]].map(String::from).into(),
             culprits: culprits.iter().map(ToString::to_string).collect(),
             ..Record::default()
         });
-        let refused = Vec::from_iter(experience.refusals().map(|it| it.0));
+        let refused = Vec::from_iter(state.refusals().map(|(need, _)| need));
         assert_eq!(refused, culprits);
     }
 }
@@ -464,13 +471,13 @@ fn one_run_ends_every_kind_that_its_error_names() {
 #[test]
 fn a_store_gets_each_of_its_workloads_and_no_setting_that_it_lacks() {
     let workloads = |given| {
-        let plans = plans(given, &Experience::default());
+        let plans = plans(given, &SearchState::default());
         assert!(
             plans
                 .iter()
-                .all(|it| !it.settings.contains(Key::Controllers))
+                .all(|plan| !plan.settings.contains(Key::Controllers))
         );
-        let workload = |it: &Plan| it.settings.get(Key::Workload).map(Setting::text);
+        let workload = |plan: &Plan| plan.settings.get(Key::Workload).map(Setting::text);
         Vec::from_iter(plans[..3].iter().filter_map(workload))
     };
     assert_eq!(workloads("system=etcd"), ["set", "counter"]);
@@ -479,25 +486,25 @@ fn a_store_gets_each_of_its_workloads_and_no_setting_that_it_lacks() {
 
 #[test]
 fn a_refused_operation_does_not_end_the_others() {
-    let mut experience = Experience::default();
-    experience.learn(&Record {
+    let mut state = SearchState::default();
+    state.learn(&Record {
         status: RunStatus::Refused,
         needs: ["reassign".to_owned()].into(),
         ..Record::default()
     });
-    assert!(experience.is_refused("reassign"));
+    assert!(state.is_refused("reassign"));
     let mut subject = Subject::new(&"system=kafka".parse().unwrap()).unwrap();
-    let mut themes = subject.candidates();
-    themes.retain(|it| {
-        (it.theme.own_kinds)()
+    let mut profiles = subject.candidates();
+    profiles.retain(|candidate| {
+        (candidate.profile.own_kinds)()
             .iter()
             .any(|kind| kind.is_operation())
     });
     assert!(
-        !themes.is_empty()
-            && themes
+        !profiles.is_empty()
+            && profiles
                 .iter()
-                .all(|it| it.theme.refusal(&experience).is_none())
+                .all(|candidate| candidate.profile.refusal(&state).is_none())
     );
 }
 
@@ -509,13 +516,13 @@ fn a_refusal_without_culprits_is_shared_whatever_its_message() {
         finding: "cannot inject power".into(),
         ..Record::default()
     };
-    // Older logs have the same form.
+
     let line = serde_json::to_string(&refusal).unwrap();
     assert!(!line.contains("culprits"), "{line}");
-    let mut experience = Experience::default();
+    let mut state = SearchState::default();
     for refused in [0, 2] {
-        experience.learn(&serde_json::from_str(&line).unwrap());
-        assert_eq!(experience.refusals().count(), refused);
+        state.learn(&serde_json::from_str(&line).unwrap());
+        assert_eq!(state.refusals().count(), refused);
     }
 }
 
@@ -544,14 +551,18 @@ fn a_feature_that_the_library_lacks_is_never_drawn() {
         let given = "client=franz-go workload=group".parse().unwrap();
         let generator = Generator::new(&given, Shard::WHOLE).unwrap();
         let mut generator = generator.for_library(Some(library));
-        let (mut experience, mut rng) = (Experience::default(), ChaCha8Rng::seed_from_u64(1));
+        let (mut state, mut rng) = (SearchState::default(), ChaCha8Rng::seed_from_u64(1));
         let mut drawn = BTreeSet::new();
         for _ in 0..80 {
-            let plan = generator.plan(&experience, &mut rng).unwrap();
-            experience.count_run(&plan.theme, plan.needs());
+            let plan = generator.plan(&state, &mut rng).unwrap();
+            state.count_run(&plan.profile, plan.needs());
             drawn.extend(plan.settings.parts());
         }
-        let drawn = Vec::from_iter(optional.into_iter().filter(|it| drawn.contains(*it)));
+        let drawn = Vec::from_iter(
+            optional
+                .into_iter()
+                .filter(|setting| drawn.contains(*setting)),
+        );
         assert_eq!(drawn, expected);
     }
 }
@@ -559,39 +570,39 @@ fn a_feature_that_the_library_lacks_is_never_drawn() {
 #[test]
 fn one_refusal_ends_the_client_setting_that_it_names_and_no_other() {
     let needs = ["client-config=linger.ms=5", "client-config=client.rack=r2"];
-    let mut experience = Experience::default();
-    experience.learn(&Record {
+    let mut state = SearchState::default();
+    state.learn(&Record {
         status: RunStatus::Refused,
         needs: needs.map(String::from).into(),
         culprits: vec!["client-config=linger.ms".into()],
         ..Record::default()
     });
-    let refused = Vec::from_iter(experience.refusals().map(|it| it.0));
+    let refused = Vec::from_iter(state.refusals().map(|(need, _)| need));
     assert_eq!(refused, needs[..1]);
 }
 
 #[test]
-fn a_refused_setting_ends_the_themes_that_need_it() {
-    let all = plans("system=kafka", &Experience::default());
-    for (theme, option) in [
+fn a_refused_setting_ends_the_profiles_that_need_it() {
+    let all = plans("system=kafka", &SearchState::default());
+    for (profile, option) in [
         ("group", "client"),
         ("unclean elections", "unclean-elections"),
     ] {
-        let mut experience = Experience::default();
-        let plan = all.iter().find(|it| it.theme == theme).unwrap();
-        experience.learn(&Record {
+        let mut state = SearchState::default();
+        let plan = all.iter().find(|plan| plan.profile == profile).unwrap();
+        state.learn(&Record {
             culprits: vec![option.into()],
             ..record(RunStatus::Refused, plan, &[])
         });
-        let left = themes(&plans("system=kafka", &experience));
-        assert!(!left.contains(theme) && left.contains("power"), "{left}");
+        let left = profiles(&plans("system=kafka", &state));
+        assert!(!left.contains(profile) && left.contains("power"), "{left}");
     }
 }
 
 #[test]
 fn the_corpus_keeps_new_combinations_and_survives_in_its_file() {
-    let (mut experience, dir) = (Experience::default(), tempfile::tempdir().unwrap());
-    let plan = &plans("simulate", &experience)[0];
+    let (mut state, dir) = (SearchState::default(), tempfile::tempdir().unwrap());
+    let plan = &plans("simulate", &state)[0];
     let (a, b) = (Situation::Failover, Situation::PowerLoss);
     for (situations, size) in [
         (&[a][..], 1),
@@ -600,38 +611,35 @@ fn the_corpus_keeps_new_combinations_and_survives_in_its_file() {
         (&[a, b], 3),
         (&[a, b], 3),
     ] {
-        experience.learn(&record(RunStatus::Valid, plan, situations));
-        assert_eq!(experience.corpus_size(), size);
+        state.learn(&record(RunStatus::Valid, plan, situations));
+        assert_eq!(state.corpus_size(), size);
     }
     let file = dir.path().join(CORPUS_FILE);
-    experience.save(&file, "one").unwrap();
+    state.save(&file, "one").unwrap();
     for (subject, size) in [("one", 3), ("another", 0)] {
-        let mut loaded = Experience::default();
+        let mut loaded = SearchState::default();
         loaded.load(&file, subject).unwrap();
         assert_eq!(loaded.corpus_size(), size);
     }
 }
 
 #[test]
-fn a_theme_is_mutated_only_after_its_first_runs() {
-    let mut experience = Experience::default();
-    for (plan, situation) in plans("simulate", &experience)[..5]
-        .iter()
-        .zip(Situation::ALL)
-    {
+fn a_profile_is_mutated_only_after_its_first_runs() {
+    let mut state = SearchState::default();
+    for (plan, situation) in plans("simulate", &state)[..5].iter().zip(Situation::ALL) {
         let mut parent = plan.clone();
         parent
-            .episodes
+            .parts
             .iter_mut()
-            .for_each(|it| it.label = "parent".into());
-        experience.learn(&record(RunStatus::Valid, &parent, &[*situation]));
+            .for_each(|part| part.label = "parent".into());
+        state.learn(&record(RunStatus::Valid, &parent, &[*situation]));
     }
-    let (mut runs, mut mutations) = (Experience::default(), 0);
-    for plan in plans("simulate", &experience) {
-        let is_mutation = plan.episodes[0].label == "parent";
-        assert!(!is_mutation || runs.runs(&plan.theme) >= FRESH_RUNS);
+    let (mut runs, mut mutations) = (SearchState::default(), 0);
+    for plan in plans("simulate", &state) {
+        let is_mutation = plan.parts[0].label == "parent";
+        assert!(!is_mutation || runs.runs(&plan.profile) >= FRESH_RUNS);
         mutations += u32::from(is_mutation);
-        runs.count_run(&plan.theme, []);
+        runs.count_run(&plan.profile, []);
     }
     assert!(mutations > 0);
 }
@@ -649,29 +657,29 @@ fn a_corpus_cannot_add_a_command() {
 #[test]
 fn later_runs_make_more_use_of_a_cluster_that_starts_slowly() {
     for (given, expected) in [("system=kafka", [3, 3, 6]), ("system=builtin", [2, 2, 2])] {
-        let plans = plans(given, &Experience::default());
-        let runs = plans.iter().filter(|it| it.theme == "replication");
-        let episodes = Vec::from_iter(runs.map(|it| it.episodes.len()));
-        assert_eq!(episodes[..3], expected, "{given}");
+        let plans = plans(given, &SearchState::default());
+        let runs = plans.iter().filter(|plan| plan.profile == "replication");
+        let parts = Vec::from_iter(runs.map(|plan| plan.parts.len()));
+        assert_eq!(parts[..3], expected, "{given}");
     }
 }
 
 #[test]
-fn shards_begin_with_different_themes() {
+fn shards_begin_with_different_profiles() {
     let first_two = |number| {
         let shard = Shard { number, count: 3 };
-        shard_plans("simulate", &Experience::default(), shard)
+        shard_plans("simulate", &SearchState::default(), shard)
             .into_iter()
             .take(2)
     };
     let plans = Vec::from_iter((1..=3).flat_map(first_two));
-    assert_eq!(themes(&plans).split(',').count(), 6);
+    assert_eq!(profiles(&plans).split(',').count(), 6);
 }
 
 #[test]
 fn a_stored_plan_is_the_same_scenario() {
     for given in ["system=kafka", "app=true app-forward=5432"] {
-        for plan in plans(given, &Experience::default()) {
+        for plan in plans(given, &SearchState::default()) {
             let read: Plan = serde_json::from_value(serde_json::json!(plan)).unwrap();
             assert_eq!(read.to_toml(), plan.to_toml());
         }
@@ -679,11 +687,12 @@ fn a_stored_plan_is_the_same_scenario() {
 }
 
 #[test]
-fn a_log_with_steps_as_text_or_with_an_unknown_fault_can_be_read() {
-    let read = |step: &str| {
+fn a_log_with_an_unknown_fault_can_be_read() {
+    let read = |fields: &str| {
+        let step: toml::Value = format!("{{ {fields} }}").parse().unwrap();
         let mut line = serde_json::json!(Record::default());
-        let episode = serde_json::json!({"label": "a", "needs": [], "steps": [step]});
-        line["plan"] = serde_json::json!({"theme": "t", "settings": [], "episodes": [episode]});
+        let part = serde_json::json!({"label": "a", "needs": [], "steps": [step]});
+        line["plan"] = serde_json::json!({"profile": "t", "settings": [], "parts": [part]});
         serde_json::from_value::<Record>(line).unwrap().plan
     };
     let step = r#"inject = "power", target = "A", optional = true"#;
@@ -692,32 +701,32 @@ fn a_log_with_steps_as_text_or_with_an_unknown_fault_can_be_read() {
 }
 
 #[test]
-fn a_theme_is_unsupported_only_if_it_concerns_the_subject_and_cannot_run() {
+fn a_profile_is_unsupported_only_if_it_concerns_the_subject_and_cannot_run() {
     for (given, lacks_calls) in [
         ("client=sarama", true),
         ("client=franz-go", false),
         ("client=sarama workload=log", false),
     ] {
-        let themes = unsupported_themes(&given.parse().unwrap()).unwrap();
-        let has = |name: &str| themes.iter().any(|it| it == name);
-        assert_eq!(has("calls"), lacks_calls, "{given}: {themes:?}");
-        assert!(!has("application") && !has("disk"), "{given}: {themes:?}");
+        let profiles = unsupported_profiles(&given.parse().unwrap()).unwrap();
+        let has = |name: &str| profiles.iter().any(|profile| profile == name);
+        assert_eq!(has("calls"), lacks_calls, "{given}: {profiles:?}");
+        assert!(!has("application") && !has("disk"), "{given}: {profiles:?}");
     }
 }
 
 #[test]
 fn a_light_plan_never_starts_kafka_and_the_next_plan_may() {
     let mut generator = Generator::new(&"client=sarama".parse().unwrap(), Shard::WHOLE).unwrap();
-    let (mut experience, mut rng) = (Experience::default(), ChaCha8Rng::seed_from_u64(1));
+    let (mut state, mut rng) = (SearchState::default(), ChaCha8Rng::seed_from_u64(1));
     for _ in 0..40 {
-        let plan = generator.light_plan(&experience, &mut rng).unwrap();
-        experience.count_run(&plan.theme, []);
-        assert!(!plan.needs().iter().any(|it| it == "churn=topics"));
-        assert!(!plan.settings.contains(Key::System), "{}", plan.theme);
+        let plan = generator.light_plan(&state, &mut rng).unwrap();
+        state.count_run(&plan.profile, []);
+        assert!(!plan.needs().iter().any(|need| need == "churn=topics"));
+        assert!(!plan.settings.contains(Key::System), "{}", plan.profile);
     }
     // Transactions are now furthest behind their share.
-    let plan = generator.plan(&experience, &mut rng).unwrap();
-    assert!(plan.settings.contains(Key::System), "{}", plan.theme);
+    let plan = generator.plan(&state, &mut rng).unwrap();
+    assert!(plan.settings.contains(Key::System), "{}", plan.profile);
 }
 
 #[test]

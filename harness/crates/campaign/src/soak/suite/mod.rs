@@ -1,4 +1,4 @@
-//! A soak's suite: weighted test configurations (cells), and known bugs to detect (canaries).
+//! A soak's suite: weighted test configurations, and known bugs to detect (canaries).
 //!
 //! A suite is part of the config file's `[soak]` table.
 
@@ -13,25 +13,25 @@ use serde::{Deserialize, Serialize};
 /// The keys of `[soak]` that describe a suite.
 pub const SUITE_KEYS: [&str; 4] = ["title", "run", "canary", "canary-every"];
 
-const CELLS_MAX: usize = 2000;
+const CONFIGURATIONS_MAX: usize = 2000;
 const WEIGHT_MAX: u16 = 1000;
-const TRIALS_DEFAULT: u16 = 3;
-const TRIALS_MAX: u16 = 100;
+const CANARY_RUNS_DEFAULT: u16 = 3;
+const CANARY_RUNS_MAX: u16 = 100;
 const CANARY_EVERY_DEFAULT: u16 = 20;
 
 /// The tests of a soak. The serialized form has no secrets.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Suite {
     pub(super) title: String,
-    pub(super) cells: Vec<Cell>,
+    pub(super) configurations: Vec<WeightedConfiguration>,
     pub(super) canaries: Vec<Canary>,
     /// The number of runs between canary rounds. Every canary also has a round at the start.
     pub(super) canary_every: u16,
 }
 
-/// One set of options.
+/// One set of options, and how often it runs relative to the others.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Cell {
+pub(crate) struct WeightedConfiguration {
     pub name: String,
     pub weight: u16,
     /// Options of `plimsoll test`.
@@ -40,12 +40,12 @@ pub struct Cell {
 
 /// A run of the built-in broker with a known bug, which must be caught.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Canary {
+pub(crate) struct Canary {
     pub bug: String,
     /// The bug is caught if any of these anomalies is reported as a violation.
     pub expect: Vec<String>,
     /// The maximum number of runs per round.
-    pub trials: u32,
+    pub runs: u32,
     pub overrides: Overrides,
 }
 
@@ -56,14 +56,21 @@ impl Suite {
     /// # Errors
     /// If there is no run, or a key or a combination of options is invalid.
     pub fn new(mut table: Table, defaults: &Matrix, given: &Overrides) -> Result<Self, UsageError> {
-        let mut tables = |key| table.take(key).map_or(Ok(Vec::new()), |it| it.tables());
+        let mut tables = |key| {
+            table
+                .take(key)
+                .map_or(Ok(Vec::new()), |entry| entry.tables())
+        };
         let (runs, canaries) = (tables("run")?, tables("canary")?);
         if runs.is_empty() {
             return Err(table.error("a suite needs at least one [[soak.run]]"));
         }
         let mut suite = Suite {
-            title: table.take("title").map(|it| it.text()).unwrap_or_default(),
-            cells: Vec::new(),
+            title: table
+                .take("title")
+                .map(|entry| entry.text())
+                .unwrap_or_default(),
+            configurations: Vec::new(),
             canaries: canaries.into_iter().map(canary).collect::<Result<_, _>>()?,
             canary_every: count(&mut table, "canary-every", CANARY_EVERY_DEFAULT, u16::MAX)?,
         };
@@ -87,10 +94,10 @@ impl Suite {
     }
 
     /// Returns the suite of a soak that has only test options.
-    pub(super) fn of_one_cell(title: &str, name: &str, overrides: Overrides) -> Self {
+    pub(super) fn of_one_configuration(title: &str, name: &str, overrides: Overrides) -> Self {
         Self {
             title: title.to_owned(),
-            cells: vec![Cell {
+            configurations: vec![WeightedConfiguration {
                 name: name.to_owned(),
                 weight: 1,
                 overrides,
@@ -99,21 +106,24 @@ impl Suite {
         }
     }
 
-    /// Checks that every cell could start. The files that a stored suite names may have changed.
+    /// Checks that every configuration could start. The files that a stored suite names may have changed.
     pub(super) fn check(&self) -> Result<(), UsageError> {
-        self.cells
+        self.configurations
             .iter()
-            .try_for_each(|cell| check(&cell.overrides))
+            .try_for_each(|configuration| check(&configuration.overrides))
     }
 
-    /// Adds a cell for each combination of the values of a `[[soak.run]]`.
+    /// Adds a configuration for each combination of the values of a `[[soak.run]]`.
     fn add_run(
         &mut self,
         mut run: Table,
         defaults: &Matrix,
         given: &Overrides,
     ) -> Result<(), UsageError> {
-        let name = run.take("name").map(|it| it.text()).unwrap_or_default();
+        let name = run
+            .take("name")
+            .map(|entry| entry.text())
+            .unwrap_or_default();
         if name.trim().is_empty() {
             return Err(run.error("[[soak.run]] needs a `name`"));
         }
@@ -122,29 +132,36 @@ impl Suite {
         let invalid = |reason: &str| run.error(&format!("run \"{name}\": {reason}"));
         let too_many = || {
             invalid(&format!(
-                "the suite has more than {CELLS_MAX} cells; use shorter arrays"
+                "the suite has more than {CONFIGURATIONS_MAX} configurations; use shorter arrays"
             ))
         };
-        for chosen in own.combinations(CELLS_MAX).ok_or_else(too_many)? {
+        for chosen in own.combinations(CONFIGURATIONS_MAX).ok_or_else(too_many)? {
             let in_scenario = scenario_options(&chosen);
-            let inherited = defaults.filter(|it| !in_scenario.contains(it.key()));
+            let inherited = defaults.filter(|setting| !in_scenario.contains(setting.key()));
             let matrix = Matrix::from(&chosen).over(&inherited);
             let axes = [own.axes(), matrix.axes()].concat();
-            for overrides in matrix.combinations(CELLS_MAX).ok_or_else(too_many)? {
+            for overrides in matrix
+                .combinations(CONFIGURATIONS_MAX)
+                .ok_or_else(too_many)?
+            {
                 check(&overrides).map_err(|error| invalid(&error.0))?;
                 let varied = axes.iter().filter_map(|key| overrides.get(*key));
                 let varied = join(varied.map(Setting::to_string), " ");
                 let name = name.clone() + &text_if(!varied.is_empty(), format!(" [{varied}]"));
-                if self.cells.iter().any(|cell| cell.name == name) {
+                if self
+                    .configurations
+                    .iter()
+                    .any(|configuration| configuration.name == name)
+                {
                     return Err(invalid("duplicate name"));
                 }
-                self.cells.push(Cell {
+                self.configurations.push(WeightedConfiguration {
                     name,
                     weight,
                     overrides,
                 });
             }
-            if self.cells.len() > CELLS_MAX {
+            if self.configurations.len() > CONFIGURATIONS_MAX {
                 return Err(too_many());
             }
         }
@@ -159,15 +176,17 @@ fn check(overrides: &Overrides) -> Result<(), UsageError> {
 }
 
 fn canary(mut table: Table) -> Result<Canary, UsageError> {
-    let trials = count(&mut table, "trials", TRIALS_DEFAULT, TRIALS_MAX)?.into();
+    let runs = count(&mut table, "runs", CANARY_RUNS_DEFAULT, CANARY_RUNS_MAX)?.into();
     let expect = table
         .take("anomalies")
-        .map(|it| it.items())
+        .map(|entry| entry.items())
         .unwrap_or_default();
     let invalid = |reason: &str| table.error(&format!("[[soak.canary]]: {reason}"));
     let incomplete = || invalid("it needs a `bug`, and the `anomalies` that reveal it");
-    expect.first().ok_or_else(incomplete)?;
-    let options = table.options(&["trials", "anomalies"], refusal)?;
+    if expect.is_empty() {
+        return Err(incomplete());
+    }
+    let options = table.options(&["runs", "anomalies"], refusal)?;
     let overrides = options.single().map_err(|error| invalid(&error.0))?;
     let bug = overrides.options().bug.ok_or_else(incomplete)?;
     let known = plimsoll_checkers::anomaly_names();
@@ -182,7 +201,7 @@ fn canary(mut table: Table) -> Result<Canary, UsageError> {
     Ok(Canary {
         bug,
         expect,
-        trials,
+        runs,
         overrides,
     })
 }
@@ -196,7 +215,7 @@ fn count(table: &mut Table, key: &str, default: u16, max: u16) -> Result<u16, Us
         .text()
         .parse()
         .ok()
-        .filter(|it| (1..=max).contains(it));
+        .filter(|number| (1..=max).contains(number));
     number.ok_or_else(|| entry.error(&format!("`{key}` must be a number from 1 to {max}")))
 }
 
@@ -219,8 +238,8 @@ fn scenario_options(run: &Overrides) -> Overrides {
     let found = run
         .options()
         .scenario
-        .and_then(|it| scenario::find(&it).ok());
-    found.map(|it| it.options).unwrap_or_default()
+        .and_then(|path| scenario::find(&path).ok());
+    found.map(|scenario| scenario.options).unwrap_or_default()
 }
 
 #[cfg(test)]

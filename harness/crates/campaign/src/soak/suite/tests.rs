@@ -8,24 +8,40 @@ fn parse_error(text: &str) -> String {
     Suite::parse("mine.toml", text).expect_err(text).to_string()
 }
 
-fn cells(suite: &Suite) -> Vec<String> {
-    let describe = |it: &Cell| it.name.clone() + &it.overrides.flags();
-    suite.cells.iter().map(describe).collect()
+fn configurations(suite: &Suite) -> Vec<String> {
+    let describe = |configuration: &WeightedConfiguration| {
+        configuration.name.clone() + &configuration.overrides.flags()
+    };
+    suite.configurations.iter().map(describe).collect()
 }
 
 #[test]
-fn the_nightly_suite_has_real_and_simulated_cells_and_canaries() {
-    let suite = Suite::parse("nightly", include_str!("../../../../../suites/nightly.toml")).unwrap();
-    assert_eq!(suite.cells.len(), 41);
+fn the_nightly_suite_has_real_and_simulated_configurations_and_canaries() {
+    let suite = Suite::parse(
+        "nightly",
+        include_str!("../../../../../suites/nightly.toml"),
+    )
+    .unwrap();
+    assert_eq!(suite.configurations.len(), 41);
     let mut bugs: Vec<&str> = suite.canaries.iter().map(|c| c.bug.as_str()).collect();
     bugs.sort_unstable();
     bugs.dedup();
     assert!(bugs.len() >= 10, "{bugs:?}");
     assert_eq!(bugs.len(), suite.canaries.len(), "bugs must be unique");
     for is_simulated in [true, false] {
-        let matches = |it: &Overrides| it.contains(Key::Simulate) == is_simulated;
-        assert!(suite.cells.iter().any(|it| matches(&it.overrides)));
-        assert!(suite.canaries.iter().any(|it| matches(&it.overrides)));
+        let matches = |options: &Overrides| options.contains(Key::Simulate) == is_simulated;
+        assert!(
+            suite
+                .configurations
+                .iter()
+                .any(|configuration| matches(&configuration.overrides))
+        );
+        assert!(
+            suite
+                .canaries
+                .iter()
+                .any(|canary| matches(&canary.overrides))
+        );
     }
 }
 
@@ -39,16 +55,16 @@ fn the_other_suites_of_the_repository_are_valid() {
     ] {
         let file = format!("{}/../../suites/{name}.toml", env!("CARGO_MANIFEST_DIR"));
         let suite = Suite::parse(name, &std::fs::read_to_string(file).unwrap()).unwrap();
-        assert_eq!(suite.cells.len(), count, "{name}");
+        assert_eq!(suite.configurations.len(), count, "{name}");
     }
 }
 
 #[test]
-fn arrays_expand_into_named_cells() {
+fn arrays_expand_into_named_configurations() {
     let text = format!("[soak]\nrate=[8,9]\n{RUN}weight=3\nfaults=[['kill'],['kill','pause']]\n");
     let suite = Suite::parse("mine.toml", &text).unwrap();
     assert_eq!(
-        cells(&suite),
+        configurations(&suite),
         [
             "a [faults=kill rate=8] --rate 8 --faults kill",
             "a [faults=kill rate=9] --rate 9 --faults kill",
@@ -56,7 +72,12 @@ fn arrays_expand_into_named_cells() {
             "a [faults=kill,pause rate=9] --rate 9 --faults kill,pause",
         ]
     );
-    assert!(suite.cells.iter().all(|it| it.weight == 3));
+    assert!(
+        suite
+            .configurations
+            .iter()
+            .all(|configuration| configuration.weight == 3)
+    );
 }
 
 #[test]
@@ -67,7 +88,7 @@ fn given_options_replace_those_of_a_run_but_not_those_of_a_canary() {
     let table = Table::parse("mine.toml", &text).unwrap().take_table("soak");
     let defaults = Matrix::from(&"rate=9 nodes=5".parse().unwrap());
     let suite = Suite::new(table.unwrap(), &defaults, &"acks=0".parse().unwrap()).unwrap();
-    assert_eq!(cells(&suite), ["a --nodes 5 --rate 8 --acks 0"]);
+    assert_eq!(configurations(&suite), ["a --nodes 5 --rate 8 --acks 0"]);
     assert_eq!(suite.canaries[0].overrides.flags(), " --bug read-above-hw");
 }
 
@@ -75,7 +96,10 @@ fn given_options_replace_those_of_a_run_but_not_those_of_a_canary() {
 fn the_scenario_of_a_run_overrides_the_defaults() {
     let text = format!("[soak]\ntime-limit='9s'\nrate=100\n{RUN}scenario='rolling-restart'");
     let suite = Suite::parse("mine.toml", &text).unwrap();
-    assert_eq!(cells(&suite), ["a --rate 100 --scenario rolling-restart"]);
+    assert_eq!(
+        configurations(&suite),
+        ["a --rate 100 --scenario rolling-restart"]
+    );
 }
 
 #[test]
@@ -94,7 +118,7 @@ fn an_error_has_the_file_the_line_and_the_reason() {
         (
             format!("rate={hundred:?}\nretries={hundred:?}"),
             1,
-            "more than 2000 cells",
+            "more than 2000 configurations",
         ),
         (canary("bug='none'\nanomalies='x'"), 4, "known bugs"),
         (canary("bug='read-above-hw'"), 3, "`anomalies`"),

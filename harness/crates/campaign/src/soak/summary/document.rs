@@ -1,24 +1,26 @@
 //! Builds the full summary for CI systems and the short one for the terminal.
 
 use std::collections::VecDeque;
+use std::path::Path;
 use std::time::Duration;
 
 use plimsoll_report::document::{Block, Cell, Document, Headline, Section, Table};
 use plimsoll_report::numbers::{NOT_MEASURED, count, counted, measured};
 use plimsoll_report::text::{join, text_if};
 use plimsoll_report::{Screen, render, row};
-use plimsoll_spec::Invocation;
-use plimsoll_spec::options::shell_quote;
 
 use super::format::{bytes, excerpt, kib_as_mib, seconds};
-use super::search::Files;
-use super::{Phase, Summary, search};
+use super::search::{self, Files};
+use super::state::Summary;
+use crate::driver::{LOG_FILE, resume_command};
+use crate::soak::conclusion::Phase;
 use crate::soak::ledger::{CanaryTally, Ledger};
-use crate::soak::manifest::Source;
+use crate::soak::manifest::{SoakManifest, Source};
 use crate::soak::record::Record;
 use crate::soak::series::Series;
 
 const MAX_RUNS_IN_MARKDOWN: usize = 20;
+
 impl Summary<'_> {
     /// Returns the content of `summary.md` and `summary.html`.
     pub(super) fn document(&self, files: Files<'_>) -> Document {
@@ -42,8 +44,8 @@ impl Summary<'_> {
             ..Headline::default()
         });
         let list = |records| recent_runs(records, MAX_RUNS_IN_MARKDOWN);
-        document.summary = cells(ledger);
-        document.summary.push(self.pending_themes());
+        document.summary = configurations(ledger);
+        document.summary.push(self.pending_profiles());
         document
             .summary
             .push(search::unseen(ledger, &manifest.known));
@@ -65,9 +67,13 @@ impl Summary<'_> {
         document
     }
 
-    fn pending_themes(&self) -> Block {
-        let pending = self.ledger.without_runs(&self.manifest.themes);
-        let note = format!("Themes that did not run: {}.", pending.join(", "));
+    pub(super) fn markdown(&self) -> String {
+        render::markdown(&self.document(Files::Paths(Path::new(""))))
+    }
+
+    fn pending_profiles(&self) -> Block {
+        let pending = self.ledger.without_runs(&self.manifest.profiles);
+        let note = format!("Profiles that did not run: {}.", pending.join(", "));
         Block::Note(text_if(!pending.is_empty(), note))
     }
 
@@ -76,7 +82,7 @@ impl Summary<'_> {
     }
 
     /// Returns the text to print when the soak ends.
-    pub fn terminal(&self) -> String {
+    pub(crate) fn terminal(&self) -> String {
         let ledger = self.ledger;
         let outcomes = ledger.total.outcomes;
         let counts = format!(
@@ -110,8 +116,9 @@ impl Summary<'_> {
             Block::List(lines.map(Into::into).collect()),
         ];
         if self.manifest.source == Source::Generated {
-            blocks.push(self.pending_themes());
-            blocks.extend(search::gaps(ledger, self.manifest));
+            blocks.push(self.pending_profiles());
+            blocks.push(search::never_reached(ledger));
+            blocks.push(search::not_tested(ledger, self.manifest));
         }
         blocks.extend(search::findings(
             ledger,
@@ -120,15 +127,11 @@ impl Summary<'_> {
         ));
         blocks.push(search::unseen(ledger, &self.manifest.known));
         let dir = self.dir.to_string_lossy();
-        let resume = format!(
-            "{} soak --resume {}",
-            Invocation::current().program,
-            shell_quote(&dir)
-        );
+        let resume = resume_command::<SoakManifest>(self.dir);
         blocks.extend([
             Block::Command(
                 "Report".into(),
-                format!("{dir}/summary.md, junit.xml, soak.jsonl"),
+                format!("{dir}/summary.md, junit.xml, {LOG_FILE}"),
             ),
             Block::Command(
                 "Resume".into(),
@@ -168,7 +171,7 @@ impl Summary<'_> {
     }
 }
 
-fn cells(ledger: &Ledger) -> Vec<Block> {
+fn configurations(ledger: &Ledger) -> Vec<Block> {
     let header = [
         "configuration",
         "runs",
@@ -183,26 +186,28 @@ fn cells(ledger: &Ledger) -> Vec<Block> {
         "worst write downtime",
     ];
     let mut table = Table::new(&header).align_right(1..);
-    let cells = ledger.cells.iter();
-    let (started, pending): (Vec<_>, Vec<_>) = cells.partition(|cell| cell.outcomes.runs > 0);
-    for cell in started.into_iter().chain([&ledger.total]) {
-        let loss_rate = match cell.lost_share {
+    let configurations = ledger.configurations.iter();
+    let (started, pending): (Vec<_>, Vec<_>) =
+        configurations.partition(|configuration| configuration.outcomes.runs > 0);
+    for configuration in started.into_iter().chain([&ledger.total]) {
+        let loss_rate = match configuration.lost_share {
             None => NOT_MEASURED.into(),
             Some(0.0) => "0".into(),
             Some(share) => format!("{:.4} %", 100.0 * share),
         };
         table.push(row![
-            &cell.name,
-            count(cell.outcomes.runs),
-            count(cell.outcomes.valid),
-            count(cell.outcomes.permitted_losses),
-            problem_count(cell.outcomes.invalid),
-            count(cell.outcomes.known),
-            count(cell.outcomes.unknown),
-            count(cell.outcomes.harness_failures),
-            measured(cell.acked),
+            &configuration.name,
+            count(configuration.outcomes.runs),
+            count(configuration.outcomes.valid),
+            count(configuration.outcomes.permitted_losses),
+            problem_count(configuration.outcomes.invalid),
+            count(configuration.outcomes.known),
+            count(configuration.outcomes.unknown),
+            count(configuration.outcomes.harness_failures),
+            measured(configuration.acked),
             loss_rate,
-            cell.writes_unavailable_ms_max
+            configuration
+                .writes_unavailable_ms_max
                 .map_or(NOT_MEASURED.into(), seconds),
         ]);
     }
@@ -232,9 +237,9 @@ fn canaries(canaries: &[CanaryTally]) -> Vec<Block> {
             &canary.bug,
             count(canary.caught),
             problem_count(canary.missed),
-            count(canary.trials),
-            count(canary.trials_max),
-            canary.trials_allowed.to_string(),
+            count(canary.runs),
+            count(canary.runs_to_catch_max),
+            canary.runs_allowed.to_string(),
         ]);
     }
     let note = match canaries {
@@ -251,7 +256,7 @@ fn recent_runs(records: &VecDeque<Record>, limit: usize) -> Vec<Block> {
         let title = format!(
             "Run {}, {}: {}",
             record.nth,
-            record.cell,
+            record.configuration,
             record.status.name()
         );
         let dir = record.dir.clone();
@@ -264,7 +269,7 @@ fn recent_runs(records: &VecDeque<Record>, limit: usize) -> Vec<Block> {
     }
     blocks.push(Block::Note(text_if(
         records.len() > limit,
-        "Earlier runs are in soak.jsonl.",
+        format!("Earlier runs are in {LOG_FILE}."),
     )));
     blocks
 }
@@ -276,12 +281,11 @@ fn problem_count(number: u64) -> Cell {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::shard::Shard;
+    use crate::driver::Shard;
     use crate::soak::manifest::tests::manifest;
     use crate::soak::record::RunStatus;
     use crate::soak::record::tests::passed;
     use crate::soak::suite::Suite;
-    use std::path::Path;
 
     fn summarize(records: &[Record]) -> String {
         let text = "[[soak.run]]\nname='a|b'\n[[soak.run]]\nname='c'\n[[soak.canary]]\nbug='ignores-deposition'\n\
@@ -302,7 +306,7 @@ mod tests {
     }
 
     #[test]
-    fn lists_cells_and_resource_usage() {
+    fn lists_configurations_and_resource_usage() {
         let lossy = Record {
             status: RunStatus::PermittedLoss,
             lost_acked: Some(9),

@@ -4,16 +4,16 @@ use plimsoll_report::text::truncate;
 
 const MAX_FINDING_CHARS: usize = 300;
 
-pub fn seconds(ms: u64) -> String {
+pub(crate) fn seconds(ms: u64) -> String {
     format!("{:.1} s", ms as f64 / 1e3)
 }
 
-pub fn kib_as_mib(kib: u64) -> String {
+pub(crate) fn kib_as_mib(kib: u64) -> String {
     format!("{:.1} MiB", kib as f64 / 1024.0)
 }
 
 /// Formats bytes in decimal units, like the option that limits disk usage.
-pub fn bytes(bytes: u64) -> String {
+pub(crate) fn bytes(bytes: u64) -> String {
     let (scale, unit) = if bytes < 1_000_000_000 {
         (1e6, "MB")
     } else {
@@ -23,7 +23,7 @@ pub fn bytes(bytes: u64) -> String {
     format!("{} {unit}", number.trim_end_matches(".0"))
 }
 
-pub fn excerpt(finding: &str) -> String {
+pub(crate) fn excerpt(finding: &str) -> String {
     truncate(finding, MAX_FINDING_CHARS)
 }
 

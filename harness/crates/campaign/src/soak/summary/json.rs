@@ -4,22 +4,23 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-use super::{Phase, Summary};
+use super::state::Summary;
+use crate::soak::conclusion::Phase;
 
 impl Summary<'_> {
-    pub fn json(&self) -> Value {
+    pub(crate) fn json(&self) -> Value {
         let (ledger, outcomes) = (self.ledger, self.ledger.total.outcomes);
-        let themes = self.manifest.unsupported_themes.iter();
-        let themes = themes.map(|it| {
+        let profiles = self.manifest.unsupported_profiles.iter();
+        let profiles = profiles.map(|name| {
             (
-                it.as_str(),
-                "the system, the client or the options rule out this theme",
+                name.as_str(),
+                "the system, the client or the options rule out this profile",
             )
         });
         json!({
             "headline": self.headline(),
             "gaps": Vec::from_iter(self.conclusion().gaps.iter().map(ToString::to_string)),
-            "themes": self.manifest.themes,
+            "profiles": self.manifest.profiles,
             "suite": self.manifest.suite,
             "seed": self.manifest.seed,
             "shard": self.manifest.header.shard,
@@ -35,15 +36,15 @@ impl Summary<'_> {
             "harness_failures": outcomes.harness_failures,
             "interrupted": self.phase == Phase::Interrupted,
             "missed_canary": ledger.missed_canary(),
-            "cells": ledger.cells,
+            "configurations": ledger.configurations,
             "canaries": ledger.canaries,
             "violations": ledger.violations,
             "findings": super::search::findings_json(ledger),
             "coverage": ledger.coverage.runs,
-            "never_reached": ledger.coverage.missing().0,
-            "not_tested": BTreeMap::from_iter(ledger.experience.refusals().chain(themes)),
-            "corpus": ledger.experience.corpus_size(),
-            "scenario_share": ledger.search_ms().map(|(inside_ms, total_ms)| inside_ms as f64 / total_ms as f64),
+            "never_reached": ledger.coverage.missing().reachable,
+            "not_tested": BTreeMap::from_iter(ledger.search_state.refusals().chain(profiles)),
+            "corpus": ledger.search_state.corpus_size(),
+            "scenario_share": ledger.search_time().map(|time| time.in_scenarios_ms as f64 / time.total_ms as f64),
             "kept": self.kept,
             "thinned": self.thinned,
             "soak_rss_kib": ledger.soak_rss_kib.stats(),

@@ -10,6 +10,8 @@ use plimsoll_run::Situation;
 use serde_json::{Value, json};
 
 use super::format::excerpt;
+use crate::soak::coverage::Missing;
+use crate::soak::evidence::Triage;
 use crate::soak::findings::Finding;
 use crate::soak::ledger::Ledger;
 use crate::soak::manifest::SoakManifest;
@@ -28,7 +30,7 @@ const GAP_SETTINGS: [&str; 6] = [
 
 /// How a summary refers to the files of a finding.
 #[derive(Clone, Copy)]
-pub enum Files<'a> {
+pub(crate) enum Files<'a> {
     /// By paths to copy, with this prefix.
     Paths(&'a Path),
     /// By links from the soak's directory, which is this one.
@@ -36,10 +38,10 @@ pub enum Files<'a> {
 }
 
 /// Describes each finding.
-pub fn findings(ledger: &Ledger, known: &[String], files: Files<'_>) -> Vec<Block> {
+pub(crate) fn findings(ledger: &Ledger, known: &[String], files: Files<'_>) -> Vec<Block> {
     let describe = |finding: &Finding| {
         let hit_rate = finding.hit_rate();
-        let hit_rate = hit_rate.map(|it| format!("; its scenario hits {it} times"));
+        let hit_rate = hit_rate.map(|rate| format!("; its scenario hits {rate} times"));
         let heading = format!(
             "{}: {} in {}{}",
             finding.signature,
@@ -82,16 +84,19 @@ fn references(finding: &Finding, files: Files<'_>) -> Vec<Block> {
             let link = |name, path: String| Fact::new(name, Cell::from(&path).link(path));
             let report = finding.run_file(dir, "report.html");
             facts.push(link("Page", finding.file("html")));
-            facts.extend(report.map(|it| link("First run", it)));
+            facts.extend(report.map(|path| link("First run", path)));
             vec![Block::Facts(facts)]
         }
     }
 }
 
 /// Lists the `known` signatures that no run had. They may be fixed, or misspelled.
-pub fn unseen(ledger: &Ledger, known: &[String]) -> Block {
+pub(crate) fn unseen(ledger: &Ledger, known: &[String]) -> Block {
     let seen = ledger.findings.signatures();
-    let unseen = join(known.iter().filter(|it| !seen.contains(*it)), ", ");
+    let unseen = join(
+        known.iter().filter(|signature| !seen.contains(*signature)),
+        ", ",
+    );
     Block::Note(text_if(
         !unseen.is_empty(),
         format!("Known, but not seen in this soak: {unseen}"),
@@ -99,8 +104,12 @@ pub fn unseen(ledger: &Ledger, known: &[String]) -> Block {
 }
 
 /// Returns a sentence with the number of situations that were reached.
-pub fn reached(ledger: &Ledger) -> String {
-    let ((missing, others), reached) = (ledger.coverage.missing(), ledger.coverage.runs.len());
+pub(crate) fn reached(ledger: &Ledger) -> String {
+    let Missing {
+        reachable: missing,
+        in_other_workloads: others,
+    } = ledger.coverage.missing();
+    let reached = ledger.coverage.runs.len();
     let others = text_if(
         !others.is_empty(),
         format!("; other workloads have {} more", others.len()),
@@ -111,53 +120,66 @@ pub fn reached(ledger: &Ledger) -> String {
     )
 }
 
-/// Lists the situations that were never reached, and the features that could not be tried.
-pub fn gaps(ledger: &Ledger, manifest: &SoakManifest) -> Vec<Block> {
-    let (missing, _) = ledger.coverage.missing();
-    let listed = missing.iter().take(LISTED_MAX).map(|it| it.description());
+/// Names the first situations that were never reached.
+pub(crate) fn never_reached(ledger: &Ledger) -> Block {
+    let missing = ledger.coverage.missing().reachable;
+    let listed = missing
+        .iter()
+        .take(LISTED_MAX)
+        .map(|situation| situation.description());
     let rest = missing.len().saturating_sub(LISTED_MAX);
     let never = join(listed, "; ") + &text_if(rest > 0, format!("; and {rest} more"));
-    let refusals = ledger.experience.refusals();
+    Block::Paragraph(text_if(
+        !missing.is_empty(),
+        format!("Never reached: {never}."),
+    ))
+}
+
+/// Lists the features and profiles that could not be tried.
+pub(crate) fn not_tested(ledger: &Ledger, manifest: &SoakManifest) -> Block {
+    let refusals = ledger.search_state.refusals();
     let refusals = refusals.filter(|(feature, _)| is_gap(feature));
     let refusals = refusals.map(|(feature, error)| format!("{feature} ({})", excerpt(error)));
-    let themes = manifest.unsupported_themes.join(", ");
-    let themes = (!themes.is_empty()).then(|| {
-        format!("the themes that are not applicable to this system, client or options ({themes})")
+    let profiles = manifest.unsupported_profiles.join(", ");
+    let profiles = (!profiles.is_empty()).then(|| {
+        format!(
+            "the profiles that are not applicable to this system, client or options ({profiles})"
+        )
     });
-    let untested = refusals.chain(themes);
-    vec![
-        Block::Paragraph(text_if(
-            !missing.is_empty(),
-            format!("Never reached: {never}."),
-        )),
-        Block::List(
-            untested
-                .map(|it| format!("Not tested: {it}").into())
-                .collect(),
-        ),
-    ]
+    let untested = refusals.chain(profiles);
+    Block::List(
+        untested
+            .map(|what| format!("Not tested: {what}").into())
+            .collect(),
+    )
 }
 
 /// A variation that does not apply, such as a flush policy, leaves no gap.
 fn is_gap(feature: &str) -> bool {
-    !feature.contains('=') || GAP_SETTINGS.iter().any(|it| feature.starts_with(it))
+    !feature.contains('=')
+        || GAP_SETTINGS
+            .iter()
+            .any(|setting| feature.starts_with(setting))
 }
 
 /// Returns the table of all situations.
-pub fn coverage(ledger: &Ledger, manifest: &SoakManifest) -> Vec<Block> {
+pub(crate) fn coverage(ledger: &Ledger, manifest: &SoakManifest) -> Vec<Block> {
     let mut table = Table::new(&["situation", "runs"]).align_right(1..);
-    let (_, others) = ledger.coverage.missing();
-    for situation in Situation::ALL.iter().filter(|it| !others.contains(it)) {
-        let runs = ledger.coverage.runs.get(situation).map(|it| count(*it));
+    let others = ledger.coverage.missing().in_other_workloads;
+    for situation in Situation::ALL
+        .iter()
+        .filter(|situation| !others.contains(situation))
+    {
+        let runs = ledger.coverage.runs.get(situation).map(|runs| count(*runs));
         let is_missing = runs.is_none();
         table.push(row![
             situation.description(),
             Cell::from(runs.unwrap_or("never".into())).alert_if(is_missing)
         ]);
     }
-    let others = join(others.iter().map(|it| it.description()), "; ");
-    let time = ledger.search_ms().map(|(inside_ms, total_ms)| {
-        let time = share(inside_ms, total_ms);
+    let others = join(others.iter().map(|situation| situation.description()), "; ");
+    let time = ledger.search_time().map(|time| {
+let time = share(time.in_scenarios_ms, time.total_ms);
         format!("The soak spent {time} of its time in scenarios, and the rest on starts, final reads and the triage of findings.")
     });
     let mut blocks = vec![
@@ -172,27 +194,28 @@ pub fn coverage(ledger: &Ledger, manifest: &SoakManifest) -> Vec<Block> {
         )),
         Block::Note(time.unwrap_or_default()),
     ];
-    blocks.extend(gaps(ledger, manifest).pop());
+    blocks.push(not_tested(ledger, manifest));
     blocks
 }
 
-pub fn findings_json(ledger: &Ledger) -> Value {
+pub(crate) fn findings_json(ledger: &Ledger) -> Value {
     let describe = |finding: &Finding| {
-        let (hits, trials) = finding.triage.as_ref().map(|it| it.hit_rate()).unzip();
+        let hit_rate = finding.triage.as_ref().map(Triage::hit_rate);
+        let (hits, repeated_runs) = hit_rate.unzip();
         json!({
             "signature": finding.signature,
             "signatures": finding.signatures,
             "kind": finding.kind(),
             "title": finding.title(),
             "message": finding.sentence(),
-            "known_bug": finding.known_bug().map(|it| it.name),
-            "replays": finding.triage.as_ref().map(|it| &it.replays),
+            "known_bug": finding.known_bug().map(|bug| bug.name),
+            "replays": finding.triage.as_ref().map(|triage| &triage.replays),
             "runs": finding.runs,
             "first_at_ms": finding.first.at_ms,
             "hits": hits,
-            "trials": trials,
+            "repeated_runs": repeated_runs,
             "page": finding.file("md"),
-            "scenario": finding.first.plan.as_ref().map(|_| finding.file("toml")),
+            "scenario": finding.first.plan.is_some().then(|| finding.file("toml")),
         })
     };
     ledger.findings.0.iter().map(describe).collect()

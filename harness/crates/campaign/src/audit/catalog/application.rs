@@ -1,0 +1,162 @@
+//! The incidents that an audit aims at an application. Each is a scenario for one class of bug.
+
+use plimsoll_checkers::history::pipeline::{Reference, Shape};
+use plimsoll_engine::usage::not_applicable;
+use plimsoll_run::{APP_RATE_MAX, pace, read_reference};
+use plimsoll_spec::options::{Key, Options, Overrides, Setting};
+
+/// The incident that outlasts the client libraries' delivery timeouts.
+pub(crate) const LONG_OUTAGE: &str = "long-output-outage";
+/// The incidents that run only if they are named. That one takes minutes, and the right response to a
+/// malformed input depends on the application.
+const OPTIONAL: [&str; 2] = [LONG_OUTAGE, "malformed-input"];
+
+/// What an incident acts on.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Needs {
+    Nothing,
+    Commits,
+    /// An output topic, and progress that is not kept in commits.
+    OwnProgress,
+    /// The same progress, with an input topic and another kind of output.
+    OwnOffsets,
+    Members,
+    /// A group that commits its offsets.
+    CommittingMembers,
+    /// A group whose members keep state in a topic.
+    State,
+    OutputTopic,
+    /// An output topic, and a producer that waits for responses.
+    Responses,
+    Dependency,
+    /// The replication of what the application writes.
+    Replicas,
+}
+
+/// An incident for applications.
+pub(crate) struct Incident {
+    pub name: &'static str,
+    needs: Needs,
+}
+
+const fn incident(name: &'static str, needs: Needs) -> Incident {
+    Incident { name, needs }
+}
+
+/// In execution order. The longest come early, so that they do not run alone at the end.
+pub(crate) const CATALOG: [Incident; 22] = [
+    incident("post-commit-crash", Needs::Commits),
+    incident("post-output-crash", Needs::OwnProgress),
+    incident("post-fetch-crash", Needs::OwnOffsets),
+    incident("stalled-output", Needs::OutputTopic),
+    incident("output-outage", Needs::OutputTopic),
+    incident(LONG_OUTAGE, Needs::OutputTopic),
+    incident("rejected-output", Needs::Responses),
+    incident("idle-rejection", Needs::Responses),
+    incident("pre-commit-crash", Needs::Commits),
+    incident("shutdown", Needs::Nothing),
+    incident("first-commit", Needs::CommittingMembers),
+    incident("rebalance", Needs::Members),
+    incident("restore-rebalance", Needs::State),
+    incident("zombie", Needs::Members),
+    incident("slow-output", Needs::OutputTopic),
+    incident("flaky-output", Needs::OutputTopic),
+    incident("dependency-down", Needs::Dependency),
+    incident("dependency-hangs", Needs::Dependency),
+    incident("dependency-drops", Needs::Dependency),
+    incident("failover", Needs::Replicas),
+    incident("coordinator-crash", Needs::Members),
+    incident(OPTIONAL[1], Needs::Nothing),
+];
+
+pub(crate) fn find(name: &str) -> Option<&'static Incident> {
+    CATALOG.iter().find(|incident| incident.name == name)
+}
+
+/// Returns whether `options` name an application.
+pub(super) fn is_named(options: &Options) -> bool {
+    options.app.is_some() || options.app_service.is_some()
+}
+
+/// Returns the incidents that run unless others are named.
+pub(super) fn default_incidents(options: &Options) -> Vec<&'static str> {
+    CATALOG
+        .iter()
+        .filter(|incident| incident.is_relevant(options) && !OPTIONAL.contains(&incident.name))
+        .map(|incident| incident.name)
+        .collect()
+}
+
+impl Incident {
+    /// Returns whether it tests how the application's outputs are replicated.
+    pub(crate) fn tests_replication(&self) -> bool {
+        self.needs == Needs::Replicas
+    }
+
+    /// Returns whether the application's options leave the incident anything to act on.
+    fn is_relevant(&self, options: &Options) -> bool {
+        let is_consumed = options.input_choice().properties().is_consumed;
+        let is_in_cluster = options.output_choice().properties().is_in_cluster;
+        match self.needs {
+            Needs::Nothing | Needs::Replicas => true,
+            Needs::OwnOffsets => is_consumed && !is_in_cluster,
+            Needs::Commits | Needs::Members | Needs::CommittingMembers | Needs::State => {
+                is_consumed
+            }
+            Needs::OwnProgress | Needs::OutputTopic | Needs::Responses => is_in_cluster,
+            Needs::Dependency => options.may_have_dependencies(),
+        }
+    }
+
+    /// Adapts the options of the incident's `test` to the application's reference.
+    ///
+    /// # Errors
+    /// [`NotApplicable`](plimsoll_engine::usage::NotApplicable) if the incident does not apply.
+    pub(crate) fn adapt(&self, mut test: Overrides) -> anyhow::Result<Overrides> {
+        let options = test.options();
+        let reference = read_reference(&options)?;
+        let lacks = |has: fn(&Reference) -> bool| {
+            !self.is_relevant(&options)
+                || reference.as_ref().is_some_and(|reference| !has(reference))
+        };
+        let reason = match self.needs {
+            _ if !is_named(&options) => "it requires --app",
+            Needs::Commits | Needs::CommittingMembers
+                if lacks(|reference| {
+                    reference.commit_interval_ms.is_some()
+                        || matches!(reference.shape, Shape::Unreliable(_))
+                }) =>
+            {
+                "the application does not commit its offsets"
+            }
+            Needs::OwnProgress | Needs::OwnOffsets
+                if lacks(|reference| reference.commit_interval_ms.is_none()) =>
+            {
+                "the application commits its offsets, so pre-commit-crash and post-commit-crash take its place"
+            }
+            Needs::Members | Needs::CommittingMembers
+                if lacks(|reference| reference.has_members) =>
+            {
+                "the application is not in a consumer group"
+            }
+            Needs::State
+                if lacks(|reference| reference.has_members && reference.writes_other_topics) =>
+            {
+                "the application keeps no state in a topic"
+            }
+            Needs::OutputTopic | Needs::Responses if lacks(|_| true) => "the output is not a topic",
+            Needs::Responses if lacks(|reference| !reference.ignores_responses) => {
+                "the application produces with acks=0, so no error can reach it"
+            }
+            Needs::Dependency if lacks(|_| true) => "it requires --app-forward or --app-service",
+            _ => {
+                if !test.contains(Key::Rate) && self.name != LONG_OUTAGE {
+                    let rate = reference.map_or(APP_RATE_MAX, |reference| pace(&reference, None));
+                    test.set(Setting::Rate(rate.min(APP_RATE_MAX)));
+                }
+                return Ok(test);
+            }
+        };
+        Err(not_applicable(reason))
+    }
+}

@@ -1,0 +1,145 @@
+//! Derives an audit's result, and the runs that it still lacks, from the runs so far.
+
+use plimsoll_checkers::Conclusion;
+use plimsoll_checkers::history::pipeline::Reference;
+use plimsoll_checkers::pipeline::describe_reference;
+use plimsoll_report::ChangedTimers;
+use plimsoll_spec::options::Overrides;
+
+use super::catalog::{self, BETWEEN_SITES, Catalog};
+use super::change::{self, Change, Scope};
+use super::manifest::AuditManifest;
+use super::recommendation::weak_settings;
+use super::result::{AuditResult, IncidentResult};
+use super::run_key::AuditRecord;
+use super::run_log::RunLog;
+use super::summary::Status;
+use super::{baseline, findings, reruns};
+use crate::driver::record::Measurements;
+
+/// Returns the result so far. `reference` is what an application does without faults.
+pub(crate) fn evaluate(
+    manifest: &AuditManifest,
+    reference: Option<&Reference>,
+    records: &[AuditRecord],
+) -> AuditResult {
+    let options = manifest.overrides.options();
+    let mut log = RunLog::new(manifest, records);
+    let names = manifest.incidents.iter();
+    let mut incidents: Vec<_> = names.map(|name| incident_result(&mut log, name)).collect();
+    let first_round = std::mem::take(&mut log.missing);
+    for incident in &mut incidents {
+        incident.recommendation =
+            reruns::recommend(&mut log, &incident.name, &incident.summary, &options);
+    }
+
+    let planned = || records.iter().filter(|record| manifest.plans(&record.key));
+    let measured = || planned().filter_map(AuditRecord::measurements);
+    let setup = measured().next();
+    // The sites of a compose cluster are known only now. One row is enough to say that it has none.
+    if !manifest.are_required && setup.is_some_and(|run| run.facts.site_count < 2) {
+        incidents.retain(|incident| !lacks_second_site(incident));
+    }
+
+    let (costly, fixes): (Vec<Change>, Vec<Change>) =
+        verified_changes(&incidents).partition(|change| change.price().is_some());
+    let weak = setup.map_or_else(Vec::new, |run| {
+        unfixed_weak_settings(&manifest.overrides, run, &fixes)
+    });
+    let changes = change::combine(&[&fixes[..], &weak].concat());
+    let new_cluster =
+        (!changes.is_empty()).then(|| reruns::verify_together(&mut log, &mut incidents, &changes));
+    let missing = if first_round.is_empty() {
+        log.missing
+    } else {
+        first_round
+    };
+
+    let losses = reference.map_or(&[][..], |reference| &reference.losses);
+    let has_failure = !losses.is_empty() || incidents.iter().any(|incident| incident.fails_audit);
+    let parts = incidents
+        .iter()
+        .map(|incident| manifest.coverage(&incident.summary));
+    AuditResult {
+        valid: Conclusion::new(has_failure, parts).valid,
+        skipped: manifest.skipped(),
+        is_complete: missing.is_empty(),
+        missing,
+        thresholds: manifest.thresholds,
+        findings: findings::group(losses, unchanged_runs(&incidents, records).into_iter()),
+        incidents,
+        changes,
+        weak_settings: weak,
+        costly_changes: change::combine(&costly),
+        new_cluster,
+        existing_cluster: None,
+        reference: reference.map(describe_reference),
+        filtered_inputs: reference.map_or(0, |reference| reference.filtered.len() as u64),
+        wall_ms: planned().map(|record| record.wall_ms).sum(),
+        incident_ms: measured().map(|run| run.incident_ms).sum(),
+        changed_timers: ChangedTimers::union(measured().map(|run| &run.facts.changed_timers)),
+        setup: setup.cloned(),
+    }
+}
+
+fn incident_result(log: &mut RunLog<'_>, name: &str) -> IncidentResult {
+    let manifest = log.manifest;
+    let (summary, _) = log.summarize(name, &[]);
+    let baseline = manifest.baseline.as_ref();
+    let regression = baseline
+        .and_then(|before| baseline::regression(before.get(name), &summary, &manifest.thresholds));
+    IncidentResult {
+        name: name.to_owned(),
+        title: catalog::title(name, &manifest.overrides.options()),
+        fails_audit: regression.is_some() || baseline.is_none() && summary.status == Status::Failed,
+        summary,
+        regression,
+        recommendation: None,
+    }
+}
+
+/// Returns whether `incident` needs a link between sites, and has nothing to report without one.
+fn lacks_second_site(incident: &IncidentResult) -> bool {
+    BETWEEN_SITES.contains(&incident.name.as_str())
+        && incident.summary.status == Status::NotApplicable
+        && !incident.fails_audit
+}
+
+fn verified_changes(incidents: &[IncidentResult]) -> impl Iterator<Item = Change> {
+    incidents
+        .iter()
+        .flat_map(|incident| &incident.recommendation)
+        .filter(|recommendation| recommendation.verified)
+        .flat_map(|recommendation| recommendation.changes.iter().copied())
+}
+
+/// Returns the changes to weak broker settings that are not among the `fixes` of incidents.
+fn unfixed_weak_settings(setup: &Overrides, run: &Measurements, fixes: &[Change]) -> Vec<Change> {
+    let options = setup.options();
+    if !Catalog::of(&options).tests_settings {
+        return Vec::new();
+    }
+    let sets_default = |fix: &Change| {
+        matches!(fix, Change::ReplicationFactor(_)) && fix.scope(setup) == Scope::Broker
+    };
+    let mut weak = weak_settings(&run.facts, &options);
+    weak.retain(|change| match change {
+        Change::DefaultReplicationFactor(_) => !fixes.iter().any(sets_default),
+        _ => !fixes.contains(change),
+    });
+    weak
+}
+
+/// Returns the runs with the user's own settings, in the order of their `incidents`.
+fn unchanged_runs<'a>(
+    incidents: &[IncidentResult],
+    records: &'a [AuditRecord],
+) -> Vec<&'a AuditRecord> {
+    let mut runs = Vec::new();
+    for incident in incidents {
+        runs.extend(records.iter().filter(|record| {
+            record.key.incident == incident.name && record.key.changes.is_empty()
+        }));
+    }
+    runs
+}

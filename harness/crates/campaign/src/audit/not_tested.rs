@@ -1,0 +1,103 @@
+//! Finds what a run of an incident did not test.
+//!
+//! Nothing here changes a verdict. Each reason becomes a [`Coverage`], to which the incident's summary
+//! applies the rule for a pass.
+
+use plimsoll_checkers::{Coverage, Validity};
+use plimsoll_spec::options::Overrides;
+use plimsoll_workloads::DataType;
+
+use super::catalog::application::{self, Incident};
+use super::placement::{UntestedSite, spared_sites};
+use super::setup::workload;
+use super::thresholds::Thresholds;
+use crate::driver::record::{Measurements, Outcome};
+
+/// Notes in a valid `run` if it could not have shown the loss that its `incident` is about.
+pub(crate) fn note_hidden_loss(setup: &Overrides, incident: &str, run: &mut Measurements) {
+    if run.valid != Validity::Valid {
+        return;
+    }
+    let is_failover = application::find(incident).is_some_and(Incident::tests_replication);
+    let data_type = workload(setup)
+        .ok()
+        .and_then(|workload| workload.data_type());
+    // Without acks=all, a failover loses no output only if the followers happen to keep up.
+    if let Some(acks) = run.detail.output_acks
+        && is_failover
+        && run.facts.replication_factor > 1
+    {
+        run.not_tested = Some(format!(
+            "the application produces with acks={acks}, so it loses outputs if a leader fails while its followers lag; set acks=all"
+        ));
+    } else if data_type == Some(DataType::Register) {
+        run.not_tested =
+            Some("a later write to a register hides a lost one; use --workload set".to_owned());
+        run.totals.lost_acked.take_if(|lost| *lost == 0);
+    }
+}
+
+/// Returns how a run counts toward the survival of its incident. `site` is one that it left untested.
+pub(crate) fn coverage(
+    outcome: &Outcome,
+    site: Option<&UntestedSite>,
+    limits: &Thresholds,
+) -> Coverage {
+    let reason = match outcome {
+        Outcome::NotApplicable(_) => return Coverage::NotApplicable,
+        Outcome::Unsupported(reason) | Outcome::Error(reason) => Some(reason.as_str()),
+        Outcome::Measured(run) => untested_incident(run)
+            .or_else(|| untested_downtime(run, limits))
+            .or_else(|| untested_duplicates(run, limits))
+            .or_else(|| Some(&site?.reason)),
+    };
+    match reason {
+        Some(reason) => Coverage::Untested(reason.to_owned().into()),
+        None => Coverage::Exercised,
+    }
+}
+
+/// Says why `run` shows nothing about its incident, whatever the thresholds.
+fn untested_incident(run: &Measurements) -> Option<&str> {
+    if run.valid == Validity::Unknown {
+        return Some(run.reason.as_deref().unwrap_or("the verdict is unknown"));
+    }
+    if let Some(reason) = &run.not_tested {
+        return Some(reason);
+    }
+    if run.totals.faults.unwrap_or(0) == 0 && run.detail.malformed_count.is_none() {
+        return Some("no fault was injected");
+    }
+    if run.detail.missed_count.is_some() {
+        return Some(
+            "the fault met no work in flight; raise --rate, or for a filter use an --input-file in which most records have an output",
+        );
+    }
+    None
+}
+
+fn untested_downtime(run: &Measurements, limits: &Thresholds) -> Option<&'static str> {
+    // A mirror has downtime only in a failover.
+    if limits.max_downtime_ms.is_none() || run.detail.mirror.is_some() {
+        return None;
+    }
+    if run.totals.unavailable_ms.is_none() {
+        return Some("--max-downtime is set, but producer downtime was not measured");
+    }
+    if run.totals.reads_unavailable_ms.is_none() {
+        return Some(
+            "--max-downtime is set, but consumers committed or received records too rarely to measure their downtime",
+        );
+    }
+    if !spared_sites(run.site_map.as_ref()?, &run.detail.sites).is_empty() {
+        return Some(
+            "--max-downtime is set, but a site was not destroyed, because the controller quorum needs it; spread the controllers over three sites",
+        );
+    }
+    None
+}
+
+fn untested_duplicates(run: &Measurements, limits: &Thresholds) -> Option<&'static str> {
+    let is_untested = limits.max_duplicates.is_some() && run.totals.duplicates.is_none();
+    is_untested.then_some("--max-duplicates is set, but duplicates were not measured")
+}

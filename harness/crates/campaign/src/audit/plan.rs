@@ -1,0 +1,133 @@
+//! The audit's strategy: which runs it still lacks, and the options of each.
+
+use plimsoll_clusters::capabilities;
+use plimsoll_engine::system::Sites;
+use plimsoll_engine::usage::unsupported;
+use plimsoll_run::child_spec;
+use plimsoll_spec::RunSpec;
+use plimsoll_spec::options::{Key, Overrides, Setting};
+
+use super::catalog;
+use super::change::{self, Change, Scope};
+use super::evaluate::evaluate;
+use super::manifest::AuditDir;
+use super::not_tested::note_hidden_loss;
+use super::placement::{SiteFacts, controllers};
+use super::run_key::{AuditRecord, RunKey};
+use crate::driver::RunPlan;
+use crate::driver::progress::PlanProgress;
+use crate::driver::record::{Measurements, Outcome};
+
+/// An audit in progress.
+pub(crate) struct AuditPlan<'a> {
+    pub dir: &'a AuditDir,
+    /// The manifest's options, and an application's reference.
+    pub setup: Overrides,
+}
+
+impl RunPlan for AuditPlan<'_> {
+    type Key = RunKey;
+
+    fn missing(&self, records: &[AuditRecord]) -> Vec<RunKey> {
+        evaluate(&self.dir.manifest, None, records).missing
+    }
+
+    fn may_share(&self, first: &RunKey, next: &RunKey) -> bool {
+        first.changes == next.changes
+    }
+
+    fn check(&self, key: &RunKey, mut run: Measurements) -> Outcome {
+        note_hidden_loss(&self.setup, &key.incident, &mut run);
+        check_changes(key, run)
+    }
+
+    fn progress(&self) -> &dyn PlanProgress<RunKey> {
+        &self.dir.manifest
+    }
+
+    fn resolve(&self, key: &RunKey, records: &[AuditRecord]) -> anyhow::Result<RunSpec> {
+        let manifest = &self.dir.manifest;
+        let known = records
+            .iter()
+            .filter(|record| record.key.changes.is_empty())
+            .find_map(AuditRecord::measurements);
+        let test = match known {
+            Some(known) if !key.changes.is_empty() => {
+                catalog::for_incident(&self.changed_setup(key, known)?, &key.incident, None)?
+            }
+            _ => catalog::for_incident(&self.setup, &key.incident, known.map(|run| &run.facts))?,
+        };
+        let seed = manifest.seed.wrapping_add(key.number as u64);
+        child_spec(&test.with(Setting::Seed(seed)), &self.dir.runs_dir())
+    }
+}
+
+impl AuditPlan<'_> {
+    /// Applies the run's changes. Those of a compose cluster go into a file in the audit's directory.
+    fn changed_setup(&self, key: &RunKey, known: &Measurements) -> anyhow::Result<Overrides> {
+        let (setup, changes) = (&self.setup, &key.changes);
+        let options = setup.options();
+        let mut changed = change::apply(changes, setup, &known.facts);
+        let name = Vec::from_iter(changes.iter().map(ToString::to_string)).join("+");
+        let mut files = Vec::new();
+        if capabilities(&options).is_discovered
+            && changes
+                .iter()
+                .any(|change| change.scope(setup) == Scope::Broker)
+        {
+            let text = change::compose_override(changes, setup, &known.services);
+            let text = text.ok_or_else(|| {
+                unsupported("the containers do not take their settings from KAFKA_ variables")
+            })?;
+            files.push(self.write_override(&name, &text)?);
+        }
+        if changes.contains(&Change::SpreadControllers)
+            && let Some(SiteFacts { nodes, .. }) = SiteFacts::of(known)
+        {
+            if let Some(sites) = controllers::sites_option(&nodes) {
+                changed = with_sites(changed, sites, known);
+            } else if let Some(text) = controllers::compose_override(&nodes) {
+                files.push(self.write_override("sites", &text)?);
+            }
+        }
+        if files.is_empty() {
+            return Ok(changed);
+        }
+        let files = Vec::from_iter(options.compose_override.into_iter().chain(files));
+        Ok(changed.with(Setting::ComposeOverride(files.join(","))))
+    }
+
+    /// Returns the path of the new file.
+    fn write_override(&self, name: &str, text: &str) -> anyhow::Result<String> {
+        let name = format!("{name:.200}.override.yml").replace(' ', "-");
+        self.dir.write(&name, text)?;
+        Ok(self.dir.path().join(name).display().to_string())
+    }
+}
+
+/// Replaces the nodes of `setup`. A list of sites must not also change the replication factor.
+fn with_sites(setup: Overrides, sites: Sites, known: &Measurements) -> Overrides {
+    let mut setup = setup.without(&[Key::Nodes, Key::Controllers]);
+    if !setup
+        .iter()
+        .any(|setting| setting.sets(Key::ReplicationFactor))
+    {
+        setup.set(Setting::ReplicationFactor(known.facts.replication_factor));
+    }
+    setup.with(Setting::Sites(sites))
+}
+
+/// A rerun verifies nothing unless the cluster reports the new values.
+fn check_changes(key: &RunKey, run: Measurements) -> Outcome {
+    let is_ignored = |change: &&Change| match change {
+        Change::Idempotence if !run.tests_producer => false,
+        Change::SpreadControllers => {
+            SiteFacts::of(&run).is_none_or(|sites| !controllers::are_spread(&sites.nodes))
+        }
+        _ => !change.is_in_effect(&run.facts),
+    };
+    match key.changes.iter().find(is_ignored) {
+        Some(change) => Outcome::Unsupported(format!("the cluster ignored {change}")),
+        None => Outcome::Measured(Box::new(run)),
+    }
+}

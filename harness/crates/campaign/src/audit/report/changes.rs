@@ -1,0 +1,119 @@
+//! The part of the report that says how to make the recommended changes.
+
+use plimsoll_report::document::{Block, Item, Status};
+use plimsoll_report::text::text_if;
+use plimsoll_spec::options::shell_quote;
+
+use super::inputs::Report;
+use crate::audit::change::{self, Scope};
+use crate::audit::result::Verification;
+use crate::audit::script::{RecommendedScript, SCRIPT_FILE};
+use crate::driver::Medium;
+
+/// The recommended changes as a compose file.
+pub(crate) const OVERRIDE_FILE: &str = "recommended.override.yml";
+/// The recommended changes as properties.
+pub(crate) const PROPERTIES_FILE: &str = "recommended.properties";
+
+impl Report<'_> {
+    /// Returns the recommended changes that a compose file can make.
+    pub(crate) fn compose_override(&self) -> Option<String> {
+        let services = &self.result.setup.as_ref()?.services;
+        let text =
+            change::compose_override(&self.result.changes, &self.manifest.overrides, services)?;
+        Some(self.with_warnings(text))
+    }
+
+    /// Returns the recommended changes as Kafka properties.
+    pub(crate) fn properties(&self) -> Option<String> {
+        let changes = &self.result.changes;
+        (self.names_kafka_settings && !changes.is_empty())
+            .then(|| self.with_warnings(change::properties(changes, &self.manifest.overrides)))
+    }
+
+    fn with_warnings(&self, text: String) -> String {
+        let incomplete = text_if(
+            self.result.existing_cluster.is_some(),
+            format!("# For a new cluster. One that has data also needs {SCRIPT_FILE}.\n"),
+        );
+        let unverified = text_if(
+            self.result
+                .new_cluster
+                .iter()
+                .any(|verification| !verification.verified),
+            "# These changes were not shown to work together; see the audit's report.\n",
+        );
+        incomplete + &unverified + &text
+    }
+
+    fn path(&self, name: &str) -> String {
+        shell_quote(&self.dir.join(name).to_string_lossy())
+    }
+
+    pub(super) fn new_cluster(&self) -> Vec<Block> {
+        let mut blocks = Vec::from_iter(self.result.new_cluster.as_ref().map(verification));
+        let Some(file) = self.compose_override() else {
+            let properties = self.properties().unwrap_or_default();
+            blocks.push(Block::Listing("As properties".to_owned(), properties));
+            return blocks;
+        };
+        let setup = &self.manifest.overrides;
+        let mut others = self.result.changes.clone();
+        others.retain(|change| change.scope(setup) != Scope::Broker);
+        let (path, others) = (self.path(OVERRIDE_FILE), change::properties(&others, setup));
+        blocks.extend([
+            Block::Listing(format!("As a compose override ({path})"), file),
+            Block::Listing("And outside the compose file".to_owned(), others),
+        ]);
+        blocks
+    }
+
+    pub(super) fn existing_cluster(&self, medium: Medium) -> Vec<Block> {
+        let setup = &self.manifest.overrides;
+        if !self.result.is_complete {
+            return Vec::new();
+        }
+        let Some(script) = RecommendedScript::of(self.result, setup) else {
+            return Vec::new();
+        };
+        let mut blocks = Vec::new();
+        if let Some(result) = &self.result.existing_cluster {
+            let topics = text_if(script.takes_topics(), " TOPIC_REGEX");
+            let command = format!("sh {} HOST:PORT{topics}", self.path(SCRIPT_FILE));
+            let (caption, text) = match medium {
+                Medium::Markdown | Medium::Html => ("The script", script.text()),
+                _ => ("The script's steps", Some(script.commands())),
+            };
+            blocks.extend([
+                verification(result),
+                Block::Listing(
+                    "Read the script, and run it with Kafka's tools on PATH".to_owned(),
+                    command,
+                ),
+                Block::Listing(caption.to_owned(), text.unwrap_or_default()),
+            ]);
+        }
+        let needs_restart = script
+            .manual
+            .iter()
+            .any(|change| change.scope(setup) == Scope::Broker);
+        let caption = if needs_restart {
+            "These settings need a restart, which was not tried on a cluster with data. The brokers' settings affect only topics that are created later. Restart one node at a time, and make sure that it keeps its data directory"
+        } else {
+            "These settings need a restart of the producers"
+        };
+        let manual = change::properties(&script.manual, setup);
+        blocks.push(Block::Listing(caption.to_owned(), manual));
+        blocks
+    }
+}
+
+fn verification(result: &Verification) -> Block {
+    let (status, label) = if result.verified {
+        (Status::Valid, "Verified")
+    } else {
+        (Status::Unknown, "Not verified")
+    };
+    let text = format!("{label}: {}.", result.detail);
+    Block::List(vec![Item::new(status, text)])
+}

@@ -1,0 +1,242 @@
+//! Verifies proposed changes by rerunning incidents with them, first one by one and then together.
+
+use plimsoll_report::text::and_list;
+use plimsoll_spec::options::Options;
+
+use super::catalog::{Catalog, REFERENCE, SITE_DESTROYED, SITE_INCIDENTS};
+use super::change::Change;
+use super::cost::{self, Cost};
+use super::placement::{SiteFacts, controllers};
+use super::recommendation::{Problem, for_mirror, is_affected};
+use super::result::{Attempt, IncidentResult, Recommendation, Verification};
+use super::run_log::RunLog;
+use super::summary::{Status, Summary};
+
+const INTERRUPTED: &str = "the audit was interrupted";
+
+/// Returns what to do about an incident with this `summary`, if anything.
+pub(crate) fn recommend(
+    log: &mut RunLog<'_>,
+    incident: &str,
+    summary: &Summary,
+    options: &Options,
+) -> Option<Recommendation> {
+    let runs = log.measurements(incident);
+    let first_run = *runs.first()?;
+    let sites = SiteFacts::of(first_run);
+    if incident == SITE_DESTROYED && summary.status == Status::Inconclusive {
+        let text = controllers::recommendation_if_no_site_can_be_lost(&sites?.nodes);
+        return text.map(Recommendation::in_words);
+    }
+    if summary.status != Status::Failed {
+        return None;
+    }
+    if !Catalog::of(options).is_fixed_by_settings(incident) {
+        // The findings of an application have their own recommendations.
+        return for_mirror(summary).map(Recommendation::in_words);
+    }
+    let problem = Problem {
+        incident,
+        summary,
+        facts: &first_run.facts,
+        sites: sites.as_ref(),
+        options,
+        thresholds: &log.manifest.thresholds,
+        has_site_stall: runs.iter().any(|run| run.stalled_rack.is_some()),
+    };
+    Some(solve(log, &problem))
+}
+
+/// Finds the cheapest changes that fix `problem` without making a broker crash worse.
+fn solve(log: &mut RunLog<'_>, problem: &Problem<'_>) -> Recommendation {
+    let mut recommendation = try_in_order(log, problem.incident, problem.attempts());
+    if recommendation.verified
+        && let Some(crash) = BrokerCrash::with(log, &recommendation.changes)
+    {
+        recommendation.harm = crash.harm();
+        if recommendation.harm.is_some() {
+            recommendation.verified = false;
+            recommendation.changes.clear();
+        } else {
+            recommendation.costs = costs(log, &recommendation.changes);
+        }
+    }
+    if recommendation.changes.is_empty() {
+        recommendation.text = Some(problem.recommendation());
+    } else if recommendation.changes.contains(&Change::SpreadControllers) {
+        recommendation.placement = problem
+            .sites
+            .map(|sites| controllers::instructions(&sites.nodes));
+    }
+    recommendation
+}
+
+/// Makes one attempt after another, until the incident survives or a rerun is inconclusive.
+fn try_in_order(
+    log: &mut RunLog<'_>,
+    incident: &str,
+    attempts: Vec<Vec<Change>>,
+) -> Recommendation {
+    let mut recommendation = Recommendation::default();
+    for changes in attempts {
+        let mut status = None;
+        if log.manifest.reruns
+            && let Some(summary) = log.finished(incident, &changes)
+        {
+            status = Some(summary.status);
+            let changes = changes.clone();
+            recommendation.attempts.push(Attempt { changes, summary });
+        }
+        if status != Some(Status::Failed) {
+            recommendation.verified = status == Some(Status::Survived);
+            recommendation.changes = changes;
+            break;
+        }
+    }
+    recommendation
+}
+
+/// The reference incident without and with some changes.
+struct BrokerCrash {
+    before: Summary,
+    after: Summary,
+}
+
+impl BrokerCrash {
+    /// Returns `None` until the runs of both have ended.
+    fn with(log: &mut RunLog<'_>, changes: &[Change]) -> Option<Self> {
+        let before = log.finished(REFERENCE, &[]);
+        let after = log.finished(REFERENCE, changes);
+        Some(Self {
+            before: before?,
+            after: after?,
+        })
+    }
+
+    /// Describes how the changes make it fail in a new way.
+    fn harm(&self) -> Option<String> {
+        let mut failures = self.after.failures.iter();
+        let is_new = failures.any(|failure| !self.before.has(failure.kind));
+        (self.before.runs > 0 && is_new).then(|| self.after.explanation())
+    }
+
+    /// Returns whether it fails with the changes only as it did without them.
+    fn is_known_failure(&self) -> bool {
+        self.before.status == Status::Failed
+            && self.after.status == Status::Failed
+            && self.harm().is_none()
+    }
+}
+
+/// Repeats the reference incident for as long as a cost exceeds the noise of the runs so far.
+fn costs(log: &mut RunLog<'_>, changes: &[Change]) -> Option<Vec<Cost>> {
+    let (mut before, mut after, mut costs) = (Vec::new(), Vec::new(), Vec::new());
+    for number in 0..log.manifest.runs.max(cost::RUNS_MIN) {
+        let unchanged = log.require(REFERENCE, &[], number);
+        let changed = log.require(REFERENCE, changes, number);
+        before.push(unchanged?.measurements()?);
+        after.push(changed?.measurements()?);
+        costs = cost::above_noise(&before, &after)?;
+        if costs.is_empty() {
+            break;
+        }
+    }
+    Some(costs)
+}
+
+/// An incident with all recommended changes.
+struct CombinedRerun {
+    incident: String,
+    /// `None` until its runs have ended.
+    summary: Option<Summary>,
+}
+
+/// Settings interact, so the reference incident, each fixed one and each one at risk are rerun with
+/// `all` changes.
+pub(crate) fn verify_together(
+    log: &mut RunLog<'_>,
+    incidents: &mut [IncidentResult],
+    all: &[Change],
+) -> Verification {
+    if !log.manifest.reruns {
+        return Verification::failed("--no-reruns is set");
+    }
+    if !log.missing.is_empty() {
+        return Verification::failed(INTERRUPTED);
+    }
+    let crash = BrokerCrash::with(log, all);
+    let mut reruns: Vec<CombinedRerun> = incidents
+        .iter_mut()
+        .filter_map(|incident| rerun_with_all(log, incident, all))
+        .collect();
+    let Some(crash) = crash else {
+        return Verification::failed(INTERRUPTED);
+    };
+    if !crash.is_known_failure() && reruns.iter().all(|rerun| rerun.incident != REFERENCE) {
+        let rerun = CombinedRerun {
+            incident: REFERENCE.to_owned(),
+            summary: Some(crash.after),
+        };
+        reruns.insert(0, rerun);
+    }
+    verification(&reruns)
+}
+
+/// Reruns `incident` if one of `all` changes fixed it, or if they put it at risk.
+fn rerun_with_all(
+    log: &mut RunLog<'_>,
+    incident: &mut IncidentResult,
+    all: &[Change],
+) -> Option<CombinedRerun> {
+    let is_at_risk = is_at_risk(log, incident, all);
+    let fix = incident.recommendation.as_mut();
+    let fix = fix.filter(|fix| fix.verified && !fix.is_costly());
+    if fix.is_none() && !is_at_risk {
+        return None;
+    }
+    let summary = log.finished(&incident.name, all);
+    if let Some(fix) = fix
+        && fix.changes != all
+    {
+        fix.with_all_changes.clone_from(&summary);
+    }
+    Some(CombinedRerun {
+        incident: incident.name.clone(),
+        summary,
+    })
+}
+
+/// Returns whether `incident` is a site incident that was survived, and may fail with `changes`.
+fn is_at_risk(log: &RunLog<'_>, incident: &IncidentResult, changes: &[Change]) -> bool {
+    let runs = log.measurements(&incident.name);
+    SITE_INCIDENTS.contains(&incident.name.as_str())
+        && incident.summary.status == Status::Survived
+        && runs.first().is_some_and(|run| is_affected(run, changes))
+}
+
+fn verification(reruns: &[CombinedRerun]) -> Verification {
+    let mut survived = Vec::new();
+    for CombinedRerun { incident, summary } in reruns {
+        let Some(summary) = summary else {
+            return Verification::failed(INTERRUPTED);
+        };
+        let outcome = match summary.status {
+            Status::Survived => {
+                survived.push(incident);
+                continue;
+            }
+            Status::Failed => "failed",
+            Status::Inconclusive | Status::NotApplicable => "was not tested",
+        };
+        let reason = summary.explanation();
+        return Verification::failed(format!(
+            "{incident} {outcome} with these settings: {reason}"
+        ));
+    }
+    let outcome = if survived.is_empty() {
+        format!("{REFERENCE} got no worse")
+    } else {
+        format!("survived {}", and_list(&survived))
+    };
+    Verification::passed(format!("a new copy reported these settings, and {outcome}"))
+}

@@ -1,0 +1,98 @@
+//! Looks up the runs that an audit's result depends on, and collects those that have not ended.
+
+use super::catalog::REFERENCE;
+use super::change::Change;
+use super::manifest::AuditManifest;
+use super::run_key::{AuditRecord, RunKey};
+use super::summary::Summary;
+use crate::driver::record::Measurements;
+
+/// The most runs of one incident that are repeated because their fault met no work.
+const REPEATS_MAX: usize = 4;
+
+/// The runs of an audit so far.
+pub(crate) struct RunLog<'a> {
+    pub manifest: &'a AuditManifest,
+    records: &'a [AuditRecord],
+    /// The runs that were asked for in vain, in that order.
+    pub missing: Vec<RunKey>,
+}
+
+impl<'a> RunLog<'a> {
+    pub(crate) fn new(manifest: &'a AuditManifest, records: &'a [AuditRecord]) -> Self {
+        Self {
+            manifest,
+            records,
+            missing: Vec::new(),
+        }
+    }
+
+    /// Returns the runs that decide a result. Further ones of the reference only measure a cost.
+    fn decisive(&self, incident: &str, changes: &[Change]) -> Vec<&'a AuditRecord> {
+        let is_decisive = |key: &RunKey| {
+            key.incident == incident
+                && key.changes == changes
+                && (key.number < self.manifest.runs || incident != REFERENCE)
+        };
+        self.records
+            .iter()
+            .filter(|record| is_decisive(&record.key))
+            .collect()
+    }
+
+    /// Returns the measurements of an incident without changes.
+    pub(crate) fn measurements(&self, incident: &str) -> Vec<&'a Measurements> {
+        let records = self.decisive(incident, &[]).into_iter();
+        records.filter_map(AuditRecord::measurements).collect()
+    }
+
+    /// Returns the record of a run, or else adds the run to the missing ones.
+    pub(crate) fn require(
+        &mut self,
+        incident: &str,
+        changes: &[Change],
+        number: usize,
+    ) -> Option<&'a AuditRecord> {
+        let key = RunKey {
+            incident: incident.to_owned(),
+            changes: changes.to_vec(),
+            number,
+        };
+        let record = self.records.iter().find(|record| record.key == key);
+        if record.is_none() && !self.missing.contains(&key) {
+            self.missing.push(key);
+        }
+        record
+    }
+
+    /// Returns the summary so far, and whether it is final.
+    pub(crate) fn summarize(&mut self, incident: &str, changes: &[Change]) -> (Summary, bool) {
+        let AuditManifest {
+            runs, thresholds, ..
+        } = self.manifest;
+        let (mut records, mut repeats) = (Vec::new(), 0);
+        for record in self.decisive(incident, changes) {
+            let has_missed = record
+                .measurements()
+                .is_some_and(|run| thresholds.has_missed(run));
+            if has_missed && repeats < REPEATS_MAX {
+                repeats += 1;
+            } else {
+                records.push(record);
+            }
+        }
+        let mut is_final = true;
+        if !records.iter().any(|record| record.is_refused()) {
+            for number in 0..runs + repeats {
+                is_final &= self.require(incident, changes, number).is_some();
+            }
+        }
+        (Summary::new(&records, *runs, thresholds), is_final)
+    }
+
+    /// Returns the summary, once all of its runs have ended.
+    pub(crate) fn finished(&mut self, incident: &str, changes: &[Change]) -> Option<Summary> {
+        let (summary, is_final) = self.summarize(incident, changes);
+        is_final.then_some(summary)
+    }
+}

@@ -1,0 +1,142 @@
+//! The limits of an audit, and the ways in which one run can exceed them.
+
+use plimsoll_checkers::Validity;
+use plimsoll_report::numbers::{count, counted, duration_ms};
+use serde::{Deserialize, Serialize};
+
+use crate::driver::record::Measurements;
+
+/// The limits beyond which an incident fails. Each applies to every run.
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+pub struct Thresholds {
+    /// The number of acknowledged records that may be lost.
+    pub max_lost: u64,
+    /// The number of records that may be duplicated, or `None` for all that the settings permit.
+    pub max_duplicates: Option<u64>,
+    /// The downtime that producers and consumers may have, in milliseconds.
+    pub max_downtime_ms: Option<u64>,
+}
+
+/// The ways in which an incident can fail.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum FailureKind {
+    Loss,
+    Duplicates,
+    WritesStopped,
+    ConsumersStopped,
+    Downtime,
+    Violation,
+}
+
+/// One reason that an incident failed.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Failure {
+    pub kind: FailureKind,
+    /// A sentence without its final period.
+    pub message: String,
+}
+
+impl Thresholds {
+    /// Returns the ways in which `run` failed.
+    pub(crate) fn failures(&self, run: &Measurements) -> Vec<Failure> {
+        let mut failures = Vec::new();
+        let mut add = |kind, message: Option<String>| {
+            failures.extend(message.map(|message| Failure { kind, message }));
+        };
+        add(FailureKind::Loss, self.loss(run));
+        add(FailureKind::Duplicates, self.duplicates(run));
+        // Without writes there is nothing to consume, and a stall says more than its downtime.
+        if let Some(ms) = self.forbidden_stall_ms(run) {
+            add(FailureKind::WritesStopped, Some(stall("writes", ms, run)));
+        } else if let Some(ms) = run.consumers_stalled_ms {
+            add(
+                FailureKind::ConsumersStopped,
+                Some(stall("consumers", ms, run)),
+            );
+        } else {
+            add(FailureKind::Downtime, self.downtime(run));
+        }
+        add(FailureKind::Violation, violation(run));
+        failures
+    }
+
+    /// Returns whether `run` showed nothing because of its timing, so that another one may.
+    pub(crate) fn has_missed(&self, run: &Measurements) -> bool {
+        run.detail.missed_count.is_some() && self.failures(run).is_empty()
+    }
+
+    fn loss(&self, run: &Measurements) -> Option<String> {
+        // The harness causes a gap in a mirror's source, and the verdict checks the response.
+        let gap = run
+            .detail
+            .mirror
+            .as_ref()
+            .and_then(|mirror| mirror.gap.as_ref());
+        let expected = gap.map_or(0, |gap| gap.size());
+        if let Some(lost) = run.totals.lost_acked
+            && lost.saturating_sub(expected) > self.max_lost
+        {
+            let acked = counted(run.totals.acked.unwrap_or(lost), "acknowledged record");
+            return Some(format!("{} of {acked} lost", count(lost)));
+        }
+        let missing = run.detail.missing_unacknowledged?;
+        (missing > self.max_lost).then(|| format!("{} missing", counted(missing, "record")))
+    }
+
+    fn duplicates(&self, run: &Measurements) -> Option<String> {
+        let found = run.totals.duplicates?;
+        (found > self.max_duplicates?).then(|| format!("{} duplicated", counted(found, "record")))
+    }
+
+    fn downtime(&self, run: &Measurements) -> Option<String> {
+        let limit_ms = self.max_downtime_ms?;
+        let longest_ms = run
+            .totals
+            .unavailable_ms
+            .max(run.totals.reads_unavailable_ms);
+        // Before a destruction, the scenario decides for how long the degraded link stops writes.
+        let ms = run
+            .detail
+            .sites
+            .resumed_after_destruction_ms()
+            .or(longest_ms)?;
+        (ms > limit_ms).then(|| format!("{} of downtime exceeds {}", time(ms), time(limit_ms)))
+    }
+
+    /// Returns for how long writes were awaited in vain, unless that is acceptable.
+    fn forbidden_stall_ms(&self, run: &Measurements) -> Option<u64> {
+        let sites = &run.detail.sites;
+        if sites.destroyed_sites.is_empty() {
+            return run.writes_stalled_ms;
+        }
+        // A cluster may refuse writes without a destroyed site, to avoid losing records. That outage
+        // lasts until the site is replaced, so it exceeds any `--max-downtime`.
+        self.max_downtime_ms.and(sites.down_until_replaced_ms())
+    }
+}
+
+/// Says that `clients` were awaited in vain for `ms`.
+fn stall(clients: &str, ms: u64, run: &Measurements) -> String {
+    let fault = match &run.stalled_rack {
+        Some(rack) if !run.detail.sites.sides.is_empty() => format!("site {rack} was cut off"),
+        Some(rack) => format!("site {rack} was down"),
+        None => "the fault lasted".to_owned(),
+    };
+    format!(
+        "{clients} stopped, and did not resume within {} while {fault}",
+        time(ms)
+    )
+}
+
+fn violation(run: &Measurements) -> Option<String> {
+    if run.valid != Validity::Invalid {
+        return None;
+    }
+    let names = || format!("a guarantee was violated ({})", run.violations.join(", "));
+    Some(run.finding.clone().unwrap_or_else(names))
+}
+
+fn time(ms: u64) -> String {
+    duration_ms(ms as f64)
+}

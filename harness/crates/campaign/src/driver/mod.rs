@@ -1,0 +1,45 @@
+//! The one driver for many runs. `audit`, `compare`, `cap`, `soak` and `shrink` only choose runs and
+//! combine their results.
+//!
+//! | Job | Where |
+//! |---|---|
+//! | Execute the jobs of a strategy in parallel, until it has no more or a signal arrives | `pool`, `interrupt` |
+//! | Execute a plan of runs, on shared clusters where possible | `queue`, `record` |
+//! | Execute one run | `child`, `simulated` |
+//! | Start, resume and finish a campaign in its directory | `campaign`, `directory`, `manifest` |
+//! | Divide the runs among machines, and merge their results | `shard`, `run_numbers`, `merge` |
+//! | Report progress and results | `progress`, `output`, `index_entry` |
+//!
+//! Nothing here depends on a command.
+
+mod campaign;
+mod child;
+mod directory;
+mod files;
+pub(crate) mod index_entry;
+mod interrupt;
+mod manifest;
+mod merge;
+mod output;
+mod pool;
+pub(crate) mod progress;
+mod queue;
+pub(crate) mod record;
+mod run_numbers;
+mod shard;
+mod simulated;
+
+pub(crate) use self::campaign::Campaign;
+pub use self::child::{ChildRun, run_child};
+pub(crate) use self::directory::{CampaignDir, LOG_FILE, parse_log, resume_command};
+pub(crate) use self::files::{check_writable, entries, read_json, read_text};
+pub use self::interrupt::interrupt_flag;
+pub(crate) use self::manifest::{Header, Identity, Manifest, millis};
+pub(crate) use self::merge::Shards;
+pub(crate) use self::output::{Medium, exit_code, print_json, publish};
+pub(crate) use self::pool::Strategy;
+pub use self::pool::{Pool, default_jobs};
+pub(crate) use self::queue::RunPlan;
+pub(crate) use self::run_numbers::RunNumbers;
+pub use self::shard::Shard;
+pub use self::simulated::SimulatedTest;

@@ -1,0 +1,174 @@
+//! Describes the progress of a campaign, while it runs and for `plimsoll status`.
+
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use plimsoll_report::text::text_if;
+
+use super::directory::read_log;
+use super::manifest::Manifest;
+use super::record::RunRecord;
+
+/// How fast, and for how long, a campaign executes its runs.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Pace {
+    /// The number of runs at once.
+    pub jobs: usize,
+    /// The time after which no run starts.
+    pub deadline: Option<Instant>,
+}
+
+impl Pace {
+    /// Returns the pace of a campaign that has no deadline.
+    pub(crate) fn unlimited(jobs: usize) -> Self {
+        Self {
+            jobs,
+            deadline: None,
+        }
+    }
+
+    pub(super) fn is_out_of_time(self) -> bool {
+        self.deadline
+            .is_some_and(|deadline| Instant::now() >= deadline)
+    }
+}
+
+/// What a progress line needs to know about a plan whose runs have keys of type `K`.
+pub(crate) trait PlanProgress<K> {
+    /// Returns the number of runs that were planned from the start.
+    fn planned_count(&self) -> usize;
+
+    /// Describes a run and its outcome.
+    fn describe(&self, record: &RunRecord<K>) -> String;
+
+    /// Returns the typical duration of a planned run relative to the others, or `None` for a rerun.
+    fn weight(&self, _key: &K) -> Option<u32> {
+        Some(1)
+    }
+
+    /// Returns whether the outcome of a planned run can add reruns to the plan.
+    fn may_cause_reruns(&self, _key: &K) -> bool {
+        false
+    }
+}
+
+/// Formats a line such as `[2/16] long-pause: survived`.
+pub(crate) fn counted_line(done: usize, total: usize, text: &str) -> String {
+    format!("[{done}/{total}] {text}")
+}
+
+/// Describes the last of `records`, and estimates the time for the `missing` runs.
+pub(crate) fn line<K>(
+    plan: &dyn PlanProgress<K>,
+    records: &[RunRecord<K>],
+    missing: &[K],
+    pace: Pace,
+) -> String {
+    let Some(last) = records.last() else {
+        return String::new();
+    };
+    let outcome = plan.describe(last);
+    // Each rerun decides whether another one follows, so they have no total.
+    if plan.weight(&last.key).is_none() {
+        return format!("[rerun {}] {outcome}", rerun_count(plan, records));
+    }
+    let weights_left: Vec<u32> = missing.iter().filter_map(|key| plan.weight(key)).collect();
+    let total = plan.planned_count();
+    let line = counted_line(total.saturating_sub(weights_left.len()), total, &outcome);
+    let Some(time) = time_left(plan, records, &weights_left, pace) else {
+        return line;
+    };
+    let qualifier = text_if(plan.may_cause_reruns(&last.key), " before reruns");
+    match time.as_millis().div_ceil(1000) {
+        seconds @ ..90 => format!("{line}; about {seconds} s left{qualifier}"),
+        seconds => format!("{line}; about {} min left{qualifier}", seconds.div_ceil(60)),
+    }
+}
+
+/// Returns the number of `records` that were not planned from the start.
+pub(crate) fn rerun_count<K>(plan: &dyn PlanProgress<K>, records: &[RunRecord<K>]) -> usize {
+    let reruns = records
+        .iter()
+        .filter(|record| plan.weight(&record.key).is_none());
+    reruns.count()
+}
+
+/// Scales the time that the planned runs have taken so far by the weights of those that are left.
+fn time_left<K>(
+    plan: &dyn PlanProgress<K>,
+    records: &[RunRecord<K>],
+    weights_left: &[u32],
+    pace: Pace,
+) -> Option<Duration> {
+    let (mut weight_done, mut wall_ms) = (0, 0);
+    for record in records {
+        if let Some(weight) = plan.weight(&record.key)
+            && record.measurements().is_some()
+        {
+            weight_done += u64::from(weight);
+            wall_ms += record.wall_ms;
+        }
+    }
+    let weight_left: u64 = weights_left.iter().copied().map(u64::from).sum();
+    let jobs = pace.jobs.min(weights_left.len()).max(1) as u64;
+    let serial_ms = (wall_ms * weight_left).checked_div(weight_done)?;
+    let mut time = Duration::from_millis(serial_ms / jobs);
+    if let Some(deadline) = pace.deadline {
+        time = time.min(deadline.saturating_duration_since(Instant::now()));
+    }
+    (!time.is_zero()).then_some(time)
+}
+
+/// What a command says about its run log.
+pub(crate) struct LogSummary {
+    /// What the campaign is, such as "audit".
+    pub name: String,
+    /// How far it has come.
+    pub totals: String,
+    /// One line per completed run.
+    pub runs: Vec<String>,
+}
+
+/// Describes each of `records` in a numbered line.
+pub(crate) fn numbered_lines<K>(
+    plan: &dyn PlanProgress<K>,
+    records: &[RunRecord<K>],
+) -> Vec<String> {
+    let numbered = records.iter().zip(1..);
+    numbered
+        .map(|(record, nth)| format!("{nth:5}  {}", plan.describe(record)))
+        .collect()
+}
+
+/// The state of a campaign that another process may be running.
+pub(crate) struct Snapshot {
+    pub headline: String,
+    /// One line per completed run.
+    pub runs: Vec<String>,
+    pub is_running: bool,
+}
+
+impl Snapshot {
+    /// Reads the campaign in `dir` without locking it.
+    pub(crate) fn read<M: Manifest>(
+        dir: &Path,
+        summarize: impl FnOnce(&M, &[M::Record]) -> anyhow::Result<LogSummary>,
+    ) -> anyhow::Result<Self> {
+        let manifest = M::read(dir)?;
+        let LogSummary { name, totals, runs } = summarize(&manifest, &read_log::<M>(dir)?)?;
+        let header = manifest.header();
+        let is_running = M::is_running(dir);
+        let state = if is_running {
+            "running"
+        } else if header.finished {
+            "finished"
+        } else {
+            "not running"
+        };
+        Ok(Self {
+            headline: format!("{name}{}, {state}: {totals}", header.shard.label_suffix()),
+            runs,
+            is_running,
+        })
+    }
+}

@@ -1,0 +1,263 @@
+//! The strategy for a plan of runs, such as an audit or a comparison. It puts as many runs as possible
+//! on one cluster, and logs their outcomes.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Instant;
+
+use anyhow::bail;
+use plimsoll_engine::usage::UsageError;
+use plimsoll_run::{RunResult, can_share_cluster, run_tests};
+use plimsoll_spec::RunSpec;
+
+use super::directory::CampaignDir;
+use super::manifest::{Manifest, millis};
+use super::pool::{Pool, Strategy};
+use super::progress::{self, Pace, PlanProgress};
+use super::record::{Measurements, Outcome, RunRecord};
+
+/// If this many runs fail before any has a verdict, the cause is the setup and not the run.
+const FAILED_STARTS_MAX: usize = 2;
+
+/// Derives the runs of a campaign from the records of those that have ended.
+pub(crate) trait RunPlan: Sync {
+    /// The identity of a run.
+    type Key: Clone + PartialEq + Send;
+
+    /// Returns the runs to execute next, in order.
+    fn missing(&self, records: &[RunRecord<Self::Key>]) -> Vec<Self::Key>;
+
+    fn resolve(&self, key: &Self::Key, records: &[RunRecord<Self::Key>])
+    -> anyhow::Result<RunSpec>;
+
+    /// Returns whether `next` may use the cluster of `first`, if their options allow that.
+    fn may_share(&self, first: &Self::Key, next: &Self::Key) -> bool;
+
+    /// Returns what describes the runs in progress lines.
+    fn progress(&self) -> &dyn PlanProgress<Self::Key>;
+
+    /// Rejects the measurements of a run that did not test what `key` asked for.
+    fn check(&self, _key: &Self::Key, run: Measurements) -> Outcome {
+        Outcome::Measured(Box::new(run))
+    }
+}
+
+/// Executes runs until none is missing. Returns all records, including those that `dir` already had.
+pub(super) fn execute<P, M>(
+    plan: &P,
+    dir: &CampaignDir<M>,
+    pace: Pace,
+    interrupted: &AtomicBool,
+) -> anyhow::Result<Vec<RunRecord<P::Key>>>
+where
+    P: RunPlan,
+    M: Manifest<Record = RunRecord<P::Key>> + Sync,
+{
+    let mut queue = Queue {
+        plan,
+        dir,
+        pace,
+        records: dir.records()?,
+        claimed: Vec::new(),
+        failed_starts: 0,
+    };
+    Pool::new(pace.jobs, interrupted).run(&mut queue, &|series, report| {
+        series.execute(M::COMMAND, interrupted, report);
+    })?;
+    Ok(queue.records)
+}
+
+/// Runs that share a cluster, in order.
+struct Series<K> {
+    keys: Vec<K>,
+    specs: Vec<RunSpec>,
+}
+
+/// What a [`Series`] reports.
+enum SeriesEvent<K> {
+    RunEnded {
+        key: K,
+        result: RunResult,
+        wall_ms: u64,
+    },
+    /// The series has ended. If its cluster did not recover, some of `keys` have not run.
+    ClusterStopped { keys: Vec<K> },
+}
+
+impl<K: Clone> Series<K> {
+    fn execute(
+        self,
+        command: &str,
+        interrupted: &AtomicBool,
+        report: &mut dyn FnMut(SeriesEvent<K>),
+    ) {
+        let mut keys = self.keys.iter().cloned();
+        let mut previous_end = Instant::now();
+        run_tests(self.specs, interrupted, &mut |result| {
+            if let Some(key) = keys.next() {
+                let wall_ms = millis(previous_end.elapsed());
+                previous_end = Instant::now();
+                report(SeriesEvent::RunEnded {
+                    key,
+                    result,
+                    wall_ms,
+                });
+            } else if let RunResult::Failed(reason, _) = result
+                && !interrupted.load(Ordering::Relaxed)
+            {
+                say!("{command}: after the last run on a cluster: {reason}");
+            }
+        });
+        report(SeriesEvent::ClusterStopped { keys: self.keys });
+    }
+}
+
+struct Queue<'a, P: RunPlan, M> {
+    plan: &'a P,
+    dir: &'a CampaignDir<M>,
+    pace: Pace,
+    records: Vec<RunRecord<P::Key>>,
+    /// The runs that have a cluster.
+    claimed: Vec<P::Key>,
+    failed_starts: usize,
+}
+
+impl<P, M> Strategy for Queue<'_, P, M>
+where
+    P: RunPlan,
+    M: Manifest<Record = RunRecord<P::Key>> + Sync,
+{
+    type Job = Series<P::Key>;
+    type Output = SeriesEvent<P::Key>;
+
+    /// Claims the first missing run that resolves, and others that can use its cluster.
+    fn next_job(&mut self) -> anyhow::Result<Option<Self::Job>> {
+        while !self.pace.is_out_of_time() {
+            let mut missing = self.plan.missing(&self.records);
+            // A series cannot stop at a deadline. Otherwise, each worker gets an equal share.
+            let length_max = match self.pace.deadline {
+                Some(_) => 1,
+                None => missing.len().div_ceil(self.pace.jobs),
+            };
+            missing.retain(|key| !self.claimed.contains(key));
+            let Some((first, others)) = missing.split_first() else {
+                break;
+            };
+            match self.plan.resolve(first, &self.records) {
+                Ok(spec) => return Ok(Some(self.claim(first, spec, others, length_max))),
+                Err(error) => self.log(first.clone(), RunResult::from_error(&error), 0)?,
+            }
+        }
+        Ok(None)
+    }
+
+    fn record(&mut self, event: Self::Output) -> anyhow::Result<()> {
+        match event {
+            SeriesEvent::RunEnded {
+                key,
+                result,
+                wall_ms,
+            } => self.log(key, result, wall_ms),
+            SeriesEvent::ClusterStopped { keys } => {
+                self.claimed.retain(|key| !keys.contains(key));
+                Ok(())
+            }
+        }
+    }
+}
+
+impl<P, M> Queue<'_, P, M>
+where
+    P: RunPlan,
+    M: Manifest<Record = RunRecord<P::Key>>,
+{
+    /// Claims `first`, which has `spec`, and those of `others` that can follow it on its cluster.
+    fn claim(
+        &mut self,
+        first: &P::Key,
+        spec: RunSpec,
+        others: &[P::Key],
+        length_max: usize,
+    ) -> Series<P::Key> {
+        let mut series = Series {
+            keys: vec![first.clone()],
+            specs: vec![spec],
+        };
+        for key in others {
+            if series.keys.len() >= length_max {
+                break;
+            }
+            if self.plan.may_share(first, key)
+                && let Ok(spec) = self.plan.resolve(key, &self.records)
+                && can_share_cluster(&series.specs[0], &spec)
+            {
+                series.keys.push(key.clone());
+                series.specs.push(spec);
+            }
+        }
+        self.claimed.extend_from_slice(&series.keys);
+        series
+    }
+
+    /// Keeps the record of a run, and reports it.
+    fn log(&mut self, key: P::Key, result: RunResult, wall_ms: u64) -> anyhow::Result<()> {
+        let result = result.require_features();
+        self.check_setup(&result)?;
+        let record = RunRecord {
+            run_dir: run_dir(&result),
+            outcome: self.outcome(&key, result),
+            key,
+            wall_ms,
+        };
+        // Resuming retries the others, since the user may have installed what they lacked.
+        if record.measurements().is_some() {
+            self.dir.append(std::slice::from_ref(&record))?;
+        }
+        self.records.push(record);
+        let missing = self.plan.missing(&self.records);
+        let line = progress::line(self.plan.progress(), &self.records, &missing, self.pace);
+        say!("{}: {line}", M::COMMAND);
+        Ok(())
+    }
+
+    /// Ends the campaign if its first runs all fail.
+    fn check_setup(&mut self, result: &RunResult) -> anyhow::Result<()> {
+        let (RunResult::Usage(reason, _) | RunResult::Failed(reason, _)) = result else {
+            return Ok(());
+        };
+        if self
+            .records
+            .iter()
+            .all(|record| record.measurements().is_none())
+        {
+            self.failed_starts += 1;
+        }
+        if self.failed_starts < FAILED_STARTS_MAX {
+            return Ok(());
+        }
+        if matches!(result, RunResult::Usage(..)) {
+            bail!(UsageError(reason.clone()));
+        }
+        bail!("no run could be started: {reason}")
+    }
+
+    /// Any error leaves the result inconclusive, unless it says that the run does not apply.
+    fn outcome(&self, key: &P::Key, result: RunResult) -> Outcome {
+        match result {
+            RunResult::Finished(run) => match Measurements::new(*run) {
+                Ok(run) => self.plan.check(key, run),
+                Err(error) => Outcome::Error(error.to_string()),
+            },
+            RunResult::NotApplicable(reason, _) => Outcome::NotApplicable(reason),
+            RunResult::Unsupported(reason, _) => Outcome::Unsupported(reason),
+            RunResult::Usage(reason, _) | RunResult::Failed(reason, _) => Outcome::Error(reason),
+        }
+    }
+}
+
+/// Returns the directory of a finished run, relative to that of its campaign.
+fn run_dir(result: &RunResult) -> Option<String> {
+    let RunResult::Finished(run) = result else {
+        return None;
+    };
+    Some(format!("runs/{}", run.dir.file_name()?.display()))
+}

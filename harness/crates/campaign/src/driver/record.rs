@@ -1,0 +1,190 @@
+//! What the log of an audit or a comparison keeps of one run.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use plimsoll_checkers::diagnosis::Diagnosed;
+use plimsoll_checkers::mirror::MirrorFigures;
+use plimsoll_checkers::models::Unit;
+use plimsoll_checkers::pipeline::{MALFORMED_COUNT, MISSED_COUNT};
+use plimsoll_checkers::{Latency, SiteMeasures, StoredVerdict, Totals, Validity};
+use plimsoll_report::ORDER_ANOMALIES;
+use plimsoll_report::sites::SiteMap;
+use plimsoll_run::{ClusterFacts, Finished, Situation};
+use serde::{Deserialize, Serialize};
+
+/// One line of the log. `K` is the identity of a run.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct RunRecord<K> {
+    #[serde(flatten)]
+    pub key: K,
+    /// Relative to the campaign's directory.
+    pub run_dir: Option<String>,
+    /// The time since the previous run ended, which includes starting a cluster.
+    pub wall_ms: u64,
+    pub outcome: Outcome,
+}
+
+impl<K> RunRecord<K> {
+    pub(crate) fn measurements(&self) -> Option<&Measurements> {
+        match &self.outcome {
+            Outcome::Measured(measurements) => Some(measurements),
+            Outcome::NotApplicable(_) | Outcome::Unsupported(_) | Outcome::Error(_) => None,
+        }
+    }
+
+    /// Returns the path of the run's report, relative to the campaign's directory.
+    pub(crate) fn report(&self) -> Option<String> {
+        Some(format!("{}/report.html", self.run_dir.as_ref()?))
+    }
+
+    /// Returns whether another run would be refused for the same reason.
+    pub(crate) fn is_refused(&self) -> bool {
+        matches!(
+            self.outcome,
+            Outcome::NotApplicable(_) | Outcome::Unsupported(_)
+        )
+    }
+}
+
+/// How a run ended.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Outcome {
+    Measured(Box<Measurements>),
+    /// The incident does not apply to the setup, for this reason.
+    NotApplicable(String),
+    /// The incident applies, but cannot be injected into the setup, for this reason.
+    Unsupported(String),
+    /// The harness failed, for this reason.
+    Error(String),
+}
+
+/// The results of a run that has a verdict. `None` means not measured.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Measurements {
+    pub valid: Validity,
+    /// The reason for an unknown verdict.
+    pub reason: Option<String>,
+    /// Why a valid verdict does not cover what the incident is about.
+    pub not_tested: Option<String>,
+    /// The anomalies that the configuration does not permit.
+    pub violations: Vec<String>,
+    /// The first violation of an application or a mirror, as a sentence.
+    pub finding: Option<String>,
+    /// If a scenario has steps, the latency is that before the first fault.
+    pub totals: Totals,
+    pub reordered: Option<u64>,
+    /// How long the incident waited in vain for writes to resume during the fault.
+    pub writes_stalled_ms: Option<u64>,
+    /// The same for consumers.
+    pub consumers_stalled_ms: Option<u64>,
+    /// The rack during whose outage either of them waited in vain.
+    pub stalled_rack: Option<String>,
+    /// The time from the first fault until the cluster had recovered.
+    pub incident_ms: u64,
+    /// The system's name and version.
+    pub system: String,
+    pub facts: ClusterFacts,
+    /// The nodes and replicas of each site, if the cluster has sites.
+    pub site_map: Option<SiteMap>,
+    /// Whether the producer's options apply to the workload.
+    pub tests_producer: bool,
+    /// The settings that the run's report lists, by label. Only for display.
+    pub settings: BTreeMap<String, String>,
+    /// The prefix of Kafka's variables in each compose service that has any.
+    pub services: BTreeMap<String, String>,
+    pub situations: BTreeSet<Situation>,
+    pub detail: WorkloadFigures,
+}
+
+/// The measurements that only some workloads have, under their names in a verdict.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct WorkloadFigures {
+    /// The records that were sent with acks=0.
+    pub unacknowledged: Option<u64>,
+    /// Those of them that are not in the log.
+    pub missing_unacknowledged: Option<u64>,
+    #[serde(default)]
+    pub metrics: Vec<Metric>,
+    /// The number of unreadable inputs that were sent.
+    pub malformed_count: Option<u64>,
+    /// The number of crashes, pauses and rebalances, if none of them met work in flight.
+    pub missed_count: Option<u64>,
+    #[serde(default)]
+    pub diagnoses: Vec<Diagnosed>,
+    /// The `acks` of the application's outputs, if the proxy saw another value than `all`.
+    pub output_acks: Option<u64>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub mirror: Option<MirrorFigures>,
+    #[serde(flatten)]
+    pub sites: SiteMeasures,
+}
+
+/// A measurement of the `app`, `group` and `txn` workloads, such as consumer lag.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Metric {
+    pub label: String,
+    pub value: Option<u64>,
+    pub unit: Unit,
+}
+
+impl Measurements {
+    /// Extracts what the reports need from the result of a run.
+    pub(crate) fn new(run: Finished) -> anyhow::Result<Self> {
+        let verdict: StoredVerdict<WorkloadFigures> = run.verdict().map_err(anyhow::Error::msg)?;
+        let (reordered, steps) = (reordered(&verdict), run.scenario.as_ref());
+        let has_sentences = run.tests_application || verdict.detail.0.mirror.is_some();
+        let finding = verdict
+            .anomalies
+            .iter()
+            .find(|it| !it.permitted && has_sentences);
+        let finding =
+            finding.map(|it| format!("{}: {}", it.kind, it.message.trim_end_matches('.')));
+        let (mut totals, mut detail) = (verdict.totals, verdict.detail.0);
+        detail.malformed_count = verdict.counts.get(MALFORMED_COUNT).copied();
+        detail.missed_count = verdict.counts.get(MISSED_COUNT).copied();
+        if let Some(steps) = steps {
+            totals.latency_ms = steps.healthy_latency_ms;
+        }
+        // With acks=0, no acknowledged record can be lost and no send waits for a broker. Neither
+        // count is known without a final read.
+        detail.unacknowledged.take_if(|sent| *sent == 0);
+        let was_read = detail.unacknowledged.and(totals.lost_acked).is_some();
+        if !was_read {
+            detail.missing_unacknowledged = None;
+        }
+        if detail.unacknowledged.is_some() {
+            (totals.lost_acked, totals.latency_ms) = (None, Latency::default());
+            totals.lost_ms = None;
+        }
+        Ok(Self {
+            valid: verdict.valid,
+            reason: verdict.reason,
+            not_tested: None,
+            violations: verdict.violations,
+            finding,
+            totals,
+            reordered,
+            detail,
+            situations: run.situations,
+            writes_stalled_ms: steps.and_then(|steps| steps.writes_stalled_ms),
+            consumers_stalled_ms: steps.and_then(|steps| steps.consumers_stalled_ms),
+            stalled_rack: steps.and_then(|steps| steps.stalled_rack.clone()),
+            incident_ms: steps.map_or(0, |steps| steps.incident_ms),
+            system: run.system,
+            facts: run.facts,
+            site_map: run.site_map,
+            tests_producer: run.tests_producer,
+            settings: run.settings,
+            services: run.services,
+        })
+    }
+}
+
+/// Sums the findings of the order checks, if any of them ran.
+fn reordered(verdict: &StoredVerdict<WorkloadFigures>) -> Option<u64> {
+    let is_order = |name: &str| name == "reordered-output" || ORDER_ANOMALIES.contains(&name);
+    let checks = verdict.checked_anomalies.iter();
+    let found = checks.filter(|it| is_order(&it.anomaly)).map(|it| it.found);
+    found.reduce(u64::saturating_add)
+}

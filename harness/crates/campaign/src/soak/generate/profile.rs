@@ -1,0 +1,651 @@
+//! The profiles of generated runs. Each names a workload, and the settings, faults and templates that fit it.
+//!
+//! A setting either widens a race window, such as a tiny fetch size, or is a configuration that people
+//! run, such as `acks=1`. The checkers derive the guarantees from the settings.
+
+use plimsoll_nemesis::faults::{DataLoss, FaultGroup, FaultKind, OperationKind, RequestAction};
+use plimsoll_nemesis::registry::registered;
+use plimsoll_spec::options::Overrides;
+
+use super::builder::StepTemplate;
+use super::failure::Failure;
+use super::search_state::SearchState;
+use super::{clients, coordinators, nodes};
+
+/// The library for groups and transactions if the user names none. It is the one that Kafka's authors test.
+pub(crate) const DEFAULT_CLIENT: &str = "client=java";
+/// The system for what the built-in broker lacks, if the user names a library and no system.
+pub(crate) const ON_KAFKA: &str = "system=kafka";
+const SHORT_RUNS: u64 = 2;
+
+/// Alternatives, each a list of `NAME=VALUE` pairs. Those that do not apply to a system are skipped.
+/// The first run of a profile has the first one.
+type Choices = &'static [&'static str];
+
+/// A family of generated scenarios and settings.
+pub(crate) struct Profile {
+    pub name: &'static str,
+    /// The workload, or empty for the system's own.
+    pub workload: &'static str,
+    /// Settings without which the profile is pointless.
+    pub requires: &'static str,
+    /// A run gets one alternative of each list.
+    pub settings: &'static [Choices],
+    /// The kinds of fault that only this profile has.
+    pub own_kinds: fn() -> Vec<FaultKind>,
+    pub templates: &'static [StepTemplate],
+    /// The template of the first part, if it is always the same.
+    pub opening: Option<StepTemplate>,
+    part_counts: PartCounts,
+    pub weights: Weights,
+}
+
+/// The number of parts in the scenario of one run.
+struct PartCounts {
+    /// On a system that starts quickly.
+    quick_start: usize,
+    /// In the first runs on a system that starts slowly.
+    slow_start: usize,
+    /// In the later runs on such a system.
+    slow_start_later: usize,
+}
+
+/// A profile's share of a soak, relative to the other profiles.
+pub(crate) struct Weights {
+    /// Its share of the runs, if the subject is a system.
+    pub for_system: u32,
+    /// Its share of the time, if the subject is a client library or an application.
+    pub for_client: u32,
+}
+
+/// Every profile of a key-value store also varies its workload.
+pub(crate) const DATA_TYPES: Choices = &["", "workload=set", "workload=counter"];
+const ONE_PARTITION: Choices = &["partitions=1"];
+const RATE: Choices = &["rate=100"];
+const FEW_CLIENTS: Choices = &["concurrency=8"];
+const PLACEMENT: Choices = &[
+    "client-placement=everywhere",
+    "client-placement=everywhere",
+    "",
+];
+const SEGMENTS: Choices = &["", "topic-config=segment.ms=1000"];
+const FETCHES: Choices = &["", "broker-config=replica.fetch.max.bytes=1"];
+/// With a dedicated controller, elections continue while most brokers are down.
+const CONTROLLERS: Choices = &["", "controllers=1"];
+/// One broker is enough for most bugs between a client and its coordinator, and starts sooner.
+const ONE_BROKER: Choices = &[
+    "nodes=1 replication-factor=1",
+    "nodes=1 replication-factor=1",
+    "nodes=1 replication-factor=1",
+    "",
+];
+const REPLICAS: Choices = &[
+    "",
+    "controllers=1",
+    "nodes=5 replication-factor=4",
+    "controllers=1 min-insync=1",
+];
+/// Besides the group's leader and a newcomer, a rebalance then has an owner that can fall behind.
+const THREE_MEMBERS: Choices = &["app-instances=3 partitions=6"];
+const LAG_TIME: Choices = &["", "", "replica-lag-time-max=6s"];
+const RETRIES: Choices = &["", "", "idempotent=true retries=20"];
+
+const NODE_FAULTS: Profile = Profile {
+    name: "replication",
+    workload: "",
+    requires: "",
+    settings: &[
+        ONE_PARTITION,
+        RATE,
+        FEW_CLIENTS,
+        PLACEMENT,
+        REPLICAS,
+        RETRIES,
+        SEGMENTS,
+        FETCHES,
+        LAG_TIME,
+    ],
+    own_kinds: Vec::new,
+    templates: &[
+        nodes::failovers,
+        nodes::failovers,
+        nodes::comeback,
+        nodes::catch_up,
+        nodes::last_replica,
+        nodes::outage,
+        nodes::outage_in_turn,
+        nodes::walk,
+    ],
+    opening: None,
+    part_counts: PartCounts {
+        quick_start: 2,
+        slow_start: 3,
+        slow_start_later: 6,
+    },
+    weights: Weights {
+        for_system: 3,
+        for_client: 1,
+    },
+};
+
+const POWER: Profile = Profile {
+    name: "power",
+    // Segments keep their size, because Kafka syncs a segment when it rolls.
+    settings: &[ONE_PARTITION, RATE, FEW_CLIENTS, PLACEMENT, CONTROLLERS],
+    own_kinds: || vec![FaultKind::Power],
+    templates: &[
+        nodes::last_replica,
+        nodes::last_replica,
+        nodes::outage_in_turn,
+        nodes::catch_up,
+    ],
+    weights: Weights {
+        for_system: 2,
+        for_client: 0,
+    },
+    ..NODE_FAULTS
+};
+
+// A loss with several nodes is expected, and would hide one with a single node in the same run.
+const BLACKOUT: Profile = Profile {
+    name: "blackout",
+    settings: &[
+        ONE_PARTITION,
+        RATE,
+        FEW_CLIENTS,
+        PLACEMENT,
+        CONTROLLERS,
+        SEGMENTS,
+    ],
+    templates: &[nodes::outage, nodes::walk],
+    opening: Some(nodes::blackout),
+    part_counts: PartCounts {
+        quick_start: 2,
+        slow_start: 2,
+        slow_start_later: 4,
+    },
+    weights: Weights {
+        for_system: 1,
+        for_client: 0,
+    },
+    ..POWER
+};
+
+const TRANSACTIONS: Profile = Profile {
+    name: "transactions",
+    workload: "txn",
+    requires: "",
+    settings: &[
+        RATE,
+        ONE_BROKER,
+        &["app-instances=1", "app-instances=1", ""],
+        &[
+            "txn-faults=abort",
+            "txn-faults=all",
+            // These are the libraries' defaults, with which a transaction outlives a restart.
+            "txn-faults=abort client-config=transaction.timeout.ms=60000,metadata.max.age.ms=900000",
+        ],
+    ],
+    own_kinds: Vec::new,
+    templates: &[
+        clients::late_request,
+        clients::late_request,
+        clients::late_request,
+        clients::late_request,
+        clients::lost_response,
+        clients::member_fails,
+        clients::rejected_requests,
+        clients::refused_batch,
+        clients::disturbed_recovery,
+        clients::disconnection,
+        coordinators::handovers,
+        nodes::outage,
+    ],
+    opening: None,
+    part_counts: PartCounts {
+        quick_start: 5,
+        slow_start: 6,
+        slow_start_later: 12,
+    },
+    weights: Weights {
+        for_system: 3,
+        for_client: 4,
+    },
+};
+
+pub(crate) static PROFILES: [Profile; 16] = [
+    NODE_FAULTS,
+    // Logs diverge the most here, so it tests truncation harder than any other profile.
+    Profile {
+        name: "unclean elections",
+        requires: "acks=1 min-insync=1 unclean-elections=true",
+        settings: &[
+            ONE_PARTITION,
+            RATE,
+            FEW_CLIENTS,
+            &["client-placement=everywhere"],
+            &[
+                "controllers=1",
+                "nodes=2 controllers=1 replication-factor=2",
+            ],
+            SEGMENTS,
+            FETCHES,
+            LAG_TIME,
+        ],
+        opening: Some(nodes::comeback),
+        part_counts: PartCounts {
+            quick_start: 2,
+            slow_start: 2,
+            slow_start_later: 4,
+        },
+        weights: Weights {
+            for_system: 2,
+            for_client: 0,
+        },
+        ..NODE_FAULTS
+    },
+    POWER,
+    BLACKOUT,
+    Profile {
+        name: "fsync",
+        requires: "flush=batch",
+        templates: &[nodes::last_replica, nodes::outage_in_turn, nodes::walk],
+        ..BLACKOUT
+    },
+    Profile {
+        name: "disk",
+        // Large records fill files and push them out of caches and Raft logs.
+        settings: &[
+            ONE_PARTITION,
+            &["rate=200"],
+            FEW_CLIENTS,
+            PLACEMENT,
+            SEGMENTS,
+            &["record-size=16KiB"],
+        ],
+        own_kinds: disk_kinds,
+        templates: &[nodes::damage],
+        part_counts: PartCounts {
+            quick_start: 4,
+            slow_start: 3,
+            slow_start_later: 6,
+        },
+        weights: Weights {
+            for_system: 2,
+            for_client: 0,
+        },
+        ..NODE_FAULTS
+    },
+    Profile {
+        name: "gray failure",
+        own_kinds: gray_kinds,
+        templates: &[nodes::degradation, nodes::degradation, nodes::walk],
+        weights: Weights {
+            for_system: 1,
+            for_client: 0,
+        },
+        ..NODE_FAULTS
+    },
+    Profile {
+        name: "maintenance",
+        settings: &[
+            ONE_PARTITION,
+            RATE,
+            FEW_CLIENTS,
+            PLACEMENT,
+            &["nodes=4 controllers=1", ""],
+            RETRIES,
+            FETCHES,
+        ],
+        own_kinds: || vec![FaultKind::Operation(OperationKind::Reassign)],
+        templates: &[nodes::maintenance],
+        part_counts: PartCounts {
+            quick_start: 2,
+            slow_start: 2,
+            slow_start_later: 4,
+        },
+        weights: Weights {
+            for_system: 1,
+            for_client: 0,
+        },
+        ..NODE_FAULTS
+    },
+    Profile {
+        name: "producer",
+        workload: "log",
+        settings: &[
+            &["partitions=1", "partitions=1", "partitions=3"],
+            &["client-placement=everywhere"],
+            ONE_BROKER,
+            // With one send at a time, batches have the same size. With many, they expire at different times.
+            &["concurrency=2 rate=50", "concurrency=400 rate=40"],
+            &[
+                "acks=all idempotent=true",
+                "acks=all idempotent=true",
+                "acks=all idempotent=true",
+                "acks=all idempotent=true",
+                "acks=all retries=5",
+            ],
+            &[
+                "",
+                "client-config=delivery.timeout.ms=4000",
+                "client-config=cancel.after.ms=1000",
+                "client-config=cancel.after.ms=1000",
+            ],
+        ],
+        own_kinds: || vec![FaultKind::Request(RequestAction::DropResponse)],
+        // A lost response has more variants than all the others together.
+        templates: &[
+            clients::lost_response,
+            clients::lost_response,
+            clients::lost_response,
+            clients::lost_response,
+            clients::lost_response,
+            clients::lost_response,
+            clients::late_request,
+            clients::abandoned_request,
+            clients::rejected_requests,
+            clients::refused_batch,
+            clients::disturbed_recovery,
+            clients::disconnection,
+        ],
+        weights: Weights {
+            for_system: 1,
+            for_client: 5,
+        },
+        ..TRANSACTIONS
+    },
+    Profile {
+        name: "group",
+        workload: "group",
+        settings: &[
+            RATE,
+            ONE_BROKER,
+            &["commit=auto", "commit=auto", "commit=after", "commit=async"],
+            &[
+                "",
+                "",
+                "rebalance=cooperative",
+                "rebalance=cooperative app-instances=3 partitions=6",
+                "rebalance=consumer",
+                "system=kafka rebalance=consumer",
+                "static-membership=true",
+            ],
+            &["churn=leave", "churn=leave", "churn=all"],
+            &["fault-interval=3s"],
+        ],
+        templates: &[
+            clients::member_fails,
+            clients::lost_response,
+            clients::late_request,
+            clients::rejected_requests,
+            clients::disturbed_recovery,
+            clients::disturbed_recovery,
+            clients::fenced_epoch,
+            coordinators::handovers,
+        ],
+        // A fault excuses a redelivery for a long time afterward.
+        opening: Some(clients::calm),
+        part_counts: PartCounts {
+            quick_start: 3,
+            slow_start: 3,
+            slow_start_later: 6,
+        },
+        weights: Weights {
+            for_system: 1,
+            for_client: 3,
+        },
+        ..TRANSACTIONS
+    },
+    // In the other profiles of a group, a restart or a rebalance soon ends any stall of a member.
+    Profile {
+        name: "steady group",
+        workload: "group",
+        requires: "churn=none",
+        settings: &[
+            RATE,
+            ONE_BROKER,
+            THREE_MEMBERS,
+            &["commit=auto", "commit=auto", "commit=after"],
+            // The other profiles begin with the oldest protocol, and this one with the library's newest.
+            &[
+                "system=kafka rebalance=consumer",
+                "rebalance=consumer",
+                "rebalance=cooperative",
+                "",
+            ],
+        ],
+        own_kinds: || vec![FaultKind::Request(RequestAction::DropResponse)],
+        templates: &[
+            clients::disconnection,
+            clients::disconnection,
+            clients::disturbed_recovery,
+            clients::disturbed_recovery,
+            nodes::outage,
+        ],
+        opening: Some(clients::partial_outage),
+        part_counts: PartCounts {
+            quick_start: 4,
+            slow_start: 4,
+            slow_start_later: 6,
+        },
+        weights: Weights {
+            for_system: 0,
+            for_client: 1,
+        },
+    },
+    Profile {
+        name: "calls",
+        workload: "group",
+        // The run's seed chooses the calls, the consumer settings and the changes of topics.
+        requires: "churn=calls",
+        settings: &[
+            RATE,
+            ONE_BROKER,
+            // The built-in broker cannot add partitions, and lacks KIP-848.
+            &[ON_KAFKA, ON_KAFKA, ""],
+            &["commit=after", "commit=async", "commit=auto"],
+            &["", "rebalance=cooperative", "rebalance=consumer"],
+        ],
+        templates: &[
+            clients::calm,
+            clients::member_fails,
+            clients::lost_response,
+            clients::rejected_requests,
+            clients::rejected_requests,
+            clients::disturbed_recovery,
+            clients::disturbed_recovery,
+            clients::late_request,
+            clients::fenced_epoch,
+            clients::partial_outage,
+            nodes::outage,
+        ],
+        opening: Some(clients::calm),
+        part_counts: PartCounts {
+            quick_start: 3,
+            slow_start: 3,
+            slow_start_later: 6,
+        },
+        weights: Weights {
+            for_system: 2,
+            for_client: 4,
+        },
+        ..TRANSACTIONS
+    },
+    TRANSACTIONS,
+    Profile {
+        name: "expiring sends",
+        // Sends expire before their transaction does.
+        requires: "client-config=delivery.timeout.ms=5000,transaction.timeout.ms=15000",
+        settings: &[
+            RATE,
+            ONE_BROKER,
+            &["app-instances=1"],
+            &["txn-faults=none"],
+            &[
+                "after-abort=restart",
+                "after-abort=restart",
+                "after-abort=rewind",
+            ],
+        ],
+        templates: &[
+            clients::abandoned_request,
+            clients::abandoned_request,
+            clients::lost_response,
+        ],
+        opening: Some(clients::abandoned_request),
+        part_counts: PartCounts {
+            quick_start: 2,
+            slow_start: 2,
+            slow_start_later: 4,
+        },
+        weights: Weights {
+            for_system: 2,
+            for_client: 1,
+        },
+        ..TRANSACTIONS
+    },
+    Profile {
+        name: "compaction",
+        requires: "compaction=true",
+        settings: &[
+            ONE_PARTITION,
+            &["rate=20"],
+            &["app-instances=1"],
+            &["txn-faults=none"],
+        ],
+        templates: &[nodes::absence],
+        part_counts: PartCounts {
+            quick_start: 2,
+            slow_start: 2,
+            slow_start_later: 4,
+        },
+        weights: Weights {
+            for_system: 1,
+            for_client: 0,
+        },
+        ..TRANSACTIONS
+    },
+    Profile {
+        name: "application",
+        workload: "app",
+        settings: &[&["", "", "app-instances=1"]],
+        templates: &[
+            clients::member_fails,
+            clients::member_fails,
+            clients::lost_response,
+            clients::stalled_output,
+            clients::dependency_fails,
+        ],
+        // Its input may be limited to that of the reference.
+        part_counts: PartCounts {
+            quick_start: 2,
+            slow_start: 2,
+            slow_start_later: 2,
+        },
+        weights: Weights {
+            for_system: 8,
+            for_client: 8,
+        },
+        ..TRANSACTIONS
+    },
+];
+
+// Seeds depend on the order of the next three lists.
+
+/// Returns the failures that any profile may have. Repeats are weights.
+pub(crate) fn ordinary_kinds() -> Vec<Failure> {
+    let signals = FaultGroup::Process.kinds().into_iter();
+    let others = signals.filter(|kind| *kind != FaultKind::Kill);
+    let others = others.chain([FaultKind::Partition]).chain(registered());
+    let kills = [Failure::KILL, Failure::KILL, Failure::Shutdown];
+    kills.into_iter().chain(others.map(Failure::Of)).collect()
+}
+
+/// Returns the storage faults, with those that destroy synced data first. Power loss has its own profiles.
+fn disk_kinds() -> Vec<FaultKind> {
+    let mut kinds = FaultGroup::Storage.kinds();
+    kinds.retain(|kind| *kind != FaultKind::Power);
+    kinds.sort_by_key(|kind| kind.spec().data_loss != DataLoss::Any);
+    kinds
+}
+
+/// Returns the faults that leave a node running, but slow or with a wrong clock.
+fn gray_kinds() -> Vec<FaultKind> {
+    let mut kinds = FaultGroup::Packet.kinds();
+    kinds.retain(|kind| kind.spec().soak_strength.is_some());
+    kinds.extend(FaultGroup::Clock.kinds().into_iter().rev());
+    kinds
+}
+
+impl Profile {
+    /// Returns the number of parts after `runs` runs. The first runs are short, so that every profile
+    /// comes early. Later ones make more use of a cluster that is slow to start.
+    pub(crate) fn part_count(&self, is_slow_to_start: bool, runs: u64) -> usize {
+        if !is_slow_to_start {
+            self.part_counts.quick_start
+        } else if runs < SHORT_RUNS {
+            self.part_counts.slow_start
+        } else {
+            self.part_counts.slow_start_later
+        }
+    }
+
+    /// Returns the error with which the system has refused something that every run of the profile needs.
+    pub(crate) fn refusal<'e>(&self, state: &'e SearchState) -> Option<&'e str> {
+        let workload = match self.workload {
+            "" | "log" => String::new(),
+            "txn" => format!("workload=txn {DEFAULT_CLIENT} {ON_KAFKA}"),
+            name => format!("workload={name} {DEFAULT_CLIENT}"),
+        };
+        let base = setting_parts(&format!("{workload} {}", self.requires));
+        let of_setting = base.iter().find_map(|part| state.refusal(part));
+        // An operation stands for all of them, and a system refuses them one by one.
+        let of_kind = |kind: FaultKind| {
+            if kind.is_operation() {
+                None
+            } else {
+                state.refusal(kind.name())
+            }
+        };
+        let of_kinds: Option<Vec<_>> = (self.own_kinds)().into_iter().map(of_kind).collect();
+        of_setting.or(of_kinds.and_then(|errors| errors.first().copied()))
+    }
+}
+
+/// A profile that the options allow.
+#[derive(Clone)]
+pub(crate) struct Candidate {
+    pub profile: &'static Profile,
+    /// Its relative share.
+    pub weight: u32,
+}
+
+/// Splits `NAME=VALUE` pairs into the parts by which the search counts tries and refusals.
+pub(crate) fn setting_parts(text: &str) -> Vec<String> {
+    text.parse::<Overrides>().unwrap_or_default().parts()
+}
+
+/// Returns the [`setting_parts`] of all settings that some profile can have.
+pub(crate) fn all_setting_parts() -> Vec<String> {
+    let of_profile = |profile: &Profile| {
+        let workload = format!("workload={}", profile.workload);
+        let lists = profile.settings.iter().chain([&DATA_TYPES]);
+        let choices = lists.flat_map(|list| list.iter().copied());
+        let texts = choices.chain([profile.requires, DEFAULT_CLIENT, ON_KAFKA, &workload]);
+        Vec::from_iter(texts.flat_map(setting_parts))
+    };
+    PROFILES.iter().flat_map(of_profile).collect()
+}
+
+#[cfg(test)]
+#[test]
+fn every_alternative_parses() {
+    for text in PROFILES
+        .iter()
+        .flat_map(|profile| profile.settings)
+        .flat_map(|list| *list)
+    {
+        text.parse::<Overrides>().expect(text);
+    }
+}

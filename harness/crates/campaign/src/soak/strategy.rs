@@ -1,0 +1,399 @@
+//! The soak's strategy. It interleaves runs with canaries and the triage of findings, and records each
+//! result.
+
+use std::io::IsTerminal;
+use std::time::{Duration, Instant};
+
+use anyhow::Context;
+use plimsoll_report::document::Status;
+use plimsoll_report::render::paint;
+
+use super::batch::{Batches, unbatch};
+use super::conclusion::Phase;
+use super::findings::TriageJob;
+use super::install::Installer;
+use super::job::Job;
+use super::ledger::Ledger;
+use super::manifest::{SoakDir, Source};
+use super::record::{Record, RunStatus};
+use super::run_order::RunOrder;
+use super::runner::Runner;
+use super::search::{Search, corpus_file};
+use super::suite::Suite;
+use super::summary::{self, Summary};
+use super::{memory, retention};
+use crate::driver::{Strategy, millis};
+
+/// The soak stops if this many runs fail before any produces a verdict.
+const INITIAL_FAILURES_MAX: u64 = 10;
+/// The delay before a run grows by this much with each consecutive harness failure.
+const BACKOFF: Duration = Duration::from_millis(500);
+const BACKOFF_MAX: Duration = Duration::from_secs(10);
+
+/// Simulated runs end many times a second, so their summaries and progress lines are spaced.
+const REPORT_INTERVAL: Duration = Duration::from_secs(5);
+/// The soak stops after this many refused scenarios in a row.
+const REFUSALS_MAX: u32 = 20;
+
+/// A job of any kind.
+pub(crate) enum Task<'a> {
+    Run(Job<'a>),
+    Triage(TriageJob<'a>),
+}
+
+/// A job that has ended, and its line for the run log.
+pub(crate) struct FinishedTask<'a> {
+    task: Task<'a>,
+    record: Record,
+}
+
+impl<'a> Task<'a> {
+    pub(crate) fn execute(self, runner: &Runner<'_>) -> FinishedTask<'a> {
+        let record = match &self {
+            Task::Run(job) => job.execute(runner),
+            Task::Triage(job) => job.execute(runner),
+        };
+        FinishedTask { task: self, record }
+    }
+}
+
+/// The state of a soak in progress.
+pub(crate) struct SoakStrategy<'a> {
+    pub ledger: Ledger,
+    /// Present if the soak generates its scenarios.
+    pub search: Option<Search<'a>>,
+    suite: &'a Suite,
+    dir: &'a SoakDir,
+    order: RunOrder,
+    installer: Installer,
+    /// It moves forward by the time of each installation.
+    start: Instant,
+    /// The running time before the soak was resumed.
+    earlier_ms: u64,
+    consecutive_failures: u32,
+    consecutive_refusals: u32,
+    reported: Instant,
+    batches: Batches,
+    disk_bytes: u64,
+    /// The size of the corpus when it was last saved.
+    saved_entries: usize,
+    is_stopping: bool,
+}
+
+impl<'a> SoakStrategy<'a> {
+    /// Rebuilds the state from the run log in `dir`.
+    pub(crate) fn load(suite: &'a Suite, dir: &'a SoakDir) -> anyhow::Result<Self> {
+        let mut ledger = Ledger::new(suite, dir.manifest.header.shard);
+        if dir.manifest.source == Source::Generated {
+            ledger
+                .search_state
+                .load(&corpus_file(dir), &dir.manifest.subject())?;
+        }
+        for record in dir.records()?.into_iter().flat_map(unbatch) {
+            let tried = record.part_labels.iter().chain(&record.needs).cloned();
+            ledger.search_state.count_run(&record.configuration, tried);
+            ledger.add(&record);
+        }
+        Ok(Self {
+            earlier_ms: ledger.at_ms,
+            ledger,
+            search: None,
+            suite,
+            dir,
+            order: RunOrder::new(
+                dir.manifest.seed,
+                suite
+                    .configurations
+                    .iter()
+                    .map(|configuration| configuration.weight.into()),
+            ),
+            installer: Installer::default(),
+            start: Instant::now(),
+            consecutive_failures: 0,
+            consecutive_refusals: 0,
+            reported: Instant::now(),
+            batches: Batches::default(),
+            disk_bytes: retention::disk_usage(dir.path()),
+            saved_entries: 0,
+            is_stopping: false,
+        })
+    }
+
+    /// Returns a summary of the runs so far.
+    pub(crate) fn summary(&self, phase: Phase) -> Summary<'_> {
+        let (kept, thinned) = retention::kept_and_thinned(self.dir.path());
+        Summary {
+            title: &self.suite.title,
+            manifest: &self.dir.manifest,
+            dir: self.dir.path(),
+            ledger: &self.ledger,
+            elapsed_ms: self.elapsed_ms(),
+            kept,
+            thinned,
+            phase,
+        }
+    }
+
+    fn elapsed_ms(&self) -> u64 {
+        self.earlier_ms.saturating_add(millis(self.start.elapsed()))
+    }
+
+    /// Returns a triage or a canary if one is due, or else a run.
+    fn next_task(&mut self) -> Option<Task<'a>> {
+        let manifest = &self.dir.manifest;
+        let delay = BACKOFF
+            .saturating_mul(self.consecutive_failures)
+            .min(BACKOFF_MAX);
+        let elapsed_ms = self.elapsed_ms();
+        if self.is_stopping || elapsed_ms.saturating_add(millis(delay)) >= manifest.time_limit_ms {
+            return None;
+        }
+        let runs_max = manifest.runs.unwrap_or(u64::MAX);
+        // A shard's next run may be past the end of the soak.
+        let runs_started = self.ledger.next_run().min(runs_max);
+        let has_runs_left = runs_started < runs_max;
+        if let Some(search) = &mut self.search
+            && let Some(job) = search.triage(&self.ledger, elapsed_ms, has_runs_left)
+        {
+            return Some(Task::Triage(job));
+        }
+        let mut job = match self.next_canary(runs_started) {
+            Some(canary) => canary,
+            None if has_runs_left => self.next_run()?,
+            None => return None,
+        };
+        job.delay = delay;
+        self.install(&job);
+        Some(Task::Run(job))
+    }
+
+    /// Returns the next canary run, if a round is due or unfinished.
+    fn next_canary(&mut self, runs_started: u64) -> Option<Job<'a>> {
+        let count = self.suite.canaries.len() as u64;
+        if count == 0 {
+            return None;
+        }
+        let periodic = runs_started / u64::from(self.suite.canary_every.max(1));
+        let round = self.ledger.take_round(count.saturating_add(periodic))?;
+        let number = self.ledger.runs_made(round) + 1;
+        let canary = &self.suite.canaries[(round % count) as usize];
+        Some(Job::for_canary(
+            round,
+            canary,
+            number,
+            self.order.canary_seed(round, number.into()),
+        ))
+    }
+
+    /// Writes the pending lines of the log, the summaries, the pages of the findings and the corpus.
+    pub(crate) fn save(&mut self, phase: Phase) -> anyhow::Result<()> {
+        self.dir.append(&self.batches.take())?;
+        let size = self.ledger.search_state.corpus_size();
+        if std::mem::replace(&mut self.saved_entries, size) != size {
+            self.ledger
+                .search_state
+                .save(&corpus_file(self.dir), &self.dir.manifest.subject())?;
+        }
+        self.reported = Instant::now();
+        self.summary(phase).write(self.dir)
+    }
+
+    fn next_run(&mut self) -> Option<Job<'a>> {
+        let (run, manifest) = (self.ledger.take_run(), &self.dir.manifest);
+        let mut job = match &mut self.search {
+            Some(search) => search.job(run, &mut self.ledger)?,
+            // Consecutive seeds let a search start from the seed of any earlier run.
+            None if manifest.is_simulated_search() => Job::for_configuration(
+                run,
+                &self.suite.configurations[0],
+                manifest.seed.wrapping_add(run),
+            ),
+            None => Job::for_configuration(
+                run,
+                &self.suite.configurations[self.order.configuration(run)],
+                self.order.run_seed(run),
+            ),
+        };
+        job.documented = self.ledger.findings.signatures();
+        Some(job)
+    }
+
+    /// Installs what `job` needs, and stops the soak's clock meanwhile.
+    fn install(&mut self, job: &Job<'_>) {
+        if !self.dir.manifest.is_simulated_search() {
+            self.start += self.installer.install(&job.options());
+        }
+    }
+
+    /// Sets aside the known findings, and drops what the log does not need again.
+    fn classify(&self, record: &mut Record) {
+        let known = &self.dir.manifest.known;
+        if record.canary.is_some() {
+            record.signatures.clear();
+        }
+        self.ledger.findings.choose_main(record, known);
+        let main = record.signatures.first();
+        if record.status == RunStatus::Invalid
+            && main.is_some_and(|signature| known.contains(signature))
+        {
+            record.status = RunStatus::Known;
+        }
+        if !self.ledger.findings.is_first(record) {
+            record.evidence = None;
+            let is_new = record.status.is_conclusive()
+                && self.ledger.search_state.is_new(&record.situations);
+            if !is_new {
+                record.plan = None;
+            }
+        }
+    }
+
+    /// Keeps or removes the run's files, and enforces the disk limit.
+    fn store(&mut self, job: &Job<'_>, record: &mut Record) -> anyhow::Result<()> {
+        let path = self.dir.path();
+        let scratch = job.scratch_dir(path);
+        if should_keep(record) {
+            record.dir = retention::keep(path, &scratch, &job.label(record.nth))
+                .context("moving a run directory")?;
+        } else if let Some(file) = job.scenario_file(path) {
+            retention::remove(&file);
+            record.replay.clear();
+        }
+        retention::remove(&scratch);
+        if record.dir.is_some() || self.is_report_due(record) {
+            let thinned = retention::thin(path, self.dir.manifest.max_disk_bytes);
+            for message in thinned.context("enforcing --max-disk")? {
+                say!("soak: {message}");
+            }
+            self.disk_bytes = retention::disk_usage(path);
+        }
+        record.soak_rss_kib = memory::rss_kib();
+        record.disk_bytes = self.disk_bytes;
+        Ok(())
+    }
+
+    /// Adds a result to the log and the totals, and reports it.
+    fn log(&mut self, mut record: Record) -> anyhow::Result<()> {
+        record.at_ms = self.elapsed_ms();
+        if !(self.dir.manifest.is_simulated_search() && self.batches.add(&record)) {
+            self.dir.append(std::slice::from_ref(&record))?;
+        }
+        self.ledger.add(&record);
+        if self.is_report_due(&record) {
+            self.print_progress(&record);
+            self.save(Phase::Running)?;
+            memory::release_unused();
+        }
+        if record.triage.is_none() {
+            self.check_health(&record);
+        }
+        Ok(())
+    }
+
+    fn is_report_due(&self, record: &Record) -> bool {
+        let is_news = record.evidence.is_some() || record.triage.is_some();
+        !self.dir.manifest.is_simulated_search()
+            || is_news
+            || self.reported.elapsed() >= REPORT_INTERVAL
+    }
+
+    fn check_health(&mut self, record: &Record) {
+        let count = |status, count: u32| {
+            if record.status == status {
+                count + 1
+            } else {
+                0
+            }
+        };
+        self.consecutive_failures = count(RunStatus::HarnessFailure, self.consecutive_failures);
+        self.consecutive_refusals = count(RunStatus::Refused, self.consecutive_refusals);
+        let outcomes = self.ledger.total.outcomes;
+        if outcomes.only_failures() && outcomes.runs >= INITIAL_FAILURES_MAX
+            || self.consecutive_refusals >= REFUSALS_MAX
+        {
+            say!(
+                "soak: stopping because no run produced a verdict; last error: {}",
+                record.finding
+            );
+            self.is_stopping = true;
+        }
+        self.is_stopping |= self.dir.manifest.stop_on_violation && self.ledger.violations_count > 0;
+    }
+
+    fn print_progress(&self, record: &Record) {
+        let line = summary::progress_line(&self.ledger, record);
+        let is_violation = record.canary.is_none() && record.status == RunStatus::Invalid;
+        let use_color = std::io::stderr().is_terminal() && std::env::var_os("NO_COLOR").is_none();
+        if is_violation && use_color {
+            plimsoll_report::say::raw(&paint(Status::Invalid, &line));
+        } else {
+            say!("{line}");
+        }
+    }
+}
+
+impl<'a> Strategy for SoakStrategy<'a> {
+    type Job = Task<'a>;
+    type Output = FinishedTask<'a>;
+
+    fn next_job(&mut self) -> anyhow::Result<Option<Task<'a>>> {
+        Ok(self.next_task())
+    }
+
+    fn record(&mut self, finished: FinishedTask<'a>) -> anyhow::Result<()> {
+        let FinishedTask { task, mut record } = finished;
+        record.nth = self.ledger.numbered + 1;
+        match task {
+            Task::Run(job) => {
+                if let Some(search) = &mut self.search {
+                    search.runs_on_kafka.remove(&job.run);
+                }
+                self.classify(&mut record);
+                self.store(&job, &mut record)?;
+            }
+            Task::Triage(job) => {
+                if let Some(search) = &mut self.search {
+                    search.running_stages.remove(&job.stage);
+                }
+                self.start += time_lost(job.install_time(), self.dir.manifest.jobs);
+                if let Some(mut violation) = job.into_violation() {
+                    (violation.nth, record.nth) = (record.nth, record.nth + 1);
+                    self.classify(&mut violation);
+                    self.log(violation)?;
+                }
+            }
+        }
+        self.log(record)
+    }
+}
+
+/// Returns how much of its budget a soak loses while one of its `jobs` installs a library. The others
+/// keep searching meanwhile.
+fn time_lost(install_time: Duration, jobs: usize) -> Duration {
+    install_time.div_f64(jobs.max(1) as f64)
+}
+
+/// Returns whether to keep a run's directory. A canary's is kept only if the harness failed or the
+/// last run missed the bug.
+fn should_keep(record: &Record) -> bool {
+    match &record.canary {
+        None => match record.status {
+            RunStatus::Invalid | RunStatus::Unknown | RunStatus::HarnessFailure => true,
+            // The first run of a finding.
+            _ => record.evidence.is_some(),
+        },
+        Some(canary_run) => {
+            record.status == RunStatus::HarnessFailure
+                || (!canary_run.caught && canary_run.number >= canary_run.runs_max)
+        }
+    }
+}
+
+#[cfg(test)]
+#[test]
+fn an_installation_extends_the_budget_only_by_the_share_of_its_job() {
+    for (jobs, expected_s) in [(0, 300), (1, 300), (4, 75)] {
+        let lost = time_lost(Duration::from_secs(300), jobs);
+        assert_eq!(lost, Duration::from_secs(expected_s));
+    }
+}
