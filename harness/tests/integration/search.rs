@@ -35,12 +35,15 @@ fn a_finding_gets_a_page_and_a_smaller_scenario_that_repeats_it() {
         .filter(|it| text(&it["signature"]).starts_with("lost-write.log"))
         .max_by_key(|it| it["hits"].as_u64());
     let (finding, soak_dir) = (finding.expect("a loss"), Path::new(text(&summary["dir"])));
-    // Other seeds measure the hit rate only if time is left, so the scenario is replayed below instead.
-    assert!(finding["repeated_runs"].is_u64(), "{finding:#}");
+    // Of 20 runs, at most four selected the steps, and the others measure the hit rate with new seeds.
+    let [hits, runs] = ["hits", "repeated_runs"].map(|name| finding[name].as_u64().unwrap());
+    assert!((16..20).contains(&runs), "{finding:#}");
+    assert!(2 * hits > runs && hits <= runs, "{finding:#}");
     let page = std::fs::read_to_string(soak_dir.join(text(&finding["page"]))).unwrap();
     for part in ["Shrunk", "Hit rate", "acks", "inject =", "is missing"] {
         assert!(page.contains(part), "{part}: {page}");
     }
+    assert!(page.contains(&format!("{hits} of {runs}")), "{page}");
     assert!(page.contains("without faults"), "{page}");
     let log = std::fs::read_to_string(soak_dir.join("runs.jsonl")).unwrap();
     let examined = log.rfind("\"awaits_shrinking\":true").unwrap();

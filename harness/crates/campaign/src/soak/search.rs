@@ -22,7 +22,8 @@ use super::run_order::RunOrder;
 /// scenario, so this leaves 70% for the scenarios of the search.
 const TRIAGE_SHARE: u64 = 16;
 const SHRINK_MAX: Duration = Duration::from_secs(900);
-/// A simulation is hundreds of times faster.
+/// A simulation is hundreds of times faster. After the last run, no search competes for the time, so
+/// this limit ends, and the shrunk scenario and its hit rate do not depend on the machine's speed.
 const SIMULATED_SHRINK: Duration = Duration::from_secs(20);
 
 pub(crate) struct Search<'a> {
@@ -135,7 +136,7 @@ impl<'a> Search<'a> {
             jobs: manifest.jobs as u64,
         };
         let mut budget = clock.budget(stage, has_runs_left)?;
-        if stage == TriageStage::Shrink && manifest.is_simulated_search() {
+        if stage == TriageStage::Shrink && manifest.is_simulated_search() && has_runs_left {
             budget = budget.min(SIMULATED_SHRINK);
         }
         match stage {
