@@ -5,7 +5,7 @@ use procfs_core::process::Status;
 
 /// Returns freed heap memory to the operating system. Parsing one large verdict would otherwise
 /// inflate the process for the rest of the soak.
-pub fn release_unused() {
+pub(crate) fn release_unused() {
     #[cfg(target_env = "gnu")]
     // SAFETY: `malloc_trim` is thread-safe and releases only memory that is already free.
     unsafe {
@@ -14,7 +14,7 @@ pub fn release_unused() {
 }
 
 /// Returns this process's resident set size in KiB, or 0 if `/proc` is unavailable.
-pub fn rss_kib() -> u64 {
+pub(crate) fn rss_kib() -> u64 {
     let status = Status::from_file("/proc/self/status").ok();
     status.and_then(|status| status.vmrss).unwrap_or(0)
 }
