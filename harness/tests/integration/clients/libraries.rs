@@ -78,7 +78,7 @@ fn the_kafkajs_adapter_refuses_a_commit_that_crossed_a_rejoin() {
     let output = Command::new("node")
         .arg(fixture_path("scripts/kafkajs_rejoin.js"))
         .arg(fixture_path(
-            "../systems/src/client_library/kafkajs/adapter.js",
+            "../crates/systems/src/client_library/kafkajs/adapter.js",
         ))
         .output();
     assert_exit_code(&output.unwrap(), 0);
