@@ -227,7 +227,10 @@ fn a_wait_that_a_correct_system_can_miss_is_no_finding() {
 fn a_scenario_with_fixed_times_is_unknown_only_if_a_required_step_is_left() {
     let dir = tempfile::tempdir().unwrap();
     for (rest, code) in [
-        ("{at='2s'}, {inject='pause', lasts='1s'}", 0),
+        // The pause hits the killed node, which is down at 2 s and runs again at 3 s.
+        ("{at='2s'}, {inject='pause', lasts='1s', optional=true}", 0),
+        ("{at='2s'}, {inject='pause', lasts='1s'}", 2),
+        ("{at='3s'}, {inject='pause', lasts='500ms'}", 0),
         ("{wait='writes'}", 0),
         ("{sleep='9s'}, {inject='pause', optional=true}", 0),
         ("{sleep='9s'}, {inject='pause'}", 2),
