@@ -87,7 +87,7 @@ fn with_records(
     header: &BatchHeader,
 ) -> std::io::Result<Bytes> {
     // Some clients cannot decompress an empty payload.
-    let codec = header.codec().filter(|_| count > 0);
+    let codec = if count > 0 { header.codec() } else { None };
     compressed_batch(batch, records, count, codec.unwrap_or(Codec::None))
 }
 

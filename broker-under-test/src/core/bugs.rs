@@ -121,9 +121,10 @@ impl BugInfo {
     #[must_use]
     pub fn search(&self) -> Option<String> {
         let options = self.search_options?;
-        Some(match options.starts_with("--bug") {
-            true => options.to_owned(),
-            false => format!("--bug {} {options}", self.name),
+        Some(if options.starts_with("--bug") {
+            options.to_owned()
+        } else {
+            format!("--bug {} {options}", self.name)
         })
     }
 }

@@ -67,9 +67,10 @@ pub struct ReplicaId {
 impl Ord for TopicPartition {
     /// Orders by topic, then partition. Skips the string comparison if both share one allocation.
     fn cmp(&self, other: &Self) -> Ordering {
-        let by_name = match Arc::ptr_eq(&self.topic, &other.topic) {
-            true => Ordering::Equal,
-            false => self.topic.cmp(&other.topic),
+        let by_name = if Arc::ptr_eq(&self.topic, &other.topic) {
+            Ordering::Equal
+        } else {
+            self.topic.cmp(&other.topic)
         };
         by_name.then(self.partition.cmp(&other.partition))
     }

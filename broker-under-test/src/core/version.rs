@@ -118,12 +118,13 @@ fn keep_uncovered(local: &mut Vec<Version>) {
 
 /// Keeps only the latest version. Ties are broken by dot, so all replicas agree.
 fn keep_latest(local: &mut Vec<Version>, bugs: &Bugs) {
-    let latest = match bugs.has(Bug::LwwWallClock) {
+    let latest = if bugs.has(Bug::LwwWallClock) {
         // Ties go to the first arrival, which can differ between replicas.
-        true => local.iter().rev().max_by_key(|version| version.time_us),
-        false => local
+        local.iter().rev().max_by_key(|version| version.time_us)
+    } else {
+        local
             .iter()
-            .max_by_key(|version| (version.time_us, version.dot)),
+            .max_by_key(|version| (version.time_us, version.dot))
     };
     if let Some(latest) = latest.cloned() {
         *local = vec![latest];

@@ -38,9 +38,10 @@ impl AccessPolicy {
             let message = format!("cross-origin requests from {origin} are not allowed");
             return Err((StatusCode::FORBIDDEN, message));
         }
-        match *method == Method::GET || *method == Method::HEAD {
-            true => Ok(()),
-            false => self.check_token(text(headers, &AUTHORIZATION)),
+        if *method == Method::GET || *method == Method::HEAD {
+            Ok(())
+        } else {
+            self.check_token(text(headers, &AUTHORIZATION))
         }
     }
 

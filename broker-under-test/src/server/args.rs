@@ -148,9 +148,10 @@ impl BrokerArgs {
             None => advertisable("--listen", &listen, "--advertise")?,
         };
         // Internal listeners default to loopback even if the client listener is public.
-        let host = match is_loopback(&host) {
-            true => host,
-            false => "127.0.0.1".to_owned(),
+        let host = if is_loopback(&host) {
+            host
+        } else {
+            "127.0.0.1".to_owned()
         };
         let listen_addr = |given: &Option<String>, flag: &'static str, offset: u16| match given {
             Some(addr) => split_addr(flag, addr).map(|_| addr.clone()),
@@ -331,9 +332,12 @@ fn check_reachable(
         let host = split_addr("--controllers", addr).map(|(host, _)| host);
         host.is_ok_and(|host| !is_loopback(&host))
     });
-    let Some((id, addr)) = remote.filter(|_| is_loopback(&host)) else {
+    let Some((id, addr)) = remote else {
         return Ok(());
     };
+    if !is_loopback(&host) {
+        return Ok(());
+    }
     let (host, _) = split_addr("--listen", listen)?;
     Err(usage(format!(
         "--controllers lists node {id} at {addr}, but {own} is reachable only from this host; set \

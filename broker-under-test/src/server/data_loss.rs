@@ -40,9 +40,10 @@ fn warn_of_unknown(recovered: &RecoveredState, accepted: &[String]) {
         .iter()
         .filter(|(_, log)| log.damage.is_some());
     let damaged: Vec<String> = damaged.map(|(tp, _)| tp.to_string()).collect();
-    let damaged = match damaged.is_empty() {
-        true => "none".to_owned(),
-        false => damaged.join(", "),
+    let damaged = if damaged.is_empty() {
+        "none".to_owned()
+    } else {
+        damaged.join(", ")
     };
     let is_unknown =
         |name: &&String| !["all", QUORUM].contains(&name.as_str()) && !known.contains(*name);
@@ -70,13 +71,14 @@ fn accept(recovered: &mut RecoveredState, accepted: &[String]) {
         damage.is_accepted = accepted
             .iter()
             .any(|known| *known == name || known == "all");
-        match damage.is_accepted {
-            true => tracing::warn!("{tp}: {damage}. The loss is accepted"),
-            false => tracing::error!(
+        if damage.is_accepted {
+            tracing::warn!("{tp}: {damage}. The loss is accepted")
+        } else {
+            tracing::error!(
                 "{tp}: {damage}. The log will be restored from a complete replica. If there is \
                  none, the partition stays offline until you restore the file or restart this \
                  broker with --accept-loss {tp}"
-            ),
+            )
         }
     }
 }

@@ -79,9 +79,10 @@ impl Inbox {
     pub fn push_all(&self, messages: impl IntoIterator<Item = Message>) {
         let mut queues = self.lock();
         for message in messages {
-            match message.is_urgent() {
-                true => queues.urgent.push_back(message),
-                false => queues.normal.push_back(message),
+            if message.is_urgent() {
+                queues.urgent.push_back(message)
+            } else {
+                queues.normal.push_back(message)
             }
         }
         if std::mem::take(&mut queues.is_blocked) {

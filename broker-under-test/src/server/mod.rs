@@ -296,9 +296,10 @@ async fn bind_socket(addr: &str) -> std::io::Result<TcpSocket> {
     let mut addrs = tokio::net::lookup_host(addr).await?;
     let no_address = || std::io::Error::other("the host name has no address");
     let addr = addrs.next().ok_or_else(no_address)?;
-    let socket = match addr.is_ipv4() {
-        true => TcpSocket::new_v4()?,
-        false => TcpSocket::new_v6()?,
+    let socket = if addr.is_ipv4() {
+        TcpSocket::new_v4()?
+    } else {
+        TcpSocket::new_v6()?
     };
     // Let a restarted broker rebind while old connections are in TIME_WAIT.
     socket.set_reuseaddr(true)?;

@@ -21,14 +21,15 @@ pub fn append<T: Serialize>(frames: &mut Vec<u8>, call: CallId, message: &T) -> 
     frames.put_u64(call);
     let encoded = postcard::to_io(message, &mut *frames).is_ok();
     let body = frames.len() - begin - HEADER_BYTES;
-    let length = u32::try_from(body)
-        .ok()
-        .filter(|_| encoded && body <= FRAME_BYTES_MAX);
-    match length {
-        Some(length) => frames[begin + 4..begin + 8].copy_from_slice(&length.to_be_bytes()),
-        None => frames.truncate(begin),
+    if encoded
+        && body <= FRAME_BYTES_MAX
+        && let Ok(length) = u32::try_from(body)
+    {
+        frames[begin + 4..begin + 8].copy_from_slice(&length.to_be_bytes());
+        return true;
     }
-    length.is_some()
+    frames.truncate(begin);
+    false
 }
 
 /// The header of a frame.

@@ -194,9 +194,10 @@ impl<R: AsyncRead + Unpin> RequestReader<'_, R> {
             .first()
             .copied();
         let is_plain = !kind.is_some_and(|kind| WITH_RECORDS.contains(&kind));
-        let limit = match is_plain {
-            true => PLAIN_BYTES_MAX.min(self.pool.bytes_max),
-            false => self.pool.bytes_max,
+        let limit = if is_plain {
+            PLAIN_BYTES_MAX.min(self.pool.bytes_max)
+        } else {
+            self.pool.bytes_max
         };
         if header.length > limit {
             return Err(CloseReason::Size(header.length, limit));
@@ -204,9 +205,10 @@ impl<R: AsyncRead + Unpin> RequestReader<'_, R> {
         let Some(body) = self.pool.read(&mut self.read, header.length).await? else {
             return Ok(None);
         };
-        let cost = match is_plain {
-            true => body.len() * PLAIN_FACTOR,
-            false => body.len(),
+        let cost = if is_plain {
+            body.len() * PLAIN_FACTOR
+        } else {
+            body.len()
         };
         let reservation =
             (body.len() > SMALL_BYTES).then(|| self.pool.budget.reserve_unchecked(cost));

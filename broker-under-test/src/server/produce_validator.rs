@@ -110,9 +110,10 @@ impl ProduceValidator {
         if size <= INLINE_BYTES_MAX {
             return validate(request, &policies);
         }
-        let permits = match size > LARGE_BYTES {
-            true => &self.large,
-            false => &self.small,
+        let permits = if size > LARGE_BYTES {
+            &self.large
+        } else {
+            &self.small
         };
         let _permit = permits.acquire().await;
         let kept = request.clone();

@@ -69,14 +69,13 @@ impl Cluster {
         let listens = |node: &crate::core::node::Node| {
             link.plane != Plane::Client || node.is_ready_for_clients()
         };
-        let event = match self.node(to).is_some_and(listens) {
-            true => {
-                let process = Some(self.process(to));
-                self.connections
-                    .insert(conn, Remote::Client { link, process });
-                ClientEvent::Connected(conn)
-            }
-            false => ClientEvent::Closed(conn),
+        let event = if self.node(to).is_some_and(listens) {
+            let process = Some(self.process(to));
+            self.connections
+                .insert(conn, Remote::Client { link, process });
+            ClientEvent::Connected(conn)
+        } else {
+            ClientEvent::Closed(conn)
         };
         self.send(link.reversed(), Message::Client(event));
     }

@@ -373,9 +373,10 @@ impl Cluster {
                 let Some(link) = self.open_calls.remove(&key) else {
                     return;
                 };
-                let others = match result.is_err() {
-                    true => self.disconnect(link, key.incarnation),
-                    false => Vec::new(),
+                let others = if result.is_err() {
+                    self.disconnect(link, key.incarnation)
+                } else {
+                    Vec::new()
                 };
                 let call = key.call;
                 self.step(id, Input::Reply { call, result });

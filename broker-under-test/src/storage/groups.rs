@@ -125,9 +125,10 @@ impl GroupLogs {
                 has_created = true;
             }
         }
-        match has_created {
-            true => sync_dir(&self.dir),
-            false => Ok(()),
+        if has_created {
+            sync_dir(&self.dir)
+        } else {
+            Ok(())
         }
     }
 

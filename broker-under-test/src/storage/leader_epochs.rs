@@ -78,7 +78,11 @@ impl LeaderEpochs {
             digest = extend_digest(digest, &owner, entry);
             is_known |= written.is_some_and(|written| written.digest == digest);
         }
-        let until = written.filter(|_| is_known && damaged == 0);
+        let until = if is_known && damaged == 0 {
+            written
+        } else {
+            None
+        };
         let expected = ExpectedEpochs {
             epochs: epochs.clone(),
             until: until.map_or(0, |written| written.until),

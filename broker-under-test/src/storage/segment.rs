@@ -194,7 +194,9 @@ impl Segment {
         };
         let header = self.header_at(&*self.file()?, position)?;
         self.size = position;
-        self.fingerprint = self.fingerprint.filter(|_| position > 0);
+        if position == 0 {
+            self.fingerprint = None;
+        }
         self.indexed_up_to = self.indexed_up_to.min(position);
         self.index.retain(|offset, _| *offset < to);
         self.truncate_unindexed()?;

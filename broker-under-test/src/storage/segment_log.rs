@@ -93,9 +93,10 @@ impl SegmentLog {
             return Ok(Owner::Topic(id));
         }
         let (expected, invalid) = fingerprints::read(dir, &name)?;
-        Ok(match expected.is_empty() && invalid > 0 {
-            true => Owner::OtherPartition,
-            false => Owner::Unknown,
+        Ok(if expected.is_empty() && invalid > 0 {
+            Owner::OtherPartition
+        } else {
+            Owner::Unknown
         })
     }
 
@@ -204,8 +205,8 @@ impl SegmentLog {
     fn record_fingerprint(&mut self) -> Result<(), StorageError> {
         let last = self.segments.last_key_value();
         let fingerprint = last.and_then(|(base, segment)| Some((*base, segment.fingerprint?)));
-        if let Some((base, first)) =
-            fingerprint.filter(|_| fingerprint != self.recorded_fingerprint)
+        if fingerprint != self.recorded_fingerprint
+            && let Some((base, first)) = fingerprint
         {
             fingerprints::add(&self.dir, &self.owner, base, first)?;
             self.recorded_fingerprint = fingerprint;
@@ -429,9 +430,8 @@ impl SegmentLog {
         };
         compacted.sync()?;
         compacted.close();
-        if let Some(first) = compacted
-            .fingerprint
-            .filter(|_| compacted.fingerprint != old.fingerprint)
+        if compacted.fingerprint != old.fingerprint
+            && let Some(first) = compacted.fingerprint
         {
             fingerprints::add(&self.dir, &self.owner, base, first)?;
         }

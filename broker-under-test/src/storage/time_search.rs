@@ -84,11 +84,12 @@ fn first_in(
     };
     let mut records = result.iter();
     while let Some(record) = records.next() {
-        let timestamp = match header.has_append_time() {
-            true => header.max_timestamp,
-            false => header
+        let timestamp = if header.has_append_time() {
+            header.max_timestamp
+        } else {
+            header
                 .base_timestamp
-                .saturating_add(records.timestamp_delta()),
+                .saturating_add(records.timestamp_delta())
         };
         if timestamp >= from_ms && record.offset >= log_start {
             return Some(at(record.offset, timestamp));

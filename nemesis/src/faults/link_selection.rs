@@ -51,9 +51,10 @@ impl LinkSelection {
             // Some shapes need three nodes.
             grudge = GrudgeShape::IsolateOne.grudge(&order, selected.len());
         }
-        match grudge.is_empty() {
-            true => Err("the target has no peer to be partitioned from".to_owned()),
-            false => Ok((selected, grudge)),
+        if grudge.is_empty() {
+            Err("the target has no peer to be partitioned from".to_owned())
+        } else {
+            Ok((selected, grudge))
         }
     }
 }

@@ -69,7 +69,10 @@ impl Nemesis for ClockNemesis {
                     .values()
                     .filter(|(_, nodes)| nodes.contains(name));
                 let drift = others.map(|(other, _)| *other).rfind(is_drift);
-                let restored = drift.filter(|_| is_drift(&change)).unwrap_or(change.undo());
+                let restored = match drift {
+                    Some(drift) if is_drift(&change) => drift,
+                    _ => change.undo(),
+                };
                 apply(target.as_ref(), restored)
                     .map_err(|e| InjectError::io(format!("restoring the clock of {name}"), e))?;
             }

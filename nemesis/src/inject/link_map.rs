@@ -54,11 +54,14 @@ impl LinkMap {
                 .replies
                 .extend(between(*a, *b, &a_ports.for_plane(plane)));
             // Clients on one side cannot reach the other side's node or receive its replies.
-            let client = |node| self.clients.get(node).filter(|_| plane.includes_clients());
-            if let Some(client) = client(from) {
+            if plane.includes_clients()
+                && let Some(client) = self.clients.get(from)
+            {
                 links.requests.extend(between(*client, *b, &b_ports.client));
             }
-            if let Some(client) = client(to) {
+            if plane.includes_clients()
+                && let Some(client) = self.clients.get(to)
+            {
                 links.replies.extend(between(*a, *client, &a_ports.client));
             }
         }

@@ -26,8 +26,9 @@ impl Nemesis for RescaleNemesis {
         targets: &mut Targets,
     ) -> Result<Injection, InjectError> {
         let name = instance_name(view.instances.len() + 1);
-        let Some(spare) = targets.get_mut(&name).filter(|_| self.active.is_none()) else {
-            return Ok(Injection::Skipped("there is no spare instance".to_owned()));
+        let spare = match targets.get_mut(&name) {
+            Some(spare) if self.active.is_none() => spare,
+            _ => return Ok(Injection::Skipped("there is no spare instance".to_owned())),
         };
         self.active = Some((planned.id, name.clone()));
         spare

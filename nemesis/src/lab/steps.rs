@@ -114,7 +114,11 @@ pub enum LabError {
 impl LabError {
     pub(crate) fn step(step: Step, error: io::Error) -> LabError {
         // A file that is not executable also fails with EACCES.
-        let errno = error.raw_os_error().filter(|_| step != Step::Exec);
+        let errno = if step == Step::Exec {
+            None
+        } else {
+            error.raw_os_error()
+        };
         let explain = |errno| Host::observe().explain(Errno::from_raw(errno), step == Step::Clone);
         LabError::Step {
             step,

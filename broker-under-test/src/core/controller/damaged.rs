@@ -67,7 +67,10 @@ impl Controller {
         let may_lead = self.image.is_eligible(node, broker_epoch)
             && change.isr == [(node, broker_epoch)]
             && is_same;
-        let Some(partition) = known.filter(|_| may_lead) else {
+        if !may_lead {
+            return false;
+        }
+        let Some(partition) = known else {
             return false;
         };
         let state = Partition {
@@ -100,8 +103,10 @@ impl Controller {
         let restore = |replica: &ReplicaId| {
             let ReplicaId { tp, topic_id } = replica;
             let is_same = *topic_id == 0 || self.image.id_of(&tp.topic) == Some(*topic_id);
-            let partition = self.image.partition(tp).filter(|_| is_same);
-            let partition = partition.filter(is_abandoned)?;
+            if !is_same {
+                return None;
+            }
+            let partition = self.image.partition(tp).filter(is_abandoned)?;
             let state = Partition {
                 leader: NO_LEADER,
                 elr: Elr::default(),

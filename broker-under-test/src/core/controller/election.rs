@@ -42,7 +42,7 @@ pub fn elect(image: &Image, partition: &Partition, unclean: bool) -> Option<Part
     if let Some(leader) = clean {
         next.leader = *leader;
     } else if let Some(leader) =
-        elr_candidate(image, partition).or_else(|| any().filter(|_| unclean))
+        elr_candidate(image, partition).or_else(|| if unclean { any() } else { None })
     {
         next = with_isr(partition, vec![leader]);
         next.leader = leader;

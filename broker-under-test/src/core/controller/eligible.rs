@@ -95,9 +95,10 @@ pub(super) fn elr_candidate(image: &Image, partition: &Partition) -> Option<Node
         last_leader,
         ..
     } = &partition.elr;
-    let mut candidates = match members.is_empty() {
-        true => last_leader.as_slice().iter(),
-        false => members.iter(),
+    let mut candidates = if members.is_empty() {
+        last_leader.as_slice().iter()
+    } else {
+        members.iter()
     };
     candidates.find(|node| image.is_live(**node)).copied()
 }
@@ -106,9 +107,10 @@ impl Controller {
     /// Classifies a restarted broker's logs. With ELR, they are intact only if the clean shutdown
     /// marker matches the broker's last registered epoch.
     pub(super) fn log_integrity(&self, last: &Broker, registration: &Registration) -> LogIntegrity {
-        match !self.elr || registration.clean_epoch == Some(last.epoch) {
-            true => LogIntegrity::Intact,
-            false => LogIntegrity::Uncertain,
+        if !self.elr || registration.clean_epoch == Some(last.epoch) {
+            LogIntegrity::Intact
+        } else {
+            LogIntegrity::Uncertain
         }
     }
 
@@ -150,7 +152,11 @@ impl Controller {
         let min_isr = topic.map_or(0, |topic| topic.config.min_insync_replicas);
         if !self.elr || has_minimum(&state, min_isr) {
             state.elr = Elr {
-                lost: state.elr.lost.filter(|_| state.isr.is_empty()),
+                lost: if state.isr.is_empty() {
+                    state.elr.lost
+                } else {
+                    None
+                },
                 ..Elr::default()
             };
         }

@@ -19,13 +19,19 @@ impl Controller {
             return;
         }
         let same_topic = self.image.id_of(&change.tp.topic) == Some(change.topic_id);
-        let known = self.image.partition(&change.tp).cloned();
-        let known = known.filter(|_| same_topic);
+        let known = if same_topic {
+            self.image.partition(&change.tp).cloned()
+        } else {
+            None
+        };
         let error = self.validate_change(&change, known.as_ref());
-        let Some(known) = known.filter(|_| error.is_none()) else {
-            let rejected = alter_response(error, -1, Vec::new());
-            fx.push(ControllerEffect::Reply(token, rejected));
-            return;
+        let known = match known {
+            Some(known) if error.is_none() => known,
+            _ => {
+                let rejected = alter_response(error, -1, Vec::new());
+                fx.push(ControllerEffect::Reply(token, rejected));
+                return;
+            }
         };
         let mut state = with_isr(&known, change.isr.iter().map(|(node, _)| *node).collect());
         state.partition_epoch += 1;
@@ -51,7 +57,11 @@ impl Controller {
     ) {
         let ReplicaId { tp, topic_id } = announcement.replica_id;
         let same_topic = self.image.id_of(&tp.topic) == Some(topic_id);
-        let known = self.image.partition(&tp).filter(|_| same_topic).cloned();
+        let known = if same_topic {
+            self.image.partition(&tp).cloned()
+        } else {
+            None
+        };
         let topic = self.image.topics.get(&tp.topic);
         let has_groups = topic.is_some_and(|topic| topic.config.replication.mode == Mode::Raft);
         let is_newer = |state: &Partition| {

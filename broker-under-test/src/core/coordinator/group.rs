@@ -111,9 +111,10 @@ impl Group {
     }
 
     fn reject_in(&self, state: GroupState) -> Result<(), ErrorCode> {
-        match self.metadata.state == state {
-            true => Err(ErrorCode::REBALANCE_IN_PROGRESS),
-            false => Ok(()),
+        if self.metadata.state == state {
+            Err(ErrorCode::REBALANCE_IN_PROGRESS)
+        } else {
+            Ok(())
         }
     }
 
@@ -210,9 +211,11 @@ impl Group {
         for member in members {
             let instance_id = member.instance_id.as_deref();
             // An administrator can remove a static member by its instance ID alone.
-            let by_instance = self
-                .static_member(instance_id)
-                .filter(|_| member.id.is_empty());
+            let by_instance = if member.id.is_empty() {
+                self.static_member(instance_id)
+            } else {
+                None
+            };
             let id = by_instance.as_ref().unwrap_or(&member.id);
             let error = self.check_member(id, instance_id).err();
             if error.is_none() {

@@ -283,14 +283,15 @@ impl Operation {
     fn response(&self, ctx: &StepContext<'_>) -> Option<RegisterResponse> {
         let replication = ctx.replication;
         if self.is_read {
-            return match self.responded.len() >= replication.reads {
-                true => Some(read_response(&self.merged(ctx))),
-                false => (self.outstanding == 0).then(|| {
+            return if self.responded.len() >= replication.reads {
+                Some(read_response(&self.merged(ctx)))
+            } else {
+                (self.outstanding == 0).then(|| {
                     let (responded, expected) = (self.responded.len(), replication.reads);
                     RegisterResponse::rejected(format!(
                         "{responded} replicas responded, R is {expected}"
                     ))
-                }),
+                })
             };
         }
         let hints_count = replication.sloppy || ctx.bugs.has(Bug::HintsCountAsWrites);
@@ -299,14 +300,15 @@ impl Operation {
             version: None,
             context: Some(CausalContext::covering(&self.writes).to_text()),
         };
-        match copies >= replication.writes {
-            true => Some(written()),
-            false => (self.outstanding == 0).then(|| {
+        if copies >= replication.writes {
+            Some(written())
+        } else {
+            (self.outstanding == 0).then(|| {
                 let expected = replication.writes;
                 RegisterResponse::unknown(format!(
                     "{copies} replicas acknowledged, W is {expected}"
                 ))
-            }),
+            })
         }
     }
 

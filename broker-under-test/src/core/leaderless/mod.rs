@@ -194,9 +194,10 @@ impl LeaderlessReplica {
         context: CausalContext,
     ) -> Version {
         let wall_us = ctx.now.wall_ms.saturating_mul(1_000);
-        let time_us = match ctx.bugs.has(Bug::LwwWallClock) {
-            true => wall_us,
-            false => wall_us.max(self.latest_us + 1),
+        let time_us = if ctx.bugs.has(Bug::LwwWallClock) {
+            wall_us
+        } else {
+            wall_us.max(self.latest_us + 1)
         };
         self.latest_us = self.latest_us.max(time_us);
         let step = u64::from(!ctx.bugs.has(Bug::VclockNoIncrement));

@@ -138,9 +138,12 @@ pub static KEYS: [ConfigDef; 18] = [
         kind: ConfigType::Long(1),
         documentation: "The number of records between fsyncs. With 1, every batch is synced \
                         before it is acknowledged or counted as replicated.",
-        default: |defaults| match defaults.flush_every_batch {
-            true => "1".to_owned(),
-            false => i64::MAX.to_string(),
+        default: |defaults| {
+            if defaults.flush_every_batch {
+                "1".to_owned()
+            } else {
+                i64::MAX.to_string()
+            }
         },
     },
     topic_only(

@@ -115,13 +115,14 @@ impl Record {
     /// empty, which keeps the log format compatible.
     #[must_use]
     pub fn partition_change(tp: TopicPartition, state: Partition) -> Self {
-        match state.elr == Elr::default() {
-            true => Self::ChangePartition { tp, state },
-            false => Self::ChangePartitionAndElr {
+        if state.elr == Elr::default() {
+            Self::ChangePartition { tp, state }
+        } else {
+            Self::ChangePartitionAndElr {
                 tp,
                 elr: state.elr.clone(),
                 state,
-            },
+            }
         }
     }
 

@@ -96,9 +96,10 @@ impl Node {
     /// Returns the quorum leader or, if that is a dedicated controller, a broker that forwards to it.
     fn advertised_coordinator(&self) -> Option<NodeId> {
         let leader = self.controller_leader()?;
-        match self.image.brokers.contains_key(&leader) {
-            true => Some(leader),
-            false => self.image.live_brokers().next(),
+        if self.image.brokers.contains_key(&leader) {
+            Some(leader)
+        } else {
+            self.image.live_brokers().next()
         }
     }
 
@@ -123,7 +124,11 @@ impl Node {
         if self.coordinator.is_some() {
             return self.coordinate(caller, &request, out);
         }
-        let advertised = self.advertised_coordinator().filter(|_| !caller.is_peer);
+        let advertised = if caller.is_peer {
+            None
+        } else {
+            self.advertised_coordinator()
+        };
         if advertised == Some(self.config.node_id)
             && let Some((_, addr)) = self.controller_target()
         {
@@ -198,8 +203,11 @@ impl Node {
             ))));
         }
         // The round is requested first, so that replicating the records also confirms it.
-        let raft = self.raft.as_mut().filter(|_| !fx.responses.is_empty());
-        let round = raft.and_then(Raft::request_read_round);
+        let round = if fx.responses.is_empty() {
+            None
+        } else {
+            self.raft.as_mut().and_then(Raft::request_read_round)
+        };
         self.with_controller(out, |controller, _, proposals| {
             for record in fx.records {
                 controller.propose(record, proposals);
@@ -237,9 +245,10 @@ impl Node {
 }
 
 fn respond(caller: Caller, response: GroupResponse, out: &mut Vec<Output>) {
-    let body = match caller.is_peer {
-        true => Response::Peer(PeerResponse::ConsumerGroup(Box::new(response))),
-        false => Response::Client(ClientResponse::ConsumerGroup(Box::new(response))),
+    let body = if caller.is_peer {
+        Response::Peer(PeerResponse::ConsumerGroup(Box::new(response)))
+    } else {
+        Response::Client(ClientResponse::ConsumerGroup(Box::new(response)))
     };
     out.push(reply(caller.requester, body));
 }

@@ -422,9 +422,10 @@ impl Node {
         let Some(query) = pending.next() else { return };
         let op = Op::Read {
             log: query.tp.clone(),
-            reader: match pending.from_peer {
-                true => ReaderKind::Peer,
-                false => ReaderKind::Client,
+            reader: if pending.from_peer {
+                ReaderKind::Peer
+            } else {
+                ReaderKind::Client
             },
             from: plan.from,
             max_bytes: query.max_bytes.min(pending.bytes_left),

@@ -110,7 +110,7 @@ impl Node {
             .get(&id.tp)
             .is_some_and(|it| it.is_fully_written());
         let unapplied = self.group(id).and_then(|group| group.first_unapplied());
-        if let Some((from, term)) = unapplied.filter(|_| written) {
+        if written && let Some((from, term)) = unapplied {
             let voter = self.config.node_id;
             self.read_entries(id, EntryRead { voter, from, term }, out);
         }

@@ -53,14 +53,14 @@ pub(super) struct Group {
 impl Group {
     /// Returns the next index to apply and the current term, if that entry is committed but must be
     /// read from disk.
-    pub fn first_unapplied(&self) -> Option<(u64, u64)> {
+    pub(crate) fn first_unapplied(&self) -> Option<(u64, u64)> {
         let next = self.applied + 1;
         let is_on_disk = next <= self.raft.commit() && self.raft.entry(next).is_none();
         is_on_disk.then_some((next, self.raft.term()))
     }
 
     /// Evicts applied entries from memory.
-    pub fn release_applied(&mut self) {
+    pub(crate) fn release_applied(&mut self) {
         self.raft.release(self.applied);
     }
 }
@@ -164,9 +164,10 @@ impl Node {
         }
         let Some(group) = self.group(&id) else { return };
         // With a single voter, the entry may already have been applied.
-        match index <= group.applied {
-            true => self.reject(ticket, ErrorCode::REQUEST_TIMED_OUT, out),
-            false => _ = group.proposals.insert(index, (group.raft.term(), ticket)),
+        if index <= group.applied {
+            self.reject(ticket, ErrorCode::REQUEST_TIMED_OUT, out)
+        } else {
+            group.proposals.insert(index, (group.raft.term(), ticket));
         }
     }
 
@@ -211,12 +212,13 @@ impl Node {
             true => NO_LEADER,
             false => group.raft.leader().unwrap_or(NO_LEADER),
         };
-        let lost: Vec<Ticket> = match group.raft.is_leader() {
-            true => Vec::new(),
-            false => std::mem::take(&mut group.proposals)
+        let lost: Vec<Ticket> = if group.raft.is_leader() {
+            Vec::new()
+        } else {
+            std::mem::take(&mut group.proposals)
                 .into_values()
                 .map(|(_, ticket)| ticket)
-                .collect(),
+                .collect()
         };
         let is_changed = group.published_role != (term, leader);
         if is_changed {

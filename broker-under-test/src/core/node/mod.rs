@@ -706,9 +706,10 @@ fn context<'a>(
         broker_epoch: lifecycle.broker_epoch(),
         lease_until_ms: lifecycle.lease_until_ms(),
         timers: &config.timers,
-        lag_max_messages: match config.bugs.has(Bug::LagMaxMessagesBurst) {
-            true => Some(1),
-            false => config.replica_lag_max_messages,
+        lag_max_messages: if config.bugs.has(Bug::LagMaxMessagesBurst) {
+            Some(1)
+        } else {
+            config.replica_lag_max_messages
         },
         bugs: &config.bugs,
         image,

@@ -105,9 +105,10 @@ impl Node {
             self.start_self_managed(tp, mode, &partition.replicas, out);
         }
         self.with_replica(tp, out, |replica, ctx, fx| {
-            match mode.has_controller_elected_leader() {
-                true => replica.on_metadata(ctx, config, &partition, fx),
-                false => replica.configure(config),
+            if mode.has_controller_elected_leader() {
+                replica.on_metadata(ctx, config, &partition, fx)
+            } else {
+                replica.configure(config)
             }
         });
     }

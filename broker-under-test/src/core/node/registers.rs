@@ -243,9 +243,10 @@ impl Node {
             }
             .to_owned()
         });
-        let response = match write.is_accepted {
-            true => RegisterResponse::unknown(reason),
-            false => RegisterResponse::rejected(reason),
+        let response = if write.is_accepted {
+            RegisterResponse::unknown(reason)
+        } else {
+            RegisterResponse::rejected(reason)
         };
         respond(write.caller, response, out);
         true
@@ -279,9 +280,10 @@ impl Node {
 }
 
 pub(super) fn respond(caller: Caller, response: RegisterResponse, out: &mut Vec<Output>) {
-    let body = match caller.is_peer {
-        true => Response::Peer(PeerResponse::KeyValue(response)),
-        false => Response::Register(response),
+    let body = if caller.is_peer {
+        Response::Peer(PeerResponse::KeyValue(response))
+    } else {
+        Response::Register(response)
     };
     out.push(reply(caller.requester, body));
 }

@@ -91,7 +91,11 @@ fn remaining(last: Option<TopicPartition>) -> (Bound<TopicPartition>, Bound<Topi
 
 /// Returns the next cursor, or `None` if the pass is complete.
 fn next_cursor(due: &[TopicPartition], batch_size: usize) -> Option<TopicPartition> {
-    due.last().filter(|_| due.len() == batch_size).cloned()
+    if due.len() == batch_size {
+        due.last().cloned()
+    } else {
+        None
+    }
 }
 
 #[cfg(test)]

@@ -92,8 +92,10 @@ impl Raft {
         let Role::Leader { peers } = &mut self.role else {
             return;
         };
-        let peer = peers.get_mut(&read.voter);
-        let Some(peer) = peer.filter(|_| round_state.term == read.term) else {
+        if round_state.term != read.term {
+            return;
+        }
+        let Some(peer) = peers.get_mut(&read.voter) else {
             return;
         };
         peer.is_reading = false;
@@ -357,9 +359,10 @@ impl RoundState {
 impl Progress {
     /// Returns the in-flight flag for this kind of request.
     fn awaits(&mut self, sent: SentAppend) -> &mut bool {
-        match sent.has_entries {
-            true => &mut self.awaits_entries,
-            false => &mut self.awaits_heartbeat,
+        if sent.has_entries {
+            &mut self.awaits_entries
+        } else {
+            &mut self.awaits_heartbeat
         }
     }
 }

@@ -22,9 +22,10 @@ impl Replica {
         now_ms: i64,
     ) -> Result<Bytes, ProduceOutcome> {
         check_batch(&bytes, &self.config.log)?;
-        Ok(match self.config.log.log_append_time {
-            true => batch::stamp_with_time(&bytes, 0, 0, now_ms),
-            false => bytes,
+        Ok(if self.config.log.log_append_time {
+            batch::stamp_with_time(&bytes, 0, 0, now_ms)
+        } else {
+            bytes
         })
     }
 

@@ -145,9 +145,10 @@ impl Replica {
         if query.topic_id != 0 && query.topic_id != self.topic_id {
             return ErrorCode::INCONSISTENT_TOPIC_ID;
         }
-        let epoch_error = match follower.is_some() && ctx.bugs.has(Bug::NoEpochCheckOnFetch) {
-            true => ErrorCode::NONE,
-            false => self.check_epoch(query.current_leader_epoch),
+        let epoch_error = if follower.is_some() && ctx.bugs.has(Bug::NoEpochCheckOnFetch) {
+            ErrorCode::NONE
+        } else {
+            self.check_epoch(query.current_leader_epoch)
         };
         if !epoch_error.is_none() {
             return epoch_error;

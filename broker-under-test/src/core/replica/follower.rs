@@ -116,9 +116,10 @@ impl Replica {
             topic_id: self.topic_id,
             current_leader_epoch: self.partition.leader_epoch,
             fetch_offset: self.end,
-            last_fetched_epoch: match follower_state.skips_divergence_check {
-                true => -1,
-                false => self.epochs.epoch_before(self.end).unwrap_or(-1),
+            last_fetched_epoch: if follower_state.skips_divergence_check {
+                -1
+            } else {
+                self.epochs.epoch_before(self.end).unwrap_or(-1)
             },
             // A paused follower still reports its offset, but requests no data.
             max_bytes: if is_paused { 0 } else { FETCH_BYTES_MAX },

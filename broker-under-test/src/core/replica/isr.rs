@@ -48,9 +48,10 @@ impl Replica {
         let Some(progress) = leader_state.followers.get(&node) else {
             return;
         };
-        let broker_epoch = match ctx.bugs.has(Bug::NoBrokerEpochCheck) {
-            true => known_epoch(ctx, node),
-            false => progress.broker_epoch,
+        let broker_epoch = if ctx.bugs.has(Bug::NoBrokerEpochCheck) {
+            known_epoch(ctx, node)
+        } else {
+            progress.broker_epoch
         };
         let joins = leader_state.pending_isr.is_none()
             && !self.partition.isr.contains(&node)
@@ -106,9 +107,10 @@ impl Replica {
         let with_epochs = self.with_broker_epochs(ctx, isr);
         let shrinks = isr.len() < self.partition.isr.len();
         let applies_unconfirmed = shrinks && ctx.bugs.has(Bug::ShrinkBeforeConfirm);
-        let maximal = match !shrinks && ctx.bugs.has(Bug::IgnorePendingExpand) {
-            true => self.partition.isr.clone(),
-            false => isr.to_vec(),
+        let maximal = if !shrinks && ctx.bugs.has(Bug::IgnorePendingExpand) {
+            self.partition.isr.clone()
+        } else {
+            isr.to_vec()
         };
         if let Role::Leader(leader_state) = &mut self.role {
             leader_state.pending_isr = Some(PendingIsr {
@@ -126,11 +128,11 @@ impl Replica {
         isr.iter()
             .map(|node| {
                 let fetched = match &self.role {
+                    Role::Leader(_) if ctx.bugs.has(Bug::NoBrokerEpochCheck) => None,
                     Role::Leader(leader_state) => leader_state
                         .followers
                         .get(node)
                         .filter(|progress| progress.leo >= 0)
-                        .filter(|_| !ctx.bugs.has(Bug::NoBrokerEpochCheck))
                         .map(|progress| progress.broker_epoch),
                     Role::Follower(_) => None,
                 };

@@ -559,9 +559,10 @@ impl Replica {
             return;
         }
         let rebuild_producers = self.producers.has_batch_at_or_after(to);
-        let below = match to < self.hw {
-            true => ", discarding committed records",
-            false => "",
+        let below = if to < self.hw {
+            ", discarding committed records"
+        } else {
+            ""
         };
         fx.push(ReplicaEffect::Log(format!(
             "{}: truncating from {} to {to} (HW {}){below}",

@@ -66,9 +66,10 @@ impl ProducerStates {
             return SequenceCheck::Rejected(ErrorCode::INVALID_RECORD);
         }
         let Some(producer) = self.known.get(&batch.producer_id) else {
-            return match allow_unknown || self.has_evicted {
-                true => SequenceCheck::Next,
-                false => starts_at_zero(batch),
+            return if allow_unknown || self.has_evicted {
+                SequenceCheck::Next
+            } else {
+                starts_at_zero(batch)
             };
         };
         if batch.producer_epoch < producer.epoch {

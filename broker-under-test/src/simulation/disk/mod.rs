@@ -150,9 +150,10 @@ impl Disk {
                 generation,
             } => {
                 let log = self.log(log);
-                match log.generation() == generation {
-                    true => IoResult::Read(log.read(from, end, max_bytes, min_one_batch)),
-                    false => IoResult::Stale,
+                if log.generation() == generation {
+                    IoResult::Read(log.read(from, end, max_bytes, min_one_batch))
+                } else {
+                    IoResult::Stale
                 }
             }
             Op::ReadEntries {
@@ -165,9 +166,10 @@ impl Disk {
             },
             Op::FindTime { log, search } => {
                 let log = self.log(log);
-                match log.generation() == search.generation {
-                    true => IoResult::FoundTime(log.find_time(&search)),
-                    false => IoResult::Stale,
+                if log.generation() == search.generation {
+                    IoResult::FoundTime(log.find_time(&search))
+                } else {
+                    IoResult::Stale
                 }
             }
             Op::Restart { log, at } => {

@@ -225,8 +225,11 @@ fn has_valid_entry_after(bytes: &[u8], last: u64, last_term: u64) -> bool {
     (1..bytes.len()).any(|at| {
         let is_plausible = number(at + 8).is_some_and(|index| index > last && index <= index_max)
             && number(at + 16).is_some_and(|term| term >= last_term);
+        if !is_plausible || checked >= CHECKED_BYTES_MAX {
+            return false;
+        }
         let length = frame_bytes(&bytes[at..]).filter(|length| at + length <= bytes.len());
-        let Some(length) = length.filter(|_| is_plausible && checked < CHECKED_BYTES_MAX) else {
+        let Some(length) = length else {
             return false;
         };
         checked += length;

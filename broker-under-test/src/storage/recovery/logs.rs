@@ -90,12 +90,13 @@ impl LogRecovery {
             start: recorded.and_then(|recorded| recorded.start),
             end,
             synced: recorded.map_or(0, |recorded| recorded.synced),
-            exact_end: recorded
-                .filter(|_| self.is_same_boot)
-                .map(|recorded| LogEnd {
+            exact_end: match recorded {
+                Some(recorded) if self.is_same_boot => Some(LogEnd {
                     epoch: recorded.epoch,
                     offset: recorded.end,
                 }),
+                _ => None,
+            },
             epochs: recorded.map(|recorded| CheckpointState {
                 digest: recorded.digest,
                 until: if self.is_same_boot {
@@ -204,8 +205,11 @@ impl LogRecovery {
         let from_ledger = self.ledger.logs();
         let from_ledger =
             from_ledger.filter_map(|(name, recorded)| Some((parse_name(name)?, recorded.topic_id)));
-        let from_checkpoint = self.high_watermarks.keys().cloned();
-        let from_checkpoint = from_checkpoint.filter(|_| !self.has_ledger);
+        let from_checkpoint = if self.has_ledger {
+            Vec::new()
+        } else {
+            self.high_watermarks.keys().cloned().collect()
+        };
         let is_missing = |(tp, topic_id): (TopicPartition, TopicId)| {
             let recorded = self.ledger.get(&tp.to_string()).unwrap_or_default();
             let expected = self.expected(&tp, topic_id);

@@ -239,9 +239,10 @@ fn reports_only_synced_or_committed_records_after_power_loss() {
             let kept = batches.iter().take(remaining).map(|(_, batch)| &batch[..]);
             let kept: Vec<&[u8]> = kept.collect();
             remaining -= kept.len();
-            match kept.is_empty() {
-                true => fs::remove_file(&segment).unwrap(),
-                false => fs::write(&segment, kept.concat()).unwrap(),
+            if kept.is_empty() {
+                fs::remove_file(&segment).unwrap()
+            } else {
+                fs::write(&segment, kept.concat()).unwrap()
             }
         }
         reboot(dir.path());

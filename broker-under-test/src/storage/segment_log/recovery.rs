@@ -288,12 +288,11 @@ impl SegmentLog {
         if has_more {
             state.record_damage(path, end, String::new());
         }
-        let kept = match has_more || end < state.expected.end || !is_torn_batch(&rest, end) {
-            true => {
-                let quarantined = quarantine::copy_tail(path, size)?;
-                format!("; tail saved as {}", quarantined.display())
-            }
-            false => String::new(),
+        let kept = if has_more || end < state.expected.end || !is_torn_batch(&rest, end) {
+            let quarantined = quarantine::copy_tail(path, size)?;
+            format!("; tail saved as {}", quarantined.display())
+        } else {
+            String::new()
         };
         let display = path.display();
         state.notes.push(format!(
@@ -306,8 +305,8 @@ impl SegmentLog {
     fn check_end_offset(&mut self, state: &mut RecoveryState) -> Result<(), StorageError> {
         let last_base = state.fingerprints.keys().next_back().copied();
         // Fingerprints can be stale after a reset, so use them only if there is no ledger entry.
-        let last_base = last_base.filter(|_| state.expected.is_unlisted);
-        if let Some(base) = last_base.filter(|base| *base >= self.end)
+        if state.expected.is_unlisted
+            && let Some(base) = last_base.filter(|base| *base >= self.end)
             && !self.segments.contains_key(&base)
         {
             let message = format!("the segment at offset {base} is missing");
@@ -340,9 +339,10 @@ impl SegmentLog {
         let expected = fingerprints
             .iter()
             .flat_map(|(base, entry)| entry.iter().map(|first| (*base, *first)));
-        match !is_damaged && expected.eq(firsts.iter().copied()) {
-            true => Ok(()),
-            false => fingerprints::replace(&self.dir, &self.owner, firsts.into_iter()),
+        if !is_damaged && expected.eq(firsts.iter().copied()) {
+            Ok(())
+        } else {
+            fingerprints::replace(&self.dir, &self.owner, firsts.into_iter())
         }
     }
 }

@@ -286,9 +286,10 @@ impl Cluster {
         };
         self.request(1, Requester::Creator, ClientRequest::CreateTopics(request));
         let created = |cluster: &Self| cluster.nodes().all(|node| node.replicas().len() == 2);
-        match self.run_until(10_000, created)? {
-            true => Ok(()),
-            false => Err("the topic was not created".to_owned()),
+        if self.run_until(10_000, created)? {
+            Ok(())
+        } else {
+            Err("the topic was not created".to_owned())
         }
     }
 
@@ -532,9 +533,10 @@ impl Cluster {
     }
 
     fn crash(&mut self, node: NodeId) {
-        let loss = match self.plan.flush_every_batch {
-            true => Loss::Power,
-            false => Loss::Process,
+        let loss = if self.plan.flush_every_batch {
+            Loss::Power
+        } else {
+            Loss::Process
         };
         if self.sim.kill(node, loss) {
             let delay = self.rng.random_range(10..1_500);

@@ -99,11 +99,7 @@ fn discovered_capabilities(spec: &RunSpec, compose: &ComposeCluster) -> Capabili
         );
     }
     let advise = |reason| format!("{reason}; change the compose file to include this fault");
-    if let Some(reason) = compose
-        .topology
-        .volatile_storage()
-        .filter(|_| !spares_nodes)
-    {
+    if !spares_nodes && let Some(reason) = compose.topology.volatile_storage() {
         cluster.refuse_faults(FaultKind::stops_node, advise(reason));
     }
     if compose.dependencies.is_empty() {
@@ -144,14 +140,15 @@ pub fn with_mirror(given: Overrides) -> Overrides {
     let Some(mirror) = find_mirror(&given) else {
         return given;
     };
-    match mirror.source_hosts.is_empty() {
-        true => say!("found a mirror in the service {}", mirror.name),
-        false => say!(
+    if mirror.source_hosts.is_empty() {
+        say!("found a mirror in the service {}", mirror.name)
+    } else {
+        say!(
             "found a mirror in the service {} (source: {}; target: {})",
             mirror.name,
             mirror.source_hosts.join(", "),
             mirror.target_hosts.join(", ")
-        ),
+        )
     }
     given
         .with(Setting::Workload(WorkloadChoice::Mirror))
@@ -383,9 +380,10 @@ impl Cluster for Containers {
 
     fn stop(&mut self) -> anyhow::Result<()> {
         self.live = LiveNodes::default();
-        match std::mem::replace(&mut self.is_down, true) {
-            true => Ok(()),
-            false => self.compose.down(),
+        if std::mem::replace(&mut self.is_down, true) {
+            Ok(())
+        } else {
+            self.compose.down()
         }
     }
 }

@@ -48,9 +48,10 @@ fn needed(args: &Options) -> u64 {
     // The final read uses one client per replica.
     let harness =
         clients * nodes + partitions * nodes + BASE_DESCRIPTORS + DESCRIPTORS_PER_NODE * nodes;
-    let broker = match args.system.properties.inherits_limits {
-        true => BROKER_DESCRIPTOR_FACTOR * (clients + partitions + DESCRIPTORS_PER_NODE * nodes),
-        false => 0,
+    let broker = if args.system.properties.inherits_limits {
+        BROKER_DESCRIPTOR_FACTOR * (clients + partitions + DESCRIPTORS_PER_NODE * nodes)
+    } else {
+        0
     };
     harness.max(broker)
 }

@@ -194,8 +194,11 @@ impl ClusterInfo {
         }
         let ports = self.system.description.ports;
         KnownNodes::new(self.layout.nodes.iter().map(|node| {
-            let port = ports.controller.filter(|_| !node.is_broker);
-            (node.id, node.socket(port.unwrap_or(ports.client)))
+            let port = match ports.controller {
+                Some(port) if !node.is_broker => port,
+                _ => ports.client,
+            };
+            (node.id, node.socket(port))
         }))
     }
 }
@@ -206,8 +209,9 @@ fn brokers(layout: &Layout, port: u16) -> String {
 }
 
 fn address(broker: &BrokerMetadata) -> String {
-    match broker.host.contains(':') {
-        true => format!("[{}]:{}", broker.host, broker.port),
-        false => format!("{}:{}", broker.host, broker.port),
+    if broker.host.contains(':') {
+        format!("[{}]:{}", broker.host, broker.port)
+    } else {
+        format!("{}:{}", broker.host, broker.port)
     }
 }

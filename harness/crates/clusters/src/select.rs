@@ -125,7 +125,9 @@ pub fn resolve(given: &Overrides) -> anyhow::Result<RunSpec> {
 pub fn open(request: OpenRequest<'_>) -> anyhow::Result<Opened> {
     let options = request.spec.options();
     let kind = Kind::of(options);
-    if let Some(reason) = descriptors::too_few(options).filter(|_| kind != Kind::Simulator) {
+    if kind != Kind::Simulator
+        && let Some(reason) = descriptors::too_few(options)
+    {
         bail!(HarnessError(reason));
     }
     match kind {

@@ -274,7 +274,11 @@ impl Cluster for Simulator {
             stopped: result.violation.is_some() || signals.early.load(Ordering::Relaxed),
             aborted,
             violation: result.violation,
-            failure: result.failure.filter(|_| !aborted).map(HarnessError),
+            failure: if aborted {
+                None
+            } else {
+                result.failure.map(HarnessError)
+            },
         })
     }
 

@@ -67,9 +67,10 @@ pub fn simulate(options: &Options, layout: &Layout, cluster: &mut simulation::Cl
     let mut links = Vec::new();
     for (from, to) in layout.links_between_sites() {
         // Between two nodes, the client plane carries only the requests of pinned clients.
-        let planes: &[Plane] = match is_mirror(from) || is_mirror(to) {
-            true => &[Plane::Client],
-            false => &[Plane::Replication, Plane::Controller],
+        let planes: &[Plane] = if is_mirror(from) || is_mirror(to) {
+            &[Plane::Client]
+        } else {
+            &[Plane::Replication, Plane::Controller]
         };
         let (from, to) = (Side::Node(from.id), Side::Node(to.id));
         links.extend(planes.iter().map(|&plane| Link { from, to, plane }));

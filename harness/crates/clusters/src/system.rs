@@ -68,7 +68,7 @@ impl ResolvedSystem {
     pub fn find(options: &Options, custom: Option<Arc<dyn System>>) -> anyhow::Result<Self> {
         let mut description = Description::load(&options.system)?;
         let is_custom = options.system == SystemChoice::CUSTOM;
-        let custom = custom.filter(|_| is_custom);
+        let custom = if is_custom { custom } else { None };
         if let Some(custom) = &custom {
             description.ports = custom.ports();
             // Saturate at 49 days, so that deadlines fit in nanoseconds.
@@ -87,9 +87,10 @@ impl ResolvedSystem {
                 APP_REBALANCE_DELAY_MS.to_string(),
             );
         }
-        let mut version = match options.system == SystemChoice::BUILTIN {
-            true => env!("CARGO_PKG_VERSION").to_owned(),
-            false => String::new(),
+        let mut version = if options.system == SystemChoice::BUILTIN {
+            env!("CARGO_PKG_VERSION").to_owned()
+        } else {
+            String::new()
         };
         // Only Kafka has a default that depends on the version.
         let mut elr = options.elr.unwrap_or(false);

@@ -60,9 +60,12 @@ impl BrokerConfig {
 
     /// Formats the settings in the syntax that [`Self::parse`] accepts.
     pub fn to_pairs(&self) -> String {
-        let pair = |(name, value): (&str, &str)| match value.contains(',') {
-            true => format!("{name}=[{value}]"),
-            false => format!("{name}={value}"),
+        let pair = |(name, value): (&str, &str)| {
+            if value.contains(',') {
+                format!("{name}=[{value}]")
+            } else {
+                format!("{name}={value}")
+            }
         };
         Vec::from_iter(self.iter().map(pair)).join(",")
     }
@@ -86,9 +89,10 @@ fn pairs(text: &str) -> Vec<&str> {
 
 impl fmt::Display for BrokerConfig {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.is_empty() {
-            true => f.write_str("none"),
-            false => f.write_str(&self.lines().replace('\n', ", ")),
+        if self.is_empty() {
+            f.write_str("none")
+        } else {
+            f.write_str(&self.lines().replace('\n', ", "))
         }
     }
 }

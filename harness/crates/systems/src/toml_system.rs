@@ -102,9 +102,10 @@ impl TomlSystem {
             servers: self.nodes.iter().map(server).collect(),
             timeout: Duration::from_millis(values.get("session_timeout_ms")?.parse().ok()?),
             fencing: is_on(&rules.fencing),
-            standbys: match is_on(&rules.synchronous) {
-                true => self.nodes.len().saturating_sub(1),
-                false => 1,
+            standbys: if is_on(&rules.synchronous) {
+                self.nodes.len().saturating_sub(1)
+            } else {
+                1
             },
         })
     }
@@ -166,10 +167,10 @@ impl TomlSystem {
 
     /// Returns the commands for the role of `node`.
     fn program(&self, node: &NodeSpec) -> &Program {
-        let controller = self.description.controller.as_ref();
-        controller
-            .filter(|_| node_roles(node) == Roles::Controller)
-            .unwrap_or(&self.description.program)
+        match &self.description.controller {
+            Some(controller) if node_roles(node) == Roles::Controller => controller,
+            _ => &self.description.program,
+        }
     }
 
     /// Builds a command from `args` and the optional arguments that are enabled.
@@ -351,9 +352,12 @@ fn cluster_values(
     let replication = ports.replication.unwrap_or(ports.client);
     let endpoints = |port: u16, wanted: &dyn Fn(&NodeSpec) -> bool, with_id: bool| {
         let each = layout.nodes.iter().filter(|node| wanted(node));
-        let each = each.map(|node| match with_id {
-            true => format!("{}@{}", node.id, node.socket(port)),
-            false => node.socket(port).to_string(),
+        let each = each.map(|node| {
+            if with_id {
+                format!("{}@{}", node.id, node.socket(port))
+            } else {
+                node.socket(port).to_string()
+            }
         });
         each.collect::<Vec<_>>().join(",")
     };

@@ -182,7 +182,8 @@ impl Model {
         let path = self.inodes.path(ino)?;
         let old = path.symlink_metadata()?;
         // chmod would follow a symbolic link, possibly out of the backing directory.
-        journal::set_permissions(&path, uid, gid, mode.filter(|_| !old.is_symlink()))?;
+        let mode = if old.is_symlink() { None } else { mode };
+        journal::set_permissions(&path, uid, gid, mode)?;
         let mode = (!old.is_symlink()).then_some(old.mode());
         self.log(
             &[ino],

@@ -151,9 +151,10 @@ impl RequestFault {
 
     /// Formats the explicitly selected APIs as in `--faults`, such as `Produce/EndTxn`.
     pub fn api_list(&self) -> String {
-        match self.apis == Api::ALL {
-            true => Api::ALL_NAME.to_owned(),
-            false => Vec::from_iter(self.apis.iter().map(Api::to_string)).join("/"),
+        if self.apis == Api::ALL {
+            Api::ALL_NAME.to_owned()
+        } else {
+            Vec::from_iter(self.apis.iter().map(Api::to_string)).join("/")
         }
     }
 
@@ -215,17 +216,19 @@ impl RequestFault {
 
     fn impossible_error(&self, api: Api) -> String {
         let possible = Vec::from_iter(self.possible_errors(api).iter().map(ToString::to_string));
-        let scope = match self.partitions.is_empty() {
-            true => api.to_string(),
-            false => format!("some partitions of {api}"),
+        let scope = if self.partitions.is_empty() {
+            api.to_string()
+        } else {
+            format!("some partitions of {api}")
         };
         let name = self.action.spec().name;
-        match possible.is_empty() {
-            true => format!("{name} has no error for {scope}; use drop-response"),
-            false => format!(
+        if possible.is_empty() {
+            format!("{name} has no error for {scope}; use drop-response")
+        } else {
+            format!(
                 "{name} cannot inject this error for {scope}; use {}",
                 possible.join(" or ")
-            ),
+            )
         }
     }
 }

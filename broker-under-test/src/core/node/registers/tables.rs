@@ -131,9 +131,10 @@ impl Node {
         let raft_id = RaftId::Group(self.replica_id(tp));
         let mut proof = Err(());
         self.with_raft_instance(&raft_id, out, |raft, now_ms, fx| {
-            proof = match by_lease && raft.holds_lease(now_ms) {
-                true => Ok(None),
-                false => raft.request_read_round().map(Some).ok_or(()),
+            proof = if by_lease && raft.holds_lease(now_ms) {
+                Ok(None)
+            } else {
+                raft.request_read_round().map(Some).ok_or(())
             };
             raft.replicate(now_ms, fx);
         });

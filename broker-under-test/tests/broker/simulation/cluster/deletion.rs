@@ -79,9 +79,10 @@ impl Cluster {
     }
 
     fn wait_until(&mut self, what: &str, done: impl Fn(&Self) -> bool) -> Result<(), String> {
-        match self.run_until(self.now() + HEAL_MS_MAX, done)? {
-            true => Ok(()),
-            false => Err(format!("timed out waiting for {what}: {}", self.describe())),
+        if self.run_until(self.now() + HEAL_MS_MAX, done)? {
+            Ok(())
+        } else {
+            Err(format!("timed out waiting for {what}: {}", self.describe()))
         }
     }
 }

@@ -82,9 +82,10 @@ impl Cluster {
     }
 
     fn eventually(&mut self, what: &str, holds: impl Fn(&Self) -> bool) -> Result<(), String> {
-        match self.run_until(self.now() + HEAL_MS_MAX, holds)? {
-            true => Ok(()),
-            false => Err(format!("timed out waiting for {what}: {}", self.describe())),
+        if self.run_until(self.now() + HEAL_MS_MAX, holds)? {
+            Ok(())
+        } else {
+            Err(format!("timed out waiting for {what}: {}", self.describe()))
         }
     }
 

@@ -22,7 +22,7 @@ pub fn find_dependencies(
             && named
                 .iter()
                 .any(|name| name == container.service() || container.is_host(name));
-        if let Some(pid) = container.pid.filter(|_| is_dependency) {
+        if is_dependency && let Some(pid) = container.pid {
             services
                 .entry(container.service().to_owned())
                 .or_default()

@@ -110,9 +110,10 @@ impl Upstream {
         } = &self.route;
         let addr = SocketAddrV4::new(*current.unwrap_or(socket.ip()), socket.port());
         let connect = || async {
-            Ok::<Box<dyn Io>, _>(match self.direct {
-                true => Box::new(connect(addr.into(), CONNECT_TIMEOUT).await?),
-                false => Box::new(self.helper.connect(attachment.pid, addr).await?),
+            Ok::<Box<dyn Io>, _>(if self.direct {
+                Box::new(connect(addr.into(), CONNECT_TIMEOUT).await?)
+            } else {
+                Box::new(self.helper.connect(attachment.pid, addr).await?)
             })
         };
         let broker = security.open(host, socket.port(), connect).await;

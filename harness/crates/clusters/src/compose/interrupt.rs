@@ -34,9 +34,10 @@ impl Interrupt {
     /// # Errors
     /// If a signal has been received.
     pub fn check(&self) -> Result<(), Interrupted> {
-        match self.0.load(Ordering::Relaxed) {
-            true => Err(Interrupted),
-            false => Ok(()),
+        if self.0.load(Ordering::Relaxed) {
+            Err(Interrupted)
+        } else {
+            Ok(())
         }
     }
 }

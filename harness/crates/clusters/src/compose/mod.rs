@@ -188,9 +188,11 @@ impl ComposeCluster {
                 inspect::find_memory_volumes(&mut member.container)?;
             }
         }
-        let dependencies = match project.as_ref().filter(|_| options.service.is_some()) {
-            Some(project) => find_dependencies(&project.named_by_app, &names, &topology)?,
-            None => Vec::new(),
+        let dependencies = match &project {
+            Some(project) if options.service.is_some() => {
+                find_dependencies(&project.named_by_app, &names, &topology)?
+            }
+            _ => Vec::new(),
         };
         let volatile_dirs = storage::volatile_paths(&dirs);
         let containers = supervise(&topology, &helper, &guard, project, dirs);

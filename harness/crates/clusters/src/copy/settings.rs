@@ -89,9 +89,10 @@ pub fn describe(live: &LiveCluster, copy: &mut LocalCopy) {
 fn is_relevant(entry: &ConfigEntry, live: &LiveCluster) -> bool {
     let is_in = |list: &str| list.split_whitespace().any(|name| name == entry.name);
     // Kafka 3 reports the session timeouts of both modes, and only one applies.
-    let other_mode = match live.uses_zookeeper() {
-        true => "broker.",
-        false => "zookeeper.",
+    let other_mode = if live.uses_zookeeper() {
+        "broker."
+    } else {
+        "zookeeper."
     };
     let is_set = entry.source != ConfigSource::Default;
     let is_tuned = is_in(TUNED) && entry.value.is_some();

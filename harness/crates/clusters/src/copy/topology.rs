@@ -93,12 +93,13 @@ fn controllers(live: &LiveCluster, nodes: usize, copy: &mut LocalCopy) {
         }
         return;
     }
-    let (what, listed) = match live.uses_zookeeper() {
-        true => ("ZooKeeper servers", count("zookeeper.connect")),
-        false => (
+    let (what, listed) = if live.uses_zookeeper() {
+        ("ZooKeeper servers", count("zookeeper.connect"))
+    } else {
+        (
             "dedicated controllers",
             count("controller.quorum.voters").or(count("controller.quorum.bootstrap.servers")),
-        ),
+        )
     };
     let copied = listed.unwrap_or(CONTROLLERS_MAX).min(CONTROLLERS_MAX);
     copy.set(Setting::Controllers(small(copied)));

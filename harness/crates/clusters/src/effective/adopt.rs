@@ -37,9 +37,10 @@ impl Effective<'_> {
 
     /// Returns the settings of the nodes that fence brokers and elect leaders.
     fn controller_settings(&self) -> &[ConfigEntry] {
-        match self.controllers.is_empty() {
-            true => &self.brokers,
-            false => &self.controllers,
+        if self.controllers.is_empty() {
+            &self.brokers
+        } else {
+            &self.controllers
         }
     }
 
@@ -60,7 +61,11 @@ impl Effective<'_> {
             BROKER_SESSION
         };
         let session_ms = values(self.controller_settings(), session).max();
-        let confirmed_session_ms = session_ms.filter(|_| !self.has_unread_controllers());
+        let confirmed_session_ms = if self.has_unread_controllers() {
+            None
+        } else {
+            session_ms
+        };
         let lag_ms = values(&self.brokers, REPLICA_LAG).max();
         if !self.uses_zookeeper() {
             let timeouts = values(

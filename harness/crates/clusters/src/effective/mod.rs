@@ -120,9 +120,10 @@ impl<'a> Effective<'a> {
 
     /// Formats the value of an option for a report, marked if the cluster did not confirm it.
     pub fn display(&self, key: Key, value: impl std::fmt::Display) -> String {
-        match self.assumed.contains(&key) {
-            true => format!("{value} (assumed)"),
-            false => value.to_string(),
+        if self.assumed.contains(&key) {
+            format!("{value} (assumed)")
+        } else {
+            value.to_string()
         }
     }
 }

@@ -17,12 +17,11 @@ impl Effective<'_> {
         }
         let is_ours = !cluster.capabilities.is_discovered
             && (description.uses("session_timeout_ms") || description.failover_manager.is_some());
-        let mut timers = match cluster.speaks_kafka() {
-            true => self.changed_kafka_timers(is_ours),
-            false => {
-                let name = Key::BrokerSessionTimeout.name().to_owned();
-                Vec::from_iter(is_ours.then_some((name, self.options.session_timeout.ms)))
-            }
+        let mut timers = if cluster.speaks_kafka() {
+            self.changed_kafka_timers(is_ours)
+        } else {
+            let name = Key::BrokerSessionTimeout.name().to_owned();
+            Vec::from_iter(is_ours.then_some((name, self.options.session_timeout.ms)))
         };
         timers.extend(description.timers.clone());
         timers
@@ -39,17 +38,20 @@ impl Effective<'_> {
         let options = &self.options;
         let option = |key, ms| (is_ours || !self.assumed.contains(&key)).then_some(ms);
         let in_force = |name: &str| match name {
+            BROKER_SESSION if self.uses_zookeeper() => None,
+            ZOOKEEPER_SESSION if !self.uses_zookeeper() => None,
             BROKER_SESSION | ZOOKEEPER_SESSION => {
                 option(Key::BrokerSessionTimeout, options.session_timeout.ms)
-                    .filter(|_| self.uses_zookeeper() == (name == ZOOKEEPER_SESSION))
             }
             REPLICA_LAG => option(Key::ReplicaLagTimeMax, options.replica_lag_time_max.ms),
             // Its other timers have its own defaults.
             _ if options.system == SystemChoice::BUILTIN => None,
             _ if name.starts_with("group.") || name.starts_with("transaction.") => {
-                values(&self.brokers, name)
-                    .min()
-                    .filter(|_| options.workload.is_pipeline())
+                if options.workload.is_pipeline() {
+                    values(&self.brokers, name).min()
+                } else {
+                    None
+                }
             }
             _ => values(&self.brokers, name).min(),
         };

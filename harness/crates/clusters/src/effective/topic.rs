@@ -105,13 +105,14 @@ impl Effective<'_> {
         let format = self.record_format();
         let may = |policy| self.has_cleanup_policy(policy) != Some(false);
         let limit = |name| {
+            if !may("delete") {
+                return None;
+            }
             let value = self
                 .cleanup_setting(name)
                 .and_then(|value| value.parse::<i64>().ok());
             // Negative means unlimited.
-            u64::try_from(value.unwrap_or(0))
-                .ok()
-                .filter(|_| may("delete"))
+            u64::try_from(value.unwrap_or(0)).ok()
         };
         // Compression can expand a value a little.
         let record_bytes_max = u64::from(format.size.unwrap_or(0)) * 5 / 4 + RECORD_OVERHEAD_MAX;
@@ -119,7 +120,7 @@ impl Effective<'_> {
         Cleanup {
             retention_ms: limit("retention.ms").map(|ms| if clocks_are_accurate { ms } else { 0 }),
             retention_records: limit("retention.bytes").map(|bytes| bytes / record_bytes_max),
-            compacted_keys: format.keys.filter(|_| may("compact")),
+            compacted_keys: if may("compact") { format.keys } else { None },
             producer_expiration_ms: values(&self.brokers, "producer.id.expiration.ms").min(),
             offsets_retention_ms: values::<u64>(&self.brokers, "offsets.retention.minutes")
                 .min()

@@ -48,11 +48,10 @@ pub fn prepare(spec: &RunSpec, system: &mut ResolvedSystem) -> anyhow::Result<()
         let support = disk::check_support().with_context(|| format!("the {name} fault needs FUSE"));
         support.map_err(|error| caused_by([name], error))?;
     }
-    let Some(kafka) = system
-        .kafka
-        .as_ref()
-        .filter(|_| faults.any(|kind| kind.needs(Need::Kafka)))
-    else {
+    if !faults.any(|kind| kind.needs(Need::Kafka)) {
+        return Ok(());
+    }
+    let Some(kafka) = &system.kafka else {
         return Ok(());
     };
     system.maintenance = Some(MaintenanceTool::compile(kafka)?);

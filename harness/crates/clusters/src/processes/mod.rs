@@ -194,22 +194,22 @@ impl Cluster for Processes {
     }
 
     fn save_evidence(&mut self, effective: &Effective<'_>, dir: &RunDir) -> anyhow::Result<()> {
-        match self.is_reused {
-            true => self.copy_logs(dir)?,
+        if self.is_reused {
+            self.copy_logs(dir)?;
+        } else {
             // The disks of stopped nodes do not change while they are read.
-            false => self.live = LiveNodes::default(),
+            self.live = LiveNodes::default();
         }
         let (options, nodes) = (&effective.options, &self.info.layout.nodes);
         let read =
             |system| evidence::read(system, nodes, &options.topic, options.partitions.into());
         // The disk evidence covers only the run's own topic.
-        let system = self
-            .system
-            .as_deref()
-            .filter(|_| !options.workload.is_external());
-        let disks = system.and_then(read);
-        disks.map_or(Ok(()), |it| {
-            it.store(dir.path()).context("saving the disk evidence")
+        if options.workload.is_external() {
+            return Ok(());
+        }
+        let disks = self.system.as_deref().and_then(read);
+        disks.map_or(Ok(()), |disks| {
+            disks.store(dir.path()).context("saving the disk evidence")
         })
     }
 
@@ -227,10 +227,12 @@ impl Cluster for Processes {
 fn cluster_settings(effective: &Effective<'_>, info: &ClusterInfo) -> ClusterSettings {
     let options = &effective.options;
     // A later line replaces an earlier one, so these replace the description's and yield to the user's.
-    let defaults = KAFKA_OTHER_TIMERS
-        .iter()
-        .filter(|_| options.keeps_kafka_timers());
-    let mut defaults = String::from_iter(defaults.map(|(name, ms)| format!("{name}={ms}\n")));
+    let mut defaults = String::new();
+    if options.keeps_kafka_timers() {
+        for (name, ms) in KAFKA_OTHER_TIMERS {
+            defaults += &format!("{name}={ms}\n");
+        }
+    }
     let takes_kafka_names = options.system.properties.kafka.is_some() || info.is_built_in_broker();
     if options.workload.properties().has_user_clients && takes_kafka_names {
         // Applications rely on Kafka's default for topics such as those of dead letters.

@@ -44,7 +44,7 @@ impl AdapterProgram {
         let number = version.unwrap_or(library.newest_version());
         Ok(Some(match library {
             Library::Java => {
-                let home = kafka_home.filter(|_| version.is_none());
+                let home = if version.is_none() { kafka_home } else { None };
                 java::adapter(&Kafka::find(home, version.unwrap_or(kafka_version))?)?
             }
             Library::ConfluentKafka => packages::confluent_kafka(number)?,

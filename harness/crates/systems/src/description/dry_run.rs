@@ -75,10 +75,15 @@ pub(super) fn values(
     lists: &[(String, ListTemplate)],
     raw: &RawDescription,
 ) -> Values {
-    let kafka = KAFKA_VARIABLES.iter().filter(|_| raw.needs.is_some());
-    let jars = JAR_VARIABLES.iter().filter(|_| !raw.jars.is_empty());
-    let known = BUILT_IN_VARIABLES.iter().chain(kafka).chain(jars);
+    let mut known = BUILT_IN_VARIABLES.to_vec();
+    if raw.needs.is_some() {
+        known.extend_from_slice(&KAFKA_VARIABLES);
+    }
+    if !raw.jars.is_empty() {
+        known.extend_from_slice(&JAR_VARIABLES);
+    }
     let mut values: Values = known
+        .iter()
         .map(|(name, value)| ((*name).to_owned(), (*value).to_owned()))
         .collect();
     for name in raw.programs.keys().map(|key| key.get_ref()) {

@@ -252,9 +252,10 @@ fn check_protocol(member: &Member) -> anyhow::Result<()> {
             server.listeners.get(port)?.protocol
         ))
     };
-    let advice = match security.is_plaintext() {
-        true => "pass --command-config FILE with a client's TLS and SASL settings",
-        false => "change security.protocol in --command-config",
+    let advice = if security.is_plaintext() {
+        "pass --command-config FILE with a client's TLS and SASL settings"
+    } else {
+        "change security.protocol in --command-config"
     };
     bail!(usage_error(&format!(
         "container {} has no {} listener, only {}; {advice}",
@@ -275,7 +276,10 @@ fn is_awaited(container: &ContainerInfo, members: &[Member]) -> bool {
         return true;
     }
     let has_completed = container.status == "exited" && container.exit_code == 0;
-    let Some(expected) = Server::expected(container).filter(|_| !has_completed) else {
+    if has_completed {
+        return false;
+    }
+    let Some(expected) = Server::expected(container) else {
         return false;
     };
     let is_same = |it: &Member| {

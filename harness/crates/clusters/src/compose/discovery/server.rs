@@ -143,7 +143,11 @@ impl Server {
 
 fn number_label<T: FromStr>(container: &ContainerInfo, name: &str) -> anyhow::Result<Option<T>> {
     let parse = |value: &str| {
-        let number = value.parse().ok().filter(|_| !value.starts_with('-'));
+        let number = if value.starts_with('-') {
+            None
+        } else {
+            value.parse().ok()
+        };
         number.with_context(|| {
             format!(
                 "container {}: \"{value}\" is not a valid number for the label plimsoll.{name}",

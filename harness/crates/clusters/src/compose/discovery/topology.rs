@@ -80,13 +80,14 @@ impl Member {
         if let Some(listener) = &self.listener {
             return Some(listener.route.clone());
         }
-        let ports = &self.server.controller_ports;
-        let port = *ports.first().filter(|_| self.server.is_controller)?;
+        if !self.server.is_controller {
+            return None;
+        }
+        let port = *self.server.controller_ports.first()?;
         match self.server.listeners.get(&port) {
             Some(it) if it.protocol == "PLAINTEXT" => self.route(port, &Security::default()),
-            _ => self
-                .route(port, &self.security)
-                .filter(|_| self.can_use(port)),
+            _ if self.can_use(port) => self.route(port, &self.security),
+            _ => None,
         }
     }
 
@@ -123,10 +124,10 @@ impl Member {
         let brokers = &self.listener.as_ref()?.brokers;
         let unique = |matches: &dyn Fn(&BrokerMetadata) -> bool| {
             let mut found = brokers.iter().filter(|broker| matches(broker));
-            found
-                .next()
-                .filter(|_| found.next().is_none())
-                .map(|broker| broker.id)
+            match (found.next(), found.next()) {
+                (Some(only), None) => Some(only.id),
+                _ => None,
+            }
         };
         unique(&|broker| Some(broker.id) == self.server.id)
             .or_else(|| unique(&|broker| self.container.is_host(&broker.host)))
@@ -181,12 +182,13 @@ impl Topology {
                 is_zookeeper,
                 ..
             } = member.server;
-            let id = id
-                .filter(|_| is_broker || !is_zookeeper)
-                .unwrap_or_else(|| {
+            let id = match id {
+                Some(id) if is_broker || !is_zookeeper => id,
+                _ => {
                     spare_id = spare_id.wrapping_add(1);
                     spare_id
-                });
+                }
+            };
             let name = match (is_broker, is_zookeeper) {
                 (true, _) => format!("n{id}"),
                 (false, false) => format!("c{id}"),

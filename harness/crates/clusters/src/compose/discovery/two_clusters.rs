@@ -22,9 +22,10 @@ pub fn assemble(members: Vec<Member>, source_hosts: &[String]) -> Result<Topolog
     }
     for member in others {
         // A ZooKeeper that both clusters use must outlive the primary.
-        match uses(&primary, &member) && !uses(&backup, &member) {
-            true => primary.push(member),
-            false => backup.push(member),
+        if uses(&primary, &member) && !uses(&backup, &member) {
+            primary.push(member)
+        } else {
+            backup.push(member)
         }
     }
     let mut backup = Topology::assemble(backup)?;
@@ -44,12 +45,13 @@ fn group(brokers: Vec<Member>) -> Result<[Vec<Member>; 2], String> {
     let mut clusters: BTreeMap<BTreeSet<String>, Vec<Member>> = BTreeMap::new();
     for broker in brokers {
         let listener = broker.listener.iter();
-        let identity = match ids_differ {
-            true => listener.map(|it| it.cluster_id.clone()).collect(),
-            false => listener
+        let identity = if ids_differ {
+            listener.map(|it| it.cluster_id.clone()).collect()
+        } else {
+            listener
                 .flat_map(|it| &it.brokers)
                 .map(|it| format!("{}@{}:{}", it.id, it.host, it.port))
-                .collect(),
+                .collect()
         };
         clusters.entry(identity).or_default().push(broker);
     }

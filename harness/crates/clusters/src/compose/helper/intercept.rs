@@ -26,9 +26,10 @@ impl Addresses {
     /// Notes that a container has started. A broker can take over the address of a stopped instance.
     pub fn assign(&self, name: &str, attachment: &Attachment) {
         for addr in attachment.addresses.values() {
-            match name.starts_with("app-") {
-                true => lock(&self.0).insert((*addr).into(), name.to_owned()),
-                false => lock(&self.0).remove(&(*addr).into()),
+            if name.starts_with("app-") {
+                lock(&self.0).insert((*addr).into(), name.to_owned())
+            } else {
+                lock(&self.0).remove(&(*addr).into())
             };
         }
     }

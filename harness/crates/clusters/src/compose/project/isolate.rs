@@ -169,7 +169,10 @@ fn release_name(service: &mut Value, taken: &[&str]) {
     let is_taken = service["container_name"]
         .as_str()
         .is_some_and(|name| taken.contains(&name));
-    let Some(service) = service.as_object_mut().filter(|_| is_taken) else {
+    if !is_taken {
+        return;
+    }
+    let Some(service) = service.as_object_mut() else {
         return;
     };
     let name = service.remove("container_name");
@@ -201,9 +204,10 @@ fn replace_volumes(model: &mut Value) {
     let mut kept = BTreeSet::new();
     for (name, volume) in section(model, "volumes") {
         let is_external = volume["external"] == true || volume["external"].is_object();
-        match is_external && !written.contains(name) {
-            true => drop(kept.insert(name.clone())),
-            false => *volume = json!({}),
+        if is_external && !written.contains(name) {
+            kept.insert(name.clone());
+        } else {
+            *volume = json!({});
         }
     }
     for json in mounts(model) {
@@ -333,7 +337,11 @@ impl Mount {
                 "bind" | "volume" | "tmpfs" | "image"
             ) =>
             {
-                let source = json["source"].as_str().filter(|_| json["type"] != "image");
+                let source = if json["type"] == "image" {
+                    None
+                } else {
+                    json["source"].as_str()
+                };
                 (
                     source.unwrap_or_default(),
                     json["target"].as_str()?,

@@ -58,10 +58,11 @@ fn parse_existing(line: &str, mounts: &OwnMounts) -> Option<ExistingContainer> {
         return None;
     };
     let resolve = |file: &Path| {
-        let file = match file.is_absolute() {
-            true => file.to_owned(),
+        let file = if file.is_absolute() {
+            file.to_owned()
+        } else {
             // Compose v1 records the path as it was typed.
-            false => Path::new(directory).join(file.file_name()?),
+            Path::new(directory).join(file.file_name()?)
         };
         mounts.to_local(&file)?.canonicalize().ok()
     };
@@ -303,9 +304,10 @@ fn has_plugin() -> bool {
 }
 
 fn compose(has_plugin: bool, name: &str, file: &Path, variables: &[(String, String)]) -> Command {
-    let mut command = match has_plugin {
-        true => docker::command(&["compose"]),
-        false => Command::new("docker-compose"),
+    let mut command = if has_plugin {
+        docker::command(&["compose"])
+    } else {
+        Command::new("docker-compose")
     };
     command.args(["--project-name", name, "--project-directory"]);
     command.arg(file.parent().unwrap_or(Path::new("/")));

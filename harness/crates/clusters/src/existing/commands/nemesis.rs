@@ -85,9 +85,10 @@ impl CommandNemesis {
         }
         let targets = nodes.iter().map(commands).collect::<Result<_, _>>()?;
         let problems = Health::check(&self.cluster, &self.file)?.problems;
-        match problems.is_empty() {
-            true => Ok(targets),
-            false => Err(format!("the cluster is unhealthy: {}", problems.join("; "))),
+        if problems.is_empty() {
+            Ok(targets)
+        } else {
+            Err(format!("the cluster is unhealthy: {}", problems.join("; ")))
         }
     }
 

@@ -240,9 +240,10 @@ impl HealStore {
             ))
         });
         let errors = Vec::from_iter(errors);
-        match errors.is_empty() {
-            true => Ok(()),
-            false => Err(errors.join("; ")),
+        if errors.is_empty() {
+            Ok(())
+        } else {
+            Err(errors.join("; "))
         }
     }
 

@@ -70,11 +70,8 @@ impl Progress {
         environment: &Environment,
         targets: &mut Targets,
     ) -> io::Result<bool> {
-        while let Some(task) = self
-            .tasks
-            .front()
-            .cloned()
-            .filter(|_| self.refusal.is_none())
+        while self.refusal.is_none()
+            && let Some(task) = self.tasks.front().cloned()
         {
             let node = self
                 .verified
