@@ -10,7 +10,7 @@ use tempfile::TempPath;
 
 use crate::control::{self, Control};
 use crate::process_tree::ProcessTree;
-use crate::{ClockError, library};
+use crate::{ClockError, Reading, library};
 
 const PRELOAD: &str = "LD_PRELOAD";
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
@@ -22,17 +22,6 @@ const POLL_INTERVAL: Duration = Duration::from_millis(10);
 pub struct Clock {
     library: TempPath,
     control: Control,
-}
-
-/// The time that a node read, relative to the host's clocks.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Reading {
-    /// How far the node's wall clock was ahead: the sum of all jumps and drift.
-    pub wall_offset_ms: i64,
-    /// How far the node's monotonic clock was ahead: the sum of all drift.
-    pub monotonic_offset_ms: i64,
-    /// The rate between two monotonic clock reads in the node. 1000 is the true rate.
-    pub rate_per_mille: u32,
 }
 
 impl Clock {

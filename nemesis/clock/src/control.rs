@@ -4,7 +4,6 @@
 
 use std::fs::Permissions;
 use std::io::{self, Write};
-use std::ops::RangeInclusive;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::sync::atomic::Ordering::SeqCst;
@@ -14,14 +13,11 @@ use std::sync::{Mutex, PoisonError};
 use memmap2::MmapRaw;
 use tempfile::{Builder, TempPath};
 
+use crate::limits::{MAX_OFFSET_MS, RATES};
 use crate::{ClockError, Reading};
 
 /// The environment variable that holds the control file's path.
 pub(crate) const VARIABLE: &str = "PLIMSOLL_CLOCK";
-/// Rates in per mille for which the library's arithmetic does not overflow.
-pub(crate) const RATES: RangeInclusive<u32> = 100..=1_000_000;
-/// Ten years. The library recognizes wall clock deadlines by their magnitude.
-pub(crate) const MAX_OFFSET_MS: u64 = 10 * 365 * 24 * 3_600_000;
 
 const TRUE_RATE: i64 = 1000;
 const NS_PER_MS: i64 = 1_000_000;

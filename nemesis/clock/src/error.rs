@@ -3,7 +3,7 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use crate::control::{MAX_OFFSET_MS, RATES};
+use crate::limits::{MAX_OFFSET_MS, RATES};
 
 /// The reason that a clock fault could not be injected or verified.
 #[derive(Debug, thiserror::Error)]

@@ -25,8 +25,11 @@ mod control;
 mod error;
 mod executable;
 mod library;
+mod limits;
 mod process_tree;
+mod reading;
 
-pub use clock::{Clock, Reading};
+pub use clock::Clock;
 pub use error::ClockError;
 pub use executable::unsupported_reason;
+pub use reading::Reading;

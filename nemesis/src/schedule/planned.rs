@@ -3,11 +3,10 @@
 use serde::{Deserialize, Serialize};
 
 use crate::faults::Fault;
+pub use crate::faults::UNTIL_HEALED_MS;
 
 /// The duration of a fault that is never healed.
 pub const FOREVER_MS: u64 = u64::MAX;
-/// The duration of a fault that a later step heals. It is exact in JSON and outlasts any run.
-pub const UNTIL_HEALED_MS: u64 = 1 << 40;
 
 /// A fault with a start time and a duration.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -20,6 +20,7 @@ mod kafka_version;
 mod maven;
 
 mod preparation;
+mod program_source;
 pub mod properties;
 
 #[cfg(test)]
@@ -31,12 +32,13 @@ pub use bundled::{KafkaDefaults, SystemProperties};
 pub use cache::cache_dir;
 pub use choice::SystemChoice;
 
-pub use dependencies::{Dependencies, ProgramSource};
+pub use dependencies::Dependencies;
 pub use description::{Description, Protocol, State, Template};
 pub use go_module::GoModule;
 pub use kafka::{Kafka, Maintenance, MaintenanceTool, kafka_tools};
 pub use kafka_version::{
     DEFAULT_VERSION, PREVIOUS_VERSION, check_version, has_kraft, has_zookeeper, minor_version,
 };
+pub use program_source::ProgramSource;
 
 pub use toml_system::{ClusterSettings, TomlSystem, admin_token};

@@ -7,10 +7,10 @@ use std::num::NonZeroU32;
 use serde::{Deserialize, Serialize};
 
 pub use self::api::{Api, ApiErrors, ErrorCode};
+use super::UNTIL_HEALED_MS;
 use super::strength::Percent;
 use super::table::RequestAction;
 use super::target_selector::TargetSelector;
-use crate::schedule::UNTIL_HEALED_MS;
 
 const COMMITS: [Api; 3] = [Api::OffsetCommit, Api::TxnOffsetCommit, Api::EndTxn];
 const OTHER_WRITES: [Api; 6] = [

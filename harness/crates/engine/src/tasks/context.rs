@@ -8,7 +8,7 @@ use plimsoll_checkers::history::{Op, Outcome};
 use plimsoll_nemesis::schedule::script::Step;
 use tokio::sync::{oneshot, watch};
 
-use super::{ClientProcess, LocalFuture};
+use super::LocalFuture;
 use crate::exit::error_chain;
 use crate::runner::real::{ClientNetwork, Message, Messages, spawn_supervised};
 use crate::session::{Cluster, Context, Event, Phase, SessionSettings, StepResult};
@@ -130,11 +130,6 @@ impl TaskContext {
     pub fn new_process(&self) -> u64 {
         let next = &self.shared.next_process;
         next.replace(next.get() + 1)
-    }
-
-    /// Returns a new process that records operations under the name `client`.
-    pub fn process(&self, client: &str) -> ClientProcess {
-        ClientProcess::new(self.clone(), client)
     }
 
     /// Counts a completed write for the progress line and for scenario steps.

@@ -12,8 +12,15 @@ pub struct ClientProcess {
     number: u64,
 }
 
+impl TaskContext {
+    /// Returns a new process that records operations under the name `client`.
+    pub fn process(&self, client: &str) -> ClientProcess {
+        ClientProcess::new(self.clone(), client)
+    }
+}
+
 impl ClientProcess {
-    pub(super) fn new(cx: TaskContext, client: &str) -> Self {
+    fn new(cx: TaskContext, client: &str) -> Self {
         Self {
             number: cx.new_process(),
             client: client.to_owned(),

@@ -25,8 +25,10 @@ use serde::{Deserialize, Serialize};
 
 use super::choices::{Format, Isolation};
 use super::client_config::ClientConfig;
-use super::config_names::suggestion;
-use super::equivalents::equivalent_option;
+use super::config_names::{
+    BROKER_FLUSH, BROKER_SESSION, MIN_INSYNC, REPLICA_LAG, TOPIC_FLUSH, UNCLEAN_ELECTIONS,
+    ZOOKEEPER_SESSION, suggestion,
+};
 use super::faults::{FaultSet, PLANES, TARGETS, parse_faults};
 use super::metadata::{OptionInfo, declare_options, switch, value};
 use super::mode::ModeChoice;
@@ -421,4 +423,18 @@ impl FromIterator<Setting> for Options {
         settings.into_iter().for_each(|it| options.set(it));
         options
     }
+}
+
+/// Returns the option that corresponds to a broker or topic setting.
+pub fn equivalent_option(name: &str) -> Option<Key> {
+    Some(match name {
+        MIN_INSYNC => Key::MinInsync,
+        UNCLEAN_ELECTIONS => Key::UncleanElections,
+        "num.partitions" => Key::Partitions,
+        "default.replication.factor" => Key::ReplicationFactor,
+        BROKER_SESSION | ZOOKEEPER_SESSION => Key::BrokerSessionTimeout,
+        REPLICA_LAG => Key::ReplicaLagTimeMax,
+        TOPIC_FLUSH | BROKER_FLUSH => Key::Flush,
+        _ => return None,
+    })
 }

@@ -7,14 +7,12 @@ use std::time::Duration;
 
 use plimsoll_checkers::history::pipeline::{EndOffsets, GroupState, Offsets, Shape};
 use plimsoll_engine::session::NodeIndex;
-use plimsoll_engine::system::Instances;
 use plimsoll_engine::tasks::TaskContext;
 use plimsoll_nemesis::schedule::script::Feed;
 
-use super::input::PipelineInput;
 use super::output::OutputReader;
 use super::topic::Topic;
-use super::{PipelineConfig, PipelineWorkload, SeenRequests, Subject};
+use super::{PipelineContext, PipelineWorkload};
 use crate::clients::groups::CoordinatorKey;
 
 /// The latest observations.
@@ -50,27 +48,6 @@ pub(super) enum Backlog {
     Sending,
     /// It has been sent, and begins at these offsets.
     Sent(Offsets),
-}
-
-/// A [`Subject`]'s view of the run. Clones are cheap.
-#[derive(Clone)]
-pub struct PipelineContext {
-    /// Records operations, follows the phases and spawns tasks.
-    pub tasks: TaskContext,
-    /// The pipeline's settings.
-    pub config: Rc<PipelineConfig>,
-    /// The subject's processes.
-    pub instances: Instances,
-    pub(super) subject: Rc<dyn Subject>,
-    pub(super) writer: Rc<dyn PipelineInput>,
-    pub(super) output_reader: Rc<OutputReader>,
-    /// The run's topic. Its connections also carry the requests that concern no topic.
-    pub(super) input: Rc<Topic>,
-    /// That topic, and then any other input.
-    pub(super) inputs: Rc<[Rc<Topic>]>,
-    pub(super) output: Option<Rc<Topic>>,
-    pub(super) requests: Option<Rc<SeenRequests>>,
-    pub(super) observed: Rc<RefCell<Observed>>,
 }
 
 impl PipelineContext {

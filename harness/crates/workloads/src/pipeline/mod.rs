@@ -28,6 +28,7 @@ mod topic_reader;
 mod trace;
 mod visibility;
 
+use std::cell::RefCell;
 use std::rc::Rc;
 
 use plimsoll_checkers::Checker;
@@ -40,18 +41,42 @@ use plimsoll_engine::system::Instances;
 use plimsoll_engine::tasks::{AsyncWorkload, LocalFuture, TaskContext};
 
 pub(crate) use self::compacted::CompactedTopic;
-pub use self::context::PipelineContext;
+use self::context::Observed;
 pub(crate) use self::extra_topic::ExtraTopic;
 use self::feeder::Feeder;
+use self::input::PipelineInput;
 pub use self::input::{InputChoice, InputProperties, REQUEST_TIMEOUT};
 pub use self::other_topics::Declared;
+use self::output::OutputReader;
 pub use self::output::{OutputChoice, OutputProperties};
 pub use self::subject::Subject;
+use self::topic::Topic;
 pub use self::trace::{SeenRequest, SeenRequests};
 pub use crate::clients::records::Record;
 use crate::clients::{NewTopic, RecordFormat};
 use crate::transport::KafkaClient;
 use crate::{PipelineKind, WorkloadChoice};
+
+/// A [`Subject`]'s view of the run. Clones are cheap.
+#[derive(Clone)]
+pub struct PipelineContext {
+    /// Records operations, follows the phases and spawns tasks.
+    pub tasks: TaskContext,
+    /// The pipeline's settings.
+    pub config: Rc<PipelineConfig>,
+    /// The subject's processes.
+    pub instances: Instances,
+    subject: Rc<dyn Subject>,
+    writer: Rc<dyn PipelineInput>,
+    output_reader: Rc<OutputReader>,
+    /// The run's topic. Its connections also carry the requests that concern no topic.
+    input: Rc<Topic>,
+    /// That topic, and then any other input.
+    inputs: Rc<[Rc<Topic>]>,
+    output: Option<Rc<Topic>>,
+    requests: Option<Rc<SeenRequests>>,
+    observed: Rc<RefCell<Observed>>,
+}
 
 /// The settings of a [`PipelineWorkload`]. Its topics must exist and be empty.
 #[derive(Clone, Debug)]

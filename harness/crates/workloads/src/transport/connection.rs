@@ -13,6 +13,7 @@ use plimsoll_nemesis::lab::Netns;
 use tokio::net::TcpSocket;
 use tokio::time::{Instant, timeout_at};
 
+use super::CLIENT;
 use super::error::{TransportError, io_error, lost, not_sent};
 use super::known_nodes::{BrokerIdMap, KnownNodes, translate_ids};
 use super::security::{Endpoint, Security};
@@ -28,8 +29,6 @@ use crate::clients::{Request, Response};
 const NOT_LEADER_OR_FOLLOWER: i16 = 6;
 /// The time limit of a request to an existing cluster, including name resolution, TLS and SASL.
 pub(super) const REMOTE_TIMEOUT: Duration = Duration::from_secs(5);
-/// The client id in every request.
-pub(super) const CLIENT: &str = "plimsoll";
 
 /// The state that all connections to one cluster share.
 #[derive(Clone, Debug, Default)]

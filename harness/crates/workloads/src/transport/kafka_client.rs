@@ -4,20 +4,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context;
-use plimsoll_engine::runner::real::{
-    ClientNetwork, ClientPool, LocalFuture, Messages, Monitor, Transport, spawn_supervised,
-};
-use plimsoll_engine::session::{ClientId, NodeIndex, Payload};
+use plimsoll_engine::runner::real::Monitor;
+use plimsoll_engine::session::NodeIndex;
 use plimsoll_engine::system::{Layout, NodeSpec};
 use plimsoll_engine::{Client, ClientError};
 
-use super::changing_topics::ChangingTopics;
 use super::connection::{Connection, ConnectionContext, REMOTE_TIMEOUT};
 use super::directory::BROKERS_MAX;
 use super::error::TransportError;
 use super::kafka_monitor::BrokerMonitor;
 use super::known_nodes::KnownNodes;
-use super::producers::{LibraryPlan, Producers};
 use super::remote::RemoteCluster;
 use super::topic_state_monitor::TopicStateMonitor;
 use crate::clients::{Request, Response};
@@ -129,89 +125,6 @@ async fn call_remote(
     connection.api_versions(REMOTE_TIMEOUT).await?;
     let timeout = timeout.max(REMOTE_TIMEOUT_MIN);
     connection.call(request, timeout).await
-}
-
-/// Sends the producers' records through a client library, if any, and other requests directly.
-///
-/// Records bypass the pool's tasks, because the order check requires that the library receives them
-/// in the order of their invocations.
-pub struct LogTransport {
-    pool: ClientPool<KafkaClient>,
-    /// Separate pools, each with the ids of its clients.
-    workers: Vec<(ClientPool<KafkaClient>, Vec<ClientId>)>,
-    library: Option<LibraryPlan>,
-    producers: Producers,
-    changing_topics: Option<(ChangingTopics, KafkaClient)>,
-}
-
-impl LogTransport {
-    /// Creates the transport. The library's processes start with the run.
-    pub fn new(client: KafkaClient, library: Option<LibraryPlan>) -> Self {
-        let nodes = client.nodes.clone();
-        Self {
-            pool: ClientPool::new(Arc::new(client), nodes),
-            workers: Vec::new(),
-            library,
-            producers: Producers::default(),
-            changing_topics: None,
-        }
-    }
-
-    /// Makes the library also write to `topics`, which `client` changes.
-    #[must_use]
-    pub fn with_changing_topics(mut self, topics: ChangingTopics, client: KafkaClient) -> Self {
-        self.changing_topics = Some((topics, client));
-        self
-    }
-
-    /// Makes the producers and consumers with these `ids` use `client`, such as one for a proxy.
-    /// Setup, metadata requests and the final read keep the original client.
-    #[must_use]
-    pub fn with_workers(mut self, client: KafkaClient, ids: Vec<ClientId>) -> Self {
-        let nodes = client.nodes.clone();
-        let pool = ClientPool::new(Arc::new(client), nodes);
-        self.workers.push((pool, ids));
-        self
-    }
-}
-
-impl Transport for LogTransport {
-    fn start<'a>(
-        &'a mut self,
-        network: &'a ClientNetwork,
-        messages: &'a Messages,
-    ) -> LocalFuture<'a, Result<(), String>> {
-        Box::pin(async move {
-            let changing_topics = self.changing_topics.take();
-            if let Some(library) = &self.library {
-                self.producers = Producers::start(library, network, messages).await?;
-                if let Some(((topics, client), queue)) = changing_topics.zip(self.producers.first())
-                {
-                    spawn_supervised(messages.clone(), topics.run(client, queue, library.format));
-                }
-            }
-            for (pool, _) in &mut self.workers {
-                pool.start(network, messages).await?;
-            }
-            self.pool.start(network, messages).await
-        })
-    }
-
-    fn send(&mut self, client: ClientId, node: NodeIndex, request: Payload, timeout: Duration) {
-        match request.downcast_ref() {
-            Some(Request::Produce(produce)) if self.producers.serves(client) => {
-                self.producers.send(client, produce.clone())
-            }
-            _ => match self.workers.iter_mut().find(|it| it.1.contains(&client)) {
-                Some((pool, _)) => pool.send(client, node, request, timeout),
-                None => self.pool.send(client, node, request, timeout),
-            },
-        }
-    }
-
-    fn stop(self: Box<Self>) -> LocalFuture<'static, ()> {
-        Box::pin(self.producers.stop())
-    }
 }
 
 /// Extends the monitor of the `replicas` to the topic of `client`, or to all topics.

@@ -14,6 +14,7 @@ mod kafka_client;
 mod kafka_monitor;
 mod key_value_client;
 mod known_nodes;
+mod log_transport;
 
 mod producers;
 mod registers;
@@ -33,9 +34,10 @@ pub use election::ElectionNemesis;
 pub use endpoint::Bootstrap;
 pub use error::TransportError;
 pub(crate) use http::HttpConnection;
-pub use kafka_client::{KafkaClient, LogTransport, kafka_monitor, with_topic_state_monitor};
+pub use kafka_client::{KafkaClient, kafka_monitor, with_topic_state_monitor};
 pub use key_value_client::KeyValueClient;
 pub use known_nodes::KnownNodes;
+pub use log_transport::LogTransport;
 
 pub(crate) use producers::LibraryChild;
 pub use producers::{LibraryPlan, PinnedProducer};
@@ -44,3 +46,6 @@ pub use remote::{RemoteCluster, RunningTopicMonitor, TopicMonitor, broker_name};
 pub use security::{AclResource, Security};
 pub use stream::Io;
 pub use version_fallback::VersionFallback;
+
+/// The client id in every request.
+const CLIENT: &str = "plimsoll";

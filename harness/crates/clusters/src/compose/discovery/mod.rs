@@ -2,6 +2,7 @@
 //! until they form a cluster. It never connects to other containers.
 
 mod probe;
+mod route;
 mod server;
 #[cfg(test)]
 mod tests;
@@ -14,8 +15,9 @@ use anyhow::{anyhow, bail, ensure};
 use plimsoll_engine::usage::usage_error;
 use plimsoll_workloads::transport::Security;
 
+pub use self::route::Route;
 use self::server::Server;
-pub use self::topology::{Member, Route, Topology};
+pub use self::topology::{Member, Topology};
 use super::docker::log_tail;
 use super::helper::{Helper, Request, Snapshot};
 use super::inspect::{ContainerInfo, inspect};

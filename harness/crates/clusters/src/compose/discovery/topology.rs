@@ -10,6 +10,7 @@ use plimsoll_workloads::clients::BrokerMetadata;
 use plimsoll_workloads::transport::Security;
 
 use super::probe::Listener;
+use super::route::Route;
 use super::server::Server;
 use crate::compose::inspect::ContainerInfo;
 
@@ -22,15 +23,6 @@ pub struct Member {
     /// The client listener of a broker that is serving.
     pub listener: Option<Listener>,
     /// The settings of `--command-config`.
-    pub security: Security,
-}
-
-/// A listening socket in a container, and how to open a connection to it.
-#[derive(Clone, Debug)]
-pub struct Route {
-    pub socket: SocketAddrV4,
-    /// The name that the listener's certificate must have.
-    pub host: String,
     pub security: Security,
 }
 

@@ -96,8 +96,8 @@ mod tests {
     use plimsoll_workloads::transport::Security;
 
     use super::super::probe::Listener;
+    use super::super::route::Route;
     use super::super::server::Server;
-    use super::super::topology::Route;
     use super::*;
     use crate::compose::inspect::ContainerInfo;
 

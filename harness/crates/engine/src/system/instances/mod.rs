@@ -5,7 +5,6 @@
 
 mod instance;
 mod launch;
-mod process;
 #[cfg(test)]
 mod tests;
 
@@ -19,10 +18,9 @@ use plimsoll_nemesis::faults::instance_name;
 use plimsoll_nemesis::inject::Target;
 use plimsoll_nemesis::lab::Lab;
 
-pub use self::instance::{Instance, InstanceStatus};
+pub use self::instance::{Instance, InstanceProcess, InstanceStatus};
 use self::launch::LocalProcess;
 pub use self::launch::{Launch, Pipes};
-pub use self::process::InstanceProcess;
 use crate::runner::real::Messages;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(20);

@@ -13,7 +13,7 @@ use tokio::time::{Instant, timeout_at};
 use super::sasl::{Credentials, OAUTHBEARER, Sasl};
 use super::{Configured, Security, protocol_name, tls};
 use crate::clients::kafka::{Malformed, NodeApiVersions, api_versions, sasl as wire};
-use crate::transport::connection::CLIENT;
+use crate::transport::CLIENT;
 use crate::transport::error::TransportError;
 use crate::transport::socket::{is_tls_record, read_frame};
 use crate::transport::stream::{Io, Stream};
