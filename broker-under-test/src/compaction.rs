@@ -33,7 +33,7 @@ pub struct LatestOffsets {
 impl LatestOffsets {
     /// Returns whether the map has reached its memory limit.
     #[must_use]
-    pub fn is_full(&self) -> bool {
+    pub(crate) fn is_full(&self) -> bool {
         self.bytes >= KEY_BYTES_MAX
     }
 

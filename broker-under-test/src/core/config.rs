@@ -85,7 +85,7 @@ impl Default for TopicDefaults {
 }
 
 /// The default for [`NodeConfig::group_log_bytes`].
-pub const GROUP_LOG_BYTES: usize = 8 << 20;
+pub(crate) const GROUP_LOG_BYTES: usize = 8 << 20;
 
 /// The default for [`NodeConfig::register_bytes`].
 pub const REGISTER_BYTES: usize = 32 << 20;

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 /// The ID of a broker or controller (Kafka's `node.id`).
 pub type NodeId = i32;
 /// The leader ID of a partition that has no leader.
-pub const NO_LEADER: NodeId = -1;
+pub(crate) const NO_LEADER: NodeId = -1;
 /// The ID of a client or peer connection, assigned by the runtime.
 pub type ConnId = u64;
 /// The ID of a request on a connection, assigned by the runtime.

@@ -37,7 +37,7 @@ impl CausalContext {
 
     /// Returns the context that covers `versions` and everything they supersede.
     #[must_use]
-    pub fn covering(versions: &[Version]) -> Self {
+    pub(crate) fn covering(versions: &[Version]) -> Self {
         let mut context = Self::default();
         for version in versions {
             let before = version.context.0.iter();

@@ -136,7 +136,7 @@ impl BatchHeader {
     ///
     /// # Errors
     /// Fails if the header is truncated, or if its length or magic byte is invalid.
-    pub fn parse_header(bytes: &[u8]) -> Result<Self, BatchError> {
+    pub(crate) fn parse_header(bytes: &[u8]) -> Result<Self, BatchError> {
         if bytes.len() < HEADER_BYTES {
             return Err(BatchError::Torn);
         }
@@ -175,7 +175,7 @@ impl BatchHeader {
 
     /// Returns the sequence number of the last record. Sequence numbers wrap at 2^31.
     #[must_use]
-    pub fn last_sequence(&self) -> i32 {
+    pub(crate) fn last_sequence(&self) -> i32 {
         let last = i64::from(self.base_sequence) + i64::from(self.last_offset_delta);
         i32::try_from(last % (1 << 31)).unwrap_or(0)
     }
@@ -201,7 +201,7 @@ impl BatchHeader {
 
     /// Returns whether the timestamp type is `LogAppendTime` (KIP-32).
     #[must_use]
-    pub fn has_append_time(&self) -> bool {
+    pub(crate) fn has_append_time(&self) -> bool {
         self.attributes & ATTRIBUTE_APPEND_TIME != 0
     }
 
@@ -299,7 +299,12 @@ pub fn stamp(batch: &[u8], base_offset: i64, leader_epoch: i32) -> Bytes {
 
 /// Like [`stamp`], but also sets the `LogAppendTime` timestamp, in Unix milliseconds (KIP-32).
 #[must_use]
-pub fn stamp_with_time(batch: &[u8], base_offset: i64, leader_epoch: i32, time_ms: i64) -> Bytes {
+pub(crate) fn stamp_with_time(
+    batch: &[u8],
+    base_offset: i64,
+    leader_epoch: i32,
+    time_ms: i64,
+) -> Bytes {
     let mut stamped = BytesMut::from(&stamp(batch, base_offset, leader_epoch)[..]);
     if stamped.len() >= HEADER_BYTES {
         let attributes = i16_at(&stamped, ATTRIBUTES_AT) | ATTRIBUTE_APPEND_TIME;

@@ -34,7 +34,7 @@ impl Codec {
 
     /// Returns the codec with this ID, if there is one.
     #[must_use]
-    pub fn from_id(id: i16) -> Option<Self> {
+    pub(crate) fn from_id(id: i16) -> Option<Self> {
         let mut all = Self::ALL.into_iter();
         all.find(|codec| *codec as i16 == id)
     }
@@ -43,7 +43,7 @@ impl Codec {
     ///
     /// # Errors
     /// Fails if the input is malformed or expands to more than 32 MiB.
-    pub fn decompress(self, bytes: &[u8]) -> io::Result<Vec<u8>> {
+    pub(crate) fn decompress(self, bytes: &[u8]) -> io::Result<Vec<u8>> {
         match self {
             Self::None => Ok(bytes.to_vec()),
             Self::Gzip => read_bounded(flate2::read::GzDecoder::new(bytes)),

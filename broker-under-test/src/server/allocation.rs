@@ -14,7 +14,7 @@ const TRIM_INTERVAL: Duration = Duration::from_secs(5);
 const MMAP_THRESHOLD_BYTES: i32 = 256 << 10;
 
 /// Fixes glibc's mmap threshold so that large blocks are released when freed.
-pub fn set_mmap_threshold() {
+pub(crate) fn set_mmap_threshold() {
     #[cfg(all(target_os = "linux", target_env = "gnu"))]
     {
         use nix::libc::{M_MMAP_THRESHOLD, mallopt};
@@ -29,7 +29,7 @@ pub fn set_mmap_threshold() {
 }
 
 /// Trims the heap periodically until the task is canceled.
-pub async fn trim_periodically() {
+pub(crate) async fn trim_periodically() {
     loop {
         tokio::time::sleep(TRIM_INTERVAL).await;
         // Trimming blocks for milliseconds. A failure is harmless because the next trim retries.

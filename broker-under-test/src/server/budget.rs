@@ -69,7 +69,7 @@ impl Budget {
     }
 
     /// Accounts for a resource that is already allocated, even if this exceeds the limit.
-    pub fn reserve_unchecked(self: &Arc<Self>, amount: usize) -> Reservation {
+    pub(crate) fn reserve_unchecked(self: &Arc<Self>, amount: usize) -> Reservation {
         self.used.fetch_add(amount, Ordering::Relaxed);
         Reservation {
             budget: Arc::clone(self),
@@ -79,7 +79,7 @@ impl Budget {
 
     /// Reserves `amount` if that leaves a quarter of the free capacity. An unused budget can be
     /// reserved in full.
-    pub fn try_reserve(self: &Arc<Self>, amount: usize) -> Option<Reservation> {
+    pub(crate) fn try_reserve(self: &Arc<Self>, amount: usize) -> Option<Reservation> {
         self.reserve_if(amount, |used| {
             let free = self.limit.saturating_sub(used);
             amount <= free - free / 4 || (used == 0 && amount <= self.limit)
@@ -87,7 +87,7 @@ impl Budget {
     }
 
     /// Reserves `amount` if it fits, without leaving any headroom.
-    pub fn try_reserve_to_limit(self: &Arc<Self>, amount: usize) -> Option<Reservation> {
+    pub(crate) fn try_reserve_to_limit(self: &Arc<Self>, amount: usize) -> Option<Reservation> {
         self.reserve_if(amount, |used| used + amount <= self.limit)
     }
 
@@ -151,7 +151,7 @@ impl Budget {
     /// Evicts the lease with the highest product of size and idle time.
     ///
     /// Does nothing while an earlier eviction is still pending, unless that lease is suspended.
-    pub fn evict_one(&self) {
+    pub(crate) fn evict_one(&self) {
         let mut leases = self.leases();
         let is_releasing = |lease: &LeaseState| lease.is_evicted && lease.idle_since.is_some();
         if leases.by_key.values().any(is_releasing) {
@@ -197,7 +197,7 @@ impl Reservation {
     }
 
     /// Wraps `bytes` so that dropping their last reference releases this reservation.
-    pub fn attach_to(self, bytes: Bytes) -> Bytes {
+    pub(crate) fn attach_to(self, bytes: Bytes) -> Bytes {
         with_guard(bytes, self)
     }
 }
@@ -209,7 +209,7 @@ impl Drop for Reservation {
 }
 
 /// Wraps `bytes` so that dropping their last reference drops `guard`.
-pub fn with_guard(bytes: Bytes, guard: impl Send + 'static) -> Bytes {
+pub(crate) fn with_guard(bytes: Bytes, guard: impl Send + 'static) -> Bytes {
     Bytes::from_owner(GuardedBytes(bytes, guard))
 }
 
@@ -232,12 +232,12 @@ pub struct Lease {
 
 impl Lease {
     /// Restarts the idle timer.
-    pub fn record_progress(&self) {
+    pub(crate) fn record_progress(&self) {
         self.set_idle_since(Some(Instant::now()));
     }
 
     /// Exempts the lease from eviction until it next records progress.
-    pub fn suspend(&self) {
+    pub(crate) fn suspend(&self) {
         self.set_idle_since(None);
     }
 
@@ -248,13 +248,13 @@ impl Lease {
     }
 
     /// Waits until the lease is evicted.
-    pub async fn evicted(&self) {
+    pub(crate) async fn evicted(&self) {
         self.eviction.notified().await;
     }
 }
 
 /// Waits until `lease` is evicted, or forever if there is none.
-pub async fn evicted(lease: Option<&Lease>) {
+pub(crate) async fn evicted(lease: Option<&Lease>) {
     match lease {
         Some(lease) => lease.evicted().await,
         None => std::future::pending().await,

@@ -41,12 +41,12 @@ impl CoreHandle {
     }
 
     /// Queues several inputs and wakes the core once.
-    pub fn send_all(&self, inputs: impl IntoIterator<Item = Input>) {
+    pub(crate) fn send_all(&self, inputs: impl IntoIterator<Item = Input>) {
         self.inbox.push_all(inputs.into_iter().map(Message::Input));
     }
 
     /// Queues an input and holds its memory reservation until the core has processed it.
-    pub fn send_reserved(&self, input: Input, reservation: Reservation) {
+    pub(crate) fn send_reserved(&self, input: Input, reservation: Reservation) {
         self.inbox.push(Message::Reserved(input, reservation));
     }
 

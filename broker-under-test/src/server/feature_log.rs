@@ -16,7 +16,7 @@ const FEATURES_MAX: usize = 64;
 
 /// The features that this process has reported.
 #[derive(Debug, Default)]
-pub struct FeatureLog {
+pub(crate) struct FeatureLog {
     /// Gets one line of JSON per feature. The first one creates it, and removing it starts the log over.
     file: Option<PathBuf>,
     reported: Mutex<BTreeSet<MissingFeature>>,
@@ -24,13 +24,13 @@ pub struct FeatureLog {
 
 impl FeatureLog {
     /// Creates a log that warns, and also appends to `file` if there is one.
-    pub fn new(file: Option<PathBuf>) -> Self {
+    pub(crate) fn new(file: Option<PathBuf>) -> Self {
         let reported = Mutex::default();
         Self { file, reported }
     }
 
     /// Reports that `client` asked for `feature`, unless that feature was reported before.
-    pub fn report(&self, feature: &MissingFeature, client: SocketAddr) {
+    pub(crate) fn report(&self, feature: &MissingFeature, client: SocketAddr) {
         let mut reported = self.reported.lock().unwrap_or_else(PoisonError::into_inner);
         if self.file.as_ref().is_some_and(|it| !it.exists()) {
             reported.clear();

@@ -24,7 +24,7 @@ pub struct ConnectionPermit {
 
 impl ConnectionPermit {
     /// Acquires a connection slot on `plane`. Returns `None` if all are in use.
-    pub fn acquire(registry: &ConnectionRegistry, plane: Plane) -> Option<Self> {
+    pub(crate) fn acquire(registry: &ConnectionRegistry, plane: Plane) -> Option<Self> {
         let connections = &registry.plane_limits(plane).connections;
         let Some(reservation) = connections.try_reserve_to_limit(1) else {
             // Eviction is asynchronous, so it frees a slot only for a later connection.
@@ -39,7 +39,7 @@ impl ConnectionPermit {
 }
 
 /// Receives the core's responses for one connection. Dropping it cancels pending requests.
-pub struct ReplyChannel {
+pub(crate) struct ReplyChannel {
     /// The connection ID used by the core.
     pub conn: ConnId,
     /// Responses from the core.
@@ -50,7 +50,7 @@ pub struct ReplyChannel {
 
 impl ReplyChannel {
     /// Registers a new connection.
-    pub fn open(registry: &Arc<ConnectionRegistry>, core: &CoreHandle) -> Self {
+    pub(crate) fn open(registry: &Arc<ConnectionRegistry>, core: &CoreHandle) -> Self {
         let (conn, replies) = registry.connect();
         Self {
             conn,

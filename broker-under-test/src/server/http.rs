@@ -27,7 +27,7 @@ use super::request_buffer::SMALL_BYTES;
 use super::write_timeout::WriteTimeout;
 
 /// Maximum size of a request body.
-pub const BODY_BYTES_MAX: usize = 1 << 20;
+pub(crate) const BODY_BYTES_MAX: usize = 1 << 20;
 /// Maximum size of the request line and headers.
 const HEAD_BYTES_MAX: usize = 64 << 10;
 /// Timeout for reading request headers, which also limits keep-alive idle time.
@@ -41,7 +41,7 @@ pub struct LocalIp(pub IpAddr);
 
 impl LocalIp {
     /// Returns the local IP address of `stream`.
-    pub fn from_stream(stream: &TcpStream) -> Option<Self> {
+    pub(crate) fn from_stream(stream: &TcpStream) -> Option<Self> {
         stream.local_addr().ok().map(|addr| Self(addr.ip()))
     }
 }

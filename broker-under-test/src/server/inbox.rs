@@ -76,7 +76,7 @@ impl Inbox {
     }
 
     /// Queues several messages with a single wakeup.
-    pub fn push_all(&self, messages: impl IntoIterator<Item = Message>) {
+    pub(crate) fn push_all(&self, messages: impl IntoIterator<Item = Message>) {
         let mut queues = self.lock();
         for message in messages {
             if message.is_urgent() {

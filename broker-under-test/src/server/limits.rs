@@ -13,9 +13,9 @@ use super::request_buffer::RequestPool;
 /// Default value of `--memory-limit`.
 pub const MEMORY_BYTES: u64 = 512 << 20;
 /// The smallest memory limit at which a maximum-size batch still fits.
-pub const MEMORY_BYTES_MIN: u64 = 128 << 20;
+pub(crate) const MEMORY_BYTES_MIN: u64 = 128 << 20;
 /// Maximum request size, like `socket.request.max.bytes`. A low memory limit reduces it.
-pub const REQUEST_BYTES_MAX: usize = 32 << 20;
+pub(crate) const REQUEST_BYTES_MAX: usize = 32 << 20;
 /// Maximum number of client connections. Each other listener gets one eighth as many.
 const CLIENTS_MAX: usize = 4_096;
 /// A generous estimate of a connection's memory use, excluding large messages.

@@ -20,7 +20,7 @@ struct Window {
 
 impl LogThrottle {
     /// Logs a warning unless the limit is reached. The next window reports the suppressed count.
-    pub fn warn(&self, message: impl Display) {
+    pub(crate) fn warn(&self, message: impl Display) {
         let (is_allowed, suppressed) = self.admit(Instant::now());
         if suppressed > 0 {
             tracing::warn!("suppressed {suppressed} similar messages");

@@ -52,7 +52,7 @@ impl Drop for Call {
 }
 
 /// The outgoing connections to all peers.
-pub struct PeerCalls {
+pub(crate) struct PeerCalls {
     core: CoreHandle,
     runtime: tokio::runtime::Handle,
     peers: BTreeMap<Addr, Peer>,
@@ -66,7 +66,7 @@ struct Peer {
 
 impl PeerCalls {
     /// Creates a client that delivers responses to `core`.
-    pub fn new(core: CoreHandle, runtime: tokio::runtime::Handle) -> Self {
+    pub(crate) fn new(core: CoreHandle, runtime: tokio::runtime::Handle) -> Self {
         Self {
             core,
             runtime,
@@ -75,7 +75,7 @@ impl PeerCalls {
     }
 
     /// Queues a request for the next [`PeerCalls::send`]. The core always receives an outcome.
-    pub fn call(&mut self, to: Addr, id: CallId, body: PeerRequest, timeout: Duration) {
+    pub(crate) fn call(&mut self, to: Addr, id: CallId, body: PeerRequest, timeout: Duration) {
         let call = Call {
             id,
             body: Some(body),
@@ -97,7 +97,7 @@ impl PeerCalls {
     }
 
     /// Sends all queued calls.
-    pub fn send(&mut self) {
+    pub(crate) fn send(&mut self) {
         for peer in self
             .peers
             .values_mut()

@@ -8,7 +8,7 @@ use tokio::io::{AsyncRead, AsyncReadExt};
 use crate::core::ids::CallId;
 
 /// Maximum size of a frame body.
-pub const FRAME_BYTES_MAX: usize = 32 << 20;
+pub(crate) const FRAME_BYTES_MAX: usize = 32 << 20;
 /// Starts every frame, so that other protocols are rejected immediately.
 const MAGIC: u32 = 0x504c_4d31;
 const HEADER_BYTES: usize = 4 + 4 + 8;
@@ -65,7 +65,7 @@ pub async fn read<T: DeserializeOwned>(
 ///
 /// # Errors
 /// Fails on an I/O error, a wrong magic number or an excessive length.
-pub async fn read_header(
+pub(crate) async fn read_header(
     from: &mut (impl AsyncRead + Unpin),
 ) -> std::io::Result<Option<FrameHeader>> {
     let mut header = [0; HEADER_BYTES];

@@ -11,7 +11,7 @@ use tokio::sync::Notify;
 
 /// A bounded set of connections that are waiting for their handshake.
 #[derive(Debug)]
-pub struct PendingHandshakes {
+pub(crate) struct PendingHandshakes {
     capacity: usize,
     entries: Mutex<Entries>,
 }
@@ -24,13 +24,13 @@ struct Entries {
 
 impl PendingHandshakes {
     /// Creates a set that holds up to `capacity` connections.
-    pub fn new(capacity: usize) -> Arc<Self> {
+    pub(crate) fn new(capacity: usize) -> Arc<Self> {
         let entries = Mutex::default();
         Arc::new(Self { capacity, entries })
     }
 
     /// Adds a connection, evicting the oldest one if the set is full.
-    pub fn register(self: &Arc<Self>) -> PendingHandshake {
+    pub(crate) fn register(self: &Arc<Self>) -> PendingHandshake {
         let evicted = Arc::new(Notify::new());
         let mut entries = self.lock();
         if entries.by_arrival.len() >= self.capacity
@@ -55,7 +55,7 @@ impl PendingHandshakes {
 
 /// A connection's entry in the set, removed on drop.
 #[derive(Debug)]
-pub struct PendingHandshake {
+pub(crate) struct PendingHandshake {
     pending_handshakes: Arc<PendingHandshakes>,
     id: u64,
     evicted: Arc<Notify>,
@@ -63,7 +63,7 @@ pub struct PendingHandshake {
 
 impl PendingHandshake {
     /// Runs the handshake. Returns `None` if the connection is evicted first.
-    pub async fn complete<T>(self, handshake: impl Future<Output = T>) -> Option<T> {
+    pub(crate) async fn complete<T>(self, handshake: impl Future<Output = T>) -> Option<T> {
         tokio::select! {
             // A completed handshake takes priority over eviction.
             biased;

@@ -15,7 +15,7 @@ use crate::storage::bounded_read::ReadBudget;
 const SMALL_BYTES: usize = 64 << 10;
 
 /// Read accounting backed by the response budgets of all planes.
-pub struct ResponseBudgets(pub Arc<ConnectionRegistry>);
+pub(crate) struct ResponseBudgets(pub Arc<ConnectionRegistry>);
 
 impl ResponseBudgets {
     fn responses(&self, reader: ReaderKind) -> Option<&Arc<Budget>> {

@@ -41,7 +41,7 @@ impl ConnectionRegistry {
     }
 
     /// Replaces the default log of missing features, which only warns.
-    pub fn with_feature_log(self, feature_log: FeatureLog) -> Self {
+    pub(crate) fn with_feature_log(self, feature_log: FeatureLog) -> Self {
         Self {
             feature_log,
             ..self
@@ -49,7 +49,7 @@ impl ConnectionRegistry {
     }
 
     /// Returns the log of the features that clients ask for in vain.
-    pub fn feature_log(&self) -> &FeatureLog {
+    pub(crate) fn feature_log(&self) -> &FeatureLog {
         &self.feature_log
     }
 
@@ -81,7 +81,7 @@ impl ConnectionRegistry {
     }
 
     /// Returns the budgets of `plane`.
-    pub fn plane_limits(&self, plane: Plane) -> &PlaneLimits {
+    pub(crate) fn plane_limits(&self, plane: Plane) -> &PlaneLimits {
         self.limits.plane(plane)
     }
 

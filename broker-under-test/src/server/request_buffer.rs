@@ -16,7 +16,7 @@ use tokio::time::{Instant, timeout, timeout_at};
 use super::budget::{Budget, Lease, Reservation, evicted, with_guard};
 
 /// Messages up to this size count as connection overhead and need no reservation.
-pub const SMALL_BYTES: usize = 16 << 10;
+pub(crate) const SMALL_BYTES: usize = 16 << 10;
 /// The connection is closed if a partial request makes no progress for this long.
 const STALL_TIMEOUT: Duration = Duration::from_secs(10);
 /// Base deadline for a request. It is extended by the transfer time at the minimum rate below.
@@ -181,7 +181,7 @@ impl RequestBuffer<'_> {
 }
 
 /// Runs a short read within a request, with the stall timeout.
-pub async fn with_stall_timeout<T>(
+pub(crate) async fn with_stall_timeout<T>(
     reading: impl Future<Output = io::Result<T>>,
 ) -> Result<T, ReadError> {
     Ok(timeout(STALL_TIMEOUT, reading)

@@ -14,7 +14,7 @@ const RESULT_BYTES: usize = 512;
 const SETTINGS_BYTES: usize = 16 << 10;
 
 /// Returns the estimated memory cost of `request` in bytes.
-pub fn estimate(request: &ClientRequest, topics: &TopicNames) -> usize {
+pub(crate) fn estimate(request: &ClientRequest, topics: &TopicNames) -> usize {
     let results = match request {
         ClientRequest::Produce(request) => request.partitions.len(),
         ClientRequest::Fetch(request) => request.partitions.len(),

@@ -6,7 +6,7 @@ use super::limits::Usage;
 
 /// A snapshot of the process's resource usage.
 #[derive(Clone, Debug, Serialize)]
-pub struct Resources {
+pub(crate) struct Resources {
     /// Usage of the connection and memory budgets.
     #[serde(flatten)]
     pub usage: Usage,
@@ -16,7 +16,7 @@ pub struct Resources {
 
 impl Resources {
     /// Takes a snapshot.
-    pub fn now(usage: Usage) -> Self {
+    pub(crate) fn now(usage: Usage) -> Self {
         // Exclude the descriptor used to list the directory.
         let descriptors = std::fs::read_dir("/proc/self/fd")
             .ok()

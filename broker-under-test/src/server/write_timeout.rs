@@ -9,10 +9,10 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::{Instant, Sleep, sleep};
 
 /// Maximum time that a write may block without progress.
-pub const WRITE_TIMEOUT: Duration = Duration::from_secs(15);
+pub(crate) const WRITE_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// A stream wrapper whose writes fail if they block for too long.
-pub struct WriteTimeout<S> {
+pub(crate) struct WriteTimeout<S> {
     stream: S,
     /// The timer, set while a write is blocked.
     timer: Option<Pin<Box<Sleep>>>,
@@ -21,7 +21,7 @@ pub struct WriteTimeout<S> {
 
 impl<S> WriteTimeout<S> {
     /// Wraps `stream` with a timeout of [`WRITE_TIMEOUT`].
-    pub fn new(stream: S) -> Self {
+    pub(crate) fn new(stream: S) -> Self {
         Self::with_timeout(stream, WRITE_TIMEOUT)
     }
 

@@ -45,7 +45,7 @@ impl Clocks {
 
     /// Returns the virtual time at which the monotonic clock reaches `mono_ms`, or `now_ns` if it
     /// already has.
-    pub fn virtual_time_at(&self, now_ns: u64, mono_ms: u64) -> u64 {
+    pub(crate) fn virtual_time_at(&self, now_ns: u64, mono_ms: u64) -> u64 {
         let (since, reading) = self.changed;
         let left = u128::from(mono_ms.saturating_mul(MS).saturating_sub(reading));
         let duration = (left * u128::from(NOMINAL_RATE)).div_ceil(u128::from(self.rate));

@@ -43,7 +43,13 @@ pub enum LinkImpairment {
 impl LinkImpairment {
     /// Returns the extra delay for a message of size `bytes`. `since` is the virtual time at which
     /// the impairment started. All times are in nanoseconds.
-    pub fn extra_delay_ns(self, rng: &mut ChaCha8Rng, now: u64, since: u64, bytes: u64) -> u64 {
+    pub(crate) fn extra_delay_ns(
+        self,
+        rng: &mut ChaCha8Rng,
+        now: u64,
+        since: u64,
+        bytes: u64,
+    ) -> u64 {
         match self {
             LinkImpairment::Delay {
                 mean_ns: delay_ns,

@@ -53,7 +53,7 @@ pub struct Link {
 
 impl Link {
     /// Returns the link in the opposite direction.
-    pub fn reversed(self) -> Self {
+    pub(crate) fn reversed(self) -> Self {
         Self {
             from: self.to,
             to: self.from,
@@ -220,7 +220,7 @@ impl<T> Network<T> {
     }
 
     /// Starts a new connection on a link. Its messages may overtake those of the old connection.
-    pub fn reset_order(&mut self, link: &Link) {
+    pub(crate) fn reset_order(&mut self, link: &Link) {
         self.last.remove(link);
     }
 }

@@ -51,7 +51,7 @@ struct SegmentRewrite {
 
 impl Compaction {
     /// Starts a compaction, or returns `None` if too little of the log is dirty.
-    pub fn new(tp: &TopicPartition, log: &SegmentLog, plan: &CleaningPlan) -> Option<Self> {
+    pub(crate) fn new(tp: &TopicPartition, log: &SegmentLog, plan: &CleaningPlan) -> Option<Self> {
         let (dirty_from, until) = log.dirty_range(plan)?;
         Some(Self {
             tp: tp.clone(),
@@ -67,7 +67,7 @@ impl Compaction {
     }
 
     /// Processes one slice of the log. Returns `true` when compaction is finished.
-    pub fn step(&mut self, log: &mut SegmentLog) -> Result<bool, StorageError> {
+    pub(crate) fn step(&mut self, log: &mut SegmentLog) -> Result<bool, StorageError> {
         if log.generation() != self.generation {
             return Ok(true);
         }
@@ -131,7 +131,7 @@ impl Compaction {
     }
 
     /// Removes the temporary file, if there is one.
-    pub fn abandon(self) {
+    pub(crate) fn abandon(self) {
         if let Pass::Writing(Some(rewrite)) = self.pass {
             // If this fails, recovery removes the file at the next start.
             let _left = fs::remove_file(&rewrite.to.path);

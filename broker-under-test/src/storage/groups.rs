@@ -99,7 +99,10 @@ impl GroupLogs {
     ///
     /// # Errors
     /// Fails on an I/O error.
-    pub fn save_votes(&mut self, votes: &BTreeMap<ReplicaId, Bytes>) -> Result<(), StorageError> {
+    pub(crate) fn save_votes(
+        &mut self,
+        votes: &BTreeMap<ReplicaId, Bytes>,
+    ) -> Result<(), StorageError> {
         let all: Vec<(&ReplicaId, &Bytes)> = votes.iter().collect();
         let each = all.len().div_ceil(SAVING_THREADS).max(1);
         let save = |part: &[(&ReplicaId, &Bytes)]| -> Result<Vec<_>, StorageError> {

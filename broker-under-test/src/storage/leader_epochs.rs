@@ -62,7 +62,7 @@ fn apply(epochs: &mut EpochCache, (offset, epoch): Entry) {
 
 impl LeaderEpochs {
     /// Opens the checkpoint in `dir`. Also returns the epochs that the log is known to have.
-    pub fn open(
+    pub(crate) fn open(
         dir: &Path,
         written: Option<CheckpointState>,
     ) -> Result<(Self, ExpectedEpochs), StorageError> {
@@ -99,12 +99,12 @@ impl LeaderEpochs {
     }
 
     /// Returns a checksum of all entries in write order.
-    pub fn digest(&self) -> u32 {
+    pub(crate) fn digest(&self) -> u32 {
         self.digest
     }
 
     /// Rewrites the file unless it already matches the epochs found in the log.
-    pub fn reconcile(&mut self, found: &EpochCache) -> Result<(), StorageError> {
+    pub(crate) fn reconcile(&mut self, found: &EpochCache) -> Result<(), StorageError> {
         let owner = checksum_salt(&self.path);
         let entries = || found.entries().iter().map(to_entry);
         let digest = entries().fold(0, |digest, entry| extend_digest(digest, &owner, entry));
@@ -117,7 +117,7 @@ impl LeaderEpochs {
     }
 
     /// Records the epoch of a batch that is about to be written at offset `start`.
-    pub fn assign(&mut self, epoch: i32, start: i64) -> Result<(), StorageError> {
+    pub(crate) fn assign(&mut self, epoch: i32, start: i64) -> Result<(), StorageError> {
         if self.epochs.latest() == Some(epoch) {
             return Ok(());
         }
@@ -125,7 +125,7 @@ impl LeaderEpochs {
     }
 
     /// Records that the log is about to be truncated to offset `to`.
-    pub fn truncate(&mut self, to: i64) -> Result<(), StorageError> {
+    pub(crate) fn truncate(&mut self, to: i64) -> Result<(), StorageError> {
         match self.epochs.entries().last() {
             Some((_, start)) if *start >= to => self.add((to, TRUNCATED)),
             _ => Ok(()),
@@ -142,7 +142,7 @@ impl LeaderEpochs {
     }
 
     /// Syncs the file. Call this before the ledger marks the corresponding records as durable.
-    pub fn sync(&mut self) -> Result<(), StorageError> {
+    pub(crate) fn sync(&mut self) -> Result<(), StorageError> {
         if self.is_dirty && !self.epochs.entries().is_empty() {
             let synced = File::open(&self.path).and_then(|file| file.sync_data());
             synced.context("sync", &self.path)?;
@@ -169,7 +169,7 @@ impl ExpectedEpochs {
     }
 
     /// Returns `header` unless its leader epoch contradicts the checkpoint.
-    pub fn check(&self, header: BatchHeader) -> Result<BatchHeader, String> {
+    pub(crate) fn check(&self, header: BatchHeader) -> Result<BatchHeader, String> {
         match self.at(header.base_offset) {
             Some(epoch) if epoch != header.leader_epoch => Err(format!(
                 "the batch has leader epoch {}, expected {epoch}",

@@ -91,7 +91,7 @@ impl Ledger {
     ///
     /// # Errors
     /// Fails on an I/O error.
-    pub fn open_with_notes(
+    pub(crate) fn open_with_notes(
         dir: &Path,
         name: &str,
         notes: &mut Vec<String>,
@@ -108,7 +108,7 @@ impl Ledger {
 
     /// Returns whether the ledger was written during the current boot of the machine.
     #[must_use]
-    pub fn is_current_boot(&self) -> bool {
+    pub(crate) fn is_current_boot(&self) -> bool {
         self.boot != BOOT && self.slots.contains_key(&self.boot)
     }
 
@@ -137,7 +137,7 @@ impl Ledger {
     ///
     /// # Errors
     /// Fails on an I/O error.
-    pub fn record_boot(&mut self) -> Result<(), StorageError> {
+    pub(crate) fn record_boot(&mut self) -> Result<(), StorageError> {
         if !self.is_current_boot() {
             let earlier = self.slots.keys().filter(|name| name.starts_with(BOOT));
             let earlier: Vec<String> = earlier.cloned().collect();

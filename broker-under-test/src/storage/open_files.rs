@@ -20,7 +20,7 @@ pub(super) struct OpenFiles {
 
 impl OpenFiles {
     /// Records that a log's file is open, and closes the oldest files beyond the limit.
-    pub fn record_write(
+    pub(crate) fn record_write(
         &mut self,
         tp: &TopicPartition,
         logs: &mut BTreeMap<TopicPartition, SegmentLog>,

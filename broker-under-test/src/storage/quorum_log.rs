@@ -27,7 +27,7 @@ pub struct QuorumLog {
 impl QuorumLog {
     /// Returns the state to record in the ledger.
     #[must_use]
-    pub fn ledger_entry(&self) -> LedgerEntry {
+    pub(crate) fn ledger_entry(&self) -> LedgerEntry {
         self.ledger_entry_at(self.sparse_index.end())
     }
 
@@ -35,7 +35,7 @@ impl QuorumLog {
     ///
     /// # Errors
     /// Fails on an I/O error.
-    pub fn ledger_entry_before(&self, from: u64) -> Result<LedgerEntry, StorageError> {
+    pub(crate) fn ledger_entry_before(&self, from: u64) -> Result<LedgerEntry, StorageError> {
         Ok(self.ledger_entry_at(self.position_of(from)?))
     }
 
@@ -120,7 +120,7 @@ impl QuorumLog {
     ///
     /// # Errors
     /// Fails on an I/O error.
-    pub fn truncate_from(&mut self, from: u64) -> Result<(), StorageError> {
+    pub(crate) fn truncate_from(&mut self, from: u64) -> Result<(), StorageError> {
         let position = self.position_of(from)?;
         if position.entries_before < self.sparse_index.end().entries_before {
             self.sparse_index.truncate(position);

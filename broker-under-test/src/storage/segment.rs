@@ -102,7 +102,7 @@ impl Segment {
     }
 
     /// Keeps the file open for appends.
-    pub fn reopen(&mut self) -> Result<(), StorageError> {
+    pub(crate) fn reopen(&mut self) -> Result<(), StorageError> {
         if self.file.is_none() {
             self.file = Some(open(&self.path)?);
         }
@@ -121,7 +121,7 @@ impl Segment {
     }
 
     /// Updates the index, size and timestamps for a batch at the end of the segment.
-    pub fn index_batch(&mut self, header: &BatchHeader) {
+    pub(crate) fn index_batch(&mut self, header: &BatchHeader) {
         if self.index.is_empty() || self.size >= self.indexed_up_to + INDEX_EVERY_BYTES {
             self.index.insert(header.base_offset, self.size);
             self.indexed_up_to = self.size;
@@ -135,12 +135,12 @@ impl Segment {
     }
 
     /// Returns whether the log must roll before `next` is appended.
-    pub fn is_full_for(&self, next: &BatchHeader, limits: SegmentLimits) -> bool {
+    pub(crate) fn is_full_for(&self, next: &BatchHeader, limits: SegmentLimits) -> bool {
         limits.should_roll(self.size, self.first_ms, next)
     }
 
     /// Returns the largest timestamp, or the file's modification time if there is none (KIP-33).
-    pub fn latest_ms(&self) -> i64 {
+    pub(crate) fn latest_ms(&self) -> i64 {
         if self.latest_ms >= 0 {
             return self.latest_ms;
         }
@@ -155,7 +155,7 @@ impl Segment {
     }
 
     /// Writes batches that were already passed to [`Segment::index_batch`].
-    pub fn write_indexed(&mut self, bytes: &[u8]) -> Result<(), StorageError> {
+    pub(crate) fn write_indexed(&mut self, bytes: &[u8]) -> Result<(), StorageError> {
         let position = self.size - bytes.len() as u64;
         let written = self.file()?.write_all_at(bytes, position);
         self.dirty = true;
@@ -181,7 +181,7 @@ impl Segment {
     }
 
     /// Truncates the file after the last indexed batch.
-    pub fn truncate_unindexed(&self) -> Result<(), StorageError> {
+    pub(crate) fn truncate_unindexed(&self) -> Result<(), StorageError> {
         let file = self.file()?;
         let result = file.set_len(self.size).and_then(|()| file.sync_data());
         result.context("truncate", &self.path)
@@ -235,7 +235,7 @@ impl Segment {
     }
 
     /// Validates the first unindexed batch during recovery. The inner error describes invalid data.
-    pub fn validate_next_batch(
+    pub(crate) fn validate_next_batch(
         &self,
         expected: i64,
     ) -> Result<Result<BatchHeader, String>, StorageError> {
@@ -266,7 +266,7 @@ impl Segment {
     }
 
     /// Reads all bytes after the last indexed batch.
-    pub fn read_unindexed(&self) -> Result<Vec<u8>, StorageError> {
+    pub(crate) fn read_unindexed(&self) -> Result<Vec<u8>, StorageError> {
         let file = self.file()?;
         let length = file.metadata().context("stat", &self.path)?.len();
         let rest = length.saturating_sub(self.size);
@@ -277,7 +277,7 @@ impl Segment {
     }
 
     /// Returns the byte position of the first batch that ends at or after `offset`.
-    pub fn position_of(&self, offset: i64) -> Result<Option<u64>, StorageError> {
+    pub(crate) fn position_of(&self, offset: i64) -> Result<Option<u64>, StorageError> {
         let indexed = self.index.range(..=offset).next_back();
         let mut scanner = HeaderScanner::new(self, indexed.map_or(0, |(_, position)| *position))?;
         while let Some((position, header)) = scanner.next()? {
@@ -293,7 +293,7 @@ impl Segment {
     ///
     /// Returns `true` if a limit was reached, and `false` if the read can continue in the next
     /// segment.
-    pub fn read_into(
+    pub(crate) fn read_into(
         &self,
         mut position: u64,
         end: i64,

@@ -104,7 +104,7 @@ impl SegmentLog {
     ///
     /// # Errors
     /// Fails on an I/O error.
-    pub fn write_topic_id(dir: &Path, id: TopicId) -> Result<(), StorageError> {
+    pub(crate) fn write_topic_id(dir: &Path, id: TopicId) -> Result<(), StorageError> {
         topic_id::write(dir, &owner_of(dir), id)
     }
 
@@ -126,7 +126,7 @@ impl SegmentLog {
     ///
     /// # Errors
     /// Fails on an I/O error.
-    pub fn quarantine(data_dir: &Path, dir: &Path) -> Result<(), StorageError> {
+    pub(crate) fn quarantine(data_dir: &Path, dir: &Path) -> Result<(), StorageError> {
         if !dir.exists() {
             return Ok(());
         }
@@ -216,7 +216,7 @@ impl SegmentLog {
 
     /// Returns the state to record in the ledger.
     #[must_use]
-    pub fn ledger_entry(&self) -> LedgerEntry {
+    pub(crate) fn ledger_entry(&self) -> LedgerEntry {
         LedgerEntry {
             topic_id: self.topic_id,
             start: self.is_start_written.then_some(self.start),

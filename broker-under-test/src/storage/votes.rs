@@ -14,7 +14,7 @@ use crate::core::raft::HardState;
 
 const LEDGER: &str = "votes";
 /// The ledger name of the metadata log. Other Raft logs use their directory names.
-pub const QUORUM: &str = "quorum.log";
+pub(crate) const QUORUM: &str = "quorum.log";
 /// Name suffix of the entry that records that a log's term and vote were saved.
 const VOTE: &str = "/vote";
 
@@ -89,7 +89,7 @@ impl RaftLedger {
     ///
     /// # Errors
     /// Fails if a saved vote is missing or unreadable and the loss is not accepted.
-    pub fn hard_state(
+    pub(crate) fn hard_state(
         &mut self,
         dir: &Path,
         name: &str,
@@ -129,7 +129,7 @@ impl RaftLedger {
     ///
     /// # Errors
     /// Fails on an I/O error.
-    pub fn record_vote(&mut self, name: &str) -> Result<(), StorageError> {
+    pub(crate) fn record_vote(&mut self, name: &str) -> Result<(), StorageError> {
         self.ledger.record(&vote_of(name), LedgerEntry::default())
     }
 
@@ -163,7 +163,7 @@ impl RaftLedger {
     ///
     /// # Errors
     /// Fails on an I/O error.
-    pub fn record_boot(&mut self) -> Result<(), StorageError> {
+    pub(crate) fn record_boot(&mut self) -> Result<(), StorageError> {
         self.ledger.record_boot()
     }
 

@@ -52,7 +52,7 @@ impl GrudgeShape {
 
     /// Returns the links of this shape. `order` lists all nodes, starting with the `target_count`
     /// targets.
-    pub fn grudge(self, order: &[String], target_count: usize) -> Grudge {
+    pub(crate) fn grudge(self, order: &[String], target_count: usize) -> Grudge {
         let target_count = target_count.clamp(1, order.len().max(1));
         match self {
             GrudgeShape::IsolateOne | GrudgeShape::IsolateLeader => split(order, 1),

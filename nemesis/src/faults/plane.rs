@@ -50,7 +50,7 @@ pub struct PlanePorts {
 
 impl PlanePorts {
     /// Returns the ports of `plane`.
-    pub fn for_plane(&self, plane: Plane) -> Vec<u16> {
+    pub(crate) fn for_plane(&self, plane: Plane) -> Vec<u16> {
         match plane {
             Plane::All => [&self.client[..], &self.replication, &self.controller].concat(),
             Plane::Replication => self.replication.clone(),

@@ -184,19 +184,19 @@ impl FaultSpec {
 
     /// Sets the label shown in reports.
     #[must_use]
-    pub const fn with_label(self, label: &'static str) -> Self {
+    pub(crate) const fn with_label(self, label: &'static str) -> Self {
         Self { label, ..self }
     }
 
     /// Sets the phrase that follows a node name in reports.
     #[must_use]
-    pub const fn with_past_tense(self, past_tense: &'static str) -> Self {
+    pub(crate) const fn with_past_tense(self, past_tense: &'static str) -> Self {
         Self { past_tense, ..self }
     }
 
     /// Declares that the fault can destroy data, which can weaken the guarantees that are checked.
     #[must_use]
-    pub const fn with_data_loss(self, data_loss: DataLoss) -> Self {
+    pub(crate) const fn with_data_loss(self, data_loss: DataLoss) -> Self {
         Self { data_loss, ..self }
     }
 

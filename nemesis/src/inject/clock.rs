@@ -16,7 +16,7 @@ const READ_BACK_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The nemesis for `clock-jump` and `clock-drift`.
 #[derive(Debug, Default)]
-pub struct ClockNemesis {
+pub(crate) struct ClockNemesis {
     active: BTreeMap<u64, (ClockChange, Vec<String>)>,
 }
 

@@ -18,7 +18,7 @@ use crate::schedule::PlannedFault;
 /// a node that saw errors, because brokers keep a failed disk offline. It also restarts a node after
 /// a bit flip, because brokers check their files only at startup.
 #[derive(Debug, Default)]
-pub struct DiskNemesis {
+pub(crate) struct DiskNemesis {
     /// The affected nodes by fault ID. A bit flip has no [`DiskFault`].
     active: BTreeMap<u64, (Option<DiskFault>, Vec<String>)>,
 }

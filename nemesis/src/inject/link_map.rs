@@ -9,14 +9,17 @@ use crate::links::{Link, Links};
 
 /// The addresses and ports of nodes, and the addresses of the clients pinned to them.
 #[derive(Clone, Debug)]
-pub struct LinkMap {
+pub(crate) struct LinkMap {
     nodes: BTreeMap<String, (Ipv4Addr, PlanePorts)>,
     clients: BTreeMap<String, Ipv4Addr>,
 }
 
 impl LinkMap {
     /// Creates a map from the namespaces of a lab, whose nodes all use the same `ports`.
-    pub fn new<'a>(namespaces: impl Iterator<Item = &'a Netns>, ports: PlanePorts) -> LinkMap {
+    pub(crate) fn new<'a>(
+        namespaces: impl Iterator<Item = &'a Netns>,
+        ports: PlanePorts,
+    ) -> LinkMap {
         let nodes = LinkMap::from_nodes(namespaces.map(|netns| (netns, ports.clone()))).nodes;
         let clients = nodes
             .keys()
@@ -39,7 +42,7 @@ impl LinkMap {
     }
 
     /// Returns the links that `grudge` affects on `plane`.
-    pub fn links(&self, grudge: &Grudge, plane: Plane) -> Links {
+    pub(crate) fn links(&self, grudge: &Grudge, plane: Plane) -> Links {
         let mut links = Links::default();
         for (from, to) in grudge {
             let (Some((a, a_ports)), Some((b, b_ports))) =

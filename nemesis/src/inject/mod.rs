@@ -28,14 +28,13 @@ mod target;
 mod topology;
 
 pub use backend::PartitionBackend;
-pub use clock::ClockNemesis;
+pub(crate) use clock::ClockNemesis;
 pub use composite::CompositeNemesis;
-pub use disk::DiskNemesis;
+pub(crate) use disk::DiskNemesis;
 pub use error::InjectError;
 pub use fabric::usable_fabric;
 pub use impairment::ImpairmentNemesis;
 pub use kill::KillNemesis;
-pub use link_map::LinkMap;
 pub use nemesis::{HealReport, ImpairedLink, Injection, Nemesis, Rejection, VerifiedFault};
 pub use nftables::Nftables;
 pub use overlay::OverlayFaults;
@@ -43,7 +42,7 @@ pub use partition::PartitionNemesis;
 pub use pause::PauseNemesis;
 pub use per_node::{FaultResult, NodeFault, PerNode, TargetNode};
 pub use process_tree::process_tree;
-pub use rescale::RescaleNemesis;
+pub(crate) use rescale::RescaleNemesis;
 pub use site_latency::SiteLatency;
 pub use target::{DataDestroyed, Erase, Storage, Target, Targets};
 

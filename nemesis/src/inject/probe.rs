@@ -53,7 +53,7 @@ impl ProbePath {
     }
 
     /// Returns one path for each directed pair of addresses, using an affected port.
-    pub fn from_links(links: &Links) -> Vec<ProbePath> {
+    pub(crate) fn from_links(links: &Links) -> Vec<ProbePath> {
         let path = |link: &Link, from_port, to_port| {
             let path = ProbePath {
                 from: SocketAddrV4::new(link.from, from_port),
@@ -121,14 +121,14 @@ impl Probes {
     }
 
     /// Makes the logs exclude each path's delay without faults, which `delay` returns.
-    pub fn exclude_delays(&mut self, delay: impl Fn(Ipv4Addr, Ipv4Addr) -> Duration) {
+    pub(crate) fn exclude_delays(&mut self, delay: impl Fn(Ipv4Addr, Ipv4Addr) -> Duration) {
         for (path, log) in &mut self.paths {
             log.base_delay = delay(*path.from.ip(), *path.to.ip());
         }
     }
 
     /// Sends the probes that each path wants, waits briefly, and records those that have arrived.
-    pub fn run_round(&mut self, wanted: impl Fn(&ProbeLog) -> usize) -> io::Result<()> {
+    pub(crate) fn run_round(&mut self, wanted: impl Fn(&ProbeLog) -> usize) -> io::Result<()> {
         self.send(wanted)?;
         std::thread::sleep(ROUND);
         self.receive()

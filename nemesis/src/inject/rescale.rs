@@ -9,7 +9,7 @@ use crate::schedule::PlannedFault;
 
 /// The nemesis that starts and stops the spare instance.
 #[derive(Debug, Default)]
-pub struct RescaleNemesis {
+pub(crate) struct RescaleNemesis {
     /// The ID of the active fault, and the name of the spare.
     active: Option<(u64, String)>,
 }

@@ -26,7 +26,7 @@ pub(super) struct Topology {
 
 impl Topology {
     /// Returns the topology of `lab`.
-    pub fn from_lab(lab: &Lab, ports: PlanePorts, pinned_clients: bool) -> Topology {
+    pub(crate) fn from_lab(lab: &Lab, ports: PlanePorts, pinned_clients: bool) -> Topology {
         Topology {
             links: LinkMap::new(lab.namespaces(), ports),
             namespaces: by_address(lab.namespaces()),
@@ -36,7 +36,7 @@ impl Topology {
     }
 
     /// Returns the topology of `overlay`, whose members have these `ports`.
-    pub fn from_overlay(overlay: &Overlay, ports: &[PlanePorts]) -> Topology {
+    pub(crate) fn from_overlay(overlay: &Overlay, ports: &[PlanePorts]) -> Topology {
         Topology {
             links: LinkMap::from_nodes(overlay.namespaces().zip(ports.iter().cloned())),
             namespaces: by_address(overlay.namespaces()),

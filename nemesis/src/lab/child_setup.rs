@@ -31,7 +31,7 @@ pub(super) struct ChildSetup<'a> {
 }
 
 impl<'a> ChildSetup<'a> {
-    pub fn new(
+    pub(crate) fn new(
         exe: &'a CStr,
         argv: &'a [CString],
         envp: &'a [CString],
@@ -51,7 +51,7 @@ impl<'a> ChildSetup<'a> {
     }
 
     /// Returns the namespace flags for `clone`.
-    pub fn clone_flags(&self) -> libc::c_int {
+    pub(crate) fn clone_flags(&self) -> libc::c_int {
         let base = libc::CLONE_NEWPID | libc::CLONE_NEWNET | libc::CLONE_NEWNS;
         if self.needs_user_namespace {
             base | libc::CLONE_NEWUSER
@@ -61,7 +61,7 @@ impl<'a> ChildSetup<'a> {
     }
 
     /// Performs the setup and executes the lab's init process.
-    pub fn run(&self) -> ! {
+    pub(crate) fn run(&self) -> ! {
         let (step, error) = match self.steps() {
             Ok(()) => (Step::Exec, self.exec()),
             Err(failed) => failed,

@@ -36,7 +36,7 @@ pub(super) struct Rtnl {
 
 impl Rtnl {
     /// Connects to the calling thread's namespace. The connection stays there if the thread moves.
-    pub fn open() -> io::Result<Rtnl> {
+    pub(crate) fn open() -> io::Result<Rtnl> {
         let socket = socket::socket(
             socket::AddressFamily::Netlink,
             SockType::Raw,
@@ -51,7 +51,7 @@ impl Rtnl {
     }
 
     /// Creates a bridge with no forwarding delay.
-    pub fn add_bridge(&mut self, name: &str, index: u32) -> io::Result<()> {
+    pub(crate) fn add_bridge(&mut self, name: &str, index: u32) -> io::Result<()> {
         let settings = vec![InfoBridge::ForwardDelay(0)];
         let info = vec![
             LinkInfo::Kind(InfoKind::Bridge),
@@ -61,19 +61,19 @@ impl Rtnl {
     }
 
     /// Creates a veth pair. The `far` end may be in another namespace.
-    pub fn add_veth(&mut self, near: &Device<'_>, far: &Device<'_>) -> io::Result<()> {
+    pub(crate) fn add_veth(&mut self, near: &Device<'_>, far: &Device<'_>) -> io::Result<()> {
         let peer = InfoData::Veth(InfoVeth::Peer(far.message()));
         let info = vec![LinkInfo::Kind(InfoKind::Veth), LinkInfo::Data(peer)];
         self.create_link(near.message(), info)
     }
 
-    pub fn join_bridge(&mut self, index: u32, bridge: u32) -> io::Result<()> {
+    pub(crate) fn join_bridge(&mut self, index: u32, bridge: u32) -> io::Result<()> {
         let mut link = numbered(index);
         link.attributes.push(LinkAttribute::Controller(bridge));
         self.execute(RouteNetlinkMessage::SetLink(link), 0)
     }
 
-    pub fn add_address(&mut self, index: u32, addr: Ipv4Addr, prefix: u8) -> io::Result<()> {
+    pub(crate) fn add_address(&mut self, index: u32, addr: Ipv4Addr, prefix: u8) -> io::Result<()> {
         let mut message = AddressMessage::default();
         message.header.family = AddressFamily::Inet;
         message.header.prefix_len = prefix;
@@ -87,18 +87,23 @@ impl Rtnl {
     }
 
     /// Moves a device to another namespace, where it arrives down and without addresses.
-    pub fn move_link(&mut self, index: u32, netns: BorrowedFd<'_>) -> io::Result<()> {
+    pub(crate) fn move_link(&mut self, index: u32, netns: BorrowedFd<'_>) -> io::Result<()> {
         let mut link = numbered(index);
         link.attributes
             .push(LinkAttribute::NetNsFd(netns.as_raw_fd()));
         self.execute(RouteNetlinkMessage::SetLink(link), 0)
     }
 
-    pub fn delete_link(&mut self, index: u32) -> io::Result<()> {
+    pub(crate) fn delete_link(&mut self, index: u32) -> io::Result<()> {
         self.execute(RouteNetlinkMessage::DelLink(numbered(index)), 0)
     }
 
-    pub fn set_host_route(&mut self, index: u32, to: Ipv4Addr, source: Ipv4Addr) -> io::Result<()> {
+    pub(crate) fn set_host_route(
+        &mut self,
+        index: u32,
+        to: Ipv4Addr,
+        source: Ipv4Addr,
+    ) -> io::Result<()> {
         let mut route = host_route(index, to);
         route
             .attributes
@@ -109,12 +114,12 @@ impl Rtnl {
         )
     }
 
-    pub fn delete_host_route(&mut self, index: u32, to: Ipv4Addr) -> io::Result<()> {
+    pub(crate) fn delete_host_route(&mut self, index: u32, to: Ipv4Addr) -> io::Result<()> {
         self.execute(RouteNetlinkMessage::DelRoute(host_route(index, to)), 0)
     }
 
     /// Returns the index of the output device for `to`, or `None` if there is no route.
-    pub fn output_device(&mut self, to: Ipv4Addr) -> io::Result<Option<u32>> {
+    pub(crate) fn output_device(&mut self, to: Ipv4Addr) -> io::Result<Option<u32>> {
         match self.exchange(RouteNetlinkMessage::GetRoute(route_to(to)), 0) {
             Ok(Some(RouteNetlinkMessage::NewRoute(route))) => {
                 Ok(route
@@ -132,7 +137,12 @@ impl Rtnl {
     }
 
     /// Adds or replaces a permanent ARP entry.
-    pub fn set_neighbor(&mut self, index: u32, addr: Ipv4Addr, mac: [u8; 6]) -> io::Result<()> {
+    pub(crate) fn set_neighbor(
+        &mut self,
+        index: u32,
+        addr: Ipv4Addr,
+        mac: [u8; 6],
+    ) -> io::Result<()> {
         let mut entry = NeighbourMessage::default();
         entry.header.family = AddressFamily::Inet;
         entry.header.ifindex = index;
@@ -147,12 +157,12 @@ impl Rtnl {
         )
     }
 
-    pub fn set_up(&mut self, index: u32) -> io::Result<()> {
+    pub(crate) fn set_up(&mut self, index: u32) -> io::Result<()> {
         self.set_flags(index, LinkFlags::Up)
     }
 
     /// Brings a device up with ARP disabled, so that the kernel does not respond on a switch port.
-    pub fn set_up_without_arp(&mut self, index: u32) -> io::Result<()> {
+    pub(crate) fn set_up_without_arp(&mut self, index: u32) -> io::Result<()> {
         self.set_flags(index, LinkFlags::Up | LinkFlags::Noarp)
     }
 

@@ -114,7 +114,7 @@ impl Overlay {
     ///
     /// # Errors
     /// Names a destination that bypasses the switch.
-    pub fn verify_routes(&mut self) -> io::Result<()> {
+    pub(crate) fn verify_routes(&mut self) -> io::Result<()> {
         for member in &mut self.members {
             for destination in member.routes.keys() {
                 // A stopped container has no route at all.

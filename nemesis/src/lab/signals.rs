@@ -40,11 +40,11 @@ pub(super) struct Signals {
 
 impl Signals {
     /// Leaves SIGCHLD unread, because other threads may be waiting for their own children.
-    pub fn for_launcher() -> io::Result<Signals> {
+    pub(crate) fn for_launcher() -> io::Result<Signals> {
         Signals::block(SigSet::empty(), Signal::SIGINT.into())
     }
 
-    pub fn for_init() -> io::Result<Signals> {
+    pub(crate) fn for_init() -> io::Result<Signals> {
         Signals::block(Signal::SIGCHLD.into(), SigSet::all())
     }
 
@@ -67,7 +67,7 @@ impl Signals {
     }
 
     /// Waits until a signal arrives or `lifeline` is closed.
-    pub fn wait(&self, lifeline: BorrowedFd<'_>) -> io::Result<Wakeup> {
+    pub(crate) fn wait(&self, lifeline: BorrowedFd<'_>) -> io::Result<Wakeup> {
         let mut fds = [lifeline, self.fd.as_fd()].map(|fd| PollFd::new(fd, PollFlags::POLLIN));
         match poll(&mut fds, PollTimeout::NONE) {
             Ok(_) | Err(Errno::EINTR) => {}

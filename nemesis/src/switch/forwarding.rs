@@ -42,7 +42,7 @@ pub(super) struct Forwarder {
 }
 
 impl Forwarder {
-    pub fn new(
+    pub(crate) fn new(
         ports: &[Port],
         shared: Arc<SharedState>,
         stop: Arc<EventFd>,
@@ -71,7 +71,7 @@ impl Forwarder {
     }
 
     /// Forwards frames until the stop event is signaled.
-    pub fn run(mut self) -> io::Result<()> {
+    pub(crate) fn run(mut self) -> io::Result<()> {
         let mut events = vec![EpollEvent::empty(); self.ports.len() + 1];
         let mut buffer = vec![0; FRAME_BYTES_MAX];
         loop {

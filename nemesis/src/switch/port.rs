@@ -60,7 +60,7 @@ pub(crate) struct PortSocket(OwnedFd);
 
 impl PortSocket {
     /// Opens the port of a device in the calling thread's network namespace.
-    pub fn open(index: u32) -> io::Result<PortSocket> {
+    pub(crate) fn open(index: u32) -> io::Result<PortSocket> {
         let flags = SockFlag::SOCK_CLOEXEC | SockFlag::SOCK_NONBLOCK;
         // Without a protocol nothing is received until the socket is bound to its device.
         let socket = socket(AddressFamily::Packet, SockType::Raw, flags, None)?;
@@ -74,7 +74,7 @@ impl PortSocket {
     }
 
     /// Reads a frame without blocking and returns its length.
-    pub fn receive(&self, frame: &mut [u8]) -> io::Result<Option<usize>> {
+    pub(crate) fn receive(&self, frame: &mut [u8]) -> io::Result<Option<usize>> {
         match recv(self.0.as_raw_fd(), frame, MsgFlags::MSG_DONTWAIT) {
             Ok(length) => Ok(Some(length)),
             // The device goes down when its peer's namespace is removed.
@@ -84,12 +84,12 @@ impl PortSocket {
     }
 
     /// Returns the number of frames lost to buffer overflow since the previous call.
-    pub fn lost(&self) -> u64 {
+    pub(crate) fn lost(&self) -> u64 {
         getsockopt(&self.0, PortStatistics).map_or(0, |stats| u64::from(stats.drops))
     }
 
     /// Sends a frame, or drops it if the device cannot accept it.
-    pub fn send(&self, frame: &[u8]) -> io::Result<()> {
+    pub(crate) fn send(&self, frame: &[u8]) -> io::Result<()> {
         match send(self.0.as_raw_fd(), frame, MsgFlags::MSG_DONTWAIT) {
             Ok(_) => Ok(()),
             Err(

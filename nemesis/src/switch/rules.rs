@@ -78,17 +78,17 @@ impl Rules {
     }
 
     /// Returns the number of packets dropped on each blocked link.
-    pub fn drop_counts(&self) -> &DropCounts {
+    pub(crate) fn drop_counts(&self) -> &DropCounts {
         &self.drop_counts
     }
 
     /// Delays all segments from one address to another, in addition to any impairment.
-    pub fn set_base_delay(&mut self, from: Ipv4Addr, to: Ipv4Addr, delay: Duration) {
+    pub(crate) fn set_base_delay(&mut self, from: Ipv4Addr, to: Ipv4Addr, delay: Duration) {
         self.base_delays.insert((from, to), delay);
     }
 
     /// Returns the delay from one address to another without any fault.
-    pub fn base_delay(&self, from: Ipv4Addr, to: Ipv4Addr) -> Duration {
+    pub(crate) fn base_delay(&self, from: Ipv4Addr, to: Ipv4Addr) -> Duration {
         let delay = self.base_delays.get(&(from, to));
         delay.copied().unwrap_or_default()
     }

@@ -19,7 +19,7 @@ use crate::core::metadata::{Elr, LogEnd, Partition};
 pub(super) struct DamagedReplicas<'a>(BTreeMap<&'a ReplicaId, Option<LogEnd>>);
 
 impl<'a> DamagedReplicas<'a> {
-    pub fn new(registration: &'a Registration) -> Self {
+    pub(crate) fn new(registration: &'a Registration) -> Self {
         let damaged = registration.damaged.iter();
         Self(
             damaged
@@ -30,7 +30,7 @@ impl<'a> DamagedReplicas<'a> {
 
     /// Returns the former log end of `replica`, or `None` if it is not damaged. Also matches
     /// entries whose topic ID the broker could not recover.
-    pub fn get(&self, replica: &ReplicaId) -> Option<Option<LogEnd>> {
+    pub(crate) fn get(&self, replica: &ReplicaId) -> Option<Option<LogEnd>> {
         if self.0.is_empty() {
             return None;
         }

@@ -91,7 +91,7 @@ impl Controller {
 
     /// Sets the cluster ID found on disk, which is reused if the metadata log was lost.
     #[must_use]
-    pub fn with_cluster_id(mut self, id: ClusterId) -> Self {
+    pub(crate) fn with_cluster_id(mut self, id: ClusterId) -> Self {
         self.known_cluster = id;
         self
     }
@@ -126,7 +126,7 @@ impl Controller {
     }
 
     /// Sends the responses that were waiting for entries up to `index` to commit.
-    pub fn on_committed(&mut self, index: u64, fx: &mut Vec<ControllerEffect>) {
+    pub(crate) fn on_committed(&mut self, index: u64, fx: &mut Vec<ControllerEffect>) {
         let later = self.waiting.split_off(&(index + 1));
         for (_, responses) in std::mem::replace(&mut self.waiting, later) {
             fx.extend(
@@ -138,7 +138,7 @@ impl Controller {
     }
 
     /// Consumes the controller and returns its pending requests.
-    pub fn into_pending_requests(self) -> impl Iterator<Item = Token> {
+    pub(crate) fn into_pending_requests(self) -> impl Iterator<Item = Token> {
         self.waiting.into_values().flatten().map(|(token, _)| token)
     }
 

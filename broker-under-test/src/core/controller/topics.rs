@@ -13,7 +13,7 @@ use crate::core::metadata::configs::{self, ApiError};
 use crate::core::metadata::{Elr, Mode, Partition, Record};
 
 /// The maximum number of partitions in the cluster, across all topics.
-pub const PARTITIONS_MAX: i32 = 10_000;
+pub(crate) const PARTITIONS_MAX: i32 = 10_000;
 /// The maximum number of topics per request, which bounds the work of one controller step.
 const TOPICS_PER_REQUEST_MAX: usize = 1_000;
 const TOPIC_NAME_BYTES_MAX: usize = 249;

@@ -62,7 +62,7 @@ impl Group {
     }
 
     /// Returns the current member ID of a static member.
-    pub fn static_member(&self, instance_id: Option<&str>) -> Option<String> {
+    pub(crate) fn static_member(&self, instance_id: Option<&str>) -> Option<String> {
         let wanted = Some(instance_id?);
         let mut members = self.metadata.members.iter();
         let found = members.find(|(_, member)| member.instance_id.as_deref() == wanted);
@@ -70,7 +70,11 @@ impl Group {
     }
 
     /// Checks that the member exists and that no other member has taken its instance ID.
-    pub fn check_member(&self, id: &str, instance_id: Option<&str>) -> Result<(), ErrorCode> {
+    pub(crate) fn check_member(
+        &self,
+        id: &str,
+        instance_id: Option<&str>,
+    ) -> Result<(), ErrorCode> {
         match self.static_member(instance_id) {
             Some(current) if current == id => Ok(()),
             Some(_) => Err(ErrorCode::FENCED_INSTANCE_ID),
@@ -80,7 +84,7 @@ impl Group {
     }
 
     /// Restarts the sender's session if it belongs to the current generation.
-    pub fn renew_session(&mut self, sender: &Sender, now_ms: u64) -> Result<(), ErrorCode> {
+    pub(crate) fn renew_session(&mut self, sender: &Sender, now_ms: u64) -> Result<(), ErrorCode> {
         self.check_member(&sender.member.id, sender.member.instance_id.as_deref())?;
         if sender.generation != self.metadata.generation {
             return Err(ErrorCode::ILLEGAL_GENERATION);
@@ -89,7 +93,7 @@ impl Group {
         Ok(())
     }
 
-    pub fn start_session(&mut self, id: &str, now_ms: u64) {
+    pub(crate) fn start_session(&mut self, id: &str, now_ms: u64) {
         if let Some(member) = self.metadata.members.get(id) {
             self.sessions
                 .insert(id.to_owned(), now_ms + member.session_timeout_ms);
@@ -102,7 +106,7 @@ impl Group {
     }
 
     /// Allows commits by current members, and by anyone without a generation if there are none.
-    pub fn check_commit(&mut self, sender: &Sender, now_ms: u64) -> Result<(), ErrorCode> {
+    pub(crate) fn check_commit(&mut self, sender: &Sender, now_ms: u64) -> Result<(), ErrorCode> {
         if sender.generation < 0 && self.metadata.state == GroupState::Empty {
             return Ok(());
         }
@@ -178,7 +182,7 @@ impl Group {
     }
 
     /// Enters `state` and responds to all waiting requests.
-    pub fn transition(
+    pub(crate) fn transition(
         &mut self,
         state: GroupState,
         response: fn(&Self, &str) -> GroupResponse,
@@ -201,7 +205,7 @@ impl Group {
         ));
     }
 
-    pub fn leave(
+    pub(crate) fn leave(
         &mut self,
         members: &[MemberIdentity],
         now_ms: u64,

@@ -18,7 +18,7 @@ const PROTOCOLS_MAX: usize = 16;
 
 impl Group {
     /// Checks the timeouts, the memory limit and that all members would share a protocol.
-    pub fn check_join(
+    pub(crate) fn check_join(
         &self,
         request: &JoinRequest,
         session_ms_min: u64,
@@ -141,7 +141,7 @@ impl Group {
         Some(response)
     }
 
-    pub fn prepare_rebalance(&mut self, now_ms: u64, fx: &mut Effects) {
+    pub(crate) fn prepare_rebalance(&mut self, now_ms: u64, fx: &mut Effects) {
         if self.metadata.state != GroupState::PreparingRebalance {
             let rejoin = |_: &Self, _: &str| {
                 GroupResponse::Sync(ErrorCode::REBALANCE_IN_PROGRESS, Bytes::new())
@@ -152,7 +152,7 @@ impl Group {
 
     /// Starts the next generation once all members have rejoined. After the rebalance timeout,
     /// absent static members are included without waiting for them.
-    pub fn try_complete_join(&mut self, now_ms: u64, fx: &mut Effects) {
+    pub(crate) fn try_complete_join(&mut self, now_ms: u64, fx: &mut Effects) {
         let is_late = now_ms >= self.deadline_ms && !self.waiting.is_empty();
         let is_ready = |(id, member): (&String, &Member)| {
             self.waiting.contains_key(id) || (is_late && member.instance_id.is_some())

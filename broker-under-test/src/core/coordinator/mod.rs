@@ -20,7 +20,7 @@ use super::metadata::consumer_groups::ITEM_BYTES;
 use super::metadata::{Image, Record};
 
 /// The memory limit for the members of all groups, and separately for their offsets.
-pub const STATE_BYTES_MAX: usize = 2 << 20;
+pub(crate) const STATE_BYTES_MAX: usize = 2 << 20;
 /// The maximum number of groups. Groups are never deleted.
 const GROUPS_MAX: usize = 1_000;
 /// The maximum length of a group ID.
@@ -39,7 +39,7 @@ pub struct Effects {
 
 /// The state of all groups during one term of the controller quorum.
 #[derive(Debug)]
-pub struct Coordinator {
+pub(crate) struct Coordinator {
     groups: BTreeMap<String, Group>,
     term: u64,
     /// `group.initial.rebalance.delay.ms`.
@@ -50,7 +50,7 @@ pub struct Coordinator {
 
 impl Coordinator {
     /// Loads the groups from the image of the entire log. Every member gets a fresh session.
-    pub fn new(image: &Image, term: u64, timers: &Timers, now_ms: u64) -> Self {
+    pub(crate) fn new(image: &Image, term: u64, timers: &Timers, now_ms: u64) -> Self {
         let stored = image.consumer_groups.iter();
         let groups = stored.map(|(id, group)| (id.clone(), Group::new(id, group.clone(), now_ms)));
         Self {
@@ -62,7 +62,7 @@ impl Coordinator {
     }
 
     /// Handles a request. `image` must include every record proposed so far.
-    pub fn on_request(
+    pub(crate) fn on_request(
         &mut self,
         token: Token,
         request: &GroupRequest,
@@ -79,7 +79,7 @@ impl Coordinator {
     }
 
     /// Expires sessions and rebalance timeouts.
-    pub fn tick(&mut self, now_ms: u64, fx: &mut Effects) {
+    pub(crate) fn tick(&mut self, now_ms: u64, fx: &mut Effects) {
         for group in self.groups.values_mut() {
             group.tick(now_ms, fx);
             group.flush(fx);

@@ -59,7 +59,7 @@ pub(super) enum PendingAppend {
 
 impl LeaderlessReplica {
     /// Coordinates a client operation on `key`.
-    pub fn on_client(
+    pub(crate) fn on_client(
         &mut self,
         ctx: &StepContext<'_>,
         caller: Caller,

@@ -23,7 +23,13 @@ pub(super) struct Hints {
 }
 
 impl Hints {
-    pub fn add(&mut self, ctx: &StepContext<'_>, target: NodeId, key: &str, versions: &[Version]) {
+    pub(crate) fn add(
+        &mut self,
+        ctx: &StepContext<'_>,
+        target: NodeId,
+        key: &str,
+        versions: &[Version],
+    ) {
         let hints = self.by_replica.entry(target).or_default();
         merge_into(hints, &mut self.bytes, ctx, key, versions);
     }
@@ -35,7 +41,7 @@ impl Hints {
         }
     }
 
-    pub fn bytes(&self) -> usize {
+    pub(crate) fn bytes(&self) -> usize {
         self.bytes
     }
 

@@ -123,7 +123,7 @@ impl LeaderlessReplica {
 
     /// Finishes log replay. The write counter is derived from the broker epoch, so counters are not
     /// reused after a restart even if the disk lost data.
-    pub fn finish_replay(&mut self, broker_epoch: u64) {
+    pub(crate) fn finish_replay(&mut self, broker_epoch: u64) {
         self.count.get_or_insert(broker_epoch << 24);
     }
 
@@ -146,7 +146,7 @@ impl LeaderlessReplica {
     }
 
     /// Handles a request from another replica.
-    pub fn on_peer(
+    pub(crate) fn on_peer(
         &mut self,
         ctx: &StepContext<'_>,
         caller: Caller,

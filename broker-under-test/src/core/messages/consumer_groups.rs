@@ -106,7 +106,7 @@ pub struct JoinResponse {
 impl GroupResponse {
     /// Creates the response to a failed JoinGroup request.
     #[must_use]
-    pub fn join_error(error: ErrorCode, member_id: &str) -> Self {
+    pub(crate) fn join_error(error: ErrorCode, member_id: &str) -> Self {
         Self::Join(JoinResponse {
             error,
             generation: -1,
@@ -121,7 +121,7 @@ impl GroupResponse {
 impl GroupRequest {
     /// Returns the response that fails the whole request with `error`.
     #[must_use]
-    pub fn error_response(&self, error: ErrorCode) -> GroupResponse {
+    pub(crate) fn error_response(&self, error: ErrorCode) -> GroupResponse {
         match self {
             Self::Join(join) => GroupResponse::join_error(error, &join.member_id),
             Self::Sync(..) => GroupResponse::Sync(error, Bytes::new()),

@@ -32,7 +32,7 @@ pub enum ConfigType {
 impl ConfigType {
     /// Returns the type code used by DescribeConfigs.
     #[must_use]
-    pub fn type_code(self) -> i8 {
+    pub(crate) fn type_code(self) -> i8 {
         match self {
             Self::Boolean => 1,
             Self::Choice(_) => 2,

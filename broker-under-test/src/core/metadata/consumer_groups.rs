@@ -76,7 +76,7 @@ pub struct Member {
 impl Member {
     /// Returns the subscription for `protocol`, if the member supports it.
     #[must_use]
-    pub fn subscription(&self, protocol: &str) -> Option<Bytes> {
+    pub(crate) fn subscription(&self, protocol: &str) -> Option<Bytes> {
         let found = self.protocols.iter().find(|(name, _)| name == protocol);
         found.map(|(_, subscription)| subscription.clone())
     }

@@ -12,7 +12,7 @@ use super::topic::{Partition, Topic, TopicConfig};
 use crate::core::ids::{Addr, ClusterId, NodeId, TopicId, TopicPartition};
 
 /// The number of producer IDs per block. Block `n` starts at `n` times this size.
-pub const PRODUCER_ID_BLOCK_SIZE: i64 = 1_000;
+pub(crate) const PRODUCER_ID_BLOCK_SIZE: i64 = 1_000;
 
 /// A registered broker.
 #[derive(Clone, Debug, PartialEq)]
@@ -187,13 +187,13 @@ impl Image {
 
     /// Returns `true` if a topic with this ID existed and was deleted.
     #[must_use]
-    pub fn was_deleted(&self, id: TopicId) -> bool {
+    pub(crate) fn was_deleted(&self, id: TopicId) -> bool {
         self.deleted.contains(&id)
     }
 
     /// Returns `true` if the broker is registered, unfenced and not shutting down.
     #[must_use]
-    pub fn is_live(&self, node: NodeId) -> bool {
+    pub(crate) fn is_live(&self, node: NodeId) -> bool {
         self.brokers
             .get(&node)
             .is_some_and(|broker| !broker.fenced && !broker.stopping)
@@ -201,14 +201,14 @@ impl Image {
 
     /// Returns `true` if the broker is registered with `broker_epoch` or a later epoch.
     #[must_use]
-    pub fn has_registered(&self, node: NodeId, broker_epoch: u64) -> bool {
+    pub(crate) fn has_registered(&self, node: NodeId, broker_epoch: u64) -> bool {
         let broker = self.brokers.get(&node);
         broker.is_some_and(|broker| broker_epoch <= broker.epoch)
     }
 
     /// Returns `true` if the broker may join an ISR: it is live and its epoch matches (KIP-903).
     #[must_use]
-    pub fn is_eligible(&self, node: NodeId, broker_epoch: u64) -> bool {
+    pub(crate) fn is_eligible(&self, node: NodeId, broker_epoch: u64) -> bool {
         self.is_live(node)
             && self
                 .brokers
@@ -241,7 +241,7 @@ impl Image {
 
     /// Returns the number of controller-elected leaderships that `node` holds.
     #[must_use]
-    pub fn leader_count(&self, node: NodeId) -> usize {
+    pub(crate) fn leader_count(&self, node: NodeId) -> usize {
         let led = self.partitions().filter(|(_, topic, partition)| {
             partition.leader == node && topic.has_controller_elected_leader()
         });

@@ -13,7 +13,7 @@ pub const MESSAGE_BYTES: usize = 1_048_588;
 /// The default for `segment.bytes`.
 pub const SEGMENT_BYTES: u32 = 128 << 20;
 /// The default for `segment.ms`: one week.
-pub const SEGMENT_MS: i64 = 7 * 24 * 3_600 * 1_000;
+pub(crate) const SEGMENT_MS: i64 = 7 * 24 * 3_600 * 1_000;
 
 /// The storage settings of a partition log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -57,7 +57,7 @@ impl SegmentLimits {
     ///
     /// `size` is the active segment's size in bytes, and `first_ms` is its first timestamp.
     #[must_use]
-    pub fn should_roll(self, size: u64, first_ms: i64, next: &BatchHeader) -> bool {
+    pub(crate) fn should_roll(self, size: u64, first_ms: i64, next: &BatchHeader) -> bool {
         let too_large = size + next.size as u64 > u64::from(self.bytes);
         let too_late = first_ms >= 0 && next.max_timestamp.saturating_sub(first_ms) > self.ms;
         size > 0 && (too_large || too_late)
@@ -76,7 +76,7 @@ pub struct Retention {
 impl Retention {
     /// Returns `true` if either limit is set.
     #[must_use]
-    pub fn is_limited(&self) -> bool {
+    pub(crate) fn is_limited(&self) -> bool {
         self.ms.is_some() || self.bytes.is_some()
     }
 }
@@ -98,7 +98,7 @@ impl Default for LogConfig {
 impl LogConfig {
     /// Builds the settings from validated topic overrides and the built-in defaults.
     #[must_use]
-    pub fn from_overrides(overrides: &BTreeMap<String, String>) -> Self {
+    pub(crate) fn from_overrides(overrides: &BTreeMap<String, String>) -> Self {
         let get = |name: &str| overrides.get(name).map(|value| value.trim());
         let defaults = Self::default();
         let number = |name: &str| get(name).and_then(|value| value.parse::<i64>().ok());

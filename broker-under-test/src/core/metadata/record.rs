@@ -114,7 +114,7 @@ impl Record {
     /// Creates the record for a new partition state. Uses the older record type if the ELR state is
     /// empty, which keeps the log format compatible.
     #[must_use]
-    pub fn partition_change(tp: TopicPartition, state: Partition) -> Self {
+    pub(crate) fn partition_change(tp: TopicPartition, state: Partition) -> Self {
         if state.elr == Elr::default() {
             Self::ChangePartition { tp, state }
         } else {

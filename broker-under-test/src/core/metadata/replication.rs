@@ -46,13 +46,13 @@ impl Mode {
 
     /// Returns `true` if the controller elects the partition leader.
     #[must_use]
-    pub fn has_controller_elected_leader(self) -> bool {
+    pub(crate) fn has_controller_elected_leader(self) -> bool {
         !matches!(self, Mode::Raft | Mode::Quorum)
     }
 
     /// Returns `true` for the primary-backup modes, in which writes require a lease.
     #[must_use]
-    pub fn has_primary(self) -> bool {
+    pub(crate) fn has_primary(self) -> bool {
         matches!(self, Mode::PrimarySync | Mode::PrimaryAsync)
     }
 }
@@ -96,7 +96,7 @@ impl Default for Replication {
 impl Replication {
     /// Builds the settings from validated topic overrides and the built-in defaults.
     #[must_use]
-    pub fn from_overrides(overrides: &BTreeMap<String, String>) -> Self {
+    pub(crate) fn from_overrides(overrides: &BTreeMap<String, String>) -> Self {
         let get = |name: &str| overrides.get(name).map(|value| value.trim());
         let count = |name: &str| get(name).and_then(|count| count.parse().ok());
         let is_true =

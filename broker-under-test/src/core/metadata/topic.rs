@@ -98,7 +98,7 @@ impl LogEnd {
 impl Partition {
     /// Returns `true` if the partition has a leader.
     #[must_use]
-    pub fn has_leader(&self) -> bool {
+    pub(crate) fn has_leader(&self) -> bool {
         self.leader != NO_LEADER
     }
 }

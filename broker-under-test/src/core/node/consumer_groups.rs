@@ -50,7 +50,7 @@ struct DelayedResponse {
 }
 
 impl ActiveCoordinator {
-    pub fn new(image: &Image, term: u64, timers: &Timers, now_ms: u64) -> Self {
+    pub(crate) fn new(image: &Image, term: u64, timers: &Timers, now_ms: u64) -> Self {
         Self {
             state: Coordinator::new(image, term, timers, now_ms),
             requests: BTreeMap::new(),
@@ -59,14 +59,14 @@ impl ActiveCoordinator {
         }
     }
 
-    pub fn forget(&mut self, conn: ConnId) {
+    pub(crate) fn forget(&mut self, conn: ConnId) {
         self.requests
             .retain(|_, pending| pending.caller.requester.conn != conn);
         self.responses
             .retain(|delayed| self.requests.contains_key(&delayed.token));
     }
 
-    pub fn resign(self, out: &mut Vec<Output>) {
+    pub(crate) fn resign(self, out: &mut Vec<Output>) {
         for pending in self.requests.into_values() {
             respond(pending.caller, *pending.not_coordinator, out);
         }

@@ -31,7 +31,7 @@ pub(super) struct GroupEntries {
 
 impl GroupEntries {
     /// Records that a group's memory use changed from `before` to `after` bytes.
-    pub fn record(&mut self, before: usize, after: usize) {
+    pub(crate) fn record(&mut self, before: usize, after: usize) {
         self.bytes = (self.bytes + after).saturating_sub(before);
     }
 
@@ -43,7 +43,7 @@ impl GroupEntries {
     }
 
     /// Removes a deleted group from the accounting.
-    pub fn forget(&mut self, tp: &TopicPartition, group: &Group) {
+    pub(crate) fn forget(&mut self, tp: &TopicPartition, group: &Group) {
         self.record(group.raft.entry_bytes(), 0);
         self.reads.retain(|(partition, _)| partition != tp);
     }

@@ -23,7 +23,7 @@ pub(super) enum PeerStatus {
 }
 
 impl PeerStatus {
-    pub fn from_result(result: &Result<PeerResponse, CallError>) -> Self {
+    pub(crate) fn from_result(result: &Result<PeerResponse, CallError>) -> Self {
         match result {
             Err(CallError::Disconnected) => Self::Unreachable,
             Err(CallError::TimedOut) => Self::TimedOut,
@@ -57,7 +57,7 @@ pub(super) struct QuorumWatch {
 }
 
 impl QuorumWatch {
-    pub fn new(now_ms: u64) -> Self {
+    pub(crate) fn new(now_ms: u64) -> Self {
         Self {
             leaderless_since_ms: now_ms,
             quiet_until_ms: now_ms + WARNING_INTERVAL_MS,
@@ -65,7 +65,7 @@ impl QuorumWatch {
         }
     }
 
-    pub fn record(&mut self, target: NodeId, response: PeerStatus) {
+    pub(crate) fn record(&mut self, target: NodeId, response: PeerStatus) {
         self.responses.insert(target, response);
     }
 }

@@ -125,7 +125,7 @@ impl Raft {
     }
 
     /// Handles a vote or pre-vote request.
-    pub fn on_vote_request(
+    pub(crate) fn on_vote_request(
         &mut self,
         token: Token,
         request: &VoteRequest,
@@ -191,7 +191,7 @@ impl Raft {
     }
 
     /// Handles a voter's response to `request`.
-    pub fn on_vote_response(
+    pub(crate) fn on_vote_response(
         &mut self,
         from: NodeId,
         request: &VoteRequest,

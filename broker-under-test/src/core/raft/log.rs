@@ -5,9 +5,9 @@ use bytes::{BufMut, Bytes, BytesMut};
 use crate::core::messages::peer::Entry;
 
 /// The size of a frame header: length, CRC32C, index and term.
-pub const FRAME_HEADER_BYTES: usize = 4 + 4 + 8 + 8;
+pub(crate) const FRAME_HEADER_BYTES: usize = 4 + 4 + 8 + 8;
 /// The maximum payload size. A larger length field indicates a torn or corrupt frame.
-pub const FRAME_DATA_BYTES_MAX: usize = 16 << 20;
+pub(crate) const FRAME_DATA_BYTES_MAX: usize = 16 << 20;
 
 /// The size limit of a message or disk read. A single entry may exceed it.
 pub const MESSAGE_BYTES: usize = 1 << 20;
@@ -37,19 +37,19 @@ impl RaftLog {
 
     /// Returns the index of the last entry, or 0 if the log is empty.
     #[must_use]
-    pub fn last_index(&self) -> u64 {
+    pub(crate) fn last_index(&self) -> u64 {
         self.released + self.entries.len() as u64
     }
 
     /// Returns the term of the last entry, or 0 if the log is empty.
     #[must_use]
-    pub fn last_term(&self) -> u64 {
+    pub(crate) fn last_term(&self) -> u64 {
         self.terms.last().map_or(0, |(_, term)| *term)
     }
 
     /// Returns the term at `index`, or `None` beyond the end. Index 0 has term 0.
     #[must_use]
-    pub fn term_at(&self, index: u64) -> Option<u64> {
+    pub(crate) fn term_at(&self, index: u64) -> Option<u64> {
         if index > self.last_index() {
             return None;
         }
@@ -107,7 +107,7 @@ impl RaftLog {
     }
 
     /// Removes the entries at and after index `from`.
-    pub fn truncate_from(&mut self, from: u64) {
+    pub(crate) fn truncate_from(&mut self, from: u64) {
         let keep = from.saturating_sub(1);
         let in_memory = usize::try_from(keep.saturating_sub(self.released)).unwrap_or(usize::MAX);
         if let Some(removed) = self.entries.get(in_memory..) {
@@ -145,7 +145,7 @@ pub fn encode_frame(index: u64, entry: &Entry, into: &mut BytesMut) {
 
 /// Returns the total frame size in bytes, or `None` if `header` has no valid length.
 #[must_use]
-pub fn frame_bytes(header: &[u8]) -> Option<usize> {
+pub(crate) fn frame_bytes(header: &[u8]) -> Option<usize> {
     let len = u32::from_be_bytes(header.get(0..4)?.try_into().ok()?) as usize;
     (len <= FRAME_DATA_BYTES_MAX).then_some(FRAME_HEADER_BYTES + len)
 }

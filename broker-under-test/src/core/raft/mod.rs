@@ -238,7 +238,7 @@ impl Raft {
 
     /// Enables `bugs`.
     #[must_use]
-    pub fn with_bugs(mut self, bugs: Bugs) -> Self {
+    pub(crate) fn with_bugs(mut self, bugs: Bugs) -> Self {
         self.bugs = bugs;
         self
     }
@@ -246,7 +246,7 @@ impl Raft {
     /// Makes the voter honor leader leases (see [`Raft::holds_lease`]). A restarted voter assumes
     /// that it has just acknowledged a leader.
     #[must_use]
-    pub fn with_lease_guard(mut self, now_ms: u64) -> Self {
+    pub(crate) fn with_lease_guard(mut self, now_ms: u64) -> Self {
         self.guards_leases = true;
         if self.hard.term > 0 {
             self.extend_lease_guard(now_ms);
@@ -268,13 +268,13 @@ impl Raft {
 
     /// Returns the current term.
     #[must_use]
-    pub fn term(&self) -> u64 {
+    pub(crate) fn term(&self) -> u64 {
         self.hard.term
     }
 
     /// Returns the index of the last entry.
     #[must_use]
-    pub fn last_index(&self) -> u64 {
+    pub(crate) fn last_index(&self) -> u64 {
         self.log.last_index()
     }
 
@@ -292,7 +292,7 @@ impl Raft {
 
     /// Returns the memory used by entries, in bytes.
     #[must_use]
-    pub fn entry_bytes(&self) -> usize {
+    pub(crate) fn entry_bytes(&self) -> usize {
         self.log.bytes()
     }
 
@@ -303,7 +303,7 @@ impl Raft {
 
     /// Returns one message's worth of committed entries after `index`, for a learner.
     #[must_use]
-    pub fn committed_after(&self, index: u64) -> &[Entry] {
+    pub(crate) fn committed_after(&self, index: u64) -> &[Entry] {
         let known = usize::try_from(self.commit.saturating_sub(index)).unwrap_or(usize::MAX);
         self.log.after(index, known.min(ENTRIES_PER_MESSAGE_MAX))
     }
@@ -323,7 +323,7 @@ impl Raft {
     }
 
     /// Appends entries and returns the first index, or `None` if this voter is not the leader.
-    pub fn propose_all(
+    pub(crate) fn propose_all(
         &mut self,
         data: Vec<Bytes>,
         now_ms: u64,
@@ -340,7 +340,7 @@ impl Raft {
     }
 
     /// Completes the [`RaftEffect::SaveHardState`] with the given version.
-    pub fn hard_state_saved(&mut self, version: u64, now_ms: u64, fx: &mut Vec<RaftEffect>) {
+    pub(crate) fn hard_state_saved(&mut self, version: u64, now_ms: u64, fx: &mut Vec<RaftEffect>) {
         self.hard_saved_version = self.hard_saved_version.max(version);
         self.release_deferred(fx);
         self.count_own_vote(now_ms, fx);
@@ -348,12 +348,12 @@ impl Raft {
 
     /// Returns the version of the most recently emitted hard state.
     #[must_use]
-    pub fn hard_state_version(&self) -> u64 {
+    pub(crate) fn hard_state_version(&self) -> u64 {
         self.hard_version
     }
 
     /// Marks the entries up to `last` as stored, unless the log was truncated in the meantime.
-    pub fn entries_saved(&mut self, last: u64, generation: u64, fx: &mut Vec<RaftEffect>) {
+    pub(crate) fn entries_saved(&mut self, last: u64, generation: u64, fx: &mut Vec<RaftEffect>) {
         if generation == self.generation {
             self.durable = self.durable.max(last.min(self.log.last_index()));
             self.maybe_finish_catch_up(fx);

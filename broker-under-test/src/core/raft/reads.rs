@@ -10,7 +10,7 @@ const CLOCK_DRIFT: u64 = 10;
 
 /// A replication round that a majority must acknowledge before a read is served.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Round(u64);
+pub(crate) struct Round(u64);
 
 impl Round {
     pub(super) fn new(number: u64) -> Self {
@@ -21,13 +21,13 @@ impl Round {
 impl Raft {
     /// Returns `true` if this voter is the leader and has committed an entry in its term.
     #[must_use]
-    pub fn can_serve_reads(&self) -> bool {
+    pub(crate) fn can_serve_reads(&self) -> bool {
         self.is_leader() && self.log.term_at(self.commit) == Some(self.hard.term)
     }
 
     /// Returns the round that confirms leadership for a read that starts now. Returns `None` unless
     /// this voter is the leader and has committed an entry in its term.
-    pub fn request_read_round(&mut self) -> Option<Round> {
+    pub(crate) fn request_read_round(&mut self) -> Option<Round> {
         self.can_serve_reads().then(|| {
             self.requested_round = self.round + 1;
             Round(self.requested_round)
@@ -36,7 +36,7 @@ impl Raft {
 
     /// Returns `true` if a majority has acknowledged `round` or a later one.
     #[must_use]
-    pub fn is_confirmed(&self, round: Round) -> bool {
+    pub(crate) fn is_confirmed(&self, round: Round) -> bool {
         self.majority_value(u64::MAX, |peer| peer.acked_round)
             .is_some_and(|acked| acked >= round.0)
     }
@@ -44,7 +44,7 @@ impl Raft {
     /// Returns `true` if a majority acknowledged this leader too recently to have voted for another
     /// (thesis, section 6.4.1).
     #[must_use]
-    pub fn holds_lease(&self, now_ms: u64) -> bool {
+    pub(crate) fn holds_lease(&self, now_ms: u64) -> bool {
         let timeout = self.timers.election_timeout_ms;
         let lease = timeout - timeout / CLOCK_DRIFT;
         self.log.term_at(self.commit) == Some(self.hard.term)

@@ -35,7 +35,7 @@ impl Raft {
     }
 
     /// Sends each peer its missing entries, or a heartbeat if one is due.
-    pub fn replicate(&mut self, now_ms: u64, fx: &mut Vec<RaftEffect>) {
+    pub(crate) fn replicate(&mut self, now_ms: u64, fx: &mut Vec<RaftEffect>) {
         self.round += 1;
         let (round_state, wanted) = (self.round_state(now_ms), self.requested_round);
         let is_awaited = !self.is_confirmed(Round::new(wanted));
@@ -81,7 +81,7 @@ impl Raft {
     }
 
     /// Completes a [`RaftEffect::ReadEntries`]. `entries` is empty if the read was not possible.
-    pub fn entries_read(
+    pub(crate) fn entries_read(
         &mut self,
         read: &EntryRead,
         entries: Vec<Entry>,
@@ -108,7 +108,7 @@ impl Raft {
     }
 
     /// Handles an append request or heartbeat from a leader.
-    pub fn on_append_request(
+    pub(crate) fn on_append_request(
         &mut self,
         token: Token,
         request: AppendRequest,
@@ -230,7 +230,7 @@ impl Raft {
     }
 
     /// Handles a peer's response to an append request.
-    pub fn on_append_response(
+    pub(crate) fn on_append_response(
         &mut self,
         from: NodeId,
         sent: SentAppend,
@@ -272,7 +272,7 @@ impl Raft {
     }
 
     /// Handles a failed append request, which is retried by the next heartbeat at the latest.
-    pub fn on_append_lost(&mut self, to: NodeId, sent: SentAppend) {
+    pub(crate) fn on_append_lost(&mut self, to: NodeId, sent: SentAppend) {
         if sent.term != self.hard.term {
             return;
         }

@@ -101,7 +101,7 @@ fn conditional(value: &str) -> Option<(&str, &str)> {
 
 /// Returns `true` for a compare-and-set, whose result depends on earlier records of its key.
 #[must_use]
-pub fn is_conditional(record: &Record) -> bool {
+pub(crate) fn is_conditional(record: &Record) -> bool {
     let value = record.value.as_ref();
     value.is_some_and(|value| value.starts_with(CONDITIONAL.as_bytes()))
 }
@@ -118,7 +118,7 @@ pub fn write(key: &str, value: &str) -> NewRecord {
 
 /// Builds a record that writes `to` if the current value is `from`.
 #[must_use]
-pub fn compare_and_set(key: &str, from: &str, to: &str) -> NewRecord {
+pub(crate) fn compare_and_set(key: &str, from: &str, to: &str) -> NewRecord {
     let both = format!("{CONDITIONAL}{from}{NUL}{to}");
     (Some(key.into()), Some(both.into()))
 }

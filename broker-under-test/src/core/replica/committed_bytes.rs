@@ -15,12 +15,12 @@ pub(super) struct CommittedBytes {
 }
 
 impl CommittedBytes {
-    pub fn total(&self) -> u64 {
+    pub(crate) fn total(&self) -> u64 {
         self.committed
     }
 
     /// Records an appended batch with the exclusive end offset `end`.
-    pub fn append(&mut self, end: i64, bytes: u64) {
+    pub(crate) fn append(&mut self, end: i64, bytes: u64) {
         if self.waiting.len() >= TRACKED_BATCHES_MAX
             && let Some(last) = self.waiting.back_mut()
         {
@@ -31,7 +31,7 @@ impl CommittedBytes {
     }
 
     /// Adds the batches below the high watermark `hw` to the total.
-    pub fn commit(&mut self, hw: i64) {
+    pub(crate) fn commit(&mut self, hw: i64) {
         while let Some((end, bytes)) = self.waiting.front()
             && *end <= hw
         {
@@ -41,7 +41,7 @@ impl CommittedBytes {
     }
 
     /// Drops the batches that extend beyond `end`.
-    pub fn truncate(&mut self, end: i64) {
+    pub(crate) fn truncate(&mut self, end: i64) {
         while self.waiting.back().is_some_and(|(last, _)| *last > end) {
             self.waiting.pop_back();
         }

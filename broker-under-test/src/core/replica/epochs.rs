@@ -2,12 +2,12 @@
 
 /// A list of `(epoch, start offset)` pairs, increasing in both fields.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct EpochCache(Vec<(i32, i64)>);
+pub(crate) struct EpochCache(Vec<(i32, i64)>);
 
 impl EpochCache {
     /// Creates a cache from `entries`, oldest first.
     #[must_use]
-    pub fn new(entries: Vec<(i32, i64)>) -> Self {
+    pub(crate) fn new(entries: Vec<(i32, i64)>) -> Self {
         let mut cache = Self::default();
         for (epoch, start) in entries {
             cache.assign(epoch, start);
@@ -17,19 +17,19 @@ impl EpochCache {
 
     /// Returns the latest epoch, which may have no records yet.
     #[must_use]
-    pub fn latest(&self) -> Option<i32> {
+    pub(crate) fn latest(&self) -> Option<i32> {
         self.0.last().map(|(epoch, _)| *epoch)
     }
 
     /// Returns the entries, oldest first.
     #[must_use]
-    pub fn entries(&self) -> &[(i32, i64)] {
+    pub(crate) fn entries(&self) -> &[(i32, i64)] {
         &self.0
     }
 
     /// Records that `epoch` starts at `start`, replacing earlier epochs that have no records. Does
     /// nothing unless `epoch` is newer than all cached epochs.
-    pub fn assign(&mut self, epoch: i32, start: i64) {
+    pub(crate) fn assign(&mut self, epoch: i32, start: i64) {
         if self.latest().is_some_and(|latest| latest >= epoch) {
             return;
         }
@@ -43,7 +43,7 @@ impl EpochCache {
     ///
     /// Returns `None` if `epoch` is newer than all cached epochs.
     #[must_use]
-    pub fn end_for(&self, epoch: i32, log_end: i64) -> Option<(i32, i64)> {
+    pub(crate) fn end_for(&self, epoch: i32, log_end: i64) -> Option<(i32, i64)> {
         if self.latest() == Some(epoch) {
             return Some((epoch, log_end));
         }
@@ -55,7 +55,7 @@ impl EpochCache {
 
     /// Returns the epoch of the record before offset `end`, if any.
     #[must_use]
-    pub fn epoch_before(&self, end: i64) -> Option<i32> {
+    pub(crate) fn epoch_before(&self, end: i64) -> Option<i32> {
         self.0
             .iter()
             .rev()
@@ -64,14 +64,14 @@ impl EpochCache {
     }
 
     /// Removes the epochs that end at or before `start`.
-    pub fn remove_before(&mut self, start: i64) {
+    pub(crate) fn remove_before(&mut self, start: i64) {
         let ended = self.0.iter().skip(1).take_while(|(_, next)| *next <= start);
         let ended = ended.count();
         self.0.drain(..ended);
     }
 
     /// Removes the epochs that start at or after `end`.
-    pub fn truncate(&mut self, end: i64) {
+    pub(crate) fn truncate(&mut self, end: i64) {
         self.0.retain(|(_, start)| *start < end);
     }
 }

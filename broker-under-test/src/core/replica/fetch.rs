@@ -22,7 +22,7 @@ pub struct TimeSearch {
 
 /// An offset range to read, with the log state sampled before the read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct ReadPlan {
+pub(crate) struct ReadPlan {
     /// First offset.
     pub from: i64,
     /// The exclusive upper bound on offsets.
@@ -41,7 +41,7 @@ pub struct ReadPlan {
 
 /// The status of a fetch for one partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum FetchStatus {
+pub(crate) enum FetchStatus {
     /// The fetch fails with this error.
     Rejected(ErrorCode),
     /// Records are available.
@@ -56,7 +56,7 @@ pub enum FetchStatus {
 
 /// The status of a ListOffsets query for one partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum OffsetStatus {
+pub(crate) enum OffsetStatus {
     /// The query fails with this error.
     Rejected(ErrorCode),
     /// The offset and the leader's epoch.
@@ -130,7 +130,7 @@ impl Replica {
     }
 
     /// Evicts the records before `end` from the tail cache.
-    pub fn evict_tail(&mut self, end: i64) {
+    pub(crate) fn evict_tail(&mut self, end: i64) {
         self.tail.evict_through(end);
     }
 

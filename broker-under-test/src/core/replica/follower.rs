@@ -28,7 +28,7 @@ pub(super) struct FollowerState {
 
 impl FollowerState {
     /// Returns `true` if the follower is waiting to send its next fetch.
-    pub fn has_pending_timer(&self) -> bool {
+    pub(crate) fn has_pending_timer(&self) -> bool {
         matches!(self.state, FetchState::Idle | FetchState::Backoff { .. })
     }
 }

@@ -20,7 +20,7 @@ pub(super) struct LeaderState {
 
 impl LeaderState {
     /// Returns `true` if an ISR change is pending or a follower is not at `written_end`.
-    pub fn has_pending_timer(&self, written_end: i64) -> bool {
+    pub(crate) fn has_pending_timer(&self, written_end: i64) -> bool {
         let lags = |progress: &FollowerProgress| progress.leo != written_end;
         self.pending_isr.is_some() || self.followers.values().any(lags)
     }

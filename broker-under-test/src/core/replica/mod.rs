@@ -309,13 +309,13 @@ impl Replica {
 
     /// Returns `true` if storage has completed all appends.
     #[must_use]
-    pub fn is_fully_written(&self) -> bool {
+    pub(crate) fn is_fully_written(&self) -> bool {
         self.written_end >= self.end
     }
 
     /// Returns the number of bytes committed since the replica started.
     #[must_use]
-    pub fn committed_bytes(&self) -> u64 {
+    pub(crate) fn committed_bytes(&self) -> u64 {
         self.committed_bytes.total()
     }
 
@@ -340,14 +340,14 @@ impl Replica {
     /// Returns `true` if this replica is the leader and its high watermark covers all records from
     /// earlier epochs.
     #[must_use]
-    pub fn has_caught_up(&self) -> bool {
+    pub(crate) fn has_caught_up(&self) -> bool {
         self.is_leader() && self.hw >= self.epoch_start()
     }
 
     /// Returns `true` once the high watermark covers the recovered log. Until then, a stale
     /// checkpoint could make reads return older data than before the restart.
     #[must_use]
-    pub fn is_recovery_complete(&self) -> bool {
+    pub(crate) fn is_recovery_complete(&self) -> bool {
         self.hw >= self.recovered_end.min(self.end)
     }
 
@@ -463,7 +463,7 @@ impl Replica {
 
     /// Returns `true` if the replica has a pending timer and should be ticked soon.
     #[must_use]
-    pub fn has_pending_timer(&self) -> bool {
+    pub(crate) fn has_pending_timer(&self) -> bool {
         // This replica may need to take over from the damaged one.
         if self.partition.elr.lost.is_some() {
             return true;

@@ -14,7 +14,7 @@ use crate::record::validation;
 
 /// The result of a produce request for one partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ProduceOutcome {
+pub(crate) struct ProduceOutcome {
     /// The error code.
     pub error: ErrorCode,
     /// Offset of the first record, or -1.

@@ -141,7 +141,7 @@ impl ProducerStates {
 
     /// Returns `true` if `batch` is in its producer's deduplication window.
     #[must_use]
-    pub fn contains_batch(&self, batch: &BatchHeader) -> bool {
+    pub(crate) fn contains_batch(&self, batch: &BatchHeader) -> bool {
         let same = |previous: &BatchMetadata| previous.base_offset == batch.base_offset;
         self.known
             .get(&batch.producer_id)
@@ -150,7 +150,7 @@ impl ProducerStates {
 
     /// Returns `true` if truncating to `end` would remove a tracked batch.
     #[must_use]
-    pub fn has_batch_at_or_after(&self, end: i64) -> bool {
+    pub(crate) fn has_batch_at_or_after(&self, end: i64) -> bool {
         self.known
             .values()
             .filter_map(|producer| producer.batches.back())

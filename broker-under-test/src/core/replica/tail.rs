@@ -24,7 +24,7 @@ pub(super) struct Tail(VecDeque<Chunk>);
 
 impl Tail {
     /// Caches the batches at offsets `base..end`, clearing the cache first if there is a gap.
-    pub fn append(&mut self, base: i64, end: i64, bytes: Bytes) {
+    pub(crate) fn append(&mut self, base: i64, end: i64, bytes: Bytes) {
         if self.0.back().is_some_and(|last| last.end != base) {
             self.0.clear();
         }
@@ -32,14 +32,14 @@ impl Tail {
     }
 
     /// Drops the chunks that extend beyond `end`.
-    pub fn truncate(&mut self, end: i64) {
+    pub(crate) fn truncate(&mut self, end: i64) {
         while self.0.back().is_some_and(|last| last.end > end) {
             self.0.pop_back();
         }
     }
 
     /// Evicts the chunks that end at or before `end`.
-    pub fn evict_through(&mut self, end: i64) {
+    pub(crate) fn evict_through(&mut self, end: i64) {
         while self.0.front().is_some_and(|first| first.end <= end) {
             self.0.pop_front();
         }
@@ -51,7 +51,13 @@ impl Tail {
 
     /// Returns whole batches from the one that contains `from`, up to `end` and `max_bytes`. With
     /// `min_one_batch`, the first batch may exceed the limit. Returns `None` on a cache miss.
-    pub fn read(&self, from: i64, end: i64, max_bytes: u32, min_one_batch: bool) -> Option<Bytes> {
+    pub(crate) fn read(
+        &self,
+        from: i64,
+        end: i64,
+        max_bytes: u32,
+        min_one_batch: bool,
+    ) -> Option<Bytes> {
         let first = self.0.partition_point(|chunk| chunk.end <= from);
         self.0.get(first).filter(|chunk| chunk.base <= from)?;
         let mut budget = ReadBudget {

@@ -37,7 +37,7 @@ impl Group {
         })
     }
 
-    pub fn recover(&mut self, loss: Loss) -> RecoveredGroup {
+    pub(crate) fn recover(&mut self, loss: Loss) -> RecoveredGroup {
         if loss == Loss::Power {
             self.entries.truncate(self.synced);
         }

@@ -229,7 +229,7 @@ impl Disk {
     }
 
     /// Recovers the disk at node startup. `random` determines how much unsynced data survives.
-    pub fn recover(&mut self, loss: Loss, random: u64) -> RecoveredState {
+    pub(crate) fn recover(&mut self, loss: Loss, random: u64) -> RecoveredState {
         if loss == Loss::Records {
             self.logs.values_mut().for_each(|log| log.lose_from(0));
             self.metas.remove(&MetaKey::HighWatermarks);

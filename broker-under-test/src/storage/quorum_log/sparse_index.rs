@@ -9,7 +9,7 @@ const MARK_BYTES: u64 = 64 << 10;
 
 /// A boundary between two entries.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Position {
+pub(crate) struct Position {
     /// Number of entries before this position.
     pub entries_before: u64,
     /// Byte offset in the file.
@@ -36,19 +36,19 @@ impl Position {
 
 /// The sparse index of one log.
 #[derive(Clone, Debug, Default)]
-pub struct SparseIndex {
+pub(crate) struct SparseIndex {
     marks: Vec<Position>,
     end: Position,
 }
 
 impl SparseIndex {
     /// Returns the position after the last entry.
-    pub fn end(&self) -> Position {
+    pub(crate) fn end(&self) -> Position {
         self.end
     }
 
     /// Indexes an appended frame.
-    pub fn push(&mut self, frame: &[u8]) {
+    pub(crate) fn push(&mut self, frame: &[u8]) {
         let last = self.marks.last().map_or(0, |mark| mark.start);
         if self.end.start >= last + MARK_BYTES {
             self.marks.push(self.end);
@@ -63,7 +63,7 @@ impl SparseIndex {
     ///
     /// # Errors
     /// Fails if a header cannot be read or is invalid.
-    pub fn find(
+    pub(crate) fn find(
         &self,
         index: u64,
         header: impl Fn(u64) -> io::Result<[u8; 8]>,
@@ -86,7 +86,7 @@ impl SparseIndex {
     }
 
     /// Truncates the index to `end`.
-    pub fn truncate(&mut self, end: Position) {
+    pub(crate) fn truncate(&mut self, end: Position) {
         self.marks
             .retain(|mark| mark.entries_before < end.entries_before);
         self.end = end;

@@ -31,7 +31,7 @@ pub(super) struct LogRecovery {
 }
 
 impl LogRecovery {
-    pub fn new(data_dir: &Path, notes: &mut Vec<String>) -> Result<Self, StorageError> {
+    pub(crate) fn new(data_dir: &Path, notes: &mut Vec<String>) -> Result<Self, StorageError> {
         let ledger = Ledger::open_with_notes(data_dir, LEDGER, notes)?;
         let marks: Vec<(TopicPartition, TopicId, i64)> =
             load(data_dir, MetaKey::HighWatermarks, notes)?.unwrap_or_default();
@@ -48,7 +48,7 @@ impl LogRecovery {
         })
     }
 
-    pub fn open_all(
+    pub(crate) fn open_all(
         &mut self,
         partitions: &Path,
         notes: &mut Vec<String>,
@@ -201,7 +201,7 @@ impl LogRecovery {
     ///
     /// The high watermark checkpoint can list deleted logs, so it is used only if the ledger is
     /// lost.
-    pub fn open_missing(&mut self, notes: &mut Vec<String>) -> Result<(), StorageError> {
+    pub(crate) fn open_missing(&mut self, notes: &mut Vec<String>) -> Result<(), StorageError> {
         let from_ledger = self.ledger.logs();
         let from_ledger =
             from_ledger.filter_map(|(name, recorded)| Some((parse_name(name)?, recorded.topic_id)));

@@ -23,7 +23,7 @@ pub fn raise_limit() {
 }
 
 /// Returns an error message if the run may need more descriptors than the limit allows.
-pub fn too_few(args: &Options) -> Option<String> {
+pub(crate) fn too_few(args: &Options) -> Option<String> {
     let (allowed, _) = getrlimit(Resource::RLIMIT_NOFILE).ok()?;
     let needed = needed(args);
     (needed > allowed).then(|| {

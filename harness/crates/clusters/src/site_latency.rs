@@ -17,7 +17,7 @@ const ELECTION_TIMEOUT_MS: u64 = 600;
 const HEARTBEATS_PER_SESSION: u64 = 3;
 
 /// Returns why a simulated stretch cluster cannot start, if a round trip outlasts one of its timers.
-pub fn simulated_obstacle(options: &Options) -> Option<&'static str> {
+pub(crate) fn simulated_obstacle(options: &Options) -> Option<&'static str> {
     let round_trip_ms = 2 * options.site_latency.ms;
     if !options.has_site_latency() || options.mirror_site().is_some() {
         None
@@ -35,7 +35,7 @@ pub fn simulated_obstacle(options: &Options) -> Option<&'static str> {
 }
 
 /// Returns the links that a real cluster's switch must delay, if there is a latency.
-pub fn for_switch(options: &Options, layout: &Layout) -> Option<SiteLatency> {
+pub(crate) fn for_switch(options: &Options, layout: &Layout) -> Option<SiteLatency> {
     let links = layout.links_between_sites().into_iter();
     options.has_site_latency().then(|| SiteLatency {
         delay: Duration::from_millis(options.site_latency.ms),
@@ -47,7 +47,7 @@ pub fn for_switch(options: &Options, layout: &Layout) -> Option<SiteLatency> {
 
 /// Returns the links between a `primary` and the site of its `backup`, in both directions. The mirror
 /// runs in that site, as Kafka's documentation recommends.
-pub fn links_to_backup(primary: &Layout, backup: &Layout) -> Vec<NodePair> {
+pub(crate) fn links_to_backup(primary: &Layout, backup: &Layout) -> Vec<NodePair> {
     let mut links = Vec::new();
     for remote in backup.names().into_iter().chain([instance_name(1)]) {
         for local in primary.names() {

@@ -13,7 +13,7 @@ use anyhow::Context;
 /// # Errors
 /// If none of `PLIMSOLL_CACHE`, `XDG_CACHE_HOME` and `HOME` is set, or a relative path cannot be
 /// resolved.
-pub fn cache_dir() -> anyhow::Result<PathBuf> {
+pub(crate) fn cache_dir() -> anyhow::Result<PathBuf> {
     let env_path = |name: &str| {
         std::env::var_os(name)
             .filter(|value| !value.is_empty())

@@ -5,7 +5,7 @@ pub const DEFAULT_VERSION: &str = "4.4.0";
 /// The last version of the major release before [`DEFAULT_VERSION`], from which upgrades start.
 pub const PREVIOUS_VERSION: &str = "3.9.2";
 /// The default version in ZooKeeper mode, from the last release line that supports it.
-pub const DEFAULT_WITH_ZOOKEEPER: &str = "3.9.2";
+pub(crate) const DEFAULT_WITH_ZOOKEEPER: &str = "3.9.2";
 
 /// The oldest version that works with the built-in client and a current JVM.
 const OLDEST: MinorVersion = (1, 1);

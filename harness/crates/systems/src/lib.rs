@@ -29,7 +29,6 @@ mod toml_system;
 
 pub use broker_config::BrokerConfig;
 pub use bundled::{KafkaDefaults, SystemProperties};
-pub use cache::cache_dir;
 pub use choice::SystemChoice;
 
 pub use dependencies::Dependencies;

@@ -16,7 +16,11 @@ use crate::FlippedBit;
 
 impl Model {
     /// Chooses a bit in a non-empty file that matches a pattern, or in any if there is no pattern.
-    pub fn choose_bit(&self, patterns: &[Pattern], seed: u64) -> io::Result<Option<FlippedBit>> {
+    pub(crate) fn choose_bit(
+        &self,
+        patterns: &[Pattern],
+        seed: u64,
+    ) -> io::Result<Option<FlippedBit>> {
         let matches = |path: &str| patterns.is_empty() || patterns.iter().any(|p| p.matches(path));
         let mut files = self.regular_files()?;
         files.retain(|(path, size)| *size > 0 && path.to_str().is_some_and(matches));
@@ -29,7 +33,7 @@ impl Model {
     }
 
     /// Flips a bit and returns the new byte. The file is synced, so a power loss keeps the flip.
-    pub fn flip(&mut self, target: &FlippedBit) -> io::Result<u8> {
+    pub(crate) fn flip(&mut self, target: &FlippedBit) -> io::Result<u8> {
         let file = open_backing(&self.root.join(&target.path))?;
         let metadata = file.metadata()?;
         let mut byte = [0];
@@ -44,7 +48,7 @@ impl Model {
     }
 
     /// Returns the relative path and the size of each visible regular file, sorted by path.
-    pub fn regular_files(&self) -> io::Result<Vec<(PathBuf, u64)>> {
+    pub(crate) fn regular_files(&self) -> io::Result<Vec<(PathBuf, u64)>> {
         let walk = WalkDir::new(&self.root).sort_by_file_name().into_iter();
         let mut files = Vec::new();
         for entry in walk.filter_entry(|entry| entry.depth() != 1 || entry.file_name() != UNDO_DIR)

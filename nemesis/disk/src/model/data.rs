@@ -76,7 +76,7 @@ impl Model {
         self.log(&[ino], [Change::Resize { ino, size }])
     }
 
-    pub fn allocate(
+    pub(crate) fn allocate(
         &mut self,
         ino: Ino,
         offset: u64,
@@ -99,7 +99,7 @@ impl Model {
     }
 
     /// Returns whether writing up to `end` from `offset` needs a new block.
-    pub fn write_allocates(&self, ino: Ino, offset: u64, end: u64) -> io::Result<bool> {
+    pub(crate) fn write_allocates(&self, ino: Ino, offset: u64, end: u64) -> io::Result<bool> {
         let file = self.file(ino)?;
         let metadata = file.metadata()?;
         let size = metadata.len();

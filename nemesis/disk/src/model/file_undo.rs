@@ -40,7 +40,7 @@ pub(super) struct Survivors {
 }
 
 impl FileUndo {
-    pub fn new(size: u64) -> Self {
+    pub(crate) fn new(size: u64) -> Self {
         Self {
             dirty_since: Instant::now(),
             data_len: size,
@@ -53,13 +53,13 @@ impl FileUndo {
     }
 
     /// The amount that counts against the memory limit.
-    pub fn cost_bytes(&self) -> u64 {
+    pub(crate) fn cost_bytes(&self) -> u64 {
         let entries = (self.saved.len() + self.written.len()) as u64;
         RECORD_COST_BYTES + entries * ENTRY_COST_BYTES + self.written_bytes.max(self.spilled_bytes)
     }
 
     /// Saves the durable content of `range`, which is about to change.
-    pub fn preserve(
+    pub(crate) fn preserve(
         &mut self,
         file: &File,
         range: Range<u64>,
@@ -81,29 +81,29 @@ impl FileUndo {
         Ok(())
     }
 
-    pub fn record_write(&mut self, range: Range<u64>) {
+    pub(crate) fn record_write(&mut self, range: Range<u64>) {
         self.written_bytes += total_len(self.written.gaps(&range));
         self.written.insert(range);
     }
 
-    pub fn record_resize(&mut self, size: u64) {
+    pub(crate) fn record_resize(&mut self, size: u64) {
         self.written.remove(size..u64::MAX);
         self.written_bytes = total_len(self.written.iter().cloned());
     }
 
     /// Makes a size change durable without the data that was written around it.
-    pub fn commit_resize(&mut self, size: u64) {
+    pub(crate) fn commit_resize(&mut self, size: u64) {
         self.data_len = self.data_len.min(size);
         self.size = size;
     }
 
-    pub fn release(self, spill: &mut Spill) {
+    pub(crate) fn release(self, spill: &mut Spill) {
         for slot in self.saved.into_values().flatten() {
             spill.release(slot);
         }
     }
 
-    pub fn no_survivors(&self) -> Survivors {
+    pub(crate) fn no_survivors(&self) -> Survivors {
         Survivors {
             size: self.size,
             ranges: RangeSet::new(),
@@ -113,7 +113,7 @@ impl FileUndo {
     /// Chooses any sectors within the durable size, and a prefix of what was appended.
     ///
     /// ext4 and XFS update the size after the data, so an appended tail has no gaps.
-    pub fn torn_survivors(&self, current_size: u64, rng: &mut ChaCha8Rng) -> Survivors {
+    pub(crate) fn torn_survivors(&self, current_size: u64, rng: &mut ChaCha8Rng) -> Survivors {
         let mut survivors = self.no_survivors();
         for range in self.written.overlapping(0..self.size) {
             for (start, _) in blocks(range.start..range.end.min(self.size), SECTOR_BYTES) {
@@ -136,7 +136,12 @@ impl FileUndo {
     }
 
     /// Reverts everything except `survivors` and returns the number of written bytes lost.
-    pub fn revert(&self, file: &File, survivors: &Survivors, spill: &Spill) -> io::Result<u64> {
+    pub(crate) fn revert(
+        &self,
+        file: &File,
+        survivors: &Survivors,
+        spill: &Spill,
+    ) -> io::Result<u64> {
         let kept = &survivors.ranges;
         for (&start, slot) in self.saved.range(..self.data_len) {
             let page = slot

@@ -55,7 +55,7 @@ pub(super) struct Inode {
 }
 
 impl Inode {
-    pub fn removed_links(&self) -> impl Iterator<Item = &Link> {
+    pub(crate) fn removed_links(&self) -> impl Iterator<Item = &Link> {
         self.links.iter().filter(|link| link.parent == UNDO)
     }
 }
@@ -70,7 +70,7 @@ pub(super) struct Inodes {
 }
 
 impl Inodes {
-    pub fn new(root: &Path) -> Self {
+    pub(crate) fn new(root: &Path) -> Self {
         let mut inodes = Self {
             root: root.to_owned(),
             table: HashMap::new(),
@@ -83,26 +83,26 @@ impl Inodes {
     }
 
     /// Drops all inodes except the fixed ones.
-    pub fn clear(&mut self) {
+    pub(crate) fn clear(&mut self) {
         self.by_backing_id.clear();
         self.evicted_transaction_max = 0;
         self.table = [ROOT, PROBE].map(|ino| (ino, Inode::default())).into();
     }
 
-    pub fn get(&self, ino: Ino) -> io::Result<&Inode> {
+    pub(crate) fn get(&self, ino: Ino) -> io::Result<&Inode> {
         self.table.get(&ino).ok_or(Errno::ESTALE.into())
     }
 
-    pub fn get_mut(&mut self, ino: Ino) -> io::Result<&mut Inode> {
+    pub(crate) fn get_mut(&mut self, ino: Ino) -> io::Result<&mut Inode> {
         self.table.get_mut(&ino).ok_or(Errno::ESTALE.into())
     }
 
-    pub fn find(&self, device: u64, backing_ino: u64) -> Option<Ino> {
+    pub(crate) fn find(&self, device: u64, backing_ino: u64) -> Option<Ino> {
         self.by_backing_id.get(&(device, backing_ino)).copied()
     }
 
     /// Records that `link` leads to the backing file `metadata`.
-    pub fn register(&mut self, link: &Link, metadata: &Metadata) -> Ino {
+    pub(crate) fn register(&mut self, link: &Link, metadata: &Metadata) -> Ino {
         let backing_id = (metadata.dev(), metadata.ino());
         let ino = *self.by_backing_id.entry(backing_id).or_insert_with(|| {
             self.last_ino += 1;
@@ -121,21 +121,21 @@ impl Inodes {
         ino
     }
 
-    pub fn remove(&mut self, ino: Ino) {
+    pub(crate) fn remove(&mut self, ino: Ino) {
         if let Some(inode) = self.table.remove(&ino) {
             self.by_backing_id.remove(&inode.backing_id);
             self.evicted_transaction_max = self.evicted_transaction_max.max(inode.transaction);
         }
     }
 
-    pub fn relink(&mut self, ino: Ino, from: &Link, to: &Link) -> io::Result<()> {
+    pub(crate) fn relink(&mut self, ino: Ino, from: &Link, to: &Link) -> io::Result<()> {
         let links = &mut self.get_mut(ino)?.links;
         links.retain(|link| link != from);
         links.push(to.clone());
         Ok(())
     }
 
-    pub fn path(&self, ino: Ino) -> io::Result<PathBuf> {
+    pub(crate) fn path(&self, ino: Ino) -> io::Result<PathBuf> {
         match ino {
             ROOT => Ok(self.root.clone()),
             UNDO => Ok(self.root.join(UNDO_DIR)),
@@ -144,14 +144,14 @@ impl Inodes {
         }
     }
 
-    pub fn link_path(&self, link: &Link) -> io::Result<PathBuf> {
+    pub(crate) fn link_path(&self, link: &Link) -> io::Result<PathBuf> {
         let mut path = self.path(link.parent)?;
         path.push(&link.name);
         Ok(path)
     }
 
     /// Returns the names in the root directory that the kernel may have cached.
-    pub fn root_names(&self) -> Vec<OsString> {
+    pub(crate) fn root_names(&self) -> Vec<OsString> {
         let links = self.table.values().flat_map(|inode| &inode.links);
         let in_root = links.filter(|link| link.parent == ROOT);
         in_root.map(|link| link.name.clone()).collect()

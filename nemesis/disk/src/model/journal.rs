@@ -45,7 +45,7 @@ pub(super) enum Change {
 }
 
 impl Change {
-    pub fn revert(&self) -> io::Result<()> {
+    pub(crate) fn revert(&self) -> io::Result<()> {
         match self {
             Self::Create(path) => remove_entry(path),
             Self::Rename { from, to } | Self::Remove { from, to, .. } => fs::rename(to, from),
@@ -76,13 +76,13 @@ pub(super) struct Journal {
 
 impl Journal {
     /// Starts a transaction and returns its number.
-    pub fn begin(&mut self) -> u64 {
+    pub(crate) fn begin(&mut self) -> u64 {
         self.head += 1;
         self.head
     }
 
     /// Adds a change to the newest transaction.
-    pub fn push(&mut self, change: Change) {
+    pub(crate) fn push(&mut self, change: Change) {
         self.pending.push_back(Record {
             transaction: self.head,
             time: Instant::now(),
@@ -91,20 +91,20 @@ impl Journal {
     }
 
     /// Removes the oldest change if it belongs to `transaction` or an earlier one.
-    pub fn pop_through(&mut self, transaction: u64) -> Option<Change> {
+    pub(crate) fn pop_through(&mut self, transaction: u64) -> Option<Change> {
         if self.is_committed(transaction) {
             return None;
         }
         self.pending.pop_front().map(|record| record.change)
     }
 
-    pub fn is_committed(&self, transaction: u64) -> bool {
+    pub(crate) fn is_committed(&self, transaction: u64) -> bool {
         self.pending
             .front()
             .is_none_or(|oldest| oldest.transaction > transaction)
     }
 
-    pub fn cost_bytes(&self) -> u64 {
+    pub(crate) fn cost_bytes(&self) -> u64 {
         self.pending.len() as u64 * CHANGE_COST_BYTES
     }
 }

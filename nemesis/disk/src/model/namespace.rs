@@ -196,7 +196,7 @@ impl Model {
         )
     }
 
-    pub fn set_times(&self, ino: Ino, atime: TimeSpec, mtime: TimeSpec) -> io::Result<()> {
+    pub(crate) fn set_times(&self, ino: Ino, atime: TimeSpec, mtime: TimeSpec) -> io::Result<()> {
         let path = self.inodes.path(ino)?;
         Ok(utimensat(
             AT_FDCWD,

@@ -18,7 +18,7 @@ impl Model {
     }
 
     /// Returns the names in the root directory that the kernel may have cached.
-    pub fn cached_root_names(&self) -> Vec<OsString> {
+    pub(crate) fn cached_root_names(&self) -> Vec<OsString> {
         self.inodes.root_names()
     }
 

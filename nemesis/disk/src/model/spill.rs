@@ -21,7 +21,7 @@ pub(super) struct Spill {
 }
 
 impl Spill {
-    pub fn create(path: &Path) -> io::Result<Self> {
+    pub(crate) fn create(path: &Path) -> io::Result<Self> {
         Ok(Self {
             file: File::create_new(path)?,
             len: 0,
@@ -29,7 +29,7 @@ impl Spill {
         })
     }
 
-    pub fn store(&mut self, page: &Page) -> io::Result<Slot> {
+    pub(crate) fn store(&mut self, page: &Page) -> io::Result<Slot> {
         let slot = self.free.pop().unwrap_or_else(|| {
             self.len += PAGE_BYTES;
             Slot(self.len - PAGE_BYTES)
@@ -38,13 +38,13 @@ impl Spill {
         Ok(slot)
     }
 
-    pub fn load(&self, slot: &Slot) -> io::Result<Page> {
+    pub(crate) fn load(&self, slot: &Slot) -> io::Result<Page> {
         let mut page = ZERO_PAGE;
         self.file.read_exact_at(&mut page, slot.0)?;
         Ok(page)
     }
 
-    pub fn release(&mut self, slot: Slot) {
+    pub(crate) fn release(&mut self, slot: Slot) {
         self.free.push(slot);
     }
 }

@@ -16,7 +16,7 @@ impl Model {
     }
 
     /// Makes the changes durable that have reached the writeback age at `now`.
-    pub fn write_back_expired(&mut self, now: Instant) -> io::Result<()> {
+    pub(crate) fn write_back_expired(&mut self, now: Instant) -> io::Result<()> {
         let age = self.config.writeback_age;
         while self.powered
             && self

@@ -19,13 +19,13 @@ pub(super) struct OpenDirectories {
 }
 
 impl OpenDirectories {
-    pub fn open(&mut self) -> FileHandle {
+    pub(crate) fn open(&mut self) -> FileHandle {
         self.last_handle += 1;
         FileHandle(self.last_handle)
     }
 
     /// Replies with the entries from `offset`. Calls `list` at the start of the directory.
-    pub fn read(
+    pub(crate) fn read(
         &mut self,
         dir: INodeNo,
         handle: FileHandle,
@@ -44,7 +44,7 @@ impl OpenDirectories {
         reply.ok();
     }
 
-    pub fn release(&mut self, handle: FileHandle) {
+    pub(crate) fn release(&mut self, handle: FileHandle) {
         self.listings.remove(&handle.0);
     }
 }

@@ -33,7 +33,7 @@ pub(super) struct FaultFs {
 }
 
 impl FaultFs {
-    pub fn new(state: Arc<Mutex<DiskState>>) -> Self {
+    pub(crate) fn new(state: Arc<Mutex<DiskState>>) -> Self {
         Self {
             state,
             directories: Mutex::default(),

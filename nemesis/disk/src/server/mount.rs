@@ -48,7 +48,11 @@ pub(super) struct Mount {
 }
 
 impl Mount {
-    pub fn new(dir: &Path, config: DiskConfig, events: mpsc::Sender<Event>) -> io::Result<Self> {
+    pub(crate) fn new(
+        dir: &Path,
+        config: DiskConfig,
+        events: mpsc::Sender<Event>,
+    ) -> io::Result<Self> {
         let device = open_device().map_err(io::Error::other)?;
         let dir = enter_backing_dir(dir)?;
         let model = Model::new(Path::new("."), config)?;
@@ -74,14 +78,14 @@ impl Mount {
     }
 
     /// Detaches the mount. Its remaining users get `ENOTCONN` once this process has exited.
-    pub fn unmount(self) -> io::Result<()> {
+    pub(crate) fn unmount(self) -> io::Result<()> {
         let detached = umount2(&self.dir, MntFlags::MNT_DETACH);
         self.close()?;
         Ok(detached?)
     }
 
     /// Removes the undo data.
-    pub fn close(self) -> io::Result<()> {
+    pub(crate) fn close(self) -> io::Result<()> {
         let mut state = self.state.lock();
         let result = state.model.close();
         // The lock is never released, so no request can reach the closed model.

@@ -16,7 +16,7 @@ pub(super) struct DiskState {
 }
 
 impl DiskState {
-    pub fn write(
+    pub(crate) fn write(
         &mut self,
         ino: INodeNo,
         offset: u64,

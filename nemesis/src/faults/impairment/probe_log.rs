@@ -35,23 +35,23 @@ pub(crate) struct Arrival {
 
 impl ProbeLog {
     /// Records an intact probe that was received at `now`.
-    pub fn record_arrival(&mut self, number: usize, now: Instant) {
+    pub(crate) fn record_arrival(&mut self, number: usize, now: Instant) {
         let at = now.checked_sub(self.base_delay).unwrap_or(now);
         self.arrivals.push(Arrival { number, at });
     }
 
-    pub fn since_last(&self, now: Instant) -> Duration {
+    pub(crate) fn since_last(&self, now: Instant) -> Duration {
         self.sent.last().map_or(Duration::MAX, |sent| now - *sent)
     }
 
     /// Returns how many probes to send now, if a single one can show the effect.
-    pub fn paced_probes(&self, now: Instant) -> usize {
+    pub(crate) fn paced_probes(&self, now: Instant) -> usize {
         usize::from(self.since_last(now) >= PACE)
     }
 
     /// Returns how many probes to send now: enough to observe a low rate quickly, without overloading a
     /// busy machine.
-    pub fn rapid_probes(&self, now: Instant) -> usize {
+    pub(crate) fn rapid_probes(&self, now: Instant) -> usize {
         let recent = self.sent.iter().rev().take(RECENT_MAX);
         let recent = recent.filter(|sent| now - **sent < OVERDUE).count();
         (RECENT_MAX - recent).min(4)

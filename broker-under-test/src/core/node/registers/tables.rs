@@ -52,14 +52,14 @@ pub(in crate::core::node) struct Tables(BTreeMap<TopicPartition, Table>);
 
 impl Tables {
     /// Creates the partition's table if it does not exist.
-    pub fn begin(&mut self, tp: &TopicPartition) {
+    pub(crate) fn begin(&mut self, tp: &TopicPartition) {
         if !self.0.contains_key(tp) {
             self.0.insert(tp.clone(), Table::default());
         }
     }
 
     /// Returns `true` if the table recently exceeded the memory limit.
-    pub fn is_closed(&self, tp: &TopicPartition, now_ms: u64) -> bool {
+    pub(crate) fn is_closed(&self, tp: &TopicPartition, now_ms: u64) -> bool {
         self.0
             .get(tp)
             .is_some_and(|table| table.closed_until_ms > now_ms)

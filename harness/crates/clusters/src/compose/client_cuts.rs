@@ -23,7 +23,7 @@ type Cuts = BTreeMap<u64, Vec<NodePair>>;
 
 /// The partitions that affect clients. Clones share them.
 #[derive(Clone)]
-pub struct ClientCuts(watch::Sender<Cuts>);
+pub(crate) struct ClientCuts(watch::Sender<Cuts>);
 
 impl Default for ClientCuts {
     fn default() -> Self {
@@ -33,7 +33,7 @@ impl Default for ClientCuts {
 
 impl ClientCuts {
     /// Returns the link between the clients that are pinned to the node `home`, and `broker`.
-    pub fn link(&self, home: &str, broker: &str) -> ClientLink {
+    pub(crate) fn link(&self, home: &str, broker: &str) -> ClientLink {
         ClientLink {
             cuts: self.clone(),
             ends: (home.to_owned(), broker.to_owned()),
@@ -41,7 +41,7 @@ impl ClientCuts {
     }
 
     /// Returns a nemesis that applies the partitions of `nodes` to the clients too.
-    pub fn following(&self, nodes: Box<dyn Nemesis>) -> Box<dyn Nemesis> {
+    pub(crate) fn following(&self, nodes: Box<dyn Nemesis>) -> Box<dyn Nemesis> {
         let cuts = self.clone();
         Box::new(WithClients { nodes, cuts })
     }
@@ -56,14 +56,14 @@ impl ClientCuts {
 }
 
 /// The path from the clients of one node to one broker.
-pub struct ClientLink {
+pub(crate) struct ClientLink {
     cuts: ClientCuts,
     ends: NodePair,
 }
 
 impl ClientLink {
     /// Waits until the link is up. If `client` gives up first, the broker never sees its connection.
-    pub async fn admit(&self, client: &TcpStream) -> io::Result<()> {
+    pub(crate) async fn admit(&self, client: &TcpStream) -> io::Result<()> {
         while self.is_cut() {
             // A socket is always writable here, so this does not wait for a request.
             let state = client
@@ -78,7 +78,7 @@ impl ClientLink {
     }
 
     /// Runs `transfer`, and suspends it whenever the link is cut.
-    pub async fn carry<T>(&self, transfer: impl Future<Output = T>) -> T {
+    pub(crate) async fn carry<T>(&self, transfer: impl Future<Output = T>) -> T {
         let mut transfer = pin!(transfer);
         let mut changes = self.cuts.0.subscribe();
         loop {

@@ -26,7 +26,7 @@ use super::storage::{METADATA, NodeDir, NodeDirs, RECORD_FILES};
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// State shared by all containers of a cluster.
-pub struct Supervision {
+pub(crate) struct Supervision {
     pub helper: Helper,
     /// Present if the containers are the user's and must be restored.
     pub guard: Option<Arc<Guard>>,
@@ -64,7 +64,7 @@ struct Shutdown {
 
 /// One node's container. Clones share their state.
 #[derive(Clone)]
-pub struct Container {
+pub(crate) struct Container {
     name: String,
     initial: Arc<ContainerInfo>,
     supervision: Arc<Supervision>,
@@ -100,7 +100,7 @@ impl Container {
     }
 
     /// Returns the Docker container id.
-    pub fn id(&self) -> String {
+    pub(crate) fn id(&self) -> String {
         lock(&self.state).id.clone()
     }
 
@@ -170,7 +170,7 @@ impl Container {
     }
 
     /// Returns the current process and addresses, or `None` while the node is down.
-    pub fn attachment(&self) -> Option<Attachment> {
+    pub(crate) fn attachment(&self) -> Option<Attachment> {
         lock(&self.state).attachment.clone()
     }
 

@@ -8,7 +8,7 @@ use super::inspect::inspect;
 /// Returns each running service that is not a node and has one of the `named` host names, with the
 /// main processes of its containers. A service that the application never calls, such as a dashboard,
 /// would leave its incidents untested.
-pub fn find_dependencies(
+pub(crate) fn find_dependencies(
     named: &BTreeSet<String>,
     containers: &[String],
     topology: &Topology,

@@ -13,21 +13,21 @@ use nix::unistd::Pid;
 use plimsoll_engine::system::BoundedLog;
 
 /// Compose's label for a project's containers, networks and volumes.
-pub const PROJECT_LABEL: &str = "com.docker.compose.project";
+pub(crate) const PROJECT_LABEL: &str = "com.docker.compose.project";
 /// Compose's label for the service of a container.
-pub const SERVICE_LABEL: &str = "com.docker.compose.service";
+pub(crate) const SERVICE_LABEL: &str = "com.docker.compose.service";
 /// Labels the containers that serve a run's fault-injecting file systems.
-pub const DISK_LABEL: &str = "plimsoll.disk";
+pub(crate) const DISK_LABEL: &str = "plimsoll.disk";
 /// Labels objects that a run creates without Compose. With [`PROJECT_LABEL`], Compose would treat
 /// them as orphans.
-pub const RUN_LABEL: &str = "plimsoll.run";
-pub const CALL_TIMEOUT: Duration = Duration::from_secs(90);
+pub(crate) const RUN_LABEL: &str = "plimsoll.run";
+pub(crate) const CALL_TIMEOUT: Duration = Duration::from_secs(90);
 /// Number of output lines shown for a failed command.
 const LAST_LINES: usize = 5;
 const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 /// A tar archive that is being streamed to Docker.
-pub type Archive<'a> = tar::Builder<&'a mut dyn Write>;
+pub(crate) type Archive<'a> = tar::Builder<&'a mut dyn Write>;
 
 /// Returns a `docker` command that is shielded from Ctrl-C in the terminal.
 pub fn command(args: &[&str]) -> Command {
@@ -56,7 +56,7 @@ pub fn list(args: &[&str]) -> anyhow::Result<Vec<String>> {
 }
 
 /// Runs `docker` with a tar archive as its standard input.
-pub fn upload(
+pub(crate) fn upload(
     args: &[&str],
     fill: impl FnOnce(&mut Archive<'_>) -> io::Result<()>,
 ) -> anyhow::Result<()> {
@@ -69,12 +69,12 @@ pub fn upload(
 }
 
 /// Returns the option that limits a listing to objects with this label.
-pub fn label_filter(label: &str, value: &str) -> String {
+pub(crate) fn label_filter(label: &str, value: &str) -> String {
     format!("--filter=label={label}={value}")
 }
 
 /// Explains the failure of the first call to the engine.
-pub fn no_engine(error: anyhow::Error) -> anyhow::Error {
+pub(crate) fn no_engine(error: anyhow::Error) -> anyhow::Error {
     let endpoint = match std::env::var("DOCKER_HOST") {
         Ok(host) if !host.is_empty() => format!("DOCKER_HOST={host}"),
         _ => "the default socket".to_owned(),
@@ -85,7 +85,7 @@ pub fn no_engine(error: anyhow::Error) -> anyhow::Error {
 }
 
 /// Saves the end of a container's output. A long-running container can have gigabytes.
-pub fn save_log(id: &str, path: &Path) -> anyhow::Result<()> {
+pub(crate) fn save_log(id: &str, path: &Path) -> anyhow::Result<()> {
     let mut command = command(&["logs", "--timestamps", "--tail=100000", id]);
     let _log = BoundedLog::capture(command.stdin(Stdio::null()), path)?;
     // Some logging drivers cannot be read. The file then holds Docker's explanation.
@@ -97,12 +97,12 @@ pub fn save_log(id: &str, path: &Path) -> anyhow::Result<()> {
 
 /// Returns the last 2,000 lines of a container's output since the timestamp `since`, or else the
 /// reason that they are unavailable.
-pub fn recent_log(id: &str, since: &str) -> String {
+pub(crate) fn recent_log(id: &str, since: &str) -> String {
     log_between(id, since, None, Some(2000)).unwrap_or_else(|error| format!("{error:#}"))
 }
 
 /// Returns a container's output between two timestamps, or only its last `lines`.
-pub fn log_between(
+pub(crate) fn log_between(
     id: &str,
     since: &str,
     until: Option<&str>,
@@ -118,7 +118,7 @@ pub fn log_between(
 }
 
 /// Formats the last lines of a container's output for an error message.
-pub fn log_tail(id: &str) -> String {
+pub(crate) fn log_tail(id: &str) -> String {
     match start(&["logs", "--tail=200", id]).and_then(Call::finish) {
         Ok(log) if log.stdout.is_empty() && log.stderr.is_empty() => "its log is empty".to_owned(),
         Ok(log) => format!(
@@ -234,7 +234,7 @@ impl Drop for Call {
 
 /// Returns the last lines of `output`. Indented lines, such as stack frames, are omitted unless
 /// there are no others.
-pub fn last_lines(output: &[u8]) -> String {
+pub(crate) fn last_lines(output: &[u8]) -> String {
     let output = String::from_utf8_lossy(output);
     let nonblank: Vec<&str> = output
         .lines()

@@ -28,7 +28,7 @@ use crate::proxy::socket::{accept, connect};
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A listening socket in a container.
-pub struct Upstream {
+pub(crate) struct Upstream {
     container: Container,
     helper: Helper,
     /// The Docker network whose address the socket is bound to; `None` for a loopback address.
@@ -42,7 +42,7 @@ pub struct Upstream {
 }
 
 impl Upstream {
-    pub async fn new(container: Container, helper: Helper, route: Route) -> Upstream {
+    pub(crate) async fn new(container: Container, helper: Helper, route: Route) -> Upstream {
         let socket = route.socket;
         let mut addresses = container
             .attachment()
@@ -67,7 +67,7 @@ impl Upstream {
 
     /// Forwards connections forever. With `endpoints`, broker addresses in responses are replaced.
     /// Pinned clients have a `link`, which network partitions cut.
-    pub async fn serve(
+    pub(crate) async fn serve(
         self,
         listener: TcpListener,
         endpoints: Option<Endpoints>,

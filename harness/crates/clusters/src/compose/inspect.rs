@@ -63,7 +63,7 @@ impl ContainerInfo {
     }
 
     /// Returns whether the files in `dir` survive the removal of the container.
-    pub fn persists(&self, dir: &str) -> bool {
+    pub(crate) fn persists(&self, dir: &str) -> bool {
         let dir = std::path::Path::new(dir);
         let depth = |mount: &String| dir.starts_with(mount).then_some(mount.len());
         let volatile = self
@@ -75,7 +75,7 @@ impl ContainerInfo {
     }
 
     /// Returns the process and addresses, or `None` if the container is not running.
-    pub fn attachment(&self) -> Option<Attachment> {
+    pub(crate) fn attachment(&self) -> Option<Attachment> {
         Some(Attachment {
             pid: self.pid?,
             addresses: self.addresses.clone(),
@@ -83,7 +83,7 @@ impl ContainerInfo {
     }
 
     /// Returns whether `host` is a name or an address of this container on a Docker network.
-    pub fn is_host(&self, host: &str) -> bool {
+    pub(crate) fn is_host(&self, host: &str) -> bool {
         let in_network = |network: &String| host.strip_suffix(network)?.strip_suffix('.');
         let short = self.addresses.keys().find_map(in_network).unwrap_or(host);
         let matches =
@@ -110,7 +110,7 @@ pub fn inspect(ids: &[String]) -> anyhow::Result<Vec<ContainerInfo>> {
 ///
 /// # Errors
 /// If Docker cannot describe the volumes.
-pub fn find_memory_volumes(container: &mut ContainerInfo) -> anyhow::Result<()> {
+pub(crate) fn find_memory_volumes(container: &mut ContainerInfo) -> anyhow::Result<()> {
     for (name, mount_point) in &container.volumes {
         let volume: Value = serde_json::from_str(&docker(&["volume", "inspect", name])?)?;
         if matches!(
@@ -123,7 +123,7 @@ pub fn find_memory_volumes(container: &mut ContainerInfo) -> anyhow::Result<()> 
     Ok(())
 }
 
-pub fn inspect_one(id: &str) -> anyhow::Result<ContainerInfo> {
+pub(crate) fn inspect_one(id: &str) -> anyhow::Result<ContainerInfo> {
     inspect(&[id.to_owned()])?
         .pop()
         .with_context(|| format!("container {id} no longer exists"))

@@ -14,7 +14,7 @@ use plimsoll_nemesis::inject::Target;
 use super::container::Container;
 use super::docker;
 
-pub struct ContainerInstance(pub Container);
+pub(crate) struct ContainerInstance(pub Container);
 
 impl InstanceProcess for ContainerInstance {
     fn start(&mut self, _: &Instance, _: u64) -> io::Result<Option<Ipv4Addr>> {

@@ -18,7 +18,7 @@ impl ComposeCluster {
     ///
     /// # Errors
     /// If no loopback port can be bound.
-    pub fn open_backup(&self, service: &str) -> anyhow::Result<Option<Backup>> {
+    pub(crate) fn open_backup(&self, service: &str) -> anyhow::Result<Option<Backup>> {
         let Some(backup) = self.topology.backup.as_deref() else {
             return Ok(None);
         };
@@ -39,7 +39,7 @@ impl ComposeCluster {
     ///
     /// # Errors
     /// If there is no mirror.
-    pub fn mirror_log(&self, topic: &str) -> anyhow::Result<MirrorLog> {
+    pub(crate) fn mirror_log(&self, topic: &str) -> anyhow::Result<MirrorLog> {
         // Some logging drivers cannot be read, which leaves the mirror without a log.
         let (control, log) = self.mirror()?.logs_around_shutdown().unwrap_or_default();
         Ok(mirror_log::summarize(&log, &control, topic))
@@ -49,7 +49,7 @@ impl ComposeCluster {
     ///
     /// # Errors
     /// If there is no mirror.
-    pub fn mirror_log_tail(&self) -> anyhow::Result<String> {
+    pub(crate) fn mirror_log_tail(&self) -> anyhow::Result<String> {
         Ok(docker::log_tail(&self.mirror()?.id()))
     }
 
@@ -57,7 +57,7 @@ impl ComposeCluster {
     ///
     /// # Errors
     /// If it keeps running.
-    pub fn kill_mirror(&self) -> anyhow::Result<()> {
+    pub(crate) fn kill_mirror(&self) -> anyhow::Result<()> {
         let mut mirror = self.mirror()?.clone();
         mirror.signal(Signal::SIGKILL as i32)?;
         ensure!(

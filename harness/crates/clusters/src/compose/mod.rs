@@ -41,7 +41,7 @@ use serde_json::json;
 use tokio::runtime::Runtime;
 
 use self::client_cuts::ClientCuts;
-pub use self::container::Container;
+pub(crate) use self::container::Container;
 use self::container::Supervision;
 use self::dependencies::find_dependencies;
 use self::discovery::{Member, Route, Topology};
@@ -53,8 +53,9 @@ use self::helper::{Helper, RemoteFaults, Request};
 pub use self::inspect::parse as parse_docker_inspect;
 use self::instance::ContainerInstance;
 pub use self::interrupt::Interrupt;
+pub use self::project::AppService;
 use self::project::DisposableProject;
-pub use self::project::{AppService, MirrorService, read_model};
+pub(crate) use self::project::{MirrorService, read_model};
 pub use self::racks::declares_racks;
 use self::storage::NodeDirs;
 use crate::proxy::rewrite::Endpoints;
@@ -98,7 +99,7 @@ pub struct ClusterOptions<'a> {
 }
 
 /// A running cluster of containers. Dropping it removes or restores them, and waits for that.
-pub struct ComposeCluster {
+pub(crate) struct ComposeCluster {
     /// A random id, which differs even between runs with the same seed.
     pub run_id: String,
     /// Whether the user started the cluster.
@@ -127,7 +128,7 @@ impl ComposeCluster {
     /// # Errors
     /// If Docker or Compose fails, the file cannot be run safely, or no cluster forms.
     /// [`plimsoll_engine::exit::Interrupted`] after Ctrl-C. Cleanup has finished in every case.
-    pub fn up(file: &Path, options: &ClusterOptions<'_>) -> anyhow::Result<ComposeCluster> {
+    pub(crate) fn up(file: &Path, options: &ClusterOptions<'_>) -> anyhow::Result<ComposeCluster> {
         ensure!(
             file.is_file(),
             "--system compose:{}: there is no such file",
@@ -213,7 +214,7 @@ impl ComposeCluster {
     }
 
     /// Returns the stopped containers of the application's service, including the spare.
-    pub fn instances(&self) -> Vec<Box<dyn InstanceProcess>> {
+    pub(crate) fn instances(&self) -> Vec<Box<dyn InstanceProcess>> {
         self.instances
             .iter()
             .map(|it| Box::new(ContainerInstance(it.clone())) as _)
@@ -221,7 +222,7 @@ impl ComposeCluster {
     }
 
     /// Returns the nodes with their gateway addresses.
-    pub fn layout(&self) -> Layout {
+    pub(crate) fn layout(&self) -> Layout {
         self.topology.layout()
     }
 
@@ -229,7 +230,7 @@ impl ComposeCluster {
     ///
     /// # Errors
     /// If the cluster has no nodes or the helper container fails.
-    pub fn identify(&self) -> anyhow::Result<(String, bool)> {
+    pub(crate) fn identify(&self) -> anyhow::Result<(String, bool)> {
         let mut members = self.topology.members();
         let broker = members.next().context("the cluster has no nodes")?;
         let version: Option<String> = match broker.server.pid {
@@ -245,7 +246,7 @@ impl ComposeCluster {
     }
 
     /// Returns the prefix of Kafka's variables in each service that takes its settings from them.
-    pub fn setting_prefixes(&self) -> BTreeMap<String, String> {
+    pub(crate) fn setting_prefixes(&self) -> BTreeMap<String, String> {
         let prefix = |it: &Member| {
             Some((
                 it.container.service().to_owned(),
@@ -256,7 +257,7 @@ impl ComposeCluster {
     }
 
     /// Returns the service of each node, by node name.
-    pub fn node_services(&self) -> BTreeMap<String, String> {
+    pub(crate) fn node_services(&self) -> BTreeMap<String, String> {
         let entry = |(spec, member): &(NodeSpec, Member)| {
             (spec.name.clone(), member.container.service().to_owned())
         };
@@ -264,7 +265,7 @@ impl ComposeCluster {
     }
 
     /// Returns the discovered topology as JSON, for the run directory.
-    pub fn to_json(&self) -> serde_json::Value {
+    pub(crate) fn to_json(&self) -> serde_json::Value {
         let node = |(spec, member): &(NodeSpec, Member)| {
             json!({
                 "name": spec.name, "container": member.container.name, "image": member.container.image,
@@ -280,7 +281,7 @@ impl ComposeCluster {
     ///
     /// # Errors
     /// If no loopback port can be bound.
-    pub fn open_gateway(&self, rewrite_addresses: bool) -> anyhow::Result<Description> {
+    pub(crate) fn open_gateway(&self, rewrite_addresses: bool) -> anyhow::Result<Description> {
         let mut description = Description::parse("containers", DESCRIPTION)?;
         description.ports.client = self.runtime.block_on(self.forward(
             &self.topology,
@@ -310,7 +311,7 @@ impl ComposeCluster {
     ///
     /// # Errors
     /// If no loopback port can be bound.
-    pub fn open_pinned_gateways(&self, rewrite_addresses: bool) -> anyhow::Result<Vec<u16>> {
+    pub(crate) fn open_pinned_gateways(&self, rewrite_addresses: bool) -> anyhow::Result<Vec<u16>> {
         let open = |home: &NodeSpec| {
             let port = self.forward(
                 &self.topology,
@@ -351,7 +352,7 @@ impl ComposeCluster {
     ///
     /// # Errors
     /// If a node has exited, the helper cannot build the overlay network, or it does not show the latency.
-    pub fn build_overlay(&self, latency: Option<SiteLatency>) -> anyhow::Result<()> {
+    pub(crate) fn build_overlay(&self, latency: Option<SiteLatency>) -> anyhow::Result<()> {
         let attached = |it: &Container| Some((it.name().to_owned(), it.attachment()?));
         let mut nodes: Vec<_> = self
             .containers
@@ -377,7 +378,7 @@ impl ComposeCluster {
     }
 
     /// Returns the nemesis for network faults, which requires [`Self::build_overlay`].
-    pub fn network_nemesis(&self) -> Box<dyn Nemesis> {
+    pub(crate) fn network_nemesis(&self) -> Box<dyn Nemesis> {
         let kinds = FaultGroup::Network.kinds();
         let nodes = Box::new(RemoteFaults(self.helper.clone(), kinds));
         self.client_cuts.following(nodes)
@@ -388,7 +389,7 @@ impl ComposeCluster {
     ///
     /// # Errors
     /// If a dependency has exited, or the kernel has no NAT in nf_tables.
-    pub fn dependency_nemesis(&self) -> anyhow::Result<Box<dyn Nemesis>> {
+    pub(crate) fn dependency_nemesis(&self) -> anyhow::Result<Box<dyn Nemesis>> {
         let request = Request::Intercept(self.dependencies.clone());
         (self.helper.call::<()>(request))
             .context("preparing the application's dependencies for faults")?;
@@ -402,7 +403,7 @@ impl ComposeCluster {
     ///
     /// # Errors
     /// If a file cannot be created or `docker` cannot be run.
-    pub fn save_logs(&self, directory: &Path) -> anyhow::Result<()> {
+    pub(crate) fn save_logs(&self, directory: &Path) -> anyhow::Result<()> {
         self.containers.iter().try_for_each(|container| {
             let own = directory.join(container.name());
             std::fs::create_dir_all(&own)?;
@@ -417,7 +418,7 @@ impl ComposeCluster {
     ///
     /// # Errors
     /// If cleanup fails. Containers may then be left behind.
-    pub fn down(&self) -> anyhow::Result<()> {
+    pub(crate) fn down(&self) -> anyhow::Result<()> {
         // If the helper is gone, so is the overlay.
         let _ = self.helper.call::<()>(Request::RemoveOverlay);
         self.guard.finish()

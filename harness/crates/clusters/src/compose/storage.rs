@@ -22,9 +22,9 @@ use super::interrupt::Interrupt;
 use super::project::DisposableProject;
 
 /// The files that hold records in Kafka, the built-in broker and Redpanda.
-pub const RECORD_FILES: [&str; 3] = ["[!_]*/*.log", "partitions/*/*.log", "kafka/*/*/*.log"];
+pub(crate) const RECORD_FILES: [&str; 3] = ["[!_]*/*.log", "partitions/*/*.log", "kafka/*/*/*.log"];
 /// The entries that hold cluster metadata in KRaft, ZooKeeper and the built-in broker.
-pub const METADATA: [&str; 10] = [
+pub(crate) const METADATA: [&str; 10] = [
     "__cluster_metadata-0",
     "meta.properties",
     "bootstrap.checkpoint",
@@ -54,7 +54,7 @@ pub struct NodeDir {
 pub type NodeDirs = BTreeMap<String, Vec<NodeDir>>;
 
 /// Returns the outermost data directories of each node.
-pub fn node_dirs(topology: &Topology) -> NodeDirs {
+pub(crate) fn node_dirs(topology: &Topology) -> NodeDirs {
     let dirs = |Member {
                     container, server, ..
                 }: &Member| {
@@ -73,7 +73,7 @@ pub fn node_dirs(topology: &Topology) -> NodeDirs {
 }
 
 /// Returns the paths of the directories that are not persistent, for each service that has any.
-pub fn volatile_paths(dirs: &NodeDirs) -> BTreeMap<String, Vec<String>> {
+pub(crate) fn volatile_paths(dirs: &NodeDirs) -> BTreeMap<String, Vec<String>> {
     let paths = |(service, dirs): (&String, &Vec<NodeDir>)| {
         let volatile = dirs.iter().filter(|dir| !dir.is_persistent);
         let paths = Vec::from_iter(volatile.map(|dir| dir.path.clone()));

@@ -17,7 +17,7 @@ const OFFSETS_REPLICAS: &str = "offsets.topic.replication.factor";
 
 /// Settings that the bundled descriptions change or an audit checks, so they are copied even if they
 /// have their default.
-pub const TUNED: &str = "\
+pub(crate) const TUNED: &str = "\
     broker.session.timeout.ms broker.heartbeat.interval.ms initial.broker.registration.timeout.ms
     zookeeper.session.timeout.ms zookeeper.connection.timeout.ms controller.socket.timeout.ms
     replica.lag.time.max.ms replica.fetch.wait.max.ms replica.fetch.backoff.ms
@@ -43,7 +43,7 @@ const OWN: &str = "\
     controller.quorum.bootstrap.servers num.partitions inter.broker.protocol.version";
 
 /// Parts of names, and why such settings are not copied. The first match applies.
-pub const REASONS: [(&str, &str); 7] = [
+pub(crate) const REASONS: [(&str, &str); 7] = [
     (
         "ssl. sasl. security. authorizer. super.users principal. allow.everyone reauth delegation.",
         "security settings",

@@ -4,4 +4,4 @@ mod disk;
 mod simulated;
 
 pub use disk::{read, read_batches};
-pub use simulated::read as read_simulated;
+pub(crate) use simulated::read as read_simulated;

@@ -17,7 +17,7 @@ use crate::info::ClusterInfo;
 ///
 /// # Errors
 /// A usage error if the cluster rejects or contradicts an option; otherwise an [`AdminError`].
-pub fn preflight(
+pub(crate) fn preflight(
     info: &ClusterInfo,
     effective: &mut Effective<'_>,
     nodes: &NodeSet,

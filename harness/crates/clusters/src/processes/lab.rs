@@ -41,7 +41,7 @@ pub fn build(spec: &RunSpec) -> Result<Lab, LabError> {
 }
 
 /// Delays the links between the sites of `layout`, if the options have a latency, and measures them.
-pub fn delay_sites(lab: &Lab, options: &Options, layout: &Layout) -> anyhow::Result<()> {
+pub(crate) fn delay_sites(lab: &Lab, options: &Options, layout: &Layout) -> anyhow::Result<()> {
     let Some(latency) = site_latency::for_switch(options, layout) else {
         return Ok(());
     };
@@ -90,7 +90,7 @@ pub fn nemeses(
 }
 
 /// Records a failure of the userspace switch as a harness failure, and warns about dropped packets.
-pub fn check_switch(lab: &Lab, result: &mut RunOutcome) {
+pub(crate) fn check_switch(lab: &Lab, result: &mut RunOutcome) {
     let Some(switch) = lab.switch() else { return };
     if let Err(error) = switch.check_health() {
         result

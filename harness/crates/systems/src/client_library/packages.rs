@@ -19,7 +19,7 @@ const NODE: &str = "Node.js with npm (Debian: npm)";
 /// How many lines of a failed command's output an error quotes.
 const ERROR_LINES_MAX: usize = 12;
 
-pub fn confluent_kafka(version: &str) -> anyhow::Result<AdapterProgram> {
+pub(crate) fn confluent_kafka(version: &str) -> anyhow::Result<AdapterProgram> {
     let package = Package::new("confluent-kafka", version, PYTHON);
     // A wheel works with one version of Python, and a version manager's shim is slow to start.
     let script = "import sys; print(sys.implementation.cache_tag, sys.executable)";
@@ -71,7 +71,7 @@ pub fn kafkajs(version: &str) -> anyhow::Result<AdapterProgram> {
     Ok(package.program(&["node"], &dir.join("adapter.js")))
 }
 
-pub fn franz_go(version: &str) -> anyhow::Result<AdapterProgram> {
+pub(crate) fn franz_go(version: &str) -> anyhow::Result<AdapterProgram> {
     let mut sources = vec![
         ("franz.go", include_str!("go/franz.go")),
         ("calls.go", include_str!("go/franz_calls.go")),

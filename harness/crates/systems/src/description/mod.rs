@@ -19,7 +19,7 @@ use plimsoll_engine::duration::Duration;
 use plimsoll_engine::system::Ports;
 use plimsoll_workloads::clients::registers::StoreProtocol;
 
-pub use self::node_path::check_node_path;
+pub(crate) use self::node_path::check_node_path;
 use self::raw::RawDescription;
 pub use self::template::{Template, Values};
 use self::validator::Validator;

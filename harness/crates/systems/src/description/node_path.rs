@@ -7,7 +7,7 @@ use std::path::{Component, Path};
 ///
 /// # Errors
 /// If `path` is empty or absolute, or contains `..` or NUL.
-pub fn check_node_path(path: &str) -> Result<(), String> {
+pub(crate) fn check_node_path(path: &str) -> Result<(), String> {
     let reject = |reason: &str| {
         Err(format!(
             "\"{}\" {reason}; use a relative path inside the node directory",

@@ -8,7 +8,7 @@ use toml::Spanned;
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct RawDescription {
+pub(crate) struct RawDescription {
     pub name: Spanned<String>,
     pub state: Option<Spanned<String>>,
     /// The client protocol. Defaults to Kafka.
@@ -56,7 +56,7 @@ fn yes() -> bool {
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct RawGuarantees {
+pub(crate) struct RawGuarantees {
     #[serde(default)]
     pub when: Vec<Spanned<String>>,
     pub level: GuaranteedLevel,
@@ -69,7 +69,7 @@ pub struct RawGuarantees {
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct RawProgram {
+pub(crate) struct RawProgram {
     /// The executable's file name. Defaults to the variable name.
     pub file: Option<Spanned<String>>,
     /// The Debian package that provides it.
@@ -85,7 +85,7 @@ pub struct RawProgram {
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct RawList {
+pub(crate) struct RawList {
     pub each: Spanned<String>,
     pub text: Spanned<String>,
     /// The separator between items.
@@ -96,7 +96,7 @@ pub struct RawList {
 /// Failover options. Each is enabled if it renders to a non-empty string.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct RawFailover {
+pub(crate) struct RawFailover {
     pub fencing: Spanned<String>,
     pub synchronous: Spanned<String>,
 }
@@ -107,7 +107,7 @@ fn comma() -> String {
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct RawPorts {
+pub(crate) struct RawPorts {
     pub client: Spanned<u16>,
     pub replication: Option<Spanned<u16>>,
     pub controller: Option<Spanned<u16>>,
@@ -116,7 +116,7 @@ pub struct RawPorts {
 
 #[derive(Default, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct RawLimits {
+pub(crate) struct RawLimits {
     pub start: Option<Spanned<String>>,
     pub settle: Option<Spanned<String>>,
     pub start_again: Option<Spanned<String>>,
@@ -146,7 +146,7 @@ pub struct RawNode {
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct RawController {
+pub(crate) struct RawController {
     pub command: Spanned<Vec<Spanned<String>>>,
     #[serde(default)]
     pub prepare: Vec<Spanned<Vec<Spanned<String>>>>,

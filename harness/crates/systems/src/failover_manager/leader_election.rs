@@ -9,13 +9,13 @@ const STUCK_AFTER_MS: u64 = 10_000;
 
 /// A server's replication status and the time at which it was requested.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct StatusSample {
+pub(crate) struct StatusSample {
     pub at_ms: u64,
     pub status: ReplicationStatus,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct ElectionRules {
+pub(crate) struct ElectionRules {
     /// How long a server may be unresponsive.
     pub timeout_ms: u64,
     /// Number of standbys that must respond before one is promoted.
@@ -24,7 +24,7 @@ pub struct ElectionRules {
 
 /// Tracks the current leader and the health of its standbys.
 #[derive(Debug)]
-pub struct LeaderElection {
+pub(crate) struct LeaderElection {
     rules: ElectionRules,
     leader: usize,
     /// When the leader last responded or was elected. `None` until the initial leader responds.
@@ -34,7 +34,7 @@ pub struct LeaderElection {
 }
 
 impl LeaderElection {
-    pub fn new(rules: ElectionRules, servers: usize) -> LeaderElection {
+    pub(crate) fn new(rules: ElectionRules, servers: usize) -> LeaderElection {
         LeaderElection {
             rules,
             leader: 0,
@@ -43,13 +43,13 @@ impl LeaderElection {
         }
     }
 
-    pub fn leader(&self) -> usize {
+    pub(crate) fn leader(&self) -> usize {
         self.leader
     }
 
     /// Elects and returns a new leader if the current one has timed out and enough standbys
     /// respond.
-    pub fn elect(&mut self, now_ms: u64, samples: &[Option<StatusSample>]) -> Option<usize> {
+    pub(crate) fn elect(&mut self, now_ms: u64, samples: &[Option<StatusSample>]) -> Option<usize> {
         let responded_ms = samples
             .get(self.leader)
             .copied()
@@ -84,7 +84,7 @@ impl LeaderElection {
     /// [`STUCK_AFTER_MS`], each at most once per such period.
     ///
     /// Being connected is not enough: a diverged standby keeps reconnecting to an old timeline.
-    pub fn stuck(&mut self, now_ms: u64, samples: &[Option<StatusSample>]) -> Vec<usize> {
+    pub(crate) fn stuck(&mut self, now_ms: u64, samples: &[Option<StatusSample>]) -> Vec<usize> {
         let leader = samples.get(self.leader).copied().flatten();
         let leader = leader.and_then(|sample| self.fresh(now_ms, Some(sample)));
         let primary = leader.filter(|status| !status.is_standby);

@@ -31,7 +31,7 @@ const FENCE_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The configuration of the failover manager.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct FailoverConfig {
+pub(crate) struct FailoverConfig {
     /// The servers in node order. The first is the initial primary.
     pub servers: Vec<ManagedServer>,
     /// How long the primary may be unresponsive before it is replaced.
@@ -45,7 +45,7 @@ pub struct FailoverConfig {
 
 /// A server that the failover manager monitors.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ManagedServer {
+pub(crate) struct ManagedServer {
     /// The address for client connections.
     pub addr: SocketAddr,
     /// The node directory.
@@ -53,7 +53,7 @@ pub struct ManagedServer {
 }
 
 /// A running failover manager. Dropping it stops its threads.
-pub struct FailoverManager {
+pub(crate) struct FailoverManager {
     /// Dropping these senders stops the threads.
     stop_senders: Vec<Sender<()>>,
     threads: Vec<JoinHandle<()>>,
@@ -67,7 +67,7 @@ impl FailoverManager {
     ///
     /// # Errors
     /// If a thread cannot be spawned.
-    pub fn start(config: &FailoverConfig, nodes: Vec<Node>) -> io::Result<FailoverManager> {
+    pub(crate) fn start(config: &FailoverConfig, nodes: Vec<Node>) -> io::Result<FailoverManager> {
         let started = Instant::now();
         let mut manager = FailoverManager {
             stop_senders: Vec::new(),

@@ -8,7 +8,7 @@ use bytes::BytesMut;
 use plimsoll_workloads::clients::registers::ReplicationStatus;
 
 /// A lazily opened connection for status queries.
-pub struct StatusPoller {
+pub(crate) struct StatusPoller {
     addr: SocketAddr,
     /// The timeout of each connect, read and write.
     timeout: Duration,
@@ -16,7 +16,7 @@ pub struct StatusPoller {
 }
 
 impl StatusPoller {
-    pub fn new(addr: SocketAddr, timeout: Duration) -> StatusPoller {
+    pub(crate) fn new(addr: SocketAddr, timeout: Duration) -> StatusPoller {
         StatusPoller {
             addr,
             timeout,
@@ -25,7 +25,7 @@ impl StatusPoller {
     }
 
     /// Returns the server's replication status. After an error, the next call reconnects.
-    pub fn poll(&mut self) -> io::Result<ReplicationStatus> {
+    pub(crate) fn poll(&mut self) -> io::Result<ReplicationStatus> {
         let mut stream = match self.stream.take() {
             Some(stream) => stream,
             None => self.connect()?,

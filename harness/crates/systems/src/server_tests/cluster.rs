@@ -35,7 +35,7 @@ pub fn with(name: &str, test: impl FnOnce(&Cluster)) {
 }
 
 /// Like [`with`], but overrides variables of the system description.
-pub fn with_vars(name: &str, vars: &[(&str, &str)], test: impl FnOnce(&Cluster)) {
+pub(crate) fn with_vars(name: &str, vars: &[(&str, &str)], test: impl FnOnce(&Cluster)) {
     let mut description = Description::built_in(name).expect("a valid description");
     for (name, value) in vars {
         description.set(name, value).expect("a variable");

@@ -38,7 +38,7 @@ const NO_BROKER: &str = "no container runs a Kafka broker; for a broker that is 
 
 /// Waits for the cluster in the named containers. With the `source_hosts` of a mirror, which may be
 /// empty, it waits for two.
-pub fn discover(
+pub(crate) fn discover(
     names: &[String],
     source_hosts: Option<&[String]>,
     security: &Security,

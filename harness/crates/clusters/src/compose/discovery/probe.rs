@@ -31,7 +31,7 @@ pub struct Listener {
 
 /// Returns the first of `routes` that responds, in the container of process `pid`, or else the
 /// error of the first.
-pub async fn first_listener(
+pub(crate) async fn first_listener(
     helper: Helper,
     pid: i32,
     routes: Vec<Route>,
@@ -50,7 +50,7 @@ pub async fn first_listener(
 }
 
 /// Returns whether a probe failed because of the TLS or SASL settings.
-pub fn is_rejection(error: &anyhow::Error) -> bool {
+pub(crate) fn is_rejection(error: &anyhow::Error) -> bool {
     matches!(error.downcast_ref(), Some(TransportError::Rejected(_)))
 }
 

@@ -54,7 +54,7 @@ pub struct ListenerConfig {
 
 impl Server {
     /// Returns a broker whose configuration is unknown.
-    pub fn unknown_broker() -> Server {
+    pub(crate) fn unknown_broker() -> Server {
         Server {
             is_broker: true,
             is_controller: true,

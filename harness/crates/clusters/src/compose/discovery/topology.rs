@@ -46,13 +46,13 @@ impl Member {
     }
 
     /// Returns whether `port` has the protocol of our settings, or an unknown one.
-    pub fn can_use(&self, port: u16) -> bool {
+    pub(crate) fn can_use(&self, port: u16) -> bool {
         let listener = self.server.listeners.get(&port);
         listener.is_none_or(|it| it.protocol == self.security.protocol())
     }
 
     /// Returns the open ports that may serve clients, in order of preference.
-    pub fn client_routes(&self) -> Vec<Route> {
+    pub(crate) fn client_routes(&self) -> Vec<Route> {
         let ports = self.server.client_ports.clone().unwrap_or_else(|| {
             let mut open: Vec<u16> = self.open_ports().collect();
             open.retain(|port| !self.server.controller_ports.contains(port));
@@ -68,7 +68,7 @@ impl Member {
 
     /// Returns the route for Kafka requests. A dedicated controller uses its quorum port (KIP-919),
     /// whose protocol may differ from that of the brokers.
-    pub fn kafka_route(&self) -> Option<Route> {
+    pub(crate) fn kafka_route(&self) -> Option<Route> {
         if let Some(listener) = &self.listener {
             return Some(listener.route.clone());
         }
@@ -149,7 +149,7 @@ impl Topology {
     ///
     /// # Errors
     /// Unless every broker's metadata lists exactly the brokers among `members`.
-    pub fn assemble(mut members: Vec<Member>) -> Result<Topology, String> {
+    pub(crate) fn assemble(mut members: Vec<Member>) -> Result<Topology, String> {
         identify_brokers(&mut members)?;
         members.sort_by_key(|it| {
             (
@@ -216,7 +216,7 @@ impl Topology {
     }
 
     /// Iterates over the nodes, followed by those of the backup.
-    pub fn all_nodes(&self) -> impl Iterator<Item = &(NodeSpec, Member)> {
+    pub(crate) fn all_nodes(&self) -> impl Iterator<Item = &(NodeSpec, Member)> {
         let backup = self.backup.iter().flat_map(|it| &it.nodes);
         self.nodes.iter().chain(backup)
     }
@@ -227,7 +227,7 @@ impl Topology {
     }
 
     /// Returns a reason if traffic between nodes could bypass a network fault.
-    pub fn network_bypass(&self) -> Option<String> {
+    pub(crate) fn network_bypass(&self) -> Option<String> {
         if self.nodes.len() == 1 {
             return None;
         }
@@ -254,7 +254,7 @@ impl Topology {
 
     /// Returns a reason if the nodes' containers cannot be replaced one by one, or their data cannot
     /// be located.
-    pub fn unreplaceable(&self) -> Option<String> {
+    pub(crate) fn unreplaceable(&self) -> Option<String> {
         self.members().find_map(
             |Member {
                  container, server, ..
@@ -279,7 +279,7 @@ impl Topology {
     }
 
     /// Returns a reason if killing a node would erase its data.
-    pub fn volatile_storage(&self) -> Option<String> {
+    pub(crate) fn volatile_storage(&self) -> Option<String> {
         self.members().find_map(|member| {
             let dirs = &member.server.data_dirs;
             let holds_data = |mount: &&String| {

@@ -13,7 +13,7 @@ const BACKUP_WORDS: [&str; 6] = ["backup", "target", "dest", "dst", "dr", "secon
 ///
 /// # Errors
 /// Unless the brokers form exactly two complete clusters.
-pub fn assemble(members: Vec<Member>, source_hosts: &[String]) -> Result<Topology, String> {
+pub(crate) fn assemble(members: Vec<Member>, source_hosts: &[String]) -> Result<Topology, String> {
     let (brokers, others): (Vec<_>, Vec<_>) =
         members.into_iter().partition(|it| it.server.is_broker);
     let [mut primary, mut backup] = group(brokers)?;

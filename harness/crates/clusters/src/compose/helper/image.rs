@@ -35,7 +35,7 @@ const OPTIONS: [&str; 15] = [
 ];
 
 /// Creates a container without any files, and returns its name. It is removed with the project.
-pub fn create_empty_container(
+pub(crate) fn create_empty_container(
     project: &str,
     purpose: &str,
     options: &[&str],
@@ -62,17 +62,17 @@ pub fn create(project: &str) -> anyhow::Result<String> {
 }
 
 /// The running executable with its shared libraries, for use in an empty container.
-pub struct OwnBinary {
+pub(crate) struct OwnBinary {
     libraries: BTreeSet<PathBuf>,
 }
 
 impl OwnBinary {
-    pub fn find() -> io::Result<Self> {
+    pub(crate) fn find() -> io::Result<Self> {
         loaded_libraries().map(|libraries| Self { libraries })
     }
 
     /// Adds `plimsoll` and `lib` to an archive.
-    pub fn pack(&self, archive: &mut Archive<'_>) -> io::Result<()> {
+    pub(crate) fn pack(&self, archive: &mut Archive<'_>) -> io::Result<()> {
         append_executable(archive, Path::new("/proc/self/exe"), "plimsoll")?;
         self.libraries.iter().try_for_each(|path| {
             append_executable(archive, path, &format!("lib/{}", file_name(path)))
@@ -81,7 +81,7 @@ impl OwnBinary {
 
     /// Returns the command for an archive that was unpacked in `root`. `LD_LIBRARY_PATH` must name
     /// its `lib`.
-    pub fn command(&self, root: &str, subcommand: &str) -> Vec<String> {
+    pub(crate) fn command(&self, root: &str, subcommand: &str) -> Vec<String> {
         let mut names = self.libraries.iter().map(|path| file_name(path));
         let loader = names.find(|name| name.starts_with("ld-"));
         let loader = loader.map(|name| format!("{root}/lib/{name}"));

@@ -20,11 +20,11 @@ const ACCEPT_BACKOFF: Duration = Duration::from_millis(50);
 
 /// The instance that last started with each address. Clones share their contents.
 #[derive(Clone, Default)]
-pub struct Addresses(Arc<Mutex<BTreeMap<IpAddr, String>>>);
+pub(crate) struct Addresses(Arc<Mutex<BTreeMap<IpAddr, String>>>);
 
 impl Addresses {
     /// Notes that a container has started. A broker can take over the address of a stopped instance.
-    pub fn assign(&self, name: &str, attachment: &Attachment) {
+    pub(crate) fn assign(&self, name: &str, attachment: &Attachment) {
         for addr in attachment.addresses.values() {
             if name.starts_with("app-") {
                 lock(&self.0).insert((*addr).into(), name.to_owned())
@@ -36,7 +36,7 @@ impl Addresses {
 }
 
 /// Starts the relays of `services`, given the main processes of their containers.
-pub fn intercept(
+pub(crate) fn intercept(
     services: &[(String, Vec<i32>)],
     instances: &Addresses,
 ) -> anyhow::Result<DependencyNemesis> {

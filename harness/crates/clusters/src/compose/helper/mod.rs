@@ -25,7 +25,7 @@ use tokio::io::DuplexStream;
 use tokio::runtime::Handle;
 use tokio::time::timeout;
 
-pub use self::image::{OwnBinary, create_empty_container};
+pub(crate) use self::image::{OwnBinary, create_empty_container};
 use self::mux::{Channel, Mux};
 pub use self::procfs::{Process, Snapshot};
 use self::server::Opening;
@@ -116,7 +116,7 @@ impl Helper {
 }
 
 /// The faults of these kinds, which the helper injects.
-pub struct RemoteFaults(pub Helper, pub Vec<FaultKind>);
+pub(crate) struct RemoteFaults(pub Helper, pub Vec<FaultKind>);
 
 impl Nemesis for RemoteFaults {
     fn kinds(&self) -> Vec<FaultKind> {

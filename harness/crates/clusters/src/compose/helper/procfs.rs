@@ -37,7 +37,7 @@ pub struct Process {
 }
 
 /// Takes a snapshot of each container, given its main process.
-pub fn snapshots(main_pids: &[i32]) -> Vec<Snapshot> {
+pub(crate) fn snapshots(main_pids: &[i32]) -> Vec<Snapshot> {
     let mounts = |pid: i32| fs::read_link(format!("/proc/{pid}/ns/mnt")).ok();
     let entries = fs::read_dir("/proc").into_iter().flatten().flatten();
     let pids = entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
@@ -59,12 +59,12 @@ fn read(pid: i32, file: &str) -> String {
     String::from_utf8_lossy(&bytes).into_owned()
 }
 
-pub fn is_running(pid: i32) -> bool {
+pub(crate) fn is_running(pid: i32) -> bool {
     !read(pid, "stat").is_empty()
 }
 
 /// Returns whether the topmost mount on `dir` in the process's container is a FUSE file system.
-pub fn is_on_fuse(pid: i32, dir: &str) -> bool {
+pub(crate) fn is_on_fuse(pid: i32, dir: &str) -> bool {
     let Ok(mounts) = MountInfos::from_read(read(pid, "mountinfo").as_bytes()) else {
         return false;
     };
@@ -75,13 +75,13 @@ pub fn is_on_fuse(pid: i32, dir: &str) -> bool {
 }
 
 /// Returns whether the process has a handler for the signal. PID 1 ignores unhandled signals.
-pub fn handles_signal(pid: i32, signal: i32) -> bool {
+pub(crate) fn handles_signal(pid: i32, signal: i32) -> bool {
     let status = Status::from_read(read(pid, "status").as_bytes());
     status.is_ok_and(|status| (status.sigcgt >> (signal - 1)) & 1 == 1)
 }
 
 /// Identifies the network namespace of a process across machines.
-pub fn network_identity(pid: u32) -> Option<String> {
+pub(crate) fn network_identity(pid: u32) -> Option<String> {
     let boot = fs::read_to_string("/proc/sys/kernel/random/boot_id").ok()?;
     let namespace = fs::read_link(format!("/proc/{pid}/ns/net")).ok()?;
     Some(format!("{} {}", boot.trim(), namespace.display()))

@@ -24,7 +24,7 @@ use super::procfs;
 
 /// The first message of a channel. The response is a JSON `Result` with a string as its error.
 #[derive(Debug, Serialize, Deserialize)]
-pub enum Opening {
+pub(crate) enum Opening {
     /// Connects from inside the container of a process. The channel then carries the connection.
     Connect(i32, SocketAddrV4),
     Call(Box<Request>),

@@ -268,7 +268,7 @@ fn redirect_binds(model: &mut Value, copied: &[PathBuf], directory: &Path) -> an
 }
 
 /// Replaces the paths that exist only in plimsoll's own container by those of the Docker host.
-pub fn use_host_paths(model: &mut Value, own: &OwnMounts) -> anyhow::Result<()> {
+pub(crate) fn use_host_paths(model: &mut Value, own: &OwnMounts) -> anyhow::Result<()> {
     for json in mounts(model) {
         if let Some(mount) = Mount::parse(json).filter(|it| it.is_bind)
             && let Some(path) = own.to_host(&mount.host_path()?)
@@ -289,14 +289,14 @@ pub fn use_host_paths(model: &mut Value, own: &OwnMounts) -> anyhow::Result<()> 
 }
 
 /// Returns the host paths that `service` mounts.
-pub fn bound_paths(service: &Value) -> Vec<PathBuf> {
+pub(crate) fn bound_paths(service: &Value) -> Vec<PathBuf> {
     let mounts = service["volumes"].as_array().into_iter().flatten();
     let binds = mounts.filter_map(Mount::parse).filter(|it| it.is_bind);
     binds.filter_map(|it| it.host_path().ok()).collect()
 }
 
 /// Binds `source` to `target` in `service`, in place of any mount that is there.
-pub fn replace_mount(service: &mut Value, source: &Path, target: &str) {
+pub(crate) fn replace_mount(service: &mut Value, source: &Path, target: &str) {
     let is_elsewhere = |json: &&Value| {
         Mount::parse(json).is_none_or(|it| Path::new(&it.target) != Path::new(target))
     };

@@ -19,7 +19,7 @@ const QUORUM_VARIABLES: [&str; 3] = [
 
 /// The service that copies one cluster to another.
 #[derive(Debug, PartialEq, Eq)]
-pub struct MirrorService {
+pub(crate) struct MirrorService {
     /// Its name in the file.
     pub name: String,
     /// The bootstrap hosts of its source. Empty unless MirrorMaker's properties could be read.
@@ -30,7 +30,7 @@ pub struct MirrorService {
 
 impl MirrorService {
     /// Returns the service that is `named`, or else the only one that runs MirrorMaker 2.
-    pub fn find(model: &Value, named: Option<&str>) -> Option<Self> {
+    pub(crate) fn find(model: &Value, named: Option<&str>) -> Option<Self> {
         let candidates = services(model).filter(|(name, service)| match named {
             Some(named) => *name == named,
             None => runs_mirror_maker(service),
@@ -49,7 +49,7 @@ impl MirrorService {
 
     /// Returns whether the model has two clusters that are not ignored. Either two brokers have no
     /// controller in common, or the mirror's source and target are both services.
-    pub fn has_two_clusters(&self, model: &Value) -> bool {
+    pub(crate) fn has_two_clusters(&self, model: &Value) -> bool {
         let nodes = || services(model).filter(|(_, it)| it["labels"]["plimsoll.ignore"] != "true");
         let quorums = Vec::from_iter(nodes().filter_map(|(name, it)| quorum(name, it)));
         let is_service = |host: &String| {

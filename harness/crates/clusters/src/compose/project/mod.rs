@@ -17,7 +17,7 @@ use anyhow::{Context, bail, ensure};
 use serde_json::Value;
 
 pub use self::app_service::AppService;
-pub use self::mirror_service::MirrorService;
+pub(crate) use self::mirror_service::MirrorService;
 use self::own_mounts::OwnMounts;
 use self::progress::Progress;
 use super::ClusterOptions;
@@ -38,7 +38,7 @@ pub struct ExistingContainer {
 }
 
 /// Lists all containers. This is the first call to the engine, so it explains a missing one.
-pub fn existing_containers() -> anyhow::Result<Vec<ExistingContainer>> {
+pub(crate) fn existing_containers() -> anyhow::Result<Vec<ExistingContainer>> {
     let labels = ["", ".working_dir", ".config_files"]
         .map(|suffix| format!("{{{{.Label \"{PROJECT_LABEL}{suffix}\"}}}}"));
     let format = format!(
@@ -203,7 +203,7 @@ impl DisposableProject {
     }
 
     /// Creates the container of `service`, which must have been removed, and returns its id.
-    pub fn create_again(&self, service: &str) -> anyhow::Result<String> {
+    pub(crate) fn create_again(&self, service: &str) -> anyhow::Result<String> {
         self.run_up(
             &self.model,
             &["--no-start", "--no-deps", service],
@@ -259,7 +259,7 @@ impl DisposableProject {
 ///
 /// # Errors
 /// If Compose is missing, or rejects the files.
-pub fn read_model(
+pub(crate) fn read_model(
     file: &Path,
     overrides: &[PathBuf],
     variables: &[(String, String)],

@@ -15,7 +15,7 @@ const CONTAINER_ID_CHARS: usize = 64;
 
 /// The mounts of the container that this process runs in, or `None` on the Docker host.
 #[derive(Debug, Default, Deserialize)]
-pub struct OwnMounts(Option<Vec<OwnMount>>);
+pub(crate) struct OwnMounts(Option<Vec<OwnMount>>);
 
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "PascalCase")]
@@ -29,7 +29,7 @@ struct OwnMount {
 impl OwnMounts {
     /// Asks the engine. An engine that runs inside this container does not know the container, and
     /// shares its paths.
-    pub fn find() -> Self {
+    pub(crate) fn find() -> Self {
         let inspect = || {
             let table = MountInfos::from_file("/proc/self/mountinfo").ok()?;
             let id = table.iter().find_map(container_id)?;
@@ -40,7 +40,7 @@ impl OwnMounts {
     }
 
     /// Returns the Docker host's path for `local`, if that is on a mount of this container.
-    pub fn to_host(&self, local: &Path) -> Option<PathBuf> {
+    pub(crate) fn to_host(&self, local: &Path) -> Option<PathBuf> {
         let mounts = self.0.iter().flatten();
         let containing = mounts.filter(|it| local.starts_with(&it.destination));
         let mount = containing.max_by_key(|it| &it.destination)?;
@@ -48,7 +48,7 @@ impl OwnMounts {
     }
 
     /// Returns this process's path for the Docker host's `path`, if it is visible here.
-    pub fn to_local(&self, path: &Path) -> Option<PathBuf> {
+    pub(crate) fn to_local(&self, path: &Path) -> Option<PathBuf> {
         let Some(mounts) = &self.0 else {
             return Some(path.to_owned());
         };
@@ -75,7 +75,7 @@ fn container_id(mount: &MountInfo) -> Option<&str> {
 #[cfg(test)]
 impl OwnMounts {
     /// Returns the mounts of a container from pairs of host path and local path.
-    pub fn of(pairs: &[(&str, &str)]) -> Self {
+    pub(crate) fn of(pairs: &[(&str, &str)]) -> Self {
         let mount = |&(source, destination): &(&str, &str)| OwnMount {
             source: source.into(),
             destination: destination.into(),

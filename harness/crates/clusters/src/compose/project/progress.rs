@@ -31,7 +31,7 @@ impl<'a> Progress<'a> {
         }
     }
 
-    pub fn report_if_due(&mut self) {
+    pub(crate) fn report_if_due(&mut self) {
         let elapsed = self.started.elapsed();
         if elapsed < self.next_report {
             return;

@@ -29,7 +29,7 @@ pub struct FaultCommands {
 
 /// The time limits of each fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Timeouts {
+pub(crate) struct Timeouts {
     /// For a command to exit.
     pub command: Duration,
     /// For the fault to become visible after its command has exited.
@@ -40,7 +40,7 @@ pub struct Timeouts {
 
 /// A validated file, with its variables filled in.
 #[derive(Clone, Debug)]
-pub struct FaultFile {
+pub(crate) struct FaultFile {
     /// The id of the only cluster on which the commands may run.
     pub cluster_id: String,
     /// The most brokers that a fault may hit.
@@ -84,7 +84,7 @@ impl FaultFile {
     ///
     /// # Errors
     /// A message that names the file and the invalid entry.
-    pub fn read(path: &Path) -> Result<FaultFile, String> {
+    pub(crate) fn read(path: &Path) -> Result<FaultFile, String> {
         let text = small_file::read(path).map_err(|error| error.to_string());
         let file = text.and_then(|text| FaultFile::parse(&text));
         file.map_err(|reason| format!("{}: {reason}", path.display()))
@@ -131,7 +131,7 @@ impl FaultFile {
     }
 
     /// Returns the kinds of fault that some broker has commands for.
-    pub fn kinds(&self) -> Vec<FaultKind> {
+    pub(crate) fn kinds(&self) -> Vec<FaultKind> {
         let is_used = |kind: &FaultKind| self.commands.keys().any(|(_, used)| used == kind);
         KINDS.into_iter().filter(is_used).collect()
     }

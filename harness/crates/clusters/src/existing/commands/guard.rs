@@ -73,7 +73,7 @@ impl Drop for HealGuard {
 ///
 /// # Errors
 /// If the signal handlers cannot be installed.
-pub fn await_end_of_run() -> io::Result<()> {
+pub(crate) fn await_end_of_run() -> io::Result<()> {
     // CI runners cancel a job by signaling all of its processes. Unlike a signal mask, handlers are
     // not inherited by the heal commands. They stay installed after the runtime is dropped.
     let runtime = tokio::runtime::Builder::new_current_thread()

@@ -14,7 +14,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 /// The state of all brokers, and of all topics that the client may describe.
 #[derive(Debug)]
-pub struct Health {
+pub(crate) struct Health {
     /// The number of topics that were checked.
     pub topics: usize,
     /// The reasons that no fault may start. Empty if the cluster is healthy.
@@ -26,7 +26,7 @@ impl Health {
     ///
     /// # Errors
     /// If no broker responds.
-    pub fn check(cluster: &RemoteCluster, file: &FaultFile) -> Result<Health, String> {
+    pub(crate) fn check(cluster: &RemoteCluster, file: &FaultFile) -> Result<Health, String> {
         let metadata = cluster.describe()?;
         let mut problems = Vec::new();
         if metadata.id.as_ref() != Some(&file.cluster_id) {

@@ -10,8 +10,9 @@ mod nemesis;
 mod pending;
 mod shell;
 
-pub use fault_file::FaultFile;
-pub use guard::{GUARD_COMMAND, HealGuard, await_end_of_run};
-pub use health::Health;
-pub use nemesis::CommandNemesis;
+pub(crate) use fault_file::FaultFile;
+pub(crate) use guard::await_end_of_run;
+pub use guard::{GUARD_COMMAND, HealGuard};
+pub(crate) use health::Health;
+pub(crate) use nemesis::CommandNemesis;
 pub use pending::{Connection, HealStore};

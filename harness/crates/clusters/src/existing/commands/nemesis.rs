@@ -17,7 +17,7 @@ use super::pending::{Connection, HealStore, Injecting, PendingHeal};
 use super::shell::Running;
 
 /// A nemesis that has at most one fault active, and starts none on an unhealthy cluster.
-pub struct CommandNemesis {
+pub(crate) struct CommandNemesis {
     file: FaultFile,
     cluster: RemoteCluster,
     connection: Connection,
@@ -45,7 +45,7 @@ impl CommandNemesis {
     ///
     /// # Errors
     /// If the working directory is unknown.
-    pub fn new(
+    pub(crate) fn new(
         file: FaultFile,
         (cluster, connection): (RemoteCluster, Connection),
         store: HealStore,

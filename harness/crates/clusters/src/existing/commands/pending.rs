@@ -123,7 +123,7 @@ impl HealStore {
     ///
     /// # Errors
     /// If there is no state directory.
-    pub fn of_cluster(id: &str) -> anyhow::Result<HealStore> {
+    pub(crate) fn of_cluster(id: &str) -> anyhow::Result<HealStore> {
         let is_safe = |c: char| c.is_ascii_alphanumeric() || c == '-';
         let name = id.replace(|c| !is_safe(c), "_");
         Ok(HealStore(root()?.join(format!("cluster-{name}"))))

@@ -49,7 +49,7 @@ pub(super) struct Progress {
 }
 
 impl Progress {
-    pub fn new(id: u64, node: Option<String>, tasks: Vec<Task>) -> Self {
+    pub(crate) fn new(id: u64, node: Option<String>, tasks: Vec<Task>) -> Self {
         Self {
             id,
             tasks: tasks.into(),
@@ -65,7 +65,7 @@ impl Progress {
     }
 
     /// Runs tasks until one has to wait. Returns whether the operation is still in progress.
-    pub fn advance(
+    pub(crate) fn advance(
         &mut self,
         environment: &Environment,
         targets: &mut Targets,
@@ -95,7 +95,7 @@ impl Progress {
     }
 
     /// Ends the operation, and returns its evidence or the reason that it is incomplete.
-    pub fn finish(&mut self) -> Result<VerifiedFault, String> {
+    pub(crate) fn finish(&mut self) -> Result<VerifiedFault, String> {
         let state = match (self.call.take(), self.tasks.front()) {
             (_, None) => return Ok(self.verified.clone()),
             (Some(call), _) => call.last_line(),

@@ -74,7 +74,7 @@ pub(super) struct AdminCall {
 
 impl AdminCall {
     /// Returns the evidence of success or the reason for failure, once the command has ended.
-    pub fn poll(&mut self) -> Option<Result<String, String>> {
+    pub(crate) fn poll(&mut self) -> Option<Result<String, String>> {
         match self.child.try_wait() {
             Ok(None) => None,
             Ok(Some(status)) if status.success() => Some(Ok(self.last_line())),
@@ -83,7 +83,7 @@ impl AdminCall {
         }
     }
 
-    pub fn last_line(&self) -> String {
+    pub(crate) fn last_line(&self) -> String {
         let output = fs::read_to_string(&self.log).unwrap_or_default();
         excerpt(
             output

@@ -21,7 +21,7 @@ use crate::kafka_version::DEFAULT_VERSION;
 use crate::server_tests::cluster;
 use crate::{ClusterSettings, Dependencies, Description, Kafka, SystemChoice, TomlSystem};
 
-pub const POLL: Duration = Duration::from_millis(50);
+pub(crate) const POLL: Duration = Duration::from_millis(50);
 const TIMEOUT: Duration = Duration::from_secs(240);
 const PORT: u16 = 9092;
 const BROKER_CONFIG: &str = "offsets.topic.num.partitions=1 transaction.state.log.num.partitions=1 \
