@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 /// The ID of a broker or controller (Kafka's `node.id`).
 pub type NodeId = i32;
 /// The leader ID of a partition that has no leader.
-pub const NO_LEADER: NodeId = -1;
+pub(crate) const NO_LEADER: NodeId = -1;
 /// The ID of a client or peer connection, assigned by the runtime.
 pub type ConnId = u64;
 /// The ID of a request on a connection, assigned by the runtime.
@@ -67,9 +67,10 @@ pub struct ReplicaId {
 impl Ord for TopicPartition {
     /// Orders by topic, then partition. Skips the string comparison if both share one allocation.
     fn cmp(&self, other: &Self) -> Ordering {
-        let by_name = match Arc::ptr_eq(&self.topic, &other.topic) {
-            true => Ordering::Equal,
-            false => self.topic.cmp(&other.topic),
+        let by_name = if Arc::ptr_eq(&self.topic, &other.topic) {
+            Ordering::Equal
+        } else {
+            self.topic.cmp(&other.topic)
         };
         by_name.then(self.partition.cmp(&other.partition))
     }

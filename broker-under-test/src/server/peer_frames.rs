@@ -8,7 +8,7 @@ use tokio::io::{AsyncRead, AsyncReadExt};
 use crate::core::ids::CallId;
 
 /// Maximum size of a frame body.
-pub const FRAME_BYTES_MAX: usize = 32 << 20;
+pub(crate) const FRAME_BYTES_MAX: usize = 32 << 20;
 /// Starts every frame, so that other protocols are rejected immediately.
 const MAGIC: u32 = 0x504c_4d31;
 const HEADER_BYTES: usize = 4 + 4 + 8;
@@ -21,14 +21,15 @@ pub fn append<T: Serialize>(frames: &mut Vec<u8>, call: CallId, message: &T) -> 
     frames.put_u64(call);
     let encoded = postcard::to_io(message, &mut *frames).is_ok();
     let body = frames.len() - begin - HEADER_BYTES;
-    let length = u32::try_from(body)
-        .ok()
-        .filter(|_| encoded && body <= FRAME_BYTES_MAX);
-    match length {
-        Some(length) => frames[begin + 4..begin + 8].copy_from_slice(&length.to_be_bytes()),
-        None => frames.truncate(begin),
+    if encoded
+        && body <= FRAME_BYTES_MAX
+        && let Ok(length) = u32::try_from(body)
+    {
+        frames[begin + 4..begin + 8].copy_from_slice(&length.to_be_bytes());
+        return true;
     }
-    length.is_some()
+    frames.truncate(begin);
+    false
 }
 
 /// The header of a frame.
@@ -64,7 +65,7 @@ pub async fn read<T: DeserializeOwned>(
 ///
 /// # Errors
 /// Fails on an I/O error, a wrong magic number or an excessive length.
-pub async fn read_header(
+pub(crate) async fn read_header(
     from: &mut (impl AsyncRead + Unpin),
 ) -> std::io::Result<Option<FrameHeader>> {
     let mut header = [0; HEADER_BYTES];

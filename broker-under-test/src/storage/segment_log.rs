@@ -93,9 +93,10 @@ impl SegmentLog {
             return Ok(Owner::Topic(id));
         }
         let (expected, invalid) = fingerprints::read(dir, &name)?;
-        Ok(match expected.is_empty() && invalid > 0 {
-            true => Owner::OtherPartition,
-            false => Owner::Unknown,
+        Ok(if expected.is_empty() && invalid > 0 {
+            Owner::OtherPartition
+        } else {
+            Owner::Unknown
         })
     }
 
@@ -103,7 +104,7 @@ impl SegmentLog {
     ///
     /// # Errors
     /// Fails on an I/O error.
-    pub fn write_topic_id(dir: &Path, id: TopicId) -> Result<(), StorageError> {
+    pub(crate) fn write_topic_id(dir: &Path, id: TopicId) -> Result<(), StorageError> {
         topic_id::write(dir, &owner_of(dir), id)
     }
 
@@ -125,7 +126,7 @@ impl SegmentLog {
     ///
     /// # Errors
     /// Fails on an I/O error.
-    pub fn quarantine(data_dir: &Path, dir: &Path) -> Result<(), StorageError> {
+    pub(crate) fn quarantine(data_dir: &Path, dir: &Path) -> Result<(), StorageError> {
         if !dir.exists() {
             return Ok(());
         }
@@ -204,8 +205,8 @@ impl SegmentLog {
     fn record_fingerprint(&mut self) -> Result<(), StorageError> {
         let last = self.segments.last_key_value();
         let fingerprint = last.and_then(|(base, segment)| Some((*base, segment.fingerprint?)));
-        if let Some((base, first)) =
-            fingerprint.filter(|_| fingerprint != self.recorded_fingerprint)
+        if fingerprint != self.recorded_fingerprint
+            && let Some((base, first)) = fingerprint
         {
             fingerprints::add(&self.dir, &self.owner, base, first)?;
             self.recorded_fingerprint = fingerprint;
@@ -215,7 +216,7 @@ impl SegmentLog {
 
     /// Returns the state to record in the ledger.
     #[must_use]
-    pub fn ledger_entry(&self) -> LedgerEntry {
+    pub(crate) fn ledger_entry(&self) -> LedgerEntry {
         LedgerEntry {
             topic_id: self.topic_id,
             start: self.is_start_written.then_some(self.start),
@@ -429,9 +430,8 @@ impl SegmentLog {
         };
         compacted.sync()?;
         compacted.close();
-        if let Some(first) = compacted
-            .fingerprint
-            .filter(|_| compacted.fingerprint != old.fingerprint)
+        if compacted.fingerprint != old.fingerprint
+            && let Some(first) = compacted.fingerprint
         {
             fingerprints::add(&self.dir, &self.owner, base, first)?;
         }

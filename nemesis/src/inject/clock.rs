@@ -16,7 +16,7 @@ const READ_BACK_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The nemesis for `clock-jump` and `clock-drift`.
 #[derive(Debug, Default)]
-pub struct ClockNemesis {
+pub(crate) struct ClockNemesis {
     active: BTreeMap<u64, (ClockChange, Vec<String>)>,
 }
 
@@ -69,7 +69,10 @@ impl Nemesis for ClockNemesis {
                     .values()
                     .filter(|(_, nodes)| nodes.contains(name));
                 let drift = others.map(|(other, _)| *other).rfind(is_drift);
-                let restored = drift.filter(|_| is_drift(&change)).unwrap_or(change.undo());
+                let restored = match drift {
+                    Some(drift) if is_drift(&change) => drift,
+                    _ => change.undo(),
+                };
                 apply(target.as_ref(), restored)
                     .map_err(|e| InjectError::io(format!("restoring the clock of {name}"), e))?;
             }

@@ -9,14 +9,17 @@ use crate::links::{Link, Links};
 
 /// The addresses and ports of nodes, and the addresses of the clients pinned to them.
 #[derive(Clone, Debug)]
-pub struct LinkMap {
+pub(crate) struct LinkMap {
     nodes: BTreeMap<String, (Ipv4Addr, PlanePorts)>,
     clients: BTreeMap<String, Ipv4Addr>,
 }
 
 impl LinkMap {
     /// Creates a map from the namespaces of a lab, whose nodes all use the same `ports`.
-    pub fn new<'a>(namespaces: impl Iterator<Item = &'a Netns>, ports: PlanePorts) -> LinkMap {
+    pub(crate) fn new<'a>(
+        namespaces: impl Iterator<Item = &'a Netns>,
+        ports: PlanePorts,
+    ) -> LinkMap {
         let nodes = LinkMap::from_nodes(namespaces.map(|netns| (netns, ports.clone()))).nodes;
         let clients = nodes
             .keys()
@@ -39,7 +42,7 @@ impl LinkMap {
     }
 
     /// Returns the links that `grudge` affects on `plane`.
-    pub fn links(&self, grudge: &Grudge, plane: Plane) -> Links {
+    pub(crate) fn links(&self, grudge: &Grudge, plane: Plane) -> Links {
         let mut links = Links::default();
         for (from, to) in grudge {
             let (Some((a, a_ports)), Some((b, b_ports))) =
@@ -54,11 +57,14 @@ impl LinkMap {
                 .replies
                 .extend(between(*a, *b, &a_ports.for_plane(plane)));
             // Clients on one side cannot reach the other side's node or receive its replies.
-            let client = |node| self.clients.get(node).filter(|_| plane.includes_clients());
-            if let Some(client) = client(from) {
+            if plane.includes_clients()
+                && let Some(client) = self.clients.get(from)
+            {
                 links.requests.extend(between(*client, *b, &b_ports.client));
             }
-            if let Some(client) = client(to) {
+            if plane.includes_clients()
+                && let Some(client) = self.clients.get(to)
+            {
                 links.replies.extend(between(*a, *client, &a_ports.client));
             }
         }

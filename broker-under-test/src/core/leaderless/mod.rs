@@ -123,7 +123,7 @@ impl LeaderlessReplica {
 
     /// Finishes log replay. The write counter is derived from the broker epoch, so counters are not
     /// reused after a restart even if the disk lost data.
-    pub fn finish_replay(&mut self, broker_epoch: u64) {
+    pub(crate) fn finish_replay(&mut self, broker_epoch: u64) {
         self.count.get_or_insert(broker_epoch << 24);
     }
 
@@ -146,7 +146,7 @@ impl LeaderlessReplica {
     }
 
     /// Handles a request from another replica.
-    pub fn on_peer(
+    pub(crate) fn on_peer(
         &mut self,
         ctx: &StepContext<'_>,
         caller: Caller,
@@ -194,9 +194,10 @@ impl LeaderlessReplica {
         context: CausalContext,
     ) -> Version {
         let wall_us = ctx.now.wall_ms.saturating_mul(1_000);
-        let time_us = match ctx.bugs.has(Bug::LwwWallClock) {
-            true => wall_us,
-            false => wall_us.max(self.latest_us + 1),
+        let time_us = if ctx.bugs.has(Bug::LwwWallClock) {
+            wall_us
+        } else {
+            wall_us.max(self.latest_us + 1)
         };
         self.latest_us = self.latest_us.max(time_us);
         let step = u64::from(!ctx.bugs.has(Bug::VclockNoIncrement));

@@ -114,14 +114,15 @@ impl Record {
     /// Creates the record for a new partition state. Uses the older record type if the ELR state is
     /// empty, which keeps the log format compatible.
     #[must_use]
-    pub fn partition_change(tp: TopicPartition, state: Partition) -> Self {
-        match state.elr == Elr::default() {
-            true => Self::ChangePartition { tp, state },
-            false => Self::ChangePartitionAndElr {
+    pub(crate) fn partition_change(tp: TopicPartition, state: Partition) -> Self {
+        if state.elr == Elr::default() {
+            Self::ChangePartition { tp, state }
+        } else {
+            Self::ChangePartitionAndElr {
                 tp,
                 elr: state.elr.clone(),
                 state,
-            },
+            }
         }
     }
 

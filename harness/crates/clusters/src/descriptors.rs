@@ -23,7 +23,7 @@ pub fn raise_limit() {
 }
 
 /// Returns an error message if the run may need more descriptors than the limit allows.
-pub fn too_few(args: &Options) -> Option<String> {
+pub(crate) fn too_few(args: &Options) -> Option<String> {
     let (allowed, _) = getrlimit(Resource::RLIMIT_NOFILE).ok()?;
     let needed = needed(args);
     (needed > allowed).then(|| {
@@ -48,9 +48,10 @@ fn needed(args: &Options) -> u64 {
     // The final read uses one client per replica.
     let harness =
         clients * nodes + partitions * nodes + BASE_DESCRIPTORS + DESCRIPTORS_PER_NODE * nodes;
-    let broker = match args.system.properties.inherits_limits {
-        true => BROKER_DESCRIPTOR_FACTOR * (clients + partitions + DESCRIPTORS_PER_NODE * nodes),
-        false => 0,
+    let broker = if args.system.properties.inherits_limits {
+        BROKER_DESCRIPTOR_FACTOR * (clients + partitions + DESCRIPTORS_PER_NODE * nodes)
+    } else {
+        0
     };
     harness.max(broker)
 }

@@ -2,6 +2,7 @@
 //! until they form a cluster. It never connects to other containers.
 
 mod probe;
+mod route;
 mod server;
 #[cfg(test)]
 mod tests;
@@ -14,8 +15,9 @@ use anyhow::{anyhow, bail, ensure};
 use plimsoll_engine::usage::usage_error;
 use plimsoll_workloads::transport::Security;
 
+pub use self::route::Route;
 use self::server::Server;
-pub use self::topology::{Member, Route, Topology};
+pub use self::topology::{Member, Topology};
 use super::docker::log_tail;
 use super::helper::{Helper, Request, Snapshot};
 use super::inspect::{ContainerInfo, inspect};
@@ -36,7 +38,7 @@ const NO_BROKER: &str = "no container runs a Kafka broker; for a broker that is 
 
 /// Waits for the cluster in the named containers. With the `source_hosts` of a mirror, which may be
 /// empty, it waits for two.
-pub fn discover(
+pub(crate) fn discover(
     names: &[String],
     source_hosts: Option<&[String]>,
     security: &Security,
@@ -252,9 +254,10 @@ fn check_protocol(member: &Member) -> anyhow::Result<()> {
             server.listeners.get(port)?.protocol
         ))
     };
-    let advice = match security.is_plaintext() {
-        true => "pass --command-config FILE with a client's TLS and SASL settings",
-        false => "change security.protocol in --command-config",
+    let advice = if security.is_plaintext() {
+        "pass --command-config FILE with a client's TLS and SASL settings"
+    } else {
+        "change security.protocol in --command-config"
     };
     bail!(usage_error(&format!(
         "container {} has no {} listener, only {}; {advice}",
@@ -275,7 +278,10 @@ fn is_awaited(container: &ContainerInfo, members: &[Member]) -> bool {
         return true;
     }
     let has_completed = container.status == "exited" && container.exit_code == 0;
-    let Some(expected) = Server::expected(container).filter(|_| !has_completed) else {
+    if has_completed {
+        return false;
+    }
+    let Some(expected) = Server::expected(container) else {
         return false;
     };
     let is_same = |it: &Member| {

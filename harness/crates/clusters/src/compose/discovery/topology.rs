@@ -10,6 +10,7 @@ use plimsoll_workloads::clients::BrokerMetadata;
 use plimsoll_workloads::transport::Security;
 
 use super::probe::Listener;
+use super::route::Route;
 use super::server::Server;
 use crate::compose::inspect::ContainerInfo;
 
@@ -22,15 +23,6 @@ pub struct Member {
     /// The client listener of a broker that is serving.
     pub listener: Option<Listener>,
     /// The settings of `--command-config`.
-    pub security: Security,
-}
-
-/// A listening socket in a container, and how to open a connection to it.
-#[derive(Clone, Debug)]
-pub struct Route {
-    pub socket: SocketAddrV4,
-    /// The name that the listener's certificate must have.
-    pub host: String,
     pub security: Security,
 }
 
@@ -54,13 +46,13 @@ impl Member {
     }
 
     /// Returns whether `port` has the protocol of our settings, or an unknown one.
-    pub fn can_use(&self, port: u16) -> bool {
+    pub(crate) fn can_use(&self, port: u16) -> bool {
         let listener = self.server.listeners.get(&port);
         listener.is_none_or(|it| it.protocol == self.security.protocol())
     }
 
     /// Returns the open ports that may serve clients, in order of preference.
-    pub fn client_routes(&self) -> Vec<Route> {
+    pub(crate) fn client_routes(&self) -> Vec<Route> {
         let ports = self.server.client_ports.clone().unwrap_or_else(|| {
             let mut open: Vec<u16> = self.open_ports().collect();
             open.retain(|port| !self.server.controller_ports.contains(port));
@@ -76,17 +68,18 @@ impl Member {
 
     /// Returns the route for Kafka requests. A dedicated controller uses its quorum port (KIP-919),
     /// whose protocol may differ from that of the brokers.
-    pub fn kafka_route(&self) -> Option<Route> {
+    pub(crate) fn kafka_route(&self) -> Option<Route> {
         if let Some(listener) = &self.listener {
             return Some(listener.route.clone());
         }
-        let ports = &self.server.controller_ports;
-        let port = *ports.first().filter(|_| self.server.is_controller)?;
+        if !self.server.is_controller {
+            return None;
+        }
+        let port = *self.server.controller_ports.first()?;
         match self.server.listeners.get(&port) {
             Some(it) if it.protocol == "PLAINTEXT" => self.route(port, &Security::default()),
-            _ => self
-                .route(port, &self.security)
-                .filter(|_| self.can_use(port)),
+            _ if self.can_use(port) => self.route(port, &self.security),
+            _ => None,
         }
     }
 
@@ -123,10 +116,10 @@ impl Member {
         let brokers = &self.listener.as_ref()?.brokers;
         let unique = |matches: &dyn Fn(&BrokerMetadata) -> bool| {
             let mut found = brokers.iter().filter(|broker| matches(broker));
-            found
-                .next()
-                .filter(|_| found.next().is_none())
-                .map(|broker| broker.id)
+            match (found.next(), found.next()) {
+                (Some(only), None) => Some(only.id),
+                _ => None,
+            }
         };
         unique(&|broker| Some(broker.id) == self.server.id)
             .or_else(|| unique(&|broker| self.container.is_host(&broker.host)))
@@ -156,7 +149,7 @@ impl Topology {
     ///
     /// # Errors
     /// Unless every broker's metadata lists exactly the brokers among `members`.
-    pub fn assemble(mut members: Vec<Member>) -> Result<Topology, String> {
+    pub(crate) fn assemble(mut members: Vec<Member>) -> Result<Topology, String> {
         identify_brokers(&mut members)?;
         members.sort_by_key(|it| {
             (
@@ -181,12 +174,13 @@ impl Topology {
                 is_zookeeper,
                 ..
             } = member.server;
-            let id = id
-                .filter(|_| is_broker || !is_zookeeper)
-                .unwrap_or_else(|| {
+            let id = match id {
+                Some(id) if is_broker || !is_zookeeper => id,
+                _ => {
                     spare_id = spare_id.wrapping_add(1);
                     spare_id
-                });
+                }
+            };
             let name = match (is_broker, is_zookeeper) {
                 (true, _) => format!("n{id}"),
                 (false, false) => format!("c{id}"),
@@ -222,7 +216,7 @@ impl Topology {
     }
 
     /// Iterates over the nodes, followed by those of the backup.
-    pub fn all_nodes(&self) -> impl Iterator<Item = &(NodeSpec, Member)> {
+    pub(crate) fn all_nodes(&self) -> impl Iterator<Item = &(NodeSpec, Member)> {
         let backup = self.backup.iter().flat_map(|it| &it.nodes);
         self.nodes.iter().chain(backup)
     }
@@ -233,7 +227,7 @@ impl Topology {
     }
 
     /// Returns a reason if traffic between nodes could bypass a network fault.
-    pub fn network_bypass(&self) -> Option<String> {
+    pub(crate) fn network_bypass(&self) -> Option<String> {
         if self.nodes.len() == 1 {
             return None;
         }
@@ -260,7 +254,7 @@ impl Topology {
 
     /// Returns a reason if the nodes' containers cannot be replaced one by one, or their data cannot
     /// be located.
-    pub fn unreplaceable(&self) -> Option<String> {
+    pub(crate) fn unreplaceable(&self) -> Option<String> {
         self.members().find_map(
             |Member {
                  container, server, ..
@@ -285,7 +279,7 @@ impl Topology {
     }
 
     /// Returns a reason if killing a node would erase its data.
-    pub fn volatile_storage(&self) -> Option<String> {
+    pub(crate) fn volatile_storage(&self) -> Option<String> {
         self.members().find_map(|member| {
             let dirs = &member.server.data_dirs;
             let holds_data = |mount: &&String| {

@@ -169,7 +169,10 @@ fn release_name(service: &mut Value, taken: &[&str]) {
     let is_taken = service["container_name"]
         .as_str()
         .is_some_and(|name| taken.contains(&name));
-    let Some(service) = service.as_object_mut().filter(|_| is_taken) else {
+    if !is_taken {
+        return;
+    }
+    let Some(service) = service.as_object_mut() else {
         return;
     };
     let name = service.remove("container_name");
@@ -201,9 +204,10 @@ fn replace_volumes(model: &mut Value) {
     let mut kept = BTreeSet::new();
     for (name, volume) in section(model, "volumes") {
         let is_external = volume["external"] == true || volume["external"].is_object();
-        match is_external && !written.contains(name) {
-            true => drop(kept.insert(name.clone())),
-            false => *volume = json!({}),
+        if is_external && !written.contains(name) {
+            kept.insert(name.clone());
+        } else {
+            *volume = json!({});
         }
     }
     for json in mounts(model) {
@@ -264,7 +268,7 @@ fn redirect_binds(model: &mut Value, copied: &[PathBuf], directory: &Path) -> an
 }
 
 /// Replaces the paths that exist only in plimsoll's own container by those of the Docker host.
-pub fn use_host_paths(model: &mut Value, own: &OwnMounts) -> anyhow::Result<()> {
+pub(crate) fn use_host_paths(model: &mut Value, own: &OwnMounts) -> anyhow::Result<()> {
     for json in mounts(model) {
         if let Some(mount) = Mount::parse(json).filter(|it| it.is_bind)
             && let Some(path) = own.to_host(&mount.host_path()?)
@@ -285,14 +289,14 @@ pub fn use_host_paths(model: &mut Value, own: &OwnMounts) -> anyhow::Result<()> 
 }
 
 /// Returns the host paths that `service` mounts.
-pub fn bound_paths(service: &Value) -> Vec<PathBuf> {
+pub(crate) fn bound_paths(service: &Value) -> Vec<PathBuf> {
     let mounts = service["volumes"].as_array().into_iter().flatten();
     let binds = mounts.filter_map(Mount::parse).filter(|it| it.is_bind);
     binds.filter_map(|it| it.host_path().ok()).collect()
 }
 
 /// Binds `source` to `target` in `service`, in place of any mount that is there.
-pub fn replace_mount(service: &mut Value, source: &Path, target: &str) {
+pub(crate) fn replace_mount(service: &mut Value, source: &Path, target: &str) {
     let is_elsewhere = |json: &&Value| {
         Mount::parse(json).is_none_or(|it| Path::new(&it.target) != Path::new(target))
     };
@@ -333,7 +337,11 @@ impl Mount {
                 "bind" | "volume" | "tmpfs" | "image"
             ) =>
             {
-                let source = json["source"].as_str().filter(|_| json["type"] != "image");
+                let source = if json["type"] == "image" {
+                    None
+                } else {
+                    json["source"].as_str()
+                };
                 (
                     source.unwrap_or_default(),
                     json["target"].as_str()?,

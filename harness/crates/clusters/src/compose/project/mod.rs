@@ -17,7 +17,7 @@ use anyhow::{Context, bail, ensure};
 use serde_json::Value;
 
 pub use self::app_service::AppService;
-pub use self::mirror_service::MirrorService;
+pub(crate) use self::mirror_service::MirrorService;
 use self::own_mounts::OwnMounts;
 use self::progress::Progress;
 use super::ClusterOptions;
@@ -38,7 +38,7 @@ pub struct ExistingContainer {
 }
 
 /// Lists all containers. This is the first call to the engine, so it explains a missing one.
-pub fn existing_containers() -> anyhow::Result<Vec<ExistingContainer>> {
+pub(crate) fn existing_containers() -> anyhow::Result<Vec<ExistingContainer>> {
     let labels = ["", ".working_dir", ".config_files"]
         .map(|suffix| format!("{{{{.Label \"{PROJECT_LABEL}{suffix}\"}}}}"));
     let format = format!(
@@ -58,10 +58,11 @@ fn parse_existing(line: &str, mounts: &OwnMounts) -> Option<ExistingContainer> {
         return None;
     };
     let resolve = |file: &Path| {
-        let file = match file.is_absolute() {
-            true => file.to_owned(),
+        let file = if file.is_absolute() {
+            file.to_owned()
+        } else {
             // Compose v1 records the path as it was typed.
-            false => Path::new(directory).join(file.file_name()?),
+            Path::new(directory).join(file.file_name()?)
         };
         mounts.to_local(&file)?.canonicalize().ok()
     };
@@ -202,7 +203,7 @@ impl DisposableProject {
     }
 
     /// Creates the container of `service`, which must have been removed, and returns its id.
-    pub fn create_again(&self, service: &str) -> anyhow::Result<String> {
+    pub(crate) fn create_again(&self, service: &str) -> anyhow::Result<String> {
         self.run_up(
             &self.model,
             &["--no-start", "--no-deps", service],
@@ -258,7 +259,7 @@ impl DisposableProject {
 ///
 /// # Errors
 /// If Compose is missing, or rejects the files.
-pub fn read_model(
+pub(crate) fn read_model(
     file: &Path,
     overrides: &[PathBuf],
     variables: &[(String, String)],
@@ -303,9 +304,10 @@ fn has_plugin() -> bool {
 }
 
 fn compose(has_plugin: bool, name: &str, file: &Path, variables: &[(String, String)]) -> Command {
-    let mut command = match has_plugin {
-        true => docker::command(&["compose"]),
-        false => Command::new("docker-compose"),
+    let mut command = if has_plugin {
+        docker::command(&["compose"])
+    } else {
+        Command::new("docker-compose")
     };
     command.args(["--project-name", name, "--project-directory"]);
     command.arg(file.parent().unwrap_or(Path::new("/")));

@@ -17,7 +17,7 @@ use super::pending::{Connection, HealStore, Injecting, PendingHeal};
 use super::shell::Running;
 
 /// A nemesis that has at most one fault active, and starts none on an unhealthy cluster.
-pub struct CommandNemesis {
+pub(crate) struct CommandNemesis {
     file: FaultFile,
     cluster: RemoteCluster,
     connection: Connection,
@@ -45,7 +45,7 @@ impl CommandNemesis {
     ///
     /// # Errors
     /// If the working directory is unknown.
-    pub fn new(
+    pub(crate) fn new(
         file: FaultFile,
         (cluster, connection): (RemoteCluster, Connection),
         store: HealStore,
@@ -85,9 +85,10 @@ impl CommandNemesis {
         }
         let targets = nodes.iter().map(commands).collect::<Result<_, _>>()?;
         let problems = Health::check(&self.cluster, &self.file)?.problems;
-        match problems.is_empty() {
-            true => Ok(targets),
-            false => Err(format!("the cluster is unhealthy: {}", problems.join("; "))),
+        if problems.is_empty() {
+            Ok(targets)
+        } else {
+            Err(format!("the cluster is unhealthy: {}", problems.join("; ")))
         }
     }
 
