@@ -267,13 +267,7 @@ fn compare_takes_arrays_and_other_commands_refuse_them() {
     ));
     let output = sandbox.run("compare --partitions 1,2 --format json");
     assert_exit_code(&output, 0);
-    assert_eq!(
-        stdout_json(&output)["configurations"]
-            .as_array()
-            .unwrap()
-            .len(),
-        4
-    );
+    assert_eq!(stdout_json(&output)["results"].as_array().unwrap().len(), 4);
     let output = sandbox.run("test");
     assert_exit_code(&output, 64);
     assert!(stderr(&output).contains("--acks has several values"));

@@ -22,8 +22,8 @@ use super::run_order::RunOrder;
 /// scenario, so this leaves 70% for the scenarios of the search.
 const TRIAGE_SHARE: u64 = 16;
 const SHRINK_MAX: Duration = Duration::from_secs(900);
-/// A simulation is hundreds of times faster. After the last run, no search competes for the time, so
-/// this limit ends, and the shrunk scenario and its hit rate do not depend on the machine's speed.
+/// A simulation is hundreds of times faster. After the last run, no search competes for the time, so a
+/// violation is exempt. Its shrunk scenario and hit rate then do not depend on the machine's speed.
 const SIMULATED_SHRINK: Duration = Duration::from_secs(20);
 
 pub(crate) struct Search<'a> {
@@ -136,7 +136,8 @@ impl<'a> Search<'a> {
             jobs: manifest.jobs as u64,
         };
         let mut budget = clock.budget(stage, has_runs_left)?;
-        if stage == TriageStage::Shrink && manifest.is_simulated_search() && has_runs_left {
+        let may_finish = !has_runs_left && finding.first.status == RunStatus::Invalid;
+        if stage == TriageStage::Shrink && manifest.is_simulated_search() && !may_finish {
             budget = budget.min(SIMULATED_SHRINK);
         }
         match stage {
