@@ -5,6 +5,14 @@
 #[error("malformed response: {0}")]
 pub struct Malformed(pub String);
 
+impl Malformed {
+    pub(super) fn truncated(expected: usize, remaining: usize) -> Self {
+        Self(format!(
+            "expected {expected} bytes, but only {remaining} remain"
+        ))
+    }
+}
+
 /// A cursor over a response. Reading past the end returns an error.
 pub struct Reader<'a> {
     bytes: &'a [u8],
@@ -32,10 +40,7 @@ impl<'a> Reader<'a> {
 
     pub(super) fn take(&mut self, count: usize) -> Result<&'a [u8], Malformed> {
         if count > self.bytes.len() {
-            let remaining = self.bytes.len();
-            return Err(Malformed(format!(
-                "expected {count} bytes, but only {remaining} remain"
-            )));
+            return Err(Malformed::truncated(count, self.bytes.len()));
         }
         let (head, tail) = self.bytes.split_at(count);
         self.bytes = tail;

@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use bytes::{Buf, Bytes};
+use bytes::{Buf, Bytes, TryGetError};
 use kafka_protocol::messages::ResponseHeader;
 use kafka_protocol::protocol::buf::{ByteBuf, NotEnoughBytesError};
 use kafka_protocol::protocol::{Decodable, HeaderVersion};
@@ -20,7 +20,10 @@ pub(super) fn message<R: Decodable + HeaderVersion>(
     let mut rest = Untrusted::new(&Bytes::copy_from_slice(frame));
     ResponseHeader::decode(&mut rest, R::header_version(version))
         .and_then(|_| R::decode(&mut rest, version))
-        .map_err(|error| Malformed(error.to_string().trim_end().to_owned()))
+        .map_err(|error| match error.downcast_ref::<TryGetError>() {
+            Some(short) => Malformed::truncated(short.requested, short.available),
+            None => Malformed(error.to_string().trim_end().to_owned()),
+        })
 }
 
 /// A message that is being decoded, and whose array lengths may be false.
