@@ -39,9 +39,10 @@ impl ComparisonArgs {
 pub fn parse_seconds(text: &str) -> Result<f64, String> {
     let message = "expected a number of seconds from 0.1 to 3600";
     let seconds: f64 = text.parse().map_err(|_| message.to_owned())?;
-    match (0.1..=3600.0).contains(&seconds) {
-        true => Ok(seconds),
-        false => Err(message.to_owned()),
+    if (0.1..=3600.0).contains(&seconds) {
+        Ok(seconds)
+    } else {
+        Err(message.to_owned())
     }
 }
 

@@ -75,9 +75,10 @@ impl Cluster {
             min_insync: 1,
             replication_factor: brokers,
             elr: resolved.elr,
-            broker_config: match resolved.description.needs_kafka {
-                true => KAFKA_DEFAULTS.replace(' ', "\n"),
-                false => String::new(),
+            broker_config: if resolved.description.needs_kafka {
+                KAFKA_DEFAULTS.replace(' ', "\n")
+            } else {
+                String::new()
             },
             bug: None,
             replica_lag_max_messages: None,

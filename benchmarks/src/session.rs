@@ -42,9 +42,10 @@ impl BenchSession<'_> {
             session: Box::new(Session::new(workload, settings, Script::without_faults())),
             nodes: &NodeSet::default(),
             nemesis: Box::<CompositeNemesis>::default(),
-            monitor: match self.wait_for_replicas {
-                true => kafka_monitor(client.clone(), false),
-                false => Box::new(|_| {}),
+            monitor: if self.wait_for_replicas {
+                kafka_monitor(client.clone(), false)
+            } else {
+                Box::new(|_| {})
             },
             transport: Box::new(LogTransport::new(client, None)),
             network: ClientNetwork::default(),

@@ -1,19 +1,16 @@
 //! The [`Checker`] trait, its built-in implementations, and [`check_all`], which combines them.
 
-mod any_verdict;
-mod merge;
-mod recorded_run;
-#[cfg(test)]
-mod tests;
-
+use plimsoll_checkers_core::coverage::{add_run_coverage, discard_findings_if_harness_failed};
+use plimsoll_checkers_core::guarantees::Guarantees;
+use plimsoll_checkers_core::history::{History, HistoryError, Model};
+use plimsoll_checkers_core::verdict::ModelVerdict;
+use plimsoll_checkers_key_value::{StoreOptions, check_store};
+use plimsoll_linearizability::models::{
+    ModelOptions, check_model, require_final_read, require_unique_elements,
+};
 use thiserror::Error;
 
-pub use any_verdict::AnyVerdict;
-
-use crate::guarantees::Guarantees;
-use crate::history::{History, HistoryError};
-use crate::models::{Model, ModelOptions, ModelVerdict, check_model};
-use crate::stores::{StoreOptions, check_store};
+use crate::any_verdict::AnyVerdict;
 
 /// Analyzes a history and returns a verdict.
 ///
@@ -23,7 +20,9 @@ use crate::stores::{StoreOptions, check_store};
 /// # Examples
 /// ```
 /// use plimsoll_checkers::history::History;
-/// use plimsoll_checkers::{Anomaly, AnyVerdict, CheckError, Checker};
+/// use plimsoll_checkers::{Anomaly, AnyVerdict, CheckError, Checker, Finding};
+///
+/// const OVERDRAFT: Anomaly = Anomaly::Custom("overdraft");
 ///
 /// struct NoOverdraft;
 ///
@@ -33,7 +32,7 @@ use crate::stores::{StoreOptions, check_store};
 ///         let findings = reads
 ///             .iter()
 ///             .filter(|read| read.output().as_u64().is_none())
-///             .map(|read| Anomaly::new("overdraft", format!("Read {}.", read.output()), &[*read]));
+///             .map(|read| Finding::new(OVERDRAFT, format!("Read {}.", read.output()), &[*read]));
 ///         Ok(AnyVerdict::from_findings("no-overdraft", reads.len(), findings))
 ///     }
 /// }
@@ -74,8 +73,8 @@ impl Checker for LogChecker {
         let recorded = || Some(history.header()?.guarantees.clone());
         let guarantees = self.guarantees.clone().or_else(recorded);
         let guarantees = guarantees.unwrap_or_else(Guarantees::unspecified);
-        let findings = crate::check::check(history);
-        Ok(crate::verdict::evaluate(findings, &guarantees).into())
+        let findings = plimsoll_checkers_log::check(history);
+        Ok(plimsoll_checkers_log::evaluate(findings, &guarantees).into())
     }
 }
 
@@ -116,15 +115,15 @@ impl ModelChecker {
     /// Returns an error if an op or the initial value does not fit the model.
     pub fn check_recorded_run(&self, history: &History) -> Result<AnyVerdict, HistoryError> {
         let mut verdict = self.verdict(history)?;
-        recorded_run::discard_findings_if_harness_failed(&mut verdict, history);
-        recorded_run::apply(&mut verdict, history);
+        discard_findings_if_harness_failed(&mut verdict, history);
+        add_run_coverage(&mut verdict, history);
         Ok(verdict.into())
     }
 
     fn verdict(&self, history: &History) -> Result<ModelVerdict, HistoryError> {
         let mut verdict = check_model(history, self.model, &self.options)?;
-        recorded_run::require_final_read(&mut verdict, history);
-        recorded_run::require_unique_elements(&mut verdict, history);
+        require_final_read(&mut verdict, history);
+        require_unique_elements(&mut verdict, history);
         Ok(verdict)
     }
 }
@@ -132,6 +131,26 @@ impl ModelChecker {
 impl Checker for ModelChecker {
     fn check(&self, history: &History) -> Result<AnyVerdict, CheckError> {
         Ok(self.verdict(history)?.into())
+    }
+}
+
+/// Checks the `app`, `group` and `txn` workloads against the settings in the history's header.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct PipelineChecker;
+
+impl Checker for PipelineChecker {
+    fn check(&self, history: &History) -> Result<AnyVerdict, CheckError> {
+        Ok(plimsoll_checkers_clients::check(history)?.into())
+    }
+}
+
+/// Checks the `mirror` workload.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct MirrorChecker;
+
+impl Checker for MirrorChecker {
+    fn check(&self, history: &History) -> Result<AnyVerdict, CheckError> {
+        Ok(plimsoll_checkers_log::mirror::check(history)?.into())
     }
 }
 
@@ -153,7 +172,7 @@ pub fn check_all(
     let run = |checker: &dyn Checker| -> Result<AnyVerdict, CheckError> {
         let mut verdict = checker.check(history)?;
         if let AnyVerdict::Model(verdict) = &mut verdict {
-            recorded_run::discard_findings_if_harness_failed(verdict, history);
+            discard_findings_if_harness_failed(verdict, history);
         }
         Ok(verdict)
     };
@@ -161,7 +180,7 @@ pub fn check_all(
     let mut merged = run(first.as_ref())?;
     // The log and key-value checkers apply these rules themselves.
     if let AnyVerdict::Model(verdict) = &mut merged {
-        recorded_run::apply(verdict, history);
+        add_run_coverage(verdict, history);
     }
     for checker in rest {
         merged.merge(run(checker.as_ref())?);

@@ -1,83 +1,48 @@
 //! Checkers for the histories of replicated logs, key-value stores and concurrent objects.
 //!
-//! A [`Checker`] turns a [`History`](history::History) into a verdict. For a log, [`check()`] finds
-//! the anomalies and [`evaluate`] compares them with the [`guarantees`] of the configuration.
-//! [`stores`] checks key-value stores, and [`models`] checks objects such as registers and queues.
-//! [`pipeline`] checks applications, consumer groups and transactions, and [`mirror`] the copy of a
-//! topic in another cluster.
+//! A [`Checker`] turns a [`History`](history::History) into a verdict. This crate has that trait and
+//! chooses among the built-in checkers. It re-exports the crates that do the work:
 //!
-//! The crate uses no I/O, clocks, threads or randomness, so the same history and guarantees always
+//! | Directory | Checks | Here |
+//! |---|---|---|
+//! | `core` | Nothing. It has what all checkers share | [`history`], [`timeline`], [`Finding`], [`cause`], [`Verdict`] |
+//! | `log` | Lost, duplicated and reordered records; downtime; watched topics; mirrors | [`check()`], [`evaluate`], [`stream`], [`mirror`] |
+//! | `linearizability` | Registers, queues, sets, counters and other objects | [`models`], [`search`] |
+//! | `key-value` | The registers, sets and counters of a replicated store | [`key_value`] |
+//! | `clients` | Consumer groups, transactions, applications and client libraries | [`clients`] |
+//!
+//! None of them uses I/O, clocks, threads or randomness, so the same history and guarantees always
 //! give the same verdict.
-//!
-//! # Terms
-//! - *Settle limit*: the time that a cluster has to recover after all faults are healed.
-//! - *Barrier*: a record that the harness then appends to each partition to mark the end of the
-//!   test.
-//! - *Final read*: a read of one replica from its log start offset up to the barrier. The result is
-//!   that replica's *final log*.
 
-mod anomalies;
-mod attribution;
-mod causes;
-mod changing_topics;
-mod check;
-mod check_result;
+mod any_verdict;
 mod checker;
-mod choice;
-mod consistency;
-mod coverage;
-pub mod diagnosis;
-mod evaluated_finding;
-mod exercised;
-pub mod explanation;
-mod exposure;
-mod facts;
-mod fault_description;
-mod finding;
-pub mod formats;
-pub mod guarantees;
-pub mod history;
-mod level;
-mod measures;
-pub mod mirror;
-pub mod models;
-pub mod other_topics;
-pub mod pipeline;
-mod rulings;
-mod run_status;
-pub mod search;
-mod statistics;
-mod stored;
-pub mod stores;
-pub mod stream;
-mod totals;
-mod validity;
-mod verdict;
-mod watch;
+#[cfg(test)]
+mod tests;
 
-pub use anomalies::anomaly_names;
-pub use attribution::{Attribution, Component, Mechanism, Provenance};
-pub use causes::{Cause, CauseKind, FORCE_ELECTION, LossEvidence, Permission, Trace, and_list};
-pub use check::{check, check_full};
-pub use check_result::Findings;
+pub use any_verdict::AnyVerdict;
 pub use checker::{
-    AnyVerdict, CheckError, Checker, KeyValueChecker, LogChecker, ModelChecker, check_all,
+    CheckError, Checker, KeyValueChecker, LogChecker, MirrorChecker, ModelChecker, PipelineChecker,
+    check_all,
 };
-pub use consistency::Consistency;
-pub use coverage::{Conclusion, Coverage, Gap};
-pub use evaluated_finding::EvaluatedFinding;
-pub use exposure::Exposure;
-pub use facts::faults::{FAULT_MARGIN_NS, FaultWindow};
-pub use fault_description::{DataLoss, FaultDescription, FaultEffect};
-pub use finding::Finding;
-pub use measures::{
-    Availability, Downtime, FaultWindowMeasures, Lag, Latency, LocationAvailability, LostRecord,
-    LostSite, Measures, RemovedRecords, SideAvailability, SiteMeasures, SiteWrites, realtime_lag,
+pub use plimsoll_checkers_clients as clients;
+pub use plimsoll_checkers_core::cause::{Cause, CauseKind, CauseSummary, Component, LossCause};
+pub use plimsoll_checkers_core::coverage::{Conclusion, Coverage, NotTested, missing_features};
+pub use plimsoll_checkers_core::finding::{Anomaly, Decision, Finding, Permitted};
+pub use plimsoll_checkers_core::history::{DataLoss, FaultAction, FaultDescription, FaultEffect};
+pub use plimsoll_checkers_core::measures::Latency;
+pub use plimsoll_checkers_core::statistics::{and_list, quantile, with_separators};
+pub use plimsoll_checkers_core::timeline::{FAULT_MARGIN_NS, FaultWindow, Timeline};
+pub use plimsoll_checkers_core::verdict::{
+    AnomalySummary, Counts, StoredVerdict, Totals, Validity, Verdict,
 };
-pub use models::Anomaly;
-pub use run_status::missing_features;
-pub use statistics::{quantile, with_separators};
-pub use stored::{Stored, StoredFinding, StoredVerdict};
-pub use totals::Totals;
-pub use validity::Validity;
-pub use verdict::{AnomalySummary, Detail, LogDetail, Verdict, evaluate};
+pub use plimsoll_checkers_core::{cause, choice, formats, guarantees, history, timeline};
+pub use plimsoll_checkers_key_value as key_value;
+pub use plimsoll_checkers_log::anomalies::by_severity as log_anomalies;
+pub use plimsoll_checkers_log::watch::other_topics;
+pub use plimsoll_checkers_log::{
+    Availability, Consistency, Downtime, Exposure, FaultWindowMeasures, Findings, Lag,
+    LocationAvailability, LogDetail, LogVerdict, LostRecord, LostSite, Measures, RemovedRecords,
+    SideAvailability, SiteMeasures, SiteWrites, check, check_full, evaluate, mirror, realtime_lag,
+    stream,
+};
+pub use plimsoll_linearizability::{models, search};

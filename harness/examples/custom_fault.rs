@@ -11,8 +11,8 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use plimsoll::{
-    Anomaly, AnyVerdict, CheckError, Checker, Effect, FaultResult, FaultSpec, History, NodeFault,
-    PerNode, Signal, TargetNode, Test,
+    Anomaly, AnyVerdict, CheckError, Checker, Effect, FaultResult, FaultSpec, Finding, History,
+    NodeFault, PerNode, Signal, TargetNode, Test,
 };
 
 struct Abort;
@@ -49,8 +49,13 @@ impl Checker for LatencyLimit {
         let sends: Vec<_> = history.ok_operations("send").collect();
         let findings = sends.iter().filter_map(|send| {
             let ms = send.latency_ns()? / 1_000_000;
-            (ms > self.limit_ms)
-                .then(|| Anomaly::new("slow-send", format!("A send took {ms} ms."), &[*send]))
+            (ms > self.limit_ms).then(|| {
+                Finding::new(
+                    Anomaly::Custom("slow-send"),
+                    format!("A send took {ms} ms."),
+                    &[*send],
+                )
+            })
         });
         Ok(AnyVerdict::from_findings(
             "latency-limit",

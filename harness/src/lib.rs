@@ -26,13 +26,14 @@ mod walkthrough;
 mod zoo;
 
 use plimsoll_engine::{exit, usage};
-
 use plimsoll_report::say;
 
 pub use nix::sys::signal::Signal;
 pub use plimsoll_checkers::history::{History, Operation};
 pub use plimsoll_checkers::models::Model;
-pub use plimsoll_checkers::{self as checkers, Anomaly, AnyVerdict, CheckError, Checker, Validity};
+pub use plimsoll_checkers::{
+    self as checkers, Anomaly, AnyVerdict, CheckError, Checker, Finding, Validity,
+};
 pub use plimsoll_clusters::{self as clusters, Cluster};
 pub use plimsoll_engine::system::{DataDir, Layout, Node, NodeSpec, Ports};
 pub use plimsoll_engine::tasks::{AsyncWorkload, ClientProcess, LocalFuture, OpenOp, TaskContext};

@@ -72,7 +72,7 @@ fn register_kind(kind: FaultKind) -> Result<(), FaultNameError> {
         return Ok(());
     }
     let is_group = FaultGroup::ALL.map(FaultGroup::name).contains(&name);
-    if is_group || RESERVED_NAMES.contains(&name) || kinds.iter().any(|it| it.name() == name) {
+    if is_group || RESERVED_NAMES.contains(&name) || kinds.iter().any(|kind| kind.name() == name) {
         return Err(FaultNameError::InUse(name));
     }
     kinds.push(kind);

@@ -145,9 +145,12 @@ impl Bench<'_> {
         let names = self.clusters.each_ref().map(|cluster| cluster.name.clone());
         let mut rows = Vec::new();
         let mut push = |label: String, ours: f64, theirs: f64| {
-            let format_value = |value: f64| match value < 100.0 {
-                true => format!("{value:.2}"),
-                false => format!("{value:.0}"),
+            let format_value = |value: f64| {
+                if value < 100.0 {
+                    format!("{value:.2}")
+                } else {
+                    format!("{value:.0}")
+                }
             };
             let ratio = format!("{:.2}", ours / theirs);
             let [subject, baseline] = names.clone();

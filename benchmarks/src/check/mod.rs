@@ -18,8 +18,7 @@ use anyhow::{Context, Result, ensure};
 use clap::Args;
 use nix::sys::resource::{UsageWho, getrusage};
 use plimsoll_checkers::history::HistoryReader;
-use plimsoll_checkers::pipeline::PipelineChecker;
-use plimsoll_checkers::{Checker, LogChecker, Validity, check_all};
+use plimsoll_checkers::{Checker, LogChecker, PipelineChecker, Validity, check_all};
 use plimsoll_engine::exit::Exit;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -119,10 +118,11 @@ fn measure(path: &Path) -> Result<Measurement> {
         file.consume(file.buffer().len());
     }
     let history = reader.finish()?;
-    let checker: Box<dyn Checker> = match history.header().and_then(|it| it.pipeline.as_ref()) {
-        Some(_) => Box::new(PipelineChecker),
-        None => Box::new(LogChecker::default()),
-    };
+    let checker: Box<dyn Checker> =
+        match history.header().and_then(|header| header.pipeline.as_ref()) {
+            Some(_) => Box::new(PipelineChecker),
+            None => Box::new(LogChecker::default()),
+        };
     let verdict = check_all(&[checker], &history)?;
     ensure!(
         verdict.valid() == Validity::Valid,

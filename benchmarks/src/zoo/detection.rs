@@ -142,7 +142,9 @@ fn search_real(runner: &Runner, options: &str, first_seed: u64) -> SearchResult 
     while result.anomalies.is_empty() && result.runs < MAX_REAL_RUNS && !runner.is_interrupted() {
         let seed = first_seed + result.runs;
         match runner.run_real(options, seed) {
-            Ok(verdict) => result.anomalies = verdict.violations,
+            Ok(verdict) => {
+                result.anomalies = verdict.violations.iter().map(ToString::to_string).collect()
+            }
             Err(error) => say!("zoo: {options} --seed {seed}: {error:#}"),
         }
         result.runs += 1;

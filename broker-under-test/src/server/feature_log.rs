@@ -32,7 +32,7 @@ impl FeatureLog {
     /// Reports that `client` asked for `feature`, unless that feature was reported before.
     pub(crate) fn report(&self, feature: &MissingFeature, client: SocketAddr) {
         let mut reported = self.reported.lock().unwrap_or_else(PoisonError::into_inner);
-        if self.file.as_ref().is_some_and(|it| !it.exists()) {
+        if self.file.as_ref().is_some_and(|file| !file.exists()) {
             reported.clear();
         }
         if reported.len() == FEATURES_MAX || !reported.insert(feature.clone()) {

@@ -98,7 +98,11 @@ impl Message {
                 _,
                 _,
                 Some(Response::Client(ClientResponse::Fetch(response))),
-            )) => response.partitions.iter().map(|it| it.records.len()).sum(),
+            )) => response
+                .partitions
+                .iter()
+                .map(|partition| partition.records.len())
+                .sum(),
             Message::Request {
                 body: Request::Client(ClientRequest::Produce(request)),
                 ..

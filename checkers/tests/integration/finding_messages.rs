@@ -2,11 +2,11 @@
 
 use plimsoll_checkers::guarantees::Guarantees;
 use plimsoll_checkers::history::{History, HistoryReader};
-use plimsoll_checkers::{Verdict, check, evaluate};
+use plimsoll_checkers::{LogVerdict, check, evaluate};
 
 /// Checks a history in which record 7 is acknowledged at `acked_at`, but the final log has only
 /// record 1 and the barrier.
-fn lost_at(acked_at: i64) -> Verdict {
+fn lost_at(acked_at: i64) -> LogVerdict {
     let lines = [
         r#""process":1,"type":"invoke","f":"send","value":[["send","log-0",1]],"acks":1"#.to_owned(),
         r#""process":1,"type":"ok","f":"send","value":[["send","log-0",[0,1]]],"acks":1"#.to_owned(),
@@ -41,11 +41,9 @@ fn read(text: &str) -> History {
     reader.finish().expect("a history")
 }
 
-fn sentences(verdict: &Verdict) -> Vec<&str> {
-    let findings = verdict.anomalies.iter();
-    findings
-        .map(|entry| entry.finding.sentence.as_str())
-        .collect()
+fn sentences(verdict: &LogVerdict) -> Vec<&str> {
+    let findings = verdict.findings.iter();
+    findings.map(|entry| entry.message.as_str()).collect()
 }
 
 #[test]

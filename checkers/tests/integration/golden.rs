@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use plimsoll_checkers::guarantees::Guarantees;
 use plimsoll_checkers::history::{History, HistoryReader};
-use plimsoll_checkers::{Verdict, check, evaluate};
+use plimsoll_checkers::{LogVerdict, check, evaluate};
 use serde_json::{Value as Json, json};
 
 fn golden_dir() -> PathBuf {
@@ -21,7 +21,7 @@ fn read(path: &Path) -> History {
     reader.finish().expect("a well-formed history")
 }
 
-fn verdict_of(history: &History) -> Verdict {
+fn verdict_of(history: &History) -> LogVerdict {
     let guarantees = history
         .header()
         .map_or_else(Guarantees::unspecified, |header| header.guarantees.clone());
@@ -29,7 +29,7 @@ fn verdict_of(history: &History) -> Verdict {
 }
 
 fn proofs(verdict: &Json, anomaly: &str) -> Json {
-    let list = verdict["anomalies"].as_array().expect("a list");
+    let list = verdict["findings"].as_array().expect("a list");
     let matching = list.iter().filter(|finding| finding["anomaly"] == anomaly);
     matching.map(|finding| finding["ops"].clone()).collect()
 }
@@ -67,11 +67,11 @@ fn every_golden_history_gets_its_verdict() {
         let expected: Json = serde_json::from_str(&expected).unwrap();
         let verdict = serde_json::to_value(verdict_of(&read(&path))).unwrap();
         for difference in differences(&verdict, &expected) {
-            let sentences: Vec<&Json> = verdict["anomalies"]
+            let sentences: Vec<&Json> = verdict["findings"]
                 .as_array()
                 .unwrap()
                 .iter()
-                .map(|finding| &finding["sentence"])
+                .map(|finding| &finding["message"])
                 .collect();
             let name = path.file_stem().unwrap().to_string_lossy().into_owned();
             mismatches.push(format!(
@@ -99,7 +99,7 @@ fn the_verdict_has_the_keys_that_scripts_rely_on() {
         "valid",
         "permitted",
         "anomaly_counts",
-        "anomalies",
+        "findings",
         "attempted",
         "acked",
         "failed",

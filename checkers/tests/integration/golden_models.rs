@@ -54,23 +54,25 @@ fn run_checker(history: &History, model: Model, expected: &Json) -> Json {
     serde_json::to_value(check_model(history, model, &options).unwrap()).unwrap()
 }
 
-/// Returns the value of `field` in each finding.
+/// Returns the value at the JSON pointer `field` in each finding.
 fn field_of_each(verdict: &Json, field: &str) -> Json {
-    let anomalies = verdict["anomalies"].as_array().unwrap().iter();
-    anomalies.map(|anomaly| anomaly[field].clone()).collect()
+    let anomalies = verdict["findings"].as_array().unwrap().iter();
+    anomalies
+        .map(|anomaly| anomaly.pointer(field).cloned().unwrap_or_default())
+        .collect()
 }
 
 fn proofs(verdict: &Json, anomaly: &str) -> Json {
-    let anomalies = verdict["anomalies"].as_array().unwrap().iter();
-    let matching = anomalies.filter(|item| item["type"] == anomaly);
+    let anomalies = verdict["findings"].as_array().unwrap().iter();
+    let matching = anomalies.filter(|item| item["anomaly"] == anomaly);
     matching.map(|item| item["ops"].clone()).collect()
 }
 
 /// Returns one line for each field that differs or is not part of the format.
 fn differences(verdict: &Json, expected: &Json) -> Vec<String> {
-    for finding in verdict["anomalies"].as_array().unwrap() {
-        assert_eq!(finding["attribution"], "unknown");
-        assert!(finding["evidence"].is_string());
+    for finding in verdict["findings"].as_array().unwrap() {
+        assert_eq!(finding["cause"]["component"], "unknown");
+        assert!(finding["cause"]["evidence"].is_string());
     }
     let mut wrong = Vec::new();
     let mut compare = |field: &str, got: &Json, wanted: &Json| {
@@ -86,8 +88,8 @@ fn differences(verdict: &Json, expected: &Json) -> Vec<String> {
                     compare(anomaly, &proofs(verdict, anomaly), ops);
                 }
             }
-            "causes" => compare(field, &field_of_each(verdict, "cause"), wanted),
-            "keys" => compare(field, &field_of_each(verdict, "key"), wanted),
+            "causes" => compare(field, &field_of_each(verdict, "/cause/kind"), wanted),
+            "keys" => compare(field, &field_of_each(verdict, "/key"), wanted),
             "counts" => {
                 for (name, count) in wanted.as_object().unwrap() {
                     compare(name, &verdict["counts"][name], count);

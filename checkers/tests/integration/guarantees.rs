@@ -1,5 +1,6 @@
 //! Tests of the anomalies that each configuration permits.
 
+use plimsoll_checkers::Anomaly;
 use plimsoll_checkers::guarantees::{
     Acks, FaultClasses, Flush, Guarantees, Replication, Scope, Settings,
 };
@@ -38,7 +39,7 @@ fn permitted(settings: &Settings, classes: FaultClasses) -> Vec<String> {
         .permitted
         .into_iter()
         .filter(|entry| entry.scope != Scope::Subscribed)
-        .map(|entry| entry.anomaly)
+        .map(|entry| entry.anomaly.to_string())
         .collect()
 }
 
@@ -78,16 +79,20 @@ fn replication_scheme_overrides_requested_acks() {
 fn acks_one_may_lose_acked_but_not_consumed_records_to_kills() {
     let settings = settings(Acks::Leader, 1, false);
     let guarantees = Guarantees::resolve(&settings, KILLS, false);
-    assert!(guarantees.permits("lost-write", Scope::Any).is_some());
-    assert!(guarantees.permits("vanished-read", Scope::Any).is_none());
+    assert!(guarantees.permits(Anomaly::LostWrite, Scope::Any).is_some());
     assert!(
         guarantees
-            .permits("inconsistent-offsets", Scope::Unconfirmed)
+            .permits(Anomaly::VanishedRead, Scope::Any)
+            .is_none()
+    );
+    assert!(
+        guarantees
+            .permits(Anomaly::InconsistentOffsets, Scope::Unconfirmed)
             .is_some()
     );
     assert!(
         guarantees
-            .permits("inconsistent-offsets", Scope::Any)
+            .permits(Anomaly::InconsistentOffsets, Scope::Any)
             .is_none()
     );
 }
@@ -105,7 +110,9 @@ fn unclean_elections_may_lose_everything_and_reuse_offsets() {
     let guarantees = Guarantees::resolve(&settings(Acks::All, 2, true), KILLS, false);
     for anomaly in ["lost-write", "vanished-read", "inconsistent-offsets"] {
         assert!(
-            guarantees.permits(anomaly, Scope::Any).is_some(),
+            guarantees
+                .permits(Anomaly::named(anomaly), Scope::Any)
+                .is_some(),
             "{anomaly}"
         );
     }
@@ -123,8 +130,12 @@ fn duplicates_are_permitted_only_for_retries_without_idempotence() {
 #[test]
 fn strict_permits_no_loss() {
     let guarantees = Guarantees::resolve(&settings(Acks::Leader, 1, true), DISKS, true);
-    assert!(guarantees.permits("lost-write", Scope::Any).is_none());
-    assert!(guarantees.permits("vanished-read", Scope::Any).is_none());
+    assert!(guarantees.permits(Anomaly::LostWrite, Scope::Any).is_none());
+    assert!(
+        guarantees
+            .permits(Anomaly::VanishedRead, Scope::Any)
+            .is_none()
+    );
 }
 
 #[test]

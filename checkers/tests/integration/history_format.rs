@@ -110,19 +110,6 @@ fn a_header_survives_a_round_trip() {
 }
 
 #[test]
-fn a_header_with_the_old_field_names_is_readable() {
-    let guarantees = Guarantees::resolve(&settings(), FaultClasses::default(), false);
-    let text = serde_json::json!({
-        "plimsoll": 1, "promise": guarantees, "clients": {"c0": {"place": "n1"}},
-    });
-    let history = read(&format!("{text}\n{INVOKE}\n")).unwrap();
-    let header = history.header().unwrap();
-    assert_eq!(header.guarantees, guarantees);
-    assert_eq!(header.location_of("c0"), Some("n1"));
-    assert!(header.extra.is_empty());
-}
-
-#[test]
 fn tolerates_a_torn_last_line() {
     let history = read(&format!("{INVOKE}\n{}", &OK[..40])).unwrap();
     assert_eq!(history.ops().len(), 1);

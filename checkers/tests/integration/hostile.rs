@@ -97,9 +97,10 @@ fn mutated_histories_end_in_an_error_or_a_verdict() {
                     _ => with_number(&text, &mut rng),
                 };
             }
-            match produces_verdict(&text) {
-                true => verdicts += 1,
-                false => errors += 1,
+            if produces_verdict(&text) {
+                verdicts += 1;
+            } else {
+                errors += 1;
             }
         }
     }

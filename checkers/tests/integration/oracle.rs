@@ -195,7 +195,7 @@ proptest! {
     #[test]
     fn reports_findings_exactly_when_no_legal_order_exists(ops in small_history()) {
         let found = check(&to_history(&ops));
-        let sentences: Vec<_> = found.findings.iter().map(|f| (f.anomaly, &f.sentence)).collect();
+        let sentences: Vec<_> = found.findings.iter().map(|f| (f.anomaly, &f.message)).collect();
         prop_assert_eq!(
             sentences.is_empty(),
             has_legal_order(&ops),
@@ -203,6 +203,6 @@ proptest! {
             sentences,
             ops
         );
-        prop_assert!(!found.unknown_reasons.iter().any(|reason| reason.contains("bug")), "{:?}", found.unknown_reasons);
+        prop_assert!(!found.not_tested.iter().any(|gap| gap.missing.contains("bug")), "{:?}", found.not_tested);
     }
 }

@@ -158,7 +158,7 @@ fn check(mut ops: Vec<Op>, model: Model) -> ModelVerdict {
 
 fn assert_valid(ops: &[Op], model: Model) {
     let verdict = check(ops.to_vec(), model);
-    assert_eq!(verdict.valid, Validity::Valid, "{:?}", verdict.anomalies);
+    assert_eq!(verdict.valid, Validity::Valid, "{:?}", verdict.findings);
     assert_eq!(verdict.level, Level::Linearizable);
 }
 
@@ -187,13 +187,13 @@ fn assert_detected(ops: &[Op], at: usize, value: Json, model: Model) {
         "{at}: {:?}",
         verdict.reason
     );
-    let proof = &verdict.anomalies[0].ops;
+    let proof = &verdict.findings[0].ops;
     assert!(
         proof.contains(&(at as u64)),
         "{at}: {:?}",
-        verdict.anomalies[0]
+        verdict.findings[0]
     );
-    assert!(proof.len() <= 30, "{at}: {:?}", verdict.anomalies[0]);
+    assert!(proof.len() <= 30, "{at}: {:?}", verdict.findings[0]);
 }
 
 #[test]
@@ -299,9 +299,9 @@ fn a_lock_taken_twice_is_found() {
     let verdict = check(ops.clone(), Model::Mutex);
     assert_eq!(verdict.valid, Validity::Invalid);
     assert!(
-        verdict.anomalies[0].ops.contains(&(within as u64 + 1)),
+        verdict.findings[0].ops.contains(&(within as u64 + 1)),
         "{:?}",
-        verdict.anomalies
+        verdict.findings
     );
     // Without a completion, the acquire may not have taken effect.
     ops.remove(within + 1);

@@ -3,9 +3,9 @@
 
 use std::collections::VecDeque;
 
-use plimsoll_checkers::Validity;
 use plimsoll_checkers::history::{History, Op, OpType, Process, Value};
 use plimsoll_checkers::models::{Model, ModelOptions, ModelVerdict, check_model};
+use plimsoll_checkers::{Anomaly, Validity};
 use serde_json::{Value as Json, json};
 
 /// The number of ops in each history.
@@ -126,15 +126,15 @@ fn end_of(ops: &[Op], f: &str, wanted: &Json) -> usize {
 
 /// Asserts that a finding of this kind lists the op at `at`.
 #[track_caller]
-fn assert_finding(ops: Vec<Op>, model: Model, kind: &str, at: usize) {
+fn assert_finding(ops: Vec<Op>, model: Model, kind: Anomaly, at: usize) {
     let verdict = check(ops, model);
     assert_eq!(verdict.valid, Validity::Invalid, "{:?}", verdict.reason);
     let names_it = |ops: &[u64]| ops.contains(&(at as u64)) && ops.len() <= 30;
-    let mut anomalies = verdict.anomalies.iter();
+    let mut anomalies = verdict.findings.iter();
     assert!(
-        anomalies.any(|item| item.kind == kind && names_it(&item.ops)),
+        anomalies.any(|item| item.anomaly == kind && names_it(&item.ops)),
         "no {kind} at {at}: {:?}",
-        verdict.anomalies.iter().take(5).collect::<Vec<_>>()
+        verdict.findings.iter().take(5).collect::<Vec<_>>()
     );
 }
 
@@ -153,7 +153,7 @@ fn assert_valid(ops: &[Op], model: Model) {
         Validity::Valid,
         "{:?} {:?}",
         verdict.reason,
-        verdict.anomalies
+        verdict.findings
     );
 }
 
@@ -181,16 +181,21 @@ fn finds_phantom_duplicate_and_aborted_dequeues() {
     assert_valid(&ops, Model::Queue);
     let taken = ok_positions(&ops, "dequeue");
     for &at in taken.iter().step_by(23) {
-        assert_finding(with(&ops, at, json!(-1)), Model::Queue, "phantom-read", at);
+        assert_finding(
+            with(&ops, at, json!(-1)),
+            Model::Queue,
+            Anomaly::PhantomRead,
+            at,
+        );
         if at != taken[0] {
             let again = value(&ops[taken[0]]);
-            assert_finding(with(&ops, at, again), Model::Queue, "duplicate", at);
+            assert_finding(with(&ops, at, again), Model::Queue, Anomaly::Duplicate, at);
         }
         let mut failed = ops.clone();
         let put = end_of(&ops, "enqueue", &value(&ops[at]));
         failed[put].kind = OpType::Fail;
         if put < at {
-            assert_finding(failed, Model::Queue, "G1a", at);
+            assert_finding(failed, Model::Queue, Anomaly::G1a, at);
         }
     }
 }
@@ -212,11 +217,11 @@ fn finds_reordered_and_skipped_queue_elements() {
         };
         let swapped = with(&ops, first, value(&ops[second]));
         let swapped = with(&swapped, second, value(&ops[first]));
-        assert_finding(swapped, Model::Queue, "realtime-order", first);
+        assert_finding(swapped, Model::Queue, Anomaly::RealtimeOrder, first);
         // Make the dequeue fail, so that the element is skipped.
         let mut lost = ops.clone();
         lost[first].kind = OpType::Fail;
-        assert_finding(lost, Model::Queue, "lost-write", put(first));
+        assert_finding(lost, Model::Queue, Anomaly::LostWrite, put(first));
         tried += 1;
     }
     assert!(tried > 5, "{tried}");
@@ -238,7 +243,7 @@ fn finds_an_empty_dequeue_from_a_nonempty_queue() {
         push_op(&mut empty, "dequeue", Json::Null, Json::Null);
         let mut planted = ops.clone();
         planted.splice(at + 1..=at, empty);
-        assert_finding(planted, Model::Queue, "lost-write", at + 2);
+        assert_finding(planted, Model::Queue, Anomaly::LostWrite, at + 2);
         tried += 1;
     }
     assert!(tried > 3, "{tried}");
@@ -280,7 +285,7 @@ fn total_queue_finds_lost_and_phantom_elements() {
         assert_finding(
             with(&ops, drain, Json::from(without)),
             model,
-            "lost-write",
+            Anomaly::LostWrite,
             put,
         );
         let mut more = left.clone();
@@ -288,17 +293,17 @@ fn total_queue_finds_lost_and_phantom_elements() {
         assert_finding(
             with(&ops, drain, Json::from(more)),
             model,
-            "phantom-read",
+            Anomaly::PhantomRead,
             drain,
         );
     }
     for at in ok_positions(&ops, "dequeue").into_iter().step_by(37) {
-        assert_finding(with(&ops, at, json!(-1)), model, "phantom-read", at);
+        assert_finding(with(&ops, at, json!(-1)), model, Anomaly::PhantomRead, at);
         let put = end_of(&ops, "enqueue", &value(&ops[at]));
         let mut failed = ops.clone();
         failed[at].kind = OpType::Fail;
         if ops[put].kind == OpType::Ok {
-            assert_finding(failed, model, "lost-write", put);
+            assert_finding(failed, model, Anomaly::LostWrite, put);
         }
     }
 }
@@ -332,7 +337,7 @@ fn finds_a_counter_read_out_of_bounds() {
         for wrong in [-beyond, beyond] {
             let read = value(&ops[at]).as_i64().unwrap();
             let planted = with(&ops, at, json!(read + wrong));
-            assert_finding(planted, Model::Counter, "counter-out-of-bounds", at);
+            assert_finding(planted, Model::Counter, Anomaly::CounterOutOfBounds, at);
         }
     }
 }
@@ -371,17 +376,22 @@ fn finds_lost_duplicate_and_phantom_set_elements() {
             }
         }
         assert!(from > at);
-        assert_finding(vanishes, model, "lost-write", last);
+        assert_finding(vanishes, model, Anomaly::LostWrite, last);
         seen.push(first);
         assert_finding(
             with(&all, at, Json::from(seen.clone())),
             model,
-            "duplicate",
+            Anomaly::Duplicate,
             at,
         );
         seen.pop();
         seen.push(json!("never added"));
-        assert_finding(with(&all, at, Json::from(seen)), model, "phantom-read", at);
+        assert_finding(
+            with(&all, at, Json::from(seen)),
+            model,
+            Anomaly::PhantomRead,
+            at,
+        );
     }
 }
 
@@ -419,18 +429,19 @@ fn finds_invalid_versioned_reads() {
         let revision = value(&ops[at])[0].clone();
         let other = with(&ops, at, json!([revision, "never written"]));
         let verdict = check(other.clone(), model);
-        let kind = match verdict.anomaly_counts.contains_key("phantom-read") {
-            true => "phantom-read",
-            false => "inconsistent-revisions",
+        let kind = if verdict.anomaly_counts.contains_key(&Anomaly::PhantomRead) {
+            Anomaly::PhantomRead
+        } else {
+            Anomaly::InconsistentRevisions
         };
         assert_finding(other, model, kind, at);
         assert_finding(
             with(&ops, at, json!([3, "never written"])),
             model,
-            "phantom-read",
+            Anomaly::PhantomRead,
             at,
         );
-        assert_finding(with(&ops, at, old.clone()), model, "stale-read", at);
+        assert_finding(with(&ops, at, old.clone()), model, Anomaly::StaleRead, at);
     }
 }
 
@@ -450,13 +461,13 @@ fn finds_invalid_versioned_writes() {
         assert_finding(
             with(&ops, at, json!([taken, pair[1]])),
             model,
-            "inconsistent-revisions",
+            Anomaly::InconsistentRevisions,
             at,
         );
         if observed(&pair) {
             let mut failed = ops.clone();
             failed[at].kind = OpType::Fail;
-            assert_finding(failed, model, "G1a", at);
+            assert_finding(failed, model, Anomaly::G1a, at);
             tried[0] += 1;
         } else {
             let compared = |op: &Op| op.f == "cas" && value(op)[1][0] == pair[1];
@@ -464,7 +475,7 @@ fn finds_invalid_versioned_writes() {
                 assert_finding(
                     with(&ops, at, json!([3, pair[1]])),
                     model,
-                    "realtime-order",
+                    Anomaly::RealtimeOrder,
                     at,
                 );
                 tried[1] += 1;
@@ -477,6 +488,6 @@ fn finds_invalid_versioned_writes() {
         let wrong = json!(["another", pair[1][1]]);
         let planted = with(&ops, begin_of(&ops, at), json!([null, wrong]));
         let planted = with(&planted, at, json!([pair[0], wrong]));
-        assert_finding(planted, model, "not-linearizable", at);
+        assert_finding(planted, model, Anomaly::NotLinearizable, at);
     }
 }

@@ -1,4 +1,4 @@
-//! Scans the crate's sources for I/O and nondeterminism.
+//! Scans the sources of all checkers for I/O and nondeterminism.
 
 use std::path::{Path, PathBuf};
 
@@ -32,14 +32,24 @@ fn sources(dir: &Path, found: &mut Vec<PathBuf>) {
     }
 }
 
+/// Returns the sources of this crate and of the crates in its directory.
+fn all_sources() -> Vec<PathBuf> {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
+    let mut paths = Vec::new();
+    sources(&root.join("src"), &mut paths);
+    for entry in std::fs::read_dir(root).unwrap() {
+        let dir = entry.unwrap().path();
+        if dir.join("Cargo.toml").exists() {
+            sources(&dir.join("src"), &mut paths);
+        }
+    }
+    paths
+}
+
 #[test]
 fn sources_use_no_io_clocks_threads_hash_maps_or_randomness() {
-    let mut paths = Vec::new();
-    sources(
-        &Path::new(env!("CARGO_MANIFEST_DIR")).join("src"),
-        &mut paths,
-    );
-    assert!(paths.len() > 20);
+    let paths = all_sources();
+    assert!(paths.len() > 300);
     let mut violations = Vec::new();
     for path in paths {
         let text = std::fs::read_to_string(&path).unwrap();
@@ -52,11 +62,7 @@ fn sources_use_no_io_clocks_threads_hash_maps_or_randomness() {
 
 #[test]
 fn every_source_file_has_module_docs() {
-    let mut paths = Vec::new();
-    sources(
-        &Path::new(env!("CARGO_MANIFEST_DIR")).join("src"),
-        &mut paths,
-    );
+    let paths = all_sources();
     for path in paths {
         let text = std::fs::read_to_string(&path).unwrap();
         assert!(text.starts_with("//! "), "{}", path.display());

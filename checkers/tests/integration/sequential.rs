@@ -35,13 +35,12 @@ fn small_history() -> impl Strategy<Value = Vec<SmallOp>> {
         let mut appends: Vec<(usize, usize)> = Vec::new();
         let mut ops: Vec<SmallOp> = Vec::new();
         for (client, partition, is_append, number) in raw {
-            let kind = match is_append && used[partition] < 4 {
-                true => {
-                    appends.push((partition, ops.len()));
-                    used[partition] += 1;
-                    Kind::Append { offset: number }
-                }
-                false => Kind::Read { hw: number },
+            let kind = if is_append && used[partition] < 4 {
+                appends.push((partition, ops.len()));
+                used[partition] += 1;
+                Kind::Append { offset: number }
+            } else {
+                Kind::Read { hw: number }
             };
             ops.push(SmallOp {
                 client,

@@ -87,11 +87,7 @@ fn assert_checkers_agree(bytes: &[u8], whole: &History) {
     if by_lines.suspicions.is_empty() {
         let findings = check(whole);
         assert!(findings.findings.is_empty(), "{:?}", findings.findings);
-        assert!(
-            findings.unknown_reasons.is_empty(),
-            "{:?}",
-            findings.unknown_reasons
-        );
+        assert!(findings.not_tested.is_empty(), "{:?}", findings.not_tested);
     }
 }
 

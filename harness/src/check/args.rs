@@ -13,6 +13,7 @@ use plimsoll_report::text::join;
 use plimsoll_spec::STRICT_REQUIRES_ACKS;
 use plimsoll_spec::options::Format;
 use serde_json::Value as Json;
+use strum::VariantNames;
 
 use super::error;
 
@@ -198,7 +199,7 @@ fn model_parser() -> impl TypedValueParser<Value = Model> {
 }
 
 fn failed_cas_parser() -> impl TypedValueParser<Value = FailedCas> {
-    PossibleValuesParser::new(FailedCas::NAMES.iter().rev().copied())
+    PossibleValuesParser::new(FailedCas::VARIANTS.iter().rev().copied())
         .try_map(|name| name.parse::<FailedCas>())
 }
 

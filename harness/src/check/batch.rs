@@ -32,7 +32,8 @@ pub(super) fn command(args: &CheckArgs, files: &[PathBuf]) -> Exit {
         match args.format {
             Format::Human => say!("{}", line(file, tag(exit, has_loss), result)),
             Format::Json => {
-                if let Err(exit) = print_json(&json_line(file, result.map(|it| it.output))) {
+                if let Err(exit) = print_json(&json_line(file, result.map(|result| result.output)))
+                {
                     return exit;
                 }
             }

@@ -4,13 +4,13 @@ use std::path::{Path, PathBuf};
 
 use plimsoll_checkers::history::events::PhaseStart;
 use plimsoll_checkers::history::{History, HistoryError, Observation};
-use plimsoll_checkers::mirror::MirrorChecker;
+use plimsoll_checkers::key_value::{StoreOptions, check_store, is_store};
 use plimsoll_checkers::models::{
     Model, ModelOptions, ModelSelection, SettingSource, check_model, require_log_ops,
 };
-use plimsoll_checkers::pipeline::PipelineChecker;
-use plimsoll_checkers::stores::{StoreOptions, check_store, is_store};
-use plimsoll_checkers::{AnyVerdict, Checker, ModelChecker, check, check_all, evaluate};
+use plimsoll_checkers::{
+    AnyVerdict, Checker, MirrorChecker, ModelChecker, PipelineChecker, check, check_all, evaluate,
+};
 use plimsoll_engine::run_dir;
 use plimsoll_engine::usage::UsageError;
 use plimsoll_report::escape::printable;
@@ -18,11 +18,10 @@ use plimsoll_report::{Screen, evidence};
 use plimsoll_spec::options::Format;
 
 use super::args::CheckArgs;
-use super::error;
 use super::load::{evidence_dir, load};
 use super::notes::InputNotes;
 use super::output::{CheckOutput, CheckedHistory};
-use super::streaming;
+use super::{error, streaming};
 
 /// Verifies the run directory, checks the history and renders the report.
 pub fn run(
@@ -51,9 +50,10 @@ pub fn run(
 /// Verifies the run directory of `file` against its manifest, if it has one. Returns the files that
 /// have been deleted since the run.
 pub fn verify_run_dir(file: &Path) -> Result<Vec<PathBuf>, UsageError> {
-    match file.as_os_str() == "-" {
-        true => Ok(Vec::new()),
-        false => run_dir::verify(file, evidence::FILE),
+    if file.as_os_str() == "-" {
+        Ok(Vec::new())
+    } else {
+        run_dir::verify(file, evidence::FILE)
     }
 }
 

@@ -86,9 +86,10 @@ pub fn load(path: &Path, format: Option<Format>) -> Result<LoadedHistory, UsageE
         return Err(malformed(truncated_before_first_op()));
     }
     Ok(LoadedHistory {
-        history: match is_truncated {
-            true => history.into_partial(),
-            false => history,
+        history: if is_truncated {
+            history.into_partial()
+        } else {
+            history
         },
         format,
         partial,
@@ -236,8 +237,9 @@ pub(super) fn evidence_dir(file: &Path) -> Option<PathBuf> {
     if file.as_os_str() == "-" {
         return None;
     }
-    match file.is_dir() {
-        true => Some(file.to_owned()),
-        false => file.parent().map(Path::to_owned),
+    if file.is_dir() {
+        Some(file.to_owned())
+    } else {
+        file.parent().map(Path::to_owned)
     }
 }

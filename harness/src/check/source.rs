@@ -199,9 +199,10 @@ fn open(path: &Path) -> io::Result<(Box<dyn Read + Send>, bool)> {
         let reason = "not a regular file; to read a stream, pipe it to standard input and pass -";
         return Err(io::Error::other(reason));
     }
-    let source: Box<dyn Read + Send> = match path.as_os_str() == "-" {
-        true => Box::new(io::stdin()),
-        false => Box::new(File::open(path)?),
+    let source: Box<dyn Read + Send> = if path.as_os_str() == "-" {
+        Box::new(io::stdin())
+    } else {
+        Box::new(File::open(path)?)
     };
     let mut source = BufReader::with_capacity(1 << 16, source);
     let head = source.fill_buf()?;

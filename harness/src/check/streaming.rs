@@ -9,8 +9,8 @@ use std::path::Path;
 
 use plimsoll_checkers::evaluate;
 use plimsoll_checkers::formats::{Format as FileFormat, text_start};
+use plimsoll_checkers::key_value::is_store;
 use plimsoll_checkers::models::{Model, ModelSelection, SettingSource as Source};
-use plimsoll_checkers::stores::is_store;
 use plimsoll_checkers::stream::{Accuracy, LogStream, StreamReader, check_lines};
 use plimsoll_engine::usage::UsageError;
 use plimsoll_report::text::text_if;
@@ -76,7 +76,7 @@ fn check_file(
     };
     let partial = describe_truncation(is_truncated, streamed.torn_line);
     let has_observations = streamed.has_observations;
-    let model = streamed.header.as_ref().and_then(|it| it.model);
+    let model = streamed.header.as_ref().and_then(|header| header.model);
     let has_own_checker = matches!(model, Some(Model::Pipeline | Model::Mirror));
     if has_own_checker || (accuracy == Accuracy::Exact && (partial.is_some() || !has_observations))
     {
@@ -122,7 +122,9 @@ fn stream(path: &Path, accuracy: Accuracy, reader: &mut StreamReader) -> Option<
         let mut bytes = &chunk.bytes[..];
         if std::mem::take(&mut is_first) {
             bytes = &bytes[text_start(bytes).ok()?..];
-            (FileFormat::sniff(bytes) == FileFormat::JsonLines).then_some(())?;
+            if FileFormat::sniff(bytes) != FileFormat::JsonLines {
+                return None;
+            }
         }
         is_truncated = chunk.is_truncated;
         reader.push_bytes(bytes).ok()?;

@@ -98,8 +98,9 @@ fn read_suite(options: &OptionArgs<'_>) -> anyhow::Result<(Suite, Overrides)> {
 fn without_own_faults(options: &OptionArgs<'_>) -> anyhow::Result<Overrides> {
     let (test, flags) = (options.overrides()?, options.flags()?.last());
     let is_own = |key: &Key| !flags.contains(*key) && test.get(*key) == options.defaults.get(*key);
-    Ok(match soak::FAULT_OPTIONS.iter().all(is_own) {
-        true => test.without(&soak::FAULT_OPTIONS),
-        false => test,
+    Ok(if soak::FAULT_OPTIONS.iter().all(is_own) {
+        test.without(&soak::FAULT_OPTIONS)
+    } else {
+        test
     })
 }

@@ -110,9 +110,10 @@ fn convert(args: &ConvertArgs) -> anyhow::Result<usize> {
         say!("Note: the input is incomplete, and so is the output: {reason}.");
     }
     let history = loaded.history;
-    let written = match is_stdout(&args.output) {
-        true => write::to_stdout(&history, format),
-        false => write::to_file(&history, format, &output),
+    let written = if is_stdout(&args.output) {
+        write::to_stdout(&history, format)
+    } else {
+        write::to_file(&history, format, &output)
     };
     written.map_err(|error| anyhow!("cannot write {name}: {error}"))?;
     Ok(history.ops().len())

@@ -91,9 +91,12 @@ fn missing_detail(offer: &NodeApiVersions, api: Api) -> Option<&'static str> {
 }
 
 fn table(offer: &NodeApiVersions) -> String {
-    let range = |(low, high): (i16, i16)| match low == high {
-        true => low.to_string(),
-        false => format!("{low} to {high}"),
+    let range = |(low, high): (i16, i16)| {
+        if low == high {
+            low.to_string()
+        } else {
+            format!("{low} to {high}")
+        }
     };
     let mut rows = Builder::new();
     rows.push_record(["API", "broker", "plimsoll", "selected", "needed for"]);

@@ -165,9 +165,10 @@ impl Script {
 
     fn print_row(&mut self, step: &str, outcome: &str) {
         let replicas = self.cluster.replicas().into_iter().map(|(node, values)| {
-            let values = match values.is_empty() {
-                true => "-".to_owned(),
-                false => values.join("|"),
+            let values = if values.is_empty() {
+                "-".to_owned()
+            } else {
+                values.join("|")
             };
             format!("n{node}: {values:<5}")
         });

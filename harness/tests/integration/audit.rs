@@ -22,7 +22,10 @@ pub fn audit(sandbox: &Sandbox, options: &str, code: i32) -> Value {
 
 pub fn incident<'a>(audit: &'a Value, name: &str) -> &'a Value {
     let incidents = audit["incidents"].as_array().unwrap();
-    incidents.iter().find(|it| it["name"] == name).unwrap()
+    incidents
+        .iter()
+        .find(|incident| incident["name"] == name)
+        .unwrap()
 }
 
 /// Asserts that `rack-outage` failed because writes stopped while `rack` was down.

@@ -30,7 +30,7 @@ fn verdict(class: &str, options: &str, code: i32) -> Value {
     assert_eq!(output.status.code(), Some(code), "{class}: {verdict:#}");
     let again = sandbox.run("check results/latest --format json");
     assert_exit_code(&again, code);
-    assert_eq!(stdout_json(&again)["anomalies"], verdict["anomalies"]);
+    assert_eq!(stdout_json(&again)["findings"], verdict["findings"]);
     verdict
 }
 

@@ -7,7 +7,7 @@ use std::sync::atomic::AtomicBool;
 use plimsoll_broker::core::bugs::Bug;
 use plimsoll_broker::core::ids::NodeId;
 use plimsoll_broker::simulation::Cluster;
-use plimsoll_checkers::{CauseKind, LostRecord, Permission, Validity, Verdict};
+use plimsoll_checkers::{Anomaly, CauseKind, LogVerdict, LostRecord, Permitted, Validity};
 use plimsoll_clusters::{Observer, ResolvedSystem, resolve};
 use plimsoll_engine::runner::simulated::Inspector;
 use plimsoll_run::simulated::Simulation;
@@ -112,7 +112,7 @@ impl Truth {
 }
 
 /// Simulates a run, and asserts that each permitted loss had the cause that the verdict gives.
-fn checked_run(options: &str, seed: u64) -> Verdict {
+fn checked_run(options: &str, seed: u64) -> LogVerdict {
     let options = format!(
         "simulate time-limit=10 rate=100 concurrency=8 partitions=2 fault-interval=1 triggered-faults {options}"
     );
@@ -130,7 +130,7 @@ fn checked_run(options: &str, seed: u64) -> Verdict {
     for record in &verdict.measures.lost {
         let cause = &verdict.measures.causes[record.cause];
         assert!(
-            cause.permission != Permission::Permitted
+            cause.permitted != Permitted::Yes
                 || truth.confirms(
                     cause.kind,
                     record,
@@ -256,7 +256,7 @@ fn a_later_fault_or_a_setting_does_not_excuse_an_earlier_loss() {
         );
         let mut verdicts = (1..20).map(|seed| checked_run(&options, seed));
         let lossy = verdicts.find(|it| it.measures.lost_acked > 0).unwrap();
-        assert_eq!(lossy.violations, ["lost-write"], "{more}");
+        assert_eq!(lossy.violations, [Anomaly::LostWrite], "{more}");
     }
 }
 

@@ -192,7 +192,8 @@ fn sigkill_leaves_no_mount_and_no_process() {
         // A file system's server works in its backing directory.
         let servers = || {
             let processes = fs::read_dir("/proc").unwrap().flatten();
-            let directories = processes.filter_map(|it| fs::read_link(it.path().join("cwd")).ok());
+            let directories =
+                processes.filter_map(|process| fs::read_link(process.path().join("cwd")).ok());
             directories.filter(|dir| dir.starts_with(&out)).count()
         };
         assert!(servers() >= 3);

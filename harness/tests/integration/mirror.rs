@@ -46,7 +46,7 @@ fn a_seed_determines_the_run() {
     let [first, second] = [(); 2].map(|()| {
         let (code, verdict) = Sandbox::new().verdict(&line);
         assert_eq!(code, 0, "{verdict:#}");
-        ["acked", "latency_ms", "anomalies", "mirror"].map(|field| verdict[field].clone())
+        ["acked", "latency_ms", "findings", "mirror"].map(|field| verdict[field].clone())
     });
     assert_eq!(first, second);
 }

@@ -11,7 +11,7 @@ use std::time::Duration;
 use plimsoll::session::Phase;
 use plimsoll::{
     Anomaly, AnyVerdict, AsyncWorkload, CheckError, Checker, Client, ClientError, Effect,
-    FaultResult, FaultSpec, GeneratedWorkload, History, Layout, LocalFuture, Model, Node,
+    FaultResult, FaultSpec, Finding, GeneratedWorkload, History, Layout, LocalFuture, Model, Node,
     NodeFault, NodeSpec, PerNode, Ports, Request, System, TargetNode, TaskContext, Test, Validity,
     Value,
 };
@@ -196,8 +196,13 @@ impl Checker for SourceAddresses {
         let ops: Vec<_> = history.ok_operations("source").collect();
         let addrs: std::collections::BTreeSet<_> =
             ops.iter().map(|op| op.output().to_string()).collect();
-        let finding = (addrs.len() != self.0)
-            .then(|| Anomaly::new("wrong-source", format!("{addrs:?}"), &ops[..1]));
+        let finding = (addrs.len() != self.0).then(|| {
+            Finding::new(
+                Anomaly::Custom("wrong-source"),
+                format!("{addrs:?}"),
+                &ops[..1],
+            )
+        });
         Ok(AnyVerdict::from_findings("sources", ops.len(), finding))
     }
 }

@@ -276,7 +276,7 @@ fn nightly_every_zoo_bug_is_found_by_its_documented_search() {
         let summary = stdout_json(&output);
         let runs = summary["violations"].as_array().unwrap().iter();
         let violations =
-            Vec::from_iter(runs.flat_map(|it| it["violations"].as_object().unwrap().keys()));
+            Vec::from_iter(runs.flat_map(|run| run["violations"].as_object().unwrap().keys()));
         let expected = expected.as_array().unwrap();
         assert!(
             violations

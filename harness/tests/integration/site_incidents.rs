@@ -20,7 +20,7 @@ const WITH_RERUNS: &str = "--simulate --seed 2 --rate 50";
 pub fn assert_only_one_side_writes(audit: &Value, majority: &str, minority: &str) {
     let sides = incident(audit, "link-cut")["sides"].as_array().unwrap();
     let writes = |site: &str| {
-        let side = sides.iter().find(|it| it["sites"] == json!([site]));
+        let side = sides.iter().find(|side| side["sites"] == json!([site]));
         side.unwrap()["writes"].clone()
     };
     assert_eq!(sides.len(), 2, "{sides:?}");

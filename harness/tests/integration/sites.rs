@@ -93,7 +93,7 @@ fn an_audit_leads_with_the_sites_and_what_their_incidents_cost() {
     let report = read(&sandbox, "audit/audit.md");
     for name in ["rack-outage", "site-destroyed"] {
         let mut rows = report.lines().filter(|it| it.starts_with('|'));
-        let row = rows.find(|it| it.contains(name)).expect(&report);
+        let row = rows.find(|row| row.contains(name)).expect(&report);
         assert_contains(row, &["without west: after"]);
     }
     assert_contains(

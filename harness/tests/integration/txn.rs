@@ -28,7 +28,7 @@ fn assert_verdict(line: &str, args: &[&str], violations: &[&str]) -> Value {
         "{found:?}"
     );
     let again = sandbox.run("check results/latest --format json");
-    assert_eq!(stdout_json(&again)["anomalies"], verdict["anomalies"]);
+    assert_eq!(stdout_json(&again)["findings"], verdict["findings"]);
     verdict
 }
 

@@ -63,14 +63,15 @@ impl Up {
             .as_str()
             .unwrap()
             .split(',');
-        addresses.all(|it| TcpStream::connect(it).is_ok())
+        addresses.all(|address| TcpStream::connect(address).is_ok())
     }
 }
 
 fn has_process_in(dir: &Path) -> bool {
     let mut processes = std::fs::read_dir("/proc").unwrap().flatten();
-    processes.any(|it| {
-        it.path()
+    processes.any(|process| {
+        process
+            .path()
             .join("cwd")
             .read_link()
             .is_ok_and(|cwd| cwd.starts_with(dir))

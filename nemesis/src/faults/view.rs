@@ -56,9 +56,12 @@ impl ClusterView {
     /// Racks are of one kind if they have as many brokers, voters and replicas of one partition, and
     /// neither has the group coordinator. The loss of one then stands for the loss of the others.
     pub fn distinct_racks(&self) -> Vec<String> {
-        let leader = self.partitions.values().find_map(|it| it.leader.as_ref());
+        let leader = self
+            .partitions
+            .values()
+            .find_map(|partition| partition.leader.as_ref());
         let mut racks = Vec::from_iter(&self.racks);
-        racks.sort_by_key(|(_, nodes)| !leader.is_some_and(|it| nodes.contains(it)));
+        racks.sort_by_key(|(_, nodes)| !leader.is_some_and(|leader| nodes.contains(leader)));
         let mut kinds = BTreeSet::new();
         racks.retain(|(_, nodes)| kinds.insert(self.rack_kind(nodes)));
         racks.into_iter().map(|(name, _)| name.clone()).collect()
@@ -81,8 +84,9 @@ impl ClusterView {
     /// # Errors
     /// Returns the reason if there is no such rack.
     pub fn minority_rack(&self) -> Result<&String, String> {
-        let count =
-            |rack: &[String], nodes: &[String]| nodes.iter().filter(|it| rack.contains(it)).count();
+        let count = |rack: &[String], nodes: &[String]| {
+            nodes.iter().filter(|node| rack.contains(node)).count()
+        };
         let mut racks = Vec::from_iter(&self.racks);
         racks.retain(|(_, rack)| {
             count(rack, &self.brokers) > 0 && 2 * count(rack, &self.voters) < self.voters.len()
@@ -97,8 +101,9 @@ impl ClusterView {
         let most = racks.iter().filter_map(|(_, rack)| held(rack)).max();
         // The loss of a rack with fewer replicas would say nothing about that of the others.
         let chosen = racks.into_iter().rfind(|(_, rack)| {
-            self.partitions.values().any(|it| {
-                count(rack, it.leader.as_slice()) > 0 && Some(count(rack, &it.replicas)) == most
+            self.partitions.values().any(|partition| {
+                count(rack, partition.leader.as_slice()) > 0
+                    && Some(count(rack, &partition.replicas)) == most
             })
         });
         let (name, _) = chosen.ok_or(
@@ -108,8 +113,11 @@ impl ClusterView {
     }
 
     fn rack_kind(&self, rack: &[String]) -> [usize; 4] {
-        let count = |nodes: &[String]| nodes.iter().filter(|it| rack.contains(it)).count();
-        let replicas = self.partitions.values().map(|it| count(&it.replicas));
+        let count = |nodes: &[String]| nodes.iter().filter(|node| rack.contains(node)).count();
+        let replicas = self
+            .partitions
+            .values()
+            .map(|partition| count(&partition.replicas));
         [
             count(&self.brokers),
             count(&self.voters),
@@ -149,8 +157,8 @@ mod tests {
             (format!("log-{number}"), PartitionView { leader, replicas })
         };
         let mut brokers = names(&racks.join(" "));
-        brokers.retain(|it| it.starts_with('n'));
-        let racks = racks.iter().map(|it| names(it));
+        brokers.retain(|broker| broker.starts_with('n'));
+        let racks = racks.iter().map(|rack| names(rack));
         ClusterView {
             brokers,
             voters: names(voters),

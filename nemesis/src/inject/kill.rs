@@ -160,7 +160,11 @@ pub(super) fn is_paused(target: &dyn Target) -> bool {
 
 /// Returns the first of the nodes that has a stopped process.
 pub(super) fn paused(names: &[String], targets: &Targets) -> Option<String> {
-    let is_stopped = |name: &&String| targets.get(*name).is_some_and(|it| is_paused(it.as_ref()));
+    let is_stopped = |name: &&String| {
+        targets
+            .get(*name)
+            .is_some_and(|target| is_paused(target.as_ref()))
+    };
     names.iter().find(is_stopped).cloned()
 }
 

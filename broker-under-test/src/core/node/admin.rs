@@ -48,7 +48,11 @@ impl Node {
             node_id: self.config.node_id,
             broker_epoch: self.lifecycle.broker_epoch(),
             controller_leader: self.controller_leader(),
-            partitions: self.replicas.values().map(|it| self.state_of(it)).collect(),
+            partitions: self
+                .replicas
+                .values()
+                .map(|replica| self.state_of(replica))
+                .collect(),
         }
     }
 
@@ -58,7 +62,10 @@ impl Node {
         let mut state = replica.state();
         if !replica.replication().mode.has_controller_elected_leader() {
             let tp = TopicPartition::new(&state.topic, state.partition);
-            let all = self.image.partition(&tp).map(|it| it.replicas.clone());
+            let all = self
+                .image
+                .partition(&tp)
+                .map(|partition| partition.replicas.clone());
             state.replicas = all.unwrap_or_default();
             state.isr.clone_from(&state.replicas);
         }

@@ -108,7 +108,7 @@ impl Node {
         let written = self
             .replicas
             .get(&id.tp)
-            .is_some_and(|it| it.is_fully_written());
+            .is_some_and(|replica| replica.is_fully_written());
         let unapplied = self.group(id).and_then(|group| group.first_unapplied());
         if written && let Some((from, term)) = unapplied {
             let voter = self.config.node_id;

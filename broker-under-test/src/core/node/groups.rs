@@ -259,7 +259,7 @@ impl Node {
         let Some(known) = self
             .image
             .partition(&id.tp)
-            .map(|it| (it.leader, it.leader_epoch))
+            .map(|partition| (partition.leader, partition.leader_epoch))
         else {
             return;
         };

@@ -86,7 +86,10 @@ impl Node {
         bytes: Bytes,
         out: &mut Vec<Output>,
     ) {
-        let mode = self.replicas.get(tp).map(|it| it.replication().mode);
+        let mode = self
+            .replicas
+            .get(tp)
+            .map(|replica| replica.replication().mode);
         match mode {
             None => self.reject(ticket, self.missing_partition_error(tp), out),
             Some(Mode::Raft) => self.propose_batch(tp, ticket, acks, bytes, out),

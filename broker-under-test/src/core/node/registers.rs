@@ -106,7 +106,10 @@ impl Node {
         if self.replicas.contains_key(tp) {
             return self.coordinate_leaderless(caller, tp, request, out);
         }
-        let replicas = self.image.partition(tp).map(|it| it.replicas.clone());
+        let replicas = self
+            .image
+            .partition(tp)
+            .map(|partition| partition.replicas.clone());
         let live = |node: &NodeId| self.image.is_live(*node);
         let replica = replicas.into_iter().flatten().find(live);
         self.forward_register_request(caller, replica, request, out);
@@ -143,7 +146,7 @@ impl Node {
                 self.forward_register_request(caller, Some(leader), request, out)
             }
             (None, _) => {
-                let leader = self.image.partition(&tp).map(|it| it.leader);
+                let leader = self.image.partition(&tp).map(|partition| partition.leader);
                 self.forward_register_request(caller, leader, request, out);
             }
         }

@@ -44,7 +44,7 @@ impl Node {
         let waits = self
             .replicas
             .get(tp)
-            .is_some_and(|it| it.has_pending_timer());
+            .is_some_and(|replica| replica.has_pending_timer());
         if waits && !self.tick_scheduler.waiting.contains(tp) {
             self.tick_scheduler.waiting.insert(tp.clone());
         } else if !waits {

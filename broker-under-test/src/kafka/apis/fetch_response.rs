@@ -32,20 +32,20 @@ impl ResponseWriter {
 
     /// Writes the length of an array or byte string.
     fn length(&mut self, length: usize) {
-        match self.flexible {
-            true => self.varint(length + 1),
-            false => self
-                .current
-                .put_i32(i32::try_from(length).unwrap_or(i32::MAX)),
+        if self.flexible {
+            self.varint(length + 1)
+        } else {
+            self.current
+                .put_i32(i32::try_from(length).unwrap_or(i32::MAX))
         }
     }
 
     fn name(&mut self, name: &str) {
-        match self.flexible {
-            true => self.varint(name.len() + 1),
-            false => self
-                .current
-                .put_i16(i16::try_from(name.len()).unwrap_or(i16::MAX)),
+        if self.flexible {
+            self.varint(name.len() + 1)
+        } else {
+            self.current
+                .put_i16(i16::try_from(name.len()).unwrap_or(i16::MAX))
         }
         self.current.put_slice(name.as_bytes());
     }
@@ -72,9 +72,10 @@ impl ResponseWriter {
             self.current.put_i64(result.log_start);
         }
         // `aborted_transactions` is null.
-        match self.flexible {
-            true => self.current.put_u8(0),
-            false => self.current.put_i32(-1),
+        if self.flexible {
+            self.current.put_u8(0)
+        } else {
+            self.current.put_i32(-1)
         }
         if version >= 11 {
             // There is no preferred read replica (KIP-392).

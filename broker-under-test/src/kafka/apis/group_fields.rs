@@ -19,9 +19,10 @@ pub(super) fn identity(
 ) -> Result<MemberIdentity, WireError> {
     Ok(MemberIdentity {
         id: reader.string("member_id")?,
-        instance_id: match has_instance_id {
-            true => reader.nullable_string("group_instance_id")?,
-            false => None,
+        instance_id: if has_instance_id {
+            reader.nullable_string("group_instance_id")?
+        } else {
+            None
         },
     })
 }

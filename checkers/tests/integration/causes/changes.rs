@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use super::{ALL, Run, killed};
 use CauseKind::{
-    Deleted, DiskLoss, LeaderChange, PowerLoss, TopicDeleted, TopicVanished, UncleanElection,
+    DiskLoss, LeaderChange, LogStartMoved, PowerLoss, TopicDeleted, TopicVanished, UncleanElection,
 };
 use Validity::{Invalid, Unknown, Valid};
 
@@ -59,7 +59,7 @@ fn an_election_is_judged_by_the_setting_of_its_time() {
     };
     let verdict = run(&[(1, false), (20, true), (40, false)]).assert(2, Valid, UncleanElection);
     assert_eq!(
-        verdict.anomalies[0].attribution.component,
+        verdict.findings[0].cause.component,
         Component::Configuration
     );
     let evidence = &verdict.measures.causes[0].evidence;
@@ -203,13 +203,16 @@ fn any_retention_limit_counts_that_was_in_force_while_the_record_was_stored() {
     let outcome = |values: &[(u64, i64)]| {
         let run = Run::new(json!({}), ALL).watched();
         let verdict = run.setting("retention_ms", values).finish(1, 1);
-        let cause = verdict.measures.causes.first().map(|it| it.kind);
+        let cause = verdict.measures.causes.first().map(|cause| cause.kind);
         (verdict.measures.removed.by_retention, cause)
     };
     assert_eq!(outcome(&[(1, -1), (20, 1000)]), (1, None));
     assert_eq!(outcome(&[(1, -1), (20, 1000), (30, -1)]), (1, None));
-    assert_eq!(outcome(&[(1, -1), (3, 1000), (5, -1)]), (0, Some(Deleted)));
-    assert_eq!(outcome(&[(1, -1), (20, 600_000)]), (0, Some(Deleted)));
+    assert_eq!(
+        outcome(&[(1, -1), (3, 1000), (5, -1)]),
+        (0, Some(LogStartMoved))
+    );
+    assert_eq!(outcome(&[(1, -1), (20, 600_000)]), (0, Some(LogStartMoved)));
 }
 
 #[test]

@@ -3,10 +3,10 @@
 mod changes;
 
 use plimsoll_checkers::guarantees::{FaultClasses, Guarantees, Settings};
-use plimsoll_checkers::{CauseKind, Component, Validity, Verdict, check, evaluate, formats};
+use plimsoll_checkers::{CauseKind, Component, LogVerdict, Validity, check, evaluate, formats};
 use serde_json::{Value, json};
 
-use CauseKind::{Deleted, DiskLoss, LeaderChange, PowerLoss, UncleanElection, Unknown};
+use CauseKind::{DiskLoss, LeaderChange, LogStartMoved, PowerLoss, UncleanElection, Unknown};
 use Validity::{Invalid, Valid};
 
 /// One partition with three replicas. n1 leads, and acknowledges record 1 at offset 0 at 10 s.
@@ -92,7 +92,7 @@ impl Run {
     }
 
     /// Ends with a log that has only the barrier, at `offset`.
-    fn finish(self, leader: u8, offset: i64) -> Verdict {
+    fn finish(self, leader: u8, offset: i64) -> LogVerdict {
         let reads = json!({"log-0": {"from": offset, "log_start": offset, "final": true}});
         let poll = |kind, value| json!({"process": 1, "type": kind, "f": "poll", "value": [value], "reads": reads});
         let mut run = self
@@ -121,7 +121,7 @@ impl Run {
     }
 
     #[track_caller]
-    fn assert(self, leader: u8, valid: Validity, kind: CauseKind) -> Verdict {
+    fn assert(self, leader: u8, valid: Validity, kind: CauseKind) -> LogVerdict {
         let verdict = self.finish(leader, 0);
         let causes = &verdict.measures.causes;
         assert_eq!(
@@ -189,10 +189,7 @@ fn a_power_loss_permits_nothing_that_was_already_lost() {
         .fault(30, "power", EVERY_NODE)
         .leads(33, 2, 2, &[2])
         .assert(2, Invalid, LeaderChange);
-    assert_eq!(
-        verdict.anomalies[0].attribution.component,
-        Component::Broker
-    );
+    assert_eq!(verdict.findings[0].cause.component, Component::Broker);
 }
 
 #[test]
@@ -397,8 +394,8 @@ fn records_below_the_log_start_offset_were_deleted_and_not_truncated() {
         let found = (
             verdict.valid,
             verdict.measures.causes[0].kind,
-            verdict.anomalies[0].attribution.component,
+            verdict.findings[0].cause.component,
         );
-        assert_eq!(found, (valid, Deleted, component));
+        assert_eq!(found, (valid, LogStartMoved, component));
     }
 }

@@ -49,8 +49,8 @@ fn check_with(
 
 /// Asserts that each finding has a violating op, a linearizable prefix and a small witness.
 fn assert_explained(verdict: &ModelVerdict) {
-    assert!(!verdict.anomalies.is_empty());
-    for anomaly in &verdict.anomalies {
+    assert!(!verdict.findings.is_empty());
+    for anomaly in &verdict.findings {
         assert!(
             !anomaly.ops.is_empty() && anomaly.ops.len() <= 40,
             "{anomaly:?}"
@@ -128,7 +128,7 @@ fn every_kv_history_gets_its_verdict_and_an_explanation() {
         if validity == Validity::Invalid {
             assert_explained(&verdict);
         }
-        for anomaly in &verdict.anomalies {
+        for anomaly in &verdict.findings {
             println!(
                 "{name} {:?} {:?} {}",
                 anomaly.key, anomaly.ops, anomaly.message
@@ -154,8 +154,8 @@ fn knossos_cases_match_in_verdict_and_violating_op() {
         let valid = verdict.valid == Validity::Valid;
         assert_eq!(json!(valid), expected["valid"], "{case}\n{verdict:?}");
         if let Some(op) = expected["op_index"].as_u64() {
-            assert_eq!(verdict.anomalies[0].details["op"], json!(op), "{verdict:?}");
-            assert!(verdict.anomalies[0].ops.contains(&op), "{verdict:?}");
+            assert_eq!(verdict.findings[0].details["op"], json!(op), "{verdict:?}");
+            assert!(verdict.findings[0].ops.contains(&op), "{verdict:?}");
         }
         count += 1;
     }

@@ -28,17 +28,17 @@ fn log_findings_match_jepsen() {
         let matching = found
             .findings
             .iter()
-            .filter(|actual| actual.anomaly == anomaly);
-        let sentences: Vec<_> = matching.map(|actual| actual.sentence.clone()).collect();
+            .filter(|actual| actual.anomaly.name() == anomaly);
+        let sentences: Vec<_> = matching.map(|actual| actual.message.clone()).collect();
         if sentences.len() as u64 != case["expected"]["count"].as_u64().unwrap() {
             mismatches.push(format!("{}: {sentences:?}", case["id"]));
         }
         if found
-            .unknown_reasons
+            .not_tested
             .iter()
-            .any(|reason| reason.contains("bug"))
+            .any(|gap| gap.missing.contains("bug"))
         {
-            mismatches.push(format!("{}: {:?}", case["id"], found.unknown_reasons));
+            mismatches.push(format!("{}: {:?}", case["id"], found.not_tested));
         }
     }
     assert!(mismatches.is_empty(), "{}", mismatches.join("\n"));

@@ -139,9 +139,10 @@ fn public_histories_round_trip_through_edn() {
     for path in all(&data) {
         let text = std::fs::read_to_string(&path).unwrap();
         let history = read(&path);
-        let op_marker = match path.extension().is_some_and(|end| end == "log") {
-            true => "jepsen.util",
-            false => ":process",
+        let op_marker = if path.extension().is_some_and(|end| end == "log") {
+            "jepsen.util"
+        } else {
+            ":process"
         };
         let expected = text.matches(op_marker).count();
         assert_eq!(history.ops().len(), expected, "{}", path.display());

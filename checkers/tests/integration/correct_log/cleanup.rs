@@ -2,7 +2,7 @@
 
 use plimsoll_checkers::guarantees::Guarantees;
 use plimsoll_checkers::stream::StreamReader;
-use plimsoll_checkers::{Validity, Verdict, check, check_full, evaluate, formats};
+use plimsoll_checkers::{Anomaly, LogVerdict, Validity, check, check_full, evaluate, formats};
 use serde_json::{Value, json};
 
 const BARRIER: (i64, i64) = (4, -1);
@@ -57,7 +57,7 @@ impl Log {
     }
 
     /// Appends the barrier, reads each replica (log start, records) and checks the history.
-    fn finish(self, replicas: &[(i64, &[(i64, i64)])]) -> Verdict {
+    fn finish(self, replicas: &[(i64, &[(i64, i64)])]) -> LogVerdict {
         let mut log = self.ack("barrier", BARRIER);
         for (replica, (start, records)) in replicas.iter().enumerate() {
             let info =
@@ -79,8 +79,11 @@ impl Log {
     }
 }
 
-fn lost(verdict: &Verdict) -> Vec<i64> {
-    assert!(verdict.violations.contains(&"lost-write"), "{verdict:#?}");
+fn lost(verdict: &LogVerdict) -> Vec<i64> {
+    assert!(
+        verdict.violations.contains(&Anomaly::LostWrite),
+        "{verdict:#?}"
+    );
     verdict
         .measures
         .lost
@@ -133,7 +136,7 @@ fn an_overwritten_record_is_reported_after_its_offset_was_cleaned() {
         // Without a read, it is unknown which of the two was lost.
         assert_eq!(
             overwritten().finish(&rest).violations,
-            ["inconsistent-offsets"]
+            [Anomaly::InconsistentOffsets]
         );
     }
 }
@@ -154,7 +157,7 @@ fn the_latest_record_of_a_key_must_survive_compaction_on_every_replica() {
     let faulty = (0, &[(0, 10), (3, 13), BARRIER][..]);
     assert_eq!(lost(&Log::compacted().finish(&[faulty])), [12]);
     let verdict = Log::compacted().finish(&[(0, &[(2, 12), (3, 13), BARRIER]), faulty]);
-    assert_eq!(verdict.violations, ["divergent-replicas"]);
+    assert_eq!(verdict.violations, [Anomaly::DivergentReplicas]);
 }
 
 #[test]

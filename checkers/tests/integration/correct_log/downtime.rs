@@ -18,7 +18,9 @@ impl Run {
     /// Sends a record that fails, or is acknowledged at `offset`.
     fn send(&mut self, ms: u64, key: &str, offset: Option<u64>) {
         let value = self.0.len();
-        let end = offset.map_or(("fail", json!(value)), |it| ("ok", json!([it, value])));
+        let end = offset.map_or(("fail", json!(value)), |offset| {
+            ("ok", json!([offset, value]))
+        });
         for (kind, record) in [("invoke", json!(value)), end] {
             let sends = json!([["send", key, record]]);
             let op = json!({"process": 0, "type": kind, "f": "send", "acks": -1, "value": sends});

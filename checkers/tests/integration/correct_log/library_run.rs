@@ -4,7 +4,7 @@ use plimsoll_checkers::guarantees::{Acks, FaultClasses, Guarantees, Settings};
 use plimsoll_checkers::history::{
     Header, History, Op, OpType, Process, ReadInfo, SendMop, StoredBatch, Value,
 };
-use plimsoll_checkers::{Verdict, check, evaluate};
+use plimsoll_checkers::{LogVerdict, check, evaluate};
 use serde_json::json;
 
 const KEY: &str = "log-0";
@@ -113,7 +113,7 @@ impl LibraryRun {
     }
 
     /// Checks [`Self::history`], and asserts that the streaming checker misses nothing in it.
-    pub fn verdict(&mut self, log: &[(i64, i64)]) -> Verdict {
+    pub fn verdict(&mut self, log: &[(i64, i64)]) -> LogVerdict {
         let history = self.history(log);
         super::streams::compare("a library run", &history);
         evaluate(check(&history), &self.header.guarantees)

@@ -3,9 +3,8 @@
 //! They have two client locations, faults, leader changes, and failed, indeterminate and open
 //! operations.
 
-use plimsoll_checkers::history::ClientInfo;
 use plimsoll_checkers::history::{
-    Header, History, Op, OpType, Process, ReadInfo, SendMop, TopicInfo, Value,
+    ClientInfo, Header, History, Op, OpType, Process, ReadInfo, SendMop, TopicInfo, Value,
 };
 use serde_json::{Value as Json, json};
 
@@ -98,9 +97,10 @@ impl MeasuredRun {
     /// Injects a fault, or heals a random one that may already be healed.
     fn fault(&mut self) {
         let begins = self.faults == 0 || self.rng.with_percent_chance(50);
-        let id = match begins {
-            true => self.faults,
-            false => self.rng.below(self.faults as usize) as u64,
+        let id = if begins {
+            self.faults
+        } else {
+            self.rng.below(self.faults as usize) as u64
         };
         self.faults += u64::from(begins);
         let phase = if begins { "installed" } else { "healed" };

@@ -5,8 +5,8 @@
 //! any replica serves reads. A violation in such a history is a false positive. With the model's
 //! bug enabled, the checker must find violations.
 
-mod attribution;
 mod cleanup;
+mod components;
 mod downtime;
 mod library_run;
 mod measured;
@@ -16,12 +16,12 @@ mod producer_order;
 mod streams;
 
 use plimsoll_checkers::guarantees::Acks;
-use plimsoll_checkers::{Validity, Verdict, check, evaluate};
+use plimsoll_checkers::{LogVerdict, Validity, check, evaluate};
 
 use crate::sample_size::cases;
 use model::Model;
 
-fn verdict(seed: u64, acks: Acks, bug: bool) -> Verdict {
+fn verdict(seed: u64, acks: Acks, bug: bool) -> LogVerdict {
     let history = Model::new(seed, acks, bug).run(400);
     let guarantees = history.header().expect("a header").guarantees.clone();
     evaluate(check(&history), &guarantees)
@@ -33,9 +33,9 @@ fn correct_log_has_no_findings_with_acks_all() {
     for seed in 0..cases(160) {
         let verdict = verdict(seed, Acks::All, false);
         let messages: Vec<_> = verdict
-            .anomalies
+            .findings
             .iter()
-            .map(|anomaly| &anomaly.finding.sentence)
+            .map(|anomaly| &anomaly.message)
             .collect();
         if verdict.measures.acked > 0 {
             assert_eq!(
@@ -61,10 +61,10 @@ fn correct_log_has_only_permitted_findings_with_acks_one() {
     for seed in 0..cases(160) {
         let verdict = verdict(seed, Acks::Leader, false);
         let messages: Vec<_> = verdict
-            .anomalies
+            .findings
             .iter()
-            .filter(|anomaly| !anomaly.permitted)
-            .map(|anomaly| &anomaly.finding.sentence)
+            .filter(|anomaly| !anomaly.is_permitted())
+            .map(|anomaly| &anomaly.message)
             .collect();
         assert!(messages.is_empty(), "seed {seed}: {messages:?}");
         lost += verdict.measures.lost_acked;

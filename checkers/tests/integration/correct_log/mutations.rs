@@ -9,13 +9,13 @@
 use plimsoll_checkers::guarantees::Acks;
 use plimsoll_checkers::history::{Header, History, Op, OpType, Process, Value};
 use plimsoll_checkers::stream::LogStream;
-use plimsoll_checkers::{Validity, check, evaluate};
+use plimsoll_checkers::{Anomaly, Validity, check, evaluate};
 
 use super::model::{KEY, Model, Rng};
 
 /// The anomaly that a mutation introduced, and the operations that its finding must cite.
 struct ExpectedFinding {
-    anomaly: &'static str,
+    anomaly: Anomaly,
     ops: Vec<usize>,
 }
 
@@ -60,9 +60,10 @@ fn is_final(op: &Op) -> bool {
 }
 
 fn pick<T: Copy>(list: &[T], rng: &mut Rng) -> Option<T> {
-    match list.is_empty() {
-        true => None,
-        false => Some(list[rng.below(list.len())]),
+    if list.is_empty() {
+        None
+    } else {
+        Some(list[rng.below(list.len())])
     }
 }
 
@@ -102,7 +103,7 @@ fn lose_acked(ops: &mut Vec<Op>, rng: &mut Rng) -> Option<ExpectedFinding> {
     let (at, value, _) = pick(&acked(ops), rng)?;
     remove_from_finals(ops, value)?;
     Some(ExpectedFinding {
-        anomaly: "lost-write",
+        anomaly: Anomaly::LostWrite,
         ops: vec![at],
     })
 }
@@ -116,7 +117,7 @@ fn lose_consumed(ops: &mut Vec<Op>, rng: &mut Rng) -> Option<ExpectedFinding> {
     let first = ops.iter().position(returns_value)?;
     remove_from_finals(ops, value)?;
     Some(ExpectedFinding {
-        anomaly: "vanished-read",
+        anomaly: Anomaly::VanishedRead,
         ops: vec![first],
     })
 }
@@ -125,7 +126,7 @@ fn add_phantom(ops: &mut Vec<Op>, rng: &mut Rng) -> Option<ExpectedFinding> {
     let at = pick(&consumed(ops, 1), rng)?;
     records_mut(&mut ops[at])?[0].1 = 999_999;
     Some(ExpectedFinding {
-        anomaly: "phantom-read",
+        anomaly: Anomaly::PhantomRead,
         ops: vec![at],
     })
 }
@@ -134,7 +135,7 @@ fn fail(ops: &mut Vec<Op>, rng: &mut Rng) -> Option<ExpectedFinding> {
     let (at, ..) = pick(&acked(ops), rng)?;
     ops[at].kind = OpType::Fail;
     Some(ExpectedFinding {
-        anomaly: "G1a",
+        anomaly: Anomaly::G1a,
         ops: vec![at],
     })
 }
@@ -149,7 +150,7 @@ fn diverge(ops: &mut Vec<Op>, rng: &mut Rng) -> Option<ExpectedFinding> {
     (list[0].1, list[1].1) = (b, a);
     // The other cited operation depends on which replica is the reference.
     Some(ExpectedFinding {
-        anomaly: "divergent-replicas",
+        anomaly: Anomaly::DivergentReplicas,
         ops: vec![at],
     })
 }
@@ -160,7 +161,7 @@ fn disagree(ops: &mut Vec<Op>, rng: &mut Rng) -> Option<ExpectedFinding> {
     let (a, b) = (list[0].1, list[1].1);
     (list[0].1, list[1].1) = (b, a);
     Some(ExpectedFinding {
-        anomaly: "inconsistent-offsets",
+        anomaly: Anomaly::InconsistentOffsets,
         ops: vec![at],
     })
 }
@@ -170,7 +171,7 @@ fn duplicate(ops: &mut Vec<Op>, rng: &mut Rng) -> Option<ExpectedFinding> {
     let list = records_mut(&mut ops[at])?;
     list[1].1 = list[0].1;
     Some(ExpectedFinding {
-        anomaly: "duplicate",
+        anomaly: Anomaly::Duplicate,
         ops: vec![at],
     })
 }
@@ -208,7 +209,7 @@ fn reorder(ops: &mut Vec<Op>, rng: &mut Rng) -> Option<ExpectedFinding> {
     }
     // The earlier operation in the finding can vary, but the later send is always cited.
     Some(ExpectedFinding {
-        anomaly: "realtime-order",
+        anomaly: Anomaly::RealtimeOrder,
         ops: vec![other],
     })
 }
@@ -217,7 +218,7 @@ fn skip_first(ops: &mut Vec<Op>, rng: &mut Rng) -> Option<ExpectedFinding> {
     let at = pick(&consumed(ops, 2), rng)?;
     records_mut(&mut ops[at])?.remove(0);
     Some(ExpectedFinding {
-        anomaly: "poll-skip",
+        anomaly: Anomaly::PollSkip,
         ops: vec![at],
     })
 }
@@ -226,7 +227,7 @@ fn skip_middle(ops: &mut Vec<Op>, rng: &mut Rng) -> Option<ExpectedFinding> {
     let at = pick(&consumed(ops, 3), rng)?;
     records_mut(&mut ops[at])?.remove(1);
     Some(ExpectedFinding {
-        anomaly: "int-poll-skip",
+        anomaly: Anomaly::IntPollSkip,
         ops: vec![at],
     })
 }
@@ -235,7 +236,7 @@ fn swap_records(ops: &mut Vec<Op>, rng: &mut Rng) -> Option<ExpectedFinding> {
     let at = pick(&consumed(ops, 2), rng)?;
     records_mut(&mut ops[at])?.swap(0, 1);
     Some(ExpectedFinding {
-        anomaly: "int-nonmonotonic-poll",
+        anomaly: Anomaly::IntNonmonotonicPoll,
         ops: vec![at],
     })
 }
@@ -257,7 +258,7 @@ fn lower_hw(ops: &mut Vec<Op>, rng: &mut Rng) -> Option<ExpectedFinding> {
     let at = pick(&seconds, rng)?;
     ops[at].reads.get_mut(KEY)?.hw = 0;
     Some(ExpectedFinding {
-        anomaly: "hw-regression",
+        anomaly: Anomaly::HwRegression,
         ops: vec![at],
     })
 }
@@ -275,7 +276,7 @@ fn two_leaders(ops: &mut Vec<Op>, _: &mut Rng) -> Option<ExpectedFinding> {
     );
     ops.insert(at, line);
     Some(ExpectedFinding {
-        anomaly: "two-leaders",
+        anomaly: Anomaly::TwoLeaders,
         ops: vec![at],
     })
 }
@@ -307,15 +308,15 @@ fn every_mutation_is_reported_with_its_operations() {
                 let verdict = evaluate(check(&changed), &guarantees);
                 let case = format!("seed {seed} try {attempt}: {name}");
                 assert_eq!(verdict.valid, Validity::Invalid, "{case}");
-                let is_expected = |anomaly: &str| anomaly == expected.anomaly;
-                let found = verdict.anomalies.iter().any(|entry| {
-                    let has = |op: &usize| entry.finding.ops.contains(&(*op as u64));
-                    is_expected(entry.finding.anomaly) && expected.ops.iter().all(has)
+                let is_expected = |anomaly: Anomaly| anomaly == expected.anomaly;
+                let found = verdict.findings.iter().any(|entry| {
+                    let has = |op: &usize| entry.ops.contains(&(*op as u64));
+                    is_expected(entry.anomaly) && expected.ops.iter().all(has)
                 });
                 let all: Vec<_> = verdict
-                    .anomalies
+                    .findings
                     .iter()
-                    .map(|entry| (&entry.finding.sentence, &entry.finding.ops))
+                    .map(|entry| (&entry.message, &entry.ops))
                     .collect();
                 assert!(
                     found,

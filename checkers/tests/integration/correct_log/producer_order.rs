@@ -3,7 +3,7 @@
 use plimsoll_checkers::guarantees::Acks;
 use plimsoll_checkers::history::OpType;
 use plimsoll_checkers::stream::LogStream;
-use plimsoll_checkers::{Verdict, check_full};
+use plimsoll_checkers::{Anomaly, LogVerdict, check_full};
 use proptest::prelude::*;
 
 use super::library_run::LibraryRun;
@@ -12,10 +12,10 @@ use super::streams::compare;
 pub const SWAPPED: &[(i64, i64)] = &[(0, 2), (1, 1)];
 
 /// Returns the number of reordered records, and whether any of them is a violation.
-fn reordered(verdict: &Verdict) -> (u64, bool) {
+fn reordered(verdict: &LogVerdict) -> (u64, bool) {
     (
         verdict.measures.reordered.unwrap(),
-        verdict.violations.contains(&"producer-order"),
+        verdict.violations.contains(&Anomaly::ProducerOrder),
     )
 }
 
@@ -50,7 +50,10 @@ fn reordering_is_a_violation_only_with_idempotence_or_one_request_in_flight() {
 fn an_idempotent_producer_has_no_guarantees_once_its_state_may_have_expired() {
     let reordered = (&[(1, 3), (2, 2)], &[(0, 1), (1, 3), (2, 2)][..]);
     let duplicated = (&[(2, 2), (3, 3)], &[(0, 1), (1, 2), (2, 2), (3, 3)][..]);
-    for (anomaly, (acks, log)) in [("producer-order", reordered), ("duplicate", duplicated)] {
+    for (anomaly, (acks, log)) in [
+        (Anomaly::ProducerOrder, reordered),
+        (Anomaly::Duplicate, duplicated),
+    ] {
         for (expiration_ms, is_permitted) in [(5000, true), (500_000, false)] {
             let mut run = LibraryRun::new(&[1]);
             run.expire_after("producer_expiration_ms", expiration_ms)
@@ -77,8 +80,14 @@ fn a_retry_may_be_appended_again_once_retention_has_deleted_the_first_copy() {
         run.consume(&[(0, 1)]);
         run.log_start = log_start;
         let verdict = run.verdict(&[(0, 1), (1, 1)][usize::from(log_start > 0)..]);
-        assert_eq!(verdict.permitted.contains(&"duplicate"), is_permitted);
-        assert_eq!(verdict.violations.contains(&"duplicate"), !is_permitted);
+        assert_eq!(
+            verdict.permitted.contains(&Anomaly::Duplicate),
+            is_permitted
+        );
+        assert_eq!(
+            verdict.violations.contains(&Anomaly::Duplicate),
+            !is_permitted
+        );
     }
 }
 

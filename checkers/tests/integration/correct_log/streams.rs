@@ -7,7 +7,7 @@ use plimsoll_checkers::guarantees::{Acks, Guarantees};
 use plimsoll_checkers::history::{History, HistoryReader};
 use plimsoll_checkers::models::Level;
 use plimsoll_checkers::stream::{Accuracy, LogStream, StreamReader, StreamResult, check_lines};
-use plimsoll_checkers::{Findings, Validity, Verdict, check, check_full, evaluate};
+use plimsoll_checkers::{Anomaly, Findings, LogVerdict, Validity, check, check_full, evaluate};
 
 use super::library_run::LibraryRun;
 use super::measured::MeasuredRun;
@@ -44,7 +44,7 @@ fn streamed(history: &History) -> StreamResult {
 
 /// Returns whether there are no findings and no unknown reasons.
 fn is_clean(findings: &Findings) -> bool {
-    findings.findings.is_empty() && findings.unknown_reasons.is_empty()
+    findings.findings.is_empty() && findings.not_tested.is_empty()
 }
 
 /// Asserts that the checkers agree. Returns whether the streaming and the full checker accept.
@@ -60,12 +60,12 @@ pub fn compare(name: &str, history: &History) -> (bool, bool) {
         let sentences: Vec<_> = findings
             .findings
             .iter()
-            .map(|finding| &finding.sentence)
+            .map(|finding| &finding.message)
             .collect();
         assert!(
             clean,
             "{name}: passed, but {sentences:?} {:?}",
-            findings.unknown_reasons
+            findings.not_tested
         );
         assert_eq!(findings.measures, streamed.measures, "{name}");
         let (full, stream) = (&findings.consistency, &streamed.consistency);
@@ -79,7 +79,7 @@ pub fn compare(name: &str, history: &History) -> (bool, bool) {
 }
 
 /// Returns the verdict if the history can be streamed, after comparing it with the full checker's.
-pub fn compare_losses(name: &str, history: &History) -> Option<Verdict> {
+pub fn compare_losses(name: &str, history: &History) -> Option<LogVerdict> {
     let lines = lines(history);
     let result = check_lines(|reader| reader.push_bytes(&lines).ok())?;
     let (findings, _) = result.conclude(Accuracy::VerdictOnly)?;
@@ -91,7 +91,7 @@ pub fn compare_losses(name: &str, history: &History) -> Option<Verdict> {
     }
     for verdict in [&mut full, &mut streamed] {
         verdict.consistency.session_guarantees.clear();
-        (verdict.anomalies).sort_by_key(|it| (it.kind, it.message.clone()));
+        (verdict.findings).sort_by_key(|finding| (finding.anomaly, finding.message.clone()));
     }
     assert_eq!(streamed, full, "{name}");
     Some(streamed)
@@ -105,7 +105,7 @@ fn streamed_losses_equal_those_of_the_full_checker() {
             let history = Model::new(seed, acks, bug).run(400);
             let verdict = compare_losses(&format!("seed {seed} {acks:?}"), &history);
             lossy += u32::from(check_full(&history).measures.lost_acked > 0);
-            streamed += u32::from(verdict.is_some_and(|it| it.measures.lost_acked > 0));
+            streamed += u32::from(verdict.is_some_and(|verdict| verdict.measures.lost_acked > 0));
         }
         assert!(streamed * 10 > lossy * 9, "{streamed} of {lossy}");
     }
@@ -119,9 +119,9 @@ fn a_large_loss_is_counted_in_full_and_listed_in_part() {
         run.submit("a", &[offset + 1]).ack(&[(offset, offset + 1)]);
     }
     let verdict = compare_losses("a large loss", &run.history(&[(0, 1)])).unwrap();
-    assert_eq!(verdict.anomaly_counts["lost-write"], LOST as u64);
+    assert_eq!(verdict.anomaly_counts[&Anomaly::LostWrite], LOST as u64);
     assert_eq!(verdict.measures.lost.len(), LOST as usize);
-    assert!(verdict.anomalies.len() < LOST as usize);
+    assert!(verdict.findings.len() < LOST as usize);
     let json = serde_json::to_value(&verdict).unwrap();
     assert_eq!(json["lost"].as_array().map(Vec::len), Some(5_000));
     assert_eq!(json["lost_omitted"], 100);

@@ -169,7 +169,7 @@ fn long_history_is_valid_until_a_read_is_corrupted() {
             verdict.valid,
             Validity::Valid,
             "{numbers:?} {:?}",
-            verdict.anomalies
+            verdict.findings
         );
         let last = ops.iter().rposition(|op| op.f == "read").unwrap();
         ops[last].result = json!(ops[last].result.as_i64().unwrap() + 1_000_003);

@@ -80,7 +80,7 @@ proptest! {
         let verdict = check_model(&history(&together), model, &options).unwrap();
         let failed = alone.iter().filter(|(_, valid)| *valid == Validity::Invalid);
         let failed: Vec<String> = failed.map(|(key, _)| key.to_string()).collect();
-        let mut reported: Vec<String> = verdict.anomalies.iter().filter_map(|item| item.key.clone()).collect();
+        let mut reported: Vec<String> = verdict.findings.iter().map(|item| item.key.clone()).collect();
         reported.sort();
         reported.dedup();
         prop_assert_eq!(&reported, &failed, "{:?}", verdict);

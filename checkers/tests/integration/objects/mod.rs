@@ -11,9 +11,9 @@ mod order;
 mod queue;
 mod versioned_register;
 
+use plimsoll_checkers::Validity;
 use plimsoll_checkers::history::{History, Op, OpType, Process, Value};
-use plimsoll_checkers::models::{Model, ModelOptions, check_model};
-use plimsoll_checkers::{Validity, models};
+use plimsoll_checkers::models::{self, Model, ModelOptions, check_model};
 use serde_json::Value as Json;
 
 /// An operation in a generated history. All start and end times are distinct.
@@ -53,8 +53,9 @@ pub fn run_checker(ops: &[TestOp], model: Model) -> models::ModelVerdict {
 
 /// Returns whether the verdict matches the oracle. An unknown verdict never matches.
 pub fn agrees(verdict: &models::ModelVerdict, fits: bool) -> bool {
-    match fits {
-        true => verdict.valid == Validity::Valid,
-        false => verdict.valid == Validity::Invalid,
+    if fits {
+        verdict.valid == Validity::Valid
+    } else {
+        verdict.valid == Validity::Invalid
     }
 }

@@ -75,9 +75,10 @@ fn build_ops(raw: &[Raw]) -> Vec<TestOp> {
                 ),
             };
             // Only reads can return revision zero.
-            let (kind, result) = match ok && f != "read" && revision == 0 {
-                true => (OpType::Info, request.clone()),
-                false => (kind, result),
+            let (kind, result) = if ok && f != "read" && revision == 0 {
+                (OpType::Info, request.clone())
+            } else {
+                (kind, result)
             };
             let index = index as u32;
             TestOp {

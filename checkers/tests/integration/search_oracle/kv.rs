@@ -135,7 +135,7 @@ fn random_kv_histories_match_the_oracle() {
             None => assert_eq!(verdict.valid, Validity::Valid, "{ops:?} {verdict:?}"),
             Some(end) => {
                 assert_eq!(verdict.valid, Validity::Invalid, "{ops:?} {verdict:?}");
-                let anomaly = &verdict.anomalies[0];
+                let anomaly = &verdict.findings[0];
                 assert_eq!(
                     anomaly.details["op"],
                     Json::from(end),

@@ -1,8 +1,8 @@
 //! Tests the register algorithms against the oracle and each other.
 
-use plimsoll_checkers::search::register::sequential as zones_sequential;
 use plimsoll_checkers::search::register::{
-    Decision, Meter, NEVER, NONE, OTHER, RegisterOp, ZoneResult, decide, frontier, order, unique,
+    Decision, Meter, NEVER, NONE, OTHER, RegisterOp, ZoneResult, decide, frontier, order,
+    sequential as zones_sequential, unique,
 };
 
 use super::oracle::{explains, first_violation, sequential};

@@ -92,9 +92,10 @@ impl Cluster {
                 .into_iter()
                 .collect(),
             Mode::AsyncPrimary => {
-                let unreplicated = match node == 0 && self.is_partitioned {
-                    true => newest(&self.unreplicated, key),
-                    false => None,
+                let unreplicated = if node == 0 && self.is_partitioned {
+                    newest(&self.unreplicated, key)
+                } else {
+                    None
                 };
                 let applied = || newest(&self.log[..self.nodes[node].applied], key);
                 unreplicated.or_else(applied).into_iter().collect()
@@ -285,9 +286,10 @@ pub fn run(cluster: &mut Cluster, load: Load, recorder: &mut Recorder, rng: &mut
                     5 => "cas",
                     _ => "read",
                 };
-                let level = match load.local_reads && rng.one_in(2) {
-                    true => "local",
-                    false => "newest",
+                let level = if load.local_reads && rng.one_in(2) {
+                    "local"
+                } else {
+                    "newest"
                 };
                 let request = Request {
                     client: format!("c{client_index}"),

@@ -1,8 +1,8 @@
 //! Stores that meet their guarantees produce no violations.
 
 use plimsoll_checkers::Validity;
+use plimsoll_checkers::key_value::{ReadLevel, StoreVerdict};
 use plimsoll_checkers::models::Level;
-use plimsoll_checkers::stores::{ReadLevel, StoreVerdict};
 use serde_json::{Value as Json, json};
 
 use super::Rng;
@@ -25,7 +25,7 @@ fn check(mode: Mode, load: Load, guarantees: Json, seed: u64) -> StoreVerdict {
 }
 
 fn summary(verdict: &StoreVerdict) -> String {
-    let first = verdict.anomalies.iter().take(3);
+    let first = verdict.findings.iter().take(3);
     let first: Vec<&str> = first.map(|item| item.message.as_str()).collect();
     format!("{:?} {:?} {first:?}", verdict.reason, verdict.violations)
 }

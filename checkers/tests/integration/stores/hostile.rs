@@ -1,7 +1,7 @@
 //! A history with arbitrary field values produces a verdict or an error, never a panic.
 
 use plimsoll_checkers::formats;
-use plimsoll_checkers::stores::{StoreOptions, check_store};
+use plimsoll_checkers::key_value::{StoreOptions, check_store};
 use serde_json::{Value as Json, json};
 
 use super::Rng;

@@ -5,8 +5,9 @@
 
 use std::collections::BTreeMap;
 
+use plimsoll_checkers::Anomaly;
 use plimsoll_checkers::history::OpType;
-use plimsoll_checkers::stores::StoreVerdict;
+use plimsoll_checkers::key_value::StoreVerdict;
 use serde_json::{Value as Json, json};
 
 use super::Rng;
@@ -103,9 +104,10 @@ fn check(with_cas: bool, rng: &mut Rng) -> (StoreVerdict, bool) {
     let mut recorder = Recorder::new("cas-register", "small", guarantees);
     let writes = writes(&mut recorder, with_cas, rng);
     let stored: Vec<i64> = (0..3).map(|_| rng.below(writes.len() + 1) as i64).collect();
-    let stored: Vec<i64> = match rng.one_in(2) {
-        true => vec![stored[0]; 3],
-        false => stored,
+    let stored: Vec<i64> = if rng.one_in(2) {
+        vec![stored[0]; 3]
+    } else {
+        stored
     };
     let values = stored.iter().map(|value| match value {
         0 => BTreeMap::new(),
@@ -122,8 +124,8 @@ fn lost_blind_writes_match_the_oracle() {
     let mut rng = Rng(1);
     for case in 0..cases(4_000) {
         let (verdict, is_kept) = check(false, &mut rng);
-        let lost = verdict.anomaly_counts.contains_key("lost-write");
-        assert_eq!(lost, !is_kept, "{case}: {:?}", verdict.anomalies);
+        let lost = verdict.anomaly_counts.contains_key(&Anomaly::LostWrite);
+        assert_eq!(lost, !is_kept, "{case}: {:?}", verdict.findings);
         counts[usize::from(lost)] += 1;
     }
     assert!(counts.iter().all(|count| *count > cases(200)), "{counts:?}");
@@ -135,8 +137,8 @@ fn lost_write_rule_has_no_false_positives_with_cas() {
     let mut rng = Rng(2);
     for case in 0..cases(4_000) {
         let (verdict, is_kept) = check(true, &mut rng);
-        let lost = verdict.anomaly_counts.contains_key("lost-write");
-        assert!(!(lost && is_kept), "{case}: {:?}", verdict.anomalies);
+        let lost = verdict.anomaly_counts.contains_key(&Anomaly::LostWrite);
+        assert!(!(lost && is_kept), "{case}: {:?}", verdict.findings);
         assert_eq!(verdict.counts["gone_count"] > 0, lost, "{case}");
         found += u64::from(lost);
         // Two cas operations from the same value have no valid order even if no write is lost.

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use plimsoll_checkers::Validity;
 use plimsoll_checkers::history::OpType;
-use plimsoll_checkers::stores::{ReadConsistency, ReadLevel};
+use plimsoll_checkers::key_value::{ReadConsistency, ReadLevel};
 use serde_json::{Value as Json, json};
 
 use super::Rng;

@@ -3,9 +3,9 @@
 
 use std::collections::BTreeMap;
 
-use plimsoll_checkers::Validity;
 use plimsoll_checkers::history::{Op, OpType, Process, Value};
-use plimsoll_checkers::stores::StoreVerdict;
+use plimsoll_checkers::key_value::StoreVerdict;
+use plimsoll_checkers::{Anomaly, Validity};
 use serde_json::{Value as Json, json};
 
 use super::Rng;
@@ -80,7 +80,7 @@ fn run_checker(level: &str, actions: &[Action], stored: [&[i64]; 3], seed: u64) 
 }
 
 /// Asserts that `anomaly` violates `level` and is reported only on the injected key.
-fn assert_finds(anomaly: &str, level: &str, actions: &[Action], stored: [&[i64]; 3]) {
+fn assert_finds(anomaly: Anomaly, level: &str, actions: &[Action], stored: [&[i64]; 3]) {
     for seed in 0..25 {
         let verdict = run_checker(level, actions, stored, seed);
         assert_eq!(
@@ -94,10 +94,10 @@ fn assert_finds(anomaly: &str, level: &str, actions: &[Action], stored: [&[i64];
             "{anomaly}: {:?}",
             verdict.violations
         );
-        let violations = verdict.anomalies.iter().filter(|item| !item.permitted);
+        let violations = verdict.findings.iter().filter(|item| !item.is_permitted());
         for item in violations {
-            assert_eq!(item.finding.key, "planted", "{}", item.message);
-            assert!(!item.finding.ops.is_empty(), "{}", item.message);
+            assert_eq!(item.key, "planted", "{}", item.message);
+            assert!(!item.ops.is_empty(), "{}", item.message);
         }
     }
 }
@@ -136,15 +136,15 @@ fn valid_injected_ops_produce_no_violation() {
 #[test]
 fn write_is_lost_if_replicas_have_only_older_values() {
     assert_finds(
-        "lost-write",
+        Anomaly::LostWrite,
         "eventual",
         &[write("p", A), write("q", B)],
         [&[A]; 3],
     );
-    assert_finds("lost-write", "eventual", &[write("p", A)], [&[]; 3]);
+    assert_finds(Anomaly::LostWrite, "eventual", &[write("p", A)], [&[]; 3]);
     let cas: Action = ("q", "cas", json!([A, C]), json!([A, C]));
     assert_finds(
-        "lost-write",
+        Anomaly::LostWrite,
         "eventual",
         &[write("p", A), write("q", B), cas],
         [&[C]; 3],
@@ -154,20 +154,20 @@ fn write_is_lost_if_replicas_have_only_older_values() {
 #[test]
 fn phantom_and_aborted_reads_are_never_permitted() {
     assert_finds(
-        "phantom-read",
+        Anomaly::PhantomRead,
         "none",
         &[write("p", A), read("q", B)],
         [&[A]; 3],
     );
     assert_finds(
-        "phantom-read",
+        Anomaly::PhantomRead,
         "none",
         &[write("p", A)],
         [&[A], &[A, B], &[A, B]],
     );
     let failed: Action = ("p", "write", json!(B), json!("fail"));
     assert_finds(
-        "G1a",
+        Anomaly::G1a,
         "none",
         &[write("p", A), failed, local("q@n3", B)],
         [&[A]; 3],
@@ -177,17 +177,22 @@ fn phantom_and_aborted_reads_are_never_permitted() {
 #[test]
 fn stale_read_violates_linearizability() {
     let actions = [write("p", A), write("q", B), read("r", A)];
-    assert_finds("stale-read", "linearizable", &actions, [&[B]; 3]);
-    assert_finds("not-linearizable", "linearizable", &actions, [&[B]; 3]);
+    assert_finds(Anomaly::StaleRead, "linearizable", &actions, [&[B]; 3]);
+    assert_finds(
+        Anomaly::NotLinearizable,
+        "linearizable",
+        &actions,
+        [&[B]; 3],
+    );
     let verdict = run_checker("sequential", &actions, [&[B]; 3], 1);
     assert_eq!(verdict.valid, Validity::Valid, "{:?}", verdict.violations);
-    assert!(verdict.permitted.contains(&"stale-read"));
+    assert!(verdict.permitted.contains(&Anomaly::StaleRead));
 }
 
 #[test]
 fn replicas_that_differ_at_the_end_are_found() {
     assert_finds(
-        "diverged",
+        Anomaly::Diverged,
         "none",
         &[write("p", A), write("q", B)],
         [&[B], &[B], &[A]],
@@ -197,11 +202,11 @@ fn replicas_that_differ_at_the_end_are_found() {
 #[test]
 fn finds_read_your_writes_and_monotonic_reads_violations() {
     let own = [write("p", A), write("q", B), read("q", A)];
-    assert_finds("read-your-writes", "sessions", &own, [&[B]; 3]);
+    assert_finds(Anomaly::ReadYourWrites, "sessions", &own, [&[B]; 3]);
     let back = [write("p", A), write("q", B), read("r", B), read("r", A)];
-    assert_finds("monotonic-reads", "sessions", &back, [&[B]; 3]);
+    assert_finds(Anomaly::MonotonicReads, "sessions", &back, [&[B]; 3]);
     let again = [write("p", A), read("r", A), read("r", Json::Null)];
-    assert_finds("monotonic-reads", "sessions", &again, [&[A]; 3]);
+    assert_finds(Anomaly::MonotonicReads, "sessions", &again, [&[A]; 3]);
 }
 
 #[test]
@@ -214,7 +219,7 @@ fn finds_a_sequential_consistency_violation() {
         read("s", B),
         read("s", A),
     ];
-    assert_finds("not-sequential", "sequential", &actions, [&[B]; 3]);
+    assert_finds(Anomaly::NotSequential, "sequential", &actions, [&[B]; 3]);
 }
 
 /// Without `newest` reads, the guarantee applies to local reads, which identify their node.
@@ -233,7 +238,7 @@ fn reordered_writes_on_a_node_violate_the_write_guarantees() {
         local("q@n3", B),
         local("r@n3", A),
     ];
-    assert_eq!(check(&same_client).violations, ["monotonic-writes"]);
+    assert_eq!(check(&same_client).violations, [Anomaly::MonotonicWrites]);
     let after_reading = [
         write("p", A),
         local("q@n1", A),
@@ -241,7 +246,10 @@ fn reordered_writes_on_a_node_violate_the_write_guarantees() {
         local("r@n3", B),
         local("s@n3", A),
     ];
-    assert_eq!(check(&after_reading).violations, ["writes-follow-reads"]);
+    assert_eq!(
+        check(&after_reading).violations,
+        [Anomaly::WritesFollowReads]
+    );
     let elsewhere = [
         write("p", A),
         write("p", B),
@@ -261,7 +269,7 @@ fn last_write_wins_loses_writes_under_clock_skew() {
         let mut cluster = Cluster::new(Mode::LastWriteWins);
         cluster.clock_offsets = [0, 0, 1_000];
         run(&mut cluster, load, &mut recorder, &mut Rng(seed));
-        lost += u64::from(recorder.check().violations.contains(&"lost-write"));
+        lost += u64::from(recorder.check().violations.contains(&Anomaly::LostWrite));
     }
     assert!(lost > 30, "{lost}");
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use plimsoll_checkers::history::{Header, History, Op, OpType, Process, Value};
-use plimsoll_checkers::stores::{StoreOptions, StoreVerdict, check_store};
+use plimsoll_checkers::key_value::{StoreOptions, StoreVerdict, check_store};
 use serde_json::{Value as Json, json};
 
 pub const NODES: [&str; 3] = ["n1", "n2", "n3"];

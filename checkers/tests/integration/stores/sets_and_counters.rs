@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use plimsoll_checkers::Validity;
+use plimsoll_checkers::key_value::{ReadLevel, StoreVerdict};
 use plimsoll_checkers::models::Level;
-use plimsoll_checkers::stores::{ReadLevel, StoreVerdict};
+use plimsoll_checkers::{Anomaly, Validity};
 use serde_json::{Value as Json, json};
 
 use super::recorder::{Recorder, Request};
@@ -65,26 +65,29 @@ fn set_with_current_reads_is_linearizable() {
 fn an_element_that_no_replica_has_is_a_lost_update() {
     let actions = [add("p", 1), add("q", 2)];
     let verdict = check("set-full", "eventual", &actions, ["[1]"; 3]);
-    assert_eq!(verdict.violations, ["lost-update"]);
-    assert_eq!(verdict.anomalies[0].finding.values, [2]);
+    assert_eq!(verdict.violations, [Anomaly::LostUpdate]);
+    assert_eq!(verdict.findings[0].values, [2]);
     let verdict = check("set-full", "eventual", &actions, ["[1]", "[1,2]", "[1]"]);
-    assert_eq!(verdict.violations, ["diverged"]);
+    assert_eq!(verdict.violations, [Anomaly::Diverged]);
 }
 
 #[test]
 fn set_reads_reveal_all_four_session_anomalies() {
-    let cases: [(&str, &[Action]); 4] = [
-        ("read-your-writes", &[add("p", 1), read("p", json!([]))]),
+    let cases: [(Anomaly, &[Action]); 4] = [
         (
-            "monotonic-reads",
+            Anomaly::ReadYourWrites,
+            &[add("p", 1), read("p", json!([]))],
+        ),
+        (
+            Anomaly::MonotonicReads,
             &[add("p", 1), read("q", json!([1])), read("q", json!([]))],
         ),
         (
-            "monotonic-writes",
+            Anomaly::MonotonicWrites,
             &[add("p", 1), add("p", 2), read("q", json!([2]))],
         ),
         (
-            "writes-follow-reads",
+            Anomaly::WritesFollowReads,
             &[
                 add("p", 1),
                 read("q", json!([1])),
@@ -94,18 +97,18 @@ fn set_reads_reveal_all_four_session_anomalies() {
         ),
     ];
     for (anomaly, actions) in cases {
-        let stored = if actions.len() == 3 && anomaly == "monotonic-reads" {
+        let stored = if actions.len() == 3 && anomaly == Anomaly::MonotonicReads {
             "[1]"
         } else {
             "[1,2]"
         };
-        let stored = if anomaly == "read-your-writes" {
+        let stored = if anomaly == Anomaly::ReadYourWrites {
             "[1]"
         } else {
             stored
         };
         let verdict = check("set-full", "sessions", actions, [stored; 3]);
-        assert_eq!(verdict.violations, [anomaly], "{:?}", verdict.anomalies);
+        assert_eq!(verdict.violations, [anomaly], "{:?}", verdict.findings);
     }
 }
 
@@ -116,7 +119,10 @@ fn counter_distinguishes_lost_updates_from_stale_reads() {
     assert_eq!(verdict.valid, Validity::Valid, "{:?}", verdict.reason);
     assert_eq!(verdict.staleness[&ReadLevel::Newest].stale, 1);
     let verdict = check("counter", "eventual", &actions, ["5"; 3]);
-    assert_eq!(verdict.violations, ["lost-update"]);
+    assert_eq!(verdict.violations, [Anomaly::LostUpdate]);
     let verdict = check("counter", "linearizable", &actions, ["8"; 3]);
-    assert_eq!(verdict.violations, ["not-linearizable", "stale-read"]);
+    assert_eq!(
+        verdict.violations,
+        [Anomaly::NotLinearizable, Anomaly::StaleRead]
+    );
 }

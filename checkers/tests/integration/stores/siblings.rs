@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use plimsoll_checkers::Validity;
 use plimsoll_checkers::history::OpType;
+use plimsoll_checkers::{Anomaly, Validity};
 use serde_json::json;
 
 use super::recorder::{NODES, Recorder, Request};
@@ -37,5 +37,9 @@ fn temporary_sibling_does_not_violate_monotonic_reads() {
     recorder.round(1, &[stored.clone(), stored.clone(), stored]);
     let verdict = recorder.check();
     assert_eq!(verdict.valid, Validity::Valid, "{verdict:?}");
-    assert!(!verdict.anomaly_counts.contains_key("monotonic-reads"));
+    assert!(
+        !verdict
+            .anomaly_counts
+            .contains_key(&Anomaly::MonotonicReads)
+    );
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use plimsoll_checkers::Validity;
 use plimsoll_checkers::history::OpType;
-use plimsoll_checkers::stores::{
+use plimsoll_checkers::key_value::{
     Evidence, Side, StoreOptions, StoreWindow, WindowKind, check_store,
 };
 use serde_json::{Value as Json, json};
@@ -155,7 +155,7 @@ fn incomplete_final_read_reports_no_violation() {
         recorder.nemesis("replica", value);
     }
     let verdict = recorder.check();
-    assert_eq!(verdict.violations, [""; 0]);
+    assert_eq!(verdict.violations, []);
     assert_eq!(verdict.convergence.agreed, None);
     assert!(verdict.reason.unwrap().contains("did not finish"));
 }

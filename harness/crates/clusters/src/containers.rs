@@ -16,12 +16,11 @@ use plimsoll_spec::{Capabilities, RunSpec};
 use plimsoll_workloads::{PipelineKind, WorkloadChoice};
 
 use crate::cluster::{Cluster, Execution, OpenRequest, Opened};
-use crate::command_config;
 use crate::compose::{AppService, ClusterOptions, ComposeCluster, MirrorService, read_model};
 use crate::effective::{Effective, disk_config};
 use crate::info::{ClusterInfo, INSTANCE_LOG_DIR};
 use crate::live::LiveNodes;
-use crate::site_latency;
+use crate::{command_config, site_latency};
 
 /// Records per second. Two clusters and a mirror share the machine.
 const MIRROR_RATE: f64 = 200.0;
@@ -119,7 +118,7 @@ fn find_mirror(given: &Overrides) -> Option<MirrorService> {
     let is_requested = options.workload.is_mirror();
     let is_possible = options.app.is_none() && (is_requested || !given.contains(Key::Workload));
     let file = options.system.compose_file();
-    let file = file.filter(|it| is_possible && it.is_file())?;
+    let file = file.filter(|file| is_possible && file.is_file())?;
     // The run itself reports a file that cannot be read.
     let model = model(file, &options).ok()?;
     let mirror = MirrorService::find(&model, options.app_service.as_deref())?;
@@ -177,7 +176,9 @@ fn source_hosts(file: &Path, options: &Options) -> anyhow::Result<Option<Vec<Str
         ));
     };
     let mirror = MirrorService::find(&model(file, options)?, Some(name));
-    Ok(Some(mirror.map(|it| it.source_hosts).unwrap_or_default()))
+    Ok(Some(
+        mirror.map(|mirror| mirror.source_hosts).unwrap_or_default(),
+    ))
 }
 
 pub fn open(request: OpenRequest<'_>) -> anyhow::Result<Opened> {

@@ -39,9 +39,10 @@ impl LiveNodes {
     pub fn start(&mut self, nodes: &NodeSet) -> anyhow::Result<()> {
         let running = nodes.start_all().map_err(|error| {
             let cause = error_chain(&error);
-            match error.is::<UsageError>() {
-                true => error,
-                false => error.context(StartFailure { cause }),
+            if error.is::<UsageError>() {
+                error
+            } else {
+                error.context(StartFailure { cause })
             }
         })?;
         self.running = Some(running);
@@ -88,7 +89,7 @@ impl LiveNodes {
             let nodes = info.layout.names();
             let namespaces = lab.into_iter().flat_map(Lab::namespaces);
             let clients = Vec::from_iter(
-                namespaces.filter(|netns| nodes.iter().all(|it| it != netns.name())),
+                namespaces.filter(|netns| nodes.iter().all(|node| node != netns.name())),
             );
             let proxy = Proxy::start(&info.layout, info.client_port(), &clients)
                 .context("starting the proxy for request faults")?;

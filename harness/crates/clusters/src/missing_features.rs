@@ -18,7 +18,13 @@ pub struct MissingFeatureFiles(Vec<PathBuf>);
 
 impl MissingFeatureFiles {
     pub(crate) fn new(layout: &Layout) -> Self {
-        Self(layout.nodes.iter().map(|it| it.dir.join(FILE)).collect())
+        Self(
+            layout
+                .nodes
+                .iter()
+                .map(|node| node.dir.join(FILE))
+                .collect(),
+        )
     }
 
     /// Forgets the features. The nodes then report each of them again when a client asks for it.

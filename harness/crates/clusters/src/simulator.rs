@@ -126,7 +126,7 @@ impl Simulator {
     /// # Errors
     /// If the broker rejects its settings.
     pub fn nodes(&self, effective: &Effective<'_>) -> anyhow::Result<simulation::Cluster> {
-        let backup = self.info.backup.as_ref().map(|it| &it.layout);
+        let backup = self.info.backup.as_ref().map(|backup| &backup.layout);
         let mut configs = Vec::new();
         for layout in std::iter::once(&self.info.layout).chain(backup) {
             for node in &layout.nodes {
@@ -202,7 +202,7 @@ impl Simulator {
     ) -> anyhow::Result<NodeConfig> {
         let (options, ports) = (&effective.options, self.info.system.description.ports);
         let address = |node: &NodeSpec, port: Option<u16>| Some(node.socket(port?).to_string());
-        let controllers = layout.nodes.iter().filter(|it| it.is_controller);
+        let controllers = layout.nodes.iter().filter(|node| node.is_controller);
         let voters = controllers
             .filter_map(|it| Some(format!("{}@{}", it.id, address(it, ports.controller)?)));
         let roles = [
@@ -295,8 +295,8 @@ impl Cluster for Simulator {
 /// Returns a cluster in `site` with as many brokers as `primary`. The two share one network, so its
 /// nodes have other ids and addresses.
 fn backup_layout(primary: &Layout, site: &str) -> Layout {
-    let last_id = primary.nodes.iter().map(|it| it.id).max().unwrap_or(0);
-    let brokers = primary.nodes.iter().filter(|it| it.is_broker);
+    let last_id = primary.nodes.iter().map(|node| node.id).max().unwrap_or(0);
+    let brokers = primary.nodes.iter().filter(|node| node.is_broker);
     let nodes = brokers.zip(1u8..).map(|(_, number)| NodeSpec {
         addr: Ipv4Addr::new(10, 0, 1, number),
         rack: Some(site.to_owned()),

@@ -31,11 +31,6 @@ impl Exit {
         }
     }
 
-    /// Downgrades `Valid` to `Unknown` if any shards are `missing`.
-    pub fn unless_incomplete(self, missing: &[String]) -> Exit {
-        self.unless_interrupted(!missing.is_empty())
-    }
-
     /// Downgrades `Valid` to `Unknown` if the campaign was interrupted.
     pub fn unless_interrupted(self, interrupted: bool) -> Exit {
         match self {
@@ -91,9 +86,12 @@ pub fn is_interruption(error: &anyhow::Error) -> bool {
 pub fn error_chain(error: &anyhow::Error) -> String {
     let mut causes = error.chain().map(ToString::to_string);
     let first = causes.next().unwrap_or_default();
-    causes.fold(first, |message, cause| match message.ends_with(&cause) {
-        true => message,
-        false => format!("{message}: {cause}"),
+    causes.fold(first, |message, cause| {
+        if message.ends_with(&cause) {
+            message
+        } else {
+            format!("{message}: {cause}")
+        }
     })
 }
 

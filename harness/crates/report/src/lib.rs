@@ -17,13 +17,13 @@
 //! assert!(render::markdown(&document).contains("| all | 0 |"));
 //! ```
 
-pub mod diagnosis;
 pub mod document;
 pub mod environment;
 pub mod escape;
 mod events;
 pub mod evidence;
 pub mod index;
+pub mod input_cause;
 mod losses;
 mod meta;
 pub mod numbers;

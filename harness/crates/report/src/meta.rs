@@ -28,11 +28,15 @@ impl RunMeta {
         let header = history.header().cloned().map(with_settings);
         let header = header.unwrap_or_else(|| Header::new("unknown system", 0));
         // A scenario with steps ends after the last one, usually long before the time limit.
-        let has_steps = header.scenario.as_ref().is_some_and(|it| it.steps > 0);
+        let has_steps = header
+            .scenario
+            .as_ref()
+            .is_some_and(|scenario| scenario.steps > 0);
         let ran_until_stopped = header.external.is_some() && header.time_limit_ms.is_none();
-        let time_limit_ms = match has_steps || ran_until_stopped {
-            true => history.ops().last().map(|op| op.time / 1_000_000),
-            false => header.time_limit_ms,
+        let time_limit_ms = if has_steps || ran_until_stopped {
+            history.ops().last().map(|op| op.time / 1_000_000)
+        } else {
+            header.time_limit_ms
         };
         let check_command = format!("plimsoll check {file}");
         Self {
@@ -51,7 +55,9 @@ impl RunMeta {
 
 /// Returns whether the history comes from a cluster that the harness did not start.
 pub(crate) fn is_external(history: &History) -> bool {
-    history.header().is_some_and(|it| it.external.is_some())
+    history
+        .header()
+        .is_some_and(|header| header.external.is_some())
 }
 
 /// Lists the settings behind the guarantees, if `header` has no list to display.

@@ -1,14 +1,14 @@
 //! Compares the result of a scenario with its expected result.
 
 use plimsoll_checkers::history::{ExpectedLoss, ScenarioSummary};
-use plimsoll_checkers::{Validity, Verdict};
+use plimsoll_checkers::{LogVerdict, Validity};
 
 use crate::document::{Item, Status};
 use crate::numbers::counted;
 use crate::text::was_or_were;
 
 /// States whether the run had the expected loss, if the scenario specifies one.
-pub(crate) fn result(scenario: &ScenarioSummary, verdict: &Verdict) -> Option<Item> {
+pub(crate) fn result(scenario: &ScenarioSummary, verdict: &LogVerdict) -> Option<Item> {
     let expects_loss = scenario.expect_loss? == ExpectedLoss::Some;
     let lost = verdict.measures.lost_acked + verdict.measures.missing_unacknowledged;
     let skipped = scenario.faults.saturating_sub(verdict.measures.faults);

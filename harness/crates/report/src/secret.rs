@@ -48,11 +48,12 @@ pub fn redact(text: &str) -> String {
 /// # Errors
 /// A message that says what to do.
 pub fn refuse_hidden(subject: &str, command: &str) -> Result<(), String> {
-    match command.contains(HIDDEN) {
-        false => Ok(()),
-        true => Err(format!(
+    if command.contains(HIDDEN) {
+        Err(format!(
             "{subject} has {HIDDEN} in place of a secret, which results never store; start a new run with the real value, or with a reference such as $PASSWORD, which can be repeated and resumed"
-        )),
+        ))
+    } else {
+        Ok(())
     }
 }
 
@@ -144,7 +145,9 @@ fn value_of<'a>(name: &str, rest: &'a str, is_quoted: bool) -> Option<&'a str> {
     let is_harmless = [".ms", "file", "path", "location", "url"]
         .iter()
         .any(|end| lowercase.ends_with(end));
-    (is_secret(name) && !is_harmless).then_some(())?;
+    if !is_secret(name) || is_harmless {
+        return None;
+    }
     let after_quote = rest.trim_start_matches(['"', '\'', '\\']);
     if let Some(value) = rest.strip_prefix('=') {
         Some(value)

@@ -147,7 +147,9 @@ impl Child {
     /// Returns the end of a sentence that names the log, unless it is empty.
     fn keep_log(&self) -> Option<String> {
         let kept = self.log_file().with_extension("failed.log");
-        (fs::metadata(self.log_file()).ok()?.len() > 0).then_some(())?;
+        if fs::metadata(self.log_file()).ok()?.len() <= 0 {
+            return None;
+        }
         fs::copy(self.log_file(), &kept).ok()?;
         Some(format!(
             "; its output is in {}",

@@ -46,9 +46,10 @@ impl ClientFacts {
             title: library.title.clone(),
             producer,
             consumer,
-            logs: match workload.runs_consumer {
-                true => INSTANCE_LOG_DIR.into(),
-                false => PRODUCER_LOG_DIR.into(),
+            logs: if workload.runs_consumer {
+                INSTANCE_LOG_DIR.into()
+            } else {
+                PRODUCER_LOG_DIR.into()
             },
         })
     }

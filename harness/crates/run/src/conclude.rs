@@ -4,17 +4,17 @@ use std::collections::BTreeMap;
 use std::io::Write;
 
 use anyhow::Context;
-use plimsoll_checkers::explanation::{explain, refine};
 use plimsoll_checkers::history::History;
 use plimsoll_checkers::history::request_log::RequestLog;
-use plimsoll_checkers::{AnyVerdict, Checker, Validity, Verdict};
+use plimsoll_checkers::{AnyVerdict, Checker, LogVerdict, Validity};
 use plimsoll_engine::exit::Exit;
 use plimsoll_engine::journal::{read_history, replace_header};
 use plimsoll_engine::runner::RunOutcome;
 use plimsoll_engine::runner::real::stop;
 use plimsoll_report::evidence::DiskEvidence;
-use plimsoll_report::say;
-use plimsoll_report::{RunMeta, RunReport, Screen};
+use plimsoll_report::text::join;
+use plimsoll_report::{RunMeta, RunReport, Screen, say};
+use plimsoll_spec::options::{Format, Key};
 
 use crate::client_facts::ClientFacts;
 use crate::context::Run;
@@ -24,7 +24,6 @@ use crate::resolved::ClusterFacts;
 use crate::result::Finished;
 use crate::site_map::site_map;
 use crate::streamed::check_if_large;
-use plimsoll_spec::options::{Format, Key};
 
 /// Receives a report once its files are complete.
 type Deliver<'a> = &'a dyn Fn(&History, &RunReport<'_>) -> anyhow::Result<()>;
@@ -71,10 +70,11 @@ pub fn conclude(
     if let Some((stopped, at)) = verdict.stopped.as_mut().zip(at) {
         stopped.push_str(&at);
     }
-    if let (Some(0), Some(reason)) = (verdict.totals.acked, &mut verdict.reason)
+    if verdict.totals.acked == Some(0)
+        && verdict.valid == Validity::Unknown
         && let Some(error) = most_common_send_error(&history)
     {
-        reason.push_str(&format!("; the most common send error was: {error}"));
+        verdict.add_not_tested(format!("the most common send error was: {error}"));
     }
     publish(run, &history, (verdict.into(), meta), deliver)
 }
@@ -87,7 +87,7 @@ fn publish(
     deliver: Deliver<'_>,
 ) -> anyhow::Result<Exit> {
     if let Some(request_log) = library_requests(run, history, &verdict) {
-        refine(&mut verdict, history, &request_log);
+        verdict.refine(history, &request_log);
     }
     let mut report = RunReport::new(history, verdict, meta);
     report.write(run.record.dir.path())?;
@@ -149,9 +149,9 @@ pub fn finished(
         dir: run.record.dir.path().to_owned(),
         system: run.cluster.title.clone(),
         system_version: run.cluster.system.version.clone(),
-        upgrade_version: upgrade.map(|it| it.version.clone()),
+        upgrade_version: upgrade.map(|upgrade| upgrade.version.clone()),
         client: ClientFacts::new(run),
-        explanations: explain(report.verdict(), history, request_log.as_ref()),
+        explanations: report.verdict().explain(history, request_log.as_ref()),
         facts: ClusterFacts::new(run),
         site_map: site_map(run, history),
         tests_application: applies(run, Key::Expect),
@@ -177,17 +177,22 @@ fn most_common_send_error(history: &History) -> Option<&str> {
 
 /// Describes why `--stop-on-violation` stopped the run. The full checker may classify the anomaly
 /// differently from the live one: a lost write can first look like an ordering violation.
-fn describe_stop(suspicion: &str, verdict: &Verdict) -> String {
+fn describe_stop(suspicion: &str, verdict: &LogVerdict) -> String {
     let anomaly = suspicion.split(' ').next().unwrap_or_default();
-    if verdict.violations.contains(&anomaly) {
+    if verdict
+        .violations
+        .iter()
+        .any(|violation| violation.name() == anomaly)
+    {
         return format!(", at a violation: {suspicion}");
     }
-    let conclusion = match verdict.violations.is_empty() {
-        true => "the full check found no violation".to_owned(),
-        false => format!(
+    let conclusion = if verdict.violations.is_empty() {
+        "the full check found no violation".to_owned()
+    } else {
+        format!(
             "the full check classified it as {}",
-            verdict.violations.join(", ")
-        ),
+            join(&verdict.violations, ", ")
+        )
     };
     format!(", at a suspected {suspicion}; {conclusion}")
 }
@@ -213,7 +218,7 @@ mod tests {
 
     use super::*;
 
-    fn verdict(name: &str) -> Verdict {
+    fn verdict(name: &str) -> LogVerdict {
         let dir = concat!(
             env!("CARGO_MANIFEST_DIR"),
             "/../../../checkers/tests/golden"

@@ -33,9 +33,10 @@ pub fn report_failure(run: Run<'_>, error: anyhow::Error) -> anyhow::Error {
 fn report(run: Run<'_>, error: &anyhow::Error) -> anyhow::Result<()> {
     let journal = run.record.dir.journal();
     let has_journal = journal.exists();
-    let history = match has_journal {
-        true => read_history(&journal)?,
-        false => History::new(None, Vec::new())?,
+    let history = if has_journal {
+        read_history(&journal)?
+    } else {
+        History::new(None, Vec::new())?
     };
     let mut findings = check(&history);
     findings

@@ -1,7 +1,7 @@
 //! Derives the guarantees of a log from the settings in force.
 
-use plimsoll_checkers::FORCE_ELECTION;
 use plimsoll_checkers::guarantees::{Acks, FaultClasses, Flush, Guarantees, Settings};
+use plimsoll_nemesis::faults::OperationKind;
 
 use crate::context::Run;
 
@@ -30,20 +30,24 @@ pub fn guarantees(run: Run<'_>) -> Guarantees {
     };
     let disk = destroys_data(options.flush == Flush::Batch);
     // The client settings of a pipeline belong to its subject, not to the feeder.
-    let settings = match options.workload.is_pipeline() {
-        true => Settings {
+    let settings = if options.workload.is_pipeline() {
+        Settings {
             acks: Acks::All,
             idempotent: false,
             retries: 0,
             ..settings
-        },
-        false => settings,
+        }
+    } else {
+        settings
     };
     let classes = FaultClasses {
         process: run.effective.faults().any(|_| true) || run.cluster.capabilities.is_shared,
         disk,
         only_unsynced: disk && !destroys_data(true),
-        forced_election: run.effective.faults().any(|it| it.name() == FORCE_ELECTION),
+        forced_election: run
+            .effective
+            .faults()
+            .any(|fault| fault.name() == OperationKind::ForceElection.spec().name),
     };
     Guarantees::resolve(&settings, classes, options.strict)
 }

@@ -46,13 +46,14 @@ pub fn header(run: Run<'_>, session: &dyn Driver) -> Header {
         fault_kinds: fault_kinds.map(|it| it.name().to_owned()).collect(),
         fault_goal: fault_goal(run),
         scenario: scenario.map(scenario_summary),
-        minimized: scenario.is_some_and(|it| it.minimized),
+        minimized: scenario.is_some_and(|scenario| scenario.minimized),
         settings: settings(run),
         settings_changed: settings_changed(run),
         changed_timers: changed_timers(run).0,
-        environment: match is_simulated {
-            true => plimsoll_report::environment::simulated(),
-            false => plimsoll_report::environment::host(),
+        environment: if is_simulated {
+            plimsoll_report::environment::simulated()
+        } else {
+            plimsoll_report::environment::host()
         },
         replay: Some(run.record.replay.clone()),
         // A timestamp would make simulated histories differ between runs of the same seed.
@@ -82,15 +83,17 @@ fn topics(run: Run<'_>) -> BTreeMap<String, TopicInfo> {
     let options = run.options;
     let info = || TopicInfo {
         // The final read of an existing cluster covers the replicas that can be read.
-        replication_factor: match run.cluster.capabilities.is_shared {
-            true => 0,
-            false => options.replication_factor,
+        replication_factor: if run.cluster.capabilities.is_shared {
+            0
+        } else {
+            options.replication_factor
         },
         // Other logs are created without limits.
         cleanup: options.workload.properties().checks_retention.then(|| {
-            match run.cluster.speaks_kafka() {
-                true => run.effective.cleanup(),
-                false => Cleanup::default(),
+            if run.cluster.speaks_kafka() {
+                run.effective.cleanup()
+            } else {
+                Cleanup::default()
             }
         }),
         ..TopicInfo::default()
@@ -110,13 +113,13 @@ fn client_info(run: Run<'_>, client: &ClientPlan) -> ClientInfo {
         Side::Everywhere => None,
         Side::With(node) => run.cluster.layout.nodes.get(node),
     };
-    let location = node.map_or(UNPINNED_NETNS, |it| it.name.as_str());
+    let location = node.map_or(UNPINNED_NETNS, |node| node.name.as_str());
     // Producers in the same network namespace share one instance of the client library.
     let has_instance = client.role == Role::Producer && run.cluster.system.library.is_some();
     ClientInfo {
         role: Some(role.to_owned()),
         location: Some(location.to_owned()),
-        site: node.and_then(|it| it.rack.clone()),
+        site: node.and_then(|node| node.rack.clone()),
         producer: has_instance.then(|| location.to_owned()),
         ..ClientInfo::default()
     }
@@ -145,7 +148,7 @@ pub fn write_test_files(run: Run<'_>) -> anyhow::Result<()> {
     let scenario = run
         .spec
         .scenario()
-        .map(|it| it.on_topic(&run.options.topic));
+        .map(|scenario| scenario.on_topic(&run.options.topic));
     let test = json!({
         "plimsoll": env!("CARGO_PKG_VERSION"),
         "started_utc": record.started_utc,

@@ -2,11 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use plimsoll_checkers::explanation::scenario_stall;
+use plimsoll_checkers::clients::library_causes::scenario_stall;
 use plimsoll_checkers::history::History;
 use plimsoll_checkers::history::events::{
     AfterExit, NodeExit, Phase, Stall, StepDone, StepOutcome,
 };
+use plimsoll_checkers::timeline::Timeline;
 use plimsoll_checkers::{FaultWindow, Latency, quantile};
 use plimsoll_nemesis::faults::FaultKind;
 use plimsoll_nemesis::schedule::script::{Condition, NodeGroup};
@@ -73,13 +74,13 @@ impl ScenarioMeasures {
 }
 
 fn is_wipe_fatal(history: &History) -> bool {
-    let faults = FaultWindow::from_ops(history.ops().iter());
+    let faults = Timeline::new(history).faults;
     let mut exits = history.observations::<NodeExit>();
     exits.any(|(op, exit)| {
-        let last_damage = faults.iter().rfind(|it| {
-            it.from_ns <= op.time
-                && it.targets.contains(&exit.node)
-                && it.fault.parse().is_ok_and(FaultKind::affects_storage)
+        let last_damage = faults.iter().rfind(|fault| {
+            fault.from_ns <= op.time
+                && fault.targets.contains(&exit.node)
+                && fault.fault.parse().is_ok_and(FaultKind::affects_storage)
         });
         exit.next == AfterExit::GaveUp
             && last_damage.is_some_and(|it| it.fault == FaultKind::Wipe.name())
@@ -91,14 +92,21 @@ pub(crate) fn injected_kinds(
     requested: &[String],
     faults: &[FaultWindow],
 ) -> BTreeMap<String, bool> {
-    let entry = |kind: &String| (kind.clone(), faults.iter().any(|it| it.is_of_kind(kind)));
+    let entry = |kind: &String| {
+        (
+            kind.clone(),
+            faults.iter().any(|fault| fault.is_of_kind(kind)),
+        )
+    };
     requested.iter().map(entry).collect()
 }
 
 /// Returns whether each kind of random fault in the header was injected.
 pub(crate) fn fault_kinds(history: &History) -> BTreeMap<String, bool> {
-    let requested = history.header().map_or(&[][..], |it| &it.fault_kinds);
-    injected_kinds(requested, &FaultWindow::from_ops(history.ops().iter()))
+    let requested = history
+        .header()
+        .map_or(&[][..], |header| &header.fault_kinds);
+    injected_kinds(requested, &Timeline::new(history).faults)
 }
 
 /// Returns the longest wait that `is_awaited` and timed out during a fault. A timeout before the

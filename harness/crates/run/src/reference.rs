@@ -8,9 +8,10 @@ use std::time::Instant;
 use anyhow::{Context, anyhow, bail};
 use nix::sys::resource::{UsageWho, getrusage};
 use nix::sys::time::TimeValLike;
+use plimsoll_checkers::Anomaly;
+use plimsoll_checkers::clients::{describe_reference, learn_reference};
 use plimsoll_checkers::history::History;
 use plimsoll_checkers::history::pipeline::Reference;
-use plimsoll_checkers::pipeline::{BROKEN_INVARIANT, describe_reference, learn_reference};
 use plimsoll_clusters::{capabilities, random_seed, resolve};
 use plimsoll_engine::duration::Duration;
 use plimsoll_engine::journal::read_history;
@@ -83,9 +84,10 @@ pub(crate) fn job_with_reference(spec: &RunSpec) -> anyhow::Result<Job> {
 pub fn pace(reference: &Reference, seconds: Option<u64>) -> f64 {
     let scenario_seconds = 30 + 5 * reference.commit_interval_ms.unwrap_or(0) / 1000;
     let limited_seconds = seconds.unwrap_or(scenario_seconds) as f64 / STEADY_SHARE;
-    let seconds = match reference.limits_inputs() {
-        true => limited_seconds.max(SECONDS_PER_REFERENCE),
-        false => SECONDS_PER_REFERENCE,
+    let seconds = if reference.limits_inputs() {
+        limited_seconds.max(SECONDS_PER_REFERENCE)
+    } else {
+        SECONDS_PER_REFERENCE
     };
     (reference.inputs as f64 / seconds).floor().max(1.0)
 }
@@ -157,8 +159,11 @@ fn run(options: &Overrides, out: &Path, interrupted: &AtomicBool) -> anyhow::Res
     let findings = finished
         .verdict::<()>()
         .map_err(|reason| anyhow!(reason))?
-        .anomalies;
-    if let Some(finding) = findings.iter().find(|it| it.kind == BROKEN_INVARIANT) {
+        .findings;
+    if let Some(finding) = findings
+        .iter()
+        .find(|finding| finding.anomaly == Anomaly::BrokenInvariant)
+    {
         bail!(UsageError(format!(
             "even without faults, {}; correct the invariant, or see {}",
             finding.message,

@@ -19,7 +19,7 @@ pub fn read_reference(options: &Options) -> Result<Option<Reference>, UsageError
     let Some(file) = options
         .reference
         .as_deref()
-        .filter(|it| *it != Path::new(NONE))
+        .filter(|reference| *reference != Path::new(NONE))
     else {
         return Ok(None);
     };

@@ -147,7 +147,7 @@ fn value(run: Run<'_>, options: &Options, scenario: Option<&Scenario>, key: Key)
             .system
             .library
             .as_ref()
-            .map(|it| it.title.clone())
+            .map(|library| library.title.clone())
             .or(text)?,
         Key::Retries if options.client.is_library() => or("library default"),
         Key::Retries => or("0"),

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use plimsoll_checkers::StoredVerdict;
-use plimsoll_checkers::explanation::Explanation;
+use plimsoll_checkers::clients::library_causes::ExampleFinding;
 use plimsoll_checkers::history::events::MissingFeature;
 use plimsoll_engine::exit::error_chain;
 use plimsoll_engine::usage::{Culprits, NotApplicable, Unsupported, UsageError};
@@ -54,7 +54,7 @@ pub struct Finished {
     /// The client library, if there was one.
     pub client: Option<ClientFacts>,
     /// One example of each distinct violation.
-    pub explanations: Vec<Explanation>,
+    pub explanations: Vec<ExampleFinding>,
     /// The settings that were in force.
     pub facts: ClusterFacts,
     /// The nodes and replicas of each site, if the cluster has sites.

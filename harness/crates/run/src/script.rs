@@ -1,7 +1,7 @@
 //! Chooses the steps of a run. Without a scenario, they are generated from the seed and the cluster's timers.
 
 use plimsoll_checkers::history::{FaultGoal, Requirement};
-use plimsoll_checkers::stores::DEADLINE_MS;
+use plimsoll_checkers::key_value::DEADLINE_MS;
 use plimsoll_engine::session::UNTIL_STOPPED_MS;
 use plimsoll_nemesis::faults::{FaultGroup, FaultKind, Plane, TargetRole};
 use plimsoll_nemesis::schedule::script::Step;
@@ -141,10 +141,13 @@ pub fn fault_goal(run: Run<'_>) -> Option<FaultGoal> {
             && !kind.affects_requests()
     };
     let requires = match partitions {
-        _ if !at_leaders && !instance_fault_kinds(run).is_empty() => match options.is_app() {
-            true => Requirement::WorkingInstance,
-            false => Requirement::InstanceFault,
-        },
+        _ if !at_leaders && !instance_fault_kinds(run).is_empty() => {
+            if options.is_app() {
+                Requirement::WorkingInstance
+            } else {
+                Requirement::InstanceFault
+            }
+        }
         _ if !at_leaders || !options.has_leaders(&run.cluster.system.description) => {
             Requirement::Fault
         }

@@ -5,12 +5,12 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::AtomicBool;
 
 use anyhow::Context;
-use plimsoll_checkers::explanation::{Violation, distinct_violations};
+use plimsoll_checkers::clients::library_causes::distinct_violations;
 use plimsoll_checkers::history::{Header, History, Op};
-use plimsoll_checkers::stores::{StoreOptions, StoreVerdict, check_store};
+use plimsoll_checkers::key_value::{StoreOptions, StoreVerdict, check_store};
 use plimsoll_checkers::stream::{Accuracy, LogStream};
 use plimsoll_checkers::{
-    Cause, Detail, EvaluatedFinding, Totals, Validity, Verdict, check, evaluate,
+    Anomaly, Finding, LogVerdict, LossCause, Totals, Validity, Verdict, check, evaluate,
 };
 use plimsoll_clusters::{BoundWorkload, Cluster, Effective, Observer, ResolvedSystem, Simulator};
 use plimsoll_engine::run_dir::RunDir;
@@ -40,17 +40,17 @@ pub struct RunSummary {
     /// Whether each requested kind of random fault was injected.
     pub fault_kinds: BTreeMap<String, bool>,
     /// The causes of the records that a log lost.
-    pub causes: Vec<Cause>,
+    pub causes: Vec<LossCause>,
     /// One example of each distinct violation.
-    pub violations: Vec<Violation>,
+    pub violations: Vec<Finding>,
 }
 
 /// The verdict of a simulation, or the reason that it has none.
 pub enum Outcome {
     /// No guarantee was violated.
     Valid,
-    /// The run has violations with these anomaly names.
-    Invalid(Vec<&'static str>),
+    /// The run has violations with these anomalies.
+    Invalid(Vec<Anomaly>),
     /// The run is inconclusive for this reason.
     Unknown(String),
     /// The harness failed or a broker panicked. In a simulation, this indicates a bug.
@@ -115,7 +115,7 @@ impl<'a> Simulation<'a> {
     ///
     /// # Errors
     /// A [`HarnessError`] if the run fails. Others if it cannot be set up or its history is malformed.
-    pub fn run_log(&self, observer: Observer<'_>) -> anyhow::Result<(History, Verdict)> {
+    pub fn run_log(&self, observer: Observer<'_>) -> anyhow::Result<(History, LogVerdict)> {
         let history = self.record_history(observer)?;
         let verdict = evaluate(check(&history), &guarantees(self.view()));
         Ok((history, verdict))
@@ -135,9 +135,12 @@ impl<'a> Simulation<'a> {
     /// # Errors
     /// If the run cannot be set up or its history is malformed.
     pub fn summarize(&self, observer: Observer<'_>) -> anyhow::Result<RunSummary> {
-        let check = AssertUnwindSafe(|| match self.effective.options.workload.is_log() {
-            true => self.check_log(observer),
-            false => self.check_key_value(observer),
+        let check = AssertUnwindSafe(|| {
+            if self.effective.options.workload.is_log() {
+                self.check_log(observer)
+            } else {
+                self.check_key_value(observer)
+            }
         });
         let reason = match catch_unwind(check) {
             Ok(Ok(summary)) => return Ok(summary),
@@ -231,10 +234,7 @@ impl Journal for StreamingJournal {
     }
 }
 
-fn summarize_verdict<D: Detail<Name = &'static str, Finding = EvaluatedFinding>>(
-    verdict: Verdict<D>,
-    situations: BTreeSet<Situation>,
-) -> RunSummary {
+fn summarize_verdict<D>(verdict: Verdict<D>, situations: BTreeSet<Situation>) -> RunSummary {
     let outcome = match verdict.valid {
         Validity::Valid => Outcome::Valid,
         Validity::Invalid => Outcome::Invalid(verdict.violations),
@@ -246,6 +246,6 @@ fn summarize_verdict<D: Detail<Name = &'static str, Finding = EvaluatedFinding>>
         situations,
         fault_kinds: BTreeMap::new(),
         causes: Vec::new(),
-        violations: distinct_violations(&verdict.anomalies),
+        violations: distinct_violations(&verdict.findings),
     }
 }

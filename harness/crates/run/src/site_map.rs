@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use plimsoll_checkers::history::events::{FaultEvent, NodePoll};
+use plimsoll_checkers::history::History;
 use plimsoll_checkers::history::mirror::{MirrorFound, RemoteReplica};
-use plimsoll_checkers::history::{History, Observation};
+use plimsoll_checkers::timeline::Timeline;
 use plimsoll_engine::session::key;
 use plimsoll_engine::system::NodeSpec;
 use plimsoll_report::sites::{MappedNode, MappedSite, MirrorLink, SiteMap, SiteRole};
@@ -30,7 +30,7 @@ pub fn site_map(run: Run<'_>, history: &History) -> Option<SiteMap> {
         latency_ms: run.options.site_latency.ms,
         ..SiteMap::default()
     };
-    for spec in layout.nodes.iter().filter(|it| !it.is_spare) {
+    for spec in layout.nodes.iter().filter(|node| !node.is_spare) {
         let Some(name) = spec
             .rack
             .as_deref()
@@ -40,7 +40,7 @@ pub fn site_map(run: Run<'_>, history: &History) -> Option<SiteMap> {
             continue;
         };
         let node = node(run, spec, &replicas);
-        match map.sites.iter_mut().find(|it| it.name == name) {
+        match map.sites.iter_mut().find(|site| site.name == name) {
             Some(site) => site.nodes.push(node),
             None => map.sites.push(MappedSite {
                 name: name.to_owned(),
@@ -74,15 +74,15 @@ fn remote_replicas(run: Run<'_>, history: &History) -> Replicas {
 
 /// A node reports only the partitions of which it has a replica.
 fn replicas_before_faults(history: &History) -> Replicas {
-    let ops = history.ops().iter();
-    let healthy = ops.take_while(|op| FaultEvent::from_op(op).is_none());
+    let timeline = Timeline::new(history);
+    let first_fault = timeline.faults.first();
+    let healthy_ns = first_fault.map_or(u64::MAX, |fault| fault.from_ns);
     let mut replicas = Replicas::new();
-    for poll in healthy.filter_map(NodePoll::from_op) {
-        for replica in &poll.partitions {
-            replicas.insert(
-                (poll.node.clone(), replica.key.clone()),
-                replica.is_leader(),
-            );
+    for (key, partition) in &timeline.leaders.partitions {
+        for node in partition.replicas() {
+            if let Some(role) = partition.role_at(node, healthy_ns) {
+                replicas.insert((node.to_owned(), key.clone()), role.is_leader);
+            }
         }
     }
     replicas

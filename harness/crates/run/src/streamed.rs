@@ -6,7 +6,7 @@ use std::io::Read;
 
 use plimsoll_checkers::history::History;
 use plimsoll_checkers::stream::{Accuracy, check_lines};
-use plimsoll_checkers::{Verdict, evaluate};
+use plimsoll_checkers::{LogVerdict, evaluate};
 use plimsoll_report::unmeasured_by_stream;
 
 use crate::context::Run;
@@ -19,7 +19,7 @@ const LARGE_WATCH_BYTES: u64 = 32 << 20;
 
 /// Returns the verdict on a large journal, and its history without the client operations. `None` means
 /// that the full checker is needed, which also reports any error in the file.
-pub(super) fn check_if_large(run: Run<'_>) -> Option<(History, Verdict)> {
+pub(super) fn check_if_large(run: Run<'_>) -> Option<(History, LogVerdict)> {
     let journal = run.record.dir.journal();
     let is_shared = run.cluster.capabilities.is_shared;
     let large = if is_shared {
@@ -43,7 +43,7 @@ pub(super) fn check_if_large(run: Run<'_>) -> Option<(History, Verdict)> {
     Some((history, verdict))
 }
 
-fn check<R: Read>(open: impl Fn() -> Option<R>) -> Option<(History, Verdict)> {
+fn check<R: Read>(open: impl Fn() -> Option<R>) -> Option<(History, LogVerdict)> {
     let mut chunk = vec![0; 1 << 20];
     let streamed = check_lines(|reader| {
         let mut journal = open()?;
@@ -64,12 +64,12 @@ fn check<R: Read>(open: impl Fn() -> Option<R>) -> Option<(History, Verdict)> {
 
 #[cfg(test)]
 mod tests {
-    use plimsoll_checkers::{Validity, check_full, formats};
+    use plimsoll_checkers::{Anomaly, Validity, check_full, formats};
 
     use super::*;
 
     /// Simulates a run, and returns its streamed verdict after comparing it with the full checker's.
-    fn streamed_verdict(options: &str) -> Verdict {
+    fn streamed_verdict(options: &str) -> LogVerdict {
         let out = tempfile::tempdir().expect("a directory");
         let given = format!("simulate {options} out={}", out.path().display());
         let spec = plimsoll_clusters::resolve(&given.parse().unwrap()).expect("valid options");
@@ -82,7 +82,7 @@ mod tests {
         full.unmeasured.clone_from(&streamed.unmeasured);
         full.consistency.session_guarantees = streamed.consistency.session_guarantees.clone();
         for verdict in [&mut full, &mut streamed] {
-            (verdict.anomalies).sort_by_key(|it| (it.kind, it.message.clone()));
+            (verdict.findings).sort_by_key(|finding| (finding.anomaly, finding.message.clone()));
         }
         assert!(full == streamed, "{options}");
         streamed
@@ -94,22 +94,22 @@ mod tests {
             (
                 "seed=3 acks=1 fault-target=leader time-limit=20",
                 Validity::Valid,
-                "lost-write",
+                Anomaly::LostWrite,
             ),
             (
                 "seed=1 scenario=isr-shrink-kill-leader acks=1 unclean-elections",
                 Validity::Valid,
-                "vanished-read",
+                Anomaly::VanishedRead,
             ),
             (
                 "seed=1 bug=ack-all-on-local-append fault-target=leader faults=kill,partition",
                 Validity::Invalid,
-                "lost-write",
+                Anomaly::LostWrite,
             ),
         ] {
             let verdict = streamed_verdict(options);
             assert_eq!(verdict.valid, valid, "{options}");
-            assert!(verdict.anomaly_counts.contains_key(anomaly), "{options}");
+            assert!(verdict.anomaly_counts.contains_key(&anomaly), "{options}");
         }
     }
 }

@@ -85,9 +85,10 @@ impl Capabilities {
             match faults.find(filter) {
                 Some(name) if is_requested => {
                     let message = format!("cannot inject {name}: {reason}");
-                    let error = match faults.any(self.inapplicable_faults) {
-                        true => not_applicable(message),
-                        false => unsupported(message),
+                    let error = if faults.any(self.inapplicable_faults) {
+                        not_applicable(message)
+                    } else {
+                        unsupported(message)
                     };
                     return Err(caused_by([name], error));
                 }

@@ -46,12 +46,12 @@ fn explains_the_loss_of_records_that_were_committed_before_a_crash() {
     let app = example(&sandbox, "consumer-app.py", "commit-first", crash);
     let options = "--nodes 1 --replication-factor 1 --partitions 1 --rate 400 --faults none --time-limit 5 --set reference=none";
     let found = verdict(&mut test_app(&sandbox, &app, options), 1);
-    let loss = &found["anomalies"][0];
-    assert_eq!(loss["attribution"], "application");
+    let loss = &found["findings"][0];
+    assert_eq!(loss["cause"]["component"], "application");
     assert_eq!(loss["count"], found["lost_acked"]);
     assert!((loss["first_id"].as_u64()..=loss["last_id"].as_u64()).contains(&Some(300)));
-    let diagnosed = &found["diagnoses"][0];
-    assert_eq!(diagnosed["diagnosis"], "committed-before-work");
+    let diagnosed = &found["input_causes"][0];
+    assert_eq!(diagnosed["kind"], "committed-before-work");
     assert!(
         diagnosed["life"].to_string().contains("exit status: 9"),
         "{diagnosed}"
@@ -61,8 +61,8 @@ fn explains_the_loss_of_records_that_were_committed_before_a_crash() {
         &mut sandbox.command("check results/latest --format json"),
         1,
     );
-    assert_eq!(stored["anomalies"], found["anomalies"]);
-    assert_eq!(stored["diagnoses"], found["diagnoses"]);
+    assert_eq!(stored["findings"], found["findings"]);
+    assert_eq!(stored["input_causes"], found["input_causes"]);
 }
 
 #[test]
@@ -152,7 +152,7 @@ fn a_shipper_of_a_file_that_resumes_after_a_restart_has_stalled_and_lost_nothing
         let found = verdict(command.args(["--input-command", "cat >> app.log"]), code);
         assert_eq!(found["lost_acked"], 0);
         assert_eq!(
-            found["diagnoses"][0]["diagnosis"] == "stalled",
+            found["input_causes"][0]["kind"] == "stalled",
             code == 1,
             "{found}"
         );

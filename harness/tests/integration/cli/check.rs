@@ -82,8 +82,8 @@ fn disk_evidence_is_reported_without_changing_the_verdict() {
     let resolved = &after["loss_report"]["disks"];
     assert_eq!(resolved["lost_locations"][0]["node"], "n9");
     assert_eq!(
-        (&before["valid"], &before["anomalies"]),
-        (&after["valid"], &after["anomalies"])
+        (&before["valid"], &before["findings"]),
+        (&after["valid"], &after["findings"])
     );
     std::fs::write(dir.path().join("disk.json"), "[]").unwrap();
     let output = check(&file, &[]);
@@ -108,7 +108,7 @@ fn model_option_selects_the_model() {
     let output = check_register(&["--model", "register", "--format", "json"]);
     let json: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
     assert_eq!(json["model"], "register");
-    for field in ["valid", "level", "anomaly_counts", "anomalies", "counts"] {
+    for field in ["valid", "level", "anomaly_counts", "findings", "counts"] {
         assert!(!json[field].is_null(), "{field}");
     }
     assert!(output.stderr.is_empty());

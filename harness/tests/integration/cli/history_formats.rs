@@ -320,14 +320,14 @@ fn independent_keys_are_checked_separately() {
         let (code, json) = check_stdin(text.as_bytes(), &[]);
         assert_eq!(code, INVALID, "{json}");
         assert_eq!(
-            (&json["independent_from"], &json["anomalies"][0]["key"]),
+            (&json["independent_from"], &json["findings"][0]["key"]),
             (&Json::from("ops"), &Json::from("9"))
         );
         assert_eq!(check_stdin(text.as_bytes(), &["--independent"]).0, INVALID);
         // Treated as a single register, the value [9, 1] was never written.
         let (_, json) = check_stdin(text.as_bytes(), &["--independent=false"]);
         assert_eq!(
-            (&json["independent"], &json["anomalies"][0]["key"]),
+            (&json["independent"], &json["findings"][0]["key"]),
             (&Json::from(false), &Json::Null)
         );
     }

@@ -63,9 +63,10 @@ fn impossible_operations_are_rejected() {
     for sample in &SAMPLES {
         let op = |process, kind, f, value| (sample.op)(process, kind, f, value, 5);
         // Lines from other loggers are ignored in a Jepsen log.
-        let nonsense = match sample.good.starts_with("INFO") {
-            true => "INFO  jepsen.util - nonsense\n",
-            false => "nonsense\n",
+        let nonsense = if sample.good.starts_with("INFO") {
+            "INFO  jepsen.util - nonsense\n"
+        } else {
+            "nonsense\n"
         };
         let cases = [
             (nonsense.to_owned(), ""),

@@ -57,7 +57,7 @@ fn survives_killed_leaders(client: &str) {
     let dir = tempfile::tempdir().unwrap();
     let output = run(dir.path(), client, &format!("{KILLS} --idempotent"));
     let verdict = stdout_json(&output);
-    let context = format!("{:#}\n{}", verdict["anomalies"], stderr(&output));
+    let context = format!("{:#}\n{}", verdict["findings"], stderr(&output));
     assert_eq!(output.status.code(), Some(0), "{context}");
     assert_eq!(verdict["valid"], true, "{context}");
     assert!(verdict["acked"].as_u64().unwrap() > 50, "{context}");
@@ -98,8 +98,8 @@ fn fake_acknowledgments_are_reported_as_lost_writes() {
     assert_exit_code(&output, 1);
     assert!(verdict["acked"].as_u64().unwrap() > 50, "{verdict:#}");
     assert_eq!(verdict["lost_acked"], verdict["acked"], "{verdict:#}");
-    for finding in verdict["anomalies"].as_array().unwrap() {
-        assert_eq!(finding["attribution"], "unknown", "{finding}");
+    for finding in verdict["findings"].as_array().unwrap() {
+        assert_eq!(finding["cause"]["component"], "unknown", "{finding}");
     }
 }
 
@@ -139,7 +139,7 @@ fn a_producer_that_aborts_is_a_finding() {
     let verdict = stdout_json(&output);
     assert_eq!(verdict["anomaly_counts"]["client-crash"], 1, "{verdict:#}");
     assert_eq!(
-        verdict["anomalies"][0]["attribution"], "client",
+        verdict["findings"][0]["cause"]["component"], "client",
         "{verdict:#}"
     );
 }

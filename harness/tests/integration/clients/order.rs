@@ -23,9 +23,12 @@ fn run_producer(directory: &Path, argument: &str, options: &str) -> Value {
 /// Asserts that `anomaly` is a violation and that every report attributes it to the client.
 fn assert_due_to_the_client(directory: &Path, verdict: &Value, anomaly: &str) {
     assert_eq!(verdict["violations"], serde_json::json!([anomaly]));
-    let findings = verdict["anomalies"].as_array().unwrap();
-    for finding in findings.iter().filter(|finding| finding["type"] == anomaly) {
-        assert_eq!(finding["attribution"], "client", "{finding}");
+    let findings = verdict["findings"].as_array().unwrap();
+    for finding in findings
+        .iter()
+        .filter(|finding| finding["anomaly"] == anomaly)
+    {
+        assert_eq!(finding["cause"]["component"], "client", "{finding}");
     }
     let run = directory.join("results/latest");
     let checked = std::process::Command::new(PLIMSOLL)
@@ -39,7 +42,7 @@ fn assert_due_to_the_client(directory: &Path, verdict: &Value, anomaly: &str) {
     for report in files.into_iter().chain([checked.stderr]) {
         let text = String::from_utf8(report).unwrap();
         assert!(text.contains("violated by the client"), "{text}");
-        assert!(text.contains("Attribution: client"), "{text}");
+        assert!(text.contains("Component: client"), "{text}");
     }
 }
 

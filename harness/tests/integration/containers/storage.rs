@@ -90,7 +90,7 @@ fn nightly_controllers_without_a_volume_lose_every_topic() {
     let verdict = stdout_json(&output);
     assert_eq!(verdict["lost_acked"], verdict["acked"], "{verdict:#}");
     assert_eq!(
-        verdict["anomalies"][0]["attribution"]["component"],
+        verdict["findings"][0]["cause"]["component"],
         json!("configuration")
     );
 

@@ -14,7 +14,9 @@ const SETTINGS: &str = "default.replication.factor=2 min.insync.replicas=2 \
 
 fn topic(run: &Run) -> String {
     let journal = run.journal();
-    let line = journal.lines().find(|it| it.contains(r#""topic-change""#));
+    let line = journal
+        .lines()
+        .find(|line| line.contains(r#""topic-change""#));
     let op: Value = serde_json::from_str(line.unwrap()).unwrap();
     op["value"]["topic"].as_str().unwrap().to_owned()
 }

@@ -18,7 +18,7 @@ fn acks_all_with_min_isr_2_loses_nothing() {
     let sandbox = Sandbox::new();
     for seed in 1..=3 {
         let (code, verdict) = sandbox.verdict(&format!("{SHORT} --seed {seed}"));
-        let context = format!("seed {seed}: {:#}", verdict["anomalies"]);
+        let context = format!("seed {seed}: {:#}", verdict["findings"]);
         assert_ne!(verdict["valid"], false, "{context}");
         assert!(code == 0 || code == 2, "{context}");
         assert_eq!(count(&verdict, "lost_acked"), 0, "{context}");
@@ -39,7 +39,7 @@ fn acks_1_loss_is_permitted_unless_strict() {
         assert_ne!(
             code, 1,
             "a loss with acks=1 is permitted: {:#}",
-            verdict["anomalies"]
+            verdict["findings"]
         );
         count(&verdict, "lost_acked") > 0
     });
@@ -68,7 +68,7 @@ fn ack_before_replication_bug_is_detected() {
 fn lab_works_without_root() {
     let sandbox = Sandbox::unprivileged();
     let (code, verdict) = sandbox.verdict("--time-limit 4 --fault-interval 1s --faults partition");
-    assert!(code == 0 || code == 2, "{:#}", verdict["anomalies"]);
+    assert!(code == 0 || code == 2, "{:#}", verdict["findings"]);
     assert!(
         count(&verdict, "faults") > 0 && count(&verdict, "acked") > 0,
         "{verdict:#}"
@@ -80,7 +80,7 @@ fn local_mode_injects_process_faults() {
     let sandbox = Sandbox::new();
     let line = "--set isolation=none --time-limit 5 --fault-interval 1s --seed 2";
     let (code, verdict) = sandbox.verdict(line);
-    assert!(code == 0 || code == 2, "{:#}", verdict["anomalies"]);
+    assert!(code == 0 || code == 2, "{:#}", verdict["findings"]);
     assert!(count(&verdict, "faults") > 0, "{verdict:#}");
 }
 
@@ -117,9 +117,9 @@ fn idempotent_retries_cause_no_duplicates() {
         count(&verdict, "duplicates"),
         0,
         "{:#}",
-        verdict["anomalies"]
+        verdict["findings"]
     );
-    assert_ne!(verdict["valid"], false, "{:#}", verdict["anomalies"]);
+    assert_ne!(verdict["valid"], false, "{:#}", verdict["findings"]);
 }
 
 #[test]
@@ -198,13 +198,13 @@ fn nightly_unclean_election_loses_the_isolated_leaders_records() {
         "{:#}",
         verdict["anomaly_counts"]
     );
-    assert_ne!(verdict["valid"], false, "{:#}", verdict["anomalies"]);
+    assert_ne!(verdict["valid"], false, "{:#}", verdict["findings"]);
     let (_, verdict) = sandbox.verdict(&format!("{line} --seed 1"));
     assert_eq!(
         count(&verdict, "lost_acked"),
         0,
         "{:#}",
-        verdict["anomalies"]
+        verdict["findings"]
     );
 }
 

@@ -32,9 +32,10 @@ pub fn search_files(dir: &Path) -> usize {
             let bytes = zstd::decode_all(bytes.as_slice()).unwrap_or(bytes);
             assert_no_secret(&path.display().to_string(), &bytes);
         }
-        match kind.is_dir() {
-            true => search_files(&path),
-            false => 1,
+        if kind.is_dir() {
+            search_files(&path)
+        } else {
+            1
         }
     };
     fs::read_dir(dir).unwrap().flatten().map(search).sum()

@@ -213,8 +213,8 @@ fn shrunk_scenario_reproduces_the_violation() {
         );
         assert!(again["lost_acked"].as_u64() > Some(0), "{workload}");
         assert_eq!(
-            again["anomalies"],
-            run(dir, "check small/latest", 1)["anomalies"]
+            again["findings"],
+            run(dir, "check small/latest", 1)["findings"]
         );
     }
 }

@@ -112,7 +112,7 @@ impl Api {
     pub fn parse_list(names: &[&str]) -> Result<Vec<Self>, String> {
         match names {
             [Self::ALL_NAME] => Ok(Self::ALL.into()),
-            _ => names.iter().map(|it| it.parse()).collect(),
+            _ => names.iter().map(|name| name.parse()).collect(),
         }
     }
 

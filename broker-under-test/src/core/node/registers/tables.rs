@@ -149,7 +149,10 @@ impl Node {
         round: Option<Round>,
         out: &mut Vec<Output>,
     ) {
-        let until = self.replicas.get(tp).map_or(0, |it| it.high_watermark());
+        let until = self
+            .replicas
+            .get(tp)
+            .map_or(0, |replica| replica.high_watermark());
         let deadline_ms = self.now.mono_ms + self.config.timers.request_timeout_ms;
         self.tables.begin(tp);
         if self.tables.is_closed(tp, self.now.mono_ms) {

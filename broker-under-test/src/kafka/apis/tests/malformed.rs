@@ -13,9 +13,10 @@ fn rejects_oversized_array_lengths_in_admin_requests() {
         let api = Api::from_key(key).unwrap();
         for version in (0..8).filter(|version| api.supports(*version)) {
             // An array length of two billion. In ElectLeaders it follows the election type byte.
-            let huge_length: &[u8] = match api.is_flexible(version) {
-                true => &[0xff, 0xff, 0xff, 0xff, 0x07],
-                false => &[0x7f, 0xff, 0xff, 0xff],
+            let huge_length: &[u8] = if api.is_flexible(version) {
+                &[0xff, 0xff, 0xff, 0xff, 0x07]
+            } else {
+                &[0x7f, 0xff, 0xff, 0xff]
             };
             let has_type_byte = key == 43 && version > 0;
             for body in [

@@ -1,8 +1,8 @@
 //! Derives an audit's result, and the runs that it still lacks, from the runs so far.
 
 use plimsoll_checkers::Conclusion;
+use plimsoll_checkers::clients::describe_reference;
 use plimsoll_checkers::history::pipeline::Reference;
-use plimsoll_checkers::pipeline::describe_reference;
 use plimsoll_report::ChangedTimers;
 use plimsoll_spec::options::Overrides;
 

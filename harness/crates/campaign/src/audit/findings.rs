@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use plimsoll_checkers::Validity;
-use plimsoll_checkers::diagnosis::{Diagnosed, Diagnosis};
+use plimsoll_checkers::cause::{CauseKind, CauseSummary};
 use serde::Serialize;
 
 use super::run_key::AuditRecord;
@@ -13,11 +13,11 @@ pub(crate) const NO_FAULT: &str = "no fault";
 
 /// One bug, and the runs that showed it.
 #[derive(Debug, Serialize)]
-pub(crate) struct Finding {
+pub(crate) struct ApplicationBug {
     /// The evidence of the run in which most inputs had this diagnosis.
-    pub example: Diagnosed,
+    pub example: CauseSummary,
     /// The other diagnoses that the same bug got.
-    pub related: Vec<Diagnosis>,
+    pub related: Vec<CauseKind>,
     /// The incidents, in the order of the audit.
     pub incidents: Vec<String>,
     /// The affected inputs of all those runs.
@@ -30,14 +30,14 @@ pub(crate) struct Finding {
     pub evidence: Option<String>,
 }
 
-impl Finding {
+impl ApplicationBug {
     /// Returns whether the application has this bug even without faults.
     pub(crate) fn needs_no_fault(&self) -> bool {
         self.incidents.iter().any(|incident| incident == NO_FAULT)
     }
 
-    fn includes(&self, found: &Diagnosed) -> bool {
-        let (own, new) = (self.example.diagnosis, found.diagnosis);
+    fn includes(&self, found: &CauseSummary) -> bool {
+        let (own, new) = (self.example.kind, found.kind);
         // Two anomalies without a diagnosis need not have the same cause.
         (own.explains(new) || new.explains(own))
             && (!new.is_unknown() || self.example.anomaly == found.anomaly)
@@ -50,7 +50,7 @@ impl Finding {
         let Some(run) = record.measurements() else {
             return;
         };
-        if run.detail.diagnoses.iter().any(|it| self.includes(it)) {
+        if run.detail.input_causes.iter().any(|it| self.includes(it)) {
             self.runs_with += 1;
         } else if run.valid != Validity::Unknown
             && run.not_tested.is_none()
@@ -60,21 +60,21 @@ impl Finding {
         }
     }
 
-    fn add(&mut self, incident: &str, found: &Diagnosed, evidence: Option<String>) {
-        let (own, new) = (self.example.diagnosis, found.diagnosis);
+    fn add(&mut self, incident: &str, found: &CauseSummary, evidence: Option<String>) {
+        let (own, new) = (self.example.kind, found.kind);
         // A loss without faults is the simplest example.
         let is_larger = found.inputs > self.example.inputs && !self.needs_no_fault();
         let is_better = new.explains(own) && (is_larger || !own.explains(new));
         let other = if is_better {
             self.evidence = evidence;
-            std::mem::replace(&mut self.example, found.clone()).diagnosis
+            std::mem::replace(&mut self.example, found.clone()).kind
         } else {
-            found.diagnosis
+            found.kind
         };
         if !self.related.contains(&other) {
             self.related.push(other);
         }
-        self.related.retain(|it| *it != self.example.diagnosis);
+        self.related.retain(|it| *it != self.example.kind);
         if !self.incidents.iter().any(|name| name == incident) {
             self.incidents.push(incident.to_owned());
         }
@@ -84,16 +84,16 @@ impl Finding {
 
 /// Returns the findings: any without faults, then those with a diagnosis, by the number of their incidents.
 pub(crate) fn group<'a>(
-    without_faults: &[Diagnosed],
+    without_faults: &[CauseSummary],
     records: impl Iterator<Item = &'a AuditRecord> + Clone,
-) -> Vec<Finding> {
-    let mut findings: Vec<Finding> = Vec::new();
-    let mut add = |incident: &str, found: &Diagnosed, evidence: Option<String>| match findings
+) -> Vec<ApplicationBug> {
+    let mut findings: Vec<ApplicationBug> = Vec::new();
+    let mut add = |incident: &str, found: &CauseSummary, evidence: Option<String>| match findings
         .iter_mut()
-        .find(|it| it.includes(found))
+        .find(|finding| finding.includes(found))
     {
         Some(finding) => finding.add(incident, found, evidence),
-        None => findings.push(Finding {
+        None => findings.push(ApplicationBug {
             example: found.clone(),
             related: Vec::new(),
             incidents: vec![incident.to_owned()],
@@ -110,20 +110,22 @@ pub(crate) fn group<'a>(
         for found in record
             .measurements()
             .iter()
-            .flat_map(|it| &it.detail.diagnoses)
+            .flat_map(|it| &it.detail.input_causes)
         {
             add(&record.key.incident, found, record.report());
         }
     }
     for record in records {
-        findings.iter_mut().for_each(|it| it.count(record));
+        findings
+            .iter_mut()
+            .for_each(|finding| finding.count(record));
     }
-    findings.sort_by_key(|it| {
-        let is_unknown = it.example.diagnosis.is_unknown();
+    findings.sort_by_key(|finding| {
+        let is_unknown = finding.example.kind.is_unknown();
         (
-            !it.needs_no_fault(),
+            !finding.needs_no_fault(),
             is_unknown,
-            Reverse(it.incidents.len()),
+            Reverse(finding.incidents.len()),
         )
     });
     findings

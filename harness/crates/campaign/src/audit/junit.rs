@@ -67,7 +67,7 @@ fn case(manifest: &AuditManifest, incident: &IncidentResult) -> TestCase {
         Coverage::Exercised => {
             TestResult::Skipped(format!("fails as in the baseline: {explanation}"))
         }
-        Coverage::Untested(gap) => TestResult::Error(format!("not tested: {gap}")),
+        Coverage::NotTested(gap) => TestResult::Error(format!("not tested: {gap}")),
         Coverage::NotApplicable => TestResult::Skipped(format!("does not apply: {explanation}")),
     };
     let evidence = summary

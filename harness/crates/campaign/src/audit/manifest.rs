@@ -57,7 +57,7 @@ impl AuditManifest {
             Status::Failed if summary.runs < self.runs => RUNS_MISSING.to_owned(),
             Status::Survived | Status::Failed => return Coverage::Exercised,
         };
-        Coverage::Untested(missing.into())
+        Coverage::NotTested(missing.into())
     }
 
     /// Returns whether `run` was planned from the start, unlike a rerun.

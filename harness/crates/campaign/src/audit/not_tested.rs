@@ -52,7 +52,7 @@ pub(crate) fn coverage(
             .or_else(|| Some(&site?.reason)),
     };
     match reason {
-        Some(reason) => Coverage::Untested(reason.to_owned().into()),
+        Some(reason) => Coverage::NotTested(reason.to_owned().into()),
         None => Coverage::Exercised,
     }
 }

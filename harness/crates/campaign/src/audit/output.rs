@@ -5,7 +5,6 @@ use std::os::unix::fs::symlink;
 use std::path::Path;
 
 use plimsoll_checkers::history::pipeline::Reference;
-
 use plimsoll_report::render;
 use plimsoll_spec::options::Format;
 use serde_json::json;

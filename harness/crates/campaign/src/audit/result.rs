@@ -7,7 +7,7 @@ use serde::Serialize;
 use super::baseline;
 use super::change::Change;
 use super::cost::Cost;
-use super::findings::Finding;
+use super::findings::ApplicationBug;
 use super::run_key::RunKey;
 use super::summary::{Status, Summary};
 use super::thresholds::Thresholds;
@@ -22,7 +22,7 @@ pub(crate) struct AuditResult {
     pub thresholds: Thresholds,
     /// The bugs of an application.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub findings: Vec<Finding>,
+    pub findings: Vec<ApplicationBug>,
     pub incidents: Vec<IncidentResult>,
     /// The default incidents that the user left out.
     pub skipped: Vec<&'static str>,

@@ -98,7 +98,7 @@ impl<'a, K> CheckedRun<'a, K> {
 fn conclude<K>(runs: &[CheckedRun<'_, K>], planned: usize) -> (Status, Option<String>) {
     let mut parts: Vec<Coverage> = runs.iter().map(|run| run.coverage.clone()).collect();
     if runs.len() < planned {
-        parts.push(Coverage::Untested(RUNS_MISSING.to_owned().into()));
+        parts.push(Coverage::NotTested(RUNS_MISSING.to_owned().into()));
     }
     let conclusion = Conclusion::new(runs.iter().any(CheckedRun::has_failed), parts);
     let unexercised = runs.iter().find(|run| !run.is_exercised());
@@ -108,7 +108,7 @@ fn conclude<K>(runs: &[CheckedRun<'_, K>], planned: usize) -> (Status, Option<St
         (_, Some(Outcome::NotApplicable(reason))) => (Status::NotApplicable, Some(reason.clone())),
         (Validity::Unknown, _) => (
             Status::Inconclusive,
-            conclusion.gaps.first().map(ToString::to_string),
+            conclusion.not_tested.first().map(ToString::to_string),
         ),
         (Validity::Valid, _) => (Status::Survived, None),
     }

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use plimsoll_checkers::diagnosis::{Diagnosed, Diagnosis};
+use plimsoll_checkers::cause::{CauseKind, CauseSummary};
 use plimsoll_checkers::history::pipeline::Reference;
 use plimsoll_checkers::mirror::{Alarm, GapFigures, MirrorFigures};
-use plimsoll_checkers::{LostSite, Totals, Validity};
+use plimsoll_checkers::{Anomaly, LostSite, Totals, Validity};
 use plimsoll_clusters::resolve;
 use plimsoll_engine::usage::{NotApplicable, Unsupported};
 use plimsoll_run::ClusterFacts;
@@ -652,10 +652,10 @@ fn a_pass_names_the_inputs_that_it_took_for_filtered() {
     assert!(limits_of_pass(&manifest, &result).contains("380 inputs had no output"));
 }
 
-fn diagnosed(diagnosis: Diagnosis, inputs: u64) -> Diagnosed {
-    Diagnosed {
-        diagnosis,
-        anomaly: "lost-input".to_owned(),
+fn diagnosed(kind: CauseKind, inputs: u64) -> CauseSummary {
+    CauseSummary {
+        kind,
+        anomaly: Anomaly::LostInput,
         inputs,
         message: String::new(),
         life: None,
@@ -664,7 +664,7 @@ fn diagnosed(diagnosis: Diagnosis, inputs: u64) -> Diagnosed {
 
 #[test]
 fn one_bug_is_one_finding_whichever_incidents_showed_it() {
-    use Diagnosis::{CommittedBeforeAck, CommittedBeforeWork, IgnoredDeliveryError, Skipped};
+    use CauseKind::{CommittedBeforeAck, CommittedBeforeWork, IgnoredDeliveryError, Skipped};
     let records = [
         ("first-commit", Skipped, 900),
         ("rejected-output", IgnoredDeliveryError, 100),
@@ -679,13 +679,13 @@ fn one_bug_is_one_finding_whichever_incidents_showed_it() {
         },
         run_dir: Some(incident.to_owned()),
         wall_ms: 0,
-        outcome: run(|run| run.detail.diagnoses = vec![diagnosed(diagnosis, inputs)]),
+        outcome: run(|run| run.detail.input_causes = vec![diagnosed(diagnosis, inputs)]),
     });
     let [first, second] = &super::findings::group(&[], records.iter())[..] else {
         panic!("expected two findings");
     };
     assert_eq!(
-        (first.example.diagnosis, first.inputs),
+        (first.example.kind, first.inputs),
         (CommittedBeforeWork, 142)
     );
     assert_eq!(first.related, [IgnoredDeliveryError, CommittedBeforeAck]);
@@ -695,8 +695,8 @@ fn one_bug_is_one_finding_whichever_incidents_showed_it() {
 
 #[test]
 fn a_finding_counts_the_runs_of_its_incident_that_failed_in_another_way() {
-    use Diagnosis::{IgnoredDeliveryError, Stalled};
-    let diagnosed = |diagnosis| run(|run| run.detail.diagnoses = vec![diagnosed(diagnosis, 1)]);
+    use CauseKind::{IgnoredDeliveryError, Stalled};
+    let diagnosed = |diagnosis| run(|run| run.detail.input_causes = vec![diagnosed(diagnosis, 1)]);
     let runs = [
         ("rejected-output", diagnosed(Stalled)),
         ("rejected-output", diagnosed(IgnoredDeliveryError)),
@@ -724,7 +724,7 @@ fn a_finding_counts_the_runs_of_its_incident_that_failed_in_another_way() {
 fn a_loss_without_faults_fails_an_audit_whose_incidents_were_all_survived() {
     let manifest = manifest(&["shutdown"]);
     for (losses, valid) in [
-        (vec![diagnosed(Diagnosis::Dropped, 5)], Validity::Invalid),
+        (vec![diagnosed(CauseKind::Dropped, 5)], Validity::Invalid),
         (Vec::new(), Validity::Valid),
     ] {
         let record = AuditRecord {

@@ -2,6 +2,7 @@
 
 use plimsoll_checkers::Validity;
 use plimsoll_report::numbers::{count, counted, duration_ms};
+use plimsoll_report::text::join;
 use serde::{Deserialize, Serialize};
 
 use crate::driver::record::Measurements;
@@ -133,7 +134,7 @@ fn violation(run: &Measurements) -> Option<String> {
     if run.valid != Validity::Invalid {
         return None;
     }
-    let names = || format!("a guarantee was violated ({})", run.violations.join(", "));
+    let names = || format!("a guarantee was violated ({})", join(&run.violations, ", "));
     Some(run.finding.clone().unwrap_or_else(names))
 }
 

@@ -1,9 +1,10 @@
 //! Classifies a scheme as consistent (CP) or available (AP) from its measurements.
 
 use plimsoll_checkers::Validity;
-use plimsoll_checkers::choice_enum;
+use plimsoll_checkers::choice::UnknownChoice;
 use plimsoll_report::numbers::{count, counted, duration_ms};
 use plimsoll_report::text::{join, text_if};
+use strum::{Display, EnumString, IntoStaticStr, VariantNames};
 
 use super::figures::{Figures, PartitionFigures, Share, SideAvailability};
 
@@ -15,25 +16,35 @@ const UNAVAILABLE: f64 = 0.6;
 /// Availability up to this share is not mentioned in descriptions.
 const NEGLIGIBLE: f64 = 0.05;
 
-choice_enum! {
-    /// The property that a store preserved during a network partition.
-    CapClass {
-        /// The minority side rejected requests, and there were no anomalies.
-        Consistent = "CP",
-        /// The minority side accepted writes.
-        Available = "AP",
-        /// The minority side served only reads.
-        Mixed = "CP writes, AP reads",
-        /// The minority side served only reads, and acknowledged writes can be lost.
-        LossyWrites = "lossy writes, AP reads",
-        /// The minority side rejected requests, and there were anomalies.
-        Neither = "neither",
-        /// The run does not support any classification.
-        Unknown = "unknown",
-    }
+/// The property that a store preserved during a network partition.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Display, EnumString, IntoStaticStr, VariantNames)]
+#[strum(serialize_all = "kebab-case")]
+#[strum(parse_err_ty = UnknownChoice, parse_err_fn = UnknownChoice::of::<Self>)]
+pub enum CapClass {
+    /// The minority side rejected requests, and there were no anomalies.
+    #[strum(serialize = "CP")]
+    Consistent,
+    /// The minority side accepted writes.
+    #[strum(serialize = "AP")]
+    Available,
+    /// The minority side served only reads.
+    #[strum(serialize = "CP writes, AP reads")]
+    Mixed,
+    /// The minority side served only reads, and acknowledged writes can be lost.
+    #[strum(serialize = "lossy writes, AP reads")]
+    LossyWrites,
+    /// The minority side rejected requests, and there were anomalies.
+    Neither,
+    /// The run does not support any classification.
+    Unknown,
 }
 
 impl CapClass {
+    /// Returns the name used in options and files.
+    pub fn name(self) -> &'static str {
+        self.into()
+    }
+
     /// Classifies a scheme by its minority-side availability and its anomalies.
     pub(crate) fn classify(figures: &Figures) -> CapClass {
         let served = |share: fn(&SideAvailability) -> Share| minority_served(figures, share);

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use anyhow::Context;
-use plimsoll_checkers::stores::{
+use plimsoll_checkers::key_value::{
     Convergence, Evidence, ReadLevel, Siblings, Side, SideStats, Staleness, StoreWindow, WindowKind,
 };
 use plimsoll_checkers::{StoredVerdict, Validity};
@@ -85,7 +85,7 @@ pub(crate) type RowVerdict = StoredVerdict<StoreFigures>;
 impl Figures {
     /// Extracts the figures from a run of `cuts.toml`.
     pub(crate) fn from_verdict(verdict: &RowVerdict) -> anyhow::Result<Figures> {
-        let (totals, store) = (&verdict.totals, &verdict.detail.0);
+        let (totals, store) = (&verdict.totals, &verdict.detail);
         let windows = &store.windows;
         // By position in cuts.toml, because either partition may have been skipped.
         let partition = |id| {

@@ -7,6 +7,7 @@ use std::sync::atomic::AtomicBool;
 use anyhow::Context;
 use plimsoll_checkers::Validity;
 use plimsoll_engine::run_dir::replace;
+use plimsoll_report::text::join;
 use serde::Serialize;
 
 use super::figures::RowVerdict;
@@ -70,7 +71,7 @@ pub(crate) fn measure(
             let reason = verdict
                 .reason
                 .clone()
-                .unwrap_or_else(|| verdict.violations.join(", "));
+                .unwrap_or_else(|| join(&verdict.violations, ", "));
             say!("cap: {} at {rtt_ms} ms is not VALID: {reason}", row.label);
         }
         Ok((point(rtt_ms, &verdict), verdict.valid))
@@ -88,7 +89,7 @@ pub(crate) fn measure(
 
 /// Returns the latencies in the run's longest window.
 fn point(rtt_ms: u64, verdict: &RowVerdict) -> Latency {
-    let windows = verdict.detail.0.windows.iter();
+    let windows = verdict.detail.windows.iter();
     let longest = windows.max_by_key(|window| window.to_ns.saturating_sub(window.from_ns));
     let side = longest.and_then(|window| window.sides.first());
     Latency {
@@ -100,8 +101,9 @@ fn point(rtt_ms: u64, verdict: &RowVerdict) -> Latency {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use plimsoll_spec::scenario::Scenario;
+
+    use super::*;
 
     #[test]
     fn every_round_trip_time_gives_a_valid_scenario() {

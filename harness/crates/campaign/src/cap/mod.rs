@@ -50,7 +50,7 @@ pub fn run(options: &CapOptions) -> anyhow::Result<Exit> {
 
 /// Applies the rule for a pass. `None` is a run without a verdict.
 fn exit(statuses: &[Option<Validity>], is_interrupted: bool) -> Exit {
-    let untested = |reason: &str| Coverage::Untested(reason.to_owned().into());
+    let untested = |reason: &str| Coverage::NotTested(reason.to_owned().into());
     let runs = statuses.iter().map(|status| match status {
         Some(Validity::Valid | Validity::Invalid) => Coverage::Exercised,
         Some(Validity::Unknown) | None => untested("a run was not conclusive"),

@@ -68,7 +68,7 @@ pub(crate) fn run_row(
     let json = serde_json::to_vec(&simulation.run_key_value(interrupted)?)?;
     // Read it back exactly like the verdict of a child process.
     let mut verdict: RowVerdict = serde_json::from_slice(&json).context("reading the verdict")?;
-    verdict.detail.0.changed_timers = simulation.changed_timers();
+    verdict.detail.changed_timers = simulation.changed_timers();
     Ok(verdict)
 }
 

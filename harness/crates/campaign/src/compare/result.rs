@@ -130,7 +130,7 @@ impl ConfigurationResult {
     fn coverage(&self, is_required: bool) -> Coverage {
         let is_missing = is_required && !self.applies();
         if is_missing || self.is_inconclusive() || self.summary.untested_site.is_some() {
-            Coverage::Untested(self.summary.explanation().into())
+            Coverage::NotTested(self.summary.explanation().into())
         } else if self.applies() {
             Coverage::Exercised
         } else {

@@ -11,10 +11,8 @@ use super::manifest::{CompareManifest, CompareRecord, RunKey};
 use super::plan::ComparePlan;
 use super::result::{ComparisonResult, ConfigurationResult};
 use crate::audit::tests::run;
-use crate::driver::Header;
-use crate::driver::Medium;
-use crate::driver::RunPlan;
 use crate::driver::record::Outcome;
+use crate::driver::{Header, Medium, RunPlan};
 
 const STRETCH: &str = "sites=east=n1+n2+c1+c2,west=n3+n4+c3";
 const THREE_SITES: &str = "sites=east=n1,west=n2,north=n3";

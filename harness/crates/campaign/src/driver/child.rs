@@ -4,9 +4,7 @@ use std::path::Path;
 use std::sync::atomic::AtomicBool;
 
 use plimsoll_checkers::StoredVerdict;
-
 use plimsoll_run::{Finished, RunResult, child_spec, run_tests};
-
 use plimsoll_spec::options::Overrides;
 use serde::Serialize;
 use serde::de::DeserializeOwned;

@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use plimsoll_checkers::diagnosis::Diagnosed;
+use plimsoll_checkers::cause::CauseSummary;
+use plimsoll_checkers::clients::{MALFORMED_COUNT, MISSED_COUNT};
 use plimsoll_checkers::mirror::MirrorFigures;
 use plimsoll_checkers::models::Unit;
-use plimsoll_checkers::pipeline::{MALFORMED_COUNT, MISSED_COUNT};
-use plimsoll_checkers::{Latency, SiteMeasures, StoredVerdict, Totals, Validity};
+use plimsoll_checkers::{Anomaly, Latency, SiteMeasures, StoredVerdict, Totals, Validity};
 use plimsoll_report::ORDER_ANOMALIES;
 use plimsoll_report::sites::SiteMap;
 use plimsoll_run::{ClusterFacts, Finished, Situation};
@@ -68,7 +68,7 @@ pub(crate) struct Measurements {
     /// Why a valid verdict does not cover what the incident is about.
     pub not_tested: Option<String>,
     /// The anomalies that the configuration does not permit.
-    pub violations: Vec<String>,
+    pub violations: Vec<Anomaly>,
     /// The first violation of an application or a mirror, as a sentence.
     pub finding: Option<String>,
     /// If a scenario has steps, the latency is that before the first fault.
@@ -111,7 +111,7 @@ pub(crate) struct WorkloadFigures {
     /// The number of crashes, pauses and rebalances, if none of them met work in flight.
     pub missed_count: Option<u64>,
     #[serde(default)]
-    pub diagnoses: Vec<Diagnosed>,
+    pub input_causes: Vec<CauseSummary>,
     /// The `acks` of the application's outputs, if the proxy saw another value than `all`.
     pub output_acks: Option<u64>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -133,14 +133,19 @@ impl Measurements {
     pub(crate) fn new(run: Finished) -> anyhow::Result<Self> {
         let verdict: StoredVerdict<WorkloadFigures> = run.verdict().map_err(anyhow::Error::msg)?;
         let (reordered, steps) = (reordered(&verdict), run.scenario.as_ref());
-        let has_sentences = run.tests_application || verdict.detail.0.mirror.is_some();
+        let has_sentences = run.tests_application || verdict.detail.mirror.is_some();
         let finding = verdict
-            .anomalies
+            .findings
             .iter()
-            .find(|it| !it.permitted && has_sentences);
-        let finding =
-            finding.map(|it| format!("{}: {}", it.kind, it.message.trim_end_matches('.')));
-        let (mut totals, mut detail) = (verdict.totals, verdict.detail.0);
+            .find(|finding| !finding.is_permitted() && has_sentences);
+        let finding = finding.map(|finding| {
+            format!(
+                "{}: {}",
+                finding.anomaly,
+                finding.message.trim_end_matches('.')
+            )
+        });
+        let (mut totals, mut detail) = (verdict.totals, verdict.detail);
         detail.malformed_count = verdict.counts.get(MALFORMED_COUNT).copied();
         detail.missed_count = verdict.counts.get(MISSED_COUNT).copied();
         if let Some(steps) = steps {
@@ -183,8 +188,9 @@ impl Measurements {
 
 /// Sums the findings of the order checks, if any of them ran.
 fn reordered(verdict: &StoredVerdict<WorkloadFigures>) -> Option<u64> {
-    let is_order = |name: &str| name == "reordered-output" || ORDER_ANOMALIES.contains(&name);
+    let is_order =
+        |anomaly| anomaly == Anomaly::ReorderedOutput || ORDER_ANOMALIES.contains(&anomaly);
     let checks = verdict.checked_anomalies.iter();
-    let found = checks.filter(|it| is_order(&it.anomaly)).map(|it| it.found);
+    let found = checks.filter(|it| is_order(it.anomaly)).map(|it| it.found);
     found.reduce(u64::saturating_add)
 }

@@ -159,7 +159,7 @@ fn save_and_run(
 
 /// Returns the scenario's title: for a simulated log, the events that lead to the anomaly.
 fn title(oracle: &Oracle<'_>, case: &Case) -> anyhow::Result<String> {
-    let anomaly = &oracle.target.anomaly;
+    let anomaly = oracle.target.anomaly;
     if !capabilities(&case.options).has_virtual_time || case.options.workload.data_type().is_some()
     {
         return Ok(format!("Smallest run found that shows {anomaly}"));

@@ -111,13 +111,14 @@ impl Oracle<'_> {
             return Ok(verdict.is_ok_and(|verdict| self.target.is_in(&verdict)));
         }
         let simulation = Simulation::new(spec, &self.system, seed)?;
-        let found = match spec.options().workload.is_log() {
-            true => simulation
+        let found = if spec.options().workload.is_log() {
+            simulation
                 .run_log(Observer::until(self.interrupted))
-                .map(|(_, verdict)| self.target.is_in(&verdict)),
-            false => simulation
+                .map(|(_, verdict)| self.target.is_in(&verdict))
+        } else {
+            simulation
                 .run_key_value(self.interrupted)
-                .map(|verdict| self.target.is_in(&verdict)),
+                .map(|verdict| self.target.is_in(&verdict))
         };
         found.or_else(|error| error.downcast::<HarnessError>().map(|_| false))
     }

@@ -1,9 +1,10 @@
 //! The anomaly that every smaller run must still show.
 
-use plimsoll_checkers::{Detail, StoredVerdict, Verdict};
+use plimsoll_checkers::{Anomaly, StoredVerdict, Verdict};
+use plimsoll_report::text::join;
 
 pub struct Target {
-    pub anomaly: String,
+    pub anomaly: Anomaly,
     /// A violation must stay one: a smaller configuration may permit the same anomaly.
     pub is_violation: bool,
 }
@@ -15,62 +16,75 @@ impl Target {
     /// If the workload has no anomaly named `requested`, or the run shows none.
     pub fn choose(verdict: &StoredVerdict, requested: Option<&str>) -> Result<Target, String> {
         // The checkers list causes before the anomalies that follow from them.
-        let known: Vec<&str> = verdict
-            .checked_anomalies
-            .iter()
-            .map(|summary| summary.anomaly.as_str())
-            .collect();
-        let first_of = |names: &[String]| {
+        let known = Vec::from_iter(
+            verdict
+                .checked_anomalies
+                .iter()
+                .map(|summary| summary.anomaly),
+        );
+        let first_of = |found: &[Anomaly]| {
             known
                 .iter()
                 .copied()
-                .find(|name| names.iter().any(|other| other == name))
+                .find(|anomaly| found.contains(anomaly))
         };
-        let anomaly = match requested {
-            Some(name) if known.contains(&name) => name,
-            Some(name) => {
+        let anomaly = match requested.map(Anomaly::named) {
+            Some(anomaly) if known.contains(&anomaly) => anomaly,
+            Some(anomaly) => {
                 return Err(format!(
-                    "--anomaly {name}: expected one of {}",
-                    known.join(", ")
+                    "--anomaly {anomaly}: expected one of {}",
+                    join(&known, ", ")
                 ));
             }
             None => first_of(&verdict.violations)
-                .or_else(|| first_of(&verdict.permitted))
+                .or_else(|| first_of(&Vec::from_iter(verdict.anomaly_counts.keys().copied())))
                 .ok_or("the run has no anomaly to shrink")?,
         };
         Ok(Target {
-            anomaly: anomaly.to_owned(),
-            is_violation: verdict.violations.iter().any(|name| name == anomaly),
+            anomaly,
+            is_violation: verdict.violations.contains(&anomaly),
         })
     }
 
-    pub fn is_in<D: Detail<Name: AsRef<str>>>(&self, verdict: &Verdict<D>) -> bool {
-        let matches = |name: &D::Name| name.as_ref() == self.anomaly;
-        match self.is_violation {
-            true => verdict.violations.iter().any(matches),
-            false => verdict.anomaly_counts.keys().any(matches),
+    pub fn is_in<D>(&self, verdict: &Verdict<D>) -> bool {
+        if self.is_violation {
+            verdict.violations.contains(&self.anomaly)
+        } else {
+            verdict.anomaly_counts.contains_key(&self.anomaly)
         }
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use plimsoll_checkers::{Stored, Validity};
+    use plimsoll_checkers::Permitted;
 
     use super::*;
 
     #[test]
     fn a_permitted_loss_does_not_reproduce_a_violation() {
-        let anomaly = "lost-write".to_owned();
-        let mut verdict = StoredVerdict::new(Validity::Valid, Stored(()));
-        verdict.anomaly_counts.insert(anomaly.clone(), 1);
+        let anomaly = Anomaly::LostWrite;
+        let mut verdict = Verdict::new(());
+        verdict.anomaly_counts.insert(anomaly, 1);
         let target = |is_violation| Target {
-            anomaly: anomaly.clone(),
+            anomaly,
             is_violation,
         };
         assert!(target(false).is_in(&verdict));
         assert!(!target(true).is_in(&verdict));
-        verdict.violations.push(anomaly.clone());
+        verdict.violations.push(anomaly);
         assert!(target(true).is_in(&verdict));
+    }
+
+    #[test]
+    fn an_undecided_anomaly_can_be_shrunk() {
+        let mut verdict: StoredVerdict = Verdict::new(Default::default());
+        verdict.checked(Anomaly::LostWrite, "an acknowledged record is missing");
+        verdict.count_findings(Anomaly::LostWrite, Permitted::Undecided, 1);
+        let target = Target::choose(&verdict, None).unwrap();
+        assert_eq!(
+            (target.anomaly, target.is_violation),
+            (Anomaly::LostWrite, false)
+        );
     }
 }

@@ -6,7 +6,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use plimsoll_checkers::explanation::CitedRequest;
+use plimsoll_checkers::clients::library_causes::CitedRequest;
 use plimsoll_checkers::history::events::InstanceExit;
 use plimsoll_report::secret::redact;
 use plimsoll_report::text::{join, truncate};

@@ -3,7 +3,7 @@
 //! A soak is a sample of the size that the user chose, so a profile or configuration that never had its
 //! turn does not prevent a pass. One that had its turn needs a conclusive run.
 
-use plimsoll_checkers::{Conclusion, Coverage, Gap, Validity};
+use plimsoll_checkers::{Conclusion, Coverage, NotTested, Validity};
 use plimsoll_clusters::{capabilities, resolve};
 use plimsoll_engine::exit::Exit;
 use plimsoll_nemesis::faults::FaultKind;
@@ -46,9 +46,9 @@ pub(crate) fn conclude(ledger: &Ledger, manifest: &SoakManifest, phase: Phase) -
         .chain(refused_fault(ledger, manifest))
         .chain(no_fault(ledger, manifest))
         .chain(no_acknowledgment(ledger, manifest))
-        .chain(shards.chain(unfinished).map(Gap::from));
+        .chain(shards.chain(unfinished).map(NotTested::from));
     let runs = (total.conclusive() > 0).then_some(Coverage::Exercised);
-    Conclusion::new(total.invalid > 0, gaps.map(Coverage::Untested).chain(runs))
+    Conclusion::new(total.invalid > 0, gaps.map(Coverage::NotTested).chain(runs))
 }
 
 /// Returns the exit code of a soak whose runs have this result and these `outcomes`.
@@ -59,7 +59,7 @@ pub(crate) fn exit(valid: Validity, outcomes: Outcomes, missed_canary: bool) -> 
     exit_code(valid, outcomes.only_failures())
 }
 
-fn untested_configurations(ledger: &Ledger) -> Option<Gap> {
+fn untested_configurations(ledger: &Ledger) -> Option<NotTested> {
     let configurations = ledger.configurations.iter();
     let mut untested =
         configurations.filter(|configuration| configuration.outcomes.are_inconclusive());
@@ -76,17 +76,17 @@ fn untested_configurations(ledger: &Ledger) -> Option<Gap> {
     let reason = last.map(|record| truncate(&record.finding, REASON_CHARS_MAX));
     let reason = reason.unwrap_or_default();
     let reason = text_if(!reason.is_empty(), format!(" ({reason})"));
-    Some(Gap::new(
+    Some(NotTested::new(
         format!("no run of \"{name}\"{others} was conclusive{reason}"),
         "Remove the cause, or resume the soak with more runs",
     ))
 }
 
-fn mostly_inconclusive(total: Outcomes) -> Option<Gap> {
+fn mostly_inconclusive(total: Outcomes) -> Option<NotTested> {
     let conclusive = total.conclusive();
     let others = total.runs.saturating_sub(conclusive);
     (conclusive > 0 && others >= conclusive.max(INCONCLUSIVE_RUNS_MIN)).then(|| {
-        Gap::new(
+        NotTested::new(
             format!("{} runs were not conclusive", count(others)),
             "Their reasons are in summary.md",
         )
@@ -95,7 +95,7 @@ fn mostly_inconclusive(total: Outcomes) -> Option<Gap> {
 
 /// Returns a gap for the profiles without a run that the system has refused: either their own scenarios,
 /// or something that they need and another profile tried first.
-fn refused_profiles(ledger: &Ledger, manifest: &SoakManifest) -> Option<Gap> {
+fn refused_profiles(ledger: &Ledger, manifest: &SoakManifest) -> Option<NotTested> {
     let (mut names, mut reasons) = (Vec::new(), Vec::new());
     for profile in ledger.without_runs(&manifest.profiles) {
         let own = ledger.refusals.get(profile).map(String::as_str);
@@ -105,14 +105,14 @@ fn refused_profiles(ledger: &Ledger, manifest: &SoakManifest) -> Option<Gap> {
         }
     }
     let (reason, names) = (reasons.first()?, join(names, ", "));
-    Some(Gap::new(
+    Some(NotTested::new(
         format!("these profiles could not run: {names} ({reason})"),
         "Remove the cause, or narrow the soak with --workload or --faults",
     ))
 }
 
 /// Returns a gap if generated scenarios have to do without a basic fault.
-fn refused_fault(ledger: &Ledger, manifest: &SoakManifest) -> Option<Gap> {
+fn refused_fault(ledger: &Ledger, manifest: &SoakManifest) -> Option<NotTested> {
     if manifest.source != Source::Generated {
         return None;
     }
@@ -121,7 +121,7 @@ fn refused_fault(ledger: &Ledger, manifest: &SoakManifest) -> Option<Gap> {
         let mut observed = ledger.search_state.refusals();
         let observed = observed.find(|(need, _)| *need == kind.name());
         let reason = cluster.refusal(kind).or(observed.map(|(_, error)| error))?;
-        Some(Gap::new(
+        Some(NotTested::new(
             format!("no {} fault could be injected ({reason})", kind.name()),
             "Remove the cause, or choose the faults with --faults",
         ))
@@ -129,7 +129,7 @@ fn refused_fault(ledger: &Ledger, manifest: &SoakManifest) -> Option<Gap> {
 }
 
 /// Returns a gap if the runs recorded no fault, unless the user asked for none.
-fn no_fault(ledger: &Ledger, manifest: &SoakManifest) -> Option<Gap> {
+fn no_fault(ledger: &Ledger, manifest: &SoakManifest) -> Option<NotTested> {
     let is_baseline = |configuration: &WeightedConfiguration| {
         let spec = resolve(&configuration.overrides);
         spec.is_ok_and(|spec| !spec.faults().any(|_| true))
@@ -141,7 +141,7 @@ fn no_fault(ledger: &Ledger, manifest: &SoakManifest) -> Option<Gap> {
     };
     let total = &ledger.total;
     (total.outcomes.conclusive() > 0 && total.faults == Some(0) && !are_baselines()).then(|| {
-        Gap::new(
+        NotTested::new(
             "no fault was recorded, so fault tolerance was not tested",
             "Resume the soak with more runs",
         )
@@ -149,7 +149,7 @@ fn no_fault(ledger: &Ledger, manifest: &SoakManifest) -> Option<Gap> {
 }
 
 /// Returns a gap if runs passed without an acknowledgment. A suite may have such runs beside others.
-fn no_acknowledgment(ledger: &Ledger, manifest: &SoakManifest) -> Option<Gap> {
+fn no_acknowledgment(ledger: &Ledger, manifest: &SoakManifest) -> Option<NotTested> {
     let has_none = |configuration: &ConfigurationTally| {
         configuration.outcomes.valid > 0 && configuration.acked == Some(0)
     };
@@ -158,7 +158,7 @@ fn no_acknowledgment(ledger: &Ledger, manifest: &SoakManifest) -> Option<Gap> {
         Source::Test | Source::Generated => ledger.configurations.iter().any(has_none),
     };
     is_untested.then(|| {
-        Gap::without_acknowledgments(
+        NotTested::without_acknowledgments(
             "Use --acks 1 or all, or measure acks=0 with `plimsoll compare`",
         )
     })

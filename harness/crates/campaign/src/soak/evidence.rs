@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use plimsoll_checkers::explanation::Explanation;
-use plimsoll_checkers::{StoredVerdict, Validity};
+use plimsoll_checkers::clients::library_causes::ExampleFinding;
+use plimsoll_checkers::{Anomaly, StoredVerdict, Validity};
 use plimsoll_nemesis::schedule::script::Step;
 use plimsoll_report::text::{join, text_if};
 use plimsoll_run::{ClientFacts, Finished};
@@ -24,11 +24,11 @@ pub(crate) struct Evidence {
     pub settings: BTreeMap<String, String>,
     pub sentences: Vec<String>,
     /// What a conclusive run lost, whether the settings permit that, and how it happened.
-    pub ruling: String,
+    pub decision: String,
     /// By signature.
-    pub explanations: BTreeMap<String, Explanation>,
+    pub explanations: BTreeMap<String, ExampleFinding>,
     /// The definition of each anomaly that was violated.
-    pub definitions: BTreeMap<String, String>,
+    pub definitions: BTreeMap<Anomaly, String>,
     pub client: Option<ClientFacts>,
     /// The logs of all clients, for a signature without an explanation.
     pub client_log: Vec<LogLine>,
@@ -48,14 +48,14 @@ impl Evidence {
         explained: Vec<(String, usize)>,
         options: &Options,
     ) -> Self {
-        let mut anomalies = Vec::from_iter(&verdict.anomalies);
-        anomalies.retain(|it| !it.permitted || verdict.violations.is_empty());
+        let mut anomalies = Vec::from_iter(&verdict.findings);
+        anomalies.retain(|anomaly| !anomaly.is_permitted() || verdict.violations.is_empty());
         // One example of each anomaly says more than several of the first.
         let mut seen = BTreeSet::new();
-        anomalies.sort_by_cached_key(|it| !seen.insert(&it.kind));
+        anomalies.sort_by_cached_key(|anomaly| !seen.insert(anomaly.anomaly));
         let sentences = anomalies
             .iter()
-            .map(|it| format!("{}: {}", it.kind, it.message));
+            .map(|anomaly| format!("{}: {}", anomaly.anomaly, anomaly.message));
         let reason = verdict.reason.clone().into_iter();
         let explanation = |(name, position): (String, usize)| {
             Some((name, run.explanations.get(position)?.clone()))
@@ -66,9 +66,9 @@ impl Evidence {
         let dir = run.client.as_ref().map(|client| run.dir.join(&client.logs));
         let logs = ClientLogs::new(dir.as_deref(), options.client_config.secrets());
         let narrative = run.verdict["loss_report"]["narrative"].as_str();
-        let ruling = join([run.headline.as_str(), narrative.unwrap_or_default()], " ");
+        let decision = join([run.headline.as_str(), narrative.unwrap_or_default()], " ");
         Self {
-            ruling: text_if(verdict.valid != Validity::Unknown, ruling),
+            decision: text_if(verdict.valid != Validity::Unknown, decision),
             cited_logs: (explanations.iter())
                 .map(|(name, it)| (name.clone(), logs.condensed(&it.requests)))
                 .collect(),
@@ -77,7 +77,7 @@ impl Evidence {
                 .collect(),
             explanations,
             definitions: violated
-                .map(|it| (it.anomaly.clone(), it.definition.clone()))
+                .map(|it| (it.anomaly, it.definition.to_string()))
                 .collect(),
             client: run.client.clone(),
             tested: Vec::new(),

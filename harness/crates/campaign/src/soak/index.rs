@@ -20,7 +20,7 @@ struct StoredSummary {
     outcomes: Outcomes,
     missed_canary: bool,
     /// What a pass lacks.
-    gaps: Vec<String>,
+    not_tested: Vec<String>,
     configurations: Vec<StoredConfiguration>,
 }
 
@@ -44,9 +44,9 @@ pub(crate) fn index_entry(dir: &Path, manifest: SoakManifest) -> anyhow::Result<
         .map(|configuration| configuration.overrides.get(Key::System).map(Setting::text));
     let (outcomes, configurations) = (summary.outcomes, summary.configurations.iter());
     let untested = summary
-        .gaps
+        .not_tested
         .into_iter()
-        .map(|gap| Coverage::Untested(gap.into()));
+        .map(|missing| Coverage::NotTested(missing.into()));
     let exercised = (outcomes.conclusive() > 0).then_some(Coverage::Exercised);
     let valid = Conclusion::new(outcomes.invalid > 0, untested.chain(exercised)).valid;
     let exit = exit(valid, outcomes, summary.missed_canary);

@@ -195,28 +195,30 @@ impl<'a> Job<'a> {
 
 #[cfg(test)]
 mod tests {
+    use plimsoll_checkers::Anomaly;
+
     use super::*;
 
     #[test]
     fn only_an_expected_anomaly_catches_a_canary() {
         let canary = Canary {
             bug: "ignores-deposition".to_owned(),
-            expect: vec!["two-leaders".to_owned()],
+            expect: vec![Anomaly::TwoLeaders],
             runs: 3,
             overrides: Overrides::default(),
         };
         let job = Job::for_canary(4, &canary, 2, 99);
-        let caught = |status, anomaly: &str| {
+        let caught = |status, anomaly| {
             let record = Record {
                 status,
-                violations: [(anomaly.to_owned(), 1)].into(),
+                violations: [(anomaly, 1)].into(),
                 ..Record::default()
             };
             job.canary_run(&record).is_some_and(|run| run.caught)
         };
-        assert!(caught(RunStatus::Invalid, "two-leaders"));
-        assert!(!caught(RunStatus::Invalid, "duplicate"));
-        assert!(!caught(RunStatus::HarnessFailure, "two-leaders"));
+        assert!(caught(RunStatus::Invalid, Anomaly::TwoLeaders));
+        assert!(!caught(RunStatus::Invalid, Anomaly::Duplicate));
+        assert!(!caught(RunStatus::HarnessFailure, Anomaly::TwoLeaders));
     }
 
     #[test]

@@ -7,7 +7,7 @@ use plimsoll_report::numbers::sum_measured;
 use serde::{Deserialize, Serialize};
 
 use super::coverage::Coverage;
-use super::findings::Findings;
+use super::findings::FindingGroups;
 use super::generate::SearchState;
 use super::record::{CanaryRun, Record, RunStatus};
 use super::series::Series;
@@ -160,7 +160,7 @@ pub(crate) struct Ledger {
     pub disk_bytes: Series,
     pub at_ms: u64,
     pub coverage: Coverage,
-    pub findings: Findings,
+    pub findings: FindingGroups,
     pub search_state: SearchState,
     /// The generated scenarios that the system could not run.
     pub refused: u64,

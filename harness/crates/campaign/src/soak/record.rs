@@ -2,8 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use plimsoll_checkers::{StoredVerdict, Totals, Validity};
+use plimsoll_checkers::{Anomaly, StoredVerdict, Totals, Validity};
 use plimsoll_report::ChangedTimers;
+use plimsoll_report::text::join;
 use plimsoll_run::Situation;
 use plimsoll_run::simulated::{Outcome, RunSummary};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -106,7 +107,7 @@ pub(crate) struct Record {
     pub culprits: Vec<String>,
     /// Violations by anomaly.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub violations: BTreeMap<String, u64>,
+    pub violations: BTreeMap<Anomaly, u64>,
     /// This and the next four are the verdict's totals: `None` if not measured.
     pub attempted: Option<u64>,
     pub acked: Option<u64>,
@@ -233,8 +234,8 @@ impl Record {
             }
             Outcome::Valid => (RunStatus::Valid, String::new()),
             Outcome::Invalid(names) => {
-                record.violations = names.iter().map(|name| ((*name).to_owned(), 1)).collect();
-                (RunStatus::Invalid, names.join(", "))
+                record.violations = names.iter().map(|anomaly| (*anomaly, 1)).collect();
+                (RunStatus::Invalid, join(names, ", "))
             }
             Outcome::Unknown(reason) => (RunStatus::Unknown, reason),
             Outcome::Failed(reason) => (RunStatus::HarnessFailure, reason),
@@ -282,20 +283,20 @@ fn readable_plan<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Pl
     serde_json::Value::deserialize(deserializer).map(|json| Plan::deserialize(json).ok())
 }
 
-fn violations(verdict: &StoredVerdict) -> BTreeMap<String, u64> {
+fn violations(verdict: &StoredVerdict) -> BTreeMap<Anomaly, u64> {
     let violated = verdict
         .checked_anomalies
         .iter()
         .filter(|entry| entry.violations > 0);
     violated
-        .map(|entry| (entry.anomaly.clone(), entry.violations))
+        .map(|entry| (entry.anomaly, entry.violations))
         .collect()
 }
 
 /// Describes the most serious violation and counts the others.
 fn finding(verdict: &StoredVerdict) -> String {
-    let first = verdict.anomalies.iter().find(|entry| !entry.permitted);
-    let first = first.map(|entry| format!("{}: {}", entry.kind, entry.message));
+    let first = verdict.findings.iter().find(|entry| !entry.is_permitted());
+    let first = first.map(|entry| format!("{}: {}", entry.anomaly, entry.message));
     let count: u64 = violations(verdict).values().sum();
     match (first, count) {
         (None, _) => "a violation".to_owned(),
@@ -306,8 +307,9 @@ fn finding(verdict: &StoredVerdict) -> String {
 
 #[cfg(test)]
 pub(super) mod tests {
+    use plimsoll_checkers::Finding;
+
     use super::*;
-    use plimsoll_checkers::{AnomalySummary, Stored, StoredFinding};
 
     /// A run that passed.
     pub(crate) fn passed(run: u64, configuration: &str) -> Record {
@@ -335,32 +337,20 @@ pub(super) mod tests {
 
     #[test]
     fn a_finding_has_the_first_violation_and_a_count() {
-        let mut verdict = StoredVerdict::new(Validity::Invalid, Stored(()));
+        let mut verdict = StoredVerdict::new(());
         (verdict.totals.acked, verdict.totals.unavailable_ms) = (Some(7), Some(88));
-        for (name, message, violations) in [
-            ("duplicate", "twice", 0),
-            ("lost-write", "value 5 is gone", 2),
-        ] {
-            verdict.checked_anomalies.push(AnomalySummary {
-                anomaly: name.to_owned(),
-                definition: String::new(),
-                found: 2,
-                violations,
-            });
-            verdict.anomalies.push(StoredFinding {
-                kind: name.to_owned(),
-                message: message.to_owned(),
-                permitted: violations == 0,
-            });
+        verdict.checked(Anomaly::Duplicate, "");
+        verdict.checked(Anomaly::LostWrite, "");
+        for _ in 0..2 {
+            let duplicate = Finding::new(Anomaly::Duplicate, "twice", &[]);
+            verdict.add_finding(duplicate.permitted_if(Some("it was retried")));
+            verdict.add_finding(Finding::new(Anomaly::LostWrite, "value 5 is gone", &[]));
         }
         let mut record = passed(0, "a");
         record.apply_verdict(&verdict);
         assert_eq!(record.status, RunStatus::Invalid);
         assert_eq!(record.finding, "lost-write: value 5 is gone (and 1 more)");
-        assert_eq!(
-            record.violations,
-            BTreeMap::from([("lost-write".to_owned(), 2)])
-        );
+        assert_eq!(record.violations, BTreeMap::from([(Anomaly::LostWrite, 2)]));
         assert_eq!(
             (record.acked, record.writes_unavailable_ms),
             (Some(7), Some(88))
@@ -370,11 +360,11 @@ pub(super) mod tests {
     #[test]
     fn records_permitted_loss_and_unknown_reasons() {
         let mut record = passed(0, "a");
-        let mut verdict = StoredVerdict::new(Validity::Valid, Stored(()));
+        let mut verdict = StoredVerdict::new(());
         verdict.totals.lost_acked = Some(1);
         record.apply_verdict(&verdict);
         assert_eq!(record.status, RunStatus::PermittedLoss);
-        (verdict.valid, verdict.reason) = (Validity::Unknown, Some("not settled".to_owned()));
+        verdict.add_not_tested("not settled");
         record.apply_verdict(&verdict);
         assert_eq!(
             (record.status, record.finding.as_str()),

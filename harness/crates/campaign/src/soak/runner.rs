@@ -4,7 +4,7 @@ use std::path::Path;
 use std::sync::OnceLock;
 use std::sync::atomic::AtomicBool;
 
-use plimsoll_checkers::explanation::Violation;
+use plimsoll_checkers::{Anomaly, Finding};
 use plimsoll_engine::duration::Duration;
 use plimsoll_nemesis::faults::FaultKind;
 use plimsoll_report::ChangedTimers;
@@ -13,23 +13,22 @@ use plimsoll_spec::Invocation;
 use plimsoll_spec::options::{Key, Overrides, Setting};
 
 use super::evidence::Evidence;
-use super::findings::{Symptoms, already_tested};
+use super::findings::{SignatureInputs, already_tested};
 use super::manifest::{SoakDir, Source};
 use super::record::{Record, RunStatus, ViolationSteps};
-
 use crate::driver::{SimulatedTest, run_child};
 
 /// The anomalies that are complete at the last event that they cite. Others may cite only the writes of
 /// records that a later fault lost, or the start of a stall.
-const IMMEDIATE: [&str; 8] = [
-    "client-crash",
-    "commit-regression",
-    "position-rewind",
-    "position-skip",
-    "precommitted-read",
-    "read-above-hw",
-    "two-leaders",
-    "unowned-partition",
+const IMMEDIATE: [Anomaly; 8] = [
+    Anomaly::ClientCrash,
+    Anomaly::CommitRegression,
+    Anomaly::PositionRewind,
+    Anomaly::PositionSkip,
+    Anomaly::PrecommittedRead,
+    Anomaly::ReadAboveHw,
+    Anomaly::TwoLeaders,
+    Anomaly::UnownedPartition,
 ];
 
 /// What the jobs of a soak share.
@@ -67,11 +66,11 @@ impl<'a> Runner<'a> {
         };
         let run = test.run(seed, self.interrupted).ok()?;
         let (causes, violations) = (run.causes.clone(), run.violations.clone());
-        let symptoms = Symptoms::from_simulation(test.spec.options(), causes, violations);
+        let inputs = SignatureInputs::from_simulation(test.spec.options(), causes, violations);
         let mut record = Record::from_simulation(run);
         record.changed_timers.clone_from(&test.changed_timers);
         record.workload = test.spec.options().workload.name().to_owned();
-        symptoms.apply_to(&mut record);
+        inputs.apply_to(&mut record);
         Some(record)
     }
 
@@ -113,7 +112,8 @@ impl<'a> Runner<'a> {
                     plimsoll_clusters::resolve(&limited).map(|spec| spec.options().clone());
                 let options = options.unwrap_or_else(|_| limited.options());
                 record.workload = options.workload.name().to_owned();
-                let explained = Symptoms::new(&finished, &verdict, &options).apply_to(&mut record);
+                let explained =
+                    SignatureInputs::new(&finished, &verdict, &options).apply_to(&mut record);
                 let steps = explained.iter().filter_map(|(signature, position)| {
                     let violation = &finished.explanations.get(*position)?.violation;
                     let steps = locate(violation, finished.scenario.as_ref()?);
@@ -138,8 +138,8 @@ impl<'a> Runner<'a> {
 }
 
 /// Returns the steps during which `violation` occurred.
-fn locate(violation: &Violation, scenario: &ScenarioMeasures) -> ViolationSteps {
-    let is_immediate = IMMEDIATE.contains(&violation.anomaly.as_str());
+fn locate(violation: &Finding, scenario: &ScenarioMeasures) -> ViolationSteps {
+    let is_immediate = IMMEDIATE.contains(&violation.anomaly);
     let last_event = if is_immediate {
         violation.ops.iter().max()
     } else {
@@ -160,22 +160,14 @@ fn a_violation_is_suspected_at_its_own_time_and_proven_by_its_last_event() {
     });
     let scenario: ScenarioMeasures = serde_json::from_value(scenario).unwrap();
     for (anomaly, last_event, proven) in [
-        ("position-skip", 25, Some(2)),
-        ("position-skip", 35, None),
-        ("lost-input", 25, None),
+        (Anomaly::PositionSkip, 25, Some(2)),
+        (Anomaly::PositionSkip, 35, None),
+        (Anomaly::LostInput, 25, None),
     ] {
-        let violation = Violation {
-            anomaly: anomaly.to_owned(),
-            key: String::new(),
-            values: Vec::new(),
+        let violation = Finding {
             ops: vec![last_event, 15],
             time_ns: 150,
-            message: String::new(),
-            attribution: plimsoll_checkers::Attribution {
-                component: plimsoll_checkers::Component::Unknown,
-                evidence: String::new(),
-                mechanism: None,
-            },
+            ..Finding::of(anomaly)
         };
         let steps = locate(&violation, &scenario);
         assert_eq!((steps.suspect, steps.proven), (Some(1), proven));

@@ -18,7 +18,7 @@ pub(crate) fn find_dependencies(
         let is_dependency = container.label("ignore") != Some("true")
             && topology
                 .members()
-                .all(|it| it.container.name != container.name)
+                .all(|member| member.container.name != container.name)
             && named
                 .iter()
                 .any(|name| name == container.service() || container.is_host(name));

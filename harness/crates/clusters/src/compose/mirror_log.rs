@@ -33,7 +33,7 @@ pub(super) fn summarize(log: &str, control: &str, topic: &str) -> MirrorLog {
         lines: log
             .lines()
             .filter(is_own)
-            .filter_map(|it| level(it, topic))
+            .filter_map(|line| level(line, topic))
             .count() as u64,
         warnings: warnings.take(WARNINGS_MAX).collect(),
     }

@@ -217,7 +217,7 @@ impl ComposeCluster {
     pub(crate) fn instances(&self) -> Vec<Box<dyn InstanceProcess>> {
         self.instances
             .iter()
-            .map(|it| Box::new(ContainerInstance(it.clone())) as _)
+            .map(|instance| Box::new(ContainerInstance(instance.clone())) as _)
             .collect()
     }
 
@@ -338,7 +338,10 @@ impl ComposeCluster {
         let (port, listeners) = socket::bind(&layout, 0).context("listening on loopback")?;
         let endpoints = rewrite_addresses.then(|| Endpoints::new(&layout, port));
         for ((spec, member), listener) in topology.nodes.iter().zip(listeners) {
-            let container = self.containers.iter().find(|it| it.name() == spec.name);
+            let container = self
+                .containers
+                .iter()
+                .find(|container| container.name() == spec.name);
             if let Some((container, route)) = container.zip(route(member)) {
                 let upstream = Upstream::new(container.clone(), self.helper.clone(), route).await;
                 let link = home.map(|home| self.client_cuts.link(home, container.name()));
@@ -505,14 +508,14 @@ fn take_instances(
     helper: &Helper,
 ) -> anyhow::Result<Vec<Container>> {
     let mut containers = inspect::inspect(names)?;
-    containers.retain(|it| it.service() == service.name);
+    containers.retain(|container| container.service() == service.name);
     ensure!(
         containers.len() == service.instances + 1,
         "Compose did not scale the service {}",
         service.name
     );
-    containers.sort_by_key(|it| (it.name.len(), it.name.clone()));
-    names.retain(|name| containers.iter().all(|it| it.name != *name));
+    containers.sort_by_key(|container| (container.name.len(), container.name.clone()));
+    names.retain(|name| containers.iter().all(|container| container.name != *name));
     let supervision = Arc::new(Supervision {
         helper: helper.clone(),
         guard: None,
@@ -533,7 +536,8 @@ fn supervise(
     project: Option<DisposableProject>,
     dirs: NodeDirs,
 ) -> Vec<Container> {
-    let has_quorum = |cluster: &Topology| cluster.members().any(|it| it.server.is_controller);
+    let has_quorum =
+        |cluster: &Topology| cluster.members().any(|member| member.server.is_controller);
     let is_kraft = has_quorum(topology) && topology.backup.as_deref().is_none_or(has_quorum);
     let retry_starts_for = if is_kraft {
         Duration::ZERO

@@ -6,13 +6,13 @@ use std::path::Path;
 use anyhow::{Context, Result, anyhow, bail};
 use plimsoll_checkers::history::error_code::{self, CLUSTER_AUTHORIZATION_FAILED};
 use plimsoll_engine::usage::UsageError;
+use plimsoll_spec::options::config_names::suggestion;
 use plimsoll_workloads::clients::{
     BrokerMetadata, ConfigEntry, ConfigResource, PartitionMetadata, Request, Response,
 };
 use plimsoll_workloads::transport::{AclResource, Bootstrap, RemoteCluster};
 
 use crate::command_config;
-use plimsoll_spec::options::config_names::suggestion;
 
 pub const OFFSETS_TOPIC: &str = "__consumer_offsets";
 
@@ -105,7 +105,10 @@ impl LiveCluster {
 }
 
 pub fn fewest_replicas(partitions: &[PartitionMetadata]) -> Option<usize> {
-    partitions.iter().map(|it| it.replicas.len()).min()
+    partitions
+        .iter()
+        .map(|partition| partition.replicas.len())
+        .min()
 }
 
 /// Returns `None` if the broker is too old for the request.

@@ -135,7 +135,7 @@ fn resolve_disagreements(live: &LiveCluster, settings: &mut Settings<'_>, copy: 
             continue;
         }
         let weakest = match *name {
-            MIN_INSYNC => values.iter().min_by_key(|it| it.parse::<u16>().ok()),
+            MIN_INSYNC => values.iter().min_by_key(|value| value.parse::<u16>().ok()),
             UNCLEAN_ELECTIONS => values.get("true"),
             _ => None,
         };

@@ -23,7 +23,11 @@ pub fn describe(live: &LiveCluster, copy: &mut LocalCopy) {
     let copied = partitions.min(PARTITIONS_MAX);
     scale(copy, Setting::Partitions, "partitions", partitions, copied);
     copy.set(Setting::ReplicationFactor(small(factor)));
-    if live.partitions.iter().any(|it| it.replicas.len() > factor) {
+    if live
+        .partitions
+        .iter()
+        .any(|partition| partition.replicas.len() > factor)
+    {
         let reason =
             format!("it differs between partitions, and the copy has the lowest, {factor}");
         copy.differs("replication factor", reason);

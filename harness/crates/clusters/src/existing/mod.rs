@@ -282,9 +282,9 @@ fn announce(effective: &Effective<'_>) {
 /// Prints the findings of a poll at once, worst first, so that the operator can stop the maintenance.
 fn warn(events: &[PartitionEvent]) {
     let mut findings = Vec::from_iter(events.iter().filter_map(evaluate_event));
-    findings.sort_by_key(|found| Reverse(found.permission()));
+    findings.sort_by_key(|found| Reverse(found.permitted));
     for found in findings.iter().take(WARNINGS_MAX) {
-        say!("plimsoll: {} {}", found.message, found.attribution.evidence);
+        say!("plimsoll: {} {}", found.message, found.cause.evidence);
     }
     if let omitted @ 1.. = findings.len().saturating_sub(WARNINGS_MAX) {
         let omitted = counted(omitted as u64, "more finding");

@@ -124,7 +124,11 @@ impl Processes {
         if let Some(count) = options.instance_count() {
             info.instances = Instances::new(count, lab, &dir.path().join(INSTANCE_LOG_DIR))?;
         }
-        let namespaces = Vec::from_iter(info.instances.iter().filter_map(|it| it.netns()));
+        let namespaces = Vec::from_iter(
+            info.instances
+                .iter()
+                .filter_map(|instance| instance.netns()),
+        );
         self.forwarding = options.app_forward.listen_in(&namespaces)?;
         info.dependencies = options.app_forward.destinations().cloned().collect();
         self.shared_dir = self.is_reused.then(|| dir.path().with_extension("cluster"));

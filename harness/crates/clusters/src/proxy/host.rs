@@ -115,7 +115,13 @@ impl HostProxy {
         let runtime = tokio::runtime::Builder::new_current_thread()
             .enable_all()
             .build()?;
-        let brokers = Vec::from_iter(layout.nodes.iter().filter(|it| it.is_broker).zip(ports.0));
+        let brokers = Vec::from_iter(
+            layout
+                .nodes
+                .iter()
+                .filter(|node| node.is_broker)
+                .zip(ports.0),
+        );
         let addresses = brokers
             .iter()
             .map(|(node, it)| Ok((node.id, it.local_addr()?)));

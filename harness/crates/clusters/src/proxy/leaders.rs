@@ -37,7 +37,11 @@ impl LeaderHistory {
         let brokers = response.brokers.into_iter();
         seen.brokers.extend(brokers.map(|it| (it.node_id, it)));
         for topic in &response.topics {
-            for partition in topic.partitions.iter().filter(|it| it.error_code == 0) {
+            for partition in topic
+                .partitions
+                .iter()
+                .filter(|partition| partition.error_code == 0)
+            {
                 seen.note(key(topic, partition.partition_index), partition);
             }
         }

@@ -129,8 +129,8 @@ impl Nemesis for RequestNemesis {
         let rule = self.rules.lock().remove(&id);
         Ok(HealReport {
             requests: rule.iter().flat_map(Rule::evidence).collect(),
-            applied_late: rule.as_ref().map_or(0, |it| it.applied_late),
-            rejections: rule.map(|it| it.rejections).unwrap_or_default(),
+            applied_late: rule.as_ref().map_or(0, |rule| rule.applied_late),
+            rejections: rule.map(|rule| rule.rejections).unwrap_or_default(),
             ..self.kills.heal(id, targets)?
         })
     }

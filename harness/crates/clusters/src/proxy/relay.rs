@@ -151,7 +151,7 @@ impl<'a> Connection<'a> {
     async fn transform(&self, mut frame: Bytes, idle_since: Instant) -> Option<Bytes> {
         let mut requests = std::iter::from_fn(|| lock(&self.pending).pop_front());
         // A malformed response is passed on, so that the client reports what the broker sent.
-        let Some(pending) = requests.find(|it| it.request.has_response(&frame)) else {
+        let Some(pending) = requests.find(|request| request.request.has_response(&frame)) else {
             return Some(frame);
         };
         let (request, rejection) = (&pending.request, pending.rejection.as_ref());

@@ -138,7 +138,7 @@ impl Tap {
         let mut rules = self.rules.lock();
         let mut holes = rules
             .values_mut()
-            .filter(|it| it.fault.action == RequestAction::BlackHole);
+            .filter(|rule| rule.fault.action == RequestAction::BlackHole);
         let hole = holes.find(|it| it.covers(&self.route))?;
         hole.hit(&self.route, request, "got no response");
         Some(hole.delay(UNTIL_HEALED_MS))
@@ -152,7 +152,9 @@ impl Tap {
         apply: impl Fn(&mut Rule, Api) -> Option<T>,
     ) -> Option<T> {
         let mut rules = self.rules.lock();
-        let mut armed = rules.values_mut().filter(|it| it.fault.action == action);
+        let mut armed = rules
+            .values_mut()
+            .filter(|rule| rule.fault.action == action);
         armed.find_map(|rule| {
             let api = rule.select(&self.route, request)?;
             apply(rule, api)

@@ -4,14 +4,12 @@ use std::io::{Read, Write};
 use std::net::{TcpListener, TcpStream};
 
 use bytes::{Bytes, BytesMut};
-use kafka_protocol::messages::produce_request::PartitionProduceData;
-use kafka_protocol::messages::produce_request::TopicProduceData;
+use kafka_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use kafka_protocol::messages::produce_response::{PartitionProduceResponse, TopicProduceResponse};
 use kafka_protocol::messages::{
     EndTxnRequest, EndTxnResponse, ProduceRequest, ProduceResponse, RequestHeader, ResponseHeader,
 };
-use kafka_protocol::protocol::StrBytes;
-use kafka_protocol::protocol::{Encodable, HeaderVersion, Request};
+use kafka_protocol::protocol::{Encodable, HeaderVersion, Request, StrBytes};
 use plimsoll_checkers::history::error_code::{self, CONCURRENT_TRANSACTIONS};
 use plimsoll_checkers::history::request_log::{Reply, Request as Entry, RequestLog};
 use plimsoll_checkers::history::{History, Outcome};
@@ -555,9 +553,9 @@ fn the_log_has_only_the_metadata_that_is_new_to_the_client() {
         link.call(&lookup, &described(code));
     }
     let log = read(log);
-    let changes = log.requests.iter().filter_map(|it| {
-        let leader = it.received.as_ref()?.fields.leader.as_deref();
-        Some((it.partition.as_deref()?, leader))
+    let changes = log.requests.iter().filter_map(|request| {
+        let leader = request.received.as_ref()?.fields.leader.as_deref();
+        Some((request.partition.as_deref()?, leader))
     });
     let led = ("log-0", Some("n1"));
     assert_eq!(Vec::from_iter(changes), [led, ("log", None), led]);

@@ -103,7 +103,7 @@ impl Gate {
             self.fault.send_if_modified(|fault| {
                 hit = fault
                     .as_mut()
-                    .and_then(|it| it.hit(&instance()?, is_response).then_some(it.kind));
+                    .and_then(|fault| fault.hit(&instance()?, is_response).then_some(fault.kind));
                 false
             });
             if hit == Some(FaultKind::DependencyHangs) {
@@ -190,8 +190,8 @@ impl Nemesis for DependencyNemesis {
         let (destination, mut instance) = (&gate.destination, None);
         // A fault without a hit is removed atomically, so no hit goes unrecorded.
         gate.fault.send_modify(|fault| {
-            fault.take_if(|it| it.hits == 0);
-            instance = fault.as_ref().and_then(|it| it.instance.clone());
+            fault.take_if(|fault| fault.hits == 0);
+            instance = fault.as_ref().and_then(|fault| fault.instance.clone());
         });
         Ok(match instance {
             Some(instance) => Injection::Installed(VerifiedFault {

@@ -223,11 +223,12 @@ async fn relay(mut tcp: TcpStream, mut unix: UnixStream) -> io::Result<()> {
 
 impl std::fmt::Display for Forwards {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let item = |(port, destination): (&u16, &String)| match *destination
-            == format!("localhost:{port}")
-        {
-            true => port.to_string(),
-            false => format!("{port}:{destination}"),
+        let item = |(port, destination): (&u16, &String)| {
+            if *destination == format!("localhost:{port}") {
+                port.to_string()
+            } else {
+                format!("{port}:{destination}")
+            }
         };
         f.write_str(&Vec::from_iter(self.0.iter().map(item)).join(","))
     }

@@ -116,9 +116,10 @@ pub fn replace_header(path: &Path, header: &Header) -> io::Result<()> {
 pub fn read_history(path: &Path) -> anyhow::Result<History> {
     let context = || format!("reading the journal {}", path.display());
     let file = File::open(path).with_context(context)?;
-    let mut file: Box<dyn Read> = match path.extension().is_some_and(|it| it == "zst") {
-        true => Box::new(zstd::Decoder::new(file).with_context(context)?),
-        false => Box::new(file),
+    let mut file: Box<dyn Read> = if path.extension().is_some_and(|it| it == "zst") {
+        Box::new(zstd::Decoder::new(file).with_context(context)?)
+    } else {
+        Box::new(file)
     };
     let mut reader = FormatReader::new(Format::JsonLines);
     let mut chunk = vec![0; 1 << 20];

@@ -75,9 +75,10 @@ pub fn write(dir: &Path) -> io::Result<()> {
 /// # Errors
 /// If a file has changed or is unreadable, or the manifest is invalid.
 pub fn verify(path: &Path, sibling: &str) -> Result<Vec<PathBuf>, UsageError> {
-    let (dir, only) = match path.is_dir() {
-        true => (path, None),
-        false => (path.parent().unwrap_or(path), path.file_name()),
+    let (dir, only) = if path.is_dir() {
+        (path, None)
+    } else {
+        (path.parent().unwrap_or(path), path.file_name())
     };
     let mut missing = Vec::new();
     for entry in read(&dir.join(FILE))? {
@@ -136,9 +137,10 @@ pub fn parse(text: &[u8]) -> Result<Vec<Entry>, String> {
         .map_err(|error| error.to_string())?;
     let is_within =
         |entry: &Entry| (entry.file.components()).all(|part| matches!(part, Component::Normal(_)));
-    match entries.iter().all(is_within) {
-        true => Ok(entries),
-        false => Err("it lists files outside the run directory".to_owned()),
+    if entries.iter().all(is_within) {
+        Ok(entries)
+    } else {
+        Err("it lists files outside the run directory".to_owned())
     }
 }
 

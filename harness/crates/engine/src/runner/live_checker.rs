@@ -1,6 +1,6 @@
 //! Checks a history as it is recorded, so that a run can stop at its first violation.
 
-use plimsoll_checkers::Permission;
+use plimsoll_checkers::Permitted;
 use plimsoll_checkers::guarantees::Guarantees;
 use plimsoll_checkers::history::events::PartitionEvent;
 use plimsoll_checkers::history::{Header, Observation, Op};
@@ -32,12 +32,11 @@ impl LiveChecker {
             self.stream = None;
             return None;
         }
-        let sentence = match stream.suspicions().len() == known {
-            true => violation_in_other_topic(op)?,
-            false => {
-                let violation = stream.violation(&self.guarantees)?;
-                format!("{} (op {})", violation.sentence, violation.op)
-            }
+        let sentence = if stream.suspicions().len() == known {
+            violation_in_other_topic(op)?
+        } else {
+            let violation = stream.violation(&self.guarantees)?;
+            format!("{} (op {})", violation.sentence, violation.op)
         };
         self.stream = None;
         Some(sentence)
@@ -47,8 +46,8 @@ impl LiveChecker {
 /// Such an event is its own proof, so the streaming checker raises no suspicion for it.
 fn violation_in_other_topic(op: &Op) -> Option<String> {
     let found = evaluate_event(&PartitionEvent::from_op(op)?)?;
-    (found.permission() == Permission::Forbidden)
-        .then(|| format!("{} in {} (op {})", found.kind, found.finding.key, op.index))
+    (found.permitted == Permitted::No)
+        .then(|| format!("{} in {} (op {})", found.anomaly, found.key, op.index))
 }
 
 #[cfg(test)]

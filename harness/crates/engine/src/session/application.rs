@@ -106,7 +106,7 @@ impl GroupTracker {
                     .report
                     .members
                     .iter()
-                    .filter(|it| !it.partitions.is_empty());
+                    .filter(|member| !member.partitions.is_empty());
                 let mut owners = owners.filter_map(|it| it.instance.as_ref());
                 match owners.find(|it| self.instances().contains(it) && !working.contains(it)) {
                     Some(idle) => Some(format!("{idle} has not committed")),
@@ -173,7 +173,10 @@ impl GroupTracker {
                 .any(|it| it.orders.silenced.contains(name))
         };
         let expected = BTreeSet::from_iter(self.running().filter(|name| !silenced(name)));
-        let found: Option<BTreeSet<_>> = members.iter().map(|it| it.instance.as_deref()).collect();
+        let found: Option<BTreeSet<_>> = members
+            .iter()
+            .map(|member| member.instance.as_deref())
+            .collect();
         // If the instances share an address, only the number of members is known.
         let is_complete = found.map_or(members.len() >= expected.len(), |it| it == expected);
         (self.report.is_rebalancing || !is_complete)

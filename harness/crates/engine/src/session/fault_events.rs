@@ -3,7 +3,7 @@
 use plimsoll_checkers::history::events::{
     FaultEvent, FaultPhase, Injection, Rejection, RejectionError,
 };
-use plimsoll_checkers::{DataLoss, FaultDescription, FaultEffect};
+use plimsoll_checkers::{DataLoss, FaultAction, FaultDescription, FaultEffect};
 use plimsoll_nemesis::faults::{self, Effect, Fault, FaultSpec, GrudgeShape, Plane};
 use plimsoll_nemesis::inject::{HealReport, VerifiedFault};
 use plimsoll_nemesis::schedule::{PlannedFault, UNTIL_HEALED_MS};
@@ -68,7 +68,38 @@ pub(super) fn description(spec: FaultSpec) -> FaultDescription {
             faults::DataLoss::Unsynced => DataLoss::Unsynced,
             faults::DataLoss::Any => DataLoss::Any,
         },
+        action: action(spec),
     }
+}
+
+/// Returns what a built-in fault does, if a checker treats that specially.
+fn action(spec: FaultSpec) -> Option<FaultAction> {
+    use faults::{FaultKind, OperationKind, RequestAction};
+    let actions = [
+        (FaultKind::Rescale.spec(), FaultAction::AddInstance),
+        (FaultKind::BitFlip.spec(), FaultAction::CorruptRecords),
+        (
+            RequestAction::DropResponse.spec(),
+            FaultAction::DropResponse,
+        ),
+        (
+            RequestAction::ErrorResponse.spec(),
+            FaultAction::ReplaceResponse,
+        ),
+        (
+            RequestAction::RejectRequest.spec(),
+            FaultAction::RejectRequest,
+        ),
+        (
+            OperationKind::ForceElection.spec(),
+            FaultAction::ForceElection,
+        ),
+        (OperationKind::Upgrade.spec(), FaultAction::Upgrade),
+    ];
+    let entry = actions
+        .iter()
+        .find(|(built_in, _)| built_in.name == spec.name);
+    entry.map(|(_, action)| *action)
 }
 
 pub(super) fn healed(report: HealReport) -> FaultPhase {

@@ -122,9 +122,10 @@ pub(super) struct GroupTracker {
 impl GroupTracker {
     pub fn observe_instance(&mut self, event: InstanceEvent, now_ns: u64) {
         self.disturbed_ns = now_ns;
-        match event.is_spare {
-            true => self.spare = event.exit.is_none().then_some(event.instance),
-            false => _ = self.instances.insert(event.instance, event.exit.is_none()),
+        if event.is_spare {
+            self.spare = event.exit.is_none().then_some(event.instance);
+        } else {
+            _ = self.instances.insert(event.instance, event.exit.is_none());
         }
     }
 
@@ -158,7 +159,10 @@ impl GroupTracker {
     /// Returns how many offsets below `ends` the group has yet to commit.
     pub fn uncommitted_below(&self, ends: &BTreeMap<String, i64>) -> i64 {
         let left = ends.iter().map(|(partition, end)| {
-            let committed = self.commits.get(partition).map_or(0, |it| it.offset.max(0));
+            let committed = self
+                .commits
+                .get(partition)
+                .map_or(0, |commit| commit.offset.max(0));
             end.saturating_sub(committed).max(0)
         });
         left.fold(0, i64::saturating_add)
@@ -193,7 +197,8 @@ impl GroupTracker {
     /// Returns the running regular instance that owns `partition`, if it is known.
     pub fn owner(&self, partition: &str) -> Option<&str> {
         let mut members = self.report.members.iter();
-        let owner = members.find(|it| it.partitions.iter().any(|name| name == partition))?;
+        let owner =
+            members.find(|member| member.partitions.iter().any(|name| name == partition))?;
         let instance = owner.instance.as_deref();
         instance.filter(|name| self.instances.get(*name) == Some(&true))
     }
@@ -202,7 +207,11 @@ impl GroupTracker {
     /// disturbance.
     pub fn working(&self) -> Vec<String> {
         let is_recent = |commits: &Commits| commits.is_recent(self.disturbed_ns, self.now_ns);
-        let knows_owners = self.report.members.iter().any(|it| it.instance.is_some());
+        let knows_owners = self
+            .report
+            .members
+            .iter()
+            .any(|member| member.instance.is_some());
         let has_committed = |instance: &str| {
             if knows_owners {
                 let owned = self.members_of(instance).flat_map(|it| &it.partitions);
@@ -212,7 +221,7 @@ impl GroupTracker {
             let mut used = self
                 .commits
                 .values()
-                .filter(|it| it.advanced_ns.is_some())
+                .filter(|commit| commit.advanced_ns.is_some())
                 .peekable();
             used.peek().is_some() && used.all(is_recent)
         };

@@ -136,9 +136,9 @@ fn member_ids(group: &GroupTracker, instance: &str) -> BTreeSet<String> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use plimsoll_checkers::history::pipeline::GroupMember;
 
+    use super::*;
     use crate::session::{GroupReport, InstanceEvent};
 
     const SECOND: u64 = 1_000 * MS;

@@ -97,7 +97,7 @@ impl<W: Workload> Session<W> {
             Event::Role { node, result } => cx.cluster.observe_role(node, result),
             Event::Instance(event) => {
                 cx.record(event.to_op());
-                let is_unexpected = event.exit.as_ref().is_some_and(|it| !it.expected);
+                let is_unexpected = event.exit.as_ref().is_some_and(|exit| !exit.expected);
                 cx.cluster.mirror.exits += u64::from(is_unexpected);
                 cx.cluster.group.observe_instance(event, cx.now_ns);
             }

@@ -1,19 +1,28 @@
 //! Assigns clients to network locations. A client that is pinned to a node shares its side of every
 //! network partition and fetches metadata from it.
 
-use plimsoll_checkers::choice_enum;
+use plimsoll_checkers::choice::UnknownChoice;
+use strum::{Display, EnumString, IntoStaticStr, VariantNames};
 
 use super::node::NodeInfo;
 
-choice_enum! {
-    /// The position of clients in the network.
-    Placement {
-        /// Clients reach every node, even during a network partition.
-        Everywhere = "everywhere",
-        /// Each client stays on one node's side of a network partition.
-        Pinned = "pinned",
-        /// Some clients are pinned and the others reach every node.
-        Mixed = "mixed",
+/// The position of clients in the network.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Display, EnumString, IntoStaticStr, VariantNames)]
+#[strum(serialize_all = "kebab-case")]
+#[strum(parse_err_ty = UnknownChoice, parse_err_fn = UnknownChoice::of::<Self>)]
+pub enum Placement {
+    /// Clients reach every node, even during a network partition.
+    Everywhere,
+    /// Each client stays on one node's side of a network partition.
+    Pinned,
+    /// Some clients are pinned and the others reach every node.
+    Mixed,
+}
+
+impl Placement {
+    /// Returns the name used in options and files.
+    pub fn name(self) -> &'static str {
+        self.into()
     }
 }
 
@@ -123,7 +132,7 @@ mod tests {
         });
         let mut clients = plan_clients(4, Placement::Pinned, nodes.len());
         spread_over_sites(&mut clients, &nodes);
-        let sides = Vec::from_iter(clients.iter().map(|it| it.side));
+        let sides = Vec::from_iter(clients.iter().map(|client| client.side));
         assert_eq!(sides, [0, 2, 0, 2].map(Side::With));
     }
 }

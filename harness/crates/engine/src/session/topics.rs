@@ -38,7 +38,9 @@ impl TopicTracker {
         now_ns: u64,
     ) -> Vec<TopicChange> {
         let Some(topics) = report else {
-            self.views.entry(node).and_modify(|it| it.responds = false);
+            self.views
+                .entry(node)
+                .and_modify(|entry| entry.responds = false);
             return Vec::new();
         };
         let view = View {
@@ -65,7 +67,7 @@ impl TopicTracker {
     /// Returns whether a broker's `state` of a topic replaces the recorded one.
     fn is_news(&self, name: &str, state: Option<&TopicState>, previous: Option<&View>) -> bool {
         let recorded = self.recorded.get(name);
-        let id = state.and_then(|it| it.id.as_ref());
+        let id = state.and_then(|state| state.id.as_ref());
         if state == recorded || id.is_some_and(|id| self.replaced_ids.contains(id)) {
             return false;
         }

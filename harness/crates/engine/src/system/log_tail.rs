@@ -73,7 +73,7 @@ pub(super) fn log_news(log: &Path, position: &mut u64) -> LogNews {
     let lines = text
         .lines()
         .filter(|it| !it.trim().is_empty() && !is_frame(it));
-    let (errors, others): (Vec<_>, Vec<_>) = lines.partition(|it| reports_error(it));
+    let (errors, others): (Vec<_>, Vec<_>) = lines.partition(|line| reports_error(line));
     let last = &others[others.len().saturating_sub(ERROR_LINES)..];
     LogNews {
         errors: errors

@@ -151,7 +151,10 @@ impl NodeSet {
     }
 
     pub(super) fn supervisors(&self) -> impl Iterator<Item = (&str, &Supervisor)> {
-        let processes = self.processes.iter().map(|it| (it.name(), it.supervisor()));
+        let processes = self
+            .processes
+            .iter()
+            .map(|process| (process.name(), process.supervisor()));
         let containers = self.containers.iter();
         processes.chain(containers.map(|it| (it.name(), it.supervisor())))
     }

@@ -109,10 +109,11 @@ impl ProcessGroup {
 }
 
 fn not_found(program: &str) -> String {
-    match program.contains('/') {
-        true => format!("the program {program} does not exist"),
-        false => format!(
+    if program.contains('/') {
+        format!("the program {program} does not exist")
+    } else {
+        format!(
             "the program {program} is not on the PATH; install it, or add its directory to PATH"
-        ),
+        )
     }
 }

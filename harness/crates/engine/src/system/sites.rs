@@ -122,9 +122,12 @@ impl Sites {
         let Sites::List(sites) = self else {
             return None;
         };
-        let name = |site: &Site| match site.nodes == [MIRROR] {
-            true => format!("{MIRROR} in {}", site.name),
-            false => site.name.clone(),
+        let name = |site: &Site| {
+            if site.nodes == [MIRROR] {
+                format!("{MIRROR} in {}", site.name)
+            } else {
+                site.name.clone()
+            }
         };
         Some(Vec::from_iter(sites.iter().map(name)).join(" + "))
     }

@@ -203,11 +203,12 @@ impl TaskContext {
 
     /// Records that the final read begins. Before the settle phase, this is a harness failure.
     pub fn begin_final_read(&self) {
-        match self.phase().is_over() {
-            true => self.apply(Context::begin_final_read),
-            false => self.fail(
+        if self.phase().is_over() {
+            self.apply(Context::begin_final_read)
+        } else {
+            self.fail(
                 "the final read began before faults were healed; wait for `Phase::Settle`".into(),
-            ),
+            )
         }
     }
 

@@ -45,8 +45,12 @@ pub(crate) fn halts(fault: &FaultWindow, node: &str) -> bool {
 }
 
 /// Returns the injected faults, ordered by start time.
-pub(super) fn windows(ops: &[&Op], is_third_party: bool) -> Vec<FaultWindow> {
-    let mut windows = FaultWindow::from_ops(ops.iter().copied());
+pub(super) fn windows(
+    recorded: &[FaultWindow],
+    ops: &[&Op],
+    is_third_party: bool,
+) -> Vec<FaultWindow> {
+    let mut windows = recorded.to_vec();
     if is_third_party {
         windows.extend(jepsen_windows(ops));
         windows.sort_by_key(|window| window.from_ns);

@@ -3,9 +3,9 @@
 mod faults;
 mod polls;
 
-use plimsoll_checkers::FaultWindow;
 use plimsoll_checkers::history::events::NodePoll;
 use plimsoll_checkers::history::{History, Observation, Op, Process};
+use plimsoll_checkers::timeline::{FaultWindow, Leaders, Nodes, Timeline};
 
 pub(crate) use faults::{fault_label, halts, summarize_faults};
 pub(crate) use polls::{Poll, ReplicaState};
@@ -14,7 +14,12 @@ pub(crate) use polls::{Poll, ReplicaState};
 pub(crate) struct RunEvents<'h> {
     /// The nemesis operations.
     pub ops: Vec<&'h Op>,
+    /// The faults of the timeline, and those of Jepsen's nemeses in a third-party history.
     pub faults: Vec<FaultWindow>,
+    /// Who led each partition when.
+    pub leaders: Leaders,
+    pub nodes: Nodes,
+    /// The polls themselves, for plots of log sizes and offsets.
     pub observations: Vec<Poll>,
     /// The end of the run, in nanoseconds. At least one millisecond.
     pub end_ns: u64,
@@ -24,8 +29,11 @@ impl<'h> RunEvents<'h> {
     pub fn new(history: &'h History) -> Self {
         let is_nemesis = |op: &&Op| op.process == Process::Nemesis;
         let ops = Vec::from_iter(history.ops().iter().filter(is_nemesis));
+        let timeline = Timeline::new(history);
         Self {
-            faults: faults::windows(&ops, history.header().is_none()),
+            faults: faults::windows(&timeline.faults, &ops, history.header().is_none()),
+            leaders: timeline.leaders,
+            nodes: timeline.nodes,
             observations: history.observations::<NodePoll>().map(Poll::new).collect(),
             end_ns: history.ops().last().map_or(0, |op| op.time).max(1_000_000),
             ops,

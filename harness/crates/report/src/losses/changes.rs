@@ -5,11 +5,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use plimsoll_checkers::history::events::{
-    MemberChange, Membership, Phase, PhaseStart, SettingChange, TopicChange, topic_of,
+    MemberChange, Membership, Phase, PhaseStart, SettingChange, TopicChange,
 };
+use plimsoll_checkers::timeline::{Leaders, Leadership};
 use serde::Serialize;
 
-use crate::events::{ReplicaState, RunEvents, fault_label};
+use crate::events::{RunEvents, fault_label};
 use crate::numbers::counted;
 use crate::text::and_list;
 
@@ -112,9 +113,8 @@ impl Change {
     }
 }
 
-#[derive(Default)]
+/// The last known leader of a partition, and the ISR that a leader last reported.
 struct PartitionState {
-    epoch: i64,
     leader: Option<i64>,
     isr: BTreeSet<i64>,
 }
@@ -139,10 +139,10 @@ impl Changes {
         }
     }
 
-    fn add_partition(&mut self, state: &mut PartitionState, replica: &ReplicaState) {
-        let number = partition_number(&replica.key);
-        let mut add = |kind, id: i64| self.add(replica.time_ns, kind, format!("n{id}"), number);
-        match (state.leader, replica.leader_id) {
+    fn add_partition(&mut self, key: &str, state: &mut PartitionState, next: &Leadership) {
+        let number = partition_number(key);
+        let mut add = |kind, id: i64| self.add(next.since_ns, kind, format!("n{id}"), number);
+        match (state.leader, next.leader_id) {
             (before, now) if before == now => {}
             (_, Some(now)) if state.isr.contains(&now) => add(ChangeKind::BecameLeader, now),
             (_, Some(now)) => add(ChangeKind::BecameLeaderFromOutsideIsr, now),
@@ -150,8 +150,8 @@ impl Changes {
             _ => {}
         }
         // Followers learn of ISR changes at different times, so only the leader's report counts.
-        if replica.is_leader() {
-            let isr = BTreeSet::from_iter(replica.isr.iter().copied());
+        if next.claimed_by.is_some() {
+            let isr = BTreeSet::from_iter(next.isr.iter().copied());
             state
                 .isr
                 .difference(&isr)
@@ -160,7 +160,7 @@ impl Changes {
                 .for_each(|id| add(ChangeKind::JoinedIsr, *id));
             state.isr = isr;
         }
-        (state.epoch, state.leader) = (replica.epoch, replica.leader_id);
+        state.leader = next.leader_id;
     }
 }
 
@@ -168,39 +168,51 @@ fn partition_number(key: &str) -> Option<u32> {
     key.rsplit_once('-')?.1.parse().ok()
 }
 
-/// Returns the changes after setup, in order of time.
-pub(super) fn observed(events: &RunEvents<'_>) -> Vec<Change> {
+/// Returns the times at which a node stopped or resumed responding.
+fn node_changes(events: &RunEvents<'_>) -> Vec<Change> {
+    let mut changes = Vec::new();
+    let mut was_up = BTreeMap::new();
+    for poll in &events.observations {
+        let kind = match (was_up.insert(&poll.node, poll.is_up).flatten(), poll.is_up) {
+            (Some(true), Some(false)) => ChangeKind::Unresponsive,
+            (Some(false), Some(true)) => ChangeKind::Responsive,
+            _ => continue,
+        };
+        changes.push(Change::new(poll.time_ns, kind, poll.node.clone()));
+    }
+    changes
+}
+
+/// Returns the changes of leaders and ISRs. Those of several partitions at about one time are merged.
+fn partition_changes(leaders: &Leaders) -> Vec<Change> {
+    let mut states = Vec::new();
+    for (key, partition) in &leaders.partitions {
+        states.extend(partition.states().iter().map(|state| (key, state)));
+    }
+    states.sort_by_key(|(_, state)| state.since_ns);
     let mut changes = Changes::default();
-    let (mut is_up, mut partitions) = (BTreeMap::new(), BTreeMap::new());
-    let deletions = events.all::<TopicChange>().filter(|it| it.1.ends_topic());
-    let mut deletions = deletions.peekable();
-    for observation in &events.observations {
-        let (time_ns, node) = (observation.time_ns, &observation.node);
-        // The leader epochs of the next topic with this name start over.
-        while let Some((_, deleted)) = deletions.next_if(|it| it.0 <= time_ns) {
-            partitions.retain(|key: &&String, _| topic_of(key) != deleted.topic);
-        }
-        let mut add = |kind| changes.add(time_ns, kind, node.to_owned(), None);
-        match (is_up.insert(node, observation.is_up), observation.is_up) {
-            (Some(Some(true)), Some(false)) => add(ChangeKind::Unresponsive),
-            (Some(Some(false)), Some(true)) => add(ChangeKind::Responsive),
-            _ => {}
-        }
-        for replica in &observation.replicas {
-            let state = partitions
-                .entry(&replica.key)
-                .or_insert_with(|| PartitionState {
-                    epoch: replica.epoch,
-                    leader: replica.leader_id,
-                    isr: replica.isr.iter().copied().collect(),
-                });
-            // Without epochs, a stale report can be told only from the leader's own.
-            if replica.epoch > state.epoch || replica.epoch == state.epoch && replica.is_leader() {
-                changes.add_partition(state, replica);
-            }
+    let mut partitions = BTreeMap::new();
+    for (key, next) in states {
+        if next.is_first_of_topic {
+            let isr = next.isr.iter().copied().collect();
+            partitions.insert(
+                key,
+                PartitionState {
+                    leader: next.leader_id,
+                    isr,
+                },
+            );
+        } else if let Some(state) = partitions.get_mut(key) {
+            changes.add_partition(key, state, next);
         }
     }
-    let mut changes = changes.0;
+    changes.0
+}
+
+/// Returns the changes after setup, in order of time.
+pub(super) fn observed(events: &RunEvents<'_>) -> Vec<Change> {
+    let mut changes = node_changes(events);
+    changes.extend(partition_changes(&events.leaders));
     changes.extend(events.all().filter_map(membership_change));
     changes.extend(topic_changes(events));
     let mut phases = events.all::<PhaseStart>();
@@ -297,7 +309,11 @@ mod tests {
     #[test]
     fn each_outage_counts_once_whether_or_not_the_broker_was_unlisted() {
         let of = |node: &str, kinds: &[ChangeKind]| {
-            Vec::from_iter(kinds.iter().map(|it| Change::new(0, *it, node.to_owned())))
+            Vec::from_iter(
+                kinds
+                    .iter()
+                    .map(|kind| Change::new(0, *kind, node.to_owned())),
+            )
         };
         let mut changes = of("n1", &[Unresponsive, Left, Joined, Responsive]);
         changes.extend(of("n2", &[Joined]));

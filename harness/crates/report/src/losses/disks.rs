@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use plimsoll_checkers::Verdict;
+use plimsoll_checkers::LogVerdict;
 use plimsoll_checkers::history::{History, OpType};
 use serde::Serialize;
 
@@ -63,7 +63,7 @@ pub(crate) struct Divergence {
 }
 
 impl DiskAnalysis {
-    pub(super) fn new(history: &History, verdict: &Verdict, disks: &DiskEvidence) -> Self {
+    pub(super) fn new(history: &History, verdict: &LogVerdict, disks: &DiskEvidence) -> Self {
         let mut analysis = Self::default();
         let mut keys = BTreeSet::new();
         for (node, disk) in &disks.nodes {

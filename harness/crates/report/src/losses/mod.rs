@@ -6,7 +6,7 @@
 mod changes;
 mod disks;
 mod narrative;
-mod partitions;
+
 mod questions;
 mod ranges;
 mod recovery;
@@ -17,14 +17,15 @@ mod uninjected;
 use std::collections::BTreeMap;
 
 use plimsoll_checkers::history::History;
-use plimsoll_checkers::{CauseKind, Verdict};
+use plimsoll_checkers::timeline::{Leaders, PartitionLeaders};
+use plimsoll_checkers::{CauseKind, LogVerdict};
 use serde::Serialize;
 
 use crate::events::RunEvents;
 use crate::evidence::DiskEvidence;
 use crate::meta::is_external;
 use disks::DiskAnalysis;
-use partitions::Partitions;
+
 pub(crate) use ranges::{LostRange, fault_labels};
 pub(crate) use recovery::{DurationSummary, Recovery};
 pub use sequence::event_sequence;
@@ -39,7 +40,7 @@ pub const TO_FIRST_ACK: &str = "to_first_ack_ms";
 pub const LOSS_REPORT: &str = "loss_report";
 
 /// Returns the verdict fields that only the full checker could have measured.
-pub fn unmeasured_by_stream(verdict: &Verdict, has_observations: bool) -> Vec<&'static str> {
+pub fn unmeasured_by_stream(verdict: &LogVerdict, has_observations: bool) -> Vec<&'static str> {
     let mut fields = Vec::new();
     if !has_observations {
         fields.push(LOSS_REPORT);
@@ -78,7 +79,7 @@ impl LossReport {
     pub fn new(
         history: &History,
         events: &RunEvents<'_>,
-        verdict: &Verdict,
+        verdict: &LogVerdict,
         disks: Option<&DiskEvidence>,
     ) -> Self {
         let mut report = Self {
@@ -99,9 +100,8 @@ impl LossReport {
             report.narrative = narrative::with_loss(&verdict.measures);
             return report;
         }
-        let partitions = Partitions::new(events);
-        report.smallest_isr = partitions.smallest_isr();
-        report.recoveries = recovery::measure(history, events, &partitions, verdict);
+        report.smallest_isr = smallest_isr(&events.leaders);
+        report.recoveries = recovery::measure(history, events, verdict);
         report.by_kind = recovery::by_kind(&report.recoveries);
         report.uninjected = uninjected_faults(history, events);
         report.disks = disks.map(|disks| DiskAnalysis::new(history, verdict, disks));
@@ -128,4 +128,14 @@ impl LossReport {
         let location = self.disks.as_ref()?.lost_locations.get(index)?;
         Some(location.as_ref()?.describe())
     }
+}
+
+/// Returns the size of the smallest ISR that a current leader reported.
+fn smallest_isr(leaders: &Leaders) -> Option<usize> {
+    let claims = leaders
+        .partitions
+        .values()
+        .flat_map(PartitionLeaders::claims);
+    let sizes = claims.map(|(_, state)| state.isr.len());
+    sizes.filter(|size| *size > 0).min()
 }

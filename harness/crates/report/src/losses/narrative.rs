@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use plimsoll_checkers::{Cause, CauseKind, Measures, Verdict};
+use plimsoll_checkers::{CauseKind, LogVerdict, LossCause, Measures};
 
 use super::recovery::Recovery;
 use crate::events::{RunEvents, summarize_faults};
@@ -16,9 +16,9 @@ const MAX_CAUSES: usize = 2;
 pub(super) fn with_loss(measures: &Measures) -> String {
     let mut causes = Vec::from_iter(measures.causes.iter().map(|cause| (cause, 0)));
     (measures.lost.iter()).for_each(|record| causes[record.cause].1 += 1);
-    causes.sort_by_key(|(cause, records)| Reverse((cause.permission, *records)));
+    causes.sort_by_key(|(cause, records)| Reverse((cause.permitted, *records)));
     let (main, rest) = causes.split_at(causes.len().min(MAX_CAUSES));
-    let describe = |(cause, records): &(&Cause, u64)| {
+    let describe = |(cause, records): &(&LossCause, u64)| {
         let count = text_if(
             causes.len() > 1,
             format!("{}:", counted(*records, "record")),
@@ -40,7 +40,7 @@ pub(super) fn with_loss(measures: &Measures) -> String {
 
 pub(super) fn without_loss(
     events: &RunEvents<'_>,
-    verdict: &Verdict,
+    verdict: &LogVerdict,
     recoveries: &[Recovery],
 ) -> String {
     let summary = summarize_faults(&events.faults, verdict.totals.leader_changes);

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use plimsoll_checkers::guarantees::{Acks, Replication, Settings};
-use plimsoll_checkers::{CauseKind, FaultEffect, FaultWindow, Measures, Verdict};
+use plimsoll_checkers::{CauseKind, FaultEffect, FaultWindow, LogVerdict, Measures};
 use serde::Serialize;
 
 use crate::numbers::{count, counted, outage_ms, share};
@@ -16,7 +16,7 @@ pub(crate) struct Answer {
 }
 
 pub(super) fn answers(
-    verdict: &Verdict,
+    verdict: &LogVerdict,
     smallest_isr: Option<usize>,
     causes: &BTreeMap<CauseKind, u64>,
 ) -> Vec<Answer> {
@@ -137,7 +137,7 @@ fn overlap(shutdown: &FaultWindow, measures: &Measures) -> Option<String> {
     Some(format!("{nodes} was down during the {label} of {targets}"))
 }
 
-fn missing(verdict: &Verdict, causes: &BTreeMap<CauseKind, u64>) -> String {
+fn missing(verdict: &LogVerdict, causes: &BTreeMap<CauseKind, u64>) -> String {
     let measures = &verdict.measures;
     if measures.unacknowledged > 0 {
         return format!(

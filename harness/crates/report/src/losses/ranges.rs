@@ -1,6 +1,6 @@
 //! Groups lost records into contiguous ranges, because one failover usually loses many at once.
 
-use plimsoll_checkers::{Cause, FaultWindow, LostRecord};
+use plimsoll_checkers::{FaultWindow, LossCause, LostRecord};
 
 use crate::events::fault_label;
 use crate::text::join;
@@ -24,7 +24,7 @@ pub(super) fn group(lost: &[LostRecord]) -> Vec<LostRange> {
     order.sort_by_key(|index| (origin(index), lost[*index].offset));
     let is_next = |a: &usize, b: &usize| {
         origin(a) == origin(b)
-            && lost[*a].offset.and_then(|it| it.checked_add(1)) == lost[*b].offset
+            && lost[*a].offset.and_then(|offset| offset.checked_add(1)) == lost[*b].offset
     };
     let chunks = order.chunk_by(is_next);
     let mut ranges = Vec::from_iter(chunks.map(|it| LostRange {
@@ -35,7 +35,9 @@ pub(super) fn group(lost: &[LostRecord]) -> Vec<LostRange> {
 }
 
 /// Lists the faults that took part in `cause`, as in "partition n1; kill n1".
-pub(crate) fn fault_labels(cause: &Cause, faults: &[FaultWindow]) -> String {
-    let involved = faults.iter().filter(|it| cause.faults.contains(&it.id));
+pub(crate) fn fault_labels(cause: &LossCause, faults: &[FaultWindow]) -> String {
+    let involved = faults
+        .iter()
+        .filter(|fault| cause.faults.contains(&fault.id));
     join(involved.map(fault_label), "; ")
 }

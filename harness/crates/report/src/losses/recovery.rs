@@ -3,14 +3,15 @@
 //! Leader and ISR times are only as precise as the monitor's polling interval.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use plimsoll_checkers::history::events::NodeStart;
 use plimsoll_checkers::history::{History, OpType};
-use plimsoll_checkers::{FAULT_MARGIN_NS, FaultWindow, FaultWindowMeasures, Verdict};
+use plimsoll_checkers::timeline::{Leaders, Leadership, PartitionLeaders};
+use plimsoll_checkers::{FAULT_MARGIN_NS, FaultWindow, FaultWindowMeasures, LogVerdict};
 use serde::Serialize;
 
 use super::TO_FIRST_ACK;
-use super::partitions::{Partition, Partitions};
 use crate::events::RunEvents;
 use crate::numbers::median;
 use crate::text::{join, text_if};
@@ -105,10 +106,10 @@ pub(super) fn by_kind(recoveries: &[Recovery]) -> Vec<FaultKindSummary> {
 pub(super) fn measure(
     history: &History,
     events: &RunEvents<'_>,
-    partitions: &Partitions<'_>,
-    verdict: &Verdict,
+    verdict: &LogVerdict,
 ) -> Vec<Recovery> {
-    let replicas = replication_factor(history, partitions);
+    let leaders = &events.leaders;
+    let replicas = replication_factor(history, leaders);
     let faults = &verdict.measures.fault_windows;
     let starts = Vec::from_iter(events.all::<NodeStart>());
     let has_acks = !verdict.unmeasured.contains(&TO_FIRST_ACK);
@@ -118,16 +119,16 @@ pub(super) fn measure(
         let others = faults.iter().map(|other| other.window.from_ns);
         let next_fault = others.filter(|start| *start > fault.from_ns).min();
         let until_ns = next_fault.unwrap_or(u64::MAX);
-        let mut led = Vec::from_iter(partitions.0.keys().copied());
-        led.retain(|key| is_led_by_target(partitions.get(key), fault));
-        let election = |key: &&str| new_leader_ns(partitions.get(key), fault, until_ns);
-        let elections: Vec<u64> = led.iter().filter_map(election).collect();
+        let mut led = Vec::from_iter(&leaders.partitions);
+        led.retain(|(_, partition)| is_led_by_target(partition, fault));
+        let elections = led
+            .iter()
+            .filter_map(|(_, partition)| new_leader_ns(partition, fault, until_ns));
+        let elections = Vec::from_iter(elections);
+        let led = Vec::from_iter(led.iter().map(|(key, _)| key.as_str()));
+        let partitions = leaders.partitions.values();
         let shrank_ns = partitions
-            .0
-            .values()
-            .flat_map(|partition| partition.leader_states(fault.from_ns..until_ns))
-            .filter(|state| state.isr.len() < replicas)
-            .map(|state| state.time_ns)
+            .filter_map(|partition| short_isr_ns(partition, fault.from_ns..until_ns, replicas))
             .min();
         let since_fault = |time_ns: u64| time_ns.saturating_sub(fault.from_ns) / 1_000_000;
         Recovery {
@@ -142,7 +143,7 @@ pub(super) fn measure(
             shrank: shrank_ns.is_some(),
             heal_to_full_isr_ms: heal_ns(&starts, fault).and_then(|heal_ns| {
                 // After a short fault, the ISR may not shrink until after the heal.
-                let full_ns = full_isr_ns(partitions, heal_ns.max(shrank_ns?), replicas)?;
+                let full_ns = full_isr_ns(leaders, heal_ns.max(shrank_ns?), replicas)?;
                 Some((full_ns - heal_ns) / 1_000_000)
             }),
         }
@@ -150,12 +151,15 @@ pub(super) fn measure(
     faults.iter().map(recovery).collect()
 }
 
-fn replication_factor(history: &History, partitions: &Partitions<'_>) -> usize {
+fn replication_factor(history: &History, leaders: &Leaders) -> usize {
     let topics = history
         .header()
         .into_iter()
         .flat_map(|header| header.topics.values());
-    let observed = partitions.0.values().map(|partition| partition.nodes.len());
+    let observed = leaders
+        .partitions
+        .values()
+        .map(|partition| partition.replicas().count());
     match topics.map(|topic| topic.replication_factor).max() {
         None | Some(0) => observed.max().unwrap_or(0),
         Some(configured) => configured.into(),
@@ -174,25 +178,54 @@ fn heal_ns(starts: &[(u64, NodeStart)], fault: &FaultWindow) -> Option<u64> {
 }
 
 /// Returns whether a target led `partition`. A fault without targets affects every leader.
-fn is_led_by_target(partition: &Partition<'_>, fault: &FaultWindow) -> bool {
-    let before = partition.leader_at(fault.from_ns.saturating_sub(FAULT_MARGIN_NS));
-    let Some((epoch, id)) = before.or_else(|| partition.leader_at(fault.from_ns)) else {
+fn is_led_by_target(partition: &PartitionLeaders, fault: &FaultWindow) -> bool {
+    let before = partition.last_led_at(fault.from_ns.saturating_sub(FAULT_MARGIN_NS));
+    let Some(led) = before.or_else(|| partition.last_led_at(fault.from_ns)) else {
         return false;
     };
-    let leader = partition.claimants.get(&(epoch, id));
-    fault.targets.is_empty() || leader.is_some_and(|leader| fault.has_target(leader))
+    let mut claims = partition.claims();
+    let claim =
+        claims.find(|(_, state)| (state.epoch, state.leader_id) == (led.epoch, led.leader_id));
+    fault.targets.is_empty() || claim.is_some_and(|(leader, _)| fault.has_target(leader))
 }
 
 /// Returns the time at which another node was first observed to lead a newer epoch.
-fn new_leader_ns(partition: &Partition<'_>, fault: &FaultWindow, until_ns: u64) -> Option<u64> {
+fn new_leader_ns(partition: &PartitionLeaders, fault: &FaultWindow, until_ns: u64) -> Option<u64> {
     let from_ns = fault.from_ns.saturating_sub(FAULT_MARGIN_NS);
-    let mut states = partition.states.iter();
-    let first = states.find_map(|state| Some((state.epoch, state.leader_id?)));
-    let (epoch, old_leader) = partition.leader_at(from_ns.saturating_sub(1)).or(first)?;
-    partition
-        .leader_states(from_ns..until_ns)
-        .find(|state| state.epoch > epoch && state.leader_id.is_some_and(|id| id != old_leader))
-        .map(|state| state.time_ns)
+    let first = || {
+        partition
+            .states()
+            .iter()
+            .find(|state| state.leader_id.is_some())
+    };
+    let old = partition
+        .last_led_at(from_ns.saturating_sub(1))
+        .or_else(first)?;
+    let mut claims = partition.claims().map(|(_, state)| state);
+    let new = claims.find(|state| {
+        (from_ns..until_ns).contains(&state.since_ns)
+            && state.epoch > old.epoch
+            && state.leader_id != old.leader_id
+    })?;
+    Some(new.since_ns)
+}
+
+/// Returns the first time in `period_ns` at which a leader had fewer than `replicas` in its ISR.
+fn short_isr_ns(
+    partition: &PartitionLeaders,
+    period_ns: Range<u64>,
+    replicas: usize,
+) -> Option<u64> {
+    let states = states_from(partition, period_ns.start).iter();
+    let short = states
+        .take_while(|state| state.since_ns < period_ns.end)
+        .find(|state| state.claimed_by.is_some() && state.isr.len() < replicas)?;
+    Some(short.since_ns.max(period_ns.start))
+}
+
+/// Returns the state at `time_ns` and all later ones.
+fn states_from(partition: &PartitionLeaders, time_ns: u64) -> &[Leadership] {
+    &partition.states()[partition.until(time_ns).len().saturating_sub(1)..]
 }
 
 /// Returns the time by which all `pending` partitions acknowledged a send invoked since `from_ns`.
@@ -215,17 +248,18 @@ fn first_ack_ns(history: &History, mut pending: Vec<&str>, from_ns: u64) -> Opti
 }
 
 /// Returns the earliest time, from `from_ns` on, by which every partition had a full ISR.
-fn full_isr_ns(partitions: &Partitions<'_>, from_ns: u64, replicas: usize) -> Option<u64> {
+fn full_isr_ns(leaders: &Leaders, from_ns: u64, replicas: usize) -> Option<u64> {
+    // The partitions are polled one by one, so one can still seem full when another has shrunk.
+    let polled_ns = from_ns.saturating_add(FAULT_MARGIN_NS);
     let mut latest_ns = from_ns;
-    for partition in partitions.0.values() {
+    for partition in leaders.partitions.values() {
         let mut full_since = None;
-        let known = (partition.current).partition_point(|state| state.time_ns <= from_ns);
-        for state in &partition.current[known.saturating_sub(1)..] {
-            let is_full = state.is_leader() && state.isr.len() >= replicas;
-            full_since = is_full.then(|| full_since.unwrap_or(state.time_ns));
-            if is_full && state.time_ns > from_ns {
+        for state in states_from(partition, from_ns) {
+            if full_since.is_some_and(|since_ns| since_ns > from_ns || state.since_ns > polled_ns) {
                 break;
             }
+            let is_full = state.claimed_by.is_some() && state.isr.len() >= replicas;
+            full_since = is_full.then(|| full_since.unwrap_or(state.since_ns));
         }
         latest_ns = latest_ns.max(full_since?);
     }

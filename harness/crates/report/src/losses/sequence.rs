@@ -1,9 +1,9 @@
 //! Lists the events that led to an anomaly.
 
 use plimsoll_checkers::history::History;
-use plimsoll_checkers::{FAULT_MARGIN_NS, Verdict};
+use plimsoll_checkers::timeline::PartitionLeaders;
+use plimsoll_checkers::{Anomaly, FAULT_MARGIN_NS, LogVerdict};
 
-use super::partitions::Partitions;
 use crate::events::RunEvents;
 use crate::numbers::timestamp;
 use crate::text::{and_list, join};
@@ -12,27 +12,33 @@ use crate::text::{and_list, join};
 ///
 /// This is meant for minimized runs, which have few events. The result is empty if there is no such
 /// finding.
-pub fn event_sequence(history: &History, verdict: &Verdict, anomaly: &str) -> String {
-    let Some(first) = verdict.anomalies.iter().find(|found| found.kind == anomaly) else {
+pub fn event_sequence(history: &History, verdict: &LogVerdict, anomaly: Anomaly) -> String {
+    let Some(first) = verdict
+        .findings
+        .iter()
+        .find(|found| found.anomaly == anomaly)
+    else {
         return String::new();
     };
-    let lost = verdict
-        .measures
-        .lost
-        .first()
-        .filter(|_| anomaly == "lost-write");
-    let key = lost.map_or(&first.finding.key, |record| &record.key);
+    let lost = match anomaly {
+        Anomaly::LostWrite => verdict.measures.lost.first(),
+        _ => None,
+    };
+    let key = lost.map_or(&first.key, |record| &record.key);
     let events = RunEvents::new(history);
     let step = |time_ns: u64, text: String| (time_ns, format!("{text} at {}", timestamp(time_ns)));
     let mut steps = Vec::new();
-    let mut newest = i64::MIN;
-    for state in Partitions::new(&events).get(key).leader_states(0..u64::MAX) {
+    for (leader, state) in events
+        .leaders
+        .of(key)
+        .into_iter()
+        .flat_map(PartitionLeaders::elections)
+    {
         if steps.is_empty() {
-            steps.push((0, format!("{} led {key}", state.node)));
-        } else if state.epoch > newest {
-            steps.push(step(state.time_ns, format!("{} became leader", state.node)));
+            steps.push((0, format!("{leader} led {key}")));
+        } else {
+            steps.push(step(state.since_ns, format!("{leader} became leader")));
         }
-        newest = newest.max(state.epoch);
     }
     let mut result = first.message.trim_end_matches('.').to_owned();
     if let Some(record) = lost {

@@ -1,10 +1,8 @@
 //! The inputs that all section builders share.
 
-use std::borrow::Cow;
-
 use plimsoll_checkers::history::History;
 use plimsoll_checkers::models::Model;
-use plimsoll_checkers::{AnomalySummary, AnyVerdict, EvaluatedFinding};
+use plimsoll_checkers::{Anomaly, AnomalySummary, AnyVerdict, Finding};
 
 use crate::document::{Block, Cell, Section};
 use crate::events::RunEvents;
@@ -32,7 +30,7 @@ pub(super) struct Context<'a> {
     /// The anomalies that were checked or found.
     pub anomalies: Vec<AnomalySummary>,
     /// The findings, with violations first.
-    pub findings: Cow<'a, [EvaluatedFinding]>,
+    pub findings: &'a [Finding],
 }
 
 impl Context<'_> {
@@ -55,8 +53,12 @@ impl Context<'_> {
     }
 
     /// Returns the findings of `anomaly`.
-    pub fn findings_of(&self, anomaly: &str) -> Vec<&EvaluatedFinding> {
-        Vec::from_iter(self.findings.iter().filter(|found| found.kind == anomaly))
+    pub fn findings_of(&self, anomaly: Anomaly) -> Vec<&Finding> {
+        Vec::from_iter(
+            self.findings
+                .iter()
+                .filter(|found| found.anomaly == anomaly),
+        )
     }
 
     /// Returns whether the history has timestamps.
@@ -92,29 +94,22 @@ impl Context<'_> {
     }
 }
 
-/// Returns the anomalies and findings of any verdict in the same form.
-pub(super) fn common_findings(
-    verdict: &AnyVerdict,
-) -> (Vec<AnomalySummary>, Cow<'_, [EvaluatedFinding]>) {
-    let (anomalies, findings) = match verdict {
-        AnyVerdict::Log(log) => (&log.checked_anomalies, &log.anomalies),
-        AnyVerdict::KeyValue(store) => (&store.checked_anomalies, &store.anomalies),
-        AnyVerdict::Model(model) => {
-            let summary = |(&anomaly, &found): (&&'static str, &u64)| AnomalySummary {
-                anomaly,
-                definition: "",
-                found,
-                violations: found * u64::from(model.violations.contains(&anomaly)),
-            };
-            let anomalies = match model.checked_anomalies.as_slice() {
-                [] => model.anomaly_counts.iter().map(summary).collect(),
-                checked => checked.to_vec(),
-            };
-            let findings = model.anomalies.iter().cloned().map(EvaluatedFinding::from);
-            return (anomalies, findings.collect());
-        }
+/// Returns the anomalies that were checked, or else those that were found.
+pub(super) fn anomalies(verdict: &AnyVerdict) -> Vec<AnomalySummary> {
+    if !verdict.checked_anomalies().is_empty() {
+        return verdict.checked_anomalies().to_vec();
+    }
+    let summary = |(&anomaly, &found): (&Anomaly, &u64)| AnomalySummary {
+        anomaly,
+        definition: "".into(),
+        found,
+        violations: if verdict.violations().contains(&anomaly) {
+            found
+        } else {
+            0
+        },
     };
-    (anomalies.clone(), findings.into())
+    verdict.anomaly_counts().iter().map(summary).collect()
 }
 
 /// Returns a note that only `shown` of `total` items are listed, unless all of them are.

@@ -1,10 +1,10 @@
-//! Presents the findings of any checker, with their attribution and evidence.
+//! Presents the findings of any checker, with their causes and evidence.
 
 use std::collections::BTreeMap;
 
 use maud::html;
 use plimsoll_checkers::guarantees::Scope;
-use plimsoll_checkers::{AnomalySummary, AnyVerdict, Component, EvaluatedFinding, Validity};
+use plimsoll_checkers::{AnomalySummary, AnyVerdict, Component, Finding, Permitted, Validity};
 
 use super::context::{Context, omission_note};
 use crate::document::{Block, Item, Section, Status, Table};
@@ -51,7 +51,9 @@ fn absent_anomalies(context: &Context<'_>, absent: &[&AnomalySummary]) -> Block 
     if !context.is_page() {
         return Block::Paragraph(title);
     }
-    let entries = absent.iter().map(|kind| [kind.anomaly, kind.definition]);
+    let entries = absent
+        .iter()
+        .map(|kind| [kind.anomaly.name(), &kind.definition]);
     let items = entries.map(|entry| Item::new(status, entry.join(": ")));
     Block::Details(Section::new(&title, vec![Block::List(items.collect())]))
 }
@@ -73,14 +75,15 @@ fn as_text(context: &Context<'_>, found: &[&AnomalySummary]) -> Vec<Block> {
     let mut permitted: Vec<(String, Vec<String>)> = Vec::new();
     for kind in found {
         let findings = context.findings_of(kind.anomaly).into_iter();
-        let (allowed, violations): (Vec<_>, Vec<_>) = findings.partition(|found| found.permitted);
+        let (allowed, violations): (Vec<_>, Vec<_>) =
+            findings.partition(|found| found.is_permitted());
         if kind.violations > 0 || !violations.is_empty() {
             blocks.extend(examples(context, kind, &violations));
         }
         if context.verdict.permitted().contains(&kind.anomaly) {
             let undecided = violations
                 .iter()
-                .filter(|it| it.undecided_because.is_some())
+                .filter(|it| it.permitted == Permitted::Undecided)
                 .count() as u64;
             let name = format!(
                 "{} ({})",
@@ -101,22 +104,18 @@ fn as_text(context: &Context<'_>, found: &[&AnomalySummary]) -> Vec<Block> {
     blocks
 }
 
-fn examples(
-    context: &Context<'_>,
-    kind: &AnomalySummary,
-    violations: &[&EvaluatedFinding],
-) -> Vec<Block> {
+fn examples(context: &Context<'_>, kind: &AnomalySummary, violations: &[&Finding]) -> Vec<Block> {
     let mut blocks = vec![
         heading(context, kind),
-        Block::Paragraph(sentence(kind.definition)),
+        Block::Paragraph(sentence(&kind.definition)),
     ];
-    blocks.extend(attributions(violations).into_iter().map(Block::Note));
+    blocks.extend(component_lines(violations).into_iter().map(Block::Note));
     let shown = &violations[..violations.len().min(MAX_EXAMPLES)];
     for found in shown {
         // The messages of models and custom checkers need their key and operations as context.
         if matches!(context.verdict, AnyVerdict::Model(_)) && !context.is_pipeline() {
             blocks.push(Block::List(vec![message(found).into()]));
-            blocks.extend(witness::blocks(context.history, &[], &found.finding, false));
+            blocks.extend(witness::blocks(context.history, &[], found, false));
         } else {
             blocks.push(Block::List(vec![message_with_ops(found).into()]));
         }
@@ -151,7 +150,7 @@ fn with_figures(context: &Context<'_>, found: &[&AnomalySummary]) -> Vec<Block> 
             omission_note(kind.found as usize, shown, "finding", FULL_LIST),
         ]);
         blocks.push(heading(context, kind));
-        blocks.push(Block::Paragraph(sentence(kind.definition)));
+        blocks.push(Block::Paragraph(sentence(&kind.definition)));
         if kind.violations > 0 {
             blocks.extend(evidence);
         } else {
@@ -162,52 +161,44 @@ fn with_figures(context: &Context<'_>, found: &[&AnomalySummary]) -> Vec<Block> 
     blocks
 }
 
-fn figure(context: &Context<'_>, found: &EvaluatedFinding, number: usize) -> Block {
-    let evidence = witness::blocks(
-        context.history,
-        &context.events.faults,
-        &found.finding,
-        true,
-    );
+fn figure(context: &Context<'_>, found: &Finding, number: usize) -> Block {
+    let evidence = witness::blocks(context.history, &context.events.faults, found, true);
     Block::Figure(html! {
         details.finding id={ "finding-" (number) } open[number <= EXPANDED_FIGURES] {
             summary { (message(found)) }
-            p.cap { @if found.permitted { "Permitted. " } (attributions(&[found]).concat()) }
+            p.cap { @if found.is_permitted() { "Permitted. " } (component_lines(&[found]).concat()) }
             @for block in evidence { (block) }
         }
     })
 }
 
-fn message(found: &EvaluatedFinding) -> String {
-    let key = &found.finding.key;
+fn message(found: &Finding) -> String {
+    let key = &found.key;
     // A key that is only a number could be mistaken for a value in the message.
     let needs_key = !found.message.contains(key) || key.parse::<i64>().is_ok();
     text_if(needs_key, format!("Key {key}: ")) + &truncate(&found.message, MAX_MESSAGE_CHARS)
 }
 
-fn message_with_ops(found: &EvaluatedFinding) -> String {
-    let ops = &found.finding.ops;
+fn message_with_ops(found: &Finding) -> String {
+    let ops = &found.ops;
     let indices = join(ops.iter().take(MAX_OP_INDICES).map(u64::to_string), ", ");
     let more = text_if(ops.len() > MAX_OP_INDICES, ", ...");
     message(found) + &text_if(!ops.is_empty(), format!(" (ops {indices}{more})"))
 }
 
 /// Explains why `findings` are permitted.
-fn permission(context: &Context<'_>, findings: &[&EvaluatedFinding]) -> String {
-    let Some(reason) = findings
-        .first()
-        .and_then(|found| found.permitted_because.as_ref())
-    else {
+fn permission(context: &Context<'_>, findings: &[&Finding]) -> String {
+    let Some(reason) = findings.first().and_then(|found| found.reason.as_ref()) else {
         return String::new();
     };
-    let follows_loss = |found: &&EvaluatedFinding| found.finding.scope == Scope::Lost;
+    let follows_loss = |found: &&Finding| found.scope == Scope::Lost;
     if !context.losses.ranges.is_empty() && findings.iter().all(follows_loss) {
         return "This is a consequence of the lost records.".to_owned();
     }
     // An observed cause is in complete sentences, and may begin with the name of a node.
     let reason = match findings
         .iter()
-        .all(|it| it.permitted_because.as_ref() == Some(reason))
+        .all(|finding| finding.reason.as_ref() == Some(reason))
     {
         true if reason.ends_with('.') => reason.clone(),
         true => sentence(reason),
@@ -215,41 +206,41 @@ fn permission(context: &Context<'_>, findings: &[&EvaluatedFinding]) -> String {
     };
     let components = by_component(findings).into_keys().map(Component::name);
     let components = join(components, ", ");
-    format!("{reason} Attribution: {components}.")
+    format!("{reason} Component: {components}.")
 }
 
 /// Returns the first evidence and the number of findings for each responsible component.
-fn by_component<'a>(findings: &[&'a EvaluatedFinding]) -> BTreeMap<Component, (&'a str, usize)> {
+fn by_component<'a>(findings: &[&'a Finding]) -> BTreeMap<Component, (&'a str, usize)> {
     let mut groups = BTreeMap::new();
-    for EvaluatedFinding { attribution, .. } in findings {
-        let group = groups.entry(attribution.component);
-        group.or_insert((attribution.evidence.as_str(), 0)).1 += 1;
+    for Finding { cause, .. } in findings {
+        let group = groups.entry(cause.component);
+        group.or_insert((cause.evidence.as_str(), 0)).1 += 1;
     }
     groups
 }
 
 /// Returns a line for each component that is responsible for some of `findings`.
-pub(super) fn attributions(findings: &[&EvaluatedFinding]) -> Vec<String> {
+pub(super) fn component_lines(findings: &[&Finding]) -> Vec<String> {
     let total = findings.len();
     let line = |(component, (evidence, number)): (Component, (&str, usize))| {
         let share = text_if(number < total, format!(" ({number} of {total})"));
-        format!("Attribution: {}{share}. {evidence}", component.name())
+        format!("Component: {}{share}. {evidence}", component.name())
     };
     by_component(findings).into_iter().map(line).collect()
 }
 
 /// Returns the contents of `findings.csv`.
 pub(super) fn csv_table(context: &Context<'_>) -> Table {
-    let header = "anomaly,key,at_s,permitted,attribution,ops,message";
+    let header = "anomaly,key,at_s,permitted,component,ops,message";
     let mut table = Table::new(&Vec::from_iter(header.split(',')));
     for found in context.findings.iter() {
         table.push(row![
-            found.kind,
-            &found.finding.key,
-            text_if(context.has_times(), seconds(found.finding.time_ns)),
-            found.permitted.to_string(),
-            found.attribution.component.name(),
-            join(found.finding.ops.iter().map(u64::to_string), " "),
+            found.anomaly.name(),
+            &found.key,
+            text_if(context.has_times(), seconds(found.time_ns)),
+            found.is_permitted().to_string(),
+            found.cause.component.name(),
+            join(found.ops.iter().map(u64::to_string), " "),
             &found.message,
         ]);
     }

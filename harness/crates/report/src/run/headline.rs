@@ -52,7 +52,7 @@ pub(super) fn unknown(context: &Context<'_>) -> Headline {
 /// Returns a headline that lists the violations after `prefix`, and quotes the first one.
 pub(super) fn invalid(context: &Context<'_>, prefix: &str) -> Headline {
     let violations = violation_list(context.anomalies.iter());
-    let first = context.findings.iter().find(|found| !found.permitted);
+    let first = context.findings.iter().find(|found| !found.is_permitted());
     Headline {
         explanation: first.map(|found| found.message.clone()).unwrap_or_default(),
         ..Headline::new(Status::Invalid, format!("{prefix}: {violations}."))
@@ -71,8 +71,10 @@ pub(super) fn responsible_component(context: &Context<'_>) -> Option<Component> 
     let mut components = context
         .findings
         .iter()
-        .filter(|found| !found.permitted && context.verdict.violations().contains(&found.kind))
-        .map(|found| found.attribution.component);
+        .filter(|found| {
+            !found.is_permitted() && context.verdict.violations().contains(&found.anomaly)
+        })
+        .map(|found| found.cause.component);
     let first = components.next()?;
     (first != Component::Unknown && components.all(|other| other == first)).then_some(first)
 }
@@ -82,7 +84,7 @@ fn caveat(context: &Context<'_>) -> String {
     let has_random_faults = context
         .history
         .header()
-        .is_some_and(|it| it.fault_goal.is_some());
+        .is_some_and(|header| header.fault_goal.is_some());
     match (context.verdict.valid(), context.verdict) {
         (Validity::Valid, _) if has_random_faults => {
             let kinds = join(context.uninjected().iter().map(|it| &it.fault), ", ");

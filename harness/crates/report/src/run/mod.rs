@@ -219,7 +219,6 @@ impl<'h> RunReport<'h> {
     }
 
     fn context(&self, medium: Medium) -> Context<'_> {
-        let (anomalies, findings) = context::common_findings(&self.verdict);
         Context {
             medium,
             history: self.history,
@@ -227,8 +226,8 @@ impl<'h> RunReport<'h> {
             verdict: &self.verdict,
             meta: &self.meta,
             losses: &self.losses,
-            anomalies,
-            findings,
+            anomalies: context::anomalies(&self.verdict),
+            findings: self.verdict.findings(),
         }
     }
 

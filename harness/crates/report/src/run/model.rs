@@ -2,9 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use plimsoll_checkers::history::member;
 use plimsoll_checkers::history::pipeline::{FEEDER, FINAL_READER};
-use plimsoll_checkers::history::{Operation, Outcome};
+use plimsoll_checkers::history::{Operation, Outcome, member};
 use plimsoll_checkers::models::{Level, Model, ModelVerdict, Unit};
 use plimsoll_checkers::{Validity, quantile};
 
@@ -15,14 +14,14 @@ use crate::document::{Block, Document, Fact, Headline, Section, Status, Table};
 use crate::events::{fault_label, summarize_faults};
 use crate::numbers::{NOT_MEASURED, count, duration_ms, elapsed, measured, outage_ms};
 use crate::text::{join, text_if};
-use crate::{diagnosis, row};
+use crate::{input_cause, row};
 
 pub(super) fn document(context: &Context<'_>, verdict: &ModelVerdict) -> Document {
     let mut document = Document::new(headline(context, verdict));
     let notes = verdict.notes.iter().map(|note| format!("Note: {note}."));
     document.summary.extend(notes.map(Block::Note));
-    let diagnoses = verdict.diagnoses.iter();
-    let diagnoses = diagnoses.flat_map(|it| diagnosis::of_run(it, context.is_page()));
+    let diagnoses = verdict.input_causes.iter();
+    let diagnoses = diagnoses.flat_map(|it| input_cause::of_run(it, context.is_page()));
     document.sections = vec![
         Section::new("", vec![Block::Metrics(metrics(context, verdict))]),
         Section::new("Diagnosis", diagnoses.collect()),
@@ -44,7 +43,8 @@ fn headline(context: &Context<'_>, verdict: &ModelVerdict) -> Headline {
             let mut headline = headline::invalid(context, "Violations found");
             // The summary counts records, so numbers of findings beside it would be confusing.
             if let Some(summary) = &verdict.summary {
-                headline.text = format!("{summary} Violations: {}.", verdict.violations.join(", "));
+                headline.text =
+                    format!("{summary} Violations: {}.", join(&verdict.violations, ", "));
             }
             return headline;
         }
@@ -124,7 +124,7 @@ fn metrics(context: &Context<'_>, verdict: &ModelVerdict) -> Vec<Fact> {
         let reads = count(verdict.refutable_reads);
         metrics.push(Fact::new("reads that could refute it", reads));
     }
-    for (name, number) in &verdict.counts {
+    for (name, number) in verdict.counts.iter() {
         let label = count_label(verdict.model, name.trim_end_matches("_count"));
         metrics.extend(label.map(|label| Fact::new(&label.replace('_', " "), count(*number))));
     }

@@ -38,9 +38,10 @@ pub(super) fn section(context: &Context<'_>) -> Section {
     };
     let note = omission_note(rows.len(), limit, "step", "the history");
     rows.truncate(limit);
-    let body = match is_brief {
-        true => Block::List(rows.iter().map(|row| line(row).into()).collect()),
-        false => table(rows).into(),
+    let body = if is_brief {
+        Block::List(rows.iter().map(|row| line(row).into()).collect())
+    } else {
+        table(rows).into()
     };
     Section::new("Scenario steps", vec![body, note])
 }

@@ -8,7 +8,7 @@ use std::time::Duration;
 use plimsoll_checkers::{AnomalySummary, Validity};
 
 use super::context::Context;
-use super::findings::attributions;
+use super::findings::component_lines;
 use crate::document::{Headline, TestCase, TestResult, TestSuite};
 use crate::text::join;
 
@@ -47,12 +47,12 @@ fn case(context: &Context<'_>, kind: &AnomalySummary) -> TestCase {
         ..TestCase::default()
     };
     let mut findings = context.findings_of(kind.anomaly);
-    findings.retain(|found| kind.violations == 0 || !found.permitted);
-    let mut lines = attributions(&findings);
+    findings.retain(|found| kind.violations == 0 || !found.is_permitted());
+    let mut lines = component_lines(&findings);
     if kind.violations > 0 {
         let summary = format!("{} found", kind.violations);
-        case.result = TestResult::Failed(join([&summary, kind.definition], ": "));
-        case.failure_type = Some(kind.anomaly.to_owned());
+        case.result = TestResult::Failed(join([summary.as_str(), &kind.definition], ": "));
+        case.failure_type = Some(kind.anomaly.to_string());
         findings.truncate(MAX_MESSAGES);
         lines.extend(findings.iter().map(|found| found.message.clone()));
     } else if context.verdict.permitted().contains(&kind.anomaly) {

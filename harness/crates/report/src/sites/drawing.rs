@@ -8,9 +8,9 @@ use crate::document::Block;
 impl SiteMap {
     /// Returns the drawing, for a page that has the [`STYLESHEET`](super::STYLESHEET).
     pub fn drawing(&self) -> Vec<Block> {
-        let backup_site = self.mirror.as_ref().map(|it| &it.backup_site);
+        let backup_site = self.mirror.as_ref().map(|mirror| &mirror.backup_site);
         let (backup, own): (Vec<&MappedSite>, Vec<&MappedSite>) =
-            (self.sites.iter()).partition(|it| Some(&it.name) == backup_site);
+            (self.sites.iter()).partition(|site| Some(&site.name) == backup_site);
         let figure = html! {
             figure.sites {
                 div.site-row {

@@ -107,8 +107,8 @@ impl SiteMap {
         }
         let latency = format!("Between sites: {}.", self.latency());
         let latency = text_if(self.sites.len() > 1, latency);
-        let mirror = self.mirror.as_ref().map(|it| {
-            let (name, site) = (&it.name, &it.backup_site);
+        let mirror = self.mirror.as_ref().map(|mirror| {
+            let (name, site) = (&mirror.name, &mirror.backup_site);
             format!("Site {site} is a separate cluster, to which {name} copies the records.")
         });
         let note = join([latency, mirror.unwrap_or_default(), self.omissions()], " ");
@@ -133,7 +133,7 @@ impl SiteMap {
         if self.mirror.is_some() || !self.unplaced.is_empty() {
             return Vec::new();
         }
-        let voters = |site: &MappedSite| site.nodes.iter().filter(|it| it.role.votes()).count();
+        let voters = |site: &MappedSite| site.nodes.iter().filter(|node| node.role.votes()).count();
         let all: usize = self.sites.iter().map(voters).sum();
         let sites = self.sites.iter();
         let sites = sites.filter(|it| all > 0 && 2 * voters(it) >= all);
@@ -169,6 +169,8 @@ impl SiteMap {
 }
 
 fn numbers(partitions: &[u16]) -> String {
-    let shown = partitions.iter().filter(|it| **it < PARTITIONS_MAX);
+    let shown = partitions
+        .iter()
+        .filter(|partition| **partition < PARTITIONS_MAX);
     join(shown.map(u16::to_string), ", ")
 }

@@ -30,7 +30,11 @@ fn jepsen_faults_are_paired_by_name() {
 fn recorded_faults_are_paired_by_id() {
     let history = Script::new()
         .fault("kill", "n1", 1, 4)
-        .nemesis(2, "kill", json!({"id": 2, "phase": "skipped"}))
+        .nemesis(
+            2,
+            "kill",
+            json!({"id": 2, "phase": "skipped", "reason": ""}),
+        )
         .nemesis(3, "kill", json!({"id": 3, "phase": "installed"}))
         .history();
     assert_eq!(
@@ -90,15 +94,12 @@ fn a_requested_fault_that_always_failed_prevents_a_pass_and_one_without_a_turn_i
         header.fault_goal = serde_json::from_value(goal).unwrap();
         let mut ops = golden.ops().to_vec();
         for (kind, value) in [("pause", skipped), (later_kind, installed)] {
-            let (index, time) = ops.last().map(|it| (it.index + 1, it.time)).unwrap();
+            let (index, time) = ops.last().map(|op| (op.index + 1, op.time)).unwrap();
             let op = Op::new(Process::Nemesis, OpType::Info, kind, value.into());
             ops.push(Op { index, time, ..op });
         }
         let history = History::new(Some(header), ops).unwrap();
-        assert_eq!(
-            check(&history).unknown_reasons,
-            check_full(&history).unknown_reasons
-        );
+        assert_eq!(check(&history).not_tested, check_full(&history).not_tested);
         unwrapped(&log_report(&history))
     };
     let gap = "could not be injected: pause (no leader).";

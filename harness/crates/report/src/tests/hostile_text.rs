@@ -127,9 +127,10 @@ fn assert_harmless(name: &str, text: &str, field: &str) {
         !text.contains('\u{202e}'),
         "{name} with a hostile {field:?} changes direction"
     );
-    let text = match name.ends_with(".md") {
-        true => without_block(text),
-        false => text.to_owned(),
+    let text = if name.ends_with(".md") {
+        without_block(text)
+    } else {
+        text.to_owned()
     };
     let markup = [".html", ".md", ".xml"]
         .iter()

@@ -1,6 +1,6 @@
 //! Tests the reports of a key-value store during a network partition.
 
-use plimsoll_checkers::stores::{StoreOptions, check_store};
+use plimsoll_checkers::key_value::{StoreOptions, check_store};
 use serde_json::{Value, json};
 
 use super::script::Script;
@@ -18,6 +18,8 @@ pub(super) fn script(is_durable: bool, final_value: &str) -> Script {
         .nemesis(1000, "partition", fault("installed"))
         .nemesis(2000, "partition", fault("healed"));
     script.header = json!({"plimsoll": 1, "model": "cas-register", "system": "built-in broker",
+        "setup": {"is_built_in_broker": true},
+
         "clients": {"c1": {"location": "n1"}, "c2": {"location": "n2"}}, "nodes": ["n1", "n2", "n3"],
         "store": {"mode": "raft", "guarantees": {"level": "none", "keeps_acknowledged": is_durable}}});
     for (tick, client) in (0..30).flat_map(|tick| [(tick, 1), (tick, 2)]) {
@@ -108,7 +110,7 @@ fn guarantees_determine_the_status_and_attribution_of_a_loss() {
         assert_eq!(text.contains("VIOLATION: 30"), is_durable || strict);
         assert_contains(
             &page,
-            &["write of 60 to k7", &format!("Attribution: {component}.")],
+            &["write of 60 to k7", &format!("Component: {component}.")],
         );
     }
 }

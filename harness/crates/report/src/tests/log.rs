@@ -61,7 +61,7 @@ fn a_violation_mentions_a_feature_that_the_broker_lacked() {
         name: "CreatePartitions".to_owned(),
     };
     let mut ops = plain.ops().to_vec();
-    let (index, time) = ops.last().map(|it| (it.index + 1, it.time)).unwrap();
+    let (index, time) = ops.last().map(|op| (op.index + 1, op.time)).unwrap();
     ops.push(Op {
         index,
         time,

@@ -1,6 +1,6 @@
 //! Tests the loss analysis on small failovers.
 
-use plimsoll_checkers::LostRecord;
+use plimsoll_checkers::{Anomaly, LostRecord};
 use serde_json::{Value, json};
 
 use super::script::Script;
@@ -257,7 +257,7 @@ fn narrative_of_a_jepsen_history_names_no_cause() {
 fn event_sequence_is_chronological() {
     let history = Script::leader_killed().fail_over().history();
     assert_eq!(
-        crate::event_sequence(&history, &log_verdict(&history), "lost-write"),
+        crate::event_sequence(&history, &log_verdict(&history), Anomaly::LostWrite),
         "n1 led log-0; n1 acknowledged record 2 at 0.9 s; n1 was killed at 1.0 s; \
          n2 became leader at 2.5 s: record 2 was lost, and offset 1 now holds record 3."
     );

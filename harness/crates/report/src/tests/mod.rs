@@ -12,7 +12,7 @@ pub(crate) mod script;
 use std::collections::BTreeMap;
 
 use plimsoll_checkers::history::History;
-use plimsoll_checkers::{AnyVerdict, Checker, LogChecker, Verdict, formats};
+use plimsoll_checkers::{AnyVerdict, Checker, LogChecker, LogVerdict, formats};
 
 use crate::{RunMeta, RunReport, Screen};
 
@@ -33,7 +33,7 @@ fn golden(name: &str) -> History {
     parse(&golden_text(name))
 }
 
-pub(crate) fn log_verdict(history: &History) -> Verdict {
+pub(crate) fn log_verdict(history: &History) -> LogVerdict {
     match LogChecker::default().check(history) {
         Ok(AnyVerdict::Log(verdict)) => verdict,
         other => panic!("expected a log verdict: {other:?}"),

@@ -2,7 +2,7 @@
 
 use plimsoll_checkers::history::Header;
 use plimsoll_checkers::models::Model;
-use plimsoll_checkers::{Anomaly, CheckError, KeyValueChecker, ModelChecker, check_all};
+use plimsoll_checkers::{Anomaly, CheckError, Finding, KeyValueChecker, ModelChecker, check_all};
 use serde_json::json;
 
 use super::script::Script;
@@ -13,7 +13,13 @@ struct Overdrafts(usize);
 
 impl Checker for Overdrafts {
     fn check(&self, history: &History) -> Result<AnyVerdict, CheckError> {
-        let finding = |op| Anomaly::new("overdraft", "The balance is negative.", &[op]);
+        let finding = |op| {
+            Finding::new(
+                Anomaly::Custom("overdraft"),
+                "The balance is negative.",
+                &[op],
+            )
+        };
         let findings = history.operations().take(self.0).map(finding);
         Ok(AnyVerdict::from_findings(
             "bank",

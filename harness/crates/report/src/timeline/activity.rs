@@ -45,7 +45,9 @@ impl Activity {
             indeterminate: vec![0; bins],
             latencies_ns: vec![Vec::new(); bins],
         };
-        let is_pipeline = history.header().is_some_and(|it| it.pipeline.is_some());
+        let is_pipeline = history
+            .header()
+            .is_some_and(|header| header.pipeline.is_some());
         for operation in history.operations() {
             let is_send =
                 operation.f() != "barrier" && !operation.invocation.value.sends().is_empty();

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use maud::html;
-use plimsoll_checkers::AnyVerdict;
+use plimsoll_checkers::clients::lag_series;
 use plimsoll_checkers::history::History;
 use plimsoll_checkers::history::pipeline::{EndOffsets, Observation, PipelineInfo};
-use plimsoll_checkers::pipeline::lag_series;
+use plimsoll_checkers::{Anomaly, AnyVerdict};
 
 use super::lane::{Lane, TimeAxis, millis};
 use crate::numbers::{count, counted, round_step};
@@ -37,11 +37,14 @@ pub(super) fn lanes(
         }
     }
     let findings = match verdict {
-        AnyVerdict::Model(verdict) => &verdict.anomalies[..],
+        AnyVerdict::Model(verdict) => &verdict.findings[..],
         _ => &[],
     };
-    let losses = findings.iter().filter(|it| it.kind == "lost-input");
-    let losses = losses.filter_map(|it| Some((it.time_ns, it.details.get("count")?.as_u64()?)));
+    let losses = findings
+        .iter()
+        .filter(|finding| finding.anomaly == Anomaly::LostInput);
+    let losses =
+        losses.filter_map(|loss| Some((loss.time_ns, loss.details.get("count")?.as_u64()?)));
     let all = [
         (
             "Consumer lag",

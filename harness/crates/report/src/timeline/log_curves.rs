@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use plimsoll_checkers::timeline::{Leadership, PartitionLeaders};
+
 use crate::events::{ReplicaState, RunEvents};
 
 /// The approximate number of points that a curve keeps.
@@ -16,8 +18,8 @@ pub(super) struct PartitionCurves<'e> {
     pub log_ends: BTreeMap<&'e str, Curve>,
     /// The high watermark according to the leader of the newest epoch.
     pub high_watermark: Curve,
-    /// The first observation of each epoch's leader.
-    pub leaders: Vec<&'e ReplicaState>,
+    /// The name of each epoch's leader, and its first report.
+    pub leaders: Vec<(&'e str, &'e Leadership)>,
     /// Each observation of a shortened log, with the previous and the new log end offset.
     pub truncations: Vec<(&'e ReplicaState, i64, i64)>,
 }
@@ -27,7 +29,15 @@ pub(super) fn collect<'e>(events: &'e RunEvents<'e>) -> BTreeMap<&'e str, Partit
     let mut partitions: BTreeMap<&str, PartitionCurves<'_>> = BTreeMap::new();
     for observation in &events.observations {
         for state in &observation.replicas {
-            partitions.entry(&state.key).or_default().add(state);
+            let current = events
+                .leaders
+                .of(&state.key)
+                .and_then(|leaders| leaders.at(state.time_ns));
+            let is_current = current.is_some_and(|current| current.epoch == state.epoch);
+            partitions
+                .entry(&state.key)
+                .or_default()
+                .add(state, is_current);
         }
         if observation.is_up == Some(false) {
             let all = partitions.values_mut();
@@ -38,7 +48,11 @@ pub(super) fn collect<'e>(events: &'e RunEvents<'e>) -> BTreeMap<&'e str, Partit
         }
     }
     partitions.retain(|_, curves| !curves.log_ends.is_empty());
-    for curves in partitions.values_mut() {
+    for (key, curves) in &mut partitions {
+        curves.leaders = events
+            .leaders
+            .of(key)
+            .map_or_else(Vec::new, PartitionLeaders::elections);
         let log_ends = curves.log_ends.values_mut();
         for curve in log_ends.chain([&mut curves.high_watermark]) {
             // The monitor records only changes, so the last value holds until the end.
@@ -50,7 +64,8 @@ pub(super) fn collect<'e>(events: &'e RunEvents<'e>) -> BTreeMap<&'e str, Partit
 }
 
 impl<'e> PartitionCurves<'e> {
-    fn add(&mut self, state: &'e ReplicaState) {
+    /// Adds a report, which `is_current` unless its leader epoch had ended.
+    fn add(&mut self, state: &'e ReplicaState, is_current: bool) {
         if let Some(end) = state.log_end {
             let curve = self.log_ends.entry(&state.node).or_default();
             let previous = curve.iter().rev().find_map(|(_, offset)| *offset);
@@ -59,11 +74,7 @@ impl<'e> PartitionCurves<'e> {
             }
             curve.push((state.time_ns, Some(end)));
         }
-        let newest = self.leaders.last().map(|leader| leader.epoch);
-        if state.is_leader() && Some(state.epoch) > newest {
-            self.leaders.push(state);
-        }
-        if state.is_leader() && Some(state.epoch) >= newest && state.high_watermark.is_some() {
+        if state.is_leader() && is_current && state.high_watermark.is_some() {
             let point = (state.time_ns, state.high_watermark);
             self.high_watermark.push(point);
         }

@@ -86,15 +86,15 @@ impl PartitionPlot<'_> {
                 path.truncation d={ "M" (millis(state.time_ns)) " " (y(*from)) "V" (y(*to)) } {}
             }
         };
-        let ends = curves.leaders.iter().skip(1).map(|next| next.time_ns);
+        let ends = curves.leaders.iter().skip(1).map(|(_, next)| next.since_ns);
         html! {
             div.plot.log-plot.has-loss[!self.lost.is_empty()] data-top=(top) data-scale=(scale) {
                 (axis.chart(&format!("Log offsets of {}", self.key), y(0), &ticks, &paths))
                 b.partition-name { (self.key) }
-                @for (leader, to_ns) in curves.leaders.iter().zip(ends.chain([axis.0])) {
-                    @let label = format!("{} epoch {}", leader.node, leader.epoch);
-                    span.epoch style=(axis.span(leader.time_ns, to_ns)) title=(label) {
-                        span { (longest_fitting(&label, &leader.node)) }
+                @for ((leader, state), to_ns) in curves.leaders.iter().zip(ends.chain([axis.0])) {
+                    @let label = format!("{leader} epoch {}", state.epoch);
+                    span.epoch style=(axis.span(state.since_ns, to_ns)) title=(label) {
+                        span { (longest_fitting(&label, leader)) }
                     }
                 }
                 (self.truncation_notes(top, axis))

@@ -43,10 +43,10 @@ pub(crate) fn figure(
 ) -> Markup {
     let axis = TimeAxis(events.end_ns);
     let mut lanes = vec![faults::lane(&events.faults, axis)];
-    let pipeline = history.header().and_then(|it| it.pipeline.as_ref());
+    let pipeline = history.header().and_then(|header| header.pipeline.as_ref());
     let is_mirror = history
         .header()
-        .is_some_and(|it| it.model == Some(Model::Mirror));
+        .is_some_and(|header| header.model == Some(Model::Mirror));
     let has_topic = pipeline.is_some() || is_mirror || matches!(verdict, AnyVerdict::Log(_));
     lanes.extend(nodes::lanes(events, has_topic));
     if let Some((header, info)) = history.header().zip(pipeline) {

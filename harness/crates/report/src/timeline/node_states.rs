@@ -34,7 +34,7 @@ pub(super) struct NodeHistory<'e> {
     /// The latest state of each replica, by partition.
     pub replicas: BTreeMap<&'e str, &'e ReplicaState>,
     is_up: Option<bool>,
-    broker_id: Option<i64>,
+
     /// Whether this is a client instance whose process has ended.
     has_exited: bool,
 }
@@ -46,9 +46,6 @@ enum NodeEvent<'e> {
     /// A client instance's name, and whether it now runs.
     Instance(String, bool),
 }
-
-/// The most authoritative state of each partition: that of the newest epoch, from its leader.
-type NewestStates<'e> = BTreeMap<&'e str, &'e ReplicaState>;
 
 /// Returns the history of every node. Leadership and ISR membership require `with_roles`.
 pub(super) fn track<'e>(
@@ -74,14 +71,11 @@ pub(super) fn track<'e>(
         steps.push((time_ns, NodeEvent::Instance(exit.instance, false)));
     }
     steps.sort_by_key(|(time_ns, _)| *time_ns);
-    let mut newest = NewestStates::new();
+
     for (time_ns, step) in steps {
         match step {
             NodeEvent::Fault => {}
-            NodeEvent::Poll(poll) => nodes
-                .entry(poll.node.clone())
-                .or_default()
-                .observe(poll, &mut newest),
+            NodeEvent::Poll(poll) => nodes.entry(poll.node.clone()).or_default().observe(poll),
             NodeEvent::Instance(name, is_running) => {
                 let node = nodes.entry(name).or_default();
                 (node.is_up, node.has_exited) = (Some(is_running), !is_running);
@@ -98,7 +92,7 @@ pub(super) fn track<'e>(
                 (None, None) => NodeState::Unobserved,
                 (None, Some(false)) => NodeState::Unresponsive,
                 _ if !with_roles || node.replicas.is_empty() => NodeState::Up,
-                _ => node.role(name, &newest),
+                _ => node.role(name, events, time_ns),
             };
             node.changes.pop_if(|(since_ns, _)| *since_ns == time_ns);
             if node.changes.last().is_none_or(|(_, last)| *last != state) {
@@ -113,29 +107,26 @@ pub(super) fn track<'e>(
 }
 
 impl<'e> NodeHistory<'e> {
-    fn observe(&mut self, observation: &'e Poll, newest: &mut NewestStates<'e>) {
+    fn observe(&mut self, observation: &'e Poll) {
         self.is_up = observation.is_up;
         self.failed_dirs
             .extend(observation.failed_dirs.iter().map(String::as_str));
         for state in &observation.replicas {
-            if state.is_leader() {
-                self.broker_id = state.leader_id;
-            }
-            let known = newest.entry(&state.key).or_insert(state);
-            if state.epoch > known.epoch || (state.epoch == known.epoch && state.is_leader()) {
-                *known = state;
-            }
             self.replicas.insert(&state.key, state);
         }
     }
 
-    fn role(&self, name: &str, newest: &NewestStates<'_>) -> NodeState {
+    fn role(&self, name: &str, events: &RunEvents<'_>, time_ns: u64) -> NodeState {
+        let current = |key: &str| events.leaders.of(key)?.at(time_ns);
         let claims = || self.replicas.values().filter(|state| state.is_leader());
-        let stale = claims().filter(|state| state.epoch < newest[state.key.as_str()].epoch);
-        // Until a node has led, assume that it is named after its id: n1, n2 and so on.
-        let digits = name.trim_start_matches(|c: char| !c.is_ascii_digit());
-        let id = self.broker_id.or(digits.parse().ok()).unwrap_or(-1);
-        let is_in_isr = |key: &&str| newest[key].isr.contains(&id);
+        let stale =
+            claims().filter(|claim| current(&claim.key).is_some_and(|now| claim.epoch < now.epoch));
+        let id = events.nodes.id(name);
+        let is_in_isr = |key: &&str| {
+            current(key)
+                .zip(id)
+                .is_some_and(|(now, id)| now.isr.contains(&id))
+        };
         match (stale.count(), claims().count()) {
             (0, 0) if self.replicas.keys().all(is_in_isr) => NodeState::InSync,
             (0, 0) => NodeState::OutOfSync,

@@ -54,7 +54,7 @@ fn owner(state: &GroupState, partition: &String) -> (Symbol, String) {
     let owners = state
         .members
         .iter()
-        .filter(|it| it.partitions.contains(partition));
+        .filter(|member| member.partitions.contains(partition));
     let names = join(
         owners.map(|it| it.instance.as_deref().unwrap_or("a member")),
         ", ",

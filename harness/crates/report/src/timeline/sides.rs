@@ -1,12 +1,12 @@
 //! Draws the reads and writes of a key-value store for each side of a network partition.
 
-use plimsoll_checkers::stores::{self, Side};
+use plimsoll_checkers::key_value::{self, Side};
 
 use super::bars::{BarChart, peak};
 use super::lane::{Lane, TimeAxis};
 use crate::text::capitalize;
 
-pub(super) fn lanes(series: &stores::Series, axis: TimeAxis) -> Vec<Lane> {
+pub(super) fn lanes(series: &key_value::Series, axis: TimeAxis) -> Vec<Lane> {
     let mut charts = Vec::new();
     for side in &series.lanes {
         let chart = |above, errors| BarChart {

@@ -77,7 +77,7 @@ fn stale_leader_has_a_log_end_but_no_high_watermark() {
         curves
             .leaders
             .iter()
-            .map(|state| &state.node)
+            .map(|(leader, _)| *leader)
             .eq(["n1", "n2"])
     );
     assert!(matches!(curves.truncations[..], [(state, 9, 6)] if state.node == "n1"));

@@ -115,9 +115,10 @@ impl Axis {
 }
 
 fn interpolate(at: f64, (from, to): (f64, f64), (left, right): (f64, f64)) -> f64 {
-    match to > from {
-        true => left + (at - from) / (to - from) * (right - left),
-        false => (left + right) / 2.0,
+    if to > from {
+        left + (at - from) / (to - from) * (right - left)
+    } else {
+        (left + right) / 2.0
     }
 }
 
@@ -165,9 +166,10 @@ fn smallest_span(parts: &[&[f64]]) -> Option<f64> {
 /// Returns the time range of `part` with margins that do not reach the adjacent parts.
 fn padded(part: &[f64], before: Option<f64>, after: Option<f64>, default_span: f64) -> (f64, f64) {
     let (from, to) = (part[0], last(part));
-    let margin = match to > from {
-        true => (to - from) * PADDING,
-        false => default_span / 2.0,
+    let margin = if to > from {
+        (to - from) * PADDING
+    } else {
+        default_span / 2.0
     };
     let room = |gap: Option<f64>| gap.map_or(margin, |gap| margin.min(gap / 3.0));
     let left = room(before.map(|before| from - before));

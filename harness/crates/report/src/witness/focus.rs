@@ -110,9 +110,10 @@ fn poll_label(records: &Records, focus: Focus<'_>) -> String {
     let relevant = lists.find(|(key, _)| focus.key.is_none_or(|wanted| wanted == *key));
     let Some((_, list)) = relevant else {
         let keys: Vec<&str> = records.keys().map(String::as_str).collect();
-        return match keys.is_empty() {
-            true => "nothing".to_owned(),
-            false => format!("of {}", keys.join(", ")),
+        return if keys.is_empty() {
+            "nothing".to_owned()
+        } else {
+            format!("of {}", keys.join(", "))
         };
     };
     list_label(list, focus)
@@ -174,9 +175,10 @@ fn replica_values(value: &Value, focus: Focus<'_>) -> Option<String> {
     let ReplicaValues { node, values, .. } = ReplicaValues::deserialize(fields).ok()?;
     let texts = values.get(key).into_iter().flatten();
     let texts: Vec<&str> = texts.filter_map(Json::as_str).collect();
-    Some(match texts.is_empty() {
-        true => format!("{node} holds nothing"),
-        false => format!("{node} holds {}", texts.join(" and ")),
+    Some(if texts.is_empty() {
+        format!("{node} holds nothing")
+    } else {
+        format!("{node} holds {}", texts.join(" and "))
     })
 }
 
@@ -184,17 +186,19 @@ fn poll_excerpt(records: &Records, focus: Focus<'_>) -> String {
     let mut parts: Vec<String> = Vec::new();
     let mut others = 0;
     for (key, list) in records {
-        match focus.key.is_none_or(|wanted| wanted == key) {
-            true => parts.push(format!("{key}: {}", records_excerpt(list, focus))),
-            false => others += 1,
+        if focus.key.is_none_or(|wanted| wanted == key) {
+            parts.push(format!("{key}: {}", records_excerpt(list, focus)))
+        } else {
+            others += 1;
         }
     }
     if others > 0 {
         parts.push(format!("and {others} other keys"));
     }
-    match parts.is_empty() {
-        true => "nothing".to_owned(),
-        false => parts.join("; "),
+    if parts.is_empty() {
+        "nothing".to_owned()
+    } else {
+        parts.join("; ")
     }
 }
 
@@ -225,9 +229,10 @@ fn records_excerpt(list: &[(i64, i64)], focus: Focus<'_>) -> String {
         next = at + 1;
     }
     text += &text_if(next < list.len(), "\u{2026} ");
-    match list.len() > positions.len() {
-        true => format!("{text}({} records)", list.len()),
-        false => text.trim_end().to_owned(),
+    if list.len() > positions.len() {
+        format!("{text}({} records)", list.len())
+    } else {
+        text.trim_end().to_owned()
     }
 }
 

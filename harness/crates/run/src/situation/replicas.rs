@@ -1,18 +1,11 @@
-//! Follows one partition's leader, ISR and log ends through the polls of its replicas.
+//! Finds the situations that one partition goes through.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use plimsoll_checkers::history::events::ReplicaPoll;
+use plimsoll_checkers::history::events::{NodePoll, ReplicaPoll};
+use plimsoll_checkers::timeline::{Leadership, PartitionLeaders};
 
 use super::Situation;
-
-/// The partition as its last leader reported it.
-struct Leadership {
-    node: String,
-    id: i64,
-    epoch: i64,
-    isr: Vec<i64>,
-}
 
 #[derive(Default)]
 struct Replica {
@@ -24,7 +17,7 @@ struct Replica {
 
 #[derive(Default)]
 pub(super) struct Replicas {
-    leader: Option<Leadership>,
+    leaders: PartitionLeaders,
     /// The previous leader, until it is in the ISR of the new one.
     deposed: Option<i64>,
     by_node: BTreeMap<String, Replica>,
@@ -32,17 +25,21 @@ pub(super) struct Replicas {
 
 impl Replicas {
     pub fn is_led_by(&self, nodes: &[String]) -> bool {
-        self.leader.iter().any(|it| nodes.contains(&it.node))
+        let leader = self
+            .leaders
+            .last_claim()
+            .and_then(|claim| claim.claimed_by.as_ref());
+        leader.is_some_and(|leader| nodes.contains(leader))
     }
 
     pub fn has_one_in_sync(&self) -> bool {
-        self.leader.iter().any(|it| it.isr.len() == 1)
+        self.isr().is_some_and(|isr| isr.len() == 1)
     }
 
     /// Returns whether `nodes` have every ISR member, and those are only one or not all replicas.
     pub fn has_shrunk_to(&self, nodes: &[String]) -> bool {
-        let ids = Vec::from_iter(nodes.iter().filter_map(|it| self.by_node.get(it)?.id));
-        let mut isr = self.leader.iter().flat_map(|it| &it.isr);
+        let ids = Vec::from_iter(nodes.iter().filter_map(|node| self.by_node.get(node)?.id));
+        let mut isr = self.isr().into_iter().flatten();
         let has_shrunk = self.out_of_sync().next().is_some() && isr.all(|id| ids.contains(id));
         self.is_led_by(nodes) && (self.has_one_in_sync() || has_shrunk)
     }
@@ -53,10 +50,10 @@ impl Replicas {
 
     /// Iterates over the nodes whose replica is not in the ISR.
     pub fn out_of_sync(&self) -> impl Iterator<Item = &String> {
-        let isr = self.leader.as_ref().map(|it| &it.isr);
+        let isr = self.isr();
         let is_out = move |id| isr.is_some_and(|isr| !isr.contains(&id));
         let replicas = self.by_node.iter();
-        replicas.filter_map(move |(node, it)| is_out(it.id?).then_some(node))
+        replicas.filter_map(move |(node, replica)| is_out(replica.id?).then_some(node))
     }
 
     /// A log that a fault has shortened was not truncated.
@@ -66,74 +63,81 @@ impl Replicas {
         }
     }
 
-    /// Takes the report of the broker with this name and id.
+    /// Takes one `report` of a `poll` at `time_ns`.
     pub fn observe(
         &mut self,
-        (node, id): (&str, Option<i64>),
+        poll: &NodePoll,
         report: &ReplicaPoll,
+        time_ns: u64,
         reached: &mut BTreeSet<Situation>,
     ) {
-        let (is_leader, epoch) = (report.is_leader(), report.epoch);
-        let leader = report.leader_id.unwrap_or(-1);
-        let is_follower = !is_leader && leader != -1 && Some(leader) != id;
-        let replica = self.by_node.entry(node.to_owned()).or_default();
-        replica.id = id;
+        let replica = self.by_node.entry(poll.node.clone()).or_default();
+        replica.id = poll.id;
         if let Some(end) = report.log_end {
+            let is_follower =
+                !report.is_leader() && report.leader_id.is_some() && report.leader_id != poll.id;
             replica.observe_log_end(end, is_follower, reached);
         }
-        if let Some(last) = &self.leader {
-            // Brokers report an old leader until their metadata catches up.
-            if epoch < last.epoch {
-                if is_leader && leader != last.id {
-                    reached.insert(Situation::StaleLeader);
-                }
-                return;
+        let last = self.leaders.last_claim().cloned();
+        let change = self.leaders.observe(&poll.node, report, time_ns);
+        let Some(last) = last else {
+            return;
+        };
+        let names_another_leader = report.leader_id != last.leader_id;
+        if change.is_stale {
+            if report.is_leader() && names_another_leader {
+                reached.insert(Situation::StaleLeader);
             }
-            if leader != last.id {
-                last.observe_successor(leader, reached);
-            }
+            return;
         }
-        if is_leader {
-            let next = Leadership {
-                node: node.to_owned(),
-                id: leader,
-                epoch,
-                isr: report.isr.clone(),
-            };
-            self.replace_leader(next, reached);
+        if names_another_leader {
+            observe_successor(&last, report.leader_id, reached);
+        }
+        if report.is_leader() {
+            self.observe_claim(&last, report, reached);
         }
     }
 
-    fn replace_leader(&mut self, next: Leadership, reached: &mut BTreeSet<Situation>) {
-        if let Some(last) = &self.leader {
-            if last.isr.iter().any(|id| !next.isr.contains(id)) {
-                reached.insert(Situation::IsrShrank);
-            }
-            if last.id != next.id && self.deposed.replace(last.id).is_some() {
+    /// Returns the ISR that a leader last reported.
+    fn isr(&self) -> Option<&[i64]> {
+        Some(&self.leaders.last_claim()?.isr)
+    }
+
+    /// Compares a leader's report with the `last` one of any leader.
+    fn observe_claim(
+        &mut self,
+        last: &Leadership,
+        next: &ReplicaPoll,
+        reached: &mut BTreeSet<Situation>,
+    ) {
+        if last.isr.iter().any(|id| !next.isr.contains(id)) {
+            reached.insert(Situation::IsrShrank);
+        }
+        if last.leader_id != next.leader_id {
+            if self.deposed.is_some() {
                 reached.insert(Situation::RepeatedFailover);
             }
-            let has_joined = |id: i64| next.isr.contains(&id) && !last.isr.contains(&id);
-            let replicas = self.by_node.values_mut();
-            for replica in replicas.filter(|it| it.id.is_some_and(has_joined)) {
+            self.deposed = last.leader_id;
+        }
+        let has_joined = |id: i64| next.isr.contains(&id) && !last.isr.contains(&id);
+        for replica in self.by_node.values_mut() {
+            if replica.id.is_some_and(has_joined) {
                 replica.truncations = 0;
             }
         }
         self.deposed.take_if(|id| next.isr.contains(id));
-        self.leader = Some(next);
     }
 }
 
-impl Leadership {
-    /// Takes the next leader's id, which is -1 if the partition is offline.
-    fn observe_successor(&self, leader: i64, reached: &mut BTreeSet<Situation>) {
-        if !self.isr.contains(&leader) {
-            reached.insert(Situation::NoInSyncReplica);
-        }
-        if leader != -1 {
-            reached.insert(Situation::Failover);
-            if self.isr.len() == 1 {
-                reached.insert(Situation::LastReplicaLost);
-            }
+/// Takes the id of the leader after `last`, which is `None` if the partition is offline.
+fn observe_successor(last: &Leadership, leader: Option<i64>, reached: &mut BTreeSet<Situation>) {
+    if leader.is_none_or(|id| !last.isr.contains(&id)) {
+        reached.insert(Situation::NoInSyncReplica);
+    }
+    if leader.is_some() {
+        reached.insert(Situation::Failover);
+        if last.isr.len() == 1 {
+            reached.insert(Situation::LastReplicaLost);
         }
     }
 }

@@ -10,7 +10,7 @@ use plimsoll_checkers::history::pipeline::{
     Coordinator, FollowerFetch, GroupState, Observation, PartitionRead, TableRead, TableWrite,
 };
 use plimsoll_checkers::history::{Op, OpType, Outcome, Process, member, txn};
-use plimsoll_checkers::{DataLoss, FaultEffect, FaultWindow};
+use plimsoll_checkers::{DataLoss, FaultAction, FaultEffect, FaultWindow};
 
 use super::Situation::{self, *};
 use super::replicas::Replicas;
@@ -35,7 +35,7 @@ impl Tracker {
         if op.process != Process::Nemesis {
             self.client(op);
         } else if let Some(poll) = NodePoll::from_op(op) {
-            self.observe(poll);
+            self.observe(poll, op.time);
         } else if let Some(start) = NodeStart::from_op(op) {
             self.nodes.insert(start.node);
         } else if let Some(phase) = PhaseStart::from_op(op) {
@@ -85,14 +85,14 @@ impl Tracker {
         let is_node = |name: &String| self.nodes.contains(name);
         if let Some(state) = GroupState::from_op(op) {
             self.is_rebalancing = !matches!(state.state.as_str(), "Stable" | "Empty" | "Dead");
-            let mut silenced = self.faults.values().filter(|it| silences(it));
+            let mut silenced = self.faults.values().filter(|fault| silences(fault));
             let is_evicted = silenced.any(|it| it.targets.iter().any(|name| is_instance(name)));
             self.reach(MemberEvicted, is_evicted);
         } else if let Some(Coordinator { key, node, .. }) = Coordinator::from_op(op) {
             let previous = self.coordinators.insert(key, node.clone());
             self.reach(CoordinatorMoved, previous.is_some_and(|it| it != node));
         } else if let Some(write) = TableWrite::from_op(op) {
-            let mut away = self.faults.values().filter(|it| disables(it));
+            let mut away = self.faults.values().filter(|fault| disables(fault));
             let is_away = away.any(|it| it.targets.iter().any(is_node));
             self.reach(
                 DeletedWhileAway,
@@ -105,30 +105,34 @@ impl Tracker {
         }
     }
 
-    fn observe(&mut self, poll: NodePoll) {
+    fn observe(&mut self, poll: NodePoll, time_ns: u64) {
         if let Some(id) = poll.controller {
             let previous = self.controller.replace(id);
             self.reach(ControllerFailover, previous.is_some_and(|it| it != id));
         }
         for replica in &poll.partitions {
             let partition = self.partitions.entry(replica.key.clone()).or_default();
-            partition.observe((&poll.node, poll.id), replica, &mut self.reached);
+            partition.observe(&poll, replica, time_ns, &mut self.reached);
         }
         self.nodes.insert(poll.node);
         let mut partitions = self.partitions.values();
-        if self.faults.is_empty() && partitions.all(|it| it.out_of_sync().next().is_none()) {
+        if self.faults.is_empty()
+            && partitions.all(|partition| partition.out_of_sync().next().is_none())
+        {
             self.damaged.clear();
         }
     }
 
     fn installed(&mut self, fault: FaultWindow) {
-        let (id, name) = (fault.id, fault.fault.as_str());
+        let (id, action) = (fault.id, fault.description.action);
         let (effect, loss) = (fault.description.effect, fault.description.data_loss);
-        self.reached.extend(match (name, effect) {
-            ("drop-response" | "error-response", _) => Some(ResponseLost),
-            ("force-election", _) => Some(ForcedElection),
-            ("upgrade", _) => (self.nodes.len() > 1).then_some(MixedVersions),
-            ("bit-flip", _) => Some(Corruption),
+        self.reached.extend(match (action, effect) {
+            (Some(FaultAction::DropResponse | FaultAction::ReplaceResponse), _) => {
+                Some(ResponseLost)
+            }
+            (Some(FaultAction::ForceElection), _) => Some(ForcedElection),
+            (Some(FaultAction::Upgrade), _) => (self.nodes.len() > 1).then_some(MixedVersions),
+            (Some(FaultAction::CorruptRecords), _) => Some(Corruption),
             (_, FaultEffect::Disk) => Some(DiskError),
             (_, FaultEffect::Clock) => Some(ClockChange),
             _ => None,
@@ -139,11 +143,14 @@ impl Tracker {
         self.reach(FaultDuringOperation, has_operation);
         self.reach(
             MemberCrashed,
-            effect == FaultEffect::Crash && fault.targets.iter().any(|it| is_instance(it)),
+            effect == FaultEffect::Crash && fault.targets.iter().any(|target| is_instance(target)),
         );
         if matches!(loss, DataLoss::Unsynced | DataLoss::Any) {
             self.reach(PowerLoss, loss == DataLoss::Unsynced);
-            self.reach(DiskLoss, loss == DataLoss::Any && name != "bit-flip");
+            self.reach(
+                DiskLoss,
+                loss == DataLoss::Any && action != Some(FaultAction::CorruptRecords),
+            );
             self.lose_data(&fault.targets);
         }
         if disables(&fault) {
@@ -167,7 +174,7 @@ impl Tracker {
         self.damaged.extend(nodes.iter().cloned());
         self.reach(SeveralNodesLostData, self.damaged.len() > 1);
         for partition in self.partitions.values_mut() {
-            nodes.iter().for_each(|it| partition.forget_log_end(it));
+            nodes.iter().for_each(|node| partition.forget_log_end(node));
             if partition.has_shrunk_to(nodes) {
                 self.reached.insert(LastReplicaLost);
             }
@@ -177,7 +184,7 @@ impl Tracker {
     fn fail(&mut self, fault: &FaultWindow) {
         let is_healthy = |node: &String| {
             let mut faults = self.faults.values().chain([fault]);
-            !faults.any(|it| it.has_target(node) && disables(it))
+            !faults.any(|fault| fault.has_target(node) && disables(fault))
         };
         let is_crash = fault.description.effect == FaultEffect::Crash;
         let partitions = self.partitions.values();
@@ -196,8 +203,8 @@ impl Tracker {
             let targets = self
                 .faults
                 .values()
-                .filter(|it| selects(it))
-                .flat_map(|it| &it.targets);
+                .filter(|fault| selects(fault))
+                .flat_map(|fault| &fault.targets);
             BTreeSet::from_iter(targets.filter(|it| self.nodes.contains(*it))).len()
         };
         let (faulted, down) = (

@@ -3,9 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::num::{NonZeroU8, NonZeroU16};
 
-use plimsoll_checkers::LostRecord;
 use plimsoll_checkers::history::events::StepOutcome;
-use plimsoll_checkers::{Exposure, FaultEffect, Validity};
+use plimsoll_checkers::{Exposure, FaultEffect, LostRecord, Validity};
 use plimsoll_engine::session::PartitionState;
 use plimsoll_nemesis::faults::{ClusterView, TargetRole};
 use plimsoll_nemesis::schedule::script::{Action, Step};
@@ -82,9 +81,10 @@ impl Request {
         }
         if fields.contains_key("coordinator") {
             let request = CoordinatorRequest::deserialize(fields).map_err(|it| it.to_string())?;
-            return Ok(Self::Coordinator(match request.transactional {
-                true => CoordinatorKey::Transaction(request.coordinator),
-                false => CoordinatorKey::Group(request.coordinator),
+            return Ok(Self::Coordinator(if request.transactional {
+                CoordinatorKey::Transaction(request.coordinator)
+            } else {
+                CoordinatorKey::Group(request.coordinator)
             }));
         }
         let has_flag = fields.contains_key("reset")
@@ -109,7 +109,9 @@ impl Request {
                 "expected one of topic, check, reset, supported, coordinator, {}",
                 STEPS.join(", ")
             )),
-            false => steps.step(fields, number).map(|it| Self::Step(it.into())),
+            false => steps
+                .step(fields, number)
+                .map(|step| Self::Step(step.into())),
         }
     }
 }
@@ -149,7 +151,9 @@ impl TopicRequest {
             ));
         }
         let describe = |state: Option<PartitionState>| {
-            let (leader, isr) = state.map(|it| (it.leader, it.isr)).unwrap_or_default();
+            let (leader, isr) = state
+                .map(|state| (state.leader, state.isr))
+                .unwrap_or_default();
             json!({ "leader": leader, "isr": isr })
         };
         Ok(json!({ "partitions": Vec::from_iter(states.into_iter().map(describe)) }))

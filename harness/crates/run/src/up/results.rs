@@ -9,8 +9,8 @@ use anyhow::bail;
 use plimsoll_checkers::history::events::{Unchecked, topic_of};
 use plimsoll_checkers::history::{Header, History, HistoryError, Observation, Op};
 use plimsoll_checkers::{
-    AnyVerdict, Checker, Conclusion, Exposure, Gap, LogChecker, LostRecord, Permission, Validity,
-    Verdict,
+    AnyVerdict, Checker, Conclusion, Exposure, LogChecker, LogVerdict, LostRecord, NotTested,
+    Permitted, Validity,
 };
 use plimsoll_report::{RunMeta, RunReport, Screen};
 use serde_json::{Value, json};
@@ -37,7 +37,7 @@ impl Scope {
     /// Returns `history` without the records of other topics, and with the settings of `run`.
     fn limit(&self, history: &History, run: Run<'_>) -> Result<History, HistoryError> {
         let is_kept = |op: &&Op| {
-            let sent = op.value.sends().iter().map(|it| &it.key);
+            let sent = op.value.sends().iter().map(|send| &send.key);
             let mut keys = sent.chain(op.reads.iter().map(|(key, _)| key));
             let unchecked = Unchecked::from_op(op).and_then(|it| it.key);
             keys.all(|key| self.has_partition(key))
@@ -68,14 +68,15 @@ impl RunFindings {
     fn new(report: &RunReport<'_>) -> anyhow::Result<Self> {
         let verdict = log_verdict(report)?;
         let (lost, causes) = (&verdict.measures.lost, &verdict.measures.causes);
-        let findings = verdict.anomalies.iter().filter(|it| {
-            it.permission() == Permission::Forbidden && verdict.violations.contains(&it.kind)
-        });
+        let findings = verdict
+            .findings
+            .iter()
+            .filter(|finding| finding.is_violation());
         // The findings list only the first losses.
         let losses = lost
             .iter()
-            .filter(|it| causes[it.cause].permission == Permission::Forbidden);
-        let keys = findings.map(|it| &it.finding.key);
+            .filter(|it| causes[it.cause].permitted == Permitted::No);
+        let keys = findings.map(|it| &it.key);
         // The run's command starts the cluster, but does not repeat the caller's test.
         let summary = report.terminal_with_replay(Screen::PLAIN, None);
         Ok(Self {
@@ -103,7 +104,7 @@ impl RunFindings {
     }
 }
 
-pub fn log_verdict<'r>(report: &'r RunReport<'_>) -> anyhow::Result<&'r Verdict> {
+pub fn log_verdict<'r>(report: &'r RunReport<'_>) -> anyhow::Result<&'r LogVerdict> {
     match report.verdict() {
         AnyVerdict::Log(verdict) => Ok(verdict),
         _ => bail!("the history was not checked as a log"),
@@ -220,7 +221,9 @@ impl Results {
         match &verdict.reason {
             Some(reason) if gaps.is_empty() => gaps.push(reason.clone().into()),
             Some(_) => {}
-            None => gaps.extend(Exposure::gaps(&self.faults, &|it| scope.has_topic(it))),
+            None => gaps.extend(Exposure::not_tested(&self.faults, &|it| {
+                scope.has_topic(it)
+            })),
         }
         let conclusion = Conclusion::of_run(has_violation, gaps);
 
@@ -252,13 +255,13 @@ impl Results {
 
 /// Returns a gap for each topic that a check names, and that has no record in `history` or among those
 /// that were `lost` in earlier runs.
-fn unwritten_topics(history: &History, scope: &Scope, lost: &[&LostRecord]) -> Vec<Gap> {
+fn unwritten_topics(history: &History, scope: &Scope, lost: &[&LostRecord]) -> Vec<NotTested> {
     let sends = history.ops().iter().flat_map(|op| op.value.sends());
     let keys = sends.map(|it| &it.key).chain(lost.iter().map(|it| &it.key));
     let written = BTreeSet::from_iter(keys.map(|it| topic_of(it)));
     let unwritten = scope.0.iter().filter(|it| !written.contains(it.as_str()));
     let gap = |name| {
-        Gap::new(
+        NotTested::new(
             format!("the topic {name} has no record to check"),
             "Check its name, and flush its producer",
         )

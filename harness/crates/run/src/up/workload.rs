@@ -79,7 +79,10 @@ pub fn observed<'a>(planned: &Effective<'a>, console: &Console, scope: &Scope) -
     let (run, ledger) = (console.run.borrow(), console.ledger.borrow());
     let (options, is_checked) = (&mut effective.options, |it: &str| scope.has_topic(it));
     if effective.spec.takes_steps() {
-        options.faults.kinds.retain(|it| run.faults.contains(it));
+        options
+            .faults
+            .kinds
+            .retain(|kind| run.faults.contains(kind));
     }
     if let Some(producer) = ledger.producer_settings(&is_checked) {
         options.acks = match producer.acks {
@@ -98,11 +101,11 @@ pub fn observed<'a>(planned: &Effective<'a>, console: &Console, scope: &Scope) -
     let values = |name| {
         topics
             .iter()
-            .filter_map(move |it| it.configs.get::<str>(name))
+            .filter_map(move |topic| topic.configs.get::<str>(name))
     };
     let replicas = topics
         .iter()
-        .filter_map(|it| it.replicas.try_into().ok())
+        .filter_map(|topic| topic.replicas.try_into().ok())
         .min();
     options.replication_factor = replicas.unwrap_or(options.replication_factor);
     options.min_insync = values(MIN_INSYNC)

@@ -97,7 +97,7 @@ pub fn clients(run: Run<'_>) -> Vec<ClientPlan> {
     spread_over_sites(&mut clients, &layout.node_infos());
     // The mirror workload has a group in place of consumers.
     if options.workload.is_mirror() {
-        clients.retain(|it| it.role == Role::Producer);
+        clients.retain(|client| client.role == Role::Producer);
     }
     // A custom workload has no producers and consumers.
     if matches!(options.workload, WorkloadChoice::Custom) {

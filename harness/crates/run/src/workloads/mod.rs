@@ -35,9 +35,10 @@ pub fn bundled(run: Run<'_>) -> anyhow::Result<BoundWorkload> {
 /// Returns the log workload, which runs on any client for its requests.
 pub fn log(run: Run<'_>) -> LogWorkload {
     let workload = LogWorkload::new(log_config(run), &session_settings(run));
-    match run.cluster.capabilities.is_shared {
-        true => workload.on_external_cluster(),
-        false => workload,
+    if run.cluster.capabilities.is_shared {
+        workload.on_external_cluster()
+    } else {
+        workload
     }
 }
 

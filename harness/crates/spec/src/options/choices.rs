@@ -1,23 +1,40 @@
 //! Option values that are one of a few names.
 
-use plimsoll_checkers::choice_enum;
+use plimsoll_checkers::choice::UnknownChoice;
+use strum::{Display, EnumString, IntoStaticStr, VariantNames};
 
-choice_enum! {
-    /// How the nodes are separated from each other and from the host.
-    Isolation {
-        /// Rootless namespaces, which support network faults.
-        Namespaces = "namespaces",
-        /// Plain processes on loopback addresses.
-        None = "none",
+/// How the nodes are separated from each other and from the host.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Display, EnumString, IntoStaticStr, VariantNames)]
+#[strum(serialize_all = "kebab-case")]
+#[strum(parse_err_ty = UnknownChoice, parse_err_fn = UnknownChoice::of::<Self>)]
+pub enum Isolation {
+    /// Rootless namespaces, which support network faults.
+    Namespaces,
+    /// Plain processes on loopback addresses.
+    None,
+}
+
+impl Isolation {
+    /// Returns the name used in options and files.
+    pub fn name(self) -> &'static str {
+        self.into()
     }
 }
 
-choice_enum! {
-    /// The output format of a command.
-    Format {
-        /// A summary on stderr.
-        Human = "human",
-        /// JSON on stdout.
-        Json = "json",
+/// The output format of a command.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Display, EnumString, IntoStaticStr, VariantNames)]
+#[strum(serialize_all = "kebab-case")]
+#[strum(parse_err_ty = UnknownChoice, parse_err_fn = UnknownChoice::of::<Self>)]
+pub enum Format {
+    /// A summary on stderr.
+    Human,
+    /// JSON on stdout.
+    Json,
+}
+
+impl Format {
+    /// Returns the name used in options and files.
+    pub fn name(self) -> &'static str {
+        self.into()
     }
 }

@@ -178,7 +178,7 @@ impl ClientConfig {
 
     fn parse_compression(&self) -> Result<Compression, String> {
         let name = self.settings.get("compression.type");
-        let parsed = name.map_or(Ok(Compression::None), |it| it.to_lowercase().parse());
+        let parsed = name.map_or(Ok(Compression::None), |name| name.to_lowercase().parse());
         parsed.map_err(|_| "compression.type must be none, gzip, snappy, lz4 or zstd".to_owned())
     }
 
@@ -200,9 +200,10 @@ impl ClientConfig {
 }
 
 fn unknown_setting(name: &str, client: &ClientChoice) -> String {
-    let suggestion = match names::is_standard(name) {
-        true => String::new(),
-        false => suggestion(name, names::known(client)),
+    let suggestion = if names::is_standard(name) {
+        String::new()
+    } else {
+        suggestion(name, names::known(client))
     };
     let advice = match client {
         ClientChoice::Raw => "other settings need a client library, such as --client java",

@@ -11,7 +11,6 @@ use plimsoll_engine::duration::{Duration, parse_duration};
 use plimsoll_engine::forward::Forwards;
 use plimsoll_engine::session::Placement;
 use plimsoll_engine::system::Sites;
-
 use plimsoll_nemesis::faults::{Plane, TargetRole};
 use plimsoll_systems::client_library::ClientChoice;
 use plimsoll_systems::{BrokerConfig, SystemChoice};
@@ -22,6 +21,7 @@ use plimsoll_workloads::group::Churn;
 use plimsoll_workloads::transport::Bootstrap;
 use plimsoll_workloads::txn::{AfterAbort, TxnFaults};
 use serde::{Deserialize, Serialize};
+use strum::VariantNames;
 
 use super::choices::{Format, Isolation};
 use super::client_config::ClientConfig;
@@ -57,7 +57,7 @@ declare_options! {
         /// network faults
         Isolation isolation: Isolation = "namespaces"
             => "isolation", Isolation::from_str,
-            value("KIND").one_of(Isolation::NAMES).generic().tuning();
+            value("KIND").one_of(Isolation::VARIANTS).generic().tuning();
         /// Use this unpacked Kafka distribution instead of downloading one with Maven
         KafkaHome kafka_home: PathBuf => "kafka-home", parse::path, value("DIR").tuning();
         /// Kafka version that a scenario's upgrade steps install. Defaults to that of --system kafka
@@ -83,7 +83,7 @@ declare_options! {
     "Replication" {
         /// The producer's acks setting
         Acks acks: Acks = "all"
-            => "acks", Acks::parse_with_alias, value("ACKS").one_of(Acks::NAMES).common();
+            => "acks", Acks::parse_with_alias, value("ACKS").one_of(Acks::VARIANTS).common();
         /// The topic's min.insync.replicas. Defaults to the cluster's setting, or to 2 in a cluster
         /// that plimsoll configures
         MinInsync min_insync: u16 => "min-insync", number(1..=u16::MAX), value("N").common();
@@ -104,7 +104,7 @@ declare_options! {
         UncleanElections unclean_elections: bool = "false" => "unclean-elections", boolean, switch().common();
         /// Sync each batch to disk before acknowledging it, or leave syncing to the OS
         Flush flush: Flush = "never"
-            => "flush", Flush::from_str, value("POLICY").one_of(Flush::NAMES);
+            => "flush", Flush::from_str, value("POLICY").one_of(Flush::VARIANTS);
         /// Leave the timers of Kafka and of the client library at their defaults, instead of
         /// shortening them to fit a short run. An audit turns this on
         DefaultTimers default_timers: bool = "false" => "default-timers", boolean, switch().tuning();
@@ -142,7 +142,7 @@ declare_options! {
         Output output: String => "output", parse::output, value("TOPIC");
         /// Consistency of key-value reads. Local reads may be stale
         Reads reads: ReadLevel = "newest"
-            => "reads", ReadLevel::from_str, value("LEVEL").one_of(ReadLevel::NAMES).tuning();
+            => "reads", ReadLevel::from_str, value("LEVEL").one_of(ReadLevel::VARIANTS).tuning();
         /// Operations per second. For app, group and txn: input records per second, by default 200
         Rate rate: f64 = "500" => "rate", number::<f64>(0.1..=1e6), value("OPS").common().generic();
         /// Number of clients, each with at most one operation in flight
@@ -151,7 +151,7 @@ declare_options! {
         /// Client placement. During a network partition, clients reach all nodes (everywhere), stay
         /// on one node's side (pinned), or are split between the two (mixed)
         ClientPlacement client_placement: Placement = "mixed"
-            => "client-placement", Placement::from_str, value("PLACEMENT").one_of(Placement::NAMES).generic().tuning();
+            => "client-placement", Placement::from_str, value("PLACEMENT").one_of(Placement::VARIANTS).generic().tuning();
         /// Client: raw, java, confluent-kafka, franz-go, sarama, kafkajs or exec:COMMAND. A library
         /// takes an optional :VERSION and uses its own defaults for acks, idempotence and retries
         Client client: ClientChoice = "raw" => "client", ClientChoice::parse, value("CLIENT");
@@ -175,7 +175,7 @@ declare_options! {
         App app: String => "app", parse::command, value("COMMAND").text().common();
         /// Delivery guarantee that the application must keep
         Expect expect: Delivery = "at-least-once"
-            => "expect", Delivery::from_str, value("DELIVERY").one_of(Delivery::NAMES).common();
+            => "expect", Delivery::from_str, value("DELIVERY").one_of(Delivery::VARIANTS).common();
         /// Also require the outputs of each key to be in input order
         Ordered ordered: bool = "false" => "ordered", boolean, switch();
         /// Value of each input record. A unique number replaces {id}, as in {"order":{id}}
@@ -221,26 +221,26 @@ declare_options! {
         /// When members commit: before or after processing, after it without waiting (async), or
         /// with enable.auto.commit
         Commit commit: CommitMode = "after"
-            => "commit", CommitMode::from_str, value("WHEN").one_of(CommitMode::NAMES).tuning();
+            => "commit", CommitMode::from_str, value("WHEN").one_of(CommitMode::VARIANTS).tuning();
         /// Rebalance protocol: eager, cooperative (KIP-429) or consumer (KIP-848, requires Kafka 4)
         Rebalance rebalance: RebalanceProtocol = "eager" => "rebalance", RebalanceProtocol::from_str,
-            value("PROTOCOL").one_of(RebalanceProtocol::NAMES).tuning();
+            value("PROTOCOL").one_of(RebalanceProtocol::VARIANTS).tuning();
         /// Give each member a group.instance.id (KIP-345)
         StaticMembership static_membership: bool = "false" => "static-membership", boolean, switch().tuning();
         /// Whether members also leave, rejoin and stall, about once per fault interval, or make
         /// random calls such as pause and seek. In a scenario it defaults to none.
         /// With topics, a log workload's library also writes to changing topics
-        Churn churn: Churn = "all" => "churn", Churn::from_str, value("KIND").one_of(Churn::NAMES).tuning();
+        Churn churn: Churn = "all" => "churn", Churn::from_str, value("KIND").one_of(Churn::VARIANTS).tuning();
     }
     "Transactions" {
         /// Whether members also abort transactions, let them time out, and get fenced by a second
         /// producer. With empty, some transactions lack records, offsets or both
         TxnFaults txn_faults: TxnFaults = "all"
-            => "txn-faults", TxnFaults::from_str, value("KIND").one_of(TxnFaults::NAMES).tuning();
+            => "txn-faults", TxnFaults::from_str, value("KIND").one_of(TxnFaults::VARIANTS).tuning();
         /// Whether a member that aborted seeks to the committed offsets, restarts with a new
         /// transactional.id, or keeps polling (unsafe with most libraries)
         AfterAbort after_abort: AfterAbort = "rewind"
-            => "after-abort", AfterAbort::from_str, value("ACTION").one_of(AfterAbort::NAMES).tuning();
+            => "after-abort", AfterAbort::from_str, value("ACTION").one_of(AfterAbort::VARIANTS).tuning();
         /// Also write tombstones and transactions to a compacted topic, and compare its replicas
         Compaction compaction: bool = "false" => "compaction", boolean, switch().tuning();
     }
@@ -296,7 +296,7 @@ declare_options! {
         Out out: PathBuf = "results" => "out", parse::path, value("DIR").common().generic();
         /// Output format. The human summary goes to stderr and JSON goes to stdout
         Format format: Format = "human"
-            => "format", Format::from_str, value("FORMAT").one_of(Format::NAMES).common().generic();
+            => "format", Format::from_str, value("FORMAT").one_of(Format::VARIANTS).common().generic();
     }
 }
 
@@ -345,9 +345,10 @@ impl FromStr for Key {
 /// Names the option in a message: `--acks`, or `` `topic` `` for one without a flag.
 impl fmt::Display for Key {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.info().has_flag {
-            true => write!(f, "--{}", self.name()),
-            false => write!(f, "`{}`", self.name()),
+        if self.info().has_flag {
+            write!(f, "--{}", self.name())
+        } else {
+            write!(f, "`{}`", self.name())
         }
     }
 }
@@ -420,7 +421,9 @@ impl<'de> Deserialize<'de> for Options {
 impl FromIterator<Setting> for Options {
     fn from_iter<I: IntoIterator<Item = Setting>>(settings: I) -> Self {
         let mut options = Self::default();
-        settings.into_iter().for_each(|it| options.set(it));
+        settings
+            .into_iter()
+            .for_each(|setting| options.set(setting));
         options
     }
 }

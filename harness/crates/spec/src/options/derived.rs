@@ -34,11 +34,12 @@ impl Options {
 
     /// Returns the workload that an application or a key-value store needs.
     pub fn implied_workload(&self, protocol: Protocol) -> Option<WorkloadChoice> {
-        match self.app.is_some() || self.app_service.is_some() {
-            true => Some(WorkloadChoice::Pipeline(PipelineKind::App)),
-            false => protocol
+        if self.app.is_some() || self.app_service.is_some() {
+            Some(WorkloadChoice::Pipeline(PipelineKind::App))
+        } else {
+            protocol
                 .store()
-                .map(|_| WorkloadChoice::KeyValue(DataType::Register)),
+                .map(|_| WorkloadChoice::KeyValue(DataType::Register))
         }
     }
 

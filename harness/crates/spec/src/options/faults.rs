@@ -46,7 +46,9 @@ impl FaultSet {
         }
         let item = |kind: &FaultKind| {
             let mut requests = self.requests.iter();
-            if let Some(fault) = requests.find(|it| FaultKind::Request(it.action) == *kind) {
+            if let Some(fault) =
+                requests.find(|request| FaultKind::Request(request.action) == *kind)
+            {
                 return format!("{}={}", kind.name(), fault.api_list());
             }
             let mut impairments = self.impairments.iter();

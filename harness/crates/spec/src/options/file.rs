@@ -106,7 +106,7 @@ impl Table {
         refusal: impl Fn(Key) -> Option<String>,
     ) -> Result<Matrix, UsageError> {
         let mut entries = Vec::from_iter(&self.entries);
-        entries.sort_by_key(|it| it.position.line);
+        entries.sort_by_key(|entry| entry.position.line);
         let mut settings = Vec::new();
         for entry in entries {
             let key = entry.name.parse().map_err(|_| entry.unknown(other_keys))?;
@@ -216,7 +216,7 @@ impl Node {
         }
         let array = |list: &str| Value::from(Vec::from_iter(list.split(',')));
         let (name, one) = (key.name(), array(&self.text()));
-        let several = Value::Array(items.iter().map(|it| array(it)).collect());
+        let several = Value::Array(items.iter().map(|item| array(item)).collect());
         Err(format!(
             "`{name}` is ambiguous; write {one} for one list, or {several} for several values"
         ))
@@ -232,12 +232,11 @@ impl Node {
             .elements()
             .iter()
             .all(|it| matches!(it, Node::Scalar(_)));
-        let values = match key.info().syntax_of(&self.text()) == Syntax::List && is_flat {
-            true => {
-                self.refuse_joined_lists(key)?;
-                std::slice::from_ref(self)
-            }
-            false => self.elements(),
+        let values = if key.info().syntax_of(&self.text()) == Syntax::List && is_flat {
+            self.refuse_joined_lists(key)?;
+            std::slice::from_ref(self)
+        } else {
+            self.elements()
         };
         let name = key.name();
         match values.len() {
@@ -245,7 +244,7 @@ impl Node {
             2.. if PER_RUN_OPTIONS.contains(&key) => Err(format!("`{name}` takes one value")),
             1..=VALUES_MAX => values
                 .iter()
-                .map(|it| Setting::parse(name, &it.text()))
+                .map(|value| Setting::parse(name, &value.text()))
                 .collect(),
             _ => Err(format!("`{name}` has more than {VALUES_MAX} values")),
         }
@@ -284,12 +283,14 @@ impl Document {
             DeValue::Integer(number) => {
                 // Options take only decimal numbers, and TOML also has 0xff.
                 let value = i128::from_str_radix(number.as_str(), number.radix());
-                Node::Scalar(value.map_or(number.to_string(), |it| it.to_string()))
+                Node::Scalar(value.map_or(number.to_string(), |value| value.to_string()))
             }
             DeValue::Float(number) => Node::Scalar(number.to_string()),
             DeValue::Boolean(flag) => Node::Scalar(flag.to_string()),
             DeValue::Datetime(time) => Node::Scalar(time.to_string()),
-            DeValue::Array(items) => Node::Array(items.iter().map(|it| self.node(it)).collect()),
+            DeValue::Array(items) => {
+                Node::Array(items.iter().map(|item| self.node(item)).collect())
+            }
             DeValue::Table(table) => Node::Table(self.table(table, value.span().start)),
         }
     }

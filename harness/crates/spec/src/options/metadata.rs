@@ -187,7 +187,7 @@ macro_rules! declare_options {
             /// # Errors
             /// The reason that `text` is invalid, without the option's name.
             pub fn parse(self, text: &str) -> Result<Setting, String> {
-                match self { $($(Key::$variant => $parser(text).map(Setting::$variant),)+)+ }
+                match self { $($(Key::$variant => Ok(Setting::$variant($parser(text)?)),)+)+ }
             }
         }
 

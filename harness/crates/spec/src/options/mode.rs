@@ -143,9 +143,10 @@ impl ModeChoice {
         }
         let mut pairs = vec![("replication.mode", self.properties.mode.name().to_owned())];
         if self.properties.is_leaderless() {
-            let versions = match self.last_write_wins {
-                true => "last-write-wins",
-                false => "vector-clock",
+            let versions = if self.last_write_wins {
+                "last-write-wins"
+            } else {
+                "vector-clock"
             };
             pairs.extend([
                 ("quorum.writes", self.writes.to_string()),
@@ -175,9 +176,10 @@ impl fmt::Display for ModeChoice {
             (self.lease, "lease"),
         ];
         settings.extend(flags.iter().filter(|it| it.0).map(|it| it.1.to_owned()));
-        match settings.is_empty() {
-            true => Ok(()),
-            false => write!(f, ":{}", settings.join(",")),
+        if settings.is_empty() {
+            Ok(())
+        } else {
+            write!(f, ":{}", settings.join(","))
         }
     }
 }

@@ -150,7 +150,9 @@ impl Setting {
     /// Returns the entries of a list of Kafka settings, unless they are in a file.
     fn pairs(&self) -> Option<BrokerConfig> {
         let lists = [Key::BrokerConfig, Key::TopicConfig, Key::ClientConfig];
-        lists.contains(&self.key()).then_some(())?;
+        if !lists.contains(&self.key()) {
+            return None;
+        }
         BrokerConfig::parse(&self.text()).ok()
     }
 

@@ -69,11 +69,10 @@ pub(super) fn command(text: &str) -> Result<String, String> {
 }
 
 pub(super) fn fields(text: &str) -> Result<String, String> {
-    match text.split(',').any(|it| it.trim().is_empty()) {
-        true => {
-            Err("expected fields as a finding names them, such as /cache_hit,word 2".to_owned())
-        }
-        false => Ok(text.to_owned()),
+    if text.split(',').any(|it| it.trim().is_empty()) {
+        Err("expected fields as a finding names them, such as /cache_hit,word 2".to_owned())
+    } else {
+        Ok(text.to_owned())
     }
 }
 
@@ -90,9 +89,10 @@ pub(super) fn outputs_per_input(text: &str) -> Result<OutputsPerInput, String> {
 pub(super) fn topic(text: &str) -> Result<String, String> {
     let is_legal = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-');
     let is_valid = (1..=200).contains(&text.len()) && text.chars().all(is_legal);
-    match is_valid && text != "." && text != ".." {
-        true => Ok(text.to_owned()),
-        false => Err("expected 1 to 200 letters, digits, '.', '_' or '-'".to_owned()),
+    if is_valid && text != "." && text != ".." {
+        Ok(text.to_owned())
+    } else {
+        Err("expected 1 to 200 letters, digits, '.', '_' or '-'".to_owned())
     }
 }
 
@@ -124,9 +124,10 @@ pub(super) fn output(text: &str) -> Result<String, String> {
         target: Some(text.to_owned()),
         command: None,
     };
-    match choice.properties().is_in_cluster {
-        true => topic(text),
-        false => Ok(text.to_owned()),
+    if choice.properties().is_in_cluster {
+        topic(text)
+    } else {
+        Ok(text.to_owned())
     }
 }
 
@@ -167,11 +168,12 @@ pub(super) fn time_limit(text: &str) -> Result<Duration, String> {
 
 pub(super) fn site_latency(text: &str) -> Result<Duration, String> {
     let latency = parse_duration(text)?;
-    match latency.ms <= SITE_LATENCY_MS_MAX {
-        true => Ok(latency),
-        false => Err(format!(
+    if latency.ms <= SITE_LATENCY_MS_MAX {
+        Ok(latency)
+    } else {
+        Err(format!(
             "expected up to {SITE_LATENCY_MS_MAX}ms, such as 20ms; a number without a unit is seconds"
-        )),
+        ))
     }
 }
 

@@ -21,9 +21,10 @@ const COMMANDS: [Key; 6] = [
 impl Setting {
     /// Returns the value in the syntax that [`Key::parse`] accepts, with any secrets redacted.
     pub fn text(&self) -> String {
-        match COMMANDS.contains(&self.key()) {
-            true => secret::redact(&self.exposed_text()),
-            false => self.exposed_text(),
+        if COMMANDS.contains(&self.key()) {
+            secret::redact(&self.exposed_text())
+        } else {
+            self.exposed_text()
         }
     }
 

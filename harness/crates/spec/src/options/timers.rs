@@ -60,9 +60,10 @@ impl Options {
         let Some(kafka) = self.system.properties.kafka else {
             return Overrides::default();
         };
-        let ms = match kafka.uses_zookeeper {
-            true => ZOOKEEPER_SESSION_MS,
-            false => KAFKA_SESSION_MS,
+        let ms = if kafka.uses_zookeeper {
+            ZOOKEEPER_SESSION_MS
+        } else {
+            KAFKA_SESSION_MS
         };
         Overrides::from_iter([
             Setting::BrokerSessionTimeout(Duration { ms }),
@@ -74,9 +75,10 @@ impl Options {
 
     /// Returns the defaults of other options that `default-timers` replaces.
     pub(crate) fn timer_defaults(&self) -> Overrides {
-        match self.default_timers {
-            true => self.kafka_timers(),
-            false => Overrides::default(),
+        if self.default_timers {
+            self.kafka_timers()
+        } else {
+            Overrides::default()
         }
     }
 

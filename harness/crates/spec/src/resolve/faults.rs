@@ -28,7 +28,9 @@ pub fn system_before_upgrade(options: &Options, steps: &[Step]) -> Option<Settin
     let is_newest = options.system.properties.has_operations()
         && !options.system.names_version()
         && options.kafka_home.is_none();
-    (upgrades && is_newest && options.upgrade_to.is_none()).then_some(())?;
+    if !upgrades || !is_newest || !options.upgrade_to.is_none() {
+        return None;
+    }
     Key::System.parse(&format!("kafka:{PREVIOUS_VERSION}")).ok()
 }
 
@@ -70,7 +72,7 @@ pub(super) fn conflict(spec: &RunSpec) -> Option<String> {
     }
     let is_internal = matches!(options.fault_plane, Plane::Replication | Plane::Controller);
     let upgrades = faults.contains(FaultKind::Operation(OperationKind::Upgrade));
-    let steps = spec.scenario().map(|it| flatten(&it.steps));
+    let steps = spec.scenario().map(|scenario| flatten(&scenario.steps));
     let idles = (steps.iter().flatten()).any(|it| matches!(it.action, Action::Idle(_)));
     let problem = if options.fault_target == TargetRole::App && is_internal {
         "--fault-target app leaves the nodes alone; remove `fault-plane`"
@@ -148,7 +150,8 @@ pub fn check_nodes(
         check_racks(options, scenario, layout)?;
         scenario.map_or(Ok(()), |it| check_voting_leader(options, it, layout))?;
     }
-    let problem = scenario.and_then(|it| it.on_topic(&options.topic).bounds_error(&bounds));
+    let problem =
+        scenario.and_then(|scenario| scenario.on_topic(&options.topic).bounds_error(&bounds));
     problem.map(unsupported).map_or(Ok(()), Err)
 }
 
@@ -163,9 +166,10 @@ fn check_voting_leader(
     let mut targets = flatten(&scenario.steps)
         .into_iter()
         .flat_map(|it| selectors(&it.action));
-    let hits_leader = targets.any(|it| it.role == TargetRole::Leader);
-    let (voters, others): (Vec<_>, Vec<_>) = layout.nodes.iter().partition(|it| it.is_controller);
-    let is_fragile = voters.len() < TOLERANT_QUORUM && voters.iter().any(|it| it.is_broker);
+    let hits_leader = targets.any(|target| target.role == TargetRole::Leader);
+    let (voters, others): (Vec<_>, Vec<_>) =
+        layout.nodes.iter().partition(|node| node.is_controller);
+    let is_fragile = voters.len() < TOLERANT_QUORUM && voters.iter().any(|voter| voter.is_broker);
     if is_incident && hits_leader && is_fragile && usize::from(options.partitions) <= others.len() {
         return Err(unsupported(format!(
             "the result depends on whether the leader is also a controller; add --partitions {} so that every broker leads one",

@@ -81,9 +81,10 @@ impl<'a> Layers<'a> {
     pub fn refuse(&self, subject: &str, refused: &[(Key, &str)]) -> anyhow::Result<()> {
         let defaults = self.defaults.options();
         let is_changed = |key: Key| {
-            let source = match OPTIONAL_IN_SCENARIOS.contains(&key) {
-                true => self.given,
-                false => &self.explicit,
+            let source = if OPTIONAL_IN_SCENARIOS.contains(&key) {
+                self.given
+            } else {
+                &self.explicit
             };
             source
                 .get(key)

@@ -157,8 +157,9 @@ fn timeout(options: &Options, description: &Description) -> Duration {
     }
     let limits =
         Duration::from_millis(options.time_limit.ms + settle_ms + description.start_limit.ms);
-    match options.system.properties.is_fast && !options.client.is_library() {
-        true => limits + ALLOWANCE,
-        false => limits + ALLOWANCE + THIRD_PARTY_ALLOWANCE,
+    if options.system.properties.is_fast && !options.client.is_library() {
+        limits + ALLOWANCE
+    } else {
+        limits + ALLOWANCE + THIRD_PARTY_ALLOWANCE
     }
 }

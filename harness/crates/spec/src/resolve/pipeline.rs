@@ -104,9 +104,10 @@ impl Options {
         if kind == App {
             let partitions = u32::from(self.partitions);
             // Only records that are processed at about the same time can overtake each other.
-            self.keys.get_or_insert(match self.ordered {
-                true => 2 * partitions,
-                false => DEFAULT_KEYS.max(partitions),
+            self.keys.get_or_insert(if self.ordered {
+                2 * partitions
+            } else {
+                DEFAULT_KEYS.max(partitions)
             });
         }
         if self.scenario.is_some() {

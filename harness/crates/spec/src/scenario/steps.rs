@@ -186,9 +186,10 @@ impl StepParser {
 
 /// Checks that `role`, which is the value of `key`, selects one node.
 fn single_node(key: &str, role: TargetRole) -> Result<TargetRole, String> {
-    match role.is_rack() || matches!(role, TargetRole::All | TargetRole::Followers) {
-        true => Err(format!("{key} must be a single node, not \"{role}\"")),
-        false => Ok(role),
+    if role.is_rack() || matches!(role, TargetRole::All | TargetRole::Followers) {
+        Err(format!("{key} must be a single node, not \"{role}\""))
+    } else {
+        Ok(role)
     }
 }
 

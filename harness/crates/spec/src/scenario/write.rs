@@ -88,7 +88,7 @@ pub fn step_table(step: &Step) -> Table {
             .with_flag("optional", wait.is_optional),
         Action::Assign(names) => {
             let roles = names.iter().map(|(name, it)| (name, it.role.to_string()));
-            let partition = names.values().find_map(|it| it.partition.as_ref());
+            let partition = names.values().find_map(|name| name.partition.as_ref());
             empty
                 .with("assign", BTreeMap::from_iter(roles))
                 .with("partition", partition)

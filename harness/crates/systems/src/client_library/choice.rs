@@ -2,31 +2,39 @@
 
 use std::fmt;
 
-use plimsoll_checkers::choice_enum;
+use plimsoll_checkers::choice::UnknownChoice;
 use plimsoll_report::secret::redact;
+use strum::{Display, EnumString, IntoStaticStr, VariantNames};
 
 use crate::kafka_version::{DEFAULT_VERSION, check_version};
 
 /// The default of `retries` in kafka-clients and librdkafka.
 const LIBRARY_DEFAULT_RETRIES: u32 = i32::MAX.unsigned_abs();
 
-choice_enum! {
-    /// A client library with a bundled adapter.
-    Library {
-        /// Apache Kafka's kafka-clients.
-        Java = "java",
-        /// Confluent's Python binding of librdkafka.
-        ConfluentKafka = "confluent-kafka",
-        /// `github.com/twmb/franz-go`.
-        FranzGo = "franz-go",
-        /// `github.com/IBM/sarama`.
-        Sarama = "sarama",
-        /// The npm package `kafkajs`.
-        KafkaJs = "kafkajs",
-    }
+/// A client library with a bundled adapter.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Display, EnumString, IntoStaticStr, VariantNames)]
+#[strum(serialize_all = "kebab-case")]
+#[strum(parse_err_ty = UnknownChoice, parse_err_fn = UnknownChoice::of::<Self>)]
+pub enum Library {
+    /// Apache Kafka's kafka-clients.
+    Java,
+    /// Confluent's Python binding of librdkafka.
+    ConfluentKafka,
+    /// `github.com/twmb/franz-go`.
+    FranzGo,
+    /// `github.com/IBM/sarama`.
+    Sarama,
+    /// The npm package `kafkajs`.
+    #[strum(serialize = "kafkajs")]
+    KafkaJs,
 }
 
 impl Library {
+    /// Returns the name used in options and files.
+    pub fn name(self) -> &'static str {
+        self.into()
+    }
+
     /// Returns the newest version that the adapter was tested with. Except for Java, it is the default.
     pub fn newest_version(self) -> &'static str {
         match self {
@@ -107,7 +115,7 @@ impl ClientChoice {
             }
             _ => Err(format!(
                 "unknown client \"{text}\"; use raw, exec:COMMAND, or one of {} with an optional :VERSION",
-                Library::NAMES.join(", ")
+                Library::VARIANTS.join(", ")
             )),
         }
     }

@@ -23,10 +23,9 @@ pub(crate) use self::node_path::check_node_path;
 use self::raw::RawDescription;
 pub use self::template::{Template, Values};
 use self::validator::Validator;
-use super::ProgramSource;
-use super::bundled;
 use super::choice::Argument;
 use super::maven::Artifact;
+use super::{ProgramSource, bundled};
 use crate::SystemChoice;
 
 /// An unreadable or invalid description. Validation errors name the file, line and field.

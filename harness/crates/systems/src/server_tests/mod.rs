@@ -54,7 +54,7 @@ fn assert_register_semantics(cluster: &Cluster) {
             if response.as_ref().is_ok_and(is_written) {
                 last.clone_from(&value);
             }
-            response.is_ok_and(|it| is_written(&it) || is_redirect(&it))
+            response.is_ok_and(|response| is_written(&response) || is_redirect(&response))
         });
         cluster.wait_until("a read returns the latest value or is redirected", || {
             let read = cluster.execute(node, &RegisterOp::Read(ReadLevel::Newest));
@@ -65,7 +65,7 @@ fn assert_register_semantics(cluster: &Cluster) {
                 !read.as_ref().is_ok_and(wrong),
                 "node {node}: {read:?}, not {last}"
             );
-            read.is_ok_and(|it| is_read_of(&it, &last) || is_redirect(&it))
+            read.is_ok_and(|read| is_read_of(&read, &last) || is_redirect(&read))
         });
     }
     let writer = cluster.writer();

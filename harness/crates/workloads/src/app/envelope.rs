@@ -31,9 +31,12 @@ fn find_all(json: &Json, value: &dyn Fn(i64) -> Vec<u8>) -> BTreeSet<i64> {
         (Some(id), _) => BTreeSet::from([id]),
         (_, Json::Object(members)) => members
             .values()
-            .flat_map(|it| find_all(it, value))
+            .flat_map(|member| find_all(member, value))
             .collect(),
-        (_, Json::Array(items)) => items.iter().flat_map(|it| find_all(it, value)).collect(),
+        (_, Json::Array(items)) => items
+            .iter()
+            .flat_map(|item| find_all(item, value))
+            .collect(),
         (_, Json::String(text)) if text.starts_with('{') => {
             find_input(text, value).into_iter().collect()
         }

@@ -28,7 +28,7 @@ pub fn read_samples(path: &Path) -> Result<Vec<Vec<u8>>, String> {
         files.sort();
         files
             .iter()
-            .filter(|it| it.is_file())
+            .filter(|file| file.is_file())
             .map(fs::read)
             .collect()
     };
@@ -55,7 +55,7 @@ pub(super) fn render(samples: &[Vec<u8>], id: i64) -> Option<Vec<u8>> {
 pub fn have_ids(samples: &[Vec<u8>]) -> bool {
     samples
         .iter()
-        .all(|sample| sample.windows(ID.len()).any(|it| it == ID))
+        .all(|sample| sample.windows(ID.len()).any(|window| window == ID))
 }
 
 #[cfg(test)]

@@ -29,9 +29,10 @@ impl FromStr for RecordTemplate {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        match text.contains(ID) {
-            true => Ok(Self(text.to_owned())),
-            false => Err(r#"expected text that contains {id}, such as {"order":{id}}"#.to_owned()),
+        if text.contains(ID) {
+            Ok(Self(text.to_owned()))
+        } else {
+            Err(r#"expected text that contains {id}, such as {"order":{id}}"#.to_owned())
         }
     }
 }

@@ -3,26 +3,36 @@
 
 use std::num::NonZeroU32;
 
-use plimsoll_checkers::choice_enum;
+use plimsoll_checkers::choice::UnknownChoice;
+use strum::{Display, EnumString, IntoStaticStr, VariantNames};
 
 use super::records::Record;
 use super::varied_record::{Label, key_text};
 
-choice_enum! {
-    /// The producer's `compression.type`.
-    #[derive(Default)]
-    Compression {
-        /// No compression.
-        #[default]
-        None = "none",
-        /// gzip.
-        Gzip = "gzip",
-        /// Snappy.
-        Snappy = "snappy",
-        /// LZ4.
-        Lz4 = "lz4",
-        /// Zstandard (KIP-110).
-        Zstd = "zstd",
+/// The producer's `compression.type`.
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, Default, Display, EnumString, IntoStaticStr, VariantNames,
+)]
+#[strum(serialize_all = "kebab-case")]
+#[strum(parse_err_ty = UnknownChoice, parse_err_fn = UnknownChoice::of::<Self>)]
+pub enum Compression {
+    /// No compression.
+    #[default]
+    None,
+    /// gzip.
+    Gzip,
+    /// Snappy.
+    Snappy,
+    /// LZ4.
+    Lz4,
+    /// Zstandard (KIP-110).
+    Zstd,
+}
+
+impl Compression {
+    /// Returns the name used in options and files.
+    pub fn name(self) -> &'static str {
+        self.into()
     }
 }
 

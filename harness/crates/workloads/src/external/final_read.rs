@@ -206,7 +206,7 @@ async fn configs(topics: &Topics, topic: &str, node: NodeIndex) -> BTreeMap<Stri
     {
         Ok(Response::Configs { entries, .. }) => entries
             .into_iter()
-            .filter_map(|it| Some((it.name, it.value?)))
+            .filter_map(|entry| Some((entry.name, entry.value?)))
             .collect(),
         _ => BTreeMap::new(),
     }

@@ -48,7 +48,7 @@ impl Record {
         (op.client, op.acks) = (Some("producer".to_owned()), Some(self.acks));
         let mut attempts = self.attempts.iter();
         if let Some(last) = attempts
-            .find(|it| it.outcome == Outcome::Ok)
+            .find(|attempt| attempt.outcome == Outcome::Ok)
             .or(self.attempts.last())
         {
             op.node = Some(last.node.clone());
@@ -63,7 +63,7 @@ impl Record {
         let attempts = self.attempts.iter().zip(&self.sent);
         let appended = attempts.filter(|(it, _)| it.outcome != Outcome::Fail);
         let mut copies = Vec::from_iter(appended.map(|(_, copy)| *copy));
-        let acknowledged = copies.iter().position(|it| *it == self.fingerprint);
+        let acknowledged = copies.iter().position(|copy| *copy == self.fingerprint);
         if let (Some(index), Some(_)) = (acknowledged, self.offset) {
             copies.remove(index);
         }
@@ -295,7 +295,7 @@ impl Ledger {
     /// final setting was not always in force.
     pub fn has_switched_elections(&self, is_checked: &dyn Fn(&str) -> bool) -> bool {
         let mut topics = self.election_switches.iter();
-        topics.any(|it| it.as_deref().is_none_or(is_checked))
+        topics.any(|topic| topic.as_deref().is_none_or(is_checked))
     }
 
     /// Returns the weakest settings of the sends to a topic that `is_checked`, unless there were none.
@@ -303,7 +303,7 @@ impl Ledger {
         let records = || {
             self.records
                 .values()
-                .filter(|it| is_checked(&it.partition.0))
+                .filter(|record| is_checked(&record.partition.0))
         };
         Some(ProducerSettings {
             acks: records()
@@ -322,7 +322,7 @@ impl Ledger {
         partition: &Partition,
         logs: &[&[(i64, Fingerprint)]],
     ) -> bool {
-        self.records.values().all(|it| it.acks != 0)
+        self.records.values().all(|record| record.acks != 0)
             || (self.written(partition, logs).iter()).all(|it| it.offset.is_some())
     }
 
@@ -330,11 +330,11 @@ impl Ledger {
     pub(super) fn expects_records(&self, partition: &Partition) -> bool {
         self.records
             .values()
-            .any(|it| it.is_done && it.partition == *partition)
+            .any(|record| record.is_done && record.partition == *partition)
     }
 
     pub(super) fn partitions(&self) -> BTreeSet<Partition> {
-        let partitions = BTreeSet::from_iter(self.records.values().map(|it| &it.partition));
+        let partitions = BTreeSet::from_iter(self.records.values().map(|record| &record.partition));
         partitions.into_iter().cloned().collect()
     }
 

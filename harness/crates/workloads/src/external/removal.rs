@@ -34,13 +34,17 @@ impl FinalLogs<'_> {
     /// Returns whether every replica has every offset from 0 to the end.
     pub fn are_complete(&self) -> bool {
         let mut replicas = self.replicas.iter();
-        replicas.all(|it| i64::try_from(it.len()) == Ok(self.end))
+        replicas.all(|replica| i64::try_from(replica.len()) == Ok(self.end))
     }
 
     /// Returns the `written` records that some replica lacks by design, and those that were overwritten.
     pub fn removed(&self, key: String, written: &[Written]) -> RecordsRemoved {
         let position = |it: &Written| Some((it.offset?, it.fingerprint));
-        let stored = || self.replicas.iter().flat_map(|it| it.iter().copied());
+        let stored = || {
+            self.replicas
+                .iter()
+                .flat_map(|replica| replica.iter().copied())
+        };
         let mut newest = HashMap::new();
         for (offset, record) in written.iter().filter_map(position).chain(stored()) {
             let last = newest.entry(record.key).or_insert(offset);

@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use plimsoll_checkers::choice_enum;
+use plimsoll_checkers::choice::UnknownChoice;
 use plimsoll_checkers::history::member::{CommitMode, GroupSettings, RebalanceProtocol};
+use strum::{Display, EnumString, IntoStaticStr, VariantNames};
 
 use crate::clients::library::Feature;
 
@@ -40,25 +41,31 @@ const fn assignment_limit_ms(session_ms: u64, request_ms: u64, poll_interval_ms:
     2 * (session_ms + request_ms + poll_interval_ms)
 }
 
-choice_enum! {
-    /// What members do on their own, in addition to the injected faults.
-    Churn {
-        /// Leave and stall.
-        All = "all",
-        /// Close the client, and join again in a new process.
-        Leave = "leave",
-        /// Stop between a poll and its commit, sometimes for longer than `max.poll.interval.ms`.
-        Stall = "stall",
-        /// Nothing, but the log workload's producer also writes to topics that change.
-        Topics = "topics",
-        /// Run random programs of calls, such as pause, seek and subscribe, while other topics change.
-        Calls = "calls",
-        /// Keep consuming.
-        None = "none",
-    }
+/// What members do on their own, in addition to the injected faults.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Display, EnumString, IntoStaticStr, VariantNames)]
+#[strum(serialize_all = "kebab-case")]
+#[strum(parse_err_ty = UnknownChoice, parse_err_fn = UnknownChoice::of::<Self>)]
+pub enum Churn {
+    /// Leave and stall.
+    All,
+    /// Close the client, and join again in a new process.
+    Leave,
+    /// Stop between a poll and its commit, sometimes for longer than `max.poll.interval.ms`.
+    Stall,
+    /// Nothing, but the log workload's producer also writes to topics that change.
+    Topics,
+    /// Run random programs of calls, such as pause, seek and subscribe, while other topics change.
+    Calls,
+    /// Keep consuming.
+    None,
 }
 
 impl Churn {
+    /// Returns the name used in options and files.
+    pub fn name(self) -> &'static str {
+        self.into()
+    }
+
     /// Returns whether members move their positions themselves, and so need not read every record.
     pub fn makes_calls(self) -> bool {
         self == Self::Calls

@@ -123,7 +123,7 @@ impl<'a> Consumer<'a> {
         let value = commit_value(
             offsets
                 .iter()
-                .map(|it| (key(&it.topic, it.partition), it.offset)),
+                .map(|offset| (key(&offset.topic, offset.partition), offset.offset)),
         );
         let Member { adapter, ops, .. } = &mut *self.member;
         if is_async {

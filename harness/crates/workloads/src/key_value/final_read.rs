@@ -51,7 +51,7 @@ impl FinalRead {
     fn all_agree(&self) -> bool {
         let mut all = self.replicas.values();
         let first = all.next();
-        self.replicas.values().all(|it| it.is_complete)
+        self.replicas.values().all(|replica| replica.is_complete)
             && all.all(|it| first.is_some_and(|first| first.values == it.values))
     }
 
@@ -130,12 +130,11 @@ impl KeyValueWorkload {
                 return self.confirm(cx);
             }
         };
-        match is_newest {
-            true => {
-                self.final_read.confirmed = Some(read + 1);
-                self.confirm(cx);
-            }
-            false => self.finish_round(false, cx),
+        if is_newest {
+            self.final_read.confirmed = Some(read + 1);
+            self.confirm(cx);
+        } else {
+            self.finish_round(false, cx)
         }
     }
 
@@ -166,13 +165,12 @@ impl KeyValueWorkload {
         if !self.final_read.is_over() {
             return;
         }
-        match self.final_read.all_agree() {
-            true => {
-                self.final_read.confirmed = Some(0);
-                self.final_read.nodes_skipped = 0;
-                self.confirm(cx);
-            }
-            false => self.finish_round(false, cx),
+        if self.final_read.all_agree() {
+            self.final_read.confirmed = Some(0);
+            self.final_read.nodes_skipped = 0;
+            self.confirm(cx);
+        } else {
+            self.finish_round(false, cx)
         }
     }
 

@@ -24,9 +24,10 @@ pub struct Completion {
 pub fn classify(op: &Op, response: Result<RegisterResponse, ClientError>) -> Completion {
     let wrote_nothing_yet = op.is_read() || op.step == OpStage::Read;
     let failed = |is_definite: bool, error: Option<String>| Completion {
-        outcome: match is_definite || wrote_nothing_yet {
-            true => Outcome::Fail,
-            false => Outcome::Info,
+        outcome: if is_definite || wrote_nothing_yet {
+            Outcome::Fail
+        } else {
+            Outcome::Info
         },
         values: Vec::new(),
         version: None,
@@ -88,9 +89,10 @@ impl KeyValueWorkload {
         cx: &mut Cx,
     ) {
         let is_ok = completion.outcome == Outcome::Ok;
-        let value = match op.is_read() && is_ok {
-            true => self.read_value(&completion.values),
-            false => op.value(),
+        let value = if op.is_read() && is_ok {
+            self.read_value(&completion.values)
+        } else {
+            op.value()
         };
         let mut line = self.line(client, op, record::kind_of(completion.outcome), value, cx);
         line.error = completion.error;

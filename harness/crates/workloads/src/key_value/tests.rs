@@ -42,9 +42,10 @@ impl Store {
         };
         self.cells.insert(request.key, value);
         self.writes += 1;
-        match self.writes.is_multiple_of(self.loses_every) {
-            true => Err(ClientError::Indeterminate("timed out".to_owned())),
-            false => Ok(RegisterResponse::Written { version, context }),
+        if self.writes.is_multiple_of(self.loses_every) {
+            Err(ClientError::Indeterminate("timed out".to_owned()))
+        } else {
+            Ok(RegisterResponse::Written { version, context })
         }
     }
 }

@@ -44,9 +44,10 @@ impl LogWorkload {
         skipped.retain(|id| self.is_external && !read.contains(id));
         for id in skipped {
             if let Some(node) = cx.cluster.node_index(id) {
-                let reason = match cx.cluster.is_unlisted(node) {
-                    true => "the broker is offline",
-                    false => "it is out of sync",
+                let reason = if cx.cluster.is_unlisted(node) {
+                    "the broker is offline"
+                } else {
+                    "it is out of sync"
                 };
                 self.record_unread(partition, node, reason, cx);
             }
@@ -68,7 +69,7 @@ impl LogWorkload {
         let leader = leader.map(|(leader, _)| self.read_client(partition, leader));
         let reads = &mut self.final_phases.reads;
         let leader_was_read = leader
-            .and_then(|it| reads.get(&it))
+            .and_then(|leader| reads.get(&leader))
             .is_some_and(|it| it.done);
         let Some(read) = reads.get_mut(&client).filter(|_| self.is_external) else {
             return false;

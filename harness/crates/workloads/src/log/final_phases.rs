@@ -116,9 +116,10 @@ impl LogWorkload {
 
     /// Gives the final read more time, because no fixed limit suits every log and machine.
     pub(super) fn extend_deadline(&mut self, cx: &mut Cx) {
-        let extension_ns = match self.is_external {
-            true => PROGRESS_LIMIT_NS,
-            false => PROGRESS_LIMIT_NS.min(cx.settings.settle_limit_ms * MS),
+        let extension_ns = if self.is_external {
+            PROGRESS_LIMIT_NS
+        } else {
+            PROGRESS_LIMIT_NS.min(cx.settings.settle_limit_ms * MS)
         };
         let deadline_ns = cx.now_ns + extension_ns;
         if deadline_ns > self.final_phases.deadline_ns {

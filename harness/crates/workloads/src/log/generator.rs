@@ -114,9 +114,10 @@ impl LogGenerator {
             (false, true) => true,
             (false, false) => wants_send,
         };
-        Some(match sends {
-            true => self.send(context.free_producers),
-            false => self.poll(context.free_consumers),
+        Some(if sends {
+            self.send(context.free_producers)
+        } else {
+            self.poll(context.free_consumers)
         })
     }
 
@@ -136,9 +137,10 @@ impl LogGenerator {
         let partition = self.partition(&mut rng);
         let client = self.client(free, &mut rng);
         let leader = rng.random_range(0..100) < LEADER_READS_PERCENT;
-        let from = match leader {
-            true => ReadFrom::Leader,
-            false => ReadFrom::Any(rng.random()),
+        let from = if leader {
+            ReadFrom::Leader
+        } else {
+            ReadFrom::Any(rng.random())
         };
         let action = Action::Poll { partition, from };
         Next::Op { client, action }

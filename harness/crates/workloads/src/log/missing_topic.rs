@@ -39,9 +39,10 @@ impl LogWorkload {
         let client = self.setup_client();
         let request = Request::CreateTopic(self.config.topic.clone());
         // Brokers may never join controllers that have lost their metadata.
-        let node = match asks_controller {
-            true => controllers.start + self.next_setup_attempt() % controllers.len(),
-            false => self.next_setup_node(cx),
+        let node = if asks_controller {
+            controllers.start + self.next_setup_attempt() % controllers.len()
+        } else {
+            self.next_setup_node(cx)
         };
         cx.send(client, node, request, TIMEOUT_MS);
     }

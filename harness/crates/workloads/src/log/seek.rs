@@ -35,9 +35,10 @@ enum Rewind {
 
 impl SeekingFetch {
     pub fn new(fetch: Fetch) -> Self {
-        let rewind = match fetch.any_replica || fetch.exact_replica || fetch.offset == 0 {
-            true => Rewind::Forbidden,
-            false => Rewind::Allowed,
+        let rewind = if fetch.any_replica || fetch.exact_replica || fetch.offset == 0 {
+            Rewind::Forbidden
+        } else {
+            Rewind::Allowed
         };
         Self {
             fetch,

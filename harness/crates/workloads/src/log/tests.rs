@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use plimsoll_checkers::Anomaly;
 use plimsoll_checkers::history::error_code::OFFSET_OUT_OF_RANGE;
 use plimsoll_checkers::history::{History, Observation, Op, OpType, Process, Value};
 use plimsoll_engine::session::{
@@ -389,7 +390,7 @@ fn read_slowly(next_offset: fn(i64) -> i64) -> (usize, u64) {
     };
     let ops = run(config(0, false), &mut fake);
     let polls = ops.iter().filter_map(|op| op.value.polled());
-    let records = polls.flat_map(|it| it.values().flatten());
+    let records = polls.flat_map(|poll| poll.values().flatten());
     let barriers = records.filter(|(_, value)| *value < 0).count();
     (barriers, ops.last().unwrap().time)
 }
@@ -418,8 +419,13 @@ fn consumers_resume_after_a_truncation_and_the_loss_is_still_found() {
     }
     assert_eq!(findings.measures.unavailable.reads.worst_ms, 0);
     assert!((200..=201).contains(&findings.measures.lost_acked));
-    let has = |name| findings.findings.iter().any(|it| it.anomaly == name);
-    assert!(has("lost-write") && has("vanished-read"));
+    let has = |name| {
+        findings
+            .findings
+            .iter()
+            .any(|finding| finding.anomaly == name)
+    };
+    assert!(has(Anomaly::LostWrite) && has(Anomaly::VanishedRead));
 }
 
 /// Runs consumers with a rack, which must cause no finding and fail no poll.

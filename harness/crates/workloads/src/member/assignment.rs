@@ -32,7 +32,7 @@ impl Assignment {
         let keys = event
             .partitions
             .iter()
-            .map(|it| key(&it.topic, it.partition));
+            .map(|partition| key(&partition.topic, partition.partition));
         let change = AssignmentChange {
             partitions: keys.collect(),
             generation: event.generation,

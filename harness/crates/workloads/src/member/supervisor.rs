@@ -90,7 +90,7 @@ impl Supervisor {
         let assignments = self.assignments.borrow();
         assignments
             .values()
-            .flat_map(|it| it.borrow().partitions.clone().into_keys())
+            .flat_map(|assignment| assignment.borrow().partitions.clone().into_keys())
             .collect()
     }
 

@@ -102,7 +102,7 @@ impl Backup {
     }
 
     pub fn names(&self) -> Vec<String> {
-        self.nodes.iter().map(|it| it.name.clone()).collect()
+        self.nodes.iter().map(|node| node.name.clone()).collect()
     }
 
     pub fn topics(&self) -> impl Iterator<Item = &str> {
@@ -110,7 +110,7 @@ impl Backup {
     }
 
     pub fn node_index(&self, id: i32) -> Option<NodeIndex> {
-        self.nodes.iter().position(|it| it.id == id)
+        self.nodes.iter().position(|node| node.id == id)
     }
 
     pub fn replicas(&self, topic: &str) -> Vec<RemoteReplica> {
@@ -133,7 +133,7 @@ impl Backup {
 
     /// Returns a call to the next broker in turn.
     pub fn call_any(&mut self, request: Request) -> Call {
-        let brokers = self.nodes.iter().filter(|it| it.is_broker).count();
+        let brokers = self.nodes.iter().filter(|node| node.is_broker).count();
         self.turn = (self.turn + 1) % brokers.max(1);
         Call::Backup(self.turn, request)
     }

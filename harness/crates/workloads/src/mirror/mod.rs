@@ -18,9 +18,8 @@ mod translation;
 
 use std::collections::VecDeque;
 
-use plimsoll_checkers::Checker;
 use plimsoll_checkers::history::{Header, Model, error_code};
-use plimsoll_checkers::mirror::MirrorChecker;
+use plimsoll_checkers::{Checker, MirrorChecker};
 use plimsoll_engine::session::{
     self, ClientId, NodeIndex, NodeInfo, Phase, SessionSettings, Side, TimerKind,
 };
@@ -224,9 +223,10 @@ impl Workload for MirrorWorkload {
             Lane::Group => self.group.reply(result, cx),
             Lane::Reader => self.backup.reply(result, &mut self.arrivals, cx),
         };
-        match has_succeeded {
-            true => self.run_lane(lane, cx),
-            false => self.pause(lane, cx),
+        if has_succeeded {
+            self.run_lane(lane, cx)
+        } else {
+            self.pause(lane, cx)
         }
     }
 

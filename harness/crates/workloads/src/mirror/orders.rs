@@ -188,6 +188,6 @@ impl MirrorWorkload {
 fn to_controller(request: Request, cx: &Cx) -> Call {
     let controller = cx.cluster.view().controller;
     let mut brokers = cx.settings.brokers();
-    let node = brokers.position(|it| Some(&it.name) == controller.as_ref());
+    let node = brokers.position(|broker| Some(&broker.name) == controller.as_ref());
     Call::Primary(node.unwrap_or(0), request)
 }

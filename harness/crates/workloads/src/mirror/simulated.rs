@@ -64,7 +64,9 @@ impl MirrorRoute {
 
     /// Returns the broker of `cluster` that has this `turn`.
     fn broker(&self, cluster: &Range<NodeIndex>, turn: usize) -> NodeIndex {
-        let brokers = cluster.clone().filter(|it| self.nodes[*it].is_broker);
+        let brokers = cluster
+            .clone()
+            .filter(|cluster| self.nodes[*cluster].is_broker);
         brokers.cycle().nth(turn).unwrap_or(cluster.start)
     }
 
@@ -72,7 +74,7 @@ impl MirrorRoute {
     fn leader(&self, metadata: &Metadata, partition: i32) -> Option<NodeIndex> {
         let mut partitions = metadata.partitions.iter();
         let leader = partitions.find(|it| it.partition == partition)?.leader;
-        self.nodes.iter().position(|it| it.id == leader)
+        self.nodes.iter().position(|node| node.id == leader)
     }
 }
 
@@ -96,9 +98,10 @@ struct CopyTask {
 
 impl CopyTask {
     fn send(&mut self, route: &MirrorRoute) -> Command {
-        let (node, request) = match self.batch.is_empty() {
-            true => self.source_request(route),
-            false => self.target_request(route),
+        let (node, request) = if self.batch.is_empty() {
+            self.source_request(route)
+        } else {
+            self.target_request(route)
         };
         self.is_busy = true;
         Command::Send {
@@ -166,9 +169,10 @@ impl CopyTask {
 
     /// Sets the leader in the cluster that the task is talking to, and returns whether there is one.
     fn set_leader(&mut self, leader: Option<NodeIndex>) -> bool {
-        match self.batch.is_empty() {
-            true => self.source_leader = leader,
-            false => self.target_leader = leader,
+        if self.batch.is_empty() {
+            self.source_leader = leader;
+        } else {
+            self.target_leader = leader;
         }
         self.failures += usize::from(leader.is_none());
         leader.is_some()
@@ -237,7 +241,7 @@ impl Driver for SimulatedMirror {
             Event::Reply { client, result } if client >= first_client => {
                 let response = result.ok().and_then(|it| it.downcast::<Response>().ok());
                 if let Some(task) = self.tasks.get_mut(client - first_client)
-                    && task.receive(response.map(|it| *it), &self.route)
+                    && task.receive(response.map(|response| *response), &self.route)
                 {
                     out.push(task.send(&self.route));
                 }

@@ -85,7 +85,8 @@ impl MirrorWorkload {
     /// beyond the end of their partition, which would give the recreation away.
     fn prepare(&self) -> Vec<Task> {
         let partitions = (0..self.topic.partitions).filter(|_| self.padding > 0);
-        let padding = partitions.flat_map(|it| [Order::Pad(it), Order::DeletePadding(it)]);
+        let padding = partitions
+            .flat_map(|partition| [Order::Pad(partition), Order::DeletePadding(partition)]);
         let unprocessed = self.standstill.into_iter().flat_map(|partition| {
             let values = self.arrivals.unprocessed_values();
             values.map(move |value| Order::WriteUnprocessed { partition, value })
@@ -287,9 +288,10 @@ impl MirrorWorkload {
                 "the backup is still growing",
             ),
             State::CaughtUpOrStalled => {
-                let limit_ns = match self.arrivals.has_ends(cx) {
-                    true => QUIET_NS,
-                    false => self.stall_ns(),
+                let limit_ns = if self.arrivals.has_ends(cx) {
+                    QUIET_NS
+                } else {
+                    self.stall_ns()
                 };
                 let is_complete = self.log.is_idle() && self.arrivals.is_complete();
                 let has_stopped = self
@@ -321,8 +323,11 @@ impl MirrorWorkload {
                 // A mirror that starts at the end of the log has not copied the unprocessed records.
                 let standstill = self.standstill.filter(|_| self.arrivals.has_unprocessed());
                 let partitions = Vec::from_iter((0..cx.settings.partitions).chain(standstill));
-                let covers =
-                    |offsets: &Offsets| partitions.iter().all(|it| offsets.contains_key(it));
+                let covers = |offsets: &Offsets| {
+                    partitions
+                        .iter()
+                        .all(|partition| offsets.contains_key(partition))
+                };
                 cx.cluster.mirror.has_checkpoints = covers(&self.translation.checkpoints);
                 cx.cluster.mirror.has_synced_offsets = covers(&self.translation.synced);
             }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::num::NonZeroU32;
 
 use plimsoll_checkers::history::{Header, History, Op};
-use plimsoll_checkers::{AnyVerdict, Validity, check_all};
+use plimsoll_checkers::{Anomaly, AnyVerdict, Validity, check_all};
 use plimsoll_engine::session::{
     Command, Driver, Event, FaultStep, InstanceEvent, NodeReport, Placement, ReplicaReport, Role,
     Session, plan_clients,
@@ -212,9 +212,10 @@ impl Sites {
                 self.backup.log(partition).values.push(value);
             }
             let committed = self.primary.committed[&partition];
-            let translated = match self.skips_translation {
-                true => committed,
-                false => origins.iter().filter(|it| **it < committed).count() as i64,
+            let translated = if self.skips_translation {
+                committed
+            } else {
+                origins.iter().filter(|it| **it < committed).count() as i64
             };
             if self.translates_to_end {
                 let end = self.backup.log(partition).end();
@@ -298,7 +299,7 @@ fn node(name: &str) -> NodeInfo {
 
 fn settings() -> SessionSettings {
     let mut clients = plan_clients(4, Placement::Everywhere, 1);
-    clients.retain(|it| it.role == Role::Producer);
+    clients.retain(|client| client.role == Role::Producer);
     SessionSettings {
         seed: 1,
         topic: "log".to_owned(),
@@ -447,7 +448,10 @@ fn offsets_that_are_not_translated_skip_records() {
         skips_translation: true,
         ..Sites::default()
     };
-    assert_eq!(run(sites, failover()).violations(), ["skipped-record"]);
+    assert_eq!(
+        run(sites, failover()).violations(),
+        [Anomaly::SkippedRecord]
+    );
 }
 
 #[test]
@@ -456,7 +460,10 @@ fn stale_offsets_at_the_end_of_the_backup_skip_records() {
         translates_to_end: true,
         ..Sites::default()
     };
-    assert_eq!(run(sites, failover()).violations(), ["skipped-record"]);
+    assert_eq!(
+        run(sites, failover()).violations(),
+        [Anomaly::SkippedRecord]
+    );
 }
 
 #[test]
@@ -477,14 +484,17 @@ fn retention_overtakes_a_stopped_mirror() {
         Sites::default(),
         while_stopped(Some(MirrorAction::TrimSource)),
     );
-    assert_eq!(verdict.permitted(), ["source-gap"]);
+    assert_eq!(verdict.permitted(), [Anomaly::SourceGap]);
     assert!(verdict.reason().unwrap().contains("printed no log"));
 }
 
 #[test]
 fn a_mirror_that_keeps_its_position_skips_the_start_of_a_recreated_topic() {
     let steps = while_stopped(Some(MirrorAction::RecreateSource));
-    assert_eq!(run(Sites::default(), steps).violations(), ["mirror-hole"]);
+    assert_eq!(
+        run(Sites::default(), steps).violations(),
+        [Anomaly::MirrorHole]
+    );
 }
 
 #[test]
@@ -493,7 +503,7 @@ fn copies_without_their_keys_are_found() {
     sites.backup.lacks_keys = true;
     assert_eq!(
         run(sites, while_stopped(None)).violations(),
-        ["changed-key"]
+        [Anomaly::ChangedKey]
     );
 }
 

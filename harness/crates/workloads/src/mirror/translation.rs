@@ -41,9 +41,10 @@ impl Translation {
 
     /// Returns the offsets at which the group continues, as the checker chooses them.
     pub fn offsets(&self) -> &Offsets {
-        match self.synced.is_empty() {
-            true => &self.checkpoints,
-            false => &self.synced,
+        if self.synced.is_empty() {
+            &self.checkpoints
+        } else {
+            &self.synced
         }
     }
 }

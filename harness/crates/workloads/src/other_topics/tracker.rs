@@ -165,7 +165,7 @@ impl Tracker {
                 };
                 for (&index, &offset) in offsets.iter().filter(|(_, offset)| **offset >= 0) {
                     let partition = topic.partitions.get(&index);
-                    let log_start = partition.and_then(|it| it.watermark?.log_start);
+                    let log_start = partition.and_then(|partition| partition.watermark?.log_start);
                     commits.push((key.clone(), index, group, Commit { offset, log_start }));
                 }
             }

@@ -106,9 +106,10 @@ impl PipelineContext {
 
     /// Returns how far the subject has got in its input: its commits, or else its fetches.
     pub(super) fn position(&self) -> Offsets {
-        match self.keeps_own_offsets() {
-            true => self.observed.borrow().fetched.clone(),
-            false => self.committed(),
+        if self.keeps_own_offsets() {
+            self.observed.borrow().fetched.clone()
+        } else {
+            self.committed()
         }
     }
 
@@ -154,7 +155,7 @@ impl PipelineContext {
         self.config
             .reference
             .as_ref()
-            .is_some_and(|it| it.shape == Shape::Unknown)
+            .is_some_and(|reference| reference.shape == Shape::Unknown)
     }
 
     /// Returns the last observed size of the output topic.

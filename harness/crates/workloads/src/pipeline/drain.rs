@@ -30,9 +30,10 @@ pub(super) async fn run(cx: &PipelineContext, feeder: &mut Feeder) -> Result<()>
     let start = Instant::now();
     let settled = timeout(cx.settle_limit(), settle(cx, feeder)).await.is_ok();
     cx.tasks.record(Settled::new(settled).to_op());
-    let reason = match settled {
-        true => await_subject(cx, feeder).await?.err(),
-        false => Some("the cluster did not recover".to_owned()),
+    let reason = if settled {
+        await_subject(cx, feeder).await?.err()
+    } else {
+        Some("the cluster did not recover".to_owned())
     };
     if cx.config.kind == PipelineKind::App {
         cx.instances.iter().for_each(Instance::save_log);
@@ -79,7 +80,7 @@ async fn await_subject(cx: &PipelineContext, feeder: &mut Feeder) -> Result<Resu
     let crashes = || {
         cx.instances
             .iter()
-            .map(|it| it.status().unexpected_exits)
+            .map(|instance| instance.status().unexpected_exits)
             .sum::<u64>()
     };
     let has_stalled_early = cx.tasks.with_cluster(|it| it.has_stalled_early).await;
@@ -100,7 +101,7 @@ async fn await_subject(cx: &PipelineContext, feeder: &mut Feeder) -> Result<Resu
             let crashed = cx
                 .instances
                 .iter()
-                .max_by_key(|it| it.status().unexpected_exits);
+                .max_by_key(|instance| instance.status().unexpected_exits);
             ensure!(
                 !cx.is_recording(),
                 "the application keeps exiting even without faults; check its input; {}",
@@ -121,9 +122,10 @@ async fn await_subject(cx: &PipelineContext, feeder: &mut Feeder) -> Result<Resu
             waited: start.elapsed(),
             quiet: moved.elapsed(),
             stable: rebalanced.elapsed(),
-            lag: match cx.writer.properties().is_consumed {
-                false => 0,
-                true => lag(&position.committed, &feeder.end_offsets()),
+            lag: if cx.writer.properties().is_consumed {
+                lag(&position.committed, &feeder.end_offsets())
+            } else {
+                0
             },
             has_open_transactions: cx.has_open_transactions(),
             has_later_stages: state.iter().flat_map(owned).any(|key| !cx.is_input(key))
@@ -210,10 +212,11 @@ impl Status {
         };
         let lacks_only_commits =
             self.is_complete && !self.must_commit && !self.has_open_transactions;
-        let limit = match lacks_only_commits && !self.has_committed {
+        let limit = if lacks_only_commits && !self.has_committed {
             // Kafka Streams makes its first commit after a third of the default limit.
-            true => limit * 2 / 5,
-            false => limit,
+            limit * 2 / 5
+        } else {
+            limit
         };
         let limits = if self.has_stalled_early {
             1

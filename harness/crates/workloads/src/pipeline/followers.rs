@@ -73,7 +73,7 @@ fn observe(cx: &PipelineContext, counter: &mut FetchCounter) {
             continue;
         };
         let leader = cx.input.leader(index);
-        let is_from_follower = leader.is_some_and(|it| cx.node_name(it) != request.node);
+        let is_from_follower = leader.is_some_and(|leader| cx.node_name(leader) != request.node);
         if counter.count(&partition, is_from_follower) == FETCHES_MIN {
             let node = request.node;
             cx.tasks.record(FollowerFetch { partition, node }.to_op());

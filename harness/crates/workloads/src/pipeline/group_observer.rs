@@ -157,7 +157,7 @@ async fn describe(cx: &PipelineContext, node: NodeIndex, group: &str) -> Option<
             let mut members: Vec<_> = found
                 .members
                 .into_iter()
-                .map(|it| identify(cx, it))
+                .map(|member| identify(cx, member))
                 .collect();
             members.sort_by(|a, b| a.id.cmp(&b.id));
             return Some(GroupState {

@@ -31,11 +31,10 @@ mod visibility;
 use std::cell::RefCell;
 use std::rc::Rc;
 
-use plimsoll_checkers::Checker;
 use plimsoll_checkers::history::Header;
 use plimsoll_checkers::history::pipeline::{Consuming, Observation, PipelineInfo, Reference};
 use plimsoll_checkers::models::Model;
-use plimsoll_checkers::pipeline::PipelineChecker;
+use plimsoll_checkers::{Checker, PipelineChecker};
 use plimsoll_engine::session::{Phase, key};
 use plimsoll_engine::system::Instances;
 use plimsoll_engine::tasks::{AsyncWorkload, LocalFuture, TaskContext};
@@ -160,7 +159,7 @@ impl PipelineWorkload {
                 .config
                 .reference
                 .as_ref()
-                .is_some_and(|it| it.inputs == 0)
+                .is_some_and(|reference| reference.inputs == 0)
         {
             reference::calibrate(cx, &mut feeder).await?;
         }

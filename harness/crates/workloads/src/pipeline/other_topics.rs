@@ -162,7 +162,7 @@ async fn try_list(cx: &PipelineContext) -> Option<Vec<Topic>> {
         let is_declared =
             declared.retry_topics.contains(name) || declared.dead_letter_topics.contains(name);
         (is_declared || !is_internal)
-            && cx.topics().all(|it| it.name != *name)
+            && cx.topics().all(|topic| topic.name != *name)
             && !cx.observed.borrow().foreign_topics.contains(name)
     };
     for node in cx.brokers() {

@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use anyhow::Result;
+use plimsoll_checkers::clients::{Expected, is_reproduced};
 use plimsoll_checkers::history::pipeline::{
     Diverted, Observation, Output, Outputs, Reference, Shape, SideRole,
 };
-use plimsoll_checkers::pipeline::{Expected, is_reproduced};
 use tokio::time::{Instant, sleep};
 
 use super::feeder::{Feeder, Missing};
@@ -38,7 +38,7 @@ pub(super) fn record(cx: &PipelineContext) {
 pub(super) fn record_outputs(cx: &PipelineContext, mut outputs: Vec<Output>) {
     if let Some(reference) = &cx.config.reference {
         if let Shape::Each(_) = reference.shape {
-            outputs.retain(|it| it.id <= Some(reference.inputs));
+            outputs.retain(|output| output.id <= Some(reference.inputs));
         }
         record_chunks(cx, &outputs, false);
     }
@@ -88,7 +88,7 @@ pub(super) async fn missing_output(
 ) -> Result<Option<Missing>> {
     let logs = cx.output_reader.read(cx).await?;
     let outputs = Vec::from_iter(logs.into_iter().flat_map(|log| log.contents));
-    let delivered = BTreeSet::from_iter(outputs.iter().filter_map(|it| it.id));
+    let delivered = BTreeSet::from_iter(outputs.iter().filter_map(|output| output.id));
     let diverted = other_topics::read(cx).await?;
     let is_complete = match &cx.config.reference {
         Some(it) if matches!(it.shape, Shape::Anonymous | Shape::Latest) => {
@@ -117,7 +117,7 @@ fn is_recorded(
 ) -> bool {
     match first.inputs {
         0 => {
-            let delivered = BTreeSet::from_iter(outputs.iter().filter_map(|it| it.id));
+            let delivered = BTreeSet::from_iter(outputs.iter().filter_map(|output| output.id));
             let elsewhere = diverted
                 .iter()
                 .filter(|it| it.role != SideRole::Consumed)

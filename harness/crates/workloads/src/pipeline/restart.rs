@@ -35,7 +35,11 @@ pub(super) async fn run(
         has_stopped: missing.has_newest,
     };
     cx.tasks.record(restart.to_op());
-    let before = Vec::from_iter(cx.instances.iter().map(|it| it.status().incarnation));
+    let before = Vec::from_iter(
+        cx.instances
+            .iter()
+            .map(|instance| instance.status().incarnation),
+    );
     cx.instances.restart();
     let reason = "the application did not come to rest after a restart";
     match timeout(2 * cx.settle_limit(), await_rest(cx, &before)).await {
@@ -68,16 +72,21 @@ async fn await_rest(cx: &PipelineContext, before: &[u64]) -> Result<()> {
         let is_new = state
             .members
             .iter()
-            .all(|it| old_members.iter().all(|old| old.id != it.id));
+            .all(|member| old_members.iter().all(|old| old.id != member.id));
         let has_joined = is_new && !is_rebalancing(&state) && owned(&state).next().is_some();
         instances.all(|(it, before)| it.is_spare() || it.status().incarnation > *before)
             && (has_joined || !has_group)
     };
     // Without a group, only the reference shows how long a start takes.
-    let start_ms = cx.config.reference.as_ref().and_then(|it| it.start_ms);
-    let quiet = match has_group {
-        true => QUIET,
-        false => QUIET + start_ms.map_or(cx.settle_limit() / 6, |ms| 2 * Duration::from_millis(ms)),
+    let start_ms = cx
+        .config
+        .reference
+        .as_ref()
+        .and_then(|reference| reference.start_ms);
+    let quiet = if has_group {
+        QUIET
+    } else {
+        QUIET + start_ms.map_or(cx.settle_limit() / 6, |ms| 2 * Duration::from_millis(ms))
     };
     let (mut count, mut moved) = (None, Instant::now());
     while moved.elapsed() < quiet {

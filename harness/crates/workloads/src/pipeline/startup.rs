@@ -128,7 +128,7 @@ pub(super) async fn await_subject(cx: &PipelineContext, feeder: &mut Feeder) -> 
 /// that is kept in memory, and the wrong values would then be ignored as varying.
 async fn await_members(cx: &PipelineContext) -> Result<()> {
     let reference = cx.config.reference.as_ref();
-    if !cx.is_recording() || !reference.is_some_and(|it| it.has_members) {
+    if !cx.is_recording() || !reference.is_some_and(|reference| reference.has_members) {
         return Ok(());
     }
     let deadline = Instant::now() + JOIN_GRACE + start_allowance(cx);
@@ -141,7 +141,11 @@ async fn await_members(cx: &PipelineContext) -> Result<()> {
 
 /// Returns the extra time for an application that has been seen to start, however silently.
 fn start_allowance(cx: &PipelineContext) -> Duration {
-    let start_ms = cx.config.reference.as_ref().and_then(|it| it.start_ms);
+    let start_ms = cx
+        .config
+        .reference
+        .as_ref()
+        .and_then(|reference| reference.start_ms);
     2 * Duration::from_millis(start_ms.unwrap_or(0))
 }
 
@@ -194,9 +198,10 @@ impl Idleness {
 }
 
 fn require_running(cx: &PipelineContext) -> Result<()> {
-    let hint = match cx.config.kind == PipelineKind::App && cx.group_state().is_none() {
-        true => "; check that it connects to KAFKA_BOOTSTRAP_SERVERS or {bootstrap}",
-        false => "",
+    let hint = if cx.config.kind == PipelineKind::App && cx.group_state().is_none() {
+        "; check that it connects to KAFKA_BOOTSTRAP_SERVERS or {bootstrap}"
+    } else {
+        ""
     };
     for instance in cx.instances.iter() {
         let status = instance.status();
@@ -235,13 +240,18 @@ fn join_grace(cx: &PipelineContext) -> Duration {
     let Some(state) = cx.group_state().filter(|state| !state.members.is_empty()) else {
         return DISCOVERY_GRACE;
     };
-    let instances = cx.instances.iter().filter(|it| !it.is_spare()).count();
+    let instances = cx
+        .instances
+        .iter()
+        .filter(|instance| !instance.is_spare())
+        .count();
     let mut keys = cx.inputs.iter().flat_map(|topic| topic.keys());
     let is_complete =
         state.members.len() >= instances && keys.all(|key| owned(&state).any(|it| *it == key));
-    match is_complete && !is_rebalancing(&state) {
-        true => Duration::ZERO,
-        false => JOIN_GRACE,
+    if is_complete && !is_rebalancing(&state) {
+        Duration::ZERO
+    } else {
+        JOIN_GRACE
     }
 }
 

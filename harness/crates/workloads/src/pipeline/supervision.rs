@@ -23,10 +23,10 @@ pub(super) fn spawn(cx: &PipelineContext) {
         let report = ApplicationReport {
             ends: cx.input_ends(),
             outputs: progress(cx),
-            commit_interval_ms: reference.and_then(|it| it.commit_interval_ms),
-            slowest_commit_ms: reference.and_then(|it| it.slowest_commit_ms),
+            commit_interval_ms: reference.and_then(|reference| reference.commit_interval_ms),
+            slowest_commit_ms: reference.and_then(|reference| reference.slowest_commit_ms),
             awaits_backlog: cx.awaits_backlog(),
-            start_ms: reference.and_then(|it| it.start_ms),
+            start_ms: reference.and_then(|reference| reference.start_ms),
         };
         let orders = cx
             .tasks
@@ -46,9 +46,10 @@ pub(super) fn spawn(cx: &PipelineContext) {
 /// Returns a number that grows with the output. A sink is too slow to poll, so fetches stand in for it
 /// where no commit does.
 fn progress(cx: &PipelineContext) -> u64 {
-    match cx.output.is_none() && cx.keeps_own_offsets() {
-        true => cx.position().into_values().map(i64::unsigned_abs).sum(),
-        false => cx.output_count(),
+    if cx.output.is_none() && cx.keeps_own_offsets() {
+        cx.position().into_values().map(i64::unsigned_abs).sum()
+    } else {
+        cx.output_count()
     }
 }
 

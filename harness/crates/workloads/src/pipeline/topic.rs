@@ -125,7 +125,9 @@ impl Topic {
             Ok(Response::Metadata(metadata)) => metadata.partitions,
             _ => Vec::new(),
         };
-        let view = partitions.into_iter().map(|it| (it.partition, it));
+        let view = partitions
+            .into_iter()
+            .map(|partition| (partition.partition, partition));
         self.metadata.borrow_mut().insert(node, view.collect());
     }
 

@@ -62,13 +62,13 @@ impl<'a> Classifier<'a> {
                 committed,
             } => {
                 for (offset, record) in self.undecided.remove(&producer_id).unwrap_or_default() {
-                    match committed {
-                        true => self.commit(offset, &record),
-                        false => self
-                            .log
+                    if committed {
+                        self.commit(offset, &record)
+                    } else {
+                        self.log
                             .summary
                             .aborted
-                            .extend(pairs(self.ids, offset, &record)),
+                            .extend(pairs(self.ids, offset, &record))
                     }
                 }
             }
@@ -100,13 +100,13 @@ impl<'a> Classifier<'a> {
     pub fn finish(mut self) -> PartitionLog {
         for (offset, record) in std::mem::take(&mut self.undecided).into_values().flatten() {
             // A broker that has forgotten a transaction exposes its records.
-            match offset < self.log.summary.lso {
-                true => self.commit(offset, &record),
-                false => self
-                    .log
+            if offset < self.log.summary.lso {
+                self.commit(offset, &record)
+            } else {
+                self.log
                     .summary
                     .open
-                    .extend(pairs(self.ids, offset, &record)),
+                    .extend(pairs(self.ids, offset, &record))
             }
         }
         let PartitionLog {

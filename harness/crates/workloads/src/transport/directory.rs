@@ -53,7 +53,10 @@ impl Directory {
     /// Replaces the broker with the same ID, or appends a new one.
     pub fn set(&self, broker: Broker) {
         let mut entries = lock(&self.0);
-        match entries.iter().position(|it| it.broker.id == broker.id) {
+        match entries
+            .iter()
+            .position(|entry| entry.broker.id == broker.id)
+        {
             Some(index) => entries[index].broker = broker,
             None if entries.len() < BROKERS_MAX => entries.push(Entry {
                 broker,
@@ -81,7 +84,9 @@ impl Directory {
 
     pub fn responds(&self, node: NodeIndex) -> bool {
         let entries = lock(&self.0);
-        entries.get(node).is_some_and(|it| it.metadata.is_some())
+        entries
+            .get(node)
+            .is_some_and(|entry| entry.metadata.is_some())
     }
 
     /// Returns the view of each broker that responds.
@@ -89,7 +94,7 @@ impl Directory {
         let entries = lock(&self.0);
         entries
             .iter()
-            .filter_map(|it| it.metadata.clone())
+            .filter_map(|entry| entry.metadata.clone())
             .collect()
     }
 }

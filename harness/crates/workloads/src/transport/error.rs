@@ -61,9 +61,10 @@ pub fn not_sent(reason: impl Into<String>) -> TransportError {
 
 /// Classifies an error in the action `what`, after part of the request may have been written.
 pub fn io_error(what: &str, error: &io::Error) -> TransportError {
-    match is_local_exhaustion(error) {
-        true => harness_error(what, error),
-        false => lost(format!("connection lost: {error}")),
+    if is_local_exhaustion(error) {
+        harness_error(what, error)
+    } else {
+        lost(format!("connection lost: {error}"))
     }
 }
 

@@ -134,7 +134,7 @@ pub fn with_topic_state_monitor(
     has_all_topics: bool,
 ) -> Monitor {
     Box::new(move |messages| {
-        for node in 0..client.nodes.iter().filter(|it| it.is_broker).count() {
+        for node in 0..client.nodes.iter().filter(|node| node.is_broker).count() {
             let monitor = TopicStateMonitor::new(Arc::clone(&client.shared), node, has_all_topics);
             tokio::spawn(monitor.watch(messages.clone()));
         }

@@ -143,9 +143,10 @@ impl BrokerMonitor {
     fn replica(&self, topic: &str, partition: &PartitionMetadata) -> ReplicaReport {
         ReplicaReport {
             topic: topic.to_owned(),
-            role: match partition.leader == self.id {
-                true => "leader".to_owned(),
-                false => "follower".to_owned(),
+            role: if partition.leader == self.id {
+                "leader".to_owned()
+            } else {
+                "follower".to_owned()
             },
             partition: partition.partition,
             leader: partition.leader,
@@ -173,9 +174,13 @@ impl BrokerMonitor {
         }
         let mut replicas = Vec::new();
         for (topic, partitions) in &mut cluster.topics {
-            partitions.retain(|it| it.replicas.contains(&self.id));
-            partitions.sort_by_key(|it| it.partition);
-            replicas.extend(partitions.iter().map(|it| self.replica(topic, it)));
+            partitions.retain(|partition| partition.replicas.contains(&self.id));
+            partitions.sort_by_key(|partition| partition.partition);
+            replicas.extend(
+                partitions
+                    .iter()
+                    .map(|partition| self.replica(topic, partition)),
+            );
         }
         Some(replicas)
     }

@@ -58,7 +58,10 @@ impl KnownNodes {
     /// Matches `brokers` to nodes. Brokers outside the cluster get negative IDs.
     pub fn match_brokers(&self, brokers: &[BrokerMetadata]) -> BrokerIdMap {
         if self.directory.is_some() {
-            return brokers.iter().map(|it| (it.id, it.id)).collect();
+            return brokers
+                .iter()
+                .map(|broker| (broker.id, broker.id))
+                .collect();
         }
         let by_address = |broker: &BrokerMetadata| {
             let addr = socket_addr(broker)?;
@@ -72,9 +75,10 @@ impl KnownNodes {
         for broker in brokers {
             let is_configured = self.nodes.iter().any(|(id, _)| *id == broker.id);
             let is_taken = known.values().any(|id| *id == broker.id);
-            let id = match is_configured && !is_taken {
-                true => broker.id,
-                false => unknown_broker_id(broker.id),
+            let id = if is_configured && !is_taken {
+                broker.id
+            } else {
+                unknown_broker_id(broker.id)
             };
             known.entry(broker.id).or_insert(id);
         }

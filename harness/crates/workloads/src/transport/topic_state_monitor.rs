@@ -74,9 +74,10 @@ impl TopicStateMonitor {
 
     /// Returns the topics without their settings. A broker that lists no brokers has no metadata yet.
     async fn topics(&mut self) -> Option<TopicReport> {
-        let request = match self.has_all_topics {
-            true => Request::Cluster { topics: true },
-            false => Request::Metadata,
+        let request = if self.has_all_topics {
+            Request::Cluster { topics: true }
+        } else {
+            Request::Metadata
         };
         let state = |id, partitions| TopicState {
             id,

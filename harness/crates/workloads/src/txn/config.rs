@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use plimsoll_checkers::choice_enum;
+use plimsoll_checkers::choice::UnknownChoice;
 use plimsoll_checkers::history::txn::TxnSettings;
+use strum::{Display, EnumString, IntoStaticStr, VariantNames};
 
 pub(super) type Settings = BTreeMap<String, String>;
 
@@ -11,33 +12,49 @@ const TIMEOUT: &str = "transaction.timeout.ms";
 /// Kafka's default is 60 s, which is as long as a whole run.
 const DEFAULT_TIMEOUT_MS: u32 = 6000;
 
-choice_enum! {
-    /// What members do to their own transactions, in addition to the injected faults.
-    TxnFaults {
-        /// Aborts, timeouts and fencing.
-        All = "all",
-        /// Abort instead of committing.
-        Abort = "abort",
-        /// Commit after `transaction.timeout.ms` has passed.
-        Timeout = "timeout",
-        /// Commit after a second producer has taken over the transactional id.
-        Fence = "fence",
-        /// Aborts, and transactions that lack records, offsets or both.
-        Empty = "empty",
-        /// Always commit at once.
-        None = "none",
+/// What members do to their own transactions, in addition to the injected faults.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Display, EnumString, IntoStaticStr, VariantNames)]
+#[strum(serialize_all = "kebab-case")]
+#[strum(parse_err_ty = UnknownChoice, parse_err_fn = UnknownChoice::of::<Self>)]
+pub enum TxnFaults {
+    /// Aborts, timeouts and fencing.
+    All,
+    /// Abort instead of committing.
+    Abort,
+    /// Commit after `transaction.timeout.ms` has passed.
+    Timeout,
+    /// Commit after a second producer has taken over the transactional id.
+    Fence,
+    /// Aborts, and transactions that lack records, offsets or both.
+    Empty,
+    /// Always commit at once.
+    None,
+}
+
+impl TxnFaults {
+    /// Returns the name used in options and files.
+    pub fn name(self) -> &'static str {
+        self.into()
     }
 }
 
-choice_enum! {
-    /// What a member does after it aborts a transaction.
-    AfterAbort {
-        /// Seek back to the committed offsets.
-        Rewind = "rewind",
-        /// Restart with a new transactional id.
-        Restart = "restart",
-        /// Keep polling, which is safe only if the library seeks back by itself (KAFKA-17582).
-        Continue = "continue",
+/// What a member does after it aborts a transaction.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Display, EnumString, IntoStaticStr, VariantNames)]
+#[strum(serialize_all = "kebab-case")]
+#[strum(parse_err_ty = UnknownChoice, parse_err_fn = UnknownChoice::of::<Self>)]
+pub enum AfterAbort {
+    /// Seek back to the committed offsets.
+    Rewind,
+    /// Restart with a new transactional id.
+    Restart,
+    /// Keep polling, which is safe only if the library seeks back by itself (KAFKA-17582).
+    Continue,
+}
+
+impl AfterAbort {
+    /// Returns the name used in options and files.
+    pub fn name(self) -> &'static str {
+        self.into()
     }
 }
 

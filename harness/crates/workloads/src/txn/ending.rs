@@ -45,10 +45,13 @@ impl Endings {
             due_ns
         }));
         match faults {
-            TxnFaults::All if is_due => match self.fenced_last.replace(!self.fenced_last.get()) {
-                true => Ending::CommitAfterTimeout,
-                false => Ending::CommitAsZombie,
-            },
+            TxnFaults::All if is_due => {
+                if self.fenced_last.replace(!self.fenced_last.get()) {
+                    Ending::CommitAfterTimeout
+                } else {
+                    Ending::CommitAsZombie
+                }
+            }
             TxnFaults::Timeout if is_due => Ending::CommitAfterTimeout,
             TxnFaults::Fence if is_due => Ending::CommitAsZombie,
             TxnFaults::All | TxnFaults::Abort | TxnFaults::Empty

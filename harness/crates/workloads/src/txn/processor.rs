@@ -97,9 +97,10 @@ async fn transact(
     ops: &mut ClientProcess,
     mut txn: Transaction,
 ) -> Result<bool> {
-    let op = match txn.sends.is_empty() {
-        true => ops.invoke(EMPTY_TXN, json!({ "dropped": txn.dropped }).into()),
-        false => ops.invoke(TXN, Value::Send(txn.sends.clone())),
+    let op = if txn.sends.is_empty() {
+        ops.invoke(EMPTY_TXN, json!({ "dropped": txn.dropped }).into())
+    } else {
+        ops.invoke(TXN, Value::Send(txn.sends.clone()))
     };
     let result = execute(subject, member, &mut txn).await;
     let outcome = txn.outcome();

@@ -41,7 +41,7 @@ impl Transaction {
     ) -> Self {
         // No input has id 0, so a corrupt record is reported as an unexpected output.
         let id = |input: &ConsumedRecord| input.id().filter(|id| (0..NO_INPUT).contains(id));
-        let ids = Vec::from_iter(inputs.iter().map(|it| id(it).unwrap_or(0)));
+        let ids = Vec::from_iter(inputs.iter().map(|input| id(input).unwrap_or(0)));
         let (inputs, outputs, dropped) = match contents {
             Contents::Both => (inputs, ids, Vec::new()),
             Contents::Offsets => (inputs, Vec::new(), ids),
@@ -113,9 +113,10 @@ impl Transaction {
             }
             result?;
         }
-        match self.offsets.is_empty() {
-            true => Ok(()),
-            false => adapter.send_offsets(&self.offsets).await,
+        if self.offsets.is_empty() {
+            Ok(())
+        } else {
+            adapter.send_offsets(&self.offsets).await
         }
     }
 

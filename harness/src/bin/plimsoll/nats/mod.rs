@@ -81,9 +81,10 @@ impl NatsClient {
         fetch: &Fetch,
     ) -> Result<Response, ClientError> {
         let stream = self.stream(fetch.partition);
-        let fetched = match fetch.exact_replica {
-            true => replica_reader::read(connection, &stream, fetch).await?,
-            false => direct_get::read(&connection.nats, &stream, fetch.offset).await?,
+        let fetched = if fetch.exact_replica {
+            replica_reader::read(connection, &stream, fetch).await?
+        } else {
+            direct_get::read(&connection.nats, &stream, fetch.offset).await?
         };
         Ok(Response::Fetched { code: 0, fetched })
     }

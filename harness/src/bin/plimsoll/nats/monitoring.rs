@@ -44,10 +44,10 @@ impl NatsClient {
     fn replica(&self, id: i32, partition: i32, stream: &Value, group: &Value) -> ReplicaReport {
         // A stream with one replica has no Raft group.
         let is_leader = group["state"] == "LEADER" || self.topic.replication_factor == 1;
-        let leader = match is_leader {
-            true => Some(id),
-            false => (group["leader"].as_str())
-                .and_then(|peer| self.node_id(&group["peers"][peer]["name"])),
+        let leader = if is_leader {
+            Some(id)
+        } else {
+            (group["leader"].as_str()).and_then(|peer| self.node_id(&group["peers"][peer]["name"]))
         };
         // An isolated candidate keeps raising its term, which would hide the majority's leader.
         let term = &group[if leader.is_some() { "term" } else { "pterm" }];

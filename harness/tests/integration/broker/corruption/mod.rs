@@ -173,9 +173,10 @@ fn corrupt_replicas(cluster: &Cluster, node: usize) -> Vec<(String, Case)> {
         let data_dir = cluster.data_dir(node);
         let path = case.path(&data_dir, topic);
         // The intact topic has no `log-start` file, because retention never ran on it.
-        let replacement = match case.file.ends_with("log-start") {
-            true => data_dir.join("hard-state"),
-            false => case.replacement(&data_dir, INTACT_TOPIC),
+        let replacement = if case.file.ends_with("log-start") {
+            data_dir.join("hard-state")
+        } else {
+            case.replacement(&data_dir, INTACT_TOPIC)
         };
         case.corruption.apply(&path, &replacement);
     }

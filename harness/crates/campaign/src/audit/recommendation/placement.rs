@@ -12,7 +12,7 @@ use crate::driver::record::Measurements;
 
 /// A property of the placement that makes a site incident fail.
 #[derive(Clone, Copy)]
-enum Cause {
+enum LossCause {
     /// One site has `min.insync.replicas` replicas, and so acknowledges records that no other has.
     SiteAcknowledgesAlone,
     /// Without one site, a partition has fewer than `min.insync.replicas` replicas.
@@ -25,7 +25,7 @@ enum Cause {
 pub(crate) struct Placement<'a> {
     nodes: &'a [SiteNode],
     replicas: Replicas,
-    causes: Vec<Cause>,
+    causes: Vec<LossCause>,
 }
 
 impl<'a> Placement<'a> {
@@ -42,15 +42,15 @@ impl<'a> Placement<'a> {
         let is_cut = !summary.sites.sides.is_empty();
         let mut causes = Vec::new();
         if is_destroyed && summary.has(FailureKind::Loss) && replicas.is_one_site_enough() {
-            causes.push(Cause::SiteAcknowledgesAlone);
+            causes.push(LossCause::SiteAcknowledgesAlone);
         }
         if (has_site_stall || is_destroyed) && summary.has_stopped() {
             if replicas.depend_on_one_site() {
-                causes.push(Cause::TooFewReplicas);
+                causes.push(LossCause::TooFewReplicas);
             }
             // A site that the quorum needs is never destroyed.
             if !is_destroyed && controllers::can_lose_quorum(nodes, is_cut) {
-                causes.push(Cause::NoQuorum);
+                causes.push(LossCause::NoQuorum);
             }
         }
         (!causes.is_empty()).then_some(Self {
@@ -62,10 +62,10 @@ impl<'a> Placement<'a> {
 
     /// Returns the changes that are needed together, or none if one cause has no fix that can be rerun.
     pub(crate) fn changes(&self) -> Vec<Change> {
-        let fix = |cause: &Cause| match cause {
-            Cause::SiteAcknowledgesAlone => self.replicas.against_loss(),
-            Cause::TooFewReplicas => self.replicas.against_stop().map(|change| vec![change]),
-            Cause::NoQuorum => {
+        let fix = |cause: &LossCause| match cause {
+            LossCause::SiteAcknowledgesAlone => self.replicas.against_loss(),
+            LossCause::TooFewReplicas => self.replicas.against_stop().map(|change| vec![change]),
+            LossCause::NoQuorum => {
                 controllers::can_rerun(self.nodes).then(|| vec![Change::SpreadControllers])
             }
         };
@@ -76,12 +76,12 @@ impl<'a> Placement<'a> {
     /// Describes each cause, and what to do about it.
     pub(crate) fn recommendation(&self) -> String {
         let recommendation = self.causes.iter().rev().map(|cause| match cause {
-            Cause::SiteAcknowledgesAlone => self.replicas.loss_recommendation(),
-            Cause::TooFewReplicas => self.replicas.stop_recommendation(),
-            Cause::NoQuorum if self.causes.len() > 1 => {
+            LossCause::SiteAcknowledgesAlone => self.replicas.loss_recommendation(),
+            LossCause::TooFewReplicas => self.replicas.stop_recommendation(),
+            LossCause::NoQuorum if self.causes.len() > 1 => {
                 controllers::partial_recommendation(self.nodes)
             }
-            Cause::NoQuorum => controllers::recommendation(self.nodes),
+            LossCause::NoQuorum => controllers::recommendation(self.nodes),
         });
         join(recommendation, " ")
     }

@@ -1,15 +1,15 @@
 //! The parts of a report that are for the author of an application: its name, its bugs and its shape.
 
-use plimsoll_checkers::diagnosis::Diagnosis;
+use plimsoll_checkers::cause::CauseKind;
 use plimsoll_checkers::history::pipeline::{Reference, Shape, SideRole};
-use plimsoll_report::diagnosis::{evidence, title};
 use plimsoll_report::document::{Block, Cell, Fact, Item, Status};
+use plimsoll_report::input_cause::evidence;
 use plimsoll_report::numbers::counted;
 use plimsoll_report::text::{and_list, capitalize, join, text_if, truncate};
 use plimsoll_spec::options::{Key, Overrides, Setting};
 
 use super::inputs::Report;
-use crate::audit::findings::{Finding, NO_FAULT};
+use crate::audit::findings::{ApplicationBug, NO_FAULT};
 use crate::driver::Medium;
 
 const NAME_WORDS_MAX: usize = 3;
@@ -39,9 +39,9 @@ impl Report<'_> {
         blocks.collect()
     }
 
-    fn finding(&self, finding: &Finding, number: usize, medium: Medium) -> Vec<Block> {
+    fn finding(&self, finding: &ApplicationBug, number: usize, medium: Medium) -> Vec<Block> {
         let example = &finding.example;
-        let heading = format!("{number}. {}", capitalize(title(example.diagnosis)));
+        let heading = format!("{number}. {}", capitalize(example.kind.title()));
         let mut blocks = vec![
             Block::Heading(Item::new(Status::Invalid, heading)),
             Block::Paragraph(describe(finding)),
@@ -72,7 +72,7 @@ impl Report<'_> {
     }
 }
 
-fn describe(finding: &Finding) -> String {
+fn describe(finding: &ApplicationBug) -> String {
     let example = &finding.example;
     let incidents = Vec::from_iter(
         finding
@@ -88,12 +88,12 @@ fn describe(finding: &Finding) -> String {
         ),
     ];
     // A stall names only the first input of each partition.
-    let is_stall = matches!(example.diagnosis, Diagnosis::Stalled | Diagnosis::CrashLoop);
+    let is_stall = matches!(example.kind, CauseKind::Stalled | CauseKind::CrashLoop);
     let inputs = text_if(
         finding.inputs > 0 && !is_stall,
         format!(" to {}", counted(finding.inputs, "input")),
     );
-    let related = finding.related.iter().map(|it| title(*it));
+    let related = finding.related.iter().map(|kind| kind.title());
     let related = text_if(
         !finding.related.is_empty(),
         format!("It also showed as: {}.", join(related, "; ")),

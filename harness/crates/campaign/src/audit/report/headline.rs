@@ -1,6 +1,6 @@
 //! The first lines of an audit's report: the result, what it covers, and what a pass still lacks.
 
-use plimsoll_checkers::{Coverage, Gap, Validity};
+use plimsoll_checkers::{Coverage, NotTested, Validity};
 use plimsoll_report::document::{self, Headline};
 use plimsoll_report::numbers::counted;
 use plimsoll_report::text::{and_list, join, text_if};
@@ -82,9 +82,9 @@ impl Report<'_> {
 
     /// Says why each incident was not tested, once per reason, and how to pass without them.
     fn gaps(&self) -> String {
-        let mut gaps: Vec<(Gap, Vec<&str>)> = Vec::new();
+        let mut gaps: Vec<(NotTested, Vec<&str>)> = Vec::new();
         for incident in &self.result.incidents {
-            if let Coverage::Untested(gap) = self.manifest.coverage(&incident.summary) {
+            if let Coverage::NotTested(gap) = self.manifest.coverage(&incident.summary) {
                 match gaps.iter_mut().find(|(known, _)| *known == gap) {
                     Some((_, names)) => names.push(&incident.name),
                     None => gaps.push((gap, vec![&incident.name])),

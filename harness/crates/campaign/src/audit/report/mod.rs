@@ -10,8 +10,8 @@ mod results;
 mod sites;
 mod table;
 
-use plimsoll_report::diagnosis;
 use plimsoll_report::document::{Block, Document, Fact, Item, Section};
+use plimsoll_report::input_cause;
 use plimsoll_report::text::capitalize;
 
 pub(super) use self::changes::{OVERRIDE_FILE, PROPERTIES_FILE};
@@ -34,7 +34,7 @@ impl Report<'_> {
             (self.sites(medium), self.results(medium))
         };
         if !self.result.findings.is_empty() {
-            document.stylesheet = diagnosis::STYLESHEET;
+            document.stylesheet = input_cause::STYLESHEET;
             document.sections = vec![
                 Section::new("Findings", self.findings(medium)),
                 Section::new("Results", results),

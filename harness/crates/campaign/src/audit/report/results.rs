@@ -112,7 +112,7 @@ impl Report<'_> {
                 Status::Failed if self.is_explained(incident) => return None,
                 Status::Failed => (document::Status::Invalid, summary.explanation()),
                 _ if self.result.valid == Validity::Unknown
-                    && matches!(self.manifest.coverage(summary), Coverage::Untested(_)) =>
+                    && matches!(self.manifest.coverage(summary), Coverage::NotTested(_)) =>
                 {
                     return None;
                 }

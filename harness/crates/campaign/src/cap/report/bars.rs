@@ -140,7 +140,7 @@ fn bar(availability: Share) -> Markup {
 fn anomalies(figures: &Figures, max_rate: f64) -> Markup {
     let bar = |rate: f64| html! { i style=(format!("--v:{:.3}", rate / max_rate)) {} };
     html! {
-        div.anomalies {
+        div.findings {
             @if figures.stale_reads == 0 { span { "none stale" } } @else {
                 span.alert {
                     (bar(stale_rate(figures))) (share(figures.stale_reads, figures.reads)) " stale"

@@ -149,7 +149,7 @@ mod tests {
 
     impl Trials for Subject {
         fn hits(&self, steps: &[Step], seed: u64) -> anyhow::Result<Option<bool>> {
-            let numbers = Vec::from_iter(steps.iter().map(|it| it.number.as_str()));
+            let numbers = Vec::from_iter(steps.iter().map(|step| step.number.as_str()));
             self.log.borrow_mut().push(numbers.concat());
             Ok((self.bug)(&numbers, seed))
         }

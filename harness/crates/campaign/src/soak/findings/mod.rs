@@ -3,23 +3,24 @@
 mod minimize;
 mod page;
 mod replay;
+mod replay_targets;
 mod signature;
-mod symptoms;
+mod signature_inputs;
 mod track_record;
 mod triage;
 mod wording;
 
 use std::collections::BTreeSet;
 
-use plimsoll_checkers::Component;
-use plimsoll_checkers::explanation::Explanation;
+use plimsoll_checkers::clients::library_causes::ExampleFinding;
+use plimsoll_checkers::{Anomaly, Component};
 use plimsoll_report::text::join;
 use plimsoll_run::Situation;
 
 pub use self::page::write_pages;
-pub use self::replay::already_tested;
+pub use self::replay_targets::already_tested;
 pub use self::signature::read_known;
-pub use self::symptoms::Symptoms;
+pub use self::signature_inputs::SignatureInputs;
 use self::track_record::KnownBug;
 pub use self::triage::{TriageJob, TriageStage};
 use super::evidence::Triage;
@@ -27,7 +28,7 @@ use super::record::{Record, RunStatus};
 
 /// The runs with one main signature.
 #[derive(Clone, Debug)]
-pub struct Finding {
+pub struct FindingGroup {
     pub signature: String,
     /// The signatures of all its runs.
     pub signatures: BTreeSet<String>,
@@ -37,20 +38,24 @@ pub struct Finding {
     pub triage: Option<Triage>,
 }
 
-impl Finding {
+impl FindingGroup {
     pub fn kind(&self) -> &'static str {
         match (self.first.status, signature::anomaly(&self.signature)) {
             (RunStatus::Invalid, _) => "violation",
             (RunStatus::Known, _) => "known violation",
             _ if self.is_permitted_loss() => "permitted loss",
-            (_, signature::NO_PROGRESS) => "no progress",
+            (_, Anomaly::NoProgress) => "no progress",
             _ => "no recovery",
         }
     }
 
     fn is_permitted_loss(&self) -> bool {
         let anomaly = signature::anomaly(&self.signature);
-        [signature::ONE_NODE_LOSS, signature::SEVERAL_NODES_LOSS].contains(&anomaly)
+        [
+            Anomaly::PermittedLossOneNode,
+            Anomaly::PermittedLossSeveralNodes,
+        ]
+        .contains(&anomaly)
     }
 
     /// Returns whether the finding matches a bug of the track record, so that it needs no triage.
@@ -70,7 +75,7 @@ impl Finding {
         KnownBug::named(self.first.recognized.get(&self.signature)?)
     }
 
-    fn explanation(&self) -> Option<&Explanation> {
+    fn explanation(&self) -> Option<&ExampleFinding> {
         let evidence = self.first.evidence.as_ref()?;
         evidence.explanations.get(&self.signature)
     }
@@ -78,7 +83,7 @@ impl Finding {
     /// A finding without a violation is about the cluster, unless its signature names a library.
     fn component(&self) -> Component {
         match self.explanation() {
-            Some(it) => it.violation.attribution.component,
+            Some(it) => it.violation.cause.component,
             None if self.suspects_client() => Component::Unknown,
             None => Component::Broker,
         }
@@ -90,7 +95,7 @@ impl Finding {
     }
 
     pub fn sentence(&self) -> String {
-        if let Some(Explanation { violation, .. }) = self.explanation() {
+        if let Some(ExampleFinding { violation, .. }) = self.explanation() {
             return format!("{}: {}", violation.anomaly, violation.message);
         }
         let mut sentences = self.first.evidence.iter().flat_map(|it| &it.sentences);
@@ -112,8 +117,10 @@ impl Finding {
 
     /// Says what keeps a violation from being accepted, if `known` has only some of its signatures.
     pub fn partly_known_note(&self, known: &[String]) -> String {
-        let (listed, unlisted): (Vec<_>, Vec<_>) =
-            self.signatures.iter().partition(|it| known.contains(it));
+        let (listed, unlisted): (Vec<_>, Vec<_>) = self
+            .signatures
+            .iter()
+            .partition(|signature| known.contains(signature));
         if self.first.status != RunStatus::Invalid || listed.is_empty() || unlisted.is_empty() {
             return String::new();
         }
@@ -142,11 +149,11 @@ impl Finding {
 
 /// The findings in the order in which they appeared.
 #[derive(Clone, Debug, Default)]
-pub struct Findings(pub Vec<Finding>);
+pub struct FindingGroups(pub Vec<FindingGroup>);
 
-impl Findings {
+impl FindingGroups {
     pub fn add(&mut self, record: &Record) {
-        let main = record.triage.as_ref().map(|it| &it.signature);
+        let main = record.triage.as_ref().map(|triage| &triage.signature);
         let Some(main) = main.or(record.signatures.first()) else {
             return;
         };
@@ -170,7 +177,7 @@ impl Findings {
                 }
             }
             (None, Some(_)) => {}
-            (None, None) => self.0.push(Finding {
+            (None, None) => self.0.push(FindingGroup {
                 signature: main.clone(),
                 signatures: record.signatures.iter().cloned().collect(),
                 runs: 1,
@@ -182,7 +189,7 @@ impl Findings {
 
     /// Returns the finding with the main signature `main`, or else one that has had it as a side effect.
     fn position(&self, main: &String, record: &Record) -> Option<usize> {
-        let has_had = |it: &Finding| {
+        let has_had = |it: &FindingGroup| {
             it.first.status == record.status
                 && it.signatures.contains(main)
                 && signature::may_follow(main, &it.signature)
@@ -241,7 +248,7 @@ mod tests {
     }
 
     fn main_signatures(runs: Vec<Record>) -> Vec<String> {
-        let mut findings = Findings::default();
+        let mut findings = FindingGroups::default();
         for mut record in runs {
             findings.choose_main(&mut record, &[]);
             findings.add(&record);
@@ -255,7 +262,7 @@ mod tests {
             "lost-write.log.unclassified",
             "lost-write.log.leader-change",
         ];
-        let mut findings = Findings::default();
+        let mut findings = FindingGroups::default();
         findings.add(&run(&all));
         let note = |known: &str| findings.0[0].partly_known_note(&[known.to_owned()]);
         assert!(note(all[1]).ends_with("--known: lost-write.log.unclassified"));
@@ -265,7 +272,7 @@ mod tests {
     #[test]
     fn a_finding_summarizes_its_replays() {
         use crate::soak::evidence::{Replay, ReplayResult, ReplayTarget};
-        let mut findings = Findings::default();
+        let mut findings = FindingGroups::default();
         findings.add(&run(&["duplicate.log.new-epoch.sarama"]));
         let finding = &mut findings.0[0];
         assert_eq!(finding.replays_note(), "");
@@ -292,7 +299,7 @@ mod tests {
             (RunStatus::Invalid, SeveralNodesLostData, false),
             (RunStatus::Unknown, SeveralNodesLostData, false),
         ] {
-            let mut findings = Findings::default();
+            let mut findings = FindingGroups::default();
             findings.add(&Record {
                 status,
                 situations: [situation].into(),
@@ -305,7 +312,7 @@ mod tests {
     #[test]
     fn a_finding_of_a_run_with_an_upgrade_names_both_versions() {
         for (upgrade, expected) in [("", "Kafka 3.9.2: "), ("4.4.0", "Kafka 3.9.2 or 4.4.0: ")] {
-            let mut findings = Findings::default();
+            let mut findings = FindingGroups::default();
             findings.add(&Record {
                 evidence: Some(Evidence {
                     system: "Kafka 3.9.2".to_owned(),
@@ -360,7 +367,7 @@ mod tests {
             recognized: [(signature, "franz-go #1217".to_owned())].into(),
             ..unaffected.clone()
         };
-        let mut findings = Findings::default();
+        let mut findings = FindingGroups::default();
         findings.add(&affected);
         assert!(findings.0[0].is_recognized() && !findings.is_first(&affected));
         assert!(findings.is_first(&unaffected));

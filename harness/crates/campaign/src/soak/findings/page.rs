@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
-use plimsoll_checkers::explanation::Explanation;
-use plimsoll_checkers::{Component, Mechanism};
+use plimsoll_checkers::clients::library_causes::ExampleFinding;
+use plimsoll_checkers::{CauseKind, Component};
 use plimsoll_report::document::{Block, Cell, Document, Fact, Headline, Section};
 use plimsoll_report::numbers::{NOT_MEASURED, count, counted};
 use plimsoll_report::render;
@@ -13,7 +13,7 @@ use plimsoll_spec::Invocation;
 use plimsoll_spec::options::{Key, Setting, shell_quote};
 use plimsoll_spec::scenario::Scenario;
 
-use super::{Finding, Findings, signature, wording};
+use super::{FindingGroup, FindingGroups, signature, wording};
 use crate::soak::evidence::{Evidence, ReplayResult, ReplayTarget, Triage};
 use crate::soak::manifest::{SoakDir, SoakManifest};
 
@@ -23,7 +23,7 @@ const PERMITTED: &str = "The settings permit this loss, so it is not a violation
 /// The subdirectory of a soak that has the pages.
 const DIRECTORY: &str = "findings";
 
-impl Finding {
+impl FindingGroup {
     /// Returns the path of one of the finding's files, relative to the soak's directory.
     pub fn file(&self, extension: &str) -> String {
         let is_safe = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '.';
@@ -35,7 +35,11 @@ impl Finding {
 
     /// Returns a scenario that repeats the finding without any other option, if it was generated.
     fn scenario(&self, manifest: &SoakManifest) -> Option<Scenario> {
-        let (steps, settings, seed) = match self.triage.as_ref().filter(|it| !it.steps.is_empty()) {
+        let (steps, settings, seed) = match self
+            .triage
+            .as_ref()
+            .filter(|triage| !triage.steps.is_empty())
+        {
             Some(triage) => (triage.steps.clone(), &triage.settings, triage.seed),
             None => {
                 let plan = self.first.plan.as_ref()?;
@@ -67,19 +71,20 @@ impl Finding {
             self.first.evidence.as_ref(),
             signature::anomaly(&self.signature),
         );
-        let system = evidence.map(|it| join([&it.system, &it.upgrade_version], " or "));
+        let system =
+            evidence.map(|evidence| join([&evidence.system, &evidence.upgrade_version], " or "));
         let system = system.unwrap_or_default();
-        let client = evidence.and_then(|it| it.client.as_ref());
-        let client = client.map_or("", |it| &it.title);
+        let client = evidence.and_then(|evidence| evidence.client.as_ref());
+        let client = client.map_or("", |client| &client.title);
         let component = match self.component() {
             Component::Client => client.to_owned(),
             Component::Application => "The application".to_owned(),
             Component::Unknown => join([client, system.as_str()], " or "),
             Component::Broker | Component::Configuration => system,
         };
-        let definition = evidence.and_then(|it| it.definitions.get(anomaly));
+        let definition = evidence.and_then(|evidence| evidence.definitions.get(&anomaly));
         let what = wording::title(anomaly).or(definition.map(String::as_str));
-        join([component.as_str(), what.unwrap_or(anomaly)], ": ")
+        join([component.as_str(), what.unwrap_or(anomaly.name())], ": ")
     }
 
     /// Returns the bug of the track record that the finding matches, with a link to its report.
@@ -97,9 +102,9 @@ impl Finding {
 
 /// The page of one finding.
 struct Page<'a> {
-    finding: &'a Finding,
+    finding: &'a FindingGroup,
     evidence: &'a Evidence,
-    explanation: Option<&'a Explanation>,
+    explanation: Option<&'a ExampleFinding>,
     scenario: Option<&'a Scenario>,
     manifest: &'a SoakManifest,
     soak_dir: &'a Path,
@@ -117,9 +122,10 @@ impl Page<'_> {
         });
         let signatures = join(&finding.signatures, "\n");
         let accept = "Its runs had these, which may be several bugs. A run passes if --known lists all of its own";
-        let first_run = match finding.is_permitted_loss() {
-            true => "Anomalies in the first run",
-            false => "Violations in the first run",
+        let first_run = if finding.is_permitted_loss() {
+            "Anomalies in the first run"
+        } else {
+            "Violations in the first run"
         };
         document.summary = vec![
             Block::Facts(self.facts()),
@@ -142,19 +148,19 @@ impl Page<'_> {
         document
     }
 
-    fn mechanism(&self) -> Option<Mechanism> {
-        self.explanation?.violation.attribution.mechanism
+    fn mechanism(&self) -> Option<CauseKind> {
+        self.explanation?.violation.cause.kind.known()
     }
 
     /// Says what happened, and how.
     fn story(&self) -> String {
         match self.explanation {
             Some(it) => {
-                let mechanism = self.mechanism().map_or("", Mechanism::description);
+                let mechanism = self.mechanism().map_or("", CauseKind::description);
                 join([it.violation.message.as_str(), mechanism], " ")
             }
             None if self.finding.is_permitted_loss() => {
-                join([PERMITTED, self.evidence.ruling.as_str()], " ")
+                join([PERMITTED, self.evidence.decision.as_str()], " ")
             }
             None => self.finding.sentence(),
         }
@@ -162,17 +168,17 @@ impl Page<'_> {
 
     fn facts(&self) -> Vec<Fact> {
         let (finding, evidence) = (self.finding, self.evidence);
-        let client = evidence.client.as_ref().map_or("", |it| &it.title);
-        let attribution = self.explanation.map(|it| &it.violation.attribution);
-        let attribution = attribution.map(|it| {
-            let is_told =
-                self.mechanism().map(Mechanism::description) == Some(it.evidence.as_str());
-            match is_told {
-                true => format!("{}, as its requests show.", it.component),
-                false => format!("{}. {}", it.component, it.evidence),
+        let client = evidence.client.as_ref().map_or("", |client| &client.title);
+        let component = self.explanation.map(|explanation| {
+            let cause = &explanation.violation.cause;
+            let component = cause.component.name();
+            if cause.kind.known().map(CauseKind::description) == Some(cause.evidence.as_str()) {
+                format!("{component}, as its requests show.")
+            } else {
+                format!("{component}. {}", cause.evidence)
             }
         });
-        let shrunk = finding.triage.as_ref().filter(|it| it.is_shrunk());
+        let shrunk = finding.triage.as_ref().filter(|triage| triage.is_shrunk());
         let shrunk =
             shrunk.map(|it| format!("from {} steps to {}", it.original_steps, it.steps.len()));
         let seen = format!(
@@ -184,7 +190,7 @@ impl Page<'_> {
         let before = [
             ("Client", client.to_owned()),
             ("Cluster", join(versions, ", with an upgrade to ")),
-            ("Attribution", attribution.unwrap_or_default()),
+            ("Component", component.unwrap_or_default()),
         ];
         let after = [
             ("Seen in", seen),
@@ -214,7 +220,7 @@ impl Page<'_> {
             (Some(_), Some(_)) => "the library has no bundled adapter, or the triage failed",
         };
         let triage = finding.triage.as_ref();
-        let is_rare = triage.is_some_and(|it| it.runs > 0 && it.hits == 0);
+        let is_rare = triage.is_some_and(|triage| triage.runs > 0 && triage.hits == 0);
         let describe = |result: &ReplayResult| wording::replay(result, &finding.signatures);
         let fact = |(target, label)| {
             let replays = finding.triage.iter().flat_map(|it| &it.replays);
@@ -240,12 +246,12 @@ impl Page<'_> {
     fn faults(&self) -> Vec<Block> {
         let triage = self.finding.triage.as_ref();
         let steps = match triage {
-            Some(_) => self.scenario.map(|it| it.steps.clone()),
+            Some(_) => self.scenario.map(|scenario| scenario.steps.clone()),
             None => self.finding.steps_until_violation(),
         };
         let faults = steps.as_deref().map(wording::faults);
         let need = need_for_faults(triage);
-        let is_shrunk = triage.is_some_and(|it| it.is_shrunk());
+        let is_shrunk = triage.is_some_and(|triage| triage.is_shrunk());
         let text = match &faults {
             _ if self.finding.first.faults == Some(0) => NO_FAULT.to_owned(),
             Some(faults) if faults.is_empty() => NO_FAULT.to_owned(),
@@ -263,7 +269,9 @@ impl Page<'_> {
     }
 
     fn calls(&self) -> Vec<Block> {
-        let cited = self.explanation.map_or(&[][..], |it| &it.calls);
+        let cited = self
+            .explanation
+            .map_or(&[][..], |explanation| &explanation.calls);
         let note = "The calls in bold took part in the violation. Of the other polls in a row, only the last with records of the partition is shown.";
         vec![
             Block::Note(text_if(!cited.is_empty(), note)),
@@ -272,7 +280,9 @@ impl Page<'_> {
     }
 
     fn requests(&self) -> Vec<Block> {
-        let cited = self.explanation.map_or(&[][..], |it| &it.requests);
+        let cited = self
+            .explanation
+            .map_or(&[][..], |explanation| &explanation.requests);
         let note = match cited {
             [] => text_if(self.finding.suspects_client(), "No request was recorded near the violation."),
             _ => "As a proxy between the client and the brokers saw them in the first run. Those in bold took part in the violation. A record is named by the number in its value.".to_owned(),
@@ -327,7 +337,7 @@ impl Page<'_> {
         vec![
             Block::Paragraph(text_if(
                 !self.finding.is_permitted_loss(),
-                &self.evidence.ruling,
+                &self.evidence.decision,
             )),
             Block::List(sentences.collect()),
             Block::Facts(report.into_iter().chain(files).collect()),
@@ -366,7 +376,7 @@ impl Page<'_> {
 
 /// Says what the runs without faults showed. Their misses mean nothing if the runs with faults missed too.
 fn need_for_faults(triage: Option<&Triage>) -> String {
-    let comparable = triage.filter(|it| it.hits > 0);
+    let comparable = triage.filter(|triage| triage.hits > 0);
     match comparable.map_or(0, |it| it.misses_without_faults) {
         0 => "It is not known whether a fault is needed.".to_owned(),
         runs => format!(
@@ -377,7 +387,7 @@ fn need_for_faults(triage: Option<&Triage>) -> String {
 }
 
 /// Replaces the files of every finding.
-pub fn write_pages(findings: &Findings, dir: &SoakDir) -> anyhow::Result<()> {
+pub fn write_pages(findings: &FindingGroups, dir: &SoakDir) -> anyhow::Result<()> {
     for finding in &findings.0 {
         std::fs::create_dir_all(dir.path().join(DIRECTORY))?;
         let scenario = finding.scenario(&dir.manifest);
@@ -411,7 +421,8 @@ fn the_page_of_a_crash_names_the_library_and_has_only_its_own_log() {
     let log = |text: &str| json!([{"text": text, "count": 2}]);
     let violation = json!({
         "anomaly": "client-crash", "key": "", "values": [], "ops": [], "time_ns": 0,
-        "message": "app-2 exited.", "attribution": {"attribution": "client", "evidence": ""},
+        "message": "app-2 exited.", "permitted": false,
+        "cause": {"kind": "unknown", "component": "client", "evidence": ""},
     });
     let calls = json!([{
         "time_ns": 0, "member": "app-2", "name": "unsubscribe", "arguments": null,
@@ -423,13 +434,13 @@ fn the_page_of_a_crash_names_the_library_and_has_only_its_own_log() {
         "client": {"title": "confluent-kafka 2.10.0", "producer": {}, "consumer": {}, "logs": ""},
         "definitions": {"client-crash": "a process exited"},
         "explanations": {CRASH: {"violation": violation, "requests": [], "calls": calls}},
-        "ruling": "3 records were lost.",
+        "decision": "3 records were lost.",
         "client_log": log("unrelated line"),
         "cited_logs": {CRASH: log("own line"), "other": log("unrelated line")},
         "last_lines": {CRASH: "assert: subscription"},
     });
     let evidence: Evidence = serde_json::from_value(evidence).unwrap();
-    let mut findings = Findings::default();
+    let mut findings = FindingGroups::default();
     findings.add(&Record {
         signatures: vec![CRASH.to_owned()],
         evidence: Some(evidence.clone()),
@@ -477,10 +488,10 @@ fn the_page_of_a_permitted_loss_has_the_ruling_and_no_violations() {
 
     let evidence = Evidence {
         sentences: vec!["lost-write: Record 32 is missing.".to_owned()],
-        ruling: "Power loss without fsync permits this; flush.messages=1 prevents it.".to_owned(),
+        decision: "Power loss without fsync permits this; flush.messages=1 prevents it.".to_owned(),
         ..Evidence::default()
     };
-    let mut findings = Findings::default();
+    let mut findings = FindingGroups::default();
     findings.add(&Record {
         status: RunStatus::PermittedLoss,
         signatures: vec!["permitted-loss-one-node.log.power-loss".to_owned()],

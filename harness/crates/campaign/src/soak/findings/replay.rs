@@ -3,16 +3,13 @@
 //! These are the first two questions of a maintainer. The runs test another subject than the soak does,
 //! so their violations never count toward its result.
 
-use std::cmp::max_by_key;
+use super::replay_targets::targets;
 
-use plimsoll_spec::options::{Options, Overrides, Setting};
+use plimsoll_spec::options::{Overrides, Setting};
 use plimsoll_spec::scenario::Scenario;
-use plimsoll_systems::SystemChoice;
-use plimsoll_systems::client_library::ClientChoice;
 
 use super::signature::is_same_bug;
-use super::track_record::parse_version;
-use crate::soak::evidence::{Replay, ReplayResult, ReplayTarget, Triage};
+use crate::soak::evidence::{Replay, ReplayResult, Triage};
 use crate::soak::record::Record;
 use crate::soak::retention::{self, RUNNING};
 use crate::soak::runner::Runner;
@@ -59,47 +56,6 @@ pub(super) fn replay(
     Ok(replays)
 }
 
-/// Returns the replays that a run with `options` makes unnecessary.
-pub fn already_tested(options: &Options) -> Vec<Replay> {
-    let tested = targets(options).into_iter().filter(|it| it.2.is_none());
-    let replay = |(target, subject, _)| Replay {
-        target,
-        subject,
-        result: ReplayResult::FoundThere,
-    };
-    tested.map(replay).collect()
-}
-
-/// Returns each target with its name, and the options that select it unless `options` already do.
-fn targets(options: &Options) -> Vec<(ReplayTarget, String, Option<Overrides>)> {
-    let library = options.library_version();
-    let client = |library, version: &str| {
-        Setting::Client(ClientChoice::Library(library, Some(version.to_owned())))
-    };
-    // Unless it is named, the version of the Java client follows that of the brokers.
-    let same_client = library.map(|(library, version)| client(library, version));
-    let is_kafka = options.system.properties.kafka.is_some();
-    let kafka = SystemChoice::parse("kafka").ok().filter(|_| !is_kafka);
-    let version = kafka.as_ref().unwrap_or(&options.system).kafka_version();
-    let on_kafka = (
-        ReplayTarget::ApacheKafka,
-        match &options.kafka_home {
-            Some(home) => format!("Apache Kafka in {}", home.display()),
-            None => format!("Apache Kafka {version}"),
-        },
-        kafka.map(|it| Overrides::from_iter(same_client.into_iter().chain([Setting::System(it)]))),
-    );
-    let on_newest = library.map(|(library, version)| {
-        let newest = max_by_key(library.newest_version(), version, |it| parse_version(it));
-        (
-            ReplayTarget::NewestVersion,
-            format!("{library} {newest}"),
-            (version != newest).then(|| Overrides::default().with(client(library, newest))),
-        )
-    });
-    [on_kafka].into_iter().chain(on_newest).collect()
-}
-
 fn repeat(
     triage: &Triage,
     may_run: &dyn Fn() -> bool,
@@ -111,7 +67,7 @@ fn repeat(
     for offset in (0..runs_max).take_while(|_| may_run()) {
         let record = run(triage.seed.wrapping_add(offset));
         let mut signatures = record.signatures.iter();
-        if signatures.any(|it| is_same_bug(it, &triage.signature)) {
+        if signatures.any(|signature| is_same_bug(signature, &triage.signature)) {
             return ReplayResult::Hit { runs: runs + 1 };
         } else if record.status.is_conclusive() {
             runs += 1;
@@ -135,6 +91,7 @@ fn repeat(
 mod tests {
     use super::*;
     use crate::soak::record::RunStatus::{self, *};
+    use plimsoll_systems::SystemChoice;
 
     const FOUND: &str = "lost-write.log.never-sent.sarama";
     const OTHER: &str = "lost-write.log.reused-sequence.sarama";

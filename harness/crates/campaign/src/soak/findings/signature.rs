@@ -8,8 +8,7 @@
 use std::fmt;
 use std::path::Path;
 
-use plimsoll_checkers::explanation::{STALLED_CONSUMERS, STALLED_PRODUCER};
-use plimsoll_checkers::{Component, Mechanism};
+use plimsoll_checkers::{Anomaly, CauseKind, Component};
 use plimsoll_engine::usage::UsageError;
 use plimsoll_systems::client_library::Library;
 
@@ -19,24 +18,20 @@ const UNCLASSIFIED: &str = "unclassified";
 pub(super) const OTHER_LIBRARY: &str = "exec";
 /// The anomaly, the workload and the mechanism.
 const REQUIRED_PARTS: usize = 3;
-/// The anomalies that the soak derives itself, from runs without a violation.
-pub(super) const NO_PROGRESS: &str = "no-progress";
-pub(super) const ONE_NODE_LOSS: &str = "permitted-loss-one-node";
-pub(super) const SEVERAL_NODES_LOSS: &str = "permitted-loss-several-nodes";
-/// The anomalies that make a run inconclusive, but are the system's own doing.
-pub(super) const NO_RECOVERY: [&str; 5] = [
-    "failed-restart",
-    "not-recovered",
-    STALLED_CONSUMERS,
-    STALLED_PRODUCER,
-    NO_PROGRESS,
+/// The anomalies of a cluster that did not recover. Each can be the cause of those after it.
+pub(super) const NO_RECOVERY: [Anomaly; 5] = [
+    Anomaly::FailedRestart,
+    Anomaly::NotRecovered,
+    Anomaly::StalledConsumers,
+    Anomaly::StalledProducer,
+    Anomaly::NoProgress,
 ];
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Signature {
-    pub anomaly: String,
+    pub anomaly: Anomaly,
     pub workload: String,
-    pub mechanism: Option<Mechanism>,
+    pub cause: Option<CauseKind>,
     /// It decides which of the next two are present.
     pub component: Component,
     pub library: Option<&'static str>,
@@ -45,8 +40,8 @@ pub struct Signature {
 
 impl fmt::Display for Signature {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let anomaly = self.anomaly.replace(['.', ' '], "-");
-        let mechanism = self.mechanism.map_or(UNCLASSIFIED, Mechanism::name);
+        let anomaly = self.anomaly.name().replace(['.', ' '], "-");
+        let mechanism = self.cause.map_or(UNCLASSIFIED, CauseKind::name);
         write!(f, "{anomaly}.{}.{mechanism}", self.workload)?;
         let damage = self.damage.filter(|it| *it != mechanism);
         let mut rest = self.library.into_iter().chain(damage);
@@ -54,8 +49,8 @@ impl fmt::Display for Signature {
     }
 }
 
-pub(super) fn anomaly(signature: &str) -> &str {
-    signature.split('.').next().unwrap_or(signature)
+pub(super) fn anomaly(signature: &str) -> Anomaly {
+    Anomaly::named(signature.split('.').next().unwrap_or(signature))
 }
 
 /// Returns the client library that may be at fault.

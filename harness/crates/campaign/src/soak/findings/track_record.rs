@@ -4,8 +4,8 @@
 //! only up to the newest version in which it was seen. One whose signature has other common causes,
 //! such as any loss in a leader change, is not listed.
 
-use plimsoll_checkers::Component;
-use plimsoll_checkers::Mechanism::{self, *};
+use plimsoll_checkers::CauseKind::{self, *};
+use plimsoll_checkers::{Anomaly, Component};
 use plimsoll_systems::client_library::Library::{self, *};
 
 use super::signature::Signature;
@@ -28,20 +28,20 @@ pub struct KnownBug {
     /// The first and the last affected version.
     versions: (Version, Version),
     workload: &'static str,
-    anomalies: &'static [&'static str],
+    anomalies: &'static [Anomaly],
     /// Empty if the anomaly and the damage identify it.
-    mechanisms: &'static [Mechanism],
+    causes: &'static [CauseKind],
     /// The storage fault that it needs.
     damage: Option<&'static str>,
 }
 
 const ANY: Version = [0, 0, 0];
 /// A record that is acknowledged at the offset of another can also be stored later.
-const MISPLACED: &[&str] = &[
-    "lost-write",
-    "duplicate",
-    "inconsistent-offsets",
-    "changed-topic-loss",
+const MISPLACED: &[Anomaly] = &[
+    Anomaly::LostWrite,
+    Anomaly::Duplicate,
+    Anomaly::InconsistentOffsets,
+    Anomaly::ChangedTopicLoss,
 ];
 const KAFKA: KnownBug = KnownBug {
     name: "",
@@ -49,8 +49,8 @@ const KAFKA: KnownBug = KnownBug {
     software: Software::Kafka,
     versions: (ANY, ANY),
     workload: "log",
-    anomalies: &["lost-write"],
-    mechanisms: &[],
+    anomalies: &[Anomaly::LostWrite],
+    causes: &[],
     damage: None,
 };
 const NATS: KnownBug = KnownBug {
@@ -71,12 +71,12 @@ const LATE_END_TXN: KnownBug = KnownBug {
     link: "https://issues.apache.org/jira/browse/KAFKA-17754",
     workload: "txn",
     anomalies: &[
-        "torn-transaction",
-        "precommitted-read",
-        "lost-commit",
-        "G1a",
+        Anomaly::TornTransaction,
+        Anomaly::PrecommittedRead,
+        Anomaly::LostCommit,
+        Anomaly::G1a,
     ],
-    mechanisms: &[LateEndTxn],
+    causes: &[LateEndTxn],
     ..KAFKA
 };
 const LIBRDKAFKA_GROUP: KnownBug = KnownBug {
@@ -88,8 +88,8 @@ const LIBRDKAFKA_GROUP: KnownBug = KnownBug {
 const KEPT_LEADER_EPOCH: KnownBug = KnownBug {
     name: "librdkafka #4898",
     link: "https://github.com/confluentinc/librdkafka/issues/4898",
-    anomalies: &["stuck-partition"],
-    mechanisms: &[IgnoredTopicId],
+    anomalies: &[Anomaly::StuckPartition],
+    causes: &[IgnoredTopicId],
     ..LIBRDKAFKA_GROUP
 };
 
@@ -98,8 +98,8 @@ static BUGS: &[KnownBug] = &[
         name: "KAFKA-6361",
         link: "https://issues.apache.org/jira/browse/KAFKA-6361",
         versions: (ANY, [1, 1, 1]),
-        anomalies: &["divergent-replicas"],
-        mechanisms: &[DifferentRecords],
+        anomalies: &[Anomaly::DivergentReplicas],
+        causes: &[DifferentRecords],
         ..KAFKA
     },
     KnownBug {
@@ -121,8 +121,8 @@ static BUGS: &[KnownBug] = &[
         link: "https://cwiki.apache.org/confluence/display/KAFKA/KIP-890%3A+Transactions+Server-Side+Defense",
         versions: (ANY, [3, 5, 2]),
         workload: "txn",
-        anomalies: &["hanging-transaction"],
-        mechanisms: &[WriteAfterEnd],
+        anomalies: &[Anomaly::HangingTransaction],
+        causes: &[WriteAfterEnd],
         ..KAFKA
     },
     KnownBug {
@@ -131,59 +131,59 @@ static BUGS: &[KnownBug] = &[
         versions: ([3, 3, 1], [4, 4, 0]),
         workload: "txn",
         anomalies: &[
-            "resurrected-key",
-            "aborted-value",
-            "stale-value",
-            "blocked-replica",
+            Anomaly::ResurrectedKey,
+            Anomaly::AbortedValue,
+            Anomaly::StaleValue,
+            Anomaly::BlockedReplica,
         ],
-        mechanisms: &[SomeReplicas],
+        causes: &[SomeReplicas],
         ..KAFKA
     },
     KnownBug {
         name: "Kafka's stale coordinator load",
         versions: ([4, 4, 0], [4, 4, 0]),
         workload: "group",
-        anomalies: &["unowned-partition"],
-        mechanisms: &[ReloadedMember],
+        anomalies: &[Anomaly::UnownedPartition],
+        causes: &[ReloadedMember],
         ..KAFKA
     },
     KnownBug {
         name: "The Java client's revoked manual assignment",
         versions: ([4, 4, 0], [4, 4, 0]),
         workload: "group",
-        anomalies: &["stuck-partition"],
-        mechanisms: &[AfterRevocation],
+        anomalies: &[Anomaly::StuckPartition],
+        causes: &[AfterRevocation],
         ..library(Java)
     },
     KnownBug {
         name: "The Java client's stopped metadata refresh",
         versions: ([4, 1, 1], [4, 4, 0]),
         workload: "group",
-        anomalies: &["unowned-partition", "stuck-partition"],
-        mechanisms: &[NoMetadataRefresh],
+        anomalies: &[Anomaly::UnownedPartition, Anomaly::StuckPartition],
+        causes: &[NoMetadataRefresh],
         ..library(Java)
     },
     KnownBug {
         name: "The Java client's stale NoOffsetForPartitionException",
         versions: ([4, 4, 0], [4, 4, 0]),
         workload: "group",
-        anomalies: &["position-rewind", "wrong-position"],
-        mechanisms: &[StaleNoOffset],
+        anomalies: &[Anomaly::PositionRewind, Anomaly::WrongPosition],
+        causes: &[StaleNoOffset],
         ..library(Java)
     },
     KnownBug {
         name: "The Java client's second epoch bump for an expired batch",
         versions: ([3, 2, 1], [3, 5, 2]),
-        anomalies: &["duplicate"],
-        mechanisms: &[NewEpoch],
+        anomalies: &[Anomaly::Duplicate],
+        causes: &[NewEpoch],
         ..library(Java)
     },
     KnownBug {
         name: "The Java client's premature auto-commit",
         versions: ([4, 2, 0], [4, 4, 0]),
         workload: "group",
-        anomalies: &["premature-commit"],
-        mechanisms: &[CommittedBeforeProcessing],
+        anomalies: &[Anomaly::PrematureCommit],
+        causes: &[CommittedBeforeWork],
         ..library(Java)
     },
     KnownBug {
@@ -191,8 +191,8 @@ static BUGS: &[KnownBug] = &[
         link: "https://issues.apache.org/jira/browse/KAFKA-14196",
         versions: ([3, 2, 1], [3, 2, 1]),
         workload: "group",
-        anomalies: &["redelivery"],
-        mechanisms: &[UncommittedRevocation],
+        anomalies: &[Anomaly::Redelivery],
+        causes: &[UncommittedRevocation],
         ..library(Java)
     },
     KnownBug {
@@ -200,15 +200,15 @@ static BUGS: &[KnownBug] = &[
         link: "https://github.com/twmb/franz-go/issues/1217",
         versions: (ANY, [1, 20, 6]),
         anomalies: MISPLACED,
-        mechanisms: &[ReusedSequence],
+        causes: &[ReusedSequence],
         ..library(FranzGo)
     },
     KnownBug {
         name: "librdkafka #4953",
         link: "https://github.com/confluentinc/librdkafka/issues/4953",
         versions: (ANY, [2, 16, 2]),
-        anomalies: &["duplicate"],
-        mechanisms: &[NewEpoch],
+        anomalies: &[Anomaly::Duplicate],
+        causes: &[NewEpoch],
         ..library(ConfluentKafka)
     },
     KnownBug {
@@ -216,98 +216,102 @@ static BUGS: &[KnownBug] = &[
         link: "https://github.com/confluentinc/librdkafka/issues/5511",
         versions: ([2, 10, 0], [2, 16, 2]),
         workload: "txn",
-        anomalies: &["blocked-client"],
-        mechanisms: &[BlockedAtOffsets],
+        anomalies: &[Anomaly::BlockedClient],
+        causes: &[BlockedAtOffsets],
         ..library(ConfluentKafka)
     },
     KnownBug {
         name: "librdkafka #4533",
         link: "https://github.com/confluentinc/librdkafka/issues/4533",
-        anomalies: &["unowned-partition"],
-        mechanisms: &[MixedSubscriptions],
+        anomalies: &[Anomaly::UnownedPartition],
+        causes: &[MixedSubscriptions],
         ..LIBRDKAFKA_GROUP
     },
     KnownBug {
         name: "librdkafka #5586",
         link: "https://github.com/confluentinc/librdkafka/issues/5586",
-        anomalies: &["stuck-partition"],
-        mechanisms: &[OffsetFetchError],
+        anomalies: &[Anomaly::StuckPartition],
+        causes: &[OffsetFetchError],
         ..LIBRDKAFKA_GROUP
     },
     KnownBug {
         name: "librdkafka #4238",
         link: "https://github.com/confluentinc/librdkafka/issues/4238",
-        anomalies: &["commit-regression"],
-        mechanisms: &[ReorderedCommits],
+        anomalies: &[Anomaly::CommitRegression],
+        causes: &[ReorderedCommits],
         ..LIBRDKAFKA_GROUP
     },
     KEPT_LEADER_EPOCH,
     KnownBug {
         workload: "log",
-        anomalies: &["stuck-producer"],
+        anomalies: &[Anomaly::StuckProducer],
         ..KEPT_LEADER_EPOCH
     },
     KnownBug {
         name: "librdkafka's stale seek",
-        anomalies: &["position-skip", "position-rewind"],
-        mechanisms: &[StaleLookup],
+        anomalies: &[Anomaly::PositionSkip, Anomaly::PositionRewind],
+        causes: &[StaleLookup],
         ..LIBRDKAFKA_GROUP
     },
     KnownBug {
         name: "librdkafka's late commit in close()",
-        anomalies: &["redelivery"],
-        mechanisms: &[CommitAfterLeave],
+        anomalies: &[Anomaly::Redelivery],
+        causes: &[CommitAfterLeave],
         ..LIBRDKAFKA_GROUP
     },
     KnownBug {
         name: "Sarama's reused sequence number",
         versions: ([1, 45, 2], [1, 60, 0]),
         anomalies: MISPLACED,
-        mechanisms: &[ReusedSequence],
+        causes: &[ReusedSequence],
         ..library(Sarama)
     },
     KnownBug {
         name: "KafkaJS's reused sequence number",
         versions: ([2, 2, 3], [2, 2, 4]),
         anomalies: MISPLACED,
-        mechanisms: &[ReusedSequence],
+        causes: &[ReusedSequence],
         ..library(KafkaJs)
     },
     KnownBug {
         name: "KafkaJS's unsent records",
         versions: ([2, 2, 3], [2, 2, 4]),
-        anomalies: &["changed-topic-loss"],
-        mechanisms: &[NeverSent],
+        anomalies: &[Anomaly::ChangedTopicLoss],
+        causes: &[NeverSent],
         ..library(KafkaJs)
     },
     KnownBug {
         name: "KafkaJS's aborted reads",
         versions: ([2, 2, 4], [2, 2, 4]),
         workload: "txn",
-        anomalies: &["G1a", "precommitted-read", "vanished-read"],
-        mechanisms: &[AbortedInLog],
+        anomalies: &[
+            Anomaly::G1a,
+            Anomaly::PrecommittedRead,
+            Anomaly::VanishedRead,
+        ],
+        causes: &[AbortedInLog],
         ..library(KafkaJs)
     },
     KnownBug {
         name: "KafkaJS's stale commit",
         versions: ([2, 2, 4], [2, 2, 4]),
         workload: "group",
-        anomalies: &["commit-regression"],
-        mechanisms: &[StaleCommit],
+        anomalies: &[Anomaly::CommitRegression],
+        causes: &[StaleCommit],
         ..library(KafkaJs)
     },
     KnownBug {
         name: "nats-server #6888",
         link: "https://github.com/nats-io/nats-server/issues/6888",
         versions: ([2, 10, 20], [2, 10, 22]),
-        mechanisms: &[TopicGone],
+        causes: &[TopicDeleted, TopicVanished],
         ..NATS
     },
     KnownBug {
         name: "nats-server #7564",
         link: "https://github.com/nats-io/nats-server/issues/7564",
         versions: ([2, 12, 1], [2, 12, 1]),
-        anomalies: &["permitted-loss-several-nodes"],
+        anomalies: &[Anomaly::PermittedLossSeveralNodes],
         damage: Some("power-loss"),
         ..NATS
     },
@@ -315,7 +319,7 @@ static BUGS: &[KnownBug] = &[
         name: "nats-server #7549",
         link: "https://github.com/nats-io/nats-server/issues/7549",
         versions: ([2, 12, 1], [2, 12, 1]),
-        anomalies: &["divergent-replicas"],
+        anomalies: &[Anomaly::DivergentReplicas],
         damage: Some("corruption"),
         ..NATS
     },
@@ -345,12 +349,12 @@ impl KnownBug {
             Software::Client(_) => Component::Broker,
             Software::Kafka | Software::Nats => Component::Client,
         };
-        let is_listed = |it| self.mechanisms.contains(&it);
+        let is_listed = |it| self.causes.contains(&it);
         signature.component != cleared
             && signature.workload == self.workload
             && signature.damage == self.damage
-            && self.anomalies.contains(&signature.anomaly.as_str())
-            && (self.mechanisms.is_empty() || signature.mechanism.is_some_and(is_listed))
+            && self.anomalies.contains(&signature.anomaly)
+            && (self.causes.is_empty() || signature.cause.is_some_and(is_listed))
     }
 }
 
@@ -368,9 +372,9 @@ mod tests {
     fn a_bug_is_recognized_only_in_its_component_versions_and_mechanism() {
         let recognize = |component, mechanism, library, version: &str| {
             let signature = Signature {
-                anomaly: "lost-write".to_owned(),
+                anomaly: Anomaly::LostWrite,
                 workload: "log".to_owned(),
-                mechanism,
+                cause: mechanism,
                 component,
                 library: None,
                 damage: None,
@@ -399,9 +403,9 @@ mod tests {
     #[test]
     fn a_late_end_txn_is_known_on_a_new_broker_only_with_an_old_protocol() {
         let signature = Signature {
-            anomaly: "torn-transaction".to_owned(),
+            anomaly: Anomaly::TornTransaction,
             workload: "txn".to_owned(),
-            mechanism: Some(LateEndTxn),
+            cause: Some(LateEndTxn),
             component: Component::Unknown,
             library: None,
             damage: None,
@@ -423,9 +427,9 @@ mod tests {
     #[test]
     fn a_java_duplicate_in_a_new_epoch_is_known_only_before_its_fix() {
         let signature = Signature {
-            anomaly: "duplicate".to_owned(),
+            anomaly: Anomaly::Duplicate,
             workload: "log".to_owned(),
-            mechanism: Some(NewEpoch),
+            cause: Some(NewEpoch),
             component: Component::Client,
             library: None,
             damage: None,
@@ -441,16 +445,26 @@ mod tests {
     fn a_stall_on_a_recreated_topic_is_recognized_only_with_its_cause() {
         let known = Some("librdkafka #4898");
         for (anomaly, workload, mechanism, expected) in [
-            ("stuck-partition", "group", Some(IgnoredTopicId), known),
-            ("stuck-partition", "group", Some(IgnoredLeader), None),
-            ("stuck-partition", "group", Some(AfterRecreation), None),
-            ("stuck-producer", "log", Some(IgnoredTopicId), known),
-            ("stuck-producer", "log", None, None),
+            (
+                Anomaly::StuckPartition,
+                "group",
+                Some(IgnoredTopicId),
+                known,
+            ),
+            (Anomaly::StuckPartition, "group", Some(IgnoredLeader), None),
+            (
+                Anomaly::StuckPartition,
+                "group",
+                Some(AfterRecreation),
+                None,
+            ),
+            (Anomaly::StuckProducer, "log", Some(IgnoredTopicId), known),
+            (Anomaly::StuckProducer, "log", None, None),
         ] {
             let signature = Signature {
-                anomaly: anomaly.to_owned(),
+                anomaly,
                 workload: workload.to_owned(),
-                mechanism,
+                cause: mechanism,
                 component: Component::Unknown,
                 library: None,
                 damage: None,
@@ -464,13 +478,13 @@ mod tests {
     #[test]
     fn a_loss_that_has_many_causes_is_not_recognized() {
         for (anomaly, mechanism, damage) in [
-            ("lost-write", LeaderChange, None),
-            ("permitted-loss-one-node", PowerLoss, Some("power-loss")),
+            (Anomaly::LostWrite, LeaderChange, None),
+            (Anomaly::PermittedLossOneNode, PowerLoss, Some("power-loss")),
         ] {
             let signature = Signature {
-                anomaly: anomaly.to_owned(),
+                anomaly,
                 workload: "log".to_owned(),
-                mechanism: Some(mechanism),
+                cause: Some(mechanism),
                 component: Component::Broker,
                 library: None,
                 damage,

@@ -10,7 +10,7 @@ use plimsoll_spec::options::{Key, Overrides, Setting};
 use plimsoll_spec::scenario::Scenario;
 use plimsoll_spec::system_before_upgrade;
 
-use super::Finding;
+use super::FindingGroup;
 use super::minimize::{Effort, Trials};
 use super::replay::replay;
 use super::signature::{NO_RECOVERY, anomaly, is_same_bug};
@@ -32,7 +32,7 @@ pub enum TriageStage {
     Shrink,
 }
 
-impl Finding {
+impl FindingGroup {
     /// Returns the stage that its triage needs next.
     pub fn next_stage(&self) -> Option<TriageStage> {
         self.first.plan.as_ref()?;
@@ -98,7 +98,7 @@ pub struct TriageJob<'a> {
 impl<'a> TriageJob<'a> {
     /// Returns the next stage of `finding`, which starts no run after `budget`.
     pub fn new(
-        finding: &Finding,
+        finding: &FindingGroup,
         given: &'a Overrides,
         budget: Duration,
         has_soak_failed: bool,
@@ -152,7 +152,10 @@ impl<'a> TriageJob<'a> {
     ) -> anyhow::Result<()> {
         let (dir, known) = (runner.dir.path(), &runner.dir.manifest.known);
         let is_new = record.status == RunStatus::Invalid
-            && record.signatures.iter().any(|it| !known.contains(it));
+            && record
+                .signatures
+                .iter()
+                .any(|signature| !known.contains(signature));
         let Some(slot) = self
             .violation
             .as_ref()
@@ -202,9 +205,10 @@ impl<'a> TriageJob<'a> {
     }
 
     fn improve(&self, triage: &mut Triage, runner: &Runner<'_>) -> anyhow::Result<()> {
-        let effort = match runner.dir.manifest.is_simulated_search() {
-            true => Effort::SIMULATED,
-            false => Effort::REAL,
+        let effort = if runner.dir.manifest.is_simulated_search() {
+            Effort::SIMULATED
+        } else {
+            Effort::REAL
         };
         let runs = JobTrials { job: self, runner };
         match self.stage {
@@ -234,8 +238,9 @@ impl<'a> TriageJob<'a> {
         let file = scratch.join(CANDIDATE);
         std::fs::write(&file, scenario.to_toml())?;
         let overrides = self.given().with(Setting::Scenario(file));
-        let is_stall =
-            |it: &Record| !it.status.is_conclusive() && NO_RECOVERY.contains(&anomaly(signature));
+        let is_stall = |record: &Record| {
+            !record.status.is_conclusive() && NO_RECOVERY.contains(&anomaly(signature))
+        };
         let record = runner.simulate(&overrides, seed).filter(|it| !is_stall(it));
         let record = record.unwrap_or_else(|| runner.run(&overrides, seed, &scratch));
         self.keep_violation(&record, seed, &scratch, runner)?;
@@ -293,7 +298,7 @@ mod tests {
     use crate::soak::plan::{Plan, ScenarioPart};
 
     /// Returns a finding of a run that violated `early` before its only fault, and `late` after it.
-    fn finding(signature: &str) -> Finding {
+    fn finding(signature: &str) -> FindingGroup {
         let text =
             "title = 't'\nsteps = [{sleep='9s'}, {inject='kill'}, {heal='all'}, {wait='writes'}]";
         let plan = Plan {
@@ -308,7 +313,7 @@ mod tests {
             let (suspect, proven) = (step, step);
             (name.to_owned(), ViolationSteps { suspect, proven })
         });
-        Finding {
+        FindingGroup {
             signature: signature.to_owned(),
             signatures: [].into(),
             runs: 1,

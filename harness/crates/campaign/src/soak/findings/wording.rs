@@ -2,9 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use plimsoll_checkers::explanation::{
-    BLOCKED_CLIENT, CitedCall, CitedRequest, STALLED_CONSUMERS, STALLED_PRODUCER,
-};
+use plimsoll_checkers::Anomaly;
+use plimsoll_checkers::clients::library_causes::{CitedCall, CitedRequest};
 use plimsoll_checkers::history::error_code;
 use plimsoll_checkers::history::request_log::{Api, Fields, Request, Response};
 use plimsoll_nemesis::faults::{Fault, RequestAction, TargetRole};
@@ -24,25 +23,25 @@ const VALUES_MAX: usize = 8;
 const RESULT_CHARS_MAX: usize = 300;
 
 /// Returns a headline for the anomalies whose definitions need plimsoll's terms, or that have none.
-pub fn title(anomaly: &str) -> Option<&'static str> {
+pub fn title(anomaly: Anomaly) -> Option<&'static str> {
     Some(match anomaly {
-        "lost-write" => "an acknowledged record is lost",
-        "duplicate" => "a record is written twice",
-        "producer-order" => "a producer's records are reordered",
-        "G1a" => "a consumer reads an aborted or rejected record",
-        "divergent-replicas" => "the replicas of a partition differ",
-        "lost-input" => "a record is consumed, but has no output",
-        "duplicate-output" => "a record is processed more than once",
-        BLOCKED_CLIENT => "a call to the client library never returns",
-        "permitted-loss-one-node" => "a storage fault on one node loses acknowledged records",
-        "permitted-loss-several-nodes" => {
+        Anomaly::LostWrite => "an acknowledged record is lost",
+        Anomaly::Duplicate => "a record is written twice",
+        Anomaly::ProducerOrder => "a producer's records are reordered",
+        Anomaly::G1a => "a consumer reads an aborted or rejected record",
+        Anomaly::DivergentReplicas => "the replicas of a partition differ",
+        Anomaly::LostInput => "a record is consumed, but has no output",
+        Anomaly::DuplicateOutput => "a record is processed more than once",
+        Anomaly::BlockedClient => "a call to the client library never returns",
+        Anomaly::PermittedLossOneNode => "a storage fault on one node loses acknowledged records",
+        Anomaly::PermittedLossSeveralNodes => {
             "storage faults on several nodes lose acknowledged records"
         }
-        "failed-restart" => "a node does not restart",
-        "not-recovered" => "the cluster does not recover",
-        STALLED_CONSUMERS => "consumers do not recover, although writes do",
-        STALLED_PRODUCER => "a producer does not recover, although the brokers do",
-        "no-progress" => "the workload stalls without any injected fault",
+        Anomaly::FailedRestart => "a node does not restart",
+        Anomaly::NotRecovered => "the cluster does not recover",
+        Anomaly::StalledConsumers => "consumers do not recover, although writes do",
+        Anomaly::StalledProducer => "a producer does not recover, although the brokers do",
+        Anomaly::NoProgress => "the workload stalls without any injected fault",
         _ => return None,
     })
 }

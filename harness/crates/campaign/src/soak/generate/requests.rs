@@ -6,11 +6,9 @@ use std::num::NonZeroU32;
 
 use plimsoll_checkers::history::member::RebalanceProtocol;
 use plimsoll_nemesis::faults::RequestAction::{
-    DelayResponse, DropResponse, HoldRequest, RejectRequest, ResetConnection, StaleMetadata,
+    self, DelayResponse, DropResponse, HoldRequest, RejectRequest, ResetConnection, StaleMetadata,
 };
-use plimsoll_nemesis::faults::{
-    Api, ErrorCode, Fault, Percent, RequestAction, RequestFault, TargetSelector,
-};
+use plimsoll_nemesis::faults::{Api, ErrorCode, Fault, Percent, RequestFault, TargetSelector};
 use plimsoll_spec::options::Options;
 
 use super::builder::Builder;

@@ -2,6 +2,7 @@
 //!
 //! A suite is part of the config file's `[soak]` table.
 
+use plimsoll_checkers::Anomaly;
 use plimsoll_clusters::resolve;
 use plimsoll_engine::usage::UsageError;
 use plimsoll_report::text::{join, text_if};
@@ -43,7 +44,7 @@ pub(crate) struct WeightedConfiguration {
 pub(crate) struct Canary {
     pub bug: String,
     /// The bug is caught if any of these anomalies is reported as a violation.
-    pub expect: Vec<String>,
+    pub expect: Vec<Anomaly>,
     /// The maximum number of runs per round.
     pub runs: u32,
     pub overrides: Overrides,
@@ -189,12 +190,13 @@ fn canary(mut table: Table) -> Result<Canary, UsageError> {
     let options = table.options(&["runs", "anomalies"], refusal)?;
     let overrides = options.single().map_err(|error| invalid(&error.0))?;
     let bug = overrides.options().bug.ok_or_else(incomplete)?;
-    let known = plimsoll_checkers::anomaly_names();
-    if let Some(name) = expect.iter().find(|name| !known.contains(&name.as_str())) {
-        let hint = suggestion(name, known.iter().copied());
+    let known = plimsoll_checkers::log_anomalies();
+    let expect = Vec::from_iter(expect.iter().map(|name| Anomaly::named(name)));
+    if let Some(name) = expect.iter().find(|anomaly| !known.contains(anomaly)) {
+        let hint = suggestion(name.name(), known.iter().map(|anomaly| anomaly.name()));
         return Err(invalid(&format!(
             "unknown anomaly `{name}`{hint}; expected one of: {}",
-            known.join(", ")
+            join(&known, ", ")
         )));
     }
     check(&overrides).map_err(|error| invalid(&error.0))?;

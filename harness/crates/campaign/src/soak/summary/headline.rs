@@ -13,7 +13,7 @@ pub(crate) fn headline(ledger: &Ledger, manifest: &SoakManifest, phase: Phase) -
     let conclusion = conclude(ledger, manifest, phase);
     let label = text_if(conclusion.valid == Validity::Unknown, "Inconclusive: ");
     let gaps = conclusion
-        .gaps
+        .not_tested
         .iter()
         .map(|gap| capitalize(&gap.to_string()));
     let opening = [label + &result(ledger), sample_size(ledger, manifest)];

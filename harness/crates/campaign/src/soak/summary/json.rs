@@ -19,7 +19,7 @@ impl Summary<'_> {
         });
         json!({
             "headline": self.headline(),
-            "gaps": Vec::from_iter(self.conclusion().gaps.iter().map(ToString::to_string)),
+            "not_tested": Vec::from_iter(self.conclusion().not_tested.iter().map(ToString::to_string)),
             "profiles": self.manifest.profiles,
             "suite": self.manifest.suite,
             "seed": self.manifest.seed,
@@ -42,7 +42,7 @@ impl Summary<'_> {
             "findings": super::search::findings_json(ledger),
             "coverage": ledger.coverage.runs,
             "never_reached": ledger.coverage.missing().reachable,
-            "not_tested": BTreeMap::from_iter(ledger.search_state.refusals().chain(profiles)),
+            "ruled_out": BTreeMap::from_iter(ledger.search_state.refusals().chain(profiles)),
             "corpus": ledger.search_state.corpus_size(),
             "scenario_share": ledger.search_time().map(|time| time.in_scenarios_ms as f64 / time.total_ms as f64),
             "kept": self.kept,

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use super::format::excerpt;
 use crate::soak::coverage::Missing;
 use crate::soak::evidence::Triage;
-use crate::soak::findings::Finding;
+use crate::soak::findings::FindingGroup;
 use crate::soak::ledger::Ledger;
 use crate::soak::manifest::SoakManifest;
 
@@ -39,7 +39,7 @@ pub(crate) enum Files<'a> {
 
 /// Describes each finding.
 pub(crate) fn findings(ledger: &Ledger, known: &[String], files: Files<'_>) -> Vec<Block> {
-    let describe = |finding: &Finding| {
+    let describe = |finding: &FindingGroup| {
         let hit_rate = finding.hit_rate();
         let hit_rate = hit_rate.map(|rate| format!("; its scenario hits {rate} times"));
         let heading = format!(
@@ -68,7 +68,7 @@ pub(crate) fn findings(ledger: &Ledger, known: &[String], files: Files<'_>) -> V
     ledger.findings.0.iter().flat_map(describe).collect()
 }
 
-fn references(finding: &Finding, files: Files<'_>) -> Vec<Block> {
+fn references(finding: &FindingGroup, files: Files<'_>) -> Vec<Block> {
     let mut facts = Vec::from_iter(finding.known_bug_fact());
     match files {
         Files::Paths(base) => {
@@ -199,7 +199,7 @@ let time = share(time.in_scenarios_ms, time.total_ms);
 }
 
 pub(crate) fn findings_json(ledger: &Ledger) -> Value {
-    let describe = |finding: &Finding| {
+    let describe = |finding: &FindingGroup| {
         let hit_rate = finding.triage.as_ref().map(Triage::hit_rate);
         let (hits, repeated_runs) = hit_rate.unzip();
         json!({

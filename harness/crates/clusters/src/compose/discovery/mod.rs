@@ -64,8 +64,12 @@ pub(crate) fn discover(
         {
             return Err(reason);
         }
-        if started.elapsed() > timeout || containers.iter().all(|it| it.status == "exited") {
-            let failed = containers.iter().find(|it| it.exit_code != 0);
+        if started.elapsed() > timeout
+            || containers
+                .iter()
+                .all(|container| container.status == "exited")
+        {
+            let failed = containers.iter().find(|container| container.exit_code != 0);
             let failed = failed
                 .map(|it| format!("; {}", not_running(it)))
                 .unwrap_or_default();
@@ -90,7 +94,10 @@ fn with_snapshots(
     helper: &Helper,
 ) -> anyhow::Result<Vec<(ContainerInfo, Snapshot)>> {
     // There is no process 0, so the snapshot of a stopped container is empty.
-    let pids = containers.iter().map(|it| it.pid.unwrap_or(0)).collect();
+    let pids = containers
+        .iter()
+        .map(|container| container.pid.unwrap_or(0))
+        .collect();
     let snapshots: Vec<Snapshot> = helper.call(Request::Snapshots(pids))?;
     Ok(containers.iter().cloned().zip(snapshots).collect())
 }
@@ -165,7 +172,7 @@ impl Inventory {
         for container in self
             .members
             .iter()
-            .map(|it| &it.container)
+            .map(|member| &member.container)
             .chain(&self.starting)
         {
             let may_recover =
@@ -199,13 +206,20 @@ impl Inventory {
                 container.name
             )));
         }
-        if let Some(member) = self.members.iter().find(|it| it.listening.is_empty()) {
+        if let Some(member) = self
+            .members
+            .iter()
+            .find(|member| member.listening.is_empty())
+        {
             return Ok(Err(anyhow!(
                 "container {} has no open port",
                 member.container.name
             )));
         }
-        let brokers = self.members.iter_mut().filter(|it| it.server.is_broker);
+        let brokers = self
+            .members
+            .iter_mut()
+            .filter(|member| member.server.is_broker);
         let probes: Vec<_> = brokers
             .map(|broker| {
                 let pid = broker.container.pid.unwrap_or(0);
@@ -291,9 +305,12 @@ fn is_awaited(container: &ContainerInfo, members: &[Member]) -> bool {
 }
 
 fn check_single_cluster(members: &[Member]) -> anyhow::Result<()> {
-    let clusters = members
-        .iter()
-        .filter_map(|it| Some((&it.container.name, &it.listener.as_ref()?.cluster_id)));
+    let clusters = members.iter().filter_map(|member| {
+        Some((
+            &member.container.name,
+            &member.listener.as_ref()?.cluster_id,
+        ))
+    });
     // Redpanda reports a placeholder until the cluster has formed.
     let mut clusters =
         clusters.filter(|(_, id)| !["", "redpanda.initializing"].contains(&id.as_str()));

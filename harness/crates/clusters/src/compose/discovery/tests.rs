@@ -77,7 +77,7 @@ fn assemble(
     listed: &[(i32, &str, i32)],
 ) -> Result<Topology, String> {
     let mut members = inventory(containers).members;
-    for broker in members.iter_mut().filter(|it| it.server.is_broker) {
+    for broker in members.iter_mut().filter(|member| member.server.is_broker) {
         broker.listener = Some(Listener {
             route: Route {
                 socket: "10.0.0.1:9092".parse().expect("an address"),

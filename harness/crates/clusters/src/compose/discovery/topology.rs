@@ -37,7 +37,7 @@ impl Member {
             .server
             .listeners
             .get(&port)
-            .and_then(|it| it.host.as_ref());
+            .and_then(|listener| listener.host.as_ref());
         Some(Route {
             socket,
             host: host.unwrap_or(&self.container.host_name).clone(),
@@ -48,7 +48,7 @@ impl Member {
     /// Returns whether `port` has the protocol of our settings, or an unknown one.
     pub(crate) fn can_use(&self, port: u16) -> bool {
         let listener = self.server.listeners.get(&port);
-        listener.is_none_or(|it| it.protocol == self.security.protocol())
+        listener.is_none_or(|listener| listener.protocol == self.security.protocol())
     }
 
     /// Returns the open ports that may serve clients, in order of preference.
@@ -85,7 +85,10 @@ impl Member {
 
     /// Returns the configured rack, or else the one that the broker `id` reports.
     fn rack(&self, id: i32) -> Option<String> {
-        let reported = self.listener.as_ref().and_then(|it| it.racks.get(&id));
+        let reported = self
+            .listener
+            .as_ref()
+            .and_then(|listener| listener.racks.get(&id));
         self.server.rack.as_ref().or(reported).cloned()
     }
 
@@ -95,7 +98,10 @@ impl Member {
 
     /// Assigns every open port to a plane, so that a full partition leaves no path open.
     pub fn planes(&self) -> PlanePorts {
-        let client = self.listener.as_ref().map(|it| it.route.socket.port());
+        let client = self
+            .listener
+            .as_ref()
+            .map(|listener| listener.route.socket.port());
         let replication = Vec::from_iter(self.server.replication_port.or(client));
         let mut controller = BTreeSet::from_iter(self.server.controller_ports.iter().copied());
         if !self.server.is_broker {
@@ -151,18 +157,18 @@ impl Topology {
     /// Unless every broker's metadata lists exactly the brokers among `members`.
     pub(crate) fn assemble(mut members: Vec<Member>) -> Result<Topology, String> {
         identify_brokers(&mut members)?;
-        members.sort_by_key(|it| {
+        members.sort_by_key(|member| {
             (
-                !it.server.is_broker,
-                it.server.is_zookeeper,
-                it.server.id,
-                it.container.name.clone(),
+                !member.server.is_broker,
+                member.server.is_zookeeper,
+                member.server.id,
+                member.container.name.clone(),
             )
         });
         // ZooKeeper numbers its servers independently, so they get ids that no Kafka node has.
         let mut spare_id = members
             .iter()
-            .filter_map(|it| it.server.id)
+            .filter_map(|member| member.server.id)
             .max()
             .unwrap_or(0);
         let (mut nodes, mut zookeepers) = (Vec::new(), 0);
@@ -238,7 +244,7 @@ impl Topology {
                 .is_ok_and(|addr: Ipv4Addr| addr.is_loopback() || addr.is_unspecified());
             is_own
                 || ["", "localhost"].contains(&host)
-                || self.members().any(|it| it.container.is_host(host))
+                || self.members().any(|member| member.container.is_host(host))
         };
         self.members().find_map(|member| {
             let name = &member.container.name;
@@ -297,7 +303,7 @@ impl Topology {
 fn identify_brokers(members: &mut [Member]) -> Result<(), String> {
     let mut brokers: Vec<_> = members
         .iter_mut()
-        .filter(|it| it.server.is_broker)
+        .filter(|member| member.server.is_broker)
         .collect();
     let (count, mut ids) = (brokers.len(), BTreeSet::new());
     for broker in &mut brokers {
@@ -309,7 +315,10 @@ fn identify_brokers(members: &mut [Member]) -> Result<(), String> {
     }
     for broker in &brokers {
         let name = &broker.container.name;
-        let listed = broker.listener.as_ref().map_or(&[][..], |it| &it.brokers);
+        let listed = broker
+            .listener
+            .as_ref()
+            .map_or(&[][..], |listener| &listener.brokers);
         if let Some(BrokerMetadata { id, host, port }) =
             listed.iter().find(|it| !ids.contains(&it.id))
         {

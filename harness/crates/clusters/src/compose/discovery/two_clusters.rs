@@ -14,8 +14,9 @@ const BACKUP_WORDS: [&str; 6] = ["backup", "target", "dest", "dst", "dr", "secon
 /// # Errors
 /// Unless the brokers form exactly two complete clusters.
 pub(crate) fn assemble(members: Vec<Member>, source_hosts: &[String]) -> Result<Topology, String> {
-    let (brokers, others): (Vec<_>, Vec<_>) =
-        members.into_iter().partition(|it| it.server.is_broker);
+    let (brokers, others): (Vec<_>, Vec<_>) = members
+        .into_iter()
+        .partition(|member| member.server.is_broker);
     let [mut primary, mut backup] = group(brokers)?;
     if evidence(&backup, source_hosts) > evidence(&primary, source_hosts) {
         std::mem::swap(&mut primary, &mut backup);
@@ -40,13 +41,15 @@ pub(crate) fn assemble(members: Vec<Member>, source_hosts: &[String]) -> Result<
 
 /// Some images give every cluster the same id. The brokers that each lists then tell them apart.
 fn group(brokers: Vec<Member>) -> Result<[Vec<Member>; 2], String> {
-    let listeners = brokers.iter().filter_map(|it| it.listener.as_ref());
+    let listeners = brokers.iter().filter_map(|broker| broker.listener.as_ref());
     let ids_differ = BTreeSet::from_iter(listeners.map(|it| &it.cluster_id)).len() > 1;
     let mut clusters: BTreeMap<BTreeSet<String>, Vec<Member>> = BTreeMap::new();
     for broker in brokers {
         let listener = broker.listener.iter();
         let identity = if ids_differ {
-            listener.map(|it| it.cluster_id.clone()).collect()
+            listener
+                .map(|listener| listener.cluster_id.clone())
+                .collect()
         } else {
             listener
                 .flat_map(|it| &it.brokers)
@@ -68,12 +71,12 @@ fn group(brokers: Vec<Member>) -> Result<[Vec<Member>; 2], String> {
 /// Returns the signs that `brokers` are the primary, the strongest first. The workload verifies the
 /// choice, because no record arrives after a wrong one.
 fn evidence(brokers: &[Member], source_hosts: &[String]) -> [bool; 5] {
-    let containers = || brokers.iter().map(|it| &it.container);
+    let containers = || brokers.iter().map(|broker| &broker.container);
     let has_label = |role: &str| containers().any(|it| it.label("cluster") == Some(role));
     let has_word = |words: &[&str]| {
         let mut parts =
             containers().flat_map(|it| it.service().split(|c: char| !c.is_alphabetic()));
-        parts.any(|it| words.contains(&it))
+        parts.any(|part| words.contains(&part))
     };
     [
         has_label("primary"),
@@ -86,7 +89,7 @@ fn evidence(brokers: &[Member], source_hosts: &[String]) -> [bool; 5] {
 
 /// Returns whether one of `nodes` is configured to connect to `other`.
 fn uses(nodes: &[Member], other: &Member) -> bool {
-    let mut hosts = nodes.iter().flat_map(|it| &it.server.peer_hosts);
+    let mut hosts = nodes.iter().flat_map(|node| &node.server.peer_hosts);
     hosts.any(|host| other.container.is_host(host))
 }
 

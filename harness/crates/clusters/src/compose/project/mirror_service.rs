@@ -113,7 +113,7 @@ fn config_texts(model: &Value, service: &Value) -> Vec<String> {
     texts.extend(
         files
             .filter(|it| it.is_file())
-            .filter_map(|it| properties::read(&it).ok()),
+            .filter_map(|file| properties::read(&file).ok()),
     );
     texts
 }

@@ -170,7 +170,7 @@ impl DisposableProject {
         }
         let complete = options
             .service
-            .map(|it| it.split_from(&mut project.model))
+            .map(|service| service.split_from(&mut project.model))
             .transpose()?;
         project.run_up(&project.model, &["--detach"], interrupt)?;
         if let Some((service, complete)) = options.service.zip(complete) {

@@ -54,7 +54,7 @@ impl OwnMounts {
         };
         mounts
             .iter()
-            .find_map(|it| rebase(path, &it.source, &it.destination))
+            .find_map(|mount| rebase(path, &mount.source, &mount.destination))
     }
 }
 

@@ -57,7 +57,7 @@ impl<'a> Progress<'a> {
         Vec::from_iter(
             containers
                 .iter()
-                .filter_map(|it| unmet_condition(self.model, it)),
+                .filter_map(|container| unmet_condition(self.model, container)),
         )
     }
 }

@@ -84,7 +84,8 @@ pub(super) fn symptom(
     // Being cut off from this client is not being cut off from the cluster.
     if fault == ISOLATE.name() {
         let mut partitions = metadata.partitions.iter();
-        let behind = partitions.find(|it| it.replicas.contains(&id) && !it.isr.contains(&id));
+        let behind = partitions
+            .find(|partition| partition.replicas.contains(&id) && !partition.isr.contains(&id));
         return Ok(behind.map(|it| format!("is not in the ISR of {}", key(topic, it.partition))));
     }
     let error = cluster.ping(broker).err();

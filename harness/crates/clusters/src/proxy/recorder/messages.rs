@@ -425,6 +425,6 @@ fn offset_range(records: &Bytes) -> Option<(i64, i64)> {
     let first = headers.next()?;
     let last = headers
         .last()
-        .map_or(first.last_offset(), |it| it.last_offset());
+        .map_or(first.last_offset(), |header| header.last_offset());
     Some((first.base_offset, last.saturating_add(1)))
 }

@@ -52,7 +52,7 @@ impl MetadataFilter {
                 .described
                 .entry((client.to_owned(), topic))
                 .or_default();
-            changes.extend(parts.iter().filter(|it| !last.contains(it)).cloned());
+            changes.extend(parts.iter().filter(|part| !last.contains(part)).cloned());
             *last = parts;
         }
         changes
@@ -62,14 +62,14 @@ impl MetadataFilter {
     pub fn topics(&self, response: &MetadataResponse) -> BTreeMap<String, Vec<Part>> {
         let describe = |topic: &MetadataResponseTopic| {
             // A deleted topic that was requested by its id has no name.
-            let name = match topic.name.as_ref().filter(|it| !it.is_empty()) {
+            let name = match topic.name.as_ref().filter(|name| !name.is_empty()) {
                 Some(name) => name.to_string(),
                 None => self.names.topic(topic.topic_id.as_bytes())?,
             };
             let parts = self.parts(response, topic, &name);
             Some((name, parts))
         };
-        let topics = response.topics.iter().filter(|it| !it.is_internal);
+        let topics = response.topics.iter().filter(|topic| !topic.is_internal);
         topics.filter_map(describe).collect()
     }
 
@@ -99,7 +99,10 @@ impl MetadataFilter {
 
     /// Goes by the address, because a broker may ignore its configured id.
     fn node(&self, response: &MetadataResponse, id: BrokerId) -> Option<String> {
-        let broker = response.brokers.iter().find(|it| it.node_id == id)?;
+        let broker = response
+            .brokers
+            .iter()
+            .find(|broker| broker.node_id == id)?;
         let address = SocketAddr::new(broker.host.parse().ok()?, broker.port.try_into().ok()?);
         self.nodes.get(&address).cloned()
     }

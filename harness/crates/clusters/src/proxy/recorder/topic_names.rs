@@ -14,8 +14,9 @@ pub struct TopicNames(Arc<Mutex<BTreeMap<[u8; 16], String>>>);
 impl TopicNames {
     pub fn learn(&self, response: &MetadataResponse) {
         let topics = response.topics.iter();
-        let named =
-            topics.filter_map(|it| Some((*it.topic_id.as_bytes(), it.name.as_ref()?.to_string())));
+        let named = topics.filter_map(|topic| {
+            Some((*topic.topic_id.as_bytes(), topic.name.as_ref()?.to_string()))
+        });
         lock(&self.0).extend(named);
     }
 

@@ -28,7 +28,9 @@ pub fn reject_read(
     fault: &RequestFault,
     error: ErrorCode,
 ) -> Option<Bytes> {
-    is_possible(request, frame, error)?.then_some(())?;
+    if !is_possible(request, frame, error)? {
+        return None;
+    }
     let (version, code) = (request.version, error as i16);
     // Runs `$fail` on each selected partition that succeeded, and returns whether there was one.
     macro_rules! fail {
@@ -77,7 +79,7 @@ pub fn reject_read(
         // Version 1 has no error for the whole group.
         (Api::OffsetFetch, _) if error == ErrorCode::UnstableOffsetCommit || version < 2 => {
             edit(response, version, |r: &mut OffsetFetchResponse| {
-                let grouped = r.groups.iter_mut().flat_map(|it| &mut it.topics);
+                let grouped = r.groups.iter_mut().flat_map(|group| &mut group.topics);
                 fail!(grouped, partition_index, |it| {
                     (it.committed_offset, it.committed_leader_epoch) = (-1, -1)
                 }) | fail!(r.topics.iter_mut(), partition_index, |it| {
@@ -129,7 +131,7 @@ fn is_possible(request: &Request, frame: &Bytes, error: ErrorCode) -> Option<boo
         // Only a member of a KIP-848 group sends its epoch.
         (Api::OffsetFetch, ErrorCode::StaleMemberEpoch) => {
             let groups = request.body::<OffsetFetchRequest>(frame)?.groups;
-            request.version >= 9 && groups.iter().all(|it| it.member_epoch >= 0)
+            request.version >= 9 && groups.iter().all(|group| group.member_epoch >= 0)
         }
         _ => true,
     })
@@ -137,11 +139,15 @@ fn is_possible(request: &Request, frame: &Bytes, error: ErrorCode) -> Option<boo
 
 fn fail_topics(response: &mut MetadataResponse, code: i16) -> bool {
     // A topic without a name was requested by its id, and has other errors.
-    for topic in response.topics.iter_mut().filter(|it| it.name.is_some()) {
+    for topic in response
+        .topics
+        .iter_mut()
+        .filter(|topic| topic.name.is_some())
+    {
         (topic.error_code, topic.topic_id) = (code, Default::default());
         topic.partitions.clear();
     }
-    response.topics.iter().any(|it| it.error_code == code)
+    response.topics.iter().any(|topic| topic.error_code == code)
 }
 
 /// From version 8 on, a response has one entry per group (KIP-709).

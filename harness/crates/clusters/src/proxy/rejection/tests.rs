@@ -50,12 +50,13 @@ where
         let errors = api.errors().rejections().into_iter();
         let errors = Vec::from_iter(errors.filter(|it| *it != ErrorCode::UnknownProducerId));
         for error in &errors[..if version == newest { errors.len() } else { 1 }] {
-            let response = match api.is_read() {
-                true => reject_read(&request, &frame, &success, &fault(&[]), *error),
-                false => RejectedWrite::new(&request, &frame, &fault(&[]), *error)
-                    .and_then(|it| it.response(&request, &Bytes::from_static(&[0; 6]))),
+            let response = if api.is_read() {
+                reject_read(&request, &frame, &success, &fault(&[]), *error)
+            } else {
+                RejectedWrite::new(&request, &frame, &fault(&[]), *error)
+                    .and_then(|it| it.response(&request, &Bytes::from_static(&[0; 6])))
             };
-            let response = response.and_then(|it| decode::<R::Response>(&it, version));
+            let response = response.and_then(|response| decode::<R::Response>(&response, version));
             let field = format!("error_code: {},", *error as i16);
             assert!(
                 format!("{response:?}").contains(&field),

@@ -57,7 +57,9 @@ impl RejectedWrite {
         fault: &RequestFault,
         error: ErrorCode,
     ) -> Option<Self> {
-        is_possible(request, frame, error)?.then_some(())?;
+        if !is_possible(request, frame, error)? {
+            return None;
+        }
         let is_rejected = |partition| fault.selects_partition(partition);
         let errors = error_response(request, frame, error as i16, &is_rejected)?;
         let (purpose, substitute) = if error == ErrorCode::UnknownMemberId {
@@ -259,14 +261,15 @@ fn failed_addition(
     is_rejected: &dyn Fn(i32) -> bool,
 ) -> Option<AddPartitionsToTxnResponse> {
     let topics = request.v3_and_below_topics;
-    let mut indexes = topics.iter().flat_map(|it| &it.partitions);
+    let mut indexes = topics.iter().flat_map(|topic| &topic.partitions);
     indexes.find(|it| is_rejected(**it))?;
     let result = |index: &i32| {
         AddPartitionsToTxnPartitionResult::default()
             .with_partition_index(*index)
-            .with_partition_error_code(match is_rejected(*index) {
-                true => code,
-                false => OPERATION_NOT_ATTEMPTED,
+            .with_partition_error_code(if is_rejected(*index) {
+                code
+            } else {
+                OPERATION_NOT_ATTEMPTED
             })
     };
     let results = topics.iter().map(|topic| {

@@ -106,9 +106,10 @@ struct Worker {
 impl Worker {
     fn run(mut self, instructions: &Receiver<Instruction>) {
         loop {
-            let timeout = match self.unverified.is_empty() {
-                true => Duration::MAX,
-                false => PENDING_POLL_INTERVAL,
+            let timeout = if self.unverified.is_empty() {
+                Duration::MAX
+            } else {
+                PENDING_POLL_INTERVAL
             };
             match instructions.recv_timeout(timeout) {
                 Ok(Instruction::Inject(faults)) => self.start(faults),

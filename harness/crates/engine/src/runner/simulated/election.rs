@@ -48,7 +48,10 @@ impl PendingElection {
                 _,
                 Some(Response::Client(ClientResponse::ElectLeaders(response))),
             ) if *conn == self.conn => {
-                let failed = response.results.iter().find(|it| !has_leader(it.error));
+                let failed = response
+                    .results
+                    .iter()
+                    .find(|result| !has_leader(result.error));
                 failed.map(|it| it.message.clone().unwrap_or_default())
             }
             ClientEvent::Closed(conn) if *conn == self.conn => Some("connection lost".to_owned()),

@@ -83,7 +83,7 @@ impl Nemesis {
     ) -> Result<FaultStep, String> {
         let id = planned.id;
         let targets = planned.fault.selector().resolve(view).unwrap_or_default();
-        let hits_instance = targets.iter().any(|it| view.instances.contains(it));
+        let hits_instance = targets.iter().any(|target| view.instances.contains(target));
         if hits_instance && !planned.fault.kind().affects_links() {
             return Err("only the links of a simulated mirror can fail".to_owned());
         }
@@ -102,8 +102,8 @@ impl Nemesis {
             Fault::Impair(impair) => self.impair(cluster, id, impair, view),
             fault if fault.kind() == FaultKind::FORCE_ELECTION => {
                 let mut brokers = view.brokers.iter().map(|name| self.id(name));
-                let broker =
-                    brokers.find(|it| cluster.node(*it).is_some() && !cluster.is_paused(*it));
+                let broker = brokers
+                    .find(|broker| cluster.node(*broker).is_some() && !cluster.is_paused(*broker));
                 let broker = broker.ok_or("no broker is running")?;
                 self.election = Some(PendingElection::start(cluster, broker, id, view));
                 Ok(FaultStep::Started)
@@ -173,7 +173,7 @@ impl Nemesis {
         let (mut affected, mut reason) = (fault.selector().resolve(view)?, "");
         affected.retain(|name| {
             let result = machine_faults::inject(cluster, self.id(name), kind, salt);
-            result.inspect_err(|it| reason = it).is_ok()
+            result.inspect_err(|result| reason = result).is_ok()
         });
         if affected.is_empty() {
             return Err(reason.to_owned());

@@ -40,7 +40,10 @@ impl TriggerDetector {
 }
 
 fn snapshots(node: &Node) -> Vec<ReplicaSnapshot> {
-    node.replicas().values().map(|it| it.snapshot()).collect()
+    node.replicas()
+        .values()
+        .map(|replica| replica.snapshot())
+        .collect()
 }
 
 fn trigger_event(before: &ReplicaSnapshot, now: &ReplicaSnapshot) -> Option<TriggerEvent> {

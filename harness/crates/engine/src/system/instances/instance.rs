@@ -143,9 +143,10 @@ impl Instance {
     pub fn log_tail(&self) -> String {
         self.save_log();
         let (path, tail) = (self.log().display(), log_tail(self.log()));
-        match tail.is_empty() {
-            true => format!("its log {path} is empty"),
-            false => format!("the end of {path}:\n{tail}"),
+        if tail.is_empty() {
+            format!("its log {path} is empty")
+        } else {
+            format!("the end of {path}:\n{tail}")
         }
     }
 
@@ -283,9 +284,10 @@ impl Instance {
             status.last_killed = Some(status.incarnation);
         }
         if !is_stopping {
-            control.backoff = match started_at.elapsed() > BACKOFF_MAX {
-                true => BACKOFF_MIN,
-                false => (2 * control.backoff).clamp(BACKOFF_MIN, BACKOFF_MAX),
+            control.backoff = if started_at.elapsed() > BACKOFF_MAX {
+                BACKOFF_MIN
+            } else {
+                (2 * control.backoff).clamp(BACKOFF_MIN, BACKOFF_MAX)
             };
             control.restart_at = Some(Instant::now() + control.backoff);
             status.unexpected_exits += 1;
@@ -380,9 +382,12 @@ impl Target for Instance {
     }
 
     fn restart(&mut self) -> io::Result<()> {
-        self.control(|control| match self.reap(control)? {
-            true => self.start(control),
-            false => Ok(()),
+        self.control(|control| {
+            if self.reap(control)? {
+                self.start(control)
+            } else {
+                Ok(())
+            }
         })
     }
 

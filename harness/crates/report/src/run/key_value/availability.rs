@@ -1,6 +1,6 @@
 //! Claims about availability during network partitions, limited to those the run could have refuted.
 
-use plimsoll_checkers::stores::{
+use plimsoll_checkers::key_value::{
     Evidence, ServiceStats, Side, SideStats, StoreVerdict, StoreWindow,
 };
 

@@ -5,8 +5,8 @@ mod properties;
 mod windows;
 
 use plimsoll_checkers::guarantees::{GuaranteedLevel, StoreGuarantees};
-use plimsoll_checkers::stores::{ReadLevel, StoreVerdict};
-use plimsoll_checkers::{Cause, CauseKind, Component, Validity};
+use plimsoll_checkers::key_value::{ReadLevel, StoreVerdict};
+use plimsoll_checkers::{Anomaly, CauseKind, Component, LossCause, Validity};
 
 use super::context::Context;
 use super::{findings, headline, metrics};
@@ -16,7 +16,12 @@ use crate::numbers::{count, measured};
 use crate::text::and_list;
 
 /// The anomalies that concern the stored data, whatever the read level.
-const DATA_ANOMALIES: [&str; 4] = ["lost-write", "lost-update", "diverged", "siblings"];
+const DATA_ANOMALIES: [Anomaly; 4] = [
+    Anomaly::LostWrite,
+    Anomaly::LostUpdate,
+    Anomaly::Diverged,
+    Anomaly::Siblings,
+];
 
 pub(super) fn document(context: &Context<'_>, verdict: &StoreVerdict) -> Document {
     let totals = &verdict.totals;
@@ -80,7 +85,7 @@ fn headline(context: &Context<'_>, verdict: &StoreVerdict) -> Headline {
 }
 
 /// Summarizes a run in which a storage fault permits anomalies.
-fn after_data_loss(store: &str, verdict: &StoreVerdict, cause: &Cause) -> String {
+fn after_data_loss(store: &str, verdict: &StoreVerdict, cause: &LossCause) -> String {
     let outcome = match verdict.totals.lost_acked {
         Some(lost @ 1..) => {
             let acked = measured(verdict.totals.acked);

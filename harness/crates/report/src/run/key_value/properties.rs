@@ -1,8 +1,9 @@
 //! States which consistency, durability and convergence properties held in a run.
 
+use plimsoll_checkers::Anomaly;
 use plimsoll_checkers::guarantees::GuaranteedLevel;
+use plimsoll_checkers::key_value::{ReadConsistency, ReadLevel, StoreVerdict};
 use plimsoll_checkers::models::{Level, Model};
-use plimsoll_checkers::stores::{ReadConsistency, ReadLevel, StoreVerdict};
 
 use super::availability;
 use crate::document::{Block, Item, Section, Status};
@@ -32,7 +33,7 @@ pub(super) fn columns(verdict: &StoreVerdict) -> Block {
 }
 
 /// Describes a property that did not hold. It is a violation if any of `anomalies` is one.
-fn failure(verdict: &StoreVerdict, anomalies: &[&str], text: String) -> Item {
+fn failure(verdict: &StoreVerdict, anomalies: &[Anomaly], text: String) -> Item {
     let is_violation = |anomaly| verdict.violations.contains(anomaly);
     if anomalies.iter().any(is_violation) {
         Item::new(Status::Invalid, format!("VIOLATION: {text}"))
@@ -44,7 +45,7 @@ fn failure(verdict: &StoreVerdict, anomalies: &[&str], text: String) -> Item {
 fn reads(verdict: &StoreVerdict, level: ReadLevel, consistency: &ReadConsistency) -> Vec<Item> {
     // A guarantee against stale reads never covers local reads.
     let (subject, stale_anomalies) = match level {
-        ReadLevel::Newest => ("Reads of the newest value", &["stale-read"][..]),
+        ReadLevel::Newest => ("Reads of the newest value", &[Anomaly::StaleRead][..]),
         ReadLevel::Local => ("Local reads", &[][..]),
     };
     let mut claims = Vec::new();
@@ -68,7 +69,8 @@ fn reads(verdict: &StoreVerdict, level: ReadLevel, consistency: &ReadConsistency
     let broken: Vec<&str> = broken.map(|(name, _)| *name).collect();
     if !broken.is_empty() {
         let text = format!("{subject} did not satisfy {}.", and_list(&broken));
-        claims.push(failure(verdict, &broken, text));
+        let anomalies = Vec::from_iter(broken.iter().copied().map(Anomaly::named));
+        claims.push(failure(verdict, &anomalies, text));
     }
     if let Some(staleness) = verdict.staleness.get(&level)
         && let Some(age) = staleness.age_ms
@@ -109,7 +111,11 @@ fn durability(verdict: &StoreVerdict) -> Option<Item> {
             count(older)
         ),
     };
-    Some(failure(verdict, &["lost-write", "lost-update"], text))
+    Some(failure(
+        verdict,
+        &[Anomaly::LostWrite, Anomaly::LostUpdate],
+        text,
+    ))
 }
 
 fn convergence(verdict: &StoreVerdict) -> Option<Item> {
@@ -117,7 +123,7 @@ fn convergence(verdict: &StoreVerdict) -> Option<Item> {
     if !convergence.agreed? {
         let keys = counted(convergence.diverged_keys, "key");
         let text = format!("Replicas still differ on {keys}.");
-        return Some(failure(verdict, &["diverged"], text));
+        return Some(failure(verdict, &[Anomaly::Diverged], text));
     }
     let first = text_if(convergence.agreed_immediately, "at the first check, ");
     let text = match convergence.took_ms.map(|ms| duration_ms(ms as f64)) {
@@ -135,5 +141,5 @@ fn siblings(verdict: &StoreVerdict) -> Option<Item> {
         count(siblings.max_values),
         duration_ms(siblings.longest_ms as f64),
     );
-    (siblings.reads > 0).then(|| failure(verdict, &["siblings"], text))
+    (siblings.reads > 0).then(|| failure(verdict, &[Anomaly::Siblings], text))
 }

@@ -1,6 +1,6 @@
 //! Tabulates availability and latency for each side before, during and after every fault.
 
-use plimsoll_checkers::stores::{
+use plimsoll_checkers::key_value::{
     ServiceStats, Side, SideStats, StoreVerdict, StoreWindow, WindowKind,
 };
 
@@ -52,7 +52,8 @@ pub(super) fn section(context: &Context<'_>, verdict: &StoreVerdict) -> Section 
     let has_external = rows.iter().any(|(_, it)| it.side == Side::Everywhere);
     let has_restart = rows.iter().any(|(it, _)| it.when == WindowKind::Recovering);
     let mut services = rows.iter().flat_map(|(_, it)| [&it.reads, &it.writes]);
-    let has_gap = services.any(|it| lacks_yield(it) || context.is_page() && lacks_uptime(it));
+    let has_gap =
+        services.any(|service| lacks_yield(service) || context.is_page() && lacks_uptime(service));
     let define = |is_used: bool, term: &str, meaning: &str| {
         text_if(is_used, format!("\"{term}\" means that {meaning}."))
     };

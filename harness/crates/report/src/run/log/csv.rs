@@ -6,7 +6,7 @@ use std::io::{self, BufWriter};
 use std::path::Path;
 
 use plimsoll_checkers::guarantees::Scope;
-use plimsoll_checkers::{EvaluatedFinding, Permission, Verdict};
+use plimsoll_checkers::{Anomaly, Finding, LogVerdict, Permitted};
 
 use crate::document::Cell;
 use crate::losses::fault_labels;
@@ -23,7 +23,7 @@ const PERMITTED_COLUMN: usize = 11;
 /// Writes the file row by row, because a long run can lose millions of records.
 pub(in crate::run) fn write_lost_csv(
     context: &Context<'_>,
-    verdict: &Verdict,
+    verdict: &LogVerdict,
     path: &Path,
 ) -> io::Result<()> {
     let measures = &verdict.measures;
@@ -31,15 +31,15 @@ pub(in crate::run) fn write_lost_csv(
     let faults = Vec::from_iter(causes.map(|cause| fault_labels(cause, &context.events.faults)));
     let lost = (0..measures.lost.len()).map(|index| lost_row(context, verdict, &faults, index));
     // The row of a lost record already shows what took its offset.
-    let findings = verdict.anomalies.iter().filter(|found| {
+    let findings = verdict.findings.iter().filter(|found| {
         ![
-            "lost-write",
-            "not-recovered",
-            "failed-restart",
-            "client-crash",
+            Anomaly::LostWrite,
+            Anomaly::NotRecovered,
+            Anomaly::FailedRestart,
+            Anomaly::ClientCrash,
         ]
-        .contains(&found.kind)
-            && found.finding.scope != Scope::Lost
+        .contains(&found.anomaly)
+            && found.scope != Scope::Lost
     });
     let recovered = measures.recovered.iter().map(|(key, offset, value)| {
         row![
@@ -54,20 +54,23 @@ pub(in crate::run) fn write_lost_csv(
     write_csv(file, &Vec::from_iter(HEADER.split(',')), rows)
 }
 
-fn finding_row(found: &EvaluatedFinding) -> Vec<Cell> {
-    let finding = &found.finding;
+fn finding_row(finding: &Finding) -> Vec<Cell> {
     let values = join(finding.values.iter().map(i64::to_string), " ");
     let (offset, time) = (optional(finding.offset), seconds(finding.time_ns));
-    let mut row = row![found.kind, &finding.key, offset, values, time];
+    let mut row = row![finding.anomaly.name(), &finding.key, offset, values, time];
     row.resize_with(PERMITTED_COLUMN, Cell::default);
     let op = optional(finding.ops.first());
-    row.extend(row![found.permitted.to_string(), op, &found.message]);
+    row.extend(row![
+        finding.is_permitted().to_string(),
+        op,
+        &finding.message
+    ]);
     row
 }
 
 fn lost_row(
     context: &Context<'_>,
-    verdict: &Verdict,
+    verdict: &LogVerdict,
     faults: &[String],
     index: usize,
 ) -> Vec<Cell> {
@@ -78,9 +81,8 @@ fn lost_row(
     } else {
         optional(record.replaced_by)
     };
-    let is_permitted = verdict.permitted.contains(&"lost-write")
-        && (cause.permission == Permission::Permitted
-            || verdict.totals.loss_permitted == Some(true));
+    let is_permitted = verdict.permitted.contains(&Anomaly::LostWrite)
+        && (cause.permitted == Permitted::Yes || verdict.totals.loss_permitted == Some(true));
     row![
         "lost",
         &record.key,

@@ -2,10 +2,10 @@
 
 use plimsoll_checkers::guarantees::{Flush, Guarantees, Replication, Scope};
 use plimsoll_checkers::{
-    CauseKind, Component, Measures, Permission, Validity, Verdict, anomaly_names,
+    Anomaly, CauseKind, Component, LogVerdict, Measures, Permitted, Validity, log_anomalies,
 };
 
-use super::next_step::{Remedy, remedies};
+use super::next_step::{Recommendation, recommendations};
 use crate::document::{Headline, Status};
 use crate::numbers::{count, counted};
 use crate::run::context::Context;
@@ -14,15 +14,15 @@ use crate::run::headline::{
 };
 use crate::text::{and_list, capitalize, join, text_if, was_or_were};
 
-pub(super) fn headline(context: &Context<'_>, verdict: &Verdict) -> Headline {
+pub(super) fn headline(context: &Context<'_>, verdict: &LogVerdict) -> Headline {
     let (measures, guarantees) = (&verdict.measures, &verdict.guarantees);
     let has_loss = measures.lost_acked > 0;
     let mut headline = match verdict.valid {
-        Validity::Unknown if verdict.anomaly_counts.contains_key("failed-restart") => {
+        Validity::Unknown if verdict.anomaly_counts.contains_key(&Anomaly::FailedRestart) => {
             failed_restart(context, measures)
         }
         Validity::Unknown => unknown(context),
-        Validity::Invalid if has_loss && verdict.violations.contains(&"lost-write") => {
+        Validity::Invalid if has_loss && verdict.violations.contains(&Anomaly::LostWrite) => {
             let comment = join([why_forbidden(verdict), custom_violations(context)], " ");
             loss(Status::Invalid, measures, &comment)
         }
@@ -40,8 +40,8 @@ pub(super) fn headline(context: &Context<'_>, verdict: &Verdict) -> Headline {
             )
         },
         Validity::Valid => {
-            let text = format!("The settings permit: {}.", verdict.permitted.join(", "));
-            let first = verdict.anomalies.first().map(|found| found.message.clone());
+            let text = format!("The settings permit: {}.", join(&verdict.permitted, ", "));
+            let first = verdict.findings.first().map(|found| found.message.clone());
             Headline {
                 explanation: first.unwrap_or_default(),
                 ..Headline::new(Status::Permitted, text)
@@ -80,8 +80,8 @@ fn loss(status: Status, measures: &Measures, comment: &str) -> Headline {
 
 /// Leads with the node that stayed down, and adds what the remaining replicas show.
 fn failed_restart(context: &Context<'_>, measures: &Measures) -> Headline {
-    let nodes = context.findings_of("failed-restart");
-    let nodes = Vec::from_iter(nodes.iter().map(|found| &found.finding.key));
+    let nodes = context.findings_of(Anomaly::FailedRestart);
+    let nodes = Vec::from_iter(nodes.iter().map(|found| &found.key));
     let acked = count(measures.acked);
     let records = match (measures.lost_acked, measures.unverified) {
         (0, 0) if measures.final_read_incomplete => {
@@ -107,7 +107,7 @@ fn failed_restart(context: &Context<'_>, measures: &Measures) -> Headline {
     }
 }
 
-fn no_loss(verdict: &Verdict) -> String {
+fn no_loss(verdict: &LogVerdict) -> String {
     let measures = &verdict.measures;
     // A watch knows the acknowledgments of no other topic.
     let scope = text_if(verdict.other_topics.is_some(), " in the probe topic");
@@ -129,7 +129,7 @@ fn no_loss(verdict: &Verdict) -> String {
 
 /// Names the violations from custom checkers, which a headline about loss would otherwise hide.
 fn custom_violations(context: &Context<'_>) -> String {
-    let built_in = anomaly_names();
+    let built_in = log_anomalies();
     let anomalies = context.anomalies.iter();
     let list = violation_list(anomalies.filter(|kind| !built_in.contains(&kind.anomaly)));
     text_if(!list.is_empty(), format!("Also found: {list}."))
@@ -137,7 +137,7 @@ fn custom_violations(context: &Context<'_>) -> String {
 
 fn violated_guarantee(context: &Context<'_>) -> String {
     let subject = match context.verdict.violations() {
-        ["producer-order"] => "Producer order",
+        [Anomaly::ProducerOrder] => "Producer order",
         [_] => "Guarantee",
         _ => "Guarantees",
     };
@@ -171,8 +171,8 @@ fn why_permitted(context: &Context<'_>, guarantees: &Guarantees) -> String {
         _ => "the list of guarantees",
     };
     let names = Vec::from_iter(context.losses.causes.keys().map(name));
-    let only_needs_fsync =
-        remedies(guarantees, context.losses.causes.keys()) == Some(vec![Remedy::Flush]);
+    let only_needs_fsync = recommendations(guarantees, context.losses.causes.keys())
+        == Some(vec![Recommendation::Flush]);
     let remedy = match settings.mode {
         _ if !only_needs_fsync => "",
         Replication::Isr => "; flush.messages=1 prevents it",
@@ -186,16 +186,14 @@ fn why_permitted(context: &Context<'_>, guarantees: &Guarantees) -> String {
     capitalize(&text)
 }
 
-fn why_forbidden(verdict: &Verdict) -> String {
+fn why_forbidden(verdict: &LogVerdict) -> String {
     let (guarantees, measures) = (&verdict.guarantees, &verdict.measures);
     let permissions = measures
         .lost
         .iter()
-        .map(|it| measures.causes[it.cause].permission);
-    let forbidden = permissions
-        .filter(|it| *it == Permission::Forbidden)
-        .count() as u64;
-    let permits_some_loss = guarantees.permits("lost-write", Scope::Any).is_some();
+        .map(|it| measures.causes[it.cause].permitted);
+    let forbidden = permissions.filter(|it| *it == Permitted::No).count() as u64;
+    let permits_some_loss = guarantees.permits(Anomaly::LostWrite, Scope::Any).is_some();
     let reason = match (&guarantees.settings, guarantees.strict) {
         (Some(_), true) => "With --strict, every loss is a violation.",
         (None, true) => "With unknown settings, every loss is a violation.",

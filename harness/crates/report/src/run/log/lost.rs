@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use plimsoll_checkers::{Cause, LostRecord, Measures};
+use plimsoll_checkers::{LossCause, LostRecord, Measures};
 
 use crate::document::{Block, Cell, NarrowLayout, Section, Table};
 use crate::losses::{LostRange, fault_labels};
@@ -40,7 +40,7 @@ pub(super) fn section(context: &Context<'_>, measures: &Measures) -> Section {
         let evidence = causes
             .iter()
             .take(MAX_CAUSES)
-            .map(|it| it.evidence.clone().into());
+            .map(|cause| cause.evidence.clone().into());
         blocks.push(Block::Details(Section::new(
             "Evidence for the causes",
             vec![Block::List(evidence.collect())],
@@ -87,7 +87,7 @@ fn extent(records: &[&LostRecord], field: fn(&LostRecord) -> Option<i64>) -> Str
     }
 }
 
-fn range_table(context: &Context<'_>, lost: &[LostRecord], causes: &[Cause]) -> Table {
+fn range_table(context: &Context<'_>, lost: &[LostRecord], causes: &[LossCause]) -> Table {
     let mut ranges: Vec<(&LostRange, usize)> = context.losses.ranges.iter().zip(1..).collect();
     // A text report has room for only the largest ranges.
     if !context.is_page() {

@@ -1,7 +1,7 @@
 //! The key measurements of a log run.
 
 use maud::html;
-use plimsoll_checkers::{Measures, Verdict};
+use plimsoll_checkers::{Anomaly, LogVerdict, Measures};
 
 use crate::document::{Block, Fact};
 use crate::numbers::{count, counted, measured, share};
@@ -9,20 +9,23 @@ use crate::run::metrics::{if_nonzero, latency, outages, problem_count, write_out
 use crate::text::{breakdown, join, text_if};
 
 /// The anomalies in which records are in the wrong order.
-pub const ORDER_ANOMALIES: [&str; 6] = [
-    "producer-order",
-    "realtime-order",
-    "nonmonotonic-send",
-    "int-nonmonotonic-send",
-    "monotonic-writes",
-    "writes-follow-reads",
+pub const ORDER_ANOMALIES: [Anomaly; 6] = [
+    Anomaly::ProducerOrder,
+    Anomaly::RealtimeOrder,
+    Anomaly::NonmonotonicSend,
+    Anomaly::IntNonmonotonicSend,
+    Anomaly::MonotonicWrites,
+    Anomaly::WritesFollowReads,
 ];
 
-pub(super) fn metrics(verdict: &Verdict) -> Vec<Fact> {
+pub(super) fn metrics(verdict: &LogVerdict) -> Vec<Fact> {
     let (measures, totals) = (&verdict.measures, &verdict.totals);
-    let status = |anomaly| match verdict.violations.contains(&anomaly) {
-        true => "violation".to_owned(),
-        false => text_if(verdict.permitted.contains(&anomaly), "permitted"),
+    let status = |anomaly| {
+        if verdict.violations.contains(&anomaly) {
+            "violation".to_owned()
+        } else {
+            text_if(verdict.permitted.contains(&anomaly), "permitted")
+        }
     };
     let [attempted, acked, failed, mut indeterminate] = write_outcomes(totals);
     let present = measures.unacked_but_present;
@@ -34,17 +37,19 @@ pub(super) fn metrics(verdict: &Verdict) -> Vec<Fact> {
         lost => format!("{} of acknowledged", share(lost, measures.acked)),
     };
     let lost = problem_count("lost", totals.lost_acked)
-        .note(join([loss_note, status("lost-write")], "; "));
+        .note(join([loss_note, status(Anomaly::LostWrite)], "; "));
     let mut facts = vec![attempted, acked, failed, indeterminate, lost];
     facts.extend(unusual_counts(measures).into_iter().flatten());
-    facts.push(problem_count("duplicates", totals.duplicates).note(status("duplicate")));
+    facts.push(problem_count("duplicates", totals.duplicates).note(status(Anomaly::Duplicate)));
     if measures.reordered.is_some() {
-        facts.push(problem_count("reordered", measures.reordered).note(status("producer-order")));
+        facts.push(
+            problem_count("reordered", measures.reordered).note(status(Anomaly::ProducerOrder)),
+        );
     }
     let [write_outage, read_outage] = outages(totals);
     let shrinks = counted(measures.isr_shrinks, "ISR shrink");
     let acks = counted(measures.acks_in_fault_windows, "ack");
-    let is_violation = verdict.violations.contains(&"stale-read");
+    let is_violation = verdict.violations.contains(&Anomaly::StaleRead);
     let reads = counted(measures.reads, "read") + &text_if(!is_violation, "; not a violation");
     facts.extend([
         write_outage.note(write_outage_note(measures)),

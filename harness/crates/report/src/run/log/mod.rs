@@ -10,7 +10,7 @@ mod next_step;
 mod other_topics;
 mod recovery;
 
-use plimsoll_checkers::{Measures, Verdict};
+use plimsoll_checkers::{LogVerdict, Measures};
 
 use super::context::{Context, Medium};
 use super::findings;
@@ -22,7 +22,7 @@ pub(super) use csv::write_lost_csv;
 pub use metrics::ORDER_ANOMALIES;
 pub(super) use next_step::next_step;
 
-pub(super) fn document(context: &Context<'_>, verdict: &Verdict) -> Document {
+pub(super) fn document(context: &Context<'_>, verdict: &LogVerdict) -> Document {
     let measures = &verdict.measures;
     let mut document = Document::new(headline::headline(context, verdict));
     document.summary.push(metrics::outcome_bar(measures));

@@ -1,7 +1,7 @@
 //! Suggests what to do after a log run with a violation or a permitted loss.
 
 use plimsoll_checkers::guarantees::{Acks, Flush, Guarantees, Replication, Scope};
-use plimsoll_checkers::{AnyVerdict, CauseKind, anomaly_names};
+use plimsoll_checkers::{Anomaly, AnyVerdict, CauseKind, log_anomalies};
 
 use crate::meta::is_external;
 use crate::run::context::Context;
@@ -14,12 +14,11 @@ pub(in crate::run) fn next_step(context: &Context<'_>) -> Option<String> {
     let (meta, setup) = (context.meta, context.meta.setup());
     if let AnyVerdict::KeyValue(verdict) = context.verdict {
         let is_unsynced = verdict.data_loss.as_ref()?.kind == CauseKind::PowerLoss;
-        let advice = match setup.is_built_in_broker {
-            true => format!("use --flush batch instead to prevent this loss{FLUSH_PRICE}"),
-            false => {
-                "make the store sync every write; docs/reference/systems.md lists the settings"
-                    .to_owned()
-            }
+        let advice = if setup.is_built_in_broker {
+            format!("use --flush batch instead to prevent this loss{FLUSH_PRICE}")
+        } else {
+            "make the store sync every write; docs/reference/systems.md lists the settings"
+                .to_owned()
         };
         return (verdict.has_permitted_loss()
             && is_unsynced
@@ -30,12 +29,13 @@ pub(in crate::run) fn next_step(context: &Context<'_>) -> Option<String> {
         return None;
     };
     if verdict.has_permitted_loss() {
-        let needed = remedies(&verdict.guarantees, context.losses.causes.keys())?;
-        let price = text_if(needed.contains(&Remedy::Flush), FLUSH_PRICE);
+        let needed = recommendations(&verdict.guarantees, context.losses.causes.keys())?;
+        let price = text_if(needed.contains(&Recommendation::Flush), FLUSH_PRICE);
         // The user's own producers and topics take settings, and not our options.
-        let options = match verdict.measures.is_from_proxy {
-            true => join(needed.iter().map(|it| it.kafka_setting()), " and "),
-            false => join(needed.iter().map(|it| it.option()), " "),
+        let options = if verdict.measures.is_from_proxy {
+            join(needed.iter().map(|it| it.kafka_setting()), " and ")
+        } else {
+            join(needed.iter().map(|it| it.option()), " ")
         };
         return Some(format!("use {options} instead to prevent this loss{price}"));
     }
@@ -44,7 +44,7 @@ pub(in crate::run) fn next_step(context: &Context<'_>) -> Option<String> {
     let can_shrink = !meta.header.minimized
         && !verdict.measures.is_from_proxy
         && !is_external(context.history)
-        && anomaly_names().into_iter().any(is_violated);
+        && log_anomalies().into_iter().any(is_violated);
     let can_simulate = setup.is_built_in_broker && setup.uses_client_library != Some(true);
     let real = text_if(!can_simulate, " --real 3");
     let advice = format!("`plimsoll shrink {run}{real}` finds a minimal fault schedule");
@@ -53,14 +53,14 @@ pub(in crate::run) fn next_step(context: &Context<'_>) -> Option<String> {
 
 /// A change that prevents a loss.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Remedy {
+pub(super) enum Recommendation {
     SynchronousPrimary,
     AcksAll,
     CleanElections,
     Flush,
 }
 
-impl Remedy {
+impl Recommendation {
     fn option(self) -> &'static str {
         match self {
             Self::SynchronousPrimary => "--mode primary-sync",
@@ -81,19 +81,19 @@ impl Remedy {
 }
 
 /// Returns the changes that would forbid a loss through the observed `causes`, if there are any.
-pub(super) fn remedies<'a>(
+pub(super) fn recommendations<'a>(
     guarantees: &Guarantees,
     causes: impl IntoIterator<Item = &'a CauseKind>,
-) -> Option<Vec<Remedy>> {
+) -> Option<Vec<Recommendation>> {
     let mut settings = guarantees.settings.clone()?;
     let mut needed = Vec::new();
     if settings.mode == Replication::PrimaryAsync {
         settings.mode = Replication::PrimarySync;
-        needed.push(Remedy::SynchronousPrimary);
+        needed.push(Recommendation::SynchronousPrimary);
     }
     if settings.mode == Replication::Isr && settings.acks != Acks::All {
         settings.acks = Acks::All;
-        needed.push(Remedy::AcksAll);
+        needed.push(Recommendation::AcksAll);
     }
     let causes = Vec::from_iter(causes.into_iter().copied());
     // The header has the settings at the start, which the topic may not have kept.
@@ -102,18 +102,18 @@ pub(super) fn remedies<'a>(
         && !guarantees.classes.forced_election;
     if settings.unclean_elections || was_enabled {
         settings.unclean_elections = false;
-        needed.push(Remedy::CleanElections);
+        needed.push(Recommendation::CleanElections);
     }
     let mut classes = guarantees.classes;
     if !causes.iter().any(|kind| kind.is_storage()) {
-        // A fault that destroyed no record needs no remedy.
+        // A fault that destroyed no record needs no recommendation.
         (classes.disk, classes.only_unsynced) = (false, false);
     } else if classes.only_unsynced {
         (settings.flush, classes.disk, classes.only_unsynced) = (Flush::Batch, false, false);
-        needed.push(Remedy::Flush);
+        needed.push(Recommendation::Flush);
     }
     let changed = Guarantees::resolve(&settings, classes, false);
-    let is_durable = changed.permits("lost-write", Scope::Any).is_none();
+    let is_durable = changed.permits(Anomaly::LostWrite, Scope::Any).is_none();
     (is_durable && !needed.is_empty()).then_some(needed)
 }
 
@@ -143,7 +143,7 @@ mod tests {
             mode: Replication::Isr,
         };
         change(&mut settings);
-        let needed = remedies(&Guarantees::resolve(&settings, classes, false), [&cause])?;
+        let needed = recommendations(&Guarantees::resolve(&settings, classes, false), [&cause])?;
         Some(join(needed.iter().map(|it| it.option()), " "))
     }
 

@@ -1,21 +1,21 @@
 //! What a watch found in the topics that it does not write to, and which of them it could not see.
 
 use plimsoll_checkers::history::events::{NameList, TopicsFollowed, topic_of};
-use plimsoll_checkers::other_topics::{LOG_TRUNCATION, first_names};
-use plimsoll_checkers::{EvaluatedFinding, Permission, Verdict};
+use plimsoll_checkers::other_topics::first_names;
+use plimsoll_checkers::{Anomaly, Finding, LogVerdict, Permitted};
 
 use crate::document::{Block, Headline, Section, Status};
 use crate::numbers::{count, counted};
 use crate::text::{join, text_if};
 
-fn truncations(verdict: &Verdict) -> impl Iterator<Item = &EvaluatedFinding> {
-    let findings = verdict.anomalies.iter();
-    findings.filter(|it| it.kind == LOG_TRUNCATION && it.permission() == Permission::Forbidden)
+fn truncations(verdict: &LogVerdict) -> impl Iterator<Item = &Finding> {
+    let findings = verdict.findings.iter();
+    findings.filter(|it| it.anomaly == Anomaly::LogTruncation && it.permitted == Permitted::No)
 }
 
 /// Returns the headline of a run in which a log was truncated.
-pub(super) fn headline(verdict: &Verdict) -> Option<Headline> {
-    let topics = truncations(verdict).map(|found| topic_of(&found.finding.key));
+pub(super) fn headline(verdict: &LogVerdict) -> Option<Headline> {
+    let topics = truncations(verdict).map(|found| topic_of(&found.key));
     let topics = NameList::from_iter(std::collections::BTreeSet::from_iter(topics));
     let noun = if topics.count == 1 { "topic" } else { "topics" };
     let text = format!(
@@ -26,15 +26,17 @@ pub(super) fn headline(verdict: &Verdict) -> Option<Headline> {
 }
 
 /// Returns the sentences that qualify any headline. Empty if the run followed no other topics.
-pub(super) fn summary(verdict: &Verdict) -> String {
+pub(super) fn summary(verdict: &LogVerdict) -> String {
     let Some(followed) = &verdict.other_topics else {
         return String::new();
     };
     let result = match (truncations(verdict).next(), followed.topics) {
-        (Some(first), _) => format!("{} {}", first.message, first.attribution.evidence),
+        (Some(first), _) => format!("{} {}", first.message, first.cause.evidence),
         (None, None) => String::new(),
         (None, Some(0)) => "No other topic was visible.".to_owned(),
-        (None, Some(_)) if verdict.anomaly_counts.contains_key(LOG_TRUNCATION) => String::new(),
+        (None, Some(_)) if verdict.anomaly_counts.contains_key(&Anomaly::LogTruncation) => {
+            String::new()
+        }
         (None, Some(topics)) => format!(
             "In {}, no log was truncated below a high watermark that was polled. A loss above it, as with acks=1, cannot be seen.",
             counted(topics, "other topic")
@@ -47,7 +49,7 @@ pub(super) fn summary(verdict: &Verdict) -> String {
     join([result, hidden, groups, deleted], " ")
 }
 
-pub(super) fn section(verdict: &Verdict) -> Section {
+pub(super) fn section(verdict: &LogVerdict) -> Section {
     let Some(followed) = &verdict.other_topics else {
         return Section::default();
     };

@@ -1,6 +1,6 @@
 //! Tabulates recovery times by fault, and outages by the location of the clients.
 
-use plimsoll_checkers::{Measures, Verdict};
+use plimsoll_checkers::{LogVerdict, Measures};
 
 use crate::document::{Block, Cell, Section, Table};
 use crate::events::fault_label;
@@ -49,7 +49,7 @@ fn lost_cell(context: &Context<'_>, lost: u64) -> Cell {
     Cell::from(measured(known)).alert_if(lost > 0)
 }
 
-pub(super) fn faults(context: &Context<'_>, verdict: &Verdict) -> Section {
+pub(super) fn faults(context: &Context<'_>, verdict: &LogVerdict) -> Section {
     let report = context.losses;
     let header = [&["fault", "n"][..], &RESULT_COLUMNS].concat();
     let mut table = Table::new(&header).align_right(1..);

@@ -113,7 +113,7 @@ impl ClientConfig {
     /// Returns `client.rack`, with which consumers read from a follower in that rack (KIP-392).
     pub fn rack(&self) -> Option<&str> {
         let rack = self.settings.get("client.rack").map(String::as_str);
-        rack.filter(|it| !it.is_empty())
+        rack.filter(|rack| !rack.is_empty())
     }
 
     /// Returns the values to redact from a client's output.
@@ -170,18 +170,23 @@ impl ClientConfig {
 
 impl fmt::Display for ClientConfig {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let pair = |(name, value): (&String, &String)| match names::is_standard(name) {
-            true => format!("{name}={value}"),
-            false => format!("{name}=[hidden]"),
+        let pair = |(name, value): (&String, &String)| {
+            if names::is_standard(name) {
+                format!("{name}={value}")
+            } else {
+                format!("{name}=[hidden]")
+            }
         };
         let pairs: Vec<String> = self.settings.iter().map(pair).collect();
-        match pairs.is_empty() {
-            true => f.write_str("none")?,
-            false => f.write_str(&pairs.join(", "))?,
+        if pairs.is_empty() {
+            f.write_str("none")?
+        } else {
+            f.write_str(&pairs.join(", "))?
         }
-        match self.ignored.is_empty() {
-            true => Ok(()),
-            false => write!(f, " (ignored: {})", self.ignored.join(", ")),
+        if self.ignored.is_empty() {
+            Ok(())
+        } else {
+            write!(f, " (ignored: {})", self.ignored.join(", "))
         }
     }
 }

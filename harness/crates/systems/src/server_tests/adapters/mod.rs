@@ -7,6 +7,7 @@ use nix::unistd::Pid;
 use plimsoll_workloads::clients::library::{
     Adapter, ErrorKind, Feature, NewRecord, PartitionOffset, TopicPartition,
 };
+use strum::VariantNames;
 
 use self::fixture::{Fixture, POLL, at, with_clients};
 use crate::client_library::Library;
@@ -24,7 +25,7 @@ fn the_confluent_kafka_adapter_conforms() {
 #[test]
 #[ignore = "nightly: requires Java, Maven, pip, npm and Go; the first Go build takes minutes"]
 fn nightly_all_adapters_conform_with_every_group_protocol() {
-    with_clients(Library::NAMES, async |fixture| {
+    with_clients(Library::VARIANTS, async |fixture| {
         conforms(fixture).await;
         let probe = fixture.start("", "acks=all", "").await.expect("a producer");
         for (feature, settings) in [

@@ -151,7 +151,10 @@ impl Adapter {
             | ConsumerCall::Resume { partitions }
             | ConsumerCall::Position { partitions }
             | ConsumerCall::Committed { partitions } => {
-                request["partitions"] = partitions.iter().map(|it| partition_json(it)).collect();
+                request["partitions"] = partitions
+                    .iter()
+                    .map(|partition| partition_json(partition))
+                    .collect();
             }
             ConsumerCall::Subscribe { .. } | ConsumerCall::Unsubscribe => {}
         }

@@ -45,9 +45,10 @@ pub struct AdapterError {
 impl AdapterError {
     /// Returns the outcome of the request that ended with this error.
     pub(crate) fn outcome(&self) -> Outcome {
-        match self.certain {
-            true => Outcome::Fail,
-            false => Outcome::Info,
+        if self.certain {
+            Outcome::Fail
+        } else {
+            Outcome::Info
         }
     }
 

@@ -11,7 +11,7 @@ mod redis;
 mod zookeeper;
 
 use bytes::BytesMut;
-pub use plimsoll_checkers::stores::ReadLevel;
+pub use plimsoll_checkers::key_value::ReadLevel;
 
 use self::builtin::Builtin;
 use self::cassandra::Cassandra;

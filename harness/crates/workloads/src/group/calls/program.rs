@@ -117,6 +117,7 @@ impl Swarm {
 #[cfg(test)]
 mod tests {
     use rand::SeedableRng;
+    use strum::VariantNames;
 
     use super::*;
 
@@ -132,9 +133,9 @@ mod tests {
 
     #[test]
     fn every_optional_step_is_in_some_runs_and_not_in_others() {
-        let runs = Vec::from_iter((0..40).map(|seed| steps(seed, Ability::NAMES)));
+        let runs = Vec::from_iter((0..40).map(|seed| steps(seed, Ability::VARIANTS)));
         for (step, _) in FAMILIES.iter().flat_map(|it| it.0) {
-            let count = runs.iter().filter(|it| it.contains(step)).count();
+            let count = runs.iter().filter(|run| run.contains(step)).count();
             assert!((1..runs.len()).contains(&count), "{step:?}: {count}");
         }
     }

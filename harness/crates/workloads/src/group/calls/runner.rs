@@ -119,9 +119,10 @@ impl<'a> Runner<'a> {
 
     fn set_busy(&self, is_busy: bool) {
         let busy = &mut self.subject.progress.borrow_mut().busy;
-        match is_busy {
-            true => busy.insert(self.name.clone()),
-            false => busy.remove(&self.name),
+        if is_busy {
+            busy.insert(self.name.clone())
+        } else {
+            busy.remove(&self.name)
         };
     }
 
@@ -354,7 +355,7 @@ impl<'a> Runner<'a> {
     /// Returns the positions that need a commit. Some libraries retry one for a deleted topic until it times out.
     fn uncommitted(&mut self) -> Vec<PartitionOffset> {
         let (mut offsets, ends) = (self.consumer.take_uncommitted(), self.ends());
-        offsets.retain(|it| ends.keys().any(|key| topic_of(key) == it.topic));
+        offsets.retain(|offset| ends.keys().any(|key| topic_of(key) == offset.topic));
         offsets
     }
 
@@ -375,7 +376,8 @@ impl<'a> Runner<'a> {
         }
         for distance in (0..self.pick([2, 3, 6])).rev() {
             let mut offsets = positions.clone();
-            (offsets.iter_mut()).for_each(|it| it.offset = (it.offset - distance).max(0));
+            (offsets.iter_mut())
+                .for_each(|offset| offset.offset = (offset.offset - distance).max(0));
             let is_async = distance > 0 || self.rng().random();
             self.consumer.commit_offsets(&offsets, is_async).await?;
         }

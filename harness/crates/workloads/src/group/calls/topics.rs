@@ -11,6 +11,7 @@ use plimsoll_engine::session::{Phase, key};
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
+use strum::VariantNames;
 use tokio::time::{Instant, sleep};
 
 use super::CallsSubject;
@@ -163,7 +164,7 @@ impl Writer {
 
     async fn write(&mut self) {
         for partition in 0..self.topic.partitions() {
-            let codec = Compression::NAMES.choose(&mut self.rng);
+            let codec = Compression::VARIANTS.choose(&mut self.rng);
             let codec = codec.and_then(|it| it.parse().ok()).unwrap_or_default();
             let count = self.rng.random_range(BATCH_RECORDS);
             if let Some(end) = self.topic.write(partition, count, codec).await {

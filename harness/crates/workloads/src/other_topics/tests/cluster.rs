@@ -4,14 +4,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::task::{Context, Poll, Waker};
 
 use plimsoll_checkers::history::{History, Observation, Op};
-use plimsoll_checkers::{Verdict, check, evaluate, formats};
+use plimsoll_checkers::{LogVerdict, check, evaluate, formats};
 
 use crate::clients::bulk::{BulkRequest, BulkResponse, ByPartition};
 use crate::clients::groups::{GroupRequest, GroupResponse};
 use crate::clients::kafka::Api;
 use crate::clients::{BrokerMetadata, ClusterMetadata, PartitionMetadata, Request, Response};
+use crate::other_topics::poll;
 use crate::other_topics::poll::select;
-use crate::other_topics::{Broker, Tracker, Unreachable, poll};
+use crate::other_topics::{Broker, Tracker, Unreachable};
 
 /// A run without anomalies, to which the observations are appended.
 const VALID_RUN: &str = concat!(
@@ -119,7 +120,9 @@ impl Cluster {
             ((log.metadata.leader, log.metadata.leader_epoch) == (broker, epoch)).then_some(log)
         };
         let commits = |names: &[String]| {
-            let groups = names.iter().map(|it| (it.clone(), self.groups[it].clone()));
+            let groups = names
+                .iter()
+                .map(|name| (name.clone(), self.groups[name].clone()));
             BulkResponse::Commits(groups.collect())
         };
         BulkResponse::Offsets(match request {
@@ -232,7 +235,7 @@ impl Watch {
     }
 
     /// Ends the watch, and checks its observations as part of a history.
-    pub fn verdict(&mut self) -> Verdict {
+    pub fn verdict(&mut self) -> LogVerdict {
         self.tracker.begin_final_check();
         self.rounds(2);
         self.ops.push(self.tracker.followed().to_op());
@@ -240,7 +243,7 @@ impl Watch {
     }
 
     /// Checks the history that the watch leaves if it is killed now.
-    pub fn verdict_so_far(&self) -> Verdict {
+    pub fn verdict_so_far(&self) -> LogVerdict {
         let run = formats::read(&std::fs::read(VALID_RUN).unwrap()[..]).unwrap();
         let (header, mut ops) = (run.header().unwrap(), run.ops().to_vec());
         for mut op in self.ops.clone() {

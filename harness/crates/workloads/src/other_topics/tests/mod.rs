@@ -3,7 +3,7 @@
 mod cluster;
 
 use plimsoll_checkers::history::events::TopicsFollowed;
-use plimsoll_checkers::{Validity, Verdict};
+use plimsoll_checkers::{Anomaly, LogVerdict, Validity};
 
 use self::cluster::{Cluster, Log, Watch};
 use crate::clients::kafka::Api;
@@ -19,24 +19,29 @@ fn orders(replicas: &[i32]) -> Cluster {
 #[track_caller]
 fn assert_no_alarm(mut watch: Watch) -> TopicsFollowed {
     let verdict = watch.verdict();
-    assert_eq!(verdict.anomalies, []);
+    assert_eq!(verdict.findings, []);
     assert_eq!(verdict.valid, Validity::Valid, "{:?}", verdict.reason);
     verdict.detail.other_topics.unwrap()
 }
 
 /// Returns the message and the evidence of the only finding of `anomaly`.
 #[track_caller]
-fn finding(verdict: &Verdict, anomaly: &str) -> String {
-    let found = Vec::from_iter(verdict.anomalies.iter().filter(|it| it.kind == anomaly));
-    assert_eq!(found.len(), 1, "{:?}", verdict.anomalies);
-    format!("{} {}", found[0].message, found[0].attribution.evidence)
+fn finding(verdict: &LogVerdict, anomaly: Anomaly) -> String {
+    let found = Vec::from_iter(
+        verdict
+            .findings
+            .iter()
+            .filter(|finding| finding.anomaly == anomaly),
+    );
+    assert_eq!(found.len(), 1, "{:?}", verdict.findings);
+    format!("{} {}", found[0].message, found[0].cause.evidence)
 }
 
 #[track_caller]
-fn assert_truncated(mut watch: Watch, cause: &str) -> Verdict {
+fn assert_truncated(mut watch: Watch, cause: &str) -> LogVerdict {
     let verdict = watch.verdict();
     assert_eq!(verdict.valid, Validity::Invalid);
-    let text = finding(&verdict, "log-truncation");
+    let text = finding(&verdict, Anomaly::LogTruncation);
     assert!(text.contains(cause), "{text}");
     verdict
 }
@@ -51,8 +56,11 @@ fn the_wipe_of_the_only_replica_is_reported_with_its_cause_and_its_groups() {
         "orders-0 was found truncated from 300 to 0: the records at 300 offsets are lost (0 to 299). \
          n1, the only replica, returned with an empty log",
     );
-    assert_eq!(verdict.violations, ["log-truncation", "offset-out-of-log"]);
-    let group = finding(&verdict, "offset-out-of-log");
+    assert_eq!(
+        verdict.violations,
+        [Anomaly::LogTruncation, Anomaly::OffsetOutOfLog]
+    );
+    let group = finding(&verdict, Anomaly::OffsetOutOfLog);
     assert!(
         group.contains("billing had committed offset 200"),
         "{group}"
@@ -88,7 +96,7 @@ fn a_truncation_is_found_although_the_log_grew_past_it_between_two_polls() {
         log.end = 1000;
     });
     let verdict = assert_truncated(watch, "the records at 150 offsets are lost (150 to 299)");
-    assert!(finding(&verdict, "offset-out-of-log").contains("truncated at 150"));
+    assert!(finding(&verdict, Anomaly::OffsetOutOfLog).contains("truncated at 150"));
 }
 
 #[test]
@@ -100,7 +108,7 @@ fn a_truncation_is_found_while_the_high_watermark_is_unavailable() {
         log.lagging_watermark = Some(-1);
     });
     let verdict = assert_truncated(watch, "n2 was last seen outside the ISR");
-    assert_eq!(verdict.violations, ["log-truncation"]);
+    assert_eq!(verdict.violations, [Anomaly::LogTruncation]);
 }
 
 #[test]
@@ -181,7 +189,7 @@ fn an_election_from_outside_the_isr_is_reported_and_explains_a_truncation() {
     for (isr, elr) in [(&[1][..], &[][..]), (&[], &[1])] {
         let verdict = election_after_outage(orders(&[1, 2]), isr, elr, 300).verdict();
         assert_eq!(verdict.valid, Validity::Unknown);
-        assert!(finding(&verdict, "unclean-election").contains("n2 had become leader"));
+        assert!(finding(&verdict, Anomaly::UncleanElection).contains("n2 had become leader"));
         let watch = election_after_outage(orders(&[1, 2]), isr, elr, 250);
         assert_truncated(watch, "n2 was elected from outside the ISR");
     }
@@ -264,7 +272,7 @@ fn a_group_that_retention_overtakes_is_reported_once_and_permitted() {
     watch.step(|log| log.start = 300);
     let verdict = watch.verdict();
     assert_eq!(verdict.valid, Validity::Valid);
-    assert!(finding(&verdict, "offset-out-of-log").contains("the log starts at 250"));
+    assert!(finding(&verdict, Anomaly::OffsetOutOfLog).contains("the log starts at 250"));
 }
 
 #[test]
@@ -273,7 +281,7 @@ fn a_commit_beyond_the_log_end_makes_the_verdict_unknown() {
     watch.cluster.commit("billing", 301);
     let verdict = watch.verdict();
     assert_eq!(verdict.valid, Validity::Unknown);
-    assert!(finding(&verdict, "offset-out-of-log").contains("the log ends at 300"));
+    assert!(finding(&verdict, Anomaly::OffsetOutOfLog).contains("the log ends at 300"));
 }
 
 #[test]
@@ -303,7 +311,7 @@ fn without_topic_ids_a_shorter_log_may_be_a_recreated_topic() {
     watch.step(|log| *log = Log::new(&[1], 5));
     let verdict = watch.verdict();
     assert_eq!(verdict.valid, Validity::Unknown);
-    assert!(finding(&verdict, "log-truncation").contains("may have been recreated"));
+    assert!(finding(&verdict, Anomaly::LogTruncation).contains("may have been recreated"));
 }
 
 #[test]

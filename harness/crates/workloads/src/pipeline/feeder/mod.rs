@@ -252,9 +252,10 @@ impl Feeder {
         // A partition without a leader must not hold up the others.
         let _ = timeout(REQUEST_TIMEOUT, self.flush()).await;
         let is_visible = self.cx.has_fetched();
-        self.cx.observed.borrow_mut().backlog = match is_visible && starts != self.end_offsets() {
-            true => Backlog::Sent(starts),
-            false => Backlog::Done,
+        self.cx.observed.borrow_mut().backlog = if is_visible && starts != self.end_offsets() {
+            Backlog::Sent(starts)
+        } else {
+            Backlog::Done
         };
     }
 
@@ -267,7 +268,7 @@ impl Feeder {
             .config
             .reference
             .as_ref()
-            .and_then(|it| it.commit_interval_ms);
+            .and_then(|reference| reference.commit_interval_ms);
         let pause = QUIET + interval_ms.map_or(2 * QUIET, Duration::from_millis);
         let (mut size, size_max) = (1, self.backlog_size() * BACKLOGS_PER_REFERENCE);
         sleep(pause).await;
@@ -309,7 +310,8 @@ impl Feeder {
 
     fn is_exhausted(&self) -> bool {
         let reference = self.cx.config.reference.as_ref();
-        reference.is_some_and(|it| it.limits_inputs() && self.next_id > it.inputs)
+        reference
+            .is_some_and(|reference| reference.limits_inputs() && self.next_id > reference.inputs)
     }
 
     async fn flush(&self) {

@@ -93,7 +93,12 @@ pub(super) struct Batch<'a> {
 impl<'a> Batch<'a> {
     /// Returns an instance to send the batch to. The partitions are spread over the running ones.
     fn instance(&self) -> Result<&'a Instance, SendError> {
-        let running = Vec::from_iter(self.cx.instances.iter().filter(|it| it.status().is_running));
+        let running = Vec::from_iter(
+            self.cx
+                .instances
+                .iter()
+                .filter(|instance| instance.status().is_running),
+        );
         let turn = self.partition.unsigned_abs() as usize;
         let instance = running.into_iter().cycle().nth(turn);
         instance.ok_or_else(|| (Outcome::Fail, "no instance is running".to_owned()))

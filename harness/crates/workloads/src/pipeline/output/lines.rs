@@ -1,6 +1,6 @@
 //! Parses an output that is text, with one line per result.
 
-use plimsoll_checkers::pipeline::SINK;
+use plimsoll_checkers::clients::SINK;
 use plimsoll_report::secret::hide_known;
 
 use crate::pipeline::shell::MAX_QUOTED_CHARS;

@@ -52,7 +52,11 @@ impl Writer {
 
     /// Sends one record to each of `partitions` at once. Returns whether any was acknowledged.
     pub async fn send(&self, topic: &str, partitions: impl IntoIterator<Item = i32>) -> bool {
-        let open = Vec::from_iter(partitions.into_iter().map(|it| self.begin(topic, it)));
+        let open = Vec::from_iter(
+            partitions
+                .into_iter()
+                .map(|partition| self.begin(topic, partition)),
+        );
         let (deadline, mut is_acked) = (Instant::now() + REPORT_LIMIT, false);
         for (write, report) in open {
             let report = timeout_at(deadline, report).await;

@@ -176,9 +176,10 @@ impl Process {
         self.kill();
         let what = self.child.log.redact(what);
         let tail = log_tail(&self.child.log.path);
-        let stderr = match tail.is_empty() {
-            true => "its stderr is empty".to_owned(),
-            false => format!("{} ends with:\n{tail}", self.child.log.path.display()),
+        let stderr = if tail.is_empty() {
+            "its stderr is empty".to_owned()
+        } else {
+            format!("{} ends with:\n{tail}", self.child.log.path.display())
         };
         format!(
             "the producer process in namespace {} {what}; {stderr}",

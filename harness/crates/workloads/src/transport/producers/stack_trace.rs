@@ -20,20 +20,22 @@ pub(super) fn is_library_crash(code: Option<i32>, stderr: &str) -> bool {
 
 /// A `fatal error` is left out, because the runtime also reports a lack of memory or threads that way.
 fn is_go_library_panic(lines: &[&str]) -> bool {
-    let Some(start) = lines.iter().rposition(|it| it.starts_with("panic: ")) else {
+    let Some(start) = lines.iter().rposition(|line| line.starts_with("panic: ")) else {
         return false;
     };
     let rest = lines[start..].iter();
     let stack = rest.skip_while(|it| !it.starts_with("goroutine "));
     let frames = Vec::from_iter(stack.take_while(|it| !it.is_empty()));
-    let creator = frames.iter().find_map(|it| it.strip_prefix("created by "));
+    let creator = frames
+        .iter()
+        .find_map(|frame| frame.strip_prefix("created by "));
     creator.is_some_and(|name| GO_LIBRARIES.iter().any(|it| name.starts_with(it)))
-        && !frames.iter().any(|it| it.starts_with("main."))
+        && !frames.iter().any(|frame| frame.starts_with("main."))
 }
 
 /// Node.js prints the source line with a marker below it, the exception, and then its own version.
 fn is_kafkajs_exception(lines: &[&str]) -> bool {
-    let Some(marker) = lines.iter().rposition(|it| it.trim().starts_with('^')) else {
+    let Some(marker) = lines.iter().rposition(|line| line.trim().starts_with('^')) else {
         return false;
     };
     let ["", error, stack @ .., version] = &lines[marker + 1..] else {
@@ -46,7 +48,7 @@ fn is_kafkajs_exception(lines: &[&str]) -> bool {
         && !frames.is_empty()
         && frames
             .iter()
-            .all(|it| it.contains("/node_modules/kafkajs/"))
+            .all(|frame| frame.contains("/node_modules/kafkajs/"))
 }
 
 #[cfg(test)]

@@ -109,9 +109,10 @@ impl Membership {
     fn update_broker(&mut self, node: NodeIndex, broker: &Broker, now: Option<&Endpoint>) {
         let was_listed = std::mem::replace(&mut self.listed[node], now.is_some());
         if was_listed != now.is_some() {
-            let change = match was_listed {
-                true => MemberChange::Left,
-                false => MemberChange::Joined,
+            let change = if was_listed {
+                MemberChange::Left
+            } else {
+                MemberChange::Joined
             };
             self.announce(node, broker.id, change, now);
         }

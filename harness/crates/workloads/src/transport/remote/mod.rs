@@ -101,9 +101,10 @@ impl RemoteCluster {
                 endpoint: Some(endpoint),
             });
         }
-        match self.initial.brokers.is_empty() {
-            true => Err("the cluster lists no brokers; wait until it has started".to_owned()),
-            false => Ok(()),
+        if self.initial.brokers.is_empty() {
+            Err("the cluster lists no brokers; wait until it has started".to_owned())
+        } else {
+            Ok(())
         }
     }
 

@@ -124,7 +124,7 @@ impl TopicMonitor {
         for (id, poll, connection) in self.runtime.block_on(tasks.join_all()) {
             self.connections.insert(id, connection);
             // The address may now belong to another cluster.
-            let poll = poll.filter(|it| it.metadata.id.as_deref() == self.cluster.id());
+            let poll = poll.filter(|poll| poll.metadata.id.as_deref() == self.cluster.id());
             polls.extend(poll.map(|poll| (id, poll)));
         }
         let now_ns = u64::try_from(start.elapsed().as_nanos()).unwrap_or(u64::MAX);

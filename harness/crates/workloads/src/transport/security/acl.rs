@@ -61,9 +61,10 @@ impl Security {
 
 /// The names that plimsoll generates differ in each run, so their ACL has to be for the prefix.
 fn named(kind: &str, name: &str) -> (String, String) {
-    let option = match name.starts_with("plimsoll-") {
-        true => format!("--{kind} plimsoll- --resource-pattern-type prefixed"),
-        false => format!("--{kind} {name}"),
+    let option = if name.starts_with("plimsoll-") {
+        format!("--{kind} plimsoll- --resource-pattern-type prefixed")
+    } else {
+        format!("--{kind} {name}")
     };
     (format!("{kind} {name}"), option)
 }

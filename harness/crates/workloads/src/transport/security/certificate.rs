@@ -106,9 +106,10 @@ impl ServerCertVerifier for Verifier {
             .mapping
             .iter()
             .filter(|it| it.0 == signature.scheme);
-        match schemes.any(|it| has_signed(&parsed, it.1, message, signature.signature())) {
-            true => Ok(HandshakeSignatureValid::assertion()),
-            false => Err(CertificateError::BadSignature.into()),
+        if schemes.any(|it| has_signed(&parsed, it.1, message, signature.signature())) {
+            Ok(HandshakeSignatureValid::assertion())
+        } else {
+            Err(CertificateError::BadSignature.into())
         }
     }
 

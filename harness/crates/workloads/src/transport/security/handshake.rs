@@ -102,9 +102,10 @@ impl Security {
             Err(Failure::Refused(reason)) => (reached.is_empty(), reason),
         };
         let message = format!("cannot connect to the broker at {name}: {reason}");
-        Some(Err(match is_permanent {
-            true => TransportError::Rejected(message),
-            false => ClientError::Failed(message).into(),
+        Some(Err(if is_permanent {
+            TransportError::Rejected(message)
+        } else {
+            ClientError::Failed(message).into()
         }))
     }
 }

@@ -12,11 +12,10 @@ pub fn blocks(text: &str) -> Result<Vec<(&str, Vec<u8>)>, String> {
         Some((label, STANDARD.decode(body).ok()?))
     });
     blocks.collect::<Option<_>>().ok_or_else(|| {
-        match text.contains("Proc-Type: 4,ENCRYPTED") {
-            true => {
-                "the key has OpenSSL's legacy encryption; convert it with `openssl pkcs8 -topk8`"
-            }
-            false => "a PEM block is truncated or is not Base64",
+        if text.contains("Proc-Type: 4,ENCRYPTED") {
+            "the key has OpenSSL's legacy encryption; convert it with `openssl pkcs8 -topk8`"
+        } else {
+            "a PEM block is truncated or is not Base64"
         }
         .to_owned()
     })

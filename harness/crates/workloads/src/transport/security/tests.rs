@@ -50,11 +50,12 @@ impl Broker {
         let identity = stores::identity(&properties(&files)).unwrap().unwrap();
         let mut roots = rustls::RootCertStore::empty();
         roots.add_parsable_certificates(stores::trusted(&properties(TLS)).unwrap().unwrap());
-        let clients = match requires_client {
-            true => WebPkiClientVerifier::builder_with_provider(roots.into(), tls::provider())
+        let clients = if requires_client {
+            WebPkiClientVerifier::builder_with_provider(roots.into(), tls::provider())
                 .build()
-                .unwrap(),
-            false => WebPkiClientVerifier::no_client_auth(),
+                .unwrap()
+        } else {
+            WebPkiClientVerifier::no_client_auth()
         };
         let builder = rustls::ServerConfig::builder_with_provider(tls::provider())
             .with_safe_default_protocol_versions()
@@ -381,12 +382,13 @@ async fn token_endpoint(expires_in: u32) -> u16 {
             while !request.ends_with("\r\n\r\ngrant_type=client_credentials&scope=a+b") {
                 request.push(stream.read_u8().await.unwrap().into());
             }
-            let (status, body) = match request.contains("Basic aWQ6cw==") {
-                true => (
+            let (status, body) = if request.contains("Basic aWQ6cw==") {
+                (
                     200,
                     format!(r#""access_token":"t{n}","expires_in":{expires_in}"#),
-                ),
-                false => (401, r#""error":"invalid_client""#.to_owned()),
+                )
+            } else {
+                (401, r#""error":"invalid_client""#.to_owned())
             };
             let response = format!("HTTP/1.1 {status} X\r\n\r\n{{{body}}}");
             stream.write_all(response.as_bytes()).await.unwrap();

@@ -20,9 +20,10 @@ pub fn request(new: &NewTopic) -> CreateTopicsRequest {
     });
     let assignment = new.assignment();
     // A request has either an assignment or a size.
-    let (partitions, replication_factor) = match assignment.is_empty() {
-        true => (new.partitions, new.replication_factor),
-        false => (-1, -1),
+    let (partitions, replication_factor) = if assignment.is_empty() {
+        (new.partitions, new.replication_factor)
+    } else {
+        (-1, -1)
     };
     let assignments = assignment
         .into_iter()

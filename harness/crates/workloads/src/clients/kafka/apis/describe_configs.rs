@@ -60,7 +60,13 @@ pub fn topics_response(reader: &mut Reader<'_>, version: i16) -> Result<Response
     let mut configs = BTreeMap::new();
     for _ in 0..reader.count(11)? {
         if let (0, topic, entries) = resource(reader, version)? {
-            let value = |name: &str| entries.iter().find(|it| it.name == name)?.value.as_deref();
+            let value = |name: &str| {
+                entries
+                    .iter()
+                    .find(|entry| entry.name == name)?
+                    .value
+                    .as_deref()
+            };
             configs.insert(topic.to_owned(), TopicConfig::parse(value));
         }
     }

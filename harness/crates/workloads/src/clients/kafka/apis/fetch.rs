@@ -109,9 +109,10 @@ fn partition<'a>(reader: &mut Reader<'a>, version: i16) -> Result<Partition<'a>,
     for _ in 0..reader.count(16)? {
         let _aborted_transaction = reader.take(16)?;
     }
-    let preferred_replica = match version >= FOLLOWERS_SERVE_CONSUMERS {
-        true => Some(reader.i32()?).filter(|id| *id >= 0),
-        false => None,
+    let preferred_replica = if version >= FOLLOWERS_SERVE_CONSUMERS {
+        Some(reader.i32()?).filter(|id| *id >= 0)
+    } else {
+        None
     };
     let records = reader.bytes()?;
     Ok(Partition {

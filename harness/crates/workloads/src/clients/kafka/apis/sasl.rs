@@ -72,9 +72,10 @@ pub fn decode_authenticate(
         (_, message) => Some(message.to_owned()),
     };
     let challenge = reader.bytes()?.to_vec();
-    let lifetime_ms = match version >= WITH_LIFETIME {
-        true => u64::try_from(reader.i64()?).unwrap_or(0),
-        false => 0,
+    let lifetime_ms = if version >= WITH_LIFETIME {
+        u64::try_from(reader.i64()?).unwrap_or(0)
+    } else {
+        0
     };
     Ok(Authenticated {
         error,

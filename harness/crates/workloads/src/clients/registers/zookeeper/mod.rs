@@ -152,9 +152,10 @@ impl Protocol for Zookeeper {
             return Ok(Progress::Incomplete);
         };
         if self.step == PendingRequest::Connect {
-            return match jute::is_session(&frame) {
-                true => Ok(Progress::Ready),
-                false => Err("the server rejected the session".to_owned()),
+            return if jute::is_session(&frame) {
+                Ok(Progress::Ready)
+            } else {
+                Err("the server rejected the session".to_owned())
             };
         }
         let header = jute::header(&mut frame)?;

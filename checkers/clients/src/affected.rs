@@ -1,0 +1,50 @@
+//! Says which inputs a violation concerns, so that they can be followed through the request log.
+
+use plimsoll_checkers_core::finding::Anomaly;
+
+/// What is wrong with some inputs, which are given by their ids.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Affected {
+    Lost(Vec<i64>),
+    Duplicated(Vec<i64>),
+    /// The output of `id` follows that of the later input `by`.
+    Overtaken {
+        id: i64,
+        by: i64,
+    },
+    Wrong(Vec<i64>),
+    /// Their outputs have a total that is too far ahead.
+    CountedTwice(Vec<i64>),
+    NewIdempotencyKey(Vec<i64>),
+    Stalled(Vec<i64>),
+    /// The application exits at this input.
+    CrashLoop(i64),
+    /// The outputs were compared by their contents.
+    Anonymous,
+    Other,
+}
+
+impl Affected {
+    pub fn ids(&self) -> &[i64] {
+        match self {
+            Self::Lost(ids)
+            | Self::Duplicated(ids)
+            | Self::Wrong(ids)
+            | Self::CountedTwice(ids)
+            | Self::NewIdempotencyKey(ids)
+            | Self::Stalled(ids) => ids,
+            Self::Overtaken { id, .. } | Self::CrashLoop(id) => std::slice::from_ref(id),
+            Self::Anonymous | Self::Other => &[],
+        }
+    }
+}
+
+/// A violation whose cause has not been looked for yet.
+#[derive(Clone, Debug)]
+pub(super) struct InputViolation {
+    pub anomaly: Anomaly,
+    pub message: String,
+    pub affected: Affected,
+    /// Its index among the verdict's findings, unless it is only counted.
+    pub listed_at: Option<usize>,
+}

@@ -1,0 +1,119 @@
+//! The rules for an output that is repeated, out of order or wrong.
+
+use plimsoll_checkers_core::cause::CauseKind;
+use plimsoll_checkers_core::history::Outcome;
+
+use super::context::Context;
+use super::loss;
+use crate::Input;
+use crate::requests::Request;
+
+pub(super) fn duplicate(context: &Context<'_>, input: &Input<'_>) -> CauseKind {
+    let fetches = context.requests.fetches(input.id);
+    let mut sends = context.requests.sends(input.id);
+    sends.retain(|send| send.outcome() != Outcome::Fail);
+    let is_fetched_between = |first: &Request, next: &Request| {
+        let mut times_ns = fetches.iter().map(|fetch| fetch.ended_ns);
+        times_ns.any(|it| (first.sent_ns..next.sent_ns).contains(&it))
+    };
+    let is_redelivery = |pair: &[&Request]| {
+        pair[0].process != pair[1].process || is_fetched_between(pair[0], pair[1])
+    };
+    let is_retry = |pair: &[&Request]| !pair[0].is_acknowledged();
+    if sends.windows(2).any(is_redelivery) || (sends.is_empty() && fetches.len() > 1) {
+        CauseKind::Redelivered
+    } else if sends.windows(2).any(is_retry) {
+        CauseKind::RetriedWithoutIdempotence
+    } else if sends.is_empty() && was_held_in_dependency_fault(context, input) {
+        CauseKind::RepeatedCall
+    } else {
+        CauseKind::Unknown
+    }
+}
+
+/// A total depends on earlier inputs, so it is not this input that must have been delivered again.
+pub(super) fn counted_twice(context: &Context<'_>) -> CauseKind {
+    if context.has_redelivery {
+        CauseKind::Redelivered
+    } else {
+        CauseKind::Unknown
+    }
+}
+
+/// The output of `input` follows that of the later input `by`.
+pub(super) fn reordering(context: &Context<'_>, input: &Input<'_>, by: i64) -> CauseKind {
+    let [own, later] = [input.id, by].map(|id| context.requests.sends(id));
+    let overtaking = later.iter().find(|it| it.outcome() != Outcome::Fail);
+    let Some(overtaking) = overtaking else {
+        return CauseKind::Unknown;
+    };
+    let mut own = own.iter().filter(|it| it.process == overtaking.process);
+    match own.next() {
+        Some(first) if first.sent_ns <= overtaking.sent_ns && first.outcome() != Outcome::Ok => {
+            CauseKind::OvertakenRetry
+        }
+        // A client library can also hold back a batch that it never got to send.
+        Some(first) if has_failed_before(context, input, first) => CauseKind::OvertakenRetry,
+        Some(first) if follows_broker_failure(context, first) => CauseKind::OvertakenRetry,
+        Some(_) => CauseKind::ProcessedOutOfOrder,
+        None => CauseKind::Unknown,
+    }
+}
+
+/// Returns whether another send of the process failed while it held `input`, until `send`.
+fn has_failed_before(context: &Context<'_>, input: &Input<'_>, send: &Request) -> bool {
+    let fetches = context.requests.fetches(input.id);
+    let fetch = fetches.iter().rfind(|fetch| fetch.ended_ns <= send.sent_ns);
+    fetch.is_some_and(|fetch| {
+        let mut failed = context.failed_sends(send.process, fetch.ended_ns..=send.sent_ns);
+        failed.next().is_some()
+    })
+}
+
+/// Returns whether a broker has stopped since the process last had a send to that partition acknowledged.
+/// An attempt on a dead or refused connection never reaches the proxy.
+fn follows_broker_failure(context: &Context<'_>, send: &Request) -> bool {
+    let mut all = context.requests.all.iter();
+    let previous = all.rfind(|it| {
+        it.process == send.process
+            && it.produced() == send.produced()
+            && it.is_acknowledged()
+            && it.ended_ns < send.sent_ns
+    });
+    previous.is_some_and(|previous| {
+        let mut faults = context.faults(previous.ended_ns..=send.sent_ns);
+        faults.any(|fault| fault.description.stops_node() && !context.facts.hits_instance(fault))
+    })
+}
+
+pub(super) fn wrong(context: &Context<'_>, input: &Input<'_>) -> CauseKind {
+    // A loss makes every later total of its key wrong.
+    let mut earlier = context.lost.range(..input.id).rev();
+    let lost = earlier.find(|id| context.key(**id) == context.key(input.id));
+    if let Some(lost) = lost.and_then(|id| context.facts.input(*id)) {
+        return loss::diagnose(context, lost);
+    }
+    let mut authors = context.requests.sends(input.id);
+    if authors.is_empty() {
+        authors = context.requests.fetches(input.id);
+    }
+    let has_taken_over = |it: &&Request| context.has_taken_over(it, input);
+    if was_held_in_dependency_fault(context, input) {
+        CauseKind::WrongInDependencyFault
+    } else if authors.iter().any(has_taken_over) {
+        CauseKind::WrongAfterTakeover
+    } else {
+        CauseKind::Unknown
+    }
+}
+
+fn was_held_in_dependency_fault(context: &Context<'_>, input: &Input<'_>) -> bool {
+    let requests = context.requests;
+    let (fetches, sends) = (requests.fetches(input.id), requests.sends(input.id));
+    let from_ns = fetches
+        .first()
+        .map_or(input.sent_ns, |fetch| fetch.ended_ns);
+    let end = sends.last().copied().or(requests.commit_past(input));
+    let to_ns = end.map_or(from_ns, |it| it.sent_ns);
+    context.dependency_fault(from_ns..=to_ns).is_some()
+}

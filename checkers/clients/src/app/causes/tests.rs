@@ -1,0 +1,379 @@
+//! Each rule with requests that meet it. Those of a rule's neighbors are those that must not.
+
+use plimsoll_checkers_core::cause::CauseKind::{self, *};
+use plimsoll_checkers_core::cause::Step;
+use plimsoll_checkers_core::history::Observation;
+use plimsoll_checkers_core::history::pipeline::{
+    Consuming, Diverted, InstanceLog, Malformed, Restart, SideRole,
+};
+use plimsoll_checkers_core::verdict::Validity;
+use serde_json::json;
+
+use crate::MISSED_COUNT;
+use crate::test_run::TestRun;
+
+/// The ids at the offsets 0 to 3.
+const INPUTS: [i64; 4] = [1, 2, 3, 4];
+
+fn run(expect: &str, script: &str) -> TestRun {
+    let settings = json!({"expect": expect, "ordered": true, "dependencies": ["db:5432"]});
+    let mut run = TestRun::new("app", settings);
+    run.feed(&INPUTS).play("start").play(script);
+    run
+}
+
+fn diagnoses(run: &mut TestRun, outputs: &[i64]) -> Vec<CauseKind> {
+    let verdict = run.finish(&INPUTS, outputs).check();
+    verdict.input_causes.iter().map(|it| it.kind).collect()
+}
+
+#[test]
+fn each_way_to_lose_an_input_has_its_diagnosis() {
+    // In each script, input 2 is lost, and the others are finished by what follows.
+    for (script, expected) in [
+        ("fetch 1 2; kill; start", Skipped),
+        ("fetch 2; commit 2; kill; start", CommittedBeforeWork),
+        ("fetch 2; commit 2; exit 1; start", CommittedAtShutdown),
+        ("fetch 2; commit 2; exit 0; start", CommittedBeforeWork),
+        (
+            "fetch 2; commit 2; reset 2; kill; start",
+            CommittedBeforeWork,
+        ),
+        (
+            "fetch 2; reset 2; commit 2; kill; start",
+            CommittedBeforeAck,
+        ),
+        ("fetch 2; reset 2; commit 2; reset 2", CommittedBeforeAck),
+        (
+            "fetch 2; reject 2; commit 2; kill; start",
+            IgnoredDeliveryError,
+        ),
+        ("fetch 2; reset 2; reset 2; commit 2", IgnoredDeliveryError),
+        ("fetch 2; kill; start; fetch 2; commit 2", SkippedRedelivery),
+        ("fetch 2; reject 2; fetch 2; commit 2", SkippedRedelivery),
+        ("fetch 2; commit 2", Dropped),
+        ("fetch 2; fetch 2; commit 2", Dropped),
+        ("fetch 2; join; commit 2", DroppedInRebalance),
+        ("join; fetch 2; commit 2", DroppedInRebalance),
+        ("join; fetch 1; fetch 2; commit 2", Dropped),
+        ("fetch 2; cancel 1; join; commit 2", DroppedInRebalance),
+        ("fetch 2; outage; commit 2", DroppedInDependencyFault),
+        (
+            "fetch 2; down; kill; start; fetch 2; commit 2; up",
+            DroppedInDependencyFault,
+        ),
+        (
+            "fetch 2; down; kill; start; fetch 2; up; commit 2",
+            SkippedRedelivery,
+        ),
+        ("fetch 2; reset 1; commit 2", DroppedWhileOutputStalled),
+        ("fetch 2; send-weak 2; commit 2", WeakAcks),
+        ("fetch 2; send 2; commit 2", LostByCluster),
+    ] {
+        let mut run = run("at-least-once", "fetch 1; send 1; commit 1");
+        run.play(script).play("fetch 3 4; send 3 4; commit 4");
+        assert_eq!(diagnoses(&mut run, &[1, 3, 4]), [expected], "{script}");
+    }
+}
+
+#[test]
+fn a_redelivery_is_not_blamed_if_new_inputs_were_dropped_with_it() {
+    let script =
+        "fetch 1 2; send 1; kill; start; fetch 2; fetch 3; join; commit 3; fetch 4; send 4";
+    let found = diagnoses(&mut run("at-least-once", script), &[1, 4]);
+    assert!(found.contains(&DroppedInRebalance) && !found.contains(&SkippedRedelivery));
+}
+
+#[test]
+fn a_process_that_soon_dies_has_skipped_a_redelivery_unless_it_may_commit_ahead_of_its_work() {
+    let (ahead, behind) = ("commit 1; send 1", "send 1; commit 1");
+    for (first, sent, expected) in [
+        (ahead, "send 3", SkippedRedelivery),
+        (ahead, "down; send 3", SkippedRedelivery),
+        (ahead, "", CommittedBeforeWork),
+        (behind, "", SkippedRedelivery),
+        (behind, "down", SkippedRedelivery),
+    ] {
+        let mut run = run("at-least-once", "fetch 1 2");
+        run.play(first).play("kill; start; fetch 2 3").play(sent);
+        run.play("commit 2; kill; start; fetch 3 4; send 3 4");
+        let found = diagnoses(&mut run, &[1, 3, 4]);
+        assert_eq!(found, [expected], "{first}, {sent}");
+    }
+}
+
+#[test]
+fn a_crash_cuts_an_input_short_unless_a_later_one_of_its_key_was_finished() {
+    for (finished, rest, expected) in [(3, 4, CommittedBeforeWork), (4, 3, Dropped)] {
+        let mut run = run("at-least-once", "fetch 1 2; send 1; commit 2");
+        run.play(&format!(
+            "fetch {finished}; send {finished}; kill; start; fetch {rest}; send {rest}"
+        ));
+        assert_eq!(diagnoses(&mut run, &[1, 3, 4]), [expected]);
+    }
+}
+
+#[test]
+fn the_last_input_is_in_a_buffer_unless_the_process_has_dropped_another() {
+    for (sent, outputs, expected) in [
+        ("send 2 3", &[1, 2, 3][..], CommittedBeforeWork),
+        ("send 3", &[1, 3], Dropped),
+    ] {
+        let mut run = run("at-least-once", "fetch 1 2; send 1; fetch 3");
+        run.play(sent).play("commit 3; fetch 4; commit 4");
+        assert_eq!(diagnoses(&mut run, outputs), [expected]);
+    }
+}
+
+#[test]
+fn a_probe_is_owed_an_output_once_the_application_has_tried_to_send_one() {
+    for (attempt, expected) in [
+        ("", &[][..]),
+        ("fetch 1; reject 1", &[IgnoredDeliveryError]),
+    ] {
+        let mut run = run("at-least-once", attempt);
+        run.ops[0] = Consuming { first_id: 2 }.to_op();
+        run.play("fetch 2 4; send 2 3 4; commit 4");
+        assert_eq!(diagnoses(&mut run, &[2, 3, 4]), expected);
+    }
+}
+
+#[test]
+fn the_first_stage_is_not_blamed_for_an_input_that_it_handed_on() {
+    let script = "fetch 1 4; forward 2; commit 4; fetch-forwarded; send 1 3 4";
+    for (failure, expected) in [("", Unknown), ("reject 2", IgnoredDeliveryError)] {
+        let mut run = run("at-least-once", script);
+        assert_eq!(diagnoses(run.play(failure), &[1, 3, 4]), [expected]);
+    }
+}
+
+#[test]
+fn a_commit_without_a_response_counts_unless_the_input_came_again() {
+    for (again, expected) in [("", CommittedBeforeWork), ("fetch 2;", SkippedRedelivery)] {
+        let script = "fetch 1 2; send 1; commit-unanswered 2; kill; start";
+        let mut run = run("at-least-once", script);
+        run.play(again)
+            .play("fetch 3; send 3; commit 3; fetch 4; send 4");
+        assert_eq!(diagnoses(&mut run, &[1, 3, 4]), [expected]);
+    }
+}
+
+#[test]
+fn an_application_without_commits_is_diagnosed_from_its_fetches() {
+    for (script, expected) in [
+        ("fetch 2; reject 2", IgnoredDeliveryError),
+        ("fetch 2; kill; start", CommittedBeforeWork),
+        ("kill; start", Skipped),
+    ] {
+        let mut run = run("at-least-once", "fetch 1; send 1");
+        run.play(script).play("fetch 3 4; send 3 4");
+        assert_eq!(diagnoses(&mut run, &[1, 3, 4]), [expected], "{script}");
+    }
+}
+
+#[test]
+fn a_stored_input_was_skipped_at_a_restart_only_if_no_process_had_passed_it() {
+    for (before, after, expected) in [
+        ("send 1", "kill; start; send 3 4", SkippedAtRestart),
+        ("send 1; kill; start", "send 3 4", SkippedAtRestart),
+        ("send 1", "send 3; kill; start; send 4", Unknown),
+        ("send 1", "send 3 4", Unknown),
+    ] {
+        let input = json!({"unit": "row", "acceptance": "", "is_stored_first": true});
+        let settings = json!({"expect": "at-least-once", "ordered": false, "input": input});
+        let mut run = TestRun::new("app", settings);
+        run.play("start").feed(&[1, 2]).play(before);
+        run.feed(&[3, 4]).play(after);
+        assert_eq!(diagnoses(&mut run, &[1, 3, 4]), [expected], "{after}");
+    }
+}
+
+#[test]
+fn an_input_that_failed_unsent_shares_the_fate_of_one_that_was_sent() {
+    for failure in ["fetch 2 3; reset 2", "fetch 2; reject 2; fetch 3"] {
+        let mut run = run("at-least-once", "fetch 1; send 1");
+        run.play(failure)
+            .play("commit 3; fetch 4; send 4; commit 4");
+        assert_eq!(diagnoses(&mut run, &[1, 4]), [IgnoredDeliveryError]);
+        assert_eq!(run.check().input_causes[0].inputs, 2, "{failure}");
+    }
+}
+
+#[test]
+fn a_malformed_input_and_a_side_topic_are_named() {
+    let script = "fetch 1 2; fetch 3; send 1; commit 3; fetch 4; send 4; commit 4";
+    let mut malformed = run("at-least-once", script);
+    malformed.push(Malformed { id: 2 }.to_op());
+    assert_eq!(
+        diagnoses(&mut malformed, &[1, 4]),
+        [DroppedWithMalformedInput]
+    );
+    for (role, expected) in [
+        (SideRole::Consumed, &[DroppedFromSideTopic][..]),
+        (SideRole::Waiting, &[]),
+        (SideRole::Unread, &[]),
+        (SideRole::DeadLetter, &[]),
+    ] {
+        let diverted = Diverted {
+            topic: "shop-dlt".to_owned(),
+            ids: vec![2],
+            role,
+            unrecognized: 0,
+        };
+        let mut run = run("at-least-once", script);
+        run.push(diverted.to_op());
+        assert_eq!(diagnoses(&mut run, &[1, 3, 4]), expected, "{role:?}");
+    }
+}
+
+#[test]
+fn duplicates_and_reordering_have_their_diagnoses() {
+    for (script, outputs, expected) in [
+        (
+            "send 1 2 3 4; kill; start; fetch 4; send 4",
+            &[1, 2, 3, 4, 4][..],
+            Redelivered,
+        ),
+        (
+            "send 1 2 3; send-unanswered 4; send 4",
+            &[1, 2, 3, 4, 4],
+            RetriedWithoutIdempotence,
+        ),
+        ("send 1 2 3 4; send 4", &[1, 2, 3, 4, 4], Unknown),
+        ("reset 1; send 2 3 4; send 1", &[2, 3, 4, 1], OvertakenRetry),
+        (
+            "send 1; failover; send 3 4 2",
+            &[1, 3, 4, 2],
+            OvertakenRetry,
+        ),
+        (
+            "send 1; failover; send 3; send 4 2",
+            &[1, 3, 4, 2],
+            ProcessedOutOfOrder,
+        ),
+        ("send 2 3 4; send 1", &[2, 3, 4, 1], ProcessedOutOfOrder),
+    ] {
+        let mut run = run("exactly-once", "fetch 1 2 3 4");
+        assert_eq!(diagnoses(run.play(script), outputs), [expected], "{script}");
+    }
+}
+
+#[test]
+fn a_permitted_duplicate_has_no_diagnosis() {
+    let script = "fetch 1 2 3 4; send 1 2 3 4; kill; start; fetch 4; send 4";
+    assert_eq!(
+        diagnoses(&mut run("at-least-once", script), &[1, 2, 3, 4, 4]),
+        []
+    );
+}
+
+#[test]
+fn there_is_no_diagnosis_without_a_complete_request_log() {
+    for script in [
+        "",
+        "send 1 3 4",
+        "fetch 1 2 3 4; unreadable; send 1 3 4; commit 4",
+    ] {
+        let found = diagnoses(&mut run("at-least-once", script), &[1, 3, 4]);
+        assert_eq!(found, [UnknownWithoutRequestLog], "{script}");
+    }
+}
+
+#[test]
+fn outputs_that_a_restart_brings_were_stalled_and_not_lost() {
+    for (has_stopped, outputs, valid, expected) in [
+        (true, &INPUTS[..], Validity::Invalid, &[Stalled][..]),
+        (false, &INPUTS, Validity::Unknown, &[]),
+        (true, &[1, 2, 3], Validity::Invalid, &[CommittedBeforeWork]),
+    ] {
+        let mut run = run(
+            "at-least-once",
+            "fetch 1 2 3; send 1 2 3; fetch 4; commit 4",
+        );
+        let missing = vec![4];
+        run.push(
+            Restart {
+                missing,
+                has_stopped,
+            }
+            .to_op(),
+        );
+        assert_eq!(diagnoses(&mut run, outputs), expected);
+        assert_eq!(run.check().valid, valid);
+    }
+}
+
+#[test]
+fn a_life_ends_with_the_exit_that_cut_it_short_and_quotes_errors_first() {
+    let mut run = run("at-least-once", "fetch 1 2; send 1; commit 2");
+    let log = InstanceLog {
+        instance: "app-1".to_owned(),
+        errors: vec!["send failed".to_owned()],
+        lines: vec!["working".to_owned()],
+        ..InstanceLog::default()
+    };
+    run.push(log.to_op())
+        .play("kill; start; fetch 3 4; send 3 4; commit 4");
+    let life = run.finish(&INPUTS, &[1, 3, 4]).check().input_causes[0]
+        .life
+        .clone()
+        .unwrap();
+    let steps = Vec::from_iter(life.events.into_iter().map(|event| event.step));
+    assert_eq!(steps[0], Step::Written("input-0".to_owned(), 1));
+    let exit = Step::Exited("signal: 9".to_owned());
+    assert_eq!(
+        steps[steps.len() - 3..],
+        [Step::Fetched(0, 2), Step::Committed(2), exit]
+    );
+    assert_eq!(life.log.unwrap().lines, ["send failed", "working"]);
+}
+
+#[test]
+fn the_life_of_a_stalled_input_begins_with_the_last_fault_before_it() {
+    let mut run = TestRun::new("app", json!({"expect": "at-least-once", "ordered": false}));
+    run.play("start; outage").feed(&INPUTS);
+    let restart = Restart {
+        missing: INPUTS.into(),
+        has_stopped: true,
+    };
+    run.push(restart.to_op())
+        .play("fetch 1 4; send 1 2 3 4; commit 4");
+    let verdict = run.finish(&INPUTS, &INPUTS).check();
+    let events = &verdict.input_causes[0].life.as_ref().unwrap().events;
+    assert!(matches!(events[0].step, Step::Fault(_)), "{events:?}");
+}
+
+#[test]
+fn a_crash_counts_only_if_it_met_unfinished_work() {
+    for (script, is_missed) in [
+        ("fetch 1 2; send 1 2; commit 2", true),
+        ("fetch 1 2; send 1 2", false),
+        ("fetch 1 2; send 1; commit 2", false),
+        ("fetch 1 2; send 1 2; commit-withheld 2", false),
+        (
+            "fetch 1 2; send 1 2; commit 2; fetch 3; commit-withheld 2",
+            true,
+        ),
+    ] {
+        let mut run = run("at-least-once", script);
+        let verdict = run.play("kill").finish(&INPUTS, &INPUTS).check();
+        assert_eq!(
+            verdict.counts.contains_key(MISSED_COUNT),
+            is_missed,
+            "{script}"
+        );
+    }
+}
+
+#[test]
+fn weak_acks_matter_only_for_outputs_that_must_not_be_lost() {
+    for (expect, script, acks) in [
+        ("at-least-once", "fetch 1; send-weak 1", Some(1)),
+        ("at-least-once", "unreadable; send-weak 1", Some(1)),
+        ("at-least-once", "fetch 1; send 1", None),
+        ("at-most-once", "fetch 1; send-weak 1", None),
+    ] {
+        let verdict = run(expect, script).finish(&INPUTS, &INPUTS).check();
+        assert_eq!(verdict.output_acks, acks);
+    }
+}

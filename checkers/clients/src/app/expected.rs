@@ -1,0 +1,226 @@
+//! Decides which inputs need an output, from the reference and from the application's other topics.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use plimsoll_checkers_core::history::pipeline::{
+    Diverted, Malformed, Outputs, Reference, Shape, SideRole,
+};
+use plimsoll_checkers_core::history::{History, HistoryError};
+
+use crate::Observed;
+
+/// The outputs that each input must have. The default is one.
+#[derive(Debug, Default)]
+pub struct Expected {
+    pub(super) reference: Option<Reference>,
+    /// The number of outputs of every input, if the user declared it.
+    declared: Option<u32>,
+    /// The number of outputs of each input in the reference.
+    counts: BTreeMap<i64, u32>,
+    /// The inputs that have no output, by the other topic that has them.
+    pub(super) diverted: BTreeMap<String, BTreeSet<i64>>,
+    /// The inputs that are in such a topic, even if they have outputs.
+    reached: BTreeSet<i64>,
+    /// The inputs that a group consumed from another topic, by topic. Earlier stages are left out.
+    consumed: BTreeMap<String, BTreeSet<i64>>,
+    /// The most advanced role of the records of each other topic.
+    pub(super) side_topics: BTreeMap<String, SideRole>,
+    /// The other topics of which most inputs have an output, or through which most outputs came.
+    pub(super) passed_topics: BTreeSet<String>,
+    /// The number of possible dead letters in which no input was recognized, by topic.
+    unrecognized: BTreeMap<String, u64>,
+    pub(super) malformed: BTreeSet<i64>,
+}
+
+impl Expected {
+    /// Combines what is known. `declared` is the number of outputs per input, and `delivered` are the ids
+    /// in the output.
+    pub fn new(
+        (reference, declared): (Option<Reference>, Option<u32>),
+        other_topics: impl IntoIterator<Item = Diverted>,
+        malformed: BTreeSet<i64>,
+        delivered: &BTreeSet<i64>,
+    ) -> Self {
+        let mut expected = Self {
+            counts: reference.as_ref().map(count_outputs).unwrap_or_default(),
+            reference,
+            declared,
+            malformed,
+            ..Self::default()
+        };
+        for (name, topic) in by_topic(other_topics) {
+            expected.add_topic(name, topic, delivered);
+        }
+        expected
+    }
+
+    fn add_topic(&mut self, name: String, topic: OtherTopic, delivered: &BTreeSet<i64>) {
+        let ids = BTreeSet::from_iter(topic.ids.values().flatten().copied());
+        let with_output = ids.intersection(delivered).count();
+        let is_stage = 2 * with_output > delivered.len();
+        if is_stage || 2 * with_output > ids.len() {
+            self.passed_topics.insert(name.clone());
+        }
+        // An audit log or an earlier stage would hide every loss of the inputs that pass through it.
+        let reference = self.reference.as_ref();
+        let was_passed = reference.map(|reference| reference.passed_topics.contains(&name));
+        let is_passed = is_stage || was_passed == Some(true);
+        let mut excused = BTreeSet::new();
+        for (role, ids) in &topic.ids {
+            match role {
+                SideRole::Unread if is_passed => {}
+                // In an outage, most inputs can also pass through a retry topic.
+                SideRole::Waiting if is_stage && was_passed != Some(false) => {}
+                SideRole::Consumed if is_stage => {}
+                SideRole::Consumed => _ = self.consumed.insert(name.clone(), ids.clone()),
+                SideRole::Unread | SideRole::Waiting | SideRole::Retry | SideRole::DeadLetter => {
+                    excused.extend(ids)
+                }
+            }
+        }
+        self.diverted.insert(name.clone(), &excused - delivered);
+        self.reached.extend(excused);
+        // Records that are also written without faults, such as metrics, are no dead letters.
+        let role = topic.ids.keys().last().copied().unwrap_or_default();
+        let is_usual = reference.is_some_and(|reference| reference.side_topics.contains_key(&name));
+        if role == SideRole::DeadLetter || !is_usual {
+            self.unrecognized.insert(name.clone(), topic.unrecognized);
+        }
+        self.side_topics.insert(name, role);
+    }
+
+    /// Returns the side topic from which a group consumed the input `id`.
+    pub(super) fn consumed_from(&self, id: i64) -> Option<&str> {
+        let (name, _) = self.consumed.iter().find(|(_, ids)| ids.contains(&id))?;
+        Some(name)
+    }
+
+    pub(crate) fn read(history: &History, delivered: &BTreeSet<i64>) -> Result<Self, HistoryError> {
+        let reference = read_reference(history)?;
+        let others = Observed::<Diverted>::all(history)?;
+        let others = others.into_iter().map(|it| it.value);
+        let malformed = Observed::<Malformed>::all(history)?;
+        let malformed = malformed.iter().map(|it| it.id).collect();
+        let settings = history.header().and_then(|header| header.app.as_ref());
+        let declared = settings.and_then(|it| it.outputs_per_input?.count());
+        Ok(Self::new(
+            (reference, declared),
+            others,
+            malformed,
+            delivered,
+        ))
+    }
+
+    pub(crate) fn shape(&self) -> Option<&Shape> {
+        self.reference.as_ref().map(|reference| &reference.shape)
+    }
+
+    /// Returns whether a reference has shown that the outputs' ids are those of their inputs.
+    pub(crate) fn has_ids(&self) -> bool {
+        self.reference
+            .as_ref()
+            .is_some_and(|reference| reference.has_ids)
+    }
+
+    /// Like [`Self::has_ids`], but assumes it without a reference.
+    pub(super) fn may_have_ids(&self) -> bool {
+        self.reference
+            .as_ref()
+            .is_none_or(|reference| reference.has_ids)
+    }
+
+    /// Returns the number of outputs that the input `id` must have.
+    pub fn count(&self, id: i64) -> u32 {
+        match self.shape() {
+            _ if self.malformed.contains(&id) || self.is_diverted(id) => 0,
+            Some(Shape::Each(count)) => *count,
+            Some(Shape::Varying) => self.counts.get(&id).copied().unwrap_or(0),
+            _ => self.declared.unwrap_or(1),
+        }
+    }
+
+    /// Returns how often `id` was delivered if it has this many `outputs`. Some of its outputs are
+    /// not a delivery, unless it then became a dead letter.
+    pub(crate) fn deliveries(&self, id: i64, outputs: u32) -> u32 {
+        let per_delivery = self.count(id).max(1);
+        if outputs >= per_delivery {
+            outputs.div_ceil(per_delivery)
+        } else if outputs > 0 && self.has_reached_another_topic(id) {
+            1
+        } else {
+            0
+        }
+    }
+
+    pub(super) fn has_reached_another_topic(&self, id: i64) -> bool {
+        self.reached.contains(&id)
+    }
+
+    /// Explains why `missing` outputs may not be lost: they can be merged, or unrecognized dead letters.
+    pub(crate) fn doubt(&self, missing: u64) -> Option<String> {
+        if missing > 0
+            && self
+                .reference
+                .as_ref()
+                .is_some_and(|reference| reference.may_be_cached)
+        {
+            return Some(format!(
+                "{missing} outputs are missing, but the runs without faults were too slow to show whether a cache merges totals; repeat the test on a less busy machine"
+            ));
+        }
+        let (topic, count) = self
+            .unrecognized
+            .iter()
+            .find(|(_, count)| (1..=**count).contains(&missing))?;
+        Some(format!(
+            "{missing} outputs are missing, but {count} records in topic {topic} contain no recognizable input; copy the input's value or headers there"
+        ))
+    }
+
+    pub(super) fn is_diverted(&self, id: i64) -> bool {
+        self.diverted.values().any(|ids| ids.contains(&id))
+    }
+
+    pub(super) fn diverted_count(&self) -> u64 {
+        self.diverted.values().map(|ids| ids.len() as u64).sum()
+    }
+}
+
+/// The sum of a topic's [`Diverted`] entries.
+#[derive(Default)]
+struct OtherTopic {
+    ids: BTreeMap<SideRole, BTreeSet<i64>>,
+    unrecognized: u64,
+}
+
+fn by_topic(entries: impl IntoIterator<Item = Diverted>) -> BTreeMap<String, OtherTopic> {
+    let mut topics = BTreeMap::<_, OtherTopic>::new();
+    for entry in entries {
+        let topic = topics.entry(entry.topic).or_default();
+        topic.ids.entry(entry.role).or_default().extend(entry.ids);
+        topic.unrecognized = topic.unrecognized.saturating_add(entry.unrecognized);
+    }
+    topics
+}
+
+/// Returns the number of outputs of each input.
+fn count_outputs(reference: &Reference) -> BTreeMap<i64, u32> {
+    let mut counts = BTreeMap::new();
+    for id in reference.outputs.iter().filter_map(|output| output.id) {
+        *counts.entry(id).or_insert(0) += 1;
+    }
+    counts
+}
+
+/// Returns the reference with its outputs, which the history has in separate entries.
+fn read_reference(history: &History) -> Result<Option<Reference>, HistoryError> {
+    let Some(observed) = Observed::<Reference>::all(history)?.pop() else {
+        return Ok(None);
+    };
+    let entries = Observed::<Outputs>::all(history)?.into_iter();
+    let entries = entries.filter(|it| it.is_reference);
+    Ok(Some(Reference {
+        outputs: entries.flat_map(|entry| entry.value.records).collect(),
+        ..observed.value
+    }))
+}

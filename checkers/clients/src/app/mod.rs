@@ -1,0 +1,156 @@
+//! Checks an unmodified application, from its input, its output and its requests.
+
+mod causes;
+mod contents;
+mod difference;
+mod expected;
+mod idempotency;
+mod learn;
+mod log;
+mod restart;
+mod stall;
+#[cfg(test)]
+mod tests;
+mod untested;
+
+use std::collections::BTreeSet;
+
+use plimsoll_checkers_core::finding::Anomaly;
+use plimsoll_checkers_core::statistics::with_separators;
+
+pub use self::contents::is_reproduced;
+pub use self::expected::Expected;
+pub use self::learn::{describe_reference, learn_reference};
+use self::log::Logs;
+pub use self::untested::MISSED_COUNT;
+use plimsoll_checkers_core::cause::Component;
+use plimsoll_checkers_core::finding::Finding;
+use plimsoll_checkers_core::history::events::InstanceExit;
+use plimsoll_checkers_core::history::pipeline::{Eviction, Invariant, Shape};
+use plimsoll_checkers_core::history::{HistoryError, Op};
+use plimsoll_checkers_core::verdict::Unit;
+
+use super::requests::Requests;
+use super::{Expectation, Facts, Observed, PipelineVerdict, end_to_end};
+
+/// The count that a verdict has if unreadable inputs were sent.
+pub const MALFORMED_COUNT: &str = "malformed_count";
+
+pub(super) fn check(facts: &Facts<'_>, verdict: &mut PipelineVerdict) -> Result<(), HistoryError> {
+    let settings = facts.require(facts.header.app.as_ref())?;
+    let expectation = Expectation {
+        delivery: settings.expect,
+        ordered: settings.ordered,
+        subject: Component::Application,
+    };
+    let (logs, requests) = (Logs::read(facts.history)?, Requests::read(facts)?);
+    match facts.expected.shape() {
+        Some(Shape::Unknown) => verdict
+            .add_not_tested("this run only recorded a reference, so its outputs were not checked"),
+        Some(Shape::Anonymous | Shape::Latest) => {
+            contents::check_all(facts, &expectation, verdict)?
+        }
+        _ => {
+            let output = (&facts.output_log, requests.as_ref());
+            end_to_end::check_with_requests(facts, output, &expectation, verdict);
+            contents::check_each(facts, expectation.delivery, verdict)?;
+        }
+    }
+    stall::check(facts, &logs, verdict);
+    restart::check(facts, verdict)?;
+    check_invariant(facts, verdict)?;
+    report_expected(facts, verdict);
+    if let Some(requests) = &requests {
+        untested::report_misses(facts, requests, verdict);
+        if facts.expected.shape() == Some(&Shape::Latest)
+            && settings.expect.permits_loss().is_none()
+        {
+            untested::report_hidden_losses(facts, requests, verdict);
+        }
+    }
+    if settings.expect.permits_loss().is_none() {
+        untested::report_acks(facts, verdict);
+    }
+    causes::add_causes(facts, requests.as_ref(), &logs, verdict);
+    report_instances(facts, verdict)?;
+    report_dependencies(facts, &settings.dependencies, verdict);
+    Ok(())
+}
+
+/// Says which inputs need no output, and what the control runs showed.
+fn report_expected(facts: &Facts<'_>, verdict: &mut PipelineVerdict) {
+    let expected = &facts.expected;
+    let count_sent =
+        |ids: &BTreeSet<i64>| ids.iter().filter(|id| facts.input(**id).is_some()).count() as u64;
+    let malformed = count_sent(&expected.malformed);
+    if malformed > 0 {
+        verdict.counts.insert(MALFORMED_COUNT, malformed);
+        verdict.metric("malformed inputs", Some(malformed), Unit::Count);
+    }
+    for (topic, ids) in &expected.diverted {
+        let count = count_sent(ids);
+        if count > 0 {
+            verdict.note(format!(
+                "{} inputs have no output but are in topic {topic}, so they do not count as lost",
+                with_separators(count)
+            ));
+        }
+    }
+    if let Some(reference) = &expected.reference
+        && reference.shape != Shape::Unknown
+    {
+        verdict.note(describe_reference(reference));
+    }
+}
+
+fn check_invariant(facts: &Facts<'_>, verdict: &mut PipelineVerdict) -> Result<(), HistoryError> {
+    // An invariant need not hold while records are still being processed.
+    let Some(result) = Observed::<Invariant>::all(facts.history)?
+        .pop()
+        .filter(|_| facts.drained)
+    else {
+        return Ok(());
+    };
+    verdict.checked(
+        Anomaly::BrokenInvariant,
+        "--check-command failed after all input was processed",
+    );
+    if !result.holds {
+        let message = format!("--check-command {}", result.output);
+        let finding = Finding::from_events(Anomaly::BrokenInvariant, message, [result.op]);
+        verdict.add(finding.caused_by(Component::Application, "The invariant is the user's own."));
+    }
+    Ok(())
+}
+
+/// Returns the exits that no fault caused, with their events.
+fn crashes<'h>(facts: &Facts<'h>) -> Vec<(&'h Op, InstanceExit)> {
+    let exits = facts.history.observations::<InstanceExit>();
+    exits.filter(|(_, exit)| !exit.expected).collect()
+}
+
+/// Instances are restarted, so an application that crashes can still deliver everything.
+fn report_instances(facts: &Facts<'_>, verdict: &mut PipelineVerdict) -> Result<(), HistoryError> {
+    if let count @ 1.. = crashes(facts).len() as u64 {
+        verdict.metric("unexpected exits", Some(count), Unit::Count);
+    }
+    if !Observed::<Eviction>::all(facts.history)?.is_empty() {
+        verdict.note("members were removed from the group as soon as their instance stopped; real downtime also includes session.timeout.ms");
+    }
+    Ok(())
+}
+
+fn report_dependencies(facts: &Facts<'_>, dependencies: &[String], verdict: &mut PipelineVerdict) {
+    let links = facts
+        .timeline
+        .faults
+        .iter()
+        .flat_map(|fault| &fault.injection.impaired);
+    let faulted = BTreeSet::from_iter(links.map(|(_, to)| to.as_str()));
+    for name in dependencies
+        .iter()
+        .filter(|dependency| !faulted.contains(dependency.as_str()))
+    {
+        verdict.note(format!("no fault hit the dependency {name}"));
+    }
+}

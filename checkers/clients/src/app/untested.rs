@@ -1,0 +1,176 @@
+//! Finds what a run could not show about an application. An audit counts such a run as not tested.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
+
+use plimsoll_checkers_core::history::request_log::{Api, RequestLog};
+use plimsoll_checkers_core::history::{Outcome, record_key};
+use plimsoll_checkers_core::timeline::FaultWindow;
+
+use crate::requests::{Request, Requests, fetched_ids};
+use crate::{Facts, Input, PipelineVerdict};
+
+/// The count that a verdict has if its crashes, pauses and rebalances met no work in flight.
+pub const MISSED_COUNT: &str = "missed_count";
+
+pub(super) fn report_misses(facts: &Facts<'_>, requests: &Requests, verdict: &mut PipelineVerdict) {
+    // A fault on a dependency is recorded only if it hit a request, which is work in flight.
+    if !facts.is_consumed()
+        || facts
+            .timeline
+            .faults
+            .iter()
+            .any(|fault| facts.hits_dependency(fault))
+    {
+        return;
+    }
+    let work = Work { facts, requests };
+    let results = Vec::from_iter(
+        facts
+            .timeline
+            .faults
+            .iter()
+            .filter_map(|fault| work.is_met_by(fault)),
+    );
+    if !results.is_empty() && !results.contains(&true) {
+        verdict.counts.insert(MISSED_COUNT, results.len() as u64);
+        verdict.note("no crash, pause or rebalance met an unfinished input that needs an output");
+    }
+}
+
+/// Where only the last output of a key counts, a later input hides the loss of an update. An update is in
+/// doubt if it was committed before any output of it, or of a later input, had reached the topic.
+pub(super) fn report_hidden_losses(
+    facts: &Facts<'_>,
+    requests: &Requests,
+    verdict: &mut PipelineVerdict,
+) {
+    // An application with a changelog or several stages may hold the update there.
+    let reference = facts.expected.reference.as_ref();
+    let is_plain =
+        reference.is_some_and(|reference| reference.has_ids && !reference.writes_other_topics);
+    let Some(keys) = facts.info.keys.filter(|_| is_plain) else {
+        return;
+    };
+    let delivered = BTreeSet::from_iter(facts.output_log.ids());
+    let (mut successors, mut hidden) = (BTreeMap::new(), Vec::new());
+    for input in facts.inputs.iter().rev() {
+        let key = record_key(input.id, keys);
+        if delivered.contains(&input.id) {
+            successors.insert(key, input.id);
+        } else if successors
+            .get(&key)
+            .is_some_and(|next| is_given_up(requests, input, *next))
+        {
+            hidden.push(input.id);
+        }
+    }
+    if let Some(first) = hidden.last() {
+        verdict.add_not_tested(format!(
+            "{} inputs were committed without an output (first id {first}), and only later inputs replaced them; a key that had stayed quiet would have lost its last update",
+            hidden.len()
+        ));
+    }
+}
+
+/// Returns whether a process committed `input` although the output of `next` did not include it.
+fn is_given_up(requests: &Requests, input: &Input<'_>, next: i64) -> bool {
+    let (sends, fetches) = (requests.sends(next), requests.fetches(input.id));
+    let Some((commit, first)) = requests.commit_past(input).zip(sends.first()) else {
+        return false;
+    };
+    let is_merged = requests.sends(input.id).is_empty()
+        && sends
+            .iter()
+            .any(|send| fetches.iter().any(|fetch| fetch.process == send.process));
+    commit.sent_ns < first.sent_ns && !is_merged
+}
+
+struct Work<'f> {
+    facts: &'f Facts<'f>,
+    requests: &'f Requests,
+}
+
+impl Work<'_> {
+    /// Returns `None` for a fault that interrupts no instance.
+    fn is_met_by(&self, fault: &FaultWindow) -> Option<bool> {
+        let processes = &self.requests.processes;
+        let target = processes.iter().rposition(|process| {
+            fault.has_target(&process.instance) && process.start_ns <= fault.from_ns
+        });
+        let end_ns = target.map_or(u64::MAX, |target| processes[target].end_ns());
+        if self.facts.adds_instance(fault) {
+            Some(self.is_in_flight(None, self.rebalance(fault)))
+        } else if fault.description.freezes_node() {
+            Some(self.is_in_flight(Some(target?), fault.from_ns..=fault.end_ns()))
+        } else if !fault.description.stops_node() {
+            None
+        } else if let Some(commit) = self.withheld_commit(target?) {
+            Some(self.inputs().any(|input| {
+                let own = self.requests.commit_past(input);
+                own.is_some_and(|it| it.id == commit.id)
+            }))
+        } else {
+            Some(self.is_in_flight(target, fault.from_ns.min(end_ns)..=end_ns))
+        }
+    }
+
+    /// Returns the time from the start of `fault` until the group had taken in the new instance.
+    fn rebalance(&self, fault: &FaultWindow) -> RangeInclusive<u64> {
+        let states = self.facts.group_states.iter();
+        let mut changes = states.skip_while(|state| state.op.time < fault.from_ns);
+        let from_ns = changes
+            .next()
+            .map_or(fault.from_ns, |change| change.op.time);
+        let stable = changes.find(|change| change.state == "Stable");
+        from_ns..=stable.map_or(fault.end_ns(), |it| it.op.time)
+    }
+
+    /// Returns the commit that a crash was aimed at. Only the inputs in it were at stake.
+    fn withheld_commit(&self, process: usize) -> Option<&Request> {
+        let mut own = self.requests.all.iter().filter(|it| it.process == process);
+        own.rfind(|request| request.api == Api::OffsetCommit)
+            .filter(|commit| commit.outcome() == Outcome::Ok && commit.received.is_none())
+    }
+
+    /// Iterates over the inputs that need an output.
+    fn inputs(&self) -> impl Iterator<Item = &Input<'_>> {
+        let inputs = self.facts.inputs.iter();
+        inputs.filter(|it| self.facts.expected.count(it.id) > 0)
+    }
+
+    /// Returns whether `process`, or else any, held an unfinished input at some time in `period`.
+    fn is_in_flight(&self, process: Option<usize>, period: RangeInclusive<u64>) -> bool {
+        let fetches = self.requests.all.iter().rev().filter(|it| {
+            process.is_none_or(|process| it.process == process) && it.ended_ns <= *period.end()
+        });
+        let ids = fetches.flat_map(|fetch| fetched_ids(self.facts, fetch));
+        let mut inputs = ids.filter_map(|id| self.facts.input(id));
+        inputs.any(|input| {
+            self.facts.expected.count(input.id) > 0 && !self.is_done(input, *period.start())
+        })
+    }
+
+    /// Without commits, the application's own record of its progress is invisible.
+    fn is_done(&self, input: &Input<'_>, time_ns: u64) -> bool {
+        let is_before = |it: &Request| it.is_acknowledged() && it.ended_ns < time_ns;
+        let is_committed = self.requests.commit_past(input).is_some_and(is_before);
+        let has_visible_output =
+            self.facts.info.output.is_some() && self.facts.expected.may_have_ids();
+        let is_sent = self.requests.sends(input.id).into_iter().any(is_before);
+        is_committed && (is_sent || !has_visible_output)
+    }
+}
+
+/// A request log with gaps still shows the `acks` of the other requests.
+pub(super) fn report_acks(facts: &Facts<'_>, verdict: &mut PipelineVerdict) {
+    let events = facts.history.observations::<RequestLog>();
+    let requests = events.flat_map(|(_, event)| event.requests);
+    let all_acks = requests.filter_map(|request| facts.output_acks(&request));
+    if let Some(acks) = all_acks.filter_map(|acks| u16::try_from(acks).ok()).min() {
+        verdict.output_acks = Some(acks);
+        verdict.note(format!(
+            "the application produces with acks={acks}, so a leader that fails can lose its outputs"
+        ));
+    }
+}

@@ -1,0 +1,231 @@
+//! Compares the ids in the output with the ids in the input.
+//!
+//! Each input must produce one output. A missing output counts as a loss only if the subject
+//! drained and the whole output was read. The subject is not held responsible for an input that
+//! the broker lost or stored twice.
+
+mod commits;
+mod explain;
+mod order;
+mod tally;
+#[cfg(test)]
+mod tests;
+
+use plimsoll_checkers_core::cause::Component;
+use plimsoll_checkers_core::finding::{Anomaly, Finding};
+use plimsoll_checkers_core::guarantees::Delivery;
+use plimsoll_checkers_core::history::Outcome;
+use plimsoll_checkers_core::history::pipeline::Shape;
+use plimsoll_checkers_core::statistics::with_separators;
+use plimsoll_checkers_core::verdict::{Unit, measured};
+
+use super::affected::Affected;
+use super::requests::Requests;
+use super::{Facts, FinalRead, PipelineVerdict, input};
+use explain::Explainer;
+use tally::Tally;
+
+/// The guarantees that the subject claims.
+#[derive(Debug, Clone, Copy)]
+pub struct Expectation {
+    /// How many outputs each input may have.
+    pub delivery: Delivery,
+    /// Whether the outputs of each key must be in input order.
+    pub ordered: bool,
+    /// The component that is responsible if the evidence rules out the broker.
+    pub subject: Component,
+}
+
+/// Checks the final read of an `output` whose values are input ids, and sets `lost_acked`, `duplicates`
+/// and the summary.
+pub fn check_output(
+    facts: &Facts<'_>,
+    output: &FinalRead<'_>,
+    expectation: &Expectation,
+    verdict: &mut PipelineVerdict,
+) {
+    check_with_requests(facts, (output, None), expectation, verdict);
+}
+
+/// Like [`check_output`], with the requests of an application if they are known.
+pub(super) fn check_with_requests(
+    facts: &Facts<'_>,
+    (output, requests): (&FinalRead<'_>, Option<&Requests>),
+    expectation: &Expectation,
+    verdict: &mut PipelineVerdict,
+) {
+    verdict.checked(
+        Anomaly::LostInput,
+        "a range of records in the input topic has no output",
+    );
+    verdict.checked(
+        Anomaly::DuplicateOutput,
+        "a range of inputs has more than one output each",
+    );
+    verdict.checked(
+        Anomaly::UnexpectedOutput,
+        "an output has an id that was never in the input",
+    );
+    let tally = Tally::new(facts, output, requests);
+    if let Some(reason) = misread_ids(facts, output, &tally).filter(|_| !facts.expected.has_ids()) {
+        return verdict.add_not_tested(reason);
+    }
+    let explainer = Explainer::new(facts, expectation, &tally, requests);
+    let doubt = facts
+        .incomplete_reason()
+        .or_else(|| unproved_loss(facts, output, &tally));
+    let is_conclusive = doubt.is_none();
+    match doubt {
+        Some(reason) => verdict.add_not_tested(reason),
+        None => {
+            for range in &explainer.by_commit(&tally.missing) {
+                let ids = range.select(facts, &tally.missing);
+                verdict.add_with(Affected::Lost(ids), explainer.loss(range));
+            }
+        }
+    }
+    for range in &explainer.by_commit(&tally.repeated) {
+        let ids = range.select(facts, &tally.repeated);
+        verdict.add_with(Affected::Duplicated(ids), explainer.duplicate(range));
+    }
+    check_unexpected(facts, output, verdict);
+    let reordered = expectation
+        .ordered
+        .then(|| order::check(facts, output, expectation.subject, verdict))
+        .flatten();
+    measure(&tally, output, expectation.delivery, is_conclusive, verdict);
+    if let Some(lost) = verdict.totals.lost_acked {
+        verdict.set_summary(summary(&tally, expectation.delivery, lost, reordered));
+    }
+}
+
+/// Detects ids that were extracted from the wrong field, such as a timestamp or a quantity. They
+/// would look like massive loss and duplication.
+fn misread_ids(facts: &Facts<'_>, output: &FinalRead<'_>, tally: &Tally<'_>) -> Option<String> {
+    let outputs = output.ids().count() as u64;
+    let foreign = output.ids().filter(|&id| facts.input(id).is_none()).count() as u64;
+    let has_few_ids = facts.drained && 4 * tally.delivered < outputs.min(tally.acked);
+    (4 * foreign > outputs || has_few_ids).then(|| {
+        format!(
+            "the {outputs} outputs match only {} of {} inputs, so their ids may come from the wrong field; check --output-id",
+            tally.delivered, tally.acked
+        )
+    })
+}
+
+/// Explains why the inputs without an output may not be lost, if there is such a reason.
+fn unproved_loss(facts: &Facts<'_>, output: &FinalRead<'_>, tally: &Tally<'_>) -> Option<String> {
+    if let Some(failure) = output.failure() {
+        return Some(failure);
+    }
+    if tally.delivered == 0 {
+        return Some("no output has the id of an input, so nothing was compared".to_owned());
+    }
+    let missing = tally.missing_count();
+    if missing == 0 {
+        return None;
+    }
+    if let Some(Shape::Unreliable(_)) = facts.expected.shape() {
+        return Some(format!(
+            "{missing} inputs have no output, but it is not known whether they need one"
+        ));
+    }
+    if let Some(doubt) = facts.expected.doubt(missing) {
+        return Some(doubt);
+    }
+    let mut results = output.results.values();
+    if let Some(read) =
+        results.find(|result| result.log_start > 0 || input::is_compacted(facts, &result.key))
+    {
+        return Some(format!(
+            "{missing} inputs have no output, but retention or compaction may have removed it from {}",
+            read.key
+        ));
+    }
+    let unrecognized = unrecognized(output);
+    (unrecognized >= missing).then(|| {
+        format!("{missing} inputs have no output, but {unrecognized} outputs have no recognizable id; check --output-id")
+    })
+}
+
+fn unrecognized(output: &FinalRead<'_>) -> u64 {
+    let counts = output.results.values().map(|read| read.unrecognized);
+    counts.fold(0, u64::saturating_add)
+}
+
+fn check_unexpected(facts: &Facts<'_>, output: &FinalRead<'_>, verdict: &mut PipelineVerdict) {
+    for (&partition, records) in &output.partitions {
+        for record in records {
+            let (problem, evidence) = match facts.input(record.id) {
+                None => (
+                    "was never sent",
+                    "The output may be left over from an earlier run, or its id may come from the wrong field.",
+                ),
+                Some(input) if input.outcome == Outcome::Fail => (
+                    "the broker rejected",
+                    "The broker may have stored a record that it reported as failed.",
+                ),
+                Some(_) => continue,
+            };
+            let (offset, id) = (record.offset, record.id);
+            let message = format!("Offset {offset} of {partition} has id {id}, which {problem}.");
+            let finding = Finding::from_events(Anomaly::UnexpectedOutput, message, [record.op]);
+            verdict.add(
+                finding
+                    .with_key(partition)
+                    .caused_by(Component::Unknown, evidence),
+            );
+        }
+    }
+}
+
+fn measure(
+    tally: &Tally<'_>,
+    output: &FinalRead<'_>,
+    delivery: Delivery,
+    is_conclusive: bool,
+    verdict: &mut PipelineVerdict,
+) {
+    let lost = is_conclusive.then_some(tally.missing_acked + tally.undelivered_by_broker);
+    let totals = &mut verdict.totals;
+    totals.lost_acked = lost;
+    totals.duplicates = measured(tally.duplicated, is_conclusive);
+    totals.unverified = is_conclusive.then_some(tally.unverified);
+    totals.loss_permitted = Some(delivery.permits_loss().is_some());
+    let outputs = output.complete.then(|| output.ids().count() as u64);
+    verdict.metric("outputs", outputs, Unit::Count);
+    if !is_conclusive {
+        return;
+    }
+    for (label, number) in [
+        ("lost by the broker", tally.undelivered_by_broker),
+        (
+            "lost, not acknowledged",
+            tally.missing_count() - tally.missing_acked,
+        ),
+        ("skipped at startup", tally.skipped_probes),
+        ("outputs without an id", unrecognized(output)),
+    ] {
+        if number > 0 {
+            verdict.metric(label, Some(number), Unit::Count);
+        }
+    }
+    if tally.unverified > 0 {
+        verdict.add_not_tested(format!(
+            "{} inputs without an output were removed by retention or compaction, or were not awaited",
+            tally.unverified
+        ));
+    }
+}
+
+fn summary(tally: &Tally<'_>, delivery: Delivery, lost: u64, reordered: Option<u64>) -> String {
+    let compared = tally.acked - tally.skipped_probes;
+    let [compared, lost, duplicated] = [compared, lost, tally.duplicated].map(with_separators);
+    let counts = format!("{lost} of {compared} inputs lost, {duplicated} duplicated");
+    match reordered.map(with_separators) {
+        Some(reordered) => {
+            format!("Expected {delivery}, in order: {counts}, {reordered} reordered.")
+        }
+        None => format!("Expected {delivery}: {counts}."),
+    }
+}

@@ -1,0 +1,167 @@
+//! Counts the outputs of each input, and groups the affected inputs into offset ranges.
+
+use std::collections::BTreeMap;
+
+use plimsoll_checkers_core::history::Outcome;
+
+use crate::requests::Requests;
+use crate::{Facts, FinalRead, Input, input};
+
+/// Records of one input partition that have the same number of outputs.
+#[derive(Clone, Copy)]
+pub(super) struct InputRange<'f> {
+    pub first: &'f Input<'f>,
+    pub last: &'f Input<'f>,
+    pub first_offset: i64,
+    /// Inclusive.
+    pub last_offset: i64,
+    /// The number of outputs of each record.
+    pub outputs: u32,
+    /// The number of records, which is less than the number of offsets if the range has gaps.
+    pub count: u64,
+}
+
+impl InputRange<'_> {
+    /// Returns the ids of those `parts` that were joined to this range. The parts are in offset order.
+    pub fn select(&self, facts: &Facts<'_>, parts: &[Self]) -> Vec<i64> {
+        let position = |it: &Self| (it.first.partition.to_owned(), it.first_offset);
+        let start = position(self);
+        let parts = parts[parts.partition_point(|part| position(part) < start)..].iter();
+        let parts = parts.take_while(|part| {
+            part.first.partition == self.first.partition && part.last_offset <= self.last_offset
+        });
+        let stored = facts.input_log.partitions.get(self.first.partition);
+        let stored = stored.map_or(&[][..], Vec::as_slice);
+        let ids = |part: &Self| {
+            let from = stored.partition_point(|it| it.offset < part.first_offset);
+            let to = stored.partition_point(|it| it.offset <= part.last_offset);
+            stored[from..to.max(from)].iter().map(|it| it.id)
+        };
+        parts.flat_map(ids).collect()
+    }
+
+    /// Appends this range to `ranges`, as part of the last one if they are alike and `may_join`.
+    pub fn append_to(self, ranges: &mut Vec<Self>, may_join: impl Fn(&Self) -> bool) {
+        match ranges.last_mut() {
+            Some(range)
+                if range.first.partition == self.first.partition
+                    && range.outputs == self.outputs
+                    && may_join(range) =>
+            {
+                (range.last, range.last_offset) = (self.last, self.last_offset);
+                range.count += self.count;
+            }
+            _ => ranges.push(self),
+        }
+    }
+}
+
+/// Numbers of inputs, by what happened to them.
+#[derive(Default)]
+pub(super) struct Tally<'f> {
+    /// Stored inputs without an output.
+    pub missing: Vec<InputRange<'f>>,
+    /// Inputs with more outputs than copies in the input topic.
+    pub repeated: Vec<InputRange<'f>>,
+    pub acked: u64,
+    /// Inputs with at least one output.
+    pub delivered: u64,
+    /// Inputs with more than one output, whatever the cause.
+    pub duplicated: u64,
+    /// The acknowledged inputs among `missing`.
+    pub missing_acked: u64,
+    /// Acknowledged inputs that are not in the input topic.
+    pub lost_by_broker: u64,
+    /// Those of `lost_by_broker` that have no output.
+    pub undelivered_by_broker: u64,
+    /// Acknowledged inputs without an output that the subject may have had no chance to read.
+    pub unverified: u64,
+    /// Acknowledged probes that precede the first output of their partition. A consumer with
+    /// `auto.offset.reset=latest` never receives them.
+    pub skipped_probes: u64,
+    /// The highest offset that has an output, by input partition.
+    pub last_delivered: BTreeMap<&'f str, i64>,
+}
+
+impl<'f> Tally<'f> {
+    pub fn new(facts: &'f Facts<'_>, output: &FinalRead<'_>, requests: Option<&Requests>) -> Self {
+        let stored = facts.copies_in(&facts.input_log);
+        let outputs = facts.copies_in(output);
+        let offsets = input_offsets(facts);
+        let mut order = Vec::from_iter(0..facts.inputs.len());
+        order.sort_by_key(|&index| (facts.inputs[index].partition, offsets[index]));
+        let mut tally = Self::default();
+        for index in order {
+            let (input, offset) = (&facts.inputs[index], offsets[index].unwrap_or(-1));
+            let record = InputRange {
+                first: input,
+                last: input,
+                first_offset: offset,
+                last_offset: offset,
+                outputs: facts.expected.deliveries(input.id, outputs[index]),
+                count: 1,
+            };
+            let was_sent = requests.is_some_and(|it| !it.sends(input.id).is_empty());
+            tally.add(facts, record, stored[index], was_sent);
+        }
+        tally
+    }
+
+    pub fn missing_count(&self) -> u64 {
+        self.missing.iter().map(|range| range.count).sum()
+    }
+
+    /// Adds the next record in offset order, of which the input topic has `stored` copies.
+    /// `was_sent` is whether the subject tried to write an output of it.
+    fn add(&mut self, facts: &Facts<'_>, record: InputRange<'f>, stored: u32, was_sent: bool) {
+        let input = record.first;
+        let acked = u64::from(input.outcome == Outcome::Ok);
+        let is_lost_by_broker = stored == 0 && input::must_be_stored(facts, input);
+        let is_probe = facts.first_id.is_none_or(|first| input.id < first);
+        self.acked += acked;
+        self.delivered += u64::from(record.outputs > 0);
+        self.duplicated += u64::from(record.outputs > 1);
+        self.lost_by_broker += u64::from(is_lost_by_broker);
+        if record.outputs > 0 && stored > 0 {
+            self.last_delivered
+                .insert(input.partition, record.last_offset);
+        }
+        let has_started = was_sent || self.last_delivered.contains_key(input.partition);
+        match record.outputs {
+            0 if is_lost_by_broker => self.undelivered_by_broker += 1,
+            0 if facts.expected.count(input.id) == 0 => {}
+            0 if is_probe && !has_started => self.skipped_probes += acked,
+            0 if stored > 0 && was_awaited(facts, &record) => {
+                self.missing_acked += acked;
+                append(&mut self.missing, record);
+            }
+            0 => self.unverified += acked,
+            outputs if outputs > stored.max(1) => append(&mut self.repeated, record),
+            _ => {}
+        }
+    }
+}
+
+/// Returns the first stored offset of each input, or else its acknowledged offset.
+pub(super) fn input_offsets(facts: &Facts<'_>) -> Vec<Option<i64>> {
+    let mut offsets = Vec::from_iter(facts.inputs.iter().map(|input| input.offset));
+    for record in facts.input_log.partitions.values().flatten().rev() {
+        if let Some(index) = facts.input_index(record.id) {
+            offsets[index] = Some(record.offset);
+        }
+    }
+    offsets
+}
+
+/// A send that timed out can be appended after the subject has drained.
+fn was_awaited(facts: &Facts<'_>, record: &InputRange<'_>) -> bool {
+    let drain = facts.drain.as_ref();
+    let end = drain.and_then(|drain| drain.end.get(record.first.partition));
+    end.is_some_and(|&end| record.first_offset < end)
+}
+
+fn append<'f>(ranges: &mut Vec<InputRange<'f>>, next: InputRange<'f>) {
+    next.append_to(ranges, |range| {
+        range.last_offset.checked_add(1) == Some(next.first_offset)
+    });
+}

@@ -1,0 +1,98 @@
+//! A stuck partition that is healthy itself, but delivers nothing while another one has no leader.
+
+use plimsoll_checkers_core::cause::Component;
+use plimsoll_checkers_core::finding::{Anomaly, Finding};
+use plimsoll_checkers_core::history::member::CONNECT;
+use plimsoll_checkers_core::history::{Op, OpType};
+use plimsoll_checkers_core::timeline::FaultWindow;
+
+use super::partition::Partition;
+use super::replay::Group;
+use super::stuck_partition::first_readable;
+use super::{Context, MILLISECOND_NS, SECOND_NS, accepting_ns, at, member};
+use crate::{fencing, leaderless};
+
+pub(super) fn check(
+    cx: &Context<'_>,
+    group: &Group<'_>,
+    partition: &Partition<'_>,
+) -> Option<Finding> {
+    let spares = |fault: &&FaultWindow| {
+        leaderless::rejection(fault).is_some_and(|it| !it.selects(partition.key))
+    };
+    let mut faults = cx.facts.timeline.faults.iter().filter(spares);
+    faults.find_map(|fault| check_during(cx, group, partition, fault))
+}
+
+fn check_during(
+    cx: &Context<'_>,
+    group: &Group<'_>,
+    partition: &Partition<'_>,
+    fault: &FaultWindow,
+) -> Option<Finding> {
+    let healed_ns = fault.to_ns?;
+    let mut assignments = partition.assignments.iter();
+    let assignment = assignments.rfind(|assignment| assignment.start.time < healed_ns)?;
+    let poll = last_poll(cx, member(assignment.start), healed_ns)?;
+    let mut batches = poll.value.polled().into_iter().flatten();
+    // An owner that still receives other records may merely be slow.
+    if batches.any(|(_, records)| !records.is_empty()) {
+        return None;
+    }
+    let delivered = || {
+        let all = partition.batches.iter();
+        all.take_while(|it| it.poll.index < poll.index)
+    };
+    let end = delivered().map(|it| it.end_offset()).max().unwrap_or(0);
+    let (offset, acked) = first_readable(cx, partition, partition.rank(end))?;
+    let deliveries = delivered().map(|it| it.poll.time);
+    let since_ns = deliveries.fold(calm_since(cx, group, fault, poll), u64::max);
+    let wait_ns = since_ns.max(acked.time)..=poll.time;
+    // A leader can also be lost without a fault, so only the time in which it accepted records counts.
+    let inputs = cx.facts.inputs.iter();
+    let acks = inputs.filter(|it| it.partition == partition.key && it.offset.is_some());
+    let waited_ns = accepting_ns(acks.map(|it| it.op.time).filter(|ns| wait_ns.contains(ns)));
+    if waited_ns / MILLISECOND_NS < cx.settings.assignment_limit_ms {
+        return None;
+    }
+    let message = format!(
+        "{} had not received offset {offset} of {} after {} s, at {}, although the only fault was that other partitions had no leader.",
+        member(poll),
+        partition.key,
+        waited_ns / SECOND_NS,
+        at(poll)
+    );
+    // What the member had fetched before a revocation does not explain the stall.
+    let revocation = assignment.end.filter(|it| it.index < poll.index);
+    let events = revocation.into_iter().chain([poll]);
+    let finding = Finding::from_events(Anomaly::StuckPartition, message, events);
+    let finding = finding.with_key(partition.key).caused_by(
+        Component::Unknown,
+        "The partition accepted records. The instance's log may show why its library did not fetch them.",
+    );
+    Some(fencing::excuse(cx.facts, finding))
+}
+
+/// Returns the last successful poll of `owner` before `now_ns`.
+fn last_poll<'a>(cx: &Context<'a>, owner: &str, now_ns: u64) -> Option<&'a Op> {
+    cx.facts.history.ops().iter().rfind(|op| {
+        op.time < now_ns && op.kind == OpType::Ok && op.f == "poll" && member(op) == owner
+    })
+}
+
+/// Returns since when `fault` had been the only disturbance at `now`.
+fn calm_since(cx: &Context<'_>, group: &Group<'_>, fault: &FaultWindow, now: &Op) -> u64 {
+    let others = cx
+        .facts
+        .timeline
+        .faults
+        .iter()
+        .filter(|it| it.id != fault.id);
+    let others = others.map(|it| (it.from_ns, it.end_ns()));
+    let slow = group.slow_ops.iter().map(|it| (it.0.time, it.1.time));
+    let connects = cx.facts.history.ok_operations(CONNECT);
+    let connects = connects.map(|it| (it.invocation.time, it.invocation.time));
+    let periods = others.chain(slow).chain(connects);
+    let begun = periods.filter(|(from_ns, _)| *from_ns <= now.time);
+    begun.map(|(_, to_ns)| to_ns).fold(fault.from_ns, u64::max)
+}

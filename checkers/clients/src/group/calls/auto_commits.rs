@@ -1,0 +1,57 @@
+//! The offsets that auto-commit can have written.
+//!
+//! The history has no such commits. But each one is a position that a member had, and they follow the
+//! order of those positions. An offset that the harness read therefore rules out the positions before it.
+
+use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
+
+use plimsoll_checkers_core::history::Op;
+
+/// Stands for a position that the history does not show.
+pub(super) const UNKNOWN: RangeInclusive<i64> = 0..=i64::MAX;
+
+/// The positions of all members so far, by partition and in order of time.
+#[derive(Default)]
+pub(super) struct AutoCommits(BTreeMap<String, Vec<Reached>>);
+
+/// The positions that one call gave a member.
+struct Reached {
+    offsets: RangeInclusive<i64>,
+    /// When the call began. The library can commit before the harness has its result.
+    time_ns: u64,
+    /// A member with a manual assignment can commit whenever the group is empty, and so in any order.
+    is_manual: bool,
+}
+
+impl AutoCommits {
+    /// Notes that a member may have had any of `offsets` as its position since the invocation `op`.
+    pub fn reach(&mut self, key: &str, offsets: RangeInclusive<i64>, op: &Op, is_manual: bool) {
+        self.0.entry(key.to_owned()).or_default().push(Reached {
+            offsets,
+            time_ns: op.time,
+            is_manual,
+        });
+    }
+
+    /// Returns whether `offset` can have been committed before `read` and after the `reading`, which
+    /// is a time in nanoseconds and the committed offset of that time.
+    pub fn may_follow(
+        &self,
+        key: &str,
+        offset: i64,
+        reading: Option<(u64, i64)>,
+        read: &Op,
+    ) -> bool {
+        let all = self.0.get(key).map_or(&[][..], Vec::as_slice);
+        let source = reading.and_then(|(time_ns, committed)| {
+            all.iter().position(|it| {
+                let is_ordered = !it.is_manual && it.offsets != UNKNOWN;
+                is_ordered && it.time_ns < time_ns && it.offsets.contains(&committed)
+            })
+        });
+        let (earlier, later) = all.split_at(source.unwrap_or(0));
+        let mut possible = earlier.iter().filter(|it| it.is_manual).chain(later);
+        possible.any(|it| it.time_ns <= read.time && it.offsets.contains(&offset))
+    }
+}

@@ -1,0 +1,121 @@
+//! The committed offset of each partition, as a register that the members' commits write.
+//!
+//! A commit replaces those that completed before it began, and all that its own member issued earlier.
+
+use std::collections::BTreeMap;
+
+use plimsoll_checkers_core::history::member::{COMMIT, commit_offsets};
+use plimsoll_checkers_core::history::{History, Op, Operation, Outcome};
+
+use crate::group::committed::RETRY_NS;
+use crate::group::disturbances::{Disturbances, Effect};
+use crate::group::member;
+
+/// The commits that may have taken effect, by partition.
+pub(super) struct Commits<'a>(BTreeMap<&'a str, Register<'a>>);
+
+#[derive(Default)]
+struct Register<'a> {
+    /// In order of invocation.
+    commits: Vec<Commit<'a>>,
+    /// Indices into `commits`.
+    by_offset: BTreeMap<i64, Vec<usize>>,
+}
+
+/// The part of a commit that concerns one partition.
+#[derive(Clone, Copy)]
+pub(super) struct Commit<'a> {
+    pub offset: i64,
+    pub invocation: &'a Op,
+    pub ack: Option<&'a Op>,
+    /// Whether none of its requests can reach the coordinator after the acknowledgment.
+    is_final: bool,
+}
+
+impl<'a> Commits<'a> {
+    pub fn new(history: &'a History, disturbances: &Disturbances) -> Self {
+        let mut registers = BTreeMap::<&str, Register<'_>>::new();
+        let commits = history.operations().filter(|it| it.f() == COMMIT);
+        for commit in commits.filter(|it| it.outcome() != Outcome::Fail) {
+            let is_final = is_final(&commit, disturbances);
+            for (key, offset) in commit_offsets(&commit.invocation.value).unwrap_or_default() {
+                let Register { commits, by_offset } = registers.entry(key).or_default();
+                by_offset.entry(offset).or_default().push(commits.len());
+                commits.push(Commit {
+                    offset,
+                    invocation: commit.invocation,
+                    ack: commit.completion.filter(|_| commit.is_ok()),
+                    is_final,
+                });
+            }
+        }
+        Self(registers)
+    }
+
+    /// Returns whether the committed offset can have been `offset`, or absent, at some time from
+    /// `since_ns` until `read`.
+    pub fn may_hold(&self, key: &str, offset: Option<i64>, since_ns: u64, read: &Op) -> bool {
+        let Some(offset) = offset else {
+            return !self.of(key).iter().any(|it| it.is_acked_by(since_ns));
+        };
+        self.with_offset(key, offset, read).any(|(commit, later)| {
+            let mut later = later.iter().take_while(|it| it.invocation.time < since_ns);
+            !later.any(|it| it.is_acked_by(since_ns) && it.replaces(commit))
+        })
+    }
+
+    /// Returns the last commit that was acknowledged before `time_ns`.
+    pub fn last_acked(&self, key: &str, time_ns: u64) -> Option<&Commit<'a>> {
+        self.of(key).iter().rfind(|it| it.is_acked_by(time_ns))
+    }
+
+    /// Returns whether the member of `last` still had a commit of `offset` in flight when it issued `last`.
+    pub fn overlaps(&self, key: &str, offset: i64, last: &Commit<'_>) -> bool {
+        self.with_offset(key, offset, last.invocation)
+            .any(|(it, _)| it.has_same_member(last) && !it.precedes(last))
+    }
+
+    fn of(&self, key: &str) -> &[Commit<'a>] {
+        self.0.get(key).map_or(&[], |it| &it.commits)
+    }
+
+    /// Iterates over the commits of `offset` that began before `op`, each with those that began after it.
+    fn with_offset(
+        &self,
+        key: &str,
+        offset: i64,
+        op: &Op,
+    ) -> impl Iterator<Item = (&Commit<'a>, &[Commit<'a>])> {
+        let (commits, limit) = (self.of(key), op.index);
+        let indices = self.0.get(key).and_then(|it| it.by_offset.get(&offset));
+        let indices = indices.into_iter().flatten();
+        let found = indices.filter_map(move |index| commits[*index..].split_first());
+        found.filter(move |(commit, _)| commit.invocation.index < limit)
+    }
+}
+
+impl Commit<'_> {
+    fn is_acked_by(&self, time_ns: u64) -> bool {
+        self.ack.is_some_and(|ack| ack.time < time_ns)
+    }
+
+    fn has_same_member(&self, other: &Commit<'_>) -> bool {
+        self.invocation.client == other.invocation.client
+    }
+
+    fn precedes(&self, other: &Commit<'_>) -> bool {
+        self.ack.is_some_and(|it| it.index < other.invocation.index)
+    }
+
+    fn replaces(&self, earlier: &Commit<'_>) -> bool {
+        earlier.is_final && (earlier.precedes(self) || earlier.has_same_member(self))
+    }
+}
+
+fn is_final(commit: &Operation<'_>, disturbances: &Disturbances) -> bool {
+    let (name, from_ns) = (member(commit.invocation), commit.invocation.time);
+    let latency_ns = commit.latency_ns().filter(|_| commit.is_ok());
+    latency_ns.is_some_and(|ns| {
+        ns < RETRY_NS && !disturbances.affects(Effect::Reordering, name, from_ns..=from_ns + ns)
+    })
+}

@@ -1,0 +1,227 @@
+//! Finds members and partitions that make no progress.
+//!
+//! Time alone proves nothing on a busy machine. It counts only while no fault is active and the partition
+//! acknowledges records, and a stall also takes many polls that had room for them.
+
+use std::collections::BTreeMap;
+
+use plimsoll_checkers_core::cause::{CauseKind, Component};
+use plimsoll_checkers_core::finding::{Anomaly, Finding};
+use plimsoll_checkers_core::history::calls::ConsumerCall;
+use plimsoll_checkers_core::history::events::InstanceExit;
+use plimsoll_checkers_core::history::member::{CLOSE, COMMIT, RebalanceProtocol};
+use plimsoll_checkers_core::history::{Op, OpType};
+use plimsoll_checkers_log::anomalies::client_crash;
+
+use super::member::{Interest, Member};
+use super::shared::Shared;
+use crate::group::{at, member};
+
+const IDLE_POLLS_MIN: usize = 20;
+const SIGKILL: i32 = 9;
+
+/// Reports the partitions that the member of `poll` has been waiting for too long.
+pub(super) fn stalls<'a>(
+    shared: &Shared<'a>,
+    members: &mut BTreeMap<&'a str, Member<'a>>,
+    poll: &Op,
+) -> Vec<Finding> {
+    let name = member(poll);
+    let partitions = shared.sends.partitions();
+    let due = Vec::from_iter(partitions.filter(|key| is_due(members, name, key)));
+    let lacks = |key: &str, it: &Member<'_>| {
+        matches!(it.interest, Interest::Topics { .. }) && !it.wants(key)
+    };
+    let mut mixed = due.clone();
+    mixed.retain(|key| members.values().any(|member| lacks(key, member)));
+    let Some(waiter) = members.get_mut(name) else {
+        return Vec::new();
+    };
+    waiter.waiting.retain(|key, _| due.contains(&key.as_str()));
+    let mut findings = Vec::new();
+    for key in due {
+        let since_ns = *waiter.waiting.entry(key.to_owned()).or_insert(poll.time);
+        let calm_ns = shared.calm_since(since_ns, poll);
+        let polls = waiter.idle_polls.iter().rev();
+        let polls = polls.take_while(|ns| **ns >= calm_ns).count();
+        if let Some(seconds) = shared.overdue_seconds(key, since_ns, poll)
+            && polls >= IDLE_POLLS_MIN
+        {
+            waiter.waiting.remove(key);
+            let is_mixed = mixed.contains(&key);
+            findings.push(stall(shared, waiter, key, is_mixed, seconds, poll));
+        }
+    }
+    findings
+}
+
+/// Ends every wait for an owner of the partitions that `name` holds, even of members that are not polling.
+pub(super) fn note_owner(members: &mut BTreeMap<&str, Member<'_>>, name: &str) {
+    let Some(owner) = members.get(name) else {
+        return;
+    };
+    let keys = owner.owned.keys().filter(|key| consumes(owner, key));
+    for key in Vec::from_iter(keys.cloned()) {
+        for waiter in members.values_mut() {
+            if !waiter.owned.contains_key(&key) {
+                waiter.waiting.remove(&key);
+            }
+        }
+    }
+}
+
+/// Returns whether `member` owns `key` through its subscription.
+fn consumes(member: &Member<'_>, key: &str) -> bool {
+    member.interest != Interest::Partitions && member.wants(key) && member.owned.contains_key(key)
+}
+
+/// Returns whether `key` must deliver records to the member `name`, unless its group assigns it to another.
+fn is_due(members: &BTreeMap<&str, Member<'_>>, name: &str, key: &str) -> bool {
+    let Some(waiter) = members.get(name).filter(|member| member.wants(key)) else {
+        return false;
+    };
+    if waiter.owned.contains_key(key) {
+        !waiter.paused.contains_key(key)
+    } else {
+        !members.values().any(|member| consumes(member, key))
+    }
+}
+
+/// `is_mixed` says that some subscriber does not want `key`.
+fn stall(
+    shared: &Shared<'_>,
+    waiter: &Member<'_>,
+    key: &str,
+    is_mixed: bool,
+    seconds: u64,
+    poll: &Op,
+) -> Finding {
+    let (name, mechanism, problem, proof) = match waiter.owned.get(key) {
+        Some(position) => {
+            let problem = format!("received nothing from {key} {}", position.since());
+            (
+                Anomaly::StuckPartition,
+                Some(position.cause),
+                problem,
+                position.op,
+            )
+        }
+        None => {
+            let problem = format!(
+                "subscribed to the topic of {key} at {}, but no subscriber was assigned that partition",
+                at(waiter.interested)
+            );
+            let is_pattern =
+                matches!(waiter.interest, Interest::Topics { is_pattern, .. } if is_pattern);
+            // With KIP-848 no member assigns partitions, so none has to watch the topics of others.
+            let is_mixed = is_mixed && shared.settings.rebalance != RebalanceProtocol::Consumer;
+            // The subscriptions matter only if the coordinator gave the partition to nobody.
+            let mechanism = match shared.unowned_mechanism(key, poll) {
+                held @ Some(
+                    CauseKind::StaleMember
+                    | CauseKind::ReloadedMember
+                    | CauseKind::UnclaimedAssignment,
+                ) => held,
+                // A rebalance that does not end is another bug than an assignment with a gap.
+                Some(CauseKind::OmittedFromAssignment) | None if is_mixed => {
+                    Some(CauseKind::MixedSubscriptions)
+                }
+                _ if is_pattern => Some(CauseKind::PatternSubscription),
+                described => described,
+            };
+            (
+                Anomaly::UnownedPartition,
+                mechanism,
+                problem,
+                waiter.interested,
+            )
+        }
+    };
+    let is_due_to_group = matches!(
+        mechanism,
+        Some(CauseKind::MixedSubscriptions | CauseKind::StaleMember | CauseKind::ReloadedMember)
+    );
+    let is_recreated = shared.was_deleted(key) && !is_due_to_group;
+    let (mechanism, history) = if is_recreated {
+        (
+            Some(CauseKind::AfterRecreation),
+            ", whose topic had been recreated,",
+        )
+    } else {
+        (mechanism, "")
+    };
+    let message = format!(
+        "{} {problem}, although it kept polling until {} and the partition{history} accepted records for {seconds} s without a fault.",
+        member(poll),
+        at(poll)
+    );
+    let evidence = "The instance's log may show why its library did not fetch the records.";
+    Finding::from_events(name, message, [proof, poll])
+        .with_key(key)
+        .caused_by(Component::Unknown, evidence)
+        .through(mechanism)
+}
+
+/// Reports the call that `caller` has been blocked in for too long by `now`.
+pub(super) fn blocked_call(shared: &Shared<'_>, caller: &Member<'_>, now: &Op) -> Option<Finding> {
+    let call = Some(caller.last).filter(|it| it.kind == OpType::Invoke)?;
+    let mut partitions = shared.sends.partitions();
+    let seconds = partitions.find_map(|key| shared.overdue_seconds(key, call.time, now))?;
+    let message = format!(
+        "{} began a {} at {} that had not returned after {seconds} s without a fault.",
+        member(call),
+        call.f,
+        at(call)
+    );
+    let evidence =
+        "The brokers acknowledged records in that time, and the library's timeouts are shorter.";
+    let finding = Finding::from_events(Anomaly::BlockedCall, message, [call, now])
+        .caused_by(Component::Client, evidence);
+    Some(finding.through(mechanism_of(call)))
+}
+
+/// Reports an exit that neither the harness nor the member asked for.
+pub(super) fn crash(
+    shared: &Shared<'_>,
+    victim: &Member<'_>,
+    exit: &InstanceExit,
+    op: &Op,
+) -> Option<Finding> {
+    let (code, signal) = (exit.code, exit.signal);
+    // No process sends itself SIGKILL, but a machine that is out of memory does.
+    let is_external = exit.expected || signal == Some(SIGKILL);
+    let is_own = exit.incarnation == victim.connected.incarnation;
+    let has_closed = victim.last.f == CLOSE && code == Some(0);
+    if is_external || !is_own || has_closed || shared.has_ended(op) {
+        return None;
+    }
+    let message = format!(
+        "{} exited by itself at {} ({}), and its last call was {}.",
+        exit.instance,
+        at(op),
+        exit.status,
+        victim.last.f
+    );
+    let (component, evidence) = if exit.is_crash() {
+        (Component::Client, client_crash::EVIDENCE)
+    } else {
+        (
+            Component::Unknown,
+            "The instance's log shows whether the library or its adapter failed.",
+        )
+    };
+    let finding = Finding::from_events(Anomaly::ClientCrash, message, [victim.last, op])
+        .caused_by(component, evidence);
+    Some(finding.through(mechanism_of(victim.last)))
+}
+
+fn mechanism_of(call: &Op) -> Option<CauseKind> {
+    match call.f.as_str() {
+        "poll" => Some(CauseKind::InPoll),
+        COMMIT => Some(CauseKind::InCommit),
+        CLOSE => Some(CauseKind::InClose),
+        f if ConsumerCall::MEMBERSHIP.contains(&f) => Some(CauseKind::InSubscription),
+        f if ConsumerCall::LOCAL.contains(&f) => Some(CauseKind::InPartitionCall),
+        _ => None,
+    }
+}

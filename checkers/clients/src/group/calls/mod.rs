@@ -1,0 +1,174 @@
+//! Checks members that run random programs of calls (`churn=calls`) against a model of each one.
+//!
+//! Such members skip and repeat records on purpose, so the other checks of a group do not apply. Where
+//! correct libraries differ, the model holds every possible state, or the adapter declares an [`Ability`].
+
+mod anomalies;
+mod auto_commits;
+mod commits;
+mod liveness;
+mod member;
+mod position;
+mod sends;
+mod shared;
+#[cfg(test)]
+mod tests;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use plimsoll_checkers_core::finding::Finding;
+use plimsoll_checkers_core::history::calls::{
+    Ability, CallSettings, ConsumerCall, ProgramsEnded, TopicResize,
+};
+use plimsoll_checkers_core::history::events::InstanceExit;
+use plimsoll_checkers_core::history::member::{
+    ASSIGNED, COMMIT, CONNECT, Connected, DISCONNECT, GroupSettings,
+};
+use plimsoll_checkers_core::history::{HistoryError, Observation, Op, OpType};
+use plimsoll_checkers_core::statistics::with_separators;
+use plimsoll_checkers_core::verdict::Unit;
+use serde::Deserialize;
+use strum::VariantNames;
+
+use self::member::Member;
+use self::shared::Shared;
+use super::two_owners;
+use crate::{Facts, PipelineVerdict, fencing};
+
+pub(super) fn check(
+    facts: &Facts<'_>,
+    settings: GroupSettings,
+    calls: CallSettings,
+    verdict: &mut PipelineVerdict,
+) -> Result<(), HistoryError> {
+    let mut replay = Replay {
+        shared: Shared::new(facts, settings, calls)?,
+        members: BTreeMap::new(),
+        findings: two_owners::check_descriptions(facts),
+    };
+    let history = facts.history;
+    for (position, op) in history.ops().iter().enumerate() {
+        let partner = history.partner(position).map(|at| &history.ops()[at]);
+        replay.apply(op, partner.unwrap_or(op)).ok_or_else(|| {
+            let reason = format!("the value of this \"{}\" is malformed", op.f);
+            HistoryError::new(history.line_of(position), reason)
+        })?;
+    }
+    replay
+        .findings
+        .extend(replay.shared.check_observed_commits());
+    replay
+        .findings
+        .extend(replay.shared.check_reported_commits());
+    for (name, definition) in anomalies::DEFINITIONS {
+        verdict.checked(name, definition);
+    }
+    for finding in replay.findings {
+        let finding = if anomalies::NEVER_PERMITTED.contains(&finding.anomaly) {
+            finding
+        } else {
+            facts.permit_if_broker_loss(finding)
+        };
+        verdict.add(if anomalies::STALLS.contains(&finding.anomaly) {
+            fencing::excuse(facts, finding)
+        } else {
+            finding
+        });
+    }
+    report_coverage(facts, verdict);
+    Ok(())
+}
+
+struct Replay<'a> {
+    shared: Shared<'a>,
+    /// The latest incarnation of each instance.
+    members: BTreeMap<&'a str, Member<'a>>,
+    findings: Vec<Finding>,
+}
+
+impl<'a> Replay<'a> {
+    /// Returns `None` if the value of `op` is malformed.
+    fn apply(&mut self, op: &'a Op, partner: &'a Op) -> Option<()> {
+        let (name, shared) = (super::member(op), &mut self.shared);
+        if let Some(resize) = TopicResize::from_op(op) {
+            shared.resize(resize);
+        } else if let Some(exit) = InstanceExit::from_op(op) {
+            let member = self.members.get(exit.instance.as_str());
+            let crash = member.and_then(|it| liveness::crash(shared, it, &exit, op));
+            self.findings.extend(crash);
+        } else if ProgramsEnded::is(op) {
+            let members = self.members.values();
+            let blocked = members.filter_map(|it| liveness::blocked_call(shared, it, op));
+            self.findings.extend(blocked);
+        } else if (op.f.as_str(), op.kind) == (CONNECT, OpType::Ok) {
+            let connected = Connected::deserialize(op.value.to_json().as_ref()).ok()?;
+            self.members.insert(name, Member::new(op, connected));
+        } else if let Some(member) = self.members.get_mut(name) {
+            member.apply(shared, op, partner, &mut self.findings)?;
+            if op.f == "poll" && op.kind != OpType::Invoke {
+                let stalls = liveness::stalls(shared, &mut self.members, op);
+                self.findings.extend(stalls);
+            } else if op.f == ASSIGNED {
+                liveness::note_owner(&mut self.members, name);
+            } else if op.f == DISCONNECT {
+                member.leave();
+            }
+        }
+        Some(())
+    }
+}
+
+/// Says which calls the run tested, and makes it unknown if that is none.
+fn report_coverage(facts: &Facts<'_>, verdict: &mut PipelineVerdict) {
+    let history = facts.history;
+    let names = ConsumerCall::MEMBERSHIP.into_iter();
+    let names = names.chain(ConsumerCall::LOCAL).chain([COMMIT]);
+    let counts = Vec::from_iter(names.map(|it| (it, history.ok_operations(it).count() as u64)));
+    let unused = Vec::from_iter(counts.iter().filter(|it| it.1 == 0).map(|it| it.0));
+    if !unused.is_empty() {
+        let unused = unused.join(", ");
+        verdict.note(format!("This run did not test these calls: {unused}"));
+    }
+    // Every member of a group subscribes once and commits.
+    let connects = history.ok_operations(CONNECT).count() as u64;
+    let is_routine = |&(name, count): &(&str, u64)| {
+        count == 0 || name == COMMIT || (name == "subscribe" && count <= connects)
+    };
+    if counts.iter().all(is_routine) {
+        verdict.add_not_tested("the members only subscribed, polled and committed");
+    }
+    let lacking = lacking_abilities(facts).join(", ");
+    if !lacking.is_empty() {
+        verdict.note(format!(
+            "The client lacks these features, so they were not tested: {lacking}"
+        ));
+    }
+    let polls = history.ok_operations("poll").filter_map(|it| it.completion);
+    let polls = polls.filter(|op| facts.is_instance(super::member(op)));
+    let batches = polls.flat_map(|op| op.value.polled().into_iter().flatten());
+    let records: u64 = batches.map(|(_, records)| records.len() as u64).sum();
+    if records == 0 {
+        verdict.add_not_tested("no member received a record");
+    }
+    let ended = history.observations::<ProgramsEnded>().next();
+    if let Some((_, ended)) = ended.filter(|(_, it)| !it.pending.is_empty()) {
+        let pending = ended.pending.join(", ");
+        verdict.add_not_tested(format!("the run ended without progress from {pending}"));
+    }
+    let calls: u64 = counts.iter().map(|it| it.1).sum();
+    let resizes = history.observations::<TopicResize>().count() as u64;
+    verdict.counts.insert("processed", records);
+    verdict.metric("topic changes", Some(resizes), Unit::Count);
+    let [calls, records] = [calls, records].map(with_separators);
+    verdict.set_summary(format!(
+        "The members made {calls} calls besides polls, and received {records} records."
+    ));
+}
+
+fn lacking_abilities(facts: &Facts<'_>) -> Vec<&'static str> {
+    let connect = facts.history.ok_operations(CONNECT).next();
+    let connected = connect.and_then(|it| Connected::deserialize(it.output().as_ref()).ok());
+    let supports = BTreeSet::from_iter(connected.unwrap_or_default().supports);
+    let names = Ability::VARIANTS.iter().copied();
+    names.filter(|it| !supports.contains(*it)).collect()
+}

@@ -1,0 +1,133 @@
+//! What the disturbances of a run can do to a member's requests.
+
+use std::ops::RangeInclusive;
+
+use plimsoll_checkers_core::history::pipeline::Coordinator;
+use plimsoll_checkers_core::history::{FaultAction, FaultEffect, HistoryError, Op};
+use plimsoll_checkers_core::timeline::FaultWindow;
+
+use super::member;
+use crate::disturbance::{Disturbance, RECOVERY_NS};
+use crate::{Facts, Observed};
+
+/// What can happen to requests. Each effect includes the preceding ones.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Effect {
+    /// Requests fail.
+    Failure,
+    /// Messages arrive late, or come from a deposed coordinator.
+    Delay,
+    /// A request is applied after its retry, even though the client did not time out.
+    Reordering,
+}
+
+/// A disturbance, and what it can do to requests.
+struct Entry {
+    disturbance: Disturbance,
+    effect: Effect,
+    /// Whether it only gives a client an error response. The brokers and connections stay as they were.
+    is_error_response: bool,
+}
+
+/// Faults, coordinator changes and slow operations.
+pub(super) struct Disturbances(Vec<Entry>);
+
+impl Disturbances {
+    /// Collects the disturbances of a run. `slow_ops` are invocations with their completions.
+    pub fn new(facts: &Facts<'_>, slow_ops: &[(&Op, &Op)]) -> Result<Self, HistoryError> {
+        let faults = facts.timeline.faults.iter();
+        let mut entries = Vec::from_iter(faults.map(|fault| Entry::from_fault(fault, facts)));
+        for (invocation, completion) in slow_ops {
+            let slow = Disturbance::new(invocation.time, completion.time);
+            entries.push(Entry::new(
+                slow.only_of([member(invocation)]),
+                Effect::Delay,
+            ));
+        }
+        for failover in Observed::<Coordinator>::all(facts.history)?.iter().skip(1) {
+            // The harness learns of a failover some time after it began.
+            let seen_ns = failover.op.time;
+            let disturbance = Disturbance::new(seen_ns.saturating_sub(RECOVERY_NS), seen_ns);
+            entries.push(Entry::new(disturbance, Effect::Failure));
+        }
+        Ok(Self(entries))
+    }
+
+    /// Leaves out the faults that can neither make a response stale nor a request late.
+    pub fn without_error_responses(mut self) -> Self {
+        self.0.retain(|entry| !entry.is_error_response);
+        self
+    }
+
+    /// Returns the start of the earliest disturbance that can have `effect` during `period_ns`.
+    /// Without a `member`, only disturbances of all clients count.
+    pub fn onset_ns(
+        &self,
+        effect: Effect,
+        member: Option<&str>,
+        period_ns: RangeInclusive<u64>,
+    ) -> Option<u64> {
+        let applies = |disturbance: &&Disturbance| match member {
+            Some(member) => disturbance.affects(member),
+            None => disturbance.affects_all(),
+        };
+        let disturbances = self.during(effect, period_ns).filter(applies);
+        disturbances.map(|disturbance| disturbance.from_ns).min()
+    }
+
+    /// Returns whether a disturbance can have `effect` on `member` during `period_ns`.
+    pub fn affects(&self, effect: Effect, member: &str, period_ns: RangeInclusive<u64>) -> bool {
+        self.onset_ns(effect, Some(member), period_ns).is_some()
+    }
+
+    /// Returns whether the messages of any member can be delayed during `period_ns`.
+    pub fn delays_any(&self, period_ns: RangeInclusive<u64>) -> bool {
+        self.during(Effect::Delay, period_ns).next().is_some()
+    }
+
+    /// Returns the disturbances that can have `effect` during `period_ns`.
+    fn during(
+        &self,
+        effect: Effect,
+        period_ns: RangeInclusive<u64>,
+    ) -> impl Iterator<Item = &Disturbance> {
+        let entries = self.0.iter();
+        entries
+            .filter(move |entry| entry.effect >= effect && entry.disturbance.overlaps(&period_ns))
+            .map(|entry| &entry.disturbance)
+    }
+}
+
+impl Entry {
+    fn new(disturbance: Disturbance, effect: Effect) -> Self {
+        Self {
+            disturbance,
+            effect,
+            is_error_response: false,
+        }
+    }
+
+    fn from_fault(fault: &FaultWindow, facts: &Facts<'_>) -> Self {
+        let effect = match fault.description.effect {
+            FaultEffect::Crash | FaultEffect::Shutdown => Effect::Failure,
+            FaultEffect::Other if facts.adds_instance(fault) => Effect::Failure,
+            FaultEffect::Impair | FaultEffect::Other => Effect::Reordering,
+            _ => Effect::Delay,
+        };
+        let is_local =
+            !fault.targets.is_empty() && fault.targets.iter().all(|name| facts.is_instance(name));
+        let mut disturbance = Disturbance::of_fault(fault);
+        // A request fault can hit other clients after the one that verified it.
+        if is_local && effect != Effect::Reordering {
+            disturbance = disturbance.only_of(&fault.targets);
+        }
+        Self {
+            disturbance,
+            effect,
+            is_error_response: matches!(
+                fault.description.action,
+                Some(FaultAction::RejectRequest | FaultAction::ReplaceResponse)
+            ),
+        }
+    }
+}

@@ -1,0 +1,98 @@
+//! What the expiry of records and of committed offsets can explain.
+
+use std::ops::{Range, RangeInclusive};
+
+use plimsoll_checkers_core::finding::{Decision, Finding, Permitted};
+use plimsoll_checkers_core::history::Cleanup;
+use plimsoll_checkers_core::history::pipeline::GroupState;
+
+use super::partition::Partition;
+use super::{Context, MILLISECOND_NS, SECOND_NS};
+
+/// Brokers measure age by the wall clock, and the harness sees a commit some time after it is made.
+const TOLERANCE_NS: u64 = 2 * SECOND_NS;
+
+/// Returns the age at which the selected limit may have been reached, in nanoseconds.
+fn limit_ns(cx: &Context<'_>, key: &str, limit: fn(Cleanup) -> Option<u64>) -> Option<u64> {
+    let limit_ms = limit(cx.facts.header.topics.get(key)?.cleanup?)?;
+    Some((limit_ms.saturating_mul(MILLISECOND_NS)).saturating_sub(TOLERANCE_NS))
+}
+
+/// Returns whether one of these offsets had a record that was too new for retention at `time_ns`.
+pub(super) fn was_retained(cx: &Context<'_>, key: &str, offsets: Range<i64>, time_ns: u64) -> bool {
+    let cleanup = cx
+        .facts
+        .header
+        .topics
+        .get(key)
+        .and_then(|topic| topic.cleanup);
+    let ignores_age = |it: Cleanup| it.compacted_keys.is_some() || it.retention_records.is_some();
+    if offsets.is_empty() || cleanup.is_none_or(ignores_age) {
+        return false;
+    }
+    let retention_ns = limit_ns(cx, key, |it| it.retention_ms);
+    cx.facts.inputs.iter().any(|input| {
+        input.partition == key
+            && input.offset.is_some_and(|offset| offsets.contains(&offset))
+            && retention_ns.is_some_and(|ns| time_ns.saturating_sub(input.sent_ns) < ns)
+            && cx.facts.broker_loss.is_none()
+    })
+}
+
+/// Permits the findings about commits that follow a possible expiry of the committed offset.
+pub(super) fn permit(cx: &Context<'_>, partition: &Partition<'_>, findings: &mut [Finding]) {
+    const REASON: &str =
+        "the group may have been empty when its offset was older than offsets.retention.minutes";
+    let periods = expired_periods(cx, partition);
+    for finding in findings {
+        let may_have_expired = periods
+            .iter()
+            .any(|period| period.contains(&finding.time_ns));
+        if may_have_expired && finding.permitted == Permitted::No {
+            finding.decide(Decision::new(Permitted::Yes, REASON));
+        }
+    }
+}
+
+/// Returns the periods from a possible expiry of an offset until the group had committed a higher one.
+///
+/// An old offset expires only while no member subscribes to its topic (KIP-211, KIP-496). The partition
+/// then gets a new owner before its next commit.
+fn expired_periods(cx: &Context<'_>, partition: &Partition<'_>) -> Vec<RangeInclusive<u64>> {
+    let Some(retention_ns) = limit_ns(cx, partition.key, |it| it.offsets_retention_ms) else {
+        return Vec::new();
+    };
+    let mut commits = Vec::from_iter(
+        partition
+            .readings
+            .iter()
+            .filter(|reading| reading.offset > 0),
+    );
+    commits.dedup_by_key(|commit| commit.offset);
+    let periods = partition.assignments.iter().filter_map(|assignment| {
+        let assigned_ns = assignment.start.time;
+        let next = commits.partition_point(|commit| commit.op.time <= assigned_ns);
+        let last = commits[..next].last()?;
+        let due_ns = last.op.time.saturating_add(retention_ns);
+        if assigned_ns < due_ns || !may_have_been_empty(cx, due_ns, assigned_ns) {
+            return None;
+        }
+        let higher = commits[next..].iter().find(|it| it.offset > last.offset);
+        Some(due_ns..=higher.map_or(u64::MAX, |it| it.op.time))
+    });
+    periods.collect()
+}
+
+/// A member that two consecutive descriptions list was in the group for all the time between them.
+fn may_have_been_empty(cx: &Context<'_>, from_ns: u64, to_ns: u64) -> bool {
+    let states = &cx.facts.group_states;
+    let [first, last] =
+        [from_ns, to_ns].map(|ns| states.partition_point(|state| state.op.time <= ns));
+    let states = &states[first.saturating_sub(1)..states.len().min(last + 1)];
+    let share_member = |before: &GroupState, after: &GroupState| {
+        let mut ids = before.members.iter().map(|member| &member.id);
+        ids.any(|id| after.members.iter().any(|member| member.id == *id))
+    };
+    states.first().is_none_or(|state| state.members.is_empty())
+        || (states.windows(2)).any(|pair| !share_member(&pair[0].value, &pair[1].value))
+}

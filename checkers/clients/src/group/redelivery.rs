@@ -1,0 +1,172 @@
+//! Redelivery: a new owner starts at a record that the group has already received.
+//!
+//! This is normal for records whose offsets were not committed. It is a violation if they were, or if
+//! auto-commit had to commit them before an undisturbed eager rebalance (KAFKA-14196).
+
+use plimsoll_checkers_core::cause::{CauseKind, Component};
+use plimsoll_checkers_core::finding::{Anomaly, Finding};
+use plimsoll_checkers_core::history::Op;
+use plimsoll_checkers_core::history::member::{CLOSE, CommitMode, REVOKED, RebalanceProtocol};
+use plimsoll_checkers_core::history::pipeline::GroupMember;
+
+use super::committed::{self, LATE_REQUEST, NOT_FENCED, Rollback, RollbackReason};
+use super::disturbances::Effect;
+use super::partition::{Batch, Partition};
+use super::{Context, at, member};
+
+pub(super) const DEFINITION: &str = "a new owner received records that were already delivered";
+
+pub(super) fn check(cx: &Context<'_>, partition: &Partition<'_>) -> Vec<Finding> {
+    let mut has_started = vec![false; partition.assignments.len()];
+    let mut previous: Option<&Batch<'_>> = None;
+    let mut findings = Vec::new();
+    for batch in &partition.batches {
+        let is_first = !std::mem::replace(&mut has_started[batch.assignment], true);
+        if let Some(previous) = previous
+            && is_first
+            && batch.first_offset() < previous.end_offset()
+        {
+            findings.push(finding(cx, partition, previous, batch));
+        }
+        previous = Some(batch);
+    }
+    if cx.settings.commit == CommitMode::Before {
+        findings.extend(by_unfenced_zombies(cx, partition));
+    }
+    findings
+}
+
+/// At-most-once delivery depends on the failure of a zombie's commit, even of a higher offset.
+fn by_unfenced_zombies(cx: &Context<'_>, partition: &Partition<'_>) -> Vec<Finding> {
+    let processed = partition.count_per_record(|batch| batch.processed);
+    let findings = partition.acked.windows(2).filter_map(|pair| {
+        let (owner, zombie) = (&pair[0], &pair[1]);
+        let offset = owner.offset.min(zombie.offset).saturating_sub(1);
+        if !zombie.is_superseded_by(owner) || *processed.get(partition.rank(offset))? < 2 {
+            return None;
+        }
+        let message = format!(
+            "{} and the former owner {} both committed and then processed offset {offset} of {}, by {}.",
+            member(owner.completion), member(zombie.completion), partition.key, at(zombie.completion)
+        );
+        let finding = Finding::from_events(Anomaly::Redelivery, message, [owner.completion, zombie.completion]);
+        Some(cx.facts.permit_if_broker_loss(finding.caused_by(Component::Unknown, NOT_FENCED).through(CauseKind::UnfencedCommit)))
+    });
+    findings.collect()
+}
+
+fn finding(
+    cx: &Context<'_>,
+    partition: &Partition<'_>,
+    previous: &Batch<'_>,
+    first: &Batch<'_>,
+) -> Finding {
+    let describe = |reason: String, proof: &Op| {
+        let message = format!(
+            "{} resumed {} from offset {} at {}, although {reason}.",
+            member(first.poll),
+            partition.key,
+            first.first_offset(),
+            at(first.poll)
+        );
+        Finding::from_events(Anomaly::Redelivery, message, [proof, first.poll])
+    };
+    let reached = format!(
+        "{} had reached offset {}",
+        member(previous.poll),
+        previous.end_offset()
+    );
+    if let Some(rollback) = ignored_commit(cx, partition, first) {
+        let reason = format!(
+            "offset {} was committed by {}",
+            rollback.from,
+            at(rollback.confirmation)
+        );
+        let finding = describe(reason, rollback.confirmation).caused_by(
+            Component::Unknown,
+            "Either the library ignored the committed offset, or the coordinator did not have it.",
+        ).through(CauseKind::IgnoredCommit);
+        return match rollback.cause {
+            RollbackReason::Overwritten => {
+                finding.permitted_if(Some("a member committed the lower offset afterward"))
+            }
+            RollbackReason::LateRequest => finding.permitted_if(Some(LATE_REQUEST)),
+            RollbackReason::Unexplained => cx.facts.permit_if_broker_loss(finding),
+        };
+    }
+    match committing_revocation(cx, partition, previous, first) {
+        Some(revoked) => describe(format!("{reached} when it revoked the partition at {}", at(revoked)), revoked)
+            .caused_by(Component::Client, "Auto-commit must commit the position before an eager rebalance, and no fault or stall affected either member.")
+            .through(CauseKind::UncommittedRevocation),
+        None => describe(reached, previous.poll)
+            .permitted_if(Some("records are delivered again unless their offsets were committed")),
+    }
+}
+
+/// Returns the commit that the member should have resumed from.
+fn ignored_commit<'a>(
+    cx: &Context<'_>,
+    partition: &Partition<'a>,
+    first: &Batch<'a>,
+) -> Option<Rollback<'a>> {
+    let assigned_ns = partition.assignments[first.assignment].start.time;
+    // A delayed member can report an assignment long after it fetched the offsets.
+    let onset_ns = cx.disturbances.onset_ns(
+        Effect::Delay,
+        Some(member(first.poll)),
+        assigned_ns..=first.poll.time,
+    );
+    let since_ns = onset_ns.unwrap_or(u64::MAX).min(assigned_ns);
+    committed::rollback(cx, partition, first.first_offset(), since_ns, first.poll)
+}
+
+/// Returns the revocation after `previous`, if it was certain to commit the position.
+///
+/// Incremental protocols keep fetching during a rebalance, when the coordinator can reject commits.
+fn committing_revocation<'a>(
+    cx: &Context<'_>,
+    partition: &Partition<'a>,
+    previous: &Batch<'_>,
+    first: &Batch<'_>,
+) -> Option<&'a Op> {
+    let assignment = &partition.assignments[previous.assignment];
+    let end = assignment.end?;
+    let is_disturbed = |poll| {
+        cx.disturbances.affects(
+            Effect::Failure,
+            member(poll),
+            previous.poll.time..=first.poll.time,
+        )
+    };
+    let must_commit = cx.settings.commit == CommitMode::Auto
+        && cx.settings.rebalance == RebalanceProtocol::Eager
+        && end.f == REVOKED
+        && end.index < first.poll.index
+        && !was_evicted(cx, assignment.start, end)
+        && !is_disturbed(previous.poll)
+        && !is_disturbed(first.poll);
+    must_commit.then_some(end)
+}
+
+/// Returns whether the coordinator described the group without the member during its assignment, and
+/// before it began to close.
+///
+/// Such a member cannot commit. Its library may not know that, and report an ordinary revocation.
+fn was_evicted(cx: &Context<'_>, assigned: &Op, revoked: &Op) -> bool {
+    let is_another = |it: &GroupMember| {
+        let instance = it.instance.as_deref();
+        instance.is_some_and(|name| name != member(revoked))
+    };
+    // A member that closes must commit before it leaves, and may report the revocation after both.
+    let ops = cx.facts.history.ops();
+    let start = ops.partition_point(|op| op.index < assigned.index);
+    let mut during = ops[start..]
+        .iter()
+        .take_while(|op| op.index < revoked.index);
+    let close = during.find(|op| op.f == CLOSE && member(op) == member(revoked));
+    let end = close.unwrap_or(revoked);
+    let descriptions = cx.facts.group_states.iter();
+    descriptions
+        .filter(|it| (assigned.index..end.index).contains(&it.op.index))
+        .any(|it| it.members.iter().all(is_another))
+}

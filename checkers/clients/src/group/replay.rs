@@ -1,0 +1,239 @@
+//! Sorts the members' operations by partition, in one pass over the history.
+
+use std::collections::BTreeMap;
+
+use plimsoll_checkers_core::history::events::Settled;
+use plimsoll_checkers_core::history::member::{
+    ASSIGNED, AssignmentChange, COMMIT, CONNECT, DISCONNECT, LOST, PROCESS, REVOKED,
+    RebalanceProtocol, STALL, commit_offsets,
+};
+use plimsoll_checkers_core::history::{HistoryError, Observation, Op, OpType};
+use serde::Deserialize;
+
+use super::partition::{Assignment, Batch, Commit, Partition, Reading};
+use super::{SECOND_NS, member};
+use crate::Facts;
+
+/// A member whose operation takes this long may have been evicted in the meantime.
+pub(super) const SLOW_NS: u64 = 2 * SECOND_NS;
+
+/// The activity of a group.
+#[derive(Default)]
+pub(super) struct Group<'a> {
+    pub partitions: BTreeMap<&'a str, Partition<'a>>,
+    /// The invocation and completion of each slow operation.
+    pub slow_ops: Vec<(&'a Op, &'a Op)>,
+    /// When a member last connected or stalled, or the cluster finished recovering.
+    pub last_change_ns: u64,
+    /// The last incarnation of each instance.
+    pub members: BTreeMap<&'a str, Member<'a>>,
+    is_cooperative: bool,
+}
+
+/// One incarnation of an instance.
+#[derive(Default)]
+pub(super) struct Member<'a> {
+    /// The last successful poll.
+    pub last_poll: Option<&'a Op>,
+    /// When a poll last returned records.
+    pub last_delivery_ns: u64,
+    /// The index of the member's latest assignment of each partition, which may have ended.
+    assignments: BTreeMap<&'a str, usize>,
+    /// The index of each batch of the latest poll.
+    batches: Vec<(&'a str, usize)>,
+}
+
+pub(super) fn replay<'a>(facts: &'a Facts<'a>) -> Result<Group<'a>, HistoryError> {
+    let history = facts.history;
+    let mut group = Group::new(facts);
+    let mut members: BTreeMap<&str, Member<'_>> = BTreeMap::new();
+    for (position, op) in history.ops().iter().enumerate() {
+        if Settled::is(op) {
+            group.last_change_ns = op.time;
+        }
+        if op.f == CONNECT {
+            members.insert(member(op), Member::default());
+        }
+        if let Some(member) = members.get_mut(member(op)) {
+            let partner = history
+                .partner(position)
+                .map_or(op, |at| &history.ops()[at]);
+            group.apply(member, op, partner).ok_or_else(|| {
+                let reason = format!("the value of this \"{}\" is malformed", op.f);
+                HistoryError::new(history.line_of(position), reason)
+            })?;
+        }
+    }
+    for partition in group.partitions.values_mut() {
+        let commits = partition.commits.iter().copied();
+        partition.acked = commits.filter(Commit::is_acked).collect();
+        partition
+            .acked
+            .sort_by_key(|commit| commit.completion.index);
+        partition.commits.sort_by_key(|commit| commit.offset);
+    }
+    Ok(Group { members, ..group })
+}
+
+fn readings<'a>(facts: &'a Facts<'a>, key: &str) -> Vec<Reading<'a>> {
+    let readings = facts.commits.iter().filter_map(|committed| {
+        Some(Reading {
+            offset: *committed.offsets.get(key)?.max(&0),
+            node: &committed.node,
+            start_ns: committed.start_ns,
+            op: committed.op,
+        })
+    });
+    readings.collect()
+}
+
+impl<'a> Group<'a> {
+    fn new(facts: &'a Facts<'a>) -> Self {
+        let partitions = facts.header.topics.keys().map(String::as_str).map(|key| {
+            let log = facts.input_log.partitions.get(key);
+            let log = log.filter(|_| facts.input_log.complete);
+            let partition = Partition {
+                key,
+                log: log.map_or(&[], Vec::as_slice),
+                readings: readings(facts, key),
+                ..Partition::default()
+            };
+            (key, partition)
+        });
+        Self {
+            partitions: partitions.collect(),
+            is_cooperative: (facts.header.group)
+                .is_some_and(|group| group.rebalance == RebalanceProtocol::Cooperative),
+            ..Self::default()
+        }
+    }
+
+    /// Returns `None` if the value of `op` is malformed or names an unknown partition.
+    fn apply(&mut self, member: &mut Member<'a>, op: &'a Op, partner: &'a Op) -> Option<()> {
+        if partner.time.saturating_sub(op.time) >= SLOW_NS {
+            self.slow_ops.push((op, partner));
+        }
+        match (op.f.as_str(), op.kind) {
+            ("poll", OpType::Invoke) => {
+                let next_poll = (partner.kind == OpType::Ok).then_some(op);
+                for (key, batch) in member.batches.drain(..) {
+                    self.partitions.get_mut(key)?.batches[batch].next_poll = next_poll;
+                }
+            }
+            ("poll", OpType::Ok) => self.deliver(member, op)?,
+            ("poll", OpType::Info) => self.for_each_owned(member, |partition, _| {
+                partition.interrupted_polls.push(partition.delivered_end);
+            }),
+            (PROCESS, OpType::Ok) => {
+                for &(key, batch) in &member.batches {
+                    self.partitions.get_mut(key)?.batches[batch].processed = true;
+                }
+            }
+            (COMMIT, OpType::Invoke) => self.commit(member, op, partner)?,
+            (ASSIGNED | REVOKED | LOST, OpType::Ok) => self.rebalance(member, op)?,
+            (DISCONNECT, OpType::Ok) => self.for_each_owned(member, |partition, index| {
+                partition.assignments[index].end = Some(op);
+            }),
+            (CONNECT | STALL, _) => self.last_change_ns = op.time,
+            _ => {}
+        }
+        Some(())
+    }
+
+    fn for_each_owned(&mut self, member: &Member<'a>, visit: impl Fn(&mut Partition<'a>, usize)) {
+        for (key, &index) in &member.assignments {
+            if let Some(partition) = self.partitions.get_mut(key)
+                && partition.assignments[index].end.is_none()
+            {
+                visit(partition, index);
+            }
+        }
+    }
+
+    fn deliver(&mut self, member: &mut Member<'a>, poll: &'a Op) -> Option<()> {
+        member.last_poll = Some(poll);
+        let polled = poll.value.polled().into_iter().flatten();
+        for (key, records) in polled.filter(|(_, records)| !records.is_empty()) {
+            let partition = self.partitions.get_mut(key.as_str())?;
+            let batch = Batch {
+                assignment: member.assignment(partition, poll),
+                poll,
+                records,
+                processed: false,
+                next_poll: None,
+            };
+            if batch.first_offset() < partition.delivered_end {
+                partition
+                    .reread_ns
+                    .entry(batch.end_offset())
+                    .or_insert(poll.time);
+            }
+            partition.delivered_end = partition.delivered_end.max(batch.end_offset());
+            member.last_delivery_ns = poll.time;
+            member.batches.push((key, partition.batches.len()));
+            partition.batches.push(batch);
+        }
+        Some(())
+    }
+
+    fn commit(
+        &mut self,
+        member: &mut Member<'a>,
+        invocation: &'a Op,
+        completion: &'a Op,
+    ) -> Option<()> {
+        for (key, offset) in commit_offsets(&invocation.value)? {
+            let partition = self.partitions.get_mut(key)?;
+            let assignment = member.assignment(partition, invocation);
+            partition.commits.push(Commit {
+                assignment,
+                offset,
+                invocation,
+                completion,
+            });
+        }
+        Some(())
+    }
+
+    fn rebalance(&mut self, member: &mut Member<'a>, op: &'a Op) -> Option<()> {
+        let change = AssignmentChange::deserialize(op.value.to_json().as_ref()).ok()?;
+        let generation = change.generation.filter(|number| *number > 0);
+        let claim = generation.map(|generation| (generation, op));
+        // A partition that is revoked in one generation gets its new owner only in the next (KIP-429).
+        let last_claim = claim.filter(|_| op.f == REVOKED && self.is_cooperative);
+        for key in &change.partitions {
+            let partition = self.partitions.get_mut(key.as_str())?;
+            if let Some(&index) = member.assignments.get(partition.key)
+                && partition.assignments[index].end.is_none()
+            {
+                let assignment = &mut partition.assignments[index];
+                assignment.generations.extend(last_claim);
+                assignment.end = Some(op);
+            }
+            if op.f == ASSIGNED {
+                member.assignments.remove(partition.key);
+                member.assignment(partition, op);
+            }
+        }
+        // Incremental protocols carry the other partitions over into the new generation.
+        let claim = claim.filter(|_| op.f == ASSIGNED);
+        self.for_each_owned(member, |partition, index| {
+            partition.assignments[index].generations.extend(claim);
+        });
+        Some(())
+    }
+}
+
+impl<'a> Member<'a> {
+    /// Returns the member's latest assignment of `partition`, or starts one at `op`.
+    fn assignment(&mut self, partition: &mut Partition<'a>, op: &'a Op) -> usize {
+        *self.assignments.entry(partition.key).or_insert_with(|| {
+            partition.assignments.push(Assignment {
+                start: op,
+                end: None,
+                generations: Vec::new(),
+            });
+            partition.assignments.len() - 1
+        })
+    }
+}

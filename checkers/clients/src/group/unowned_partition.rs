@@ -1,0 +1,84 @@
+//! Unowned partition: after all faults are healed, members keep polling but none gets the partition.
+
+use plimsoll_checkers_core::cause::{CauseKind, Component};
+use plimsoll_checkers_core::finding::{Anomaly, Finding};
+use plimsoll_checkers_core::history::Op;
+use plimsoll_checkers_core::history::events::NodeStart;
+use plimsoll_checkers_core::history::pipeline::{Coordinator, GroupMember};
+
+use super::partition::Partition;
+use super::replay::Group;
+use super::{Context, at, member};
+use crate::Facts;
+
+pub(super) const DEFINITION: &str = "a partition had no owner long after all faults were healed";
+
+pub(super) fn check(
+    cx: &Context<'_>,
+    group: &Group<'_>,
+    partition: &Partition<'_>,
+) -> Option<Finding> {
+    let polls = group.members.values().filter_map(|member| member.last_poll);
+    let poll = polls.max_by_key(|poll| poll.index)?;
+    let mut since_ns = 0;
+    for assignment in &partition.assignments {
+        since_ns = since_ns.max(assignment.end?.time);
+    }
+    let seconds = cx.overdue_seconds(group, since_ns, poll)?;
+    let message = format!(
+        "{} had no owner for the last {seconds} s, although no fault was active and {} was still polling at {}.",
+        partition.key,
+        member(poll),
+        at(poll)
+    );
+    let last_owner = partition
+        .assignments
+        .last()
+        .and_then(|assignment| assignment.end);
+    let finding = Finding::from_events(
+        Anomaly::UnownedPartition,
+        message,
+        last_owner.into_iter().chain([poll]),
+    );
+    let finding = finding.caused_by(
+        Component::Unknown,
+        "A rebalance depends on the coordinator and on the library of every member.",
+    );
+    Some(finding.through(mechanism(cx.facts, partition.key, poll)))
+}
+
+/// Returns what the coordinator's last description before `now` says about a partition that no member
+/// consumes. Returns `None` if there is no description.
+pub(super) fn mechanism(facts: &Facts<'_>, key: &str, now: &Op) -> Option<CauseKind> {
+    let mut descriptions = facts.group_states.iter();
+    let group = descriptions.rfind(|it| it.op.index < now.index)?;
+    let members = || group.members.iter();
+    let Some(holder) = group.holder(key) else {
+        return Some(match group.state.as_str() {
+            "Stable" => CauseKind::OmittedFromAssignment,
+            _ => CauseKind::UnstableGroup,
+        });
+    };
+    let has_twin = holder.instance.is_some()
+        && members().any(|it| it.instance == holder.instance && it.id != holder.id);
+    Some(match has_twin {
+        true if group.epoch.is_some() && was_reloaded(facts, holder, now) => {
+            CauseKind::ReloadedMember
+        }
+        true => CauseKind::StaleMember,
+        false => CauseKind::UnclaimedAssignment,
+    })
+}
+
+/// Returns whether the coordinator at `now` has read `member` from its log, and did not see it join.
+fn was_reloaded(facts: &Facts<'_>, member: &GroupMember, now: &Op) -> bool {
+    let mut descriptions = facts.group_states.iter();
+    let first = descriptions.find(|it| it.members.iter().any(|it| it.id == member.id));
+    let is_later = |op: &Op| first.is_some_and(|it| it.op.index < op.index && op.index < now.index);
+    let mut coordinators = facts.history.observations::<Coordinator>();
+    let current = coordinators.rfind(|(op, it)| !it.transactional && op.index < now.index);
+    current.is_some_and(|(moved, coordinator)| {
+        let mut starts = facts.history.observations::<NodeStart>();
+        is_later(moved) || starts.any(|(op, it)| it.node == coordinator.node && is_later(op))
+    })
+}

@@ -1,0 +1,33 @@
+//! Consumer lag: the number of input records above the committed offsets.
+
+use plimsoll_checkers_core::history::History;
+use plimsoll_checkers_core::history::pipeline::{
+    CommittedOffsets, EndOffsets, Observation, Offsets,
+};
+
+/// Returns the time in nanoseconds and the total lag of each observation that shows a commit.
+pub fn lag_series(history: &History) -> Vec<(u64, u64)> {
+    let mut ends = Offsets::new();
+    let mut series = Vec::new();
+    for op in history.ops() {
+        if let Some(observed) = EndOffsets::from_op(op) {
+            ends.extend(observed.hw);
+        } else if let Some(commit) = CommittedOffsets::from_op(op) {
+            series.extend(total(&commit.offsets, &ends).map(|lag| (op.time, lag)));
+        }
+    }
+    series
+}
+
+/// Returns the largest total lag, or `None` if no commit was observed.
+pub(super) fn max(history: &History) -> Option<u64> {
+    lag_series(history).into_iter().map(|(_, lag)| lag).max()
+}
+
+fn total(committed: &Offsets, ends: &Offsets) -> Option<u64> {
+    let committed = committed.iter().filter(|(_, offset)| **offset >= 0);
+    let lags = committed.filter_map(|(partition, offset)| {
+        Some(u64::try_from(ends.get(partition)?.saturating_sub(*offset)).unwrap_or(0))
+    });
+    lags.reduce(u64::saturating_add)
+}

@@ -1,0 +1,94 @@
+//! Checks what the clients of a cluster do: consumer groups, transactions, applications and client
+//! libraries.
+//!
+//! In the `group`, `txn` and `app` workloads a *subject* consumes an input topic. [`check`] parses
+//! such a history once, and the module of its workload adds findings and measurements to the verdict.
+//! [`library_causes`] then uses the requests that the proxy saw to tell a bug of a library from one of a
+//! broker.
+
+mod affected;
+mod app;
+mod disturbance;
+mod downtime;
+mod end_to_end;
+mod facts;
+mod fencing;
+mod group;
+mod input;
+mod lag;
+mod leaderless;
+pub mod library_causes;
+mod observed;
+mod requests;
+mod stability;
+#[cfg(test)]
+mod test_run;
+mod txn;
+mod verdict;
+
+pub use app::{
+    Expected, MALFORMED_COUNT, MISSED_COUNT, describe_reference, is_reproduced, learn_reference,
+};
+
+pub(crate) use end_to_end::Expectation;
+pub use facts::SINK;
+pub(crate) use facts::{BLOCKED_COUNT, Facts, FinalRead, Input, StoredRecord};
+pub(crate) use fencing::FENCED_COUNT;
+pub use lag::lag_series;
+pub(crate) use observed::Observed;
+pub(crate) use verdict::PipelineVerdict;
+
+use plimsoll_checkers_core::coverage::missing_features;
+use plimsoll_checkers_core::history::{History, HistoryError};
+use plimsoll_checkers_core::statistics::seconds;
+use plimsoll_checkers_core::verdict::{ModelVerdict, Unit};
+
+/// Checks a history against the workload and settings in its header.
+///
+/// The caller adds the [rules for every recorded run](plimsoll_checkers_core::coverage::add_run_coverage).
+///
+/// # Errors
+/// Returns an error if another workload recorded the history, or if an observation is malformed.
+pub fn check(history: &History) -> Result<ModelVerdict, HistoryError> {
+    let facts = Facts::new(history)?;
+    let mut verdict = PipelineVerdict::new(&facts.info.workload);
+    if let Some(reason) = missing_features(history) {
+        // A subject that did not get what it asked for may misbehave for that reason alone.
+        verdict.add_not_tested(reason);
+        input::check(&facts, &mut verdict);
+        return Ok(verdict.finish());
+    }
+    if let Some(reason) = facts.incomplete_reason() {
+        verdict.add_not_tested(reason);
+    }
+    if let Some(reason) = fencing::explain_timeout(&facts) {
+        verdict.add_not_tested(reason);
+        verdict.counts.insert(FENCED_COUNT, 1);
+    } else if facts.blocked_member().is_some() {
+        verdict.counts.insert(BLOCKED_COUNT, 1);
+    }
+    input::check(&facts, &mut verdict);
+    match facts.info.workload.as_str() {
+        "app" => app::check(&facts, &mut verdict)?,
+        "group" => group::check(&facts, &mut verdict)?,
+        "txn" => txn::check(&facts, &mut verdict)?,
+        other => {
+            let reason = format!("unknown workload \"{other}\"; expected app, group or txn");
+            return Err(HistoryError::new(1, reason));
+        }
+    }
+    stability::check(&facts, &mut verdict);
+    verdict.totals.unavailable_ms = downtime::producer_ms(&facts);
+    verdict.totals.reads_unavailable_ms = downtime::consumer_ms(&facts);
+    verdict.metric("max lag", lag::max(history), Unit::Count);
+    Ok(verdict.finish())
+}
+
+/// Starts a sentence about an inclusive range, as in `Offsets 4 to 9 of input-2 were`.
+fn offsets_were(partition: &str, first: i64, last: i64) -> String {
+    if first == last {
+        format!("Offset {first} of {partition} was")
+    } else {
+        format!("Offsets {first} to {last} of {partition} were")
+    }
+}

@@ -1,0 +1,252 @@
+//! Tells the violations of a run apart by their mechanisms, with the help of the clients' requests.
+//!
+//! The operations show only what a client library reported. The [`RequestLog`] has what it really sent and
+//! received, which often shows whether the library or the broker is at fault. Nothing here changes
+//! whether a run is valid.
+
+mod calls;
+mod consumers;
+mod excerpt;
+mod membership;
+mod metadata;
+mod produce;
+mod rewind;
+mod stall;
+#[cfg(test)]
+mod tests;
+mod transactions;
+mod violation;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use plimsoll_checkers_core::finding::Anomaly;
+use plimsoll_checkers_core::history::Model;
+use plimsoll_checkers_core::verdict::Verdict;
+use plimsoll_checkers_log::LogVerdict;
+use serde::{Deserialize, Serialize};
+
+pub use self::calls::CitedCall;
+pub use self::excerpt::CitedRequest;
+use self::produce::Records;
+pub use self::stall::scenario_stall;
+use plimsoll_checkers_core::cause::{Cause, CauseKind, Component};
+use plimsoll_checkers_core::finding::Finding;
+use plimsoll_checkers_core::history::events::InstanceExit;
+use plimsoll_checkers_core::history::request_log::RequestLog;
+use plimsoll_checkers_core::history::{History, Observation};
+
+use self::transactions::Transactions;
+use self::violation::Inference;
+use crate::{BLOCKED_COUNT, FENCED_COUNT, Facts};
+
+/// The anomalies that a lost or duplicated record causes, because it seems to be in the wrong place.
+const DISPLACEMENTS: [Anomaly; 8] = [
+    Anomaly::InconsistentOffsets,
+    Anomaly::ProducerOrder,
+    Anomaly::RealtimeOrder,
+    Anomaly::ReadYourWrites,
+    Anomaly::MonotonicWrites,
+    Anomaly::WritesFollowReads,
+    Anomaly::NonmonotonicSend,
+    Anomaly::StaleRead,
+];
+
+/// The first violation with some anomaly, mechanism and responsible component.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ExampleFinding {
+    /// The violation.
+    pub violation: Finding,
+    /// The requests around it. Empty if there is no request log.
+    pub requests: Vec<CitedRequest>,
+    /// The calls of its members, if they ran random programs.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub calls: Vec<CitedCall>,
+    /// The exit of a client's process, if that is part of the violation.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub exit: Option<InstanceExit>,
+}
+
+/// A history and its request log, indexed.
+struct Analysis<'a> {
+    history: &'a History,
+    request_log: &'a RequestLog,
+    records: Records<'a>,
+    transactions: Transactions<'a>,
+}
+
+impl<'a> Analysis<'a> {
+    fn new(history: &'a History, request_log: &'a RequestLog) -> Self {
+        Self {
+            history,
+            request_log,
+            records: Records::new(history, request_log),
+            transactions: Transactions::new(history, request_log),
+        }
+    }
+
+    fn infer(&self, violation: &Finding) -> Inference {
+        self.transactions
+            .infer(violation)
+            .or_else(|| metadata::infer(self.history, self.request_log, violation))
+            .or_else(|| consumers::infer(self.history, self.request_log, violation))
+            .unwrap_or_else(|| self.records.infer(violation))
+    }
+
+    /// Returns the cause of `violation`, with what the requests add to it.
+    fn cause_of(&self, violation: &Finding) -> Cause {
+        let known = &violation.cause;
+        let is_open = match known.kind {
+            CauseKind::Consequence => false,
+            // The history shows only that the jump fits a replaced seek.
+            CauseKind::StaleSeek => true,
+            // Nor does it show whether a missing commit was sent too late.
+            CauseKind::UncommittedRevocation => true,
+            _ => known.component == Component::Unknown,
+        };
+        if !is_open {
+            return known.clone();
+        }
+        let inference = self.infer(violation);
+        let evidence = (inference.evidence)
+            .or(inference.kind.map(CauseKind::description))
+            .unwrap_or("The broker's own response to the client acknowledged the record.");
+        let cause = match inference.component {
+            Some(component) => component.because(evidence),
+            None if inference.evidence.is_some() => Component::Unknown.because(evidence),
+            None => known.clone(),
+        };
+        cause.through(inference.kind.unwrap_or(known.kind))
+    }
+}
+
+/// Finds the causes that the history alone left open, as far as `request_log` allows.
+pub fn refine(findings: &mut [Finding], history: &History, request_log: &RequestLog) {
+    let analysis = Analysis::new(history, request_log);
+    for violation in findings.iter_mut().filter(|finding| finding.is_violation()) {
+        violation.cause = analysis.cause_of(violation);
+    }
+}
+
+/// Like [`refine`], for a log. A loss that turns out to be the brokers' gets its cause in the cluster.
+pub fn refine_log(verdict: &mut LogVerdict, history: &History, request_log: &RequestLog) {
+    refine(&mut verdict.findings, history, request_log);
+    let measures = &verdict.detail.measures;
+    let loss_causes = BTreeMap::from_iter(measures.lost.iter().filter_map(|record| {
+        let kind = measures.causes.get(record.cause)?.kind;
+        Some(((record.key.as_str(), record.value), kind))
+    }));
+    for loss in &mut verdict.findings {
+        if loss.anomaly == Anomaly::LostWrite
+            && loss.is_violation()
+            && loss.cause.component == Component::Broker
+            && let [value] = loss.values[..]
+        {
+            let kind = loss_causes.get(&(loss.key.as_str(), value)).copied();
+            loss.cause.fill_in(kind);
+        }
+    }
+}
+
+/// Explains each distinct violation of a run, or else a call to a client library that never returned, or
+/// else clients that stalled without an excuse.
+///
+/// Violations that only follow from another are left out. Call [`refine`] first.
+pub fn explain<D>(
+    verdict: &Verdict<D>,
+    history: &History,
+    request_log: Option<&RequestLog>,
+) -> Vec<ExampleFinding> {
+    let mut violations = distinct_violations(&verdict.findings);
+    let analysis = request_log.map(|it| Analysis::new(history, it));
+    if violations.is_empty() && verdict.counts.contains_key(BLOCKED_COUNT) {
+        return Vec::from_iter(blocked_call(history, analysis.as_ref()));
+    } else if violations.is_empty() && !verdict.counts.contains_key(FENCED_COUNT) {
+        violations.extend(stall::find(history));
+        // Only a library's request log is passed in, and only in the log workload does it make the awaited writes.
+        if let Some(request_log) = request_log
+            && is_log(history)
+        {
+            let stall = stall::find_producer(history);
+            violations.extend(stall.or_else(|| stall::find_fatal_error(history, request_log)));
+        }
+    }
+    let explain = |violation| {
+        let involved = analysis.as_ref().map(|it| it.infer(&violation).requests);
+        cite(
+            violation,
+            history,
+            analysis.as_ref(),
+            involved.unwrap_or_default(),
+        )
+    };
+    violations.into_iter().map(explain).collect()
+}
+
+fn is_log(history: &History) -> bool {
+    history.header().is_some_and(|header| {
+        header.model.is_none_or(|model| model == Model::Log) && header.pipeline.is_none()
+    })
+}
+
+fn cite(
+    violation: Finding,
+    history: &History,
+    analysis: Option<&Analysis<'_>>,
+    involved: Vec<usize>,
+) -> ExampleFinding {
+    let requests =
+        analysis.map(|it| excerpt::select(it.history, it.request_log, &violation, involved));
+    let last = violation.events(history).last();
+    ExampleFinding {
+        requests: requests.unwrap_or_default(),
+        calls: calls::select(history, &violation),
+        exit: last.and_then(InstanceExit::from_op),
+        violation,
+    }
+}
+
+fn blocked_call(history: &History, analysis: Option<&Analysis<'_>>) -> Option<ExampleFinding> {
+    let call = Facts::new(history).ok()?.blocked_call()?;
+    let inference = analysis.and_then(|it| it.transactions.blocked(call));
+    let inference = inference.unwrap_or_default();
+    let violation = Finding {
+        ops: vec![call.index],
+        time_ns: call.time,
+        message: format!(
+            "{} began a {} at {}, and its client library never returned.",
+            call.client.as_deref().unwrap_or_default(),
+            call.f,
+            plimsoll_checkers_core::statistics::seconds(call.time)
+        ),
+        cause: Component::Unknown
+            .because("The library may be stuck, or a broker may keep it waiting.")
+            .through(inference.kind),
+        ..Finding::of(Anomaly::BlockedClient)
+    };
+    Some(cite(violation, history, analysis, inference.requests))
+}
+
+/// Returns the violations that [`explain`] would, from the findings of a verdict.
+pub fn distinct_violations(findings: &[Finding]) -> Vec<Finding> {
+    let forbidden = findings.iter().filter(|finding| finding.is_violation());
+    distinct(forbidden.cloned().collect())
+}
+
+fn distinct(mut violations: Vec<Finding>) -> Vec<Finding> {
+    let records =
+        |it: &Finding| Vec::from_iter(it.values.iter().map(|value| (it.key.clone(), *value)));
+    let causes = violations.iter();
+    let causes = causes.filter(|it| [Anomaly::LostWrite, Anomaly::Duplicate].contains(&it.anomaly));
+    let displaced = BTreeSet::from_iter(causes.flat_map(records));
+    let is_consequence = |it: &Finding| {
+        it.cause.kind == CauseKind::Consequence
+            || DISPLACEMENTS.contains(&it.anomaly)
+                && records(it).iter().any(|it| displaced.contains(it))
+    };
+    if !violations.iter().all(is_consequence) {
+        violations.retain(|it| !is_consequence(it));
+    }
+    let mut seen = BTreeSet::new();
+    violations.retain(|it| seen.insert((it.anomaly, it.cause.kind, it.cause.component)));
+    violations
+}

@@ -1,0 +1,249 @@
+//! Compares what a producer reported about a record with the Produce requests that carried it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use plimsoll_checkers_core::cause::CauseKind;
+use plimsoll_checkers_core::cause::Component::{Broker, Client};
+use plimsoll_checkers_core::finding::{Anomaly, Finding};
+use plimsoll_checkers_core::history::error_code::DUPLICATE_SEQUENCE_NUMBER;
+use plimsoll_checkers_core::history::events::TopicRead;
+use plimsoll_checkers_core::history::request_log::{Api, Request, RequestLog, Response};
+use plimsoll_checkers_core::history::txn::TXN;
+use plimsoll_checkers_core::history::{History, OpType};
+
+use super::violation::Inference;
+
+/// A partition and a record's value.
+type RecordId<'a> = (&'a str, i64);
+/// A partition, a producer id and epoch, and a sequence number.
+type Slot<'a> = (&'a str, (i64, i16), i64);
+
+/// One record of one Produce request.
+#[derive(Clone, Copy)]
+struct Attempt<'a> {
+    /// The request's position in the request log.
+    position: usize,
+    request: &'a Request,
+    /// The record's position in the batch.
+    delta: i64,
+    value: i64,
+}
+
+impl<'a> Attempt<'a> {
+    fn slot(&self) -> Option<Slot<'a>> {
+        let fields = &self.request.fields;
+        let sequence = i64::from(fields.sequence?) + self.delta;
+        let partition = self.request.partition.as_deref()?;
+        Some((partition, fields.producer?, sequence))
+    }
+
+    /// Returns whether the client got a response that it may report as a success.
+    fn is_acknowledged(&self) -> bool {
+        // With a duplicate sequence number, the broker says that it has the batch.
+        let is_success =
+            |response: &Response| matches!(response.error, None | Some(DUPLICATE_SEQUENCE_NUMBER));
+        self.request.received.as_ref().is_some_and(is_success)
+    }
+
+    fn offset(&self) -> Option<i64> {
+        let base = self.request.response.as_ref()?.fields.offset?;
+        Some(base.saturating_add(self.delta))
+    }
+}
+
+/// Returns why a client must not report success after these attempts, unless it may.
+fn unearned_success(attempts: &[Attempt<'_>]) -> Option<CauseKind> {
+    match attempts {
+        [] => Some(CauseKind::NeverSent),
+        _ if attempts.iter().any(Attempt::is_acknowledged) => None,
+        _ => Some(CauseKind::NeverAcknowledged),
+    }
+}
+
+/// The records of a run, as the client reported them and as it sent them.
+#[derive(Default)]
+pub(super) struct Records<'a> {
+    /// By partition and value.
+    attempts: BTreeMap<&'a str, BTreeMap<i64, Vec<Attempt<'a>>>>,
+    slots: BTreeMap<Slot<'a>, Vec<Attempt<'a>>>,
+    /// The result and the offset of each send of a client library.
+    reports: BTreeMap<RecordId<'a>, (OpType, Option<i64>)>,
+    /// The records that a read returned.
+    stored: BTreeSet<RecordId<'a>>,
+    /// The contents of the topics that change, by the index of their event.
+    topic_reads: BTreeMap<u64, TopicRead>,
+    /// The producer ids and epochs that the brokers gave out more than once.
+    reissued: BTreeSet<(i64, i16)>,
+    /// Whether the request log has every Produce request.
+    is_complete: bool,
+}
+
+impl<'a> Records<'a> {
+    pub fn new(history: &'a History, request_log: &'a RequestLog) -> Self {
+        let mut records = Self::default();
+        let requests = request_log.requests.iter().enumerate();
+        for (position, request) in requests.filter(|(_, it)| it.api == Api::Produce) {
+            records.add(position, request);
+        }
+        let reads = history.observations::<TopicRead>();
+        records.topic_reads = reads.map(|(op, read)| (op.index, read)).collect();
+        let mut issued = BTreeSet::new();
+        let all = request_log.requests.iter();
+        records.reissued = all
+            .filter(|it| it.api == Api::InitProducerId)
+            .filter_map(|it| it.received.as_ref()?.fields.producer)
+            .filter(|producer| !issued.insert(*producer))
+            .collect();
+        // A client with another address bypasses the proxy.
+        records.is_complete = !request_log.has_gaps && !records.attempts.is_empty();
+        for op in history.ops() {
+            // The harness writes barriers and inputs itself, without the proxy.
+            let producer = || history.header()?.producer_of(op.client.as_deref()?);
+            let is_library = op.f == TXN || op.f == "send" && producer().is_some();
+            for send in op.value.sends().iter().filter(|_| is_library) {
+                let id = (send.key.as_str(), send.value);
+                records.reports.insert(id, (op.kind, send.offset));
+            }
+            for (key, polled) in op.value.polled().into_iter().flatten() {
+                let ids = polled.iter().map(|(_, value)| (key.as_str(), *value));
+                records.stored.extend(ids);
+            }
+        }
+        records
+    }
+
+    fn add(&mut self, position: usize, request: &'a Request) {
+        let key = request.partition.as_deref().unwrap_or_default();
+        for (&value, delta) in request.fields.values.iter().zip(0..) {
+            let attempt = Attempt {
+                position,
+                request,
+                delta,
+                value,
+            };
+            let partition = self.attempts.entry(key).or_default();
+            partition.entry(value).or_default().push(attempt);
+            if let Some(slot) = attempt.slot() {
+                self.slots.entry(slot).or_default().push(attempt);
+            }
+        }
+    }
+
+    fn attempts(&self, (key, value): RecordId<'_>) -> &[Attempt<'a>] {
+        let attempts = self
+            .attempts
+            .get(key)
+            .and_then(|attempt| attempt.get(&value));
+        attempts.map_or(&[], Vec::as_slice)
+    }
+
+    /// Follows the records of `violation`.
+    pub fn infer(&self, violation: &Finding) -> Inference {
+        let key = violation.key.as_str();
+        let ids = || violation.values.iter().map(|value| (key, *value));
+        let attempts = || ids().flat_map(|id| self.attempts(id));
+        let is_loss = violation.anomaly == Anomaly::LostWrite
+            || violation.cause.kind == CauseKind::MissingFromLog;
+        let mechanism = match (violation.anomaly, &violation.values[..]) {
+            _ if !self.is_complete => None,
+            // The stored batches say more.
+            _ if !is_loss && violation.cause.kind.known().is_some() => None,
+            (Anomaly::ProducerOrder, &[earlier, later]) => {
+                self.reordering((key, earlier), (key, later))
+            }
+            (Anomaly::ChangedTopicLoss, &[value]) => {
+                self.changed_topic_loss(violation, (key, value))
+            }
+            _ => ids().find_map(|id| self.false_report(id, is_loss)),
+        };
+        let rivals = attempts().filter_map(|it| self.rival(it));
+        let requests = attempts().chain(rivals).map(|it| it.position);
+        let mut inference = Inference::new(mechanism.map(|it| (Some(Client), it)), requests);
+        let is_appended =
+            attempts().any(|it| it.request.is_accepted() && self.earlier_uses(it).is_empty());
+        if is_loss && self.is_complete && mechanism.is_none() && is_appended {
+            inference.component = Some(Broker);
+        }
+        inference
+    }
+
+    /// Returns the other records that were sent with the attempt's sequence number before it.
+    fn earlier_uses(&self, attempt: &Attempt<'a>) -> Vec<&Attempt<'a>> {
+        let uses = attempt.slot().and_then(|slot| self.slots.get(&slot));
+        let is_other = |it: &&Attempt<'_>| {
+            it.position < attempt.position && it.value != attempt.value && it.request.is_forwarded
+        };
+        uses.into_iter().flatten().filter(is_other).collect()
+    }
+
+    /// Returns one of the [`Self::earlier_uses`] whose record was stored, preferably by that request.
+    fn rival(&self, attempt: &Attempt<'a>) -> Option<&Attempt<'a>> {
+        let key = attempt.request.partition.as_deref()?;
+        let uses = self.earlier_uses(attempt).into_iter();
+        uses.filter(|it| self.stored.contains(&(key, it.value)))
+            .min_by_key(|it| !it.request.is_accepted())
+    }
+
+    /// Returns how the client's report about a record contradicts its requests, if it does.
+    fn false_report(&self, id: RecordId<'_>, is_loss: bool) -> Option<CauseKind> {
+        let ((result, offset), attempts) = (*self.reports.get(&id)?, self.attempts(id));
+        if result == OpType::Fail {
+            // The records of an aborted transaction are appended too.
+            let may_be_appended =
+                |it: &Attempt<'_>| it.request.is_accepted() || it.request.is_unanswered();
+            let is_wrong = offset.is_none() && !is_loss && attempts.iter().any(may_be_appended);
+            return is_wrong.then_some(CauseKind::MisreportedFailure);
+        }
+        let expects_response = attempts
+            .iter()
+            .all(|attempt| attempt.request.fields.acks != Some(0));
+        if result != OpType::Ok || !expects_response {
+            return None;
+        }
+        let is_misreported = |attempt: &Attempt<'_>| {
+            let offsets = offset.zip(attempt.offset());
+            !is_loss && offsets.is_some_and(|(reported, actual)| reported != actual)
+        };
+        match attempts.iter().rfind(|attempt| attempt.is_acknowledged()) {
+            None => unearned_success(attempts),
+            Some(last) if self.rival(last).is_some() => self.reuse(last),
+            Some(last) => is_misreported(last).then_some(CauseKind::MisreportedOffset),
+        }
+    }
+
+    /// Sequence numbers and offsets start again in a recreated topic, so a rival counts only if the read
+    /// that lacks the record has that rival at the acknowledged offset.
+    fn changed_topic_loss(&self, violation: &Finding, id: RecordId<'_>) -> Option<CauseKind> {
+        let attempts = self.attempts(id);
+        let Some(last) = attempts.iter().rfind(|attempt| attempt.is_acknowledged()) else {
+            return unearned_success(attempts);
+        };
+        let read = self.topic_reads.get(violation.ops.last()?)?;
+        let (offset, rivals) = (last.offset()?, self.earlier_uses(last));
+        let has_rival = rivals
+            .iter()
+            .any(|it| read.records.contains(&(offset, it.value)));
+        self.reuse(last).filter(|_| has_rival)
+    }
+
+    /// Names the reuse of the attempt's sequence number, unless the brokers reused its producer id.
+    fn reuse(&self, attempt: &Attempt<'_>) -> Option<CauseKind> {
+        let producer = attempt.request.fields.producer?;
+        (!self.reissued.contains(&producer)).then_some(CauseKind::ReusedSequence)
+    }
+
+    /// Returns a mechanism if the client sent `later` first. A request without a response may have been
+    /// delayed instead. The proxy misses attempts on broken connections, so it cannot tell a retry.
+    fn reordering(&self, earlier: RecordId<'_>, later: RecordId<'_>) -> Option<CauseKind> {
+        let (earlier, later) = (self.attempts(earlier), self.attempts(later));
+        let appended = |attempts: &[Attempt<'_>]| {
+            let attempt = attempts
+                .iter()
+                .find(|attempt| attempt.request.is_accepted())?;
+            Some(attempt.position)
+        };
+        let is_overtaken = later.last()?.position < earlier.first()?.position
+            || later.first()?.position < appended(earlier)?;
+        is_overtaken.then_some(CauseKind::SentOutOfOrder)
+    }
+}

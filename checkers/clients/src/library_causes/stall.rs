@@ -1,0 +1,239 @@
+//! Describes clients that a scenario waited for in vain, although the cluster had recovered.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use plimsoll_checkers_core::cause::{Cause, CauseKind, Component};
+use plimsoll_checkers_core::finding::{Anomaly, Finding};
+use plimsoll_checkers_core::history::events::{
+    InstanceExit, InstanceStart, ProducerFailed, ScenarioIncomplete, Stall, StepDone,
+};
+use plimsoll_checkers_core::history::member::{CONNECT, Connected};
+use plimsoll_checkers_core::history::pipeline::CommittedOffsets;
+use plimsoll_checkers_core::history::request_log::RequestLog;
+use plimsoll_checkers_core::history::txn::{EMPTY_TXN, TXN, is_planned_abort};
+use plimsoll_checkers_core::history::{History, Observation, Op, OpType, error_code};
+use serde::Deserialize;
+
+/// The errors after which an idempotent or transactional producer may give up.
+const FATAL_ERRORS: [i16; 13] = [
+    error_code::TOPIC_AUTHORIZATION_FAILED,
+    error_code::GROUP_AUTHORIZATION_FAILED,
+    error_code::CLUSTER_AUTHORIZATION_FAILED,
+    error_code::UNSUPPORTED_VERSION,
+    error_code::UNSUPPORTED_FOR_MESSAGE_FORMAT,
+    error_code::OUT_OF_ORDER_SEQUENCE_NUMBER,
+    error_code::DUPLICATE_SEQUENCE_NUMBER,
+    error_code::INVALID_PRODUCER_EPOCH,
+    error_code::INVALID_TXN_STATE,
+    error_code::INVALID_PRODUCER_ID_MAPPING,
+    error_code::TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
+    error_code::UNKNOWN_PRODUCER_ID,
+    error_code::PRODUCER_FENCED,
+];
+
+/// Returns the wait for consumers that ended the scenario, if one did.
+pub(super) fn find(history: &History) -> Option<Finding> {
+    let (end, reason) = ended_by(history, Stall::Consumers)?;
+    if is_due_to_delays(history, end) || is_due_to_planned_aborts(history, end) {
+        return None;
+    }
+    let message = format!("The scenario gave up on the consumers: {reason}.");
+    let attribution = Component::Unknown
+        .because("A library and a coordinator can both stall consumers.")
+        .through(mechanism(history, end));
+    Some(violation(
+        Anomaly::StalledConsumers,
+        end,
+        message,
+        attribution,
+    ))
+}
+
+/// Returns when the wait began that timed out at `end`.
+fn wait_start_ns(history: &History, end: &Op) -> u64 {
+    let mut steps = history.observations::<StepDone>();
+    let step = steps.rfind(|(op, _)| op.index < end.index);
+    step.map_or(0, |(op, _)| op.time)
+}
+
+/// Returns whether instances spent so much of the wait on starting, or on handing records to the
+/// harness, that the rest is too short for a stall.
+///
+/// Only the time before `end` counts, because the harness's own restart or drain can end a real stall.
+fn is_due_to_delays(history: &History, end: &Op) -> bool {
+    // An application reports neither connections nor polls.
+    if history.ok_operations(CONNECT).next().is_none() {
+        return false;
+    }
+    let since_ns = wait_start_ns(history, end);
+    let delay_ns = delay_ns(history, since_ns, end);
+    let running_ns = end.time.saturating_sub(since_ns + delay_ns);
+    let group = history.header().and_then(|header| header.group);
+    let limit_ns = group.map(|group| group.assignment_limit_ms.saturating_mul(1_000_000));
+    // Transactional members declare no limit, so they must have run for most of the wait.
+    delay_ns > 0 && running_ns < limit_ns.unwrap_or(delay_ns)
+}
+
+/// Returns for how long, from `since_ns` to `end`, some running instance had yet to complete its
+/// first poll or a late one.
+fn delay_ns(history: &History, since_ns: u64, end: &Op) -> u64 {
+    let late_polls = late_polls(history, end);
+    let mut delayed = BTreeSet::new();
+    let (mut total_ns, mut previous_ns) = (0, since_ns);
+    for op in history.ops().iter().take_while(|op| op.index <= end.index) {
+        if !delayed.is_empty() {
+            total_ns += op.time.saturating_sub(previous_ns);
+        }
+        previous_ns = previous_ns.max(op.time);
+        if let Some(start) = InstanceStart::from_op(op) {
+            delayed.insert(start.instance);
+        } else if let Some(exit) = InstanceExit::from_op(op) {
+            delayed.remove(&exit.instance);
+        } else if late_polls.contains(&op.index) {
+            delayed.extend(op.client.clone());
+        } else if op.f == "poll"
+            && op.kind != OpType::Invoke
+            && let Some(client) = &op.client
+        {
+            delayed.remove(client);
+        }
+    }
+    total_ns
+}
+
+/// Returns the invocations of the polls that returned records before `end`, but so late that their
+/// member could be evicted. A busy harness takes that long to read megabytes from an adapter.
+fn late_polls(history: &History, end: &Op) -> BTreeSet<u64> {
+    let connect = history.ok_operations(CONNECT).next();
+    let connected = connect.and_then(|it| Connected::deserialize(it.output().as_ref()).ok());
+    let Some(patience_ms) = connected.and_then(|it| it.patience_ms) else {
+        return BTreeSet::new();
+    };
+    let has_delivered = |op: &Op| {
+        let records = op.value.polled();
+        op.index < end.index && records.is_some_and(|it| it.values().any(|it| !it.is_empty()))
+    };
+    let polls = history.ok_operations("poll");
+    polls
+        .filter(|it| it.latency_ns() > Some(patience_ms.saturating_mul(1_000_000)))
+        .filter(|it| it.completion.is_some_and(has_delivered))
+        .map(|it| it.invocation.index)
+        .collect()
+}
+
+/// Returns whether every partition without a new commit was delivered, and the workload itself
+/// aborted each of its transactions.
+///
+/// A library can fail to resume after an abort, so the last one must be in the second half of the wait.
+fn is_due_to_planned_aborts(history: &History, end: &Op) -> bool {
+    let since_ns = wait_start_ns(history, end);
+    let midpoint_ns = since_ns.midpoint(end.time);
+    let is_excused = |key: &String| {
+        let mut txns = transactions_of(history, key, end);
+        txns.retain(|txn| txn.time >= since_ns);
+        txns.iter().copied().all(is_planned_abort) && txns.iter().any(|txn| txn.time > midpoint_ns)
+    };
+    let before = committed_offsets(history, since_ns);
+    let mut stalled = committed_offsets(history, end.time);
+    stalled.retain(|key, offset| before.get(key).is_none_or(|earlier| *offset <= *earlier));
+    !stalled.is_empty() && stalled.keys().all(is_excused)
+}
+
+/// Returns the last committed offset of each partition that was observed until `time_ns`.
+fn committed_offsets(history: &History, time_ns: u64) -> BTreeMap<String, i64> {
+    let mut offsets = BTreeMap::new();
+    let reads = history.observations::<CommittedOffsets>();
+    for (_, read) in reads.take_while(|(op, _)| op.time <= time_ns) {
+        offsets.extend(read.offsets);
+    }
+    offsets
+}
+
+/// Returns the completions before `end` of the transactions that processed records of a partition.
+fn transactions_of<'a>(history: &'a History, key: &str, end: &Op) -> Vec<&'a Op> {
+    let mut receivers = BTreeSet::new();
+    let mut txns = Vec::new();
+    for op in history.ops().iter().take_while(|op| op.index < end.index) {
+        let records = op.value.polled().and_then(|polled| polled.get(key));
+        let ends_txn = [TXN, EMPTY_TXN].contains(&op.f.as_str()) && op.kind != OpType::Invoke;
+        if records.is_some_and(|it| !it.is_empty()) {
+            receivers.insert(op.client.as_deref());
+        } else if ends_txn && receivers.remove(&op.client.as_deref()) {
+            // Only a member's first transaction after a poll covers that poll.
+            txns.push(op);
+        }
+    }
+    txns
+}
+
+/// Returns the wait for writes that ended the scenario despite full ISRs, if one did.
+pub(super) fn find_producer(history: &History) -> Option<Finding> {
+    let (end, reason) = ended_by(history, Stall::Producer)?;
+    let message = format!("The scenario gave up on the producer: {reason}.");
+    let attribution = Component::Unknown.because("Every partition had a leader and a full ISR.");
+    Some(violation(
+        Anomaly::StalledProducer,
+        end,
+        message,
+        attribution,
+    ))
+}
+
+/// Returns a producer's fatal error, if `request_log` proves that no response to it justifies that.
+pub(super) fn find_fatal_error(history: &History, request_log: &RequestLog) -> Option<Finding> {
+    let (op, ProducerFailed { instance, error }) =
+        history.observations::<ProducerFailed>().next()?;
+    // Without namespaces, the proxy cannot tell whose request it sees.
+    let is_named = request_log
+        .requests
+        .iter()
+        .any(|request| request.client == instance);
+    let earlier = request_log
+        .requests
+        .iter()
+        .filter(|request| request.sent_ns <= op.time);
+    let requests = earlier.filter(|it| !is_named || it.client == instance);
+    let mut errors = requests.filter_map(|request| request.received.as_ref()?.error);
+    if request_log.has_gaps || errors.any(|code| FATAL_ERRORS.contains(&code)) {
+        return None;
+    }
+    let message = format!("Producer instance \"{instance}\" gave up: {error}.");
+    let mechanism = CauseKind::UnjustifiedFatalError;
+    let attribution = Component::Client
+        .because(mechanism.description())
+        .through(Some(mechanism));
+    Some(violation(
+        Anomaly::StalledProducer,
+        op,
+        message,
+        attribution,
+    ))
+}
+
+/// Returns the end of the scenario and what had stalled, unless a producer's fatal error came first.
+pub fn scenario_stall(history: &History) -> Option<(&Op, Stall)> {
+    let ops = history.ops().iter();
+    ops.take_while(|op| !ProducerFailed::is(op))
+        .find_map(|op| Some((op, ScenarioIncomplete::from_op(op)?.stall?)))
+}
+
+/// Returns the end of the scenario and its reason, if `stall` ended it.
+fn ended_by(history: &History, stall: Stall) -> Option<(&Op, String)> {
+    let (op, _) = scenario_stall(history).filter(|(_, it)| *it == stall)?;
+    Some((op, ScenarioIncomplete::from_op(op)?.reason))
+}
+
+/// Returns a violation whose only event is the `end` of the scenario.
+fn violation(anomaly: Anomaly, end: &Op, message: String, cause: Cause) -> Finding {
+    Finding::from_events(anomaly, message, [end]).with_cause(cause)
+}
+
+/// A single commit, on whichever partition, leaves the mechanism open.
+fn mechanism(history: &History, end: &Op) -> Option<CauseKind> {
+    let since_ns = wait_start_ns(history, end);
+    let ops = history.ops().iter();
+    let ops = ops.filter(|op| op.f == TXN && op.time >= since_ns && op.index < end.index);
+    let has = |kind: OpType| ops.clone().any(|op| op.kind == kind);
+    let have_failed = !has(OpType::Ok) && (has(OpType::Fail) || has(OpType::Info));
+    have_failed.then_some(CauseKind::FailedTransactions)
+}

@@ -1,0 +1,1034 @@
+//! Tests what is inferred from constructed requests. Each has a correct client and a faulty one.
+
+use plimsoll_checkers_core::cause::Component::{Broker, Client, Unknown};
+use plimsoll_checkers_core::history::calls::CallSettings;
+use plimsoll_checkers_core::history::events::{
+    InstanceStart, ProducerFailed, ScenarioIncomplete, Stall, StepDone, StepOutcome, TopicRead,
+};
+use plimsoll_checkers_core::history::member::{
+    COMMIT, CONNECT, CommitMode, GroupSettings, RebalanceProtocol, commit_value,
+};
+use plimsoll_checkers_core::history::pipeline::{CommittedOffsets, GroupMember, GroupState};
+use plimsoll_checkers_core::history::request_log::{Api, Fields, Request, Response};
+use plimsoll_checkers_core::history::txn::{EMPTY_TXN, TXN, mark_planned_abort};
+use plimsoll_checkers_core::history::{Observation, Op, OpType, Process, SendMop, Value};
+use serde_json::json;
+
+use super::*;
+
+const KEY: &str = "log-0";
+const CLIENT: &str = "app-1";
+const TIMED_OUT: i16 = 7;
+const UNKNOWN_MEMBER_ID: i16 = 25;
+const UNKNOWN_LEADER_EPOCH: i16 = 75;
+/// How long a member must stall.
+const LIMIT_MS: u64 = 1;
+
+/// A history and its request log. Events are 10 ns apart.
+#[derive(Default)]
+struct Run {
+    ops: Vec<Op>,
+    request_log: RequestLog,
+    now_ns: u64,
+}
+
+impl Run {
+    fn event(&mut self, kind: OpType, f: &str, value: Value) {
+        self.now_ns += 10;
+        self.ops.push(Op {
+            index: self.ops.len() as u64,
+            time: self.now_ns,
+            client: Some(CLIENT.to_owned()),
+            ..Op::new(Process::Client(0), kind, f, value)
+        });
+    }
+
+    fn observe(&mut self, observation: &impl Observation) -> &mut Self {
+        self.now_ns += 10;
+        self.ops.push(Op {
+            index: self.ops.len() as u64,
+            time: self.now_ns,
+            ..observation.to_op()
+        });
+        self
+    }
+
+    /// Ends the scenario with a wait that timed out.
+    fn time_out(&mut self, stall: Stall) -> &mut Self {
+        self.observe(&ScenarioIncomplete {
+            reason: String::new(),
+            stall: Some(stall),
+        })
+    }
+
+    /// Records a send or a transaction of one record.
+    fn report(&mut self, f: &str, value: i64, kind: OpType, offset: Option<i64>) -> &mut Self {
+        let key = KEY.to_owned();
+        self.event(kind, f, Value::Send(vec![SendMop { key, offset, value }]));
+        self
+    }
+
+    fn acked(&mut self, value: i64, offset: i64) -> &mut Self {
+        self.report("send", value, OpType::Invoke, None).report(
+            "send",
+            value,
+            OpType::Ok,
+            Some(offset),
+        )
+    }
+
+    fn read(&mut self, records: &[(i64, i64)]) -> &mut Self {
+        let records = [(KEY.to_owned(), records.to_vec())].into_iter().collect();
+        self.event(OpType::Invoke, "poll", Value::Poll(None));
+        self.event(OpType::Ok, "poll", Value::Poll(Some(records)));
+        self
+    }
+
+    /// `code` is the error in the response, if there was one. The base offset is always 0.
+    fn request(&mut self, api: Api, fields: Fields, code: Option<i16>) -> &mut Self {
+        self.now_ns += 10;
+        let response = code.map(|code| Response {
+            time_ns: self.now_ns + 1,
+            error: (code != 0).then_some(code),
+            fields: Fields {
+                offset: Some(0),
+                ..Fields::default()
+            },
+        });
+        self.request_log.requests.push(Request {
+            sent_ns: self.now_ns,
+            client: CLIENT.to_owned(),
+            node: "n1".to_owned(),
+            api,
+            partition: Some(KEY.to_owned()),
+            fields,
+            is_forwarded: true,
+            received: response.clone(),
+            response,
+            ..Request::default()
+        });
+        self
+    }
+
+    /// Records a Metadata response that describes the partition.
+    fn tell(&mut self, topic_id: &str, leader: &str, leader_epoch: i32) -> &mut Self {
+        self.request(Api::Metadata, Fields::default(), Some(0));
+        let request = self.request_log.requests.last_mut().unwrap();
+        request.received.as_mut().unwrap().fields = Fields {
+            topic_id: Some(topic_id.to_owned()),
+            leader: Some(leader.to_owned()),
+            leader_epoch: Some(leader_epoch),
+            ..Fields::default()
+        };
+        self
+    }
+
+    fn produce(&mut self, value: i64, sequence: i32, code: Option<i16>) -> &mut Self {
+        let fields = Fields {
+            producer: Some((7, 0)),
+            sequence: Some(sequence),
+            values: vec![value],
+            ..Fields::default()
+        };
+        self.request(Api::Produce, fields, code)
+    }
+
+    fn fetch(&mut self, offset: i64, end_offset: i64) -> &mut Self {
+        self.request(Api::Fetch, Fields::default(), Some(0));
+        let request = self.request_log.requests.last_mut().unwrap();
+        request.fields.offset = Some(offset);
+        request.received.as_mut().unwrap().fields.end_offset = Some(end_offset);
+        self
+    }
+
+    fn end_txn(&mut self, is_commit: bool, code: Option<i16>) -> &mut Self {
+        let fields = Fields {
+            is_commit: Some(is_commit),
+            ..Fields::default()
+        };
+        self.request(Api::EndTxn, fields, code)
+    }
+
+    fn commit(&mut self, offset: i64, generation: i32) -> &mut Self {
+        let fields = Fields {
+            offset: Some(offset),
+            generation: Some(generation),
+            ..Fields::default()
+        };
+        self.request(Api::OffsetCommit, fields, Some(0)).read(&[])
+    }
+
+    fn history(&self) -> History {
+        let group = GroupSettings {
+            commit: CommitMode::Auto,
+            rebalance: RebalanceProtocol::Consumer,
+            static_membership: false,
+            max_poll_records: 1,
+            assignment_limit_ms: LIMIT_MS,
+            calls: None,
+        };
+        let header =
+            json!({"plimsoll": 1, "clients": {CLIENT: {"producer": CLIENT}}, "group": group});
+        let header = serde_json::from_value(header).unwrap();
+        History::new(Some(header), self.ops.clone()).unwrap()
+    }
+
+    /// Makes `violation` cite every event.
+    fn cite(&self, violation: Finding) -> Finding {
+        let ops = self.ops.iter().map(|op| op.index).collect();
+        Finding { ops, ..violation }
+    }
+
+    fn attribute(&self, anomaly: Anomaly, values: &[i64]) -> (Component, Option<CauseKind>) {
+        let (history, found) = (self.history(), self.cite(violation(anomaly, values, None)));
+        let cause = Analysis::new(&history, &self.request_log).cause_of(&found);
+        (cause.component, cause.kind.known())
+    }
+}
+
+fn violation(anomaly: Anomaly, values: &[i64], kind: Option<CauseKind>) -> Finding {
+    Finding {
+        key: KEY.to_owned(),
+        values: values.to_vec(),
+        cause: Unknown.because("").through(kind),
+        ..Finding::of(anomaly)
+    }
+}
+
+/// Record 1 is stored although its request timed out, and record 2 is acknowledged but missing.
+fn loss() -> Run {
+    let mut run = Run::default();
+    run.produce(1, 0, Some(TIMED_OUT))
+        .acked(2, 0)
+        .read(&[(0, 1)]);
+    run
+}
+
+#[test]
+fn a_loss_is_due_to_the_broker_only_if_it_acknowledged_a_new_sequence_number() {
+    let attribute = |run: &Run| run.attribute(Anomaly::LostWrite, &[2]);
+    assert_eq!(attribute(loss().produce(2, 1, Some(0))), (Broker, None));
+    for (run, mechanism) in [
+        (&*loss().produce(2, 0, Some(0)), CauseKind::ReusedSequence),
+        (
+            &*loss().produce(2, 1, Some(TIMED_OUT)),
+            CauseKind::NeverAcknowledged,
+        ),
+        (&loss(), CauseKind::NeverSent),
+    ] {
+        assert_eq!(attribute(run), (Client, Some(mechanism)));
+    }
+}
+
+#[test]
+fn a_loss_in_a_changed_topic_is_due_to_the_client_without_an_acknowledgment() {
+    for (value, code, expected) in [
+        (1, 0, (Client, Some(CauseKind::NeverSent))),
+        (2, TIMED_OUT, (Client, Some(CauseKind::NeverAcknowledged))),
+        (2, 0, (Unknown, None)),
+    ] {
+        let mut run = Run::default();
+        run.produce(value, 0, Some(code));
+        assert_eq!(run.attribute(Anomaly::ChangedTopicLoss, &[2]), expected);
+    }
+}
+
+#[test]
+fn a_sequence_number_was_reused_in_a_changed_topic_only_if_that_topic_has_the_other_record() {
+    for (records, expected) in [
+        (vec![(0, 1)], (Client, Some(CauseKind::ReusedSequence))),
+        (Vec::new(), (Unknown, None)),
+    ] {
+        let mut run = Run::default();
+        run.produce(1, 0, Some(0)).produce(2, 0, Some(0));
+        run.observe(&TopicRead {
+            records,
+            ..TopicRead::default()
+        });
+        assert_eq!(run.attribute(Anomaly::ChangedTopicLoss, &[2]), expected);
+    }
+}
+
+#[test]
+fn a_client_did_not_reuse_a_sequence_number_if_the_broker_reused_its_producer_id() {
+    let mut run = loss();
+    run.produce(2, 0, Some(0));
+    for expected in [(Client, Some(CauseKind::ReusedSequence)), (Unknown, None)] {
+        run.request(Api::InitProducerId, Fields::default(), Some(0));
+        let init = run.request_log.requests.last_mut().unwrap();
+        init.received.as_mut().unwrap().fields.producer = Some((7, 0));
+        assert_eq!(run.attribute(Anomaly::LostWrite, &[2]), expected);
+    }
+}
+
+#[test]
+fn a_request_log_with_gaps_or_without_the_producer_proves_nothing() {
+    let mut run = loss();
+    run.request_log.has_gaps = true;
+    assert_eq!(run.attribute(Anomaly::LostWrite, &[2]), (Unknown, None));
+    run.request_log = RequestLog::default();
+    assert_eq!(run.attribute(Anomaly::LostWrite, &[2]), (Unknown, None));
+}
+
+#[test]
+fn a_record_of_the_harness_was_not_withheld_by_the_client() {
+    let mut run = loss();
+    run.ops.iter_mut().for_each(|op| op.client = None);
+    assert_eq!(run.attribute(Anomaly::LostWrite, &[2]), (Unknown, None));
+}
+
+#[test]
+fn an_offset_is_misreported_only_if_the_response_had_another() {
+    for (offset, expected) in [
+        (0, (Unknown, None)),
+        (5, (Client, Some(CauseKind::MisreportedOffset))),
+    ] {
+        let mut run = Run::default();
+        run.produce(1, 0, Some(0)).acked(1, offset);
+        assert_eq!(run.attribute(Anomaly::Duplicate, &[1]), expected);
+    }
+}
+
+#[test]
+fn a_reordering_is_due_to_the_client_only_if_it_sent_the_later_record_first() {
+    for (requests, mechanism) in [
+        (&[(1, None), (2, Some(0))][..], None),
+        (
+            &[(2, Some(0)), (1, Some(0))],
+            Some(CauseKind::SentOutOfOrder),
+        ),
+        (
+            &[(1, Some(6)), (2, Some(0)), (1, Some(0))],
+            Some(CauseKind::SentOutOfOrder),
+        ),
+    ] {
+        let mut run = Run::default();
+        for &(value, code) in requests {
+            run.produce(value, value as i32, code);
+        }
+        let component = mechanism.map_or(Unknown, |_| Client);
+        assert_eq!(
+            run.attribute(Anomaly::ProducerOrder, &[1, 2]),
+            (component, mechanism)
+        );
+    }
+}
+
+#[test]
+fn only_an_unanswered_end_with_the_other_outcome_can_tear_the_next_transaction() {
+    for (is_commit, code, mechanism) in [
+        (false, None, CauseKind::LateEndTxn),
+        (true, None, CauseKind::WrongMarker),
+        (false, Some(0), CauseKind::WrongMarker),
+    ] {
+        let mut run = Run::default();
+        run.report(TXN, 1, OpType::Invoke, None)
+            .report(TXN, 1, OpType::Fail, None);
+        run.end_txn(is_commit, code).end_txn(is_commit, Some(0));
+        run.report(TXN, 2, OpType::Invoke, None)
+            .produce(2, 0, Some(0));
+        run.end_txn(true, Some(0))
+            .report(TXN, 2, OpType::Ok, Some(0));
+        assert_eq!(
+            run.attribute(Anomaly::TornTransaction, &[2]).1,
+            Some(mechanism)
+        );
+    }
+}
+
+#[test]
+fn a_late_commit_explains_a_missing_record_only_if_the_producer_gave_up_before_its_append() {
+    const REFUSED: Option<i16> = Some(48);
+    for (earlier_end, write, is_commit, is_late) in [
+        (None, REFUSED, false, true),
+        (Some(0), REFUSED, false, false),
+        (None, Some(0), false, false),
+        (None, REFUSED, true, false),
+    ] {
+        let mut run = Run::default();
+        run.report(TXN, 1, OpType::Invoke, None);
+        run.end_txn(true, earlier_end).end_txn(true, Some(0));
+        run.report(TXN, 1, OpType::Ok, Some(0));
+        run.report(TXN, 2, OpType::Invoke, None)
+            .produce(2, 0, write);
+        run.end_txn(is_commit, REFUSED);
+        run.report(TXN, 2, OpType::Fail, None);
+        let torn = violation(
+            Anomaly::TornTransaction,
+            &[2],
+            Some(CauseKind::MissingFromLog),
+        );
+        let history = run.history();
+        let found = Analysis::new(&history, &run.request_log).cause_of(&run.cite(torn));
+        assert_eq!(found.kind.known() == Some(CauseKind::LateEndTxn), is_late);
+        assert_eq!(found.evidence.contains("never asked to commit"), is_late);
+    }
+}
+
+#[test]
+fn a_late_end_outlasts_only_transactions_without_records() {
+    for (between, mechanism) in [(EMPTY_TXN, Some(CauseKind::LateEndTxn)), (TXN, None)] {
+        let mut run = Run::default();
+        run.report(TXN, 1, OpType::Invoke, None);
+        run.end_txn(true, None).end_txn(true, Some(0));
+        run.report(TXN, 1, OpType::Ok, Some(0));
+        run.report(between, 3, OpType::Invoke, None);
+        run.end_txn(true, Some(0));
+        run.report(between, 3, OpType::Ok, Some(1));
+        run.report(TXN, 2, OpType::Invoke, None)
+            .produce(2, 0, Some(0));
+        run.end_txn(true, Some(0))
+            .report(TXN, 2, OpType::Ok, Some(2));
+        assert_eq!(run.attribute(Anomaly::PrecommittedRead, &[2]).1, mechanism);
+    }
+}
+
+#[test]
+fn only_an_unanswered_write_can_follow_the_end_of_its_transaction() {
+    for (code, mechanism) in [
+        (None, CauseKind::WriteAfterEnd),
+        (Some(0), CauseKind::WrongMarker),
+    ] {
+        let mut run = Run::default();
+        run.report(TXN, 1, OpType::Invoke, None).produce(1, 0, code);
+        run.report(TXN, 1, OpType::Fail, None)
+            .end_txn(false, Some(0));
+        assert_eq!(
+            run.attribute(Anomaly::HangingTransaction, &[1]).1,
+            Some(mechanism)
+        );
+    }
+}
+
+#[test]
+fn a_rollback_is_due_to_the_client_only_if_it_sent_the_lower_offset() {
+    let stale = (Client, Some(CauseKind::StaleCommit));
+    for ((offset, generation), expected) in [
+        ((4, 1), stale),
+        ((4, 0), (Unknown, None)),
+        ((9, 1), (Unknown, None)),
+    ] {
+        let mut run = Run::default();
+        run.commit(8, 1).commit(offset, generation);
+        assert_eq!(run.attribute(Anomaly::CommitRegression, &[]), expected);
+    }
+}
+
+#[test]
+fn a_redelivery_is_explained_by_a_commit_that_follows_the_leave() {
+    use Api::{JoinGroup, LeaveGroup, OffsetCommit};
+    const UNKNOWN_MEMBER_ID: i16 = 25;
+    let unexplained = CauseKind::UncommittedRevocation;
+    let rejected = Some(UNKNOWN_MEMBER_ID);
+    for (apis, response, expected) in [
+        (
+            &[LeaveGroup, OffsetCommit][..],
+            rejected,
+            CauseKind::CommitAfterLeave,
+        ),
+        (&[LeaveGroup, OffsetCommit], None, unexplained),
+        (&[OffsetCommit, LeaveGroup], rejected, unexplained),
+        (
+            &[JoinGroup, LeaveGroup, OffsetCommit],
+            rejected,
+            unexplained,
+        ),
+    ] {
+        let mut run = Run::default();
+        run.request(Api::SyncGroup, Fields::default(), Some(0))
+            .read(&[]);
+        for &api in apis {
+            let code = if api == OffsetCommit {
+                response
+            } else {
+                Some(0)
+            };
+            run.request(api, Fields::default(), code);
+        }
+        let mut found = run.cite(violation(Anomaly::Redelivery, &[], Some(unexplained)));
+        found.cause.component = Client;
+        let cause = Analysis::new(&run.history(), &run.request_log).cause_of(&found);
+        assert_eq!(
+            (cause.component, cause.kind.known()),
+            (Client, Some(expected))
+        );
+    }
+}
+
+#[test]
+fn the_commits_of_a_rollback_are_examined_although_it_has_a_mechanism() {
+    let mut run = Run::default();
+    run.commit(8, 1).commit(4, 1);
+    let history = run.history();
+    let analysis = Analysis::new(&history, &run.request_log);
+    for mechanism in [CauseKind::UnfencedCommit, CauseKind::StaleCommit] {
+        let found = run.cite(violation(Anomaly::CommitRegression, &[], Some(mechanism)));
+        let inference = analysis.infer(&found);
+        assert_eq!(inference.kind, Some(CauseKind::StaleCommit));
+        assert_eq!(inference.requests, [0, 1]);
+    }
+}
+
+#[test]
+fn a_client_may_commit_a_lower_offset_after_the_coordinator_has_lost_the_higher_one() {
+    let mut run = Run::default();
+    run.commit(8, 1)
+        .request(Api::OffsetFetch, Fields::default(), Some(0))
+        .commit(4, 2);
+    assert_eq!(
+        run.attribute(Anomaly::CommitRegression, &[]),
+        (Unknown, None)
+    );
+}
+
+#[test]
+fn a_stall_follows_a_failed_offset_fetch_only_if_the_client_went_no_further() {
+    const NOT_COORDINATOR: i16 = 16;
+    for (next, mechanism) in [
+        (Api::Heartbeat, CauseKind::OffsetFetchError),
+        (Api::OffsetFetch, CauseKind::NeverFetched),
+        (Api::Fetch, CauseKind::NeverFetched),
+    ] {
+        let mut run = Run::default();
+        run.request(Api::OffsetFetch, Fields::default(), Some(NOT_COORDINATOR));
+        run.request_log.requests[0].partition = None;
+        run.request(next, Fields::default(), Some(0)).read(&[]);
+        assert_eq!(
+            run.attribute(Anomaly::StuckPartition, &[]).1,
+            Some(mechanism)
+        );
+    }
+}
+
+#[test]
+fn a_stall_keeps_its_mechanism_unless_a_fetch_response_explains_it() {
+    for (code, mechanism) in [(0, CauseKind::AfterPause), (6, CauseKind::FetchError)] {
+        let mut run = Run::default();
+        run.request(Api::Fetch, Fields::default(), Some(code))
+            .read(&[]);
+        let history = run.history();
+        let found = run.cite(violation(
+            Anomaly::StuckPartition,
+            &[],
+            Some(CauseKind::AfterPause),
+        ));
+        let cause = Analysis::new(&history, &run.request_log).cause_of(&found);
+        assert_eq!(cause.kind.known(), Some(mechanism));
+    }
+}
+
+#[test]
+fn a_fetch_from_before_the_assignment_does_not_explain_a_stall() {
+    let mut run = Run::default();
+    run.request(Api::Fetch, Fields::default(), Some(6));
+    run.event(OpType::Invoke, "assigned", Value::None);
+    run.event(OpType::Ok, "assigned", Value::None);
+    let (_, mechanism) = run.read(&[]).attribute(Anomaly::StuckPartition, &[]);
+    assert_eq!(mechanism, Some(CauseKind::NeverFetched));
+}
+
+#[test]
+fn an_owner_ignored_its_metadata_only_if_a_broker_rejects_another_epoch() {
+    use CauseKind::{FetchError, IgnoredLeader, IgnoredTopicId};
+    for ((topic_id, told), used, is_injected, expected) in [
+        (("new", 0), 3, false, (Client, IgnoredTopicId)),
+        (("old", 4), 3, false, (Client, IgnoredLeader)),
+        // The response is stale, or the client may know more.
+        (("old", 2), 3, false, (Unknown, IgnoredLeader)),
+        (("old", 4), 5, false, (Unknown, IgnoredLeader)),
+        (("new", 0), 0, false, (Unknown, FetchError)),
+        (("new", 0), 3, true, (Unknown, FetchError)),
+    ] {
+        let mut run = Run::default();
+        run.tell("old", "n1", 3).tell(topic_id, "n1", told);
+        let fields = Fields {
+            leader_epoch: Some(used),
+            ..Fields::default()
+        };
+        for _ in 0..2 {
+            run.request(Api::Fetch, fields.clone(), Some(UNKNOWN_LEADER_EPOCH));
+        }
+        if is_injected {
+            run.request_log.requests[3].response = Some(Response::default());
+        }
+        let found = run.read(&[]).attribute(Anomaly::StuckPartition, &[]);
+        assert_eq!(found, (expected.0, Some(expected.1)));
+    }
+}
+
+#[test]
+fn a_producer_ignored_a_new_topic_only_if_it_was_told_another_leader() {
+    const NOT_LEADER: i16 = 6;
+    for (leader, code, expected) in [
+        ("n2", NOT_LEADER, (Client, Some(CauseKind::IgnoredTopicId))),
+        ("n1", NOT_LEADER, (Unknown, None)),
+        ("n2", TIMED_OUT, (Unknown, None)),
+    ] {
+        let mut run = Run::default();
+        run.tell("old", "n1", 3).tell("new", leader, 0);
+        run.produce(2, 1, Some(code)).produce(2, 1, Some(code));
+        assert_eq!(run.attribute(Anomaly::StuckProducer, &[2]), expected);
+    }
+}
+
+#[test]
+fn an_owner_needs_a_refresh_only_if_its_metadata_was_rejected() {
+    for (code, mechanism) in [
+        (UNKNOWN_LEADER_EPOCH, CauseKind::NoMetadataRefresh),
+        (0, CauseKind::NeverFetched),
+    ] {
+        let mut run = Run::default();
+        run.tell("old", "n1", 3).now_ns += LIMIT_MS * 1_000_000;
+        run.request(Api::Fetch, Fields::default(), Some(code));
+        let found = run.read(&[]).attribute(Anomaly::StuckPartition, &[]);
+        assert_eq!(found, (Unknown, Some(mechanism)));
+    }
+}
+
+#[test]
+fn an_assignee_stopped_refreshing_only_if_it_still_sends_other_requests() {
+    use CauseKind::{NoMetadataRefresh, StaleMember, UnclaimedAssignment};
+    const BEAT: Api = Api::ConsumerGroupHeartbeat;
+    for (known, assignee, late, expected) in [
+        (UnclaimedAssignment, CLIENT, Some(BEAT), NoMetadataRefresh),
+        (NoMetadataRefresh, CLIENT, Some(BEAT), NoMetadataRefresh),
+        (
+            UnclaimedAssignment,
+            CLIENT,
+            Some(Api::Metadata),
+            UnclaimedAssignment,
+        ),
+        (UnclaimedAssignment, CLIENT, None, UnclaimedAssignment),
+        (
+            UnclaimedAssignment,
+            "app-2",
+            Some(BEAT),
+            UnclaimedAssignment,
+        ),
+        (StaleMember, CLIENT, Some(BEAT), StaleMember),
+    ] {
+        let mut run = Run::default();
+        run.tell("old", "n1", 3).observe(&GroupState {
+            members: vec![GroupMember {
+                id: "1".to_owned(),
+                instance: Some(assignee.to_owned()),
+                partitions: vec![KEY.to_owned()],
+            }],
+            ..GroupState::default()
+        });
+        run.now_ns += LIMIT_MS * 1_000_000;
+        if let Some(api) = late {
+            run.request(api, Fields::default(), Some(0));
+        }
+        let history = run.read(&[]).history();
+        let found = run.cite(violation(Anomaly::UnownedPartition, &[], Some(known)));
+        let cause = Analysis::new(&history, &run.request_log).cause_of(&found);
+        assert_eq!(cause.kind.known(), Some(expected));
+    }
+}
+
+#[test]
+fn a_reset_is_explained_only_by_an_offset_out_of_range() {
+    for (code, mechanism) in [(1, Some(CauseKind::OutOfRange)), (6, None)] {
+        let mut run = Run::default();
+        run.read(&[(5, 6)])
+            .request(Api::Fetch, Fields::default(), Some(code));
+        run.read(&[(0, 1)]);
+        assert_eq!(
+            run.attribute(Anomaly::PositionReset, &[]),
+            (Unknown, mechanism)
+        );
+    }
+}
+
+#[test]
+fn a_rewind_is_due_to_the_client_only_if_it_fetched_backward_without_a_reason() {
+    for (api, code, fetched, component) in [
+        (Api::OffsetCommit, 0, 0, Client),
+        (Api::Fetch, 0, 0, Client),
+        (Api::Fetch, 1, 0, Unknown),
+        (Api::ListOffsets, 0, 0, Unknown),
+        (Api::OffsetFetch, 0, 0, Unknown),
+        (Api::OffsetForLeaderEpoch, 0, 0, Unknown),
+        // The broker returned other records than the client asked for.
+        (Api::OffsetCommit, 0, 6, Unknown),
+    ] {
+        let mut run = Run::default();
+        run.request(Api::ListOffsets, Fields::default(), Some(0));
+        run.fetch(0, 6).read(&[(5, 6)]);
+        run.request(api, Fields::default(), Some(code));
+        let history = run.fetch(fetched, 7).read(&[(0, 1)]).history();
+        let mechanism = Some(CauseKind::AfterPause);
+        let found = run.cite(violation(Anomaly::PositionRewind, &[], mechanism));
+        let cause = Analysis::new(&history, &run.request_log).cause_of(&found);
+        assert_eq!(
+            (cause.component, cause.kind.known()),
+            (component, mechanism)
+        );
+    }
+}
+
+#[test]
+fn a_stale_seek_is_a_stale_lookup_only_if_a_later_lookup_returned_the_offset() {
+    for (api, [first, second], mechanism) in [
+        (Api::ListOffsets, [5, 6], CauseKind::StaleLookup),
+        (Api::ListOffsets, [1, 5], CauseKind::StaleLookup),
+        (Api::ListOffsets, [4, 5], CauseKind::StaleSeek),
+        (Api::ListOffsets, [6, 7], CauseKind::StaleSeek),
+        (Api::Fetch, [5, 6], CauseKind::StaleSeek),
+    ] {
+        let mut run = Run::default();
+        run.request(Api::ListOffsets, Fields::default(), Some(0));
+        run.event(OpType::Invoke, "seek", Value::None);
+        run.event(OpType::Ok, "seek", Value::None);
+        run.request(api, Fields::default(), Some(0))
+            .read(&[(first, 1), (second, 2)]);
+        let lookup = run.request_log.requests.last_mut().unwrap();
+        lookup.received.as_mut().unwrap().fields.offset = Some(5);
+        let found = Finding {
+            cause: Client.because("").through(CauseKind::StaleSeek),
+            ..run.cite(violation(Anomaly::PositionRewind, &[], None))
+        };
+        let history = run.history();
+        let cause = Analysis::new(&history, &run.request_log).cause_of(&found);
+        assert_eq!(cause.component, Client);
+        assert_eq!(cause.kind.known(), Some(mechanism));
+    }
+}
+
+#[test]
+fn stalled_consumers_are_explained_unless_they_were_fenced() {
+    for (stalled, count, expected) in [
+        (
+            Stall::Consumers,
+            "other_count",
+            &[Anomaly::StalledConsumers][..],
+        ),
+        (Stall::Consumers, FENCED_COUNT, &[]),
+        (Stall::Producer, "other_count", &[]),
+    ] {
+        let history = Run::default().time_out(stalled).history();
+        let mut verdict = Verdict::new(());
+        verdict.counts.insert(count, 1);
+        let found = explain(&verdict, &history, None);
+        let names = Vec::from_iter(found.iter().map(|it| it.violation.anomaly));
+        assert_eq!(names, expected);
+    }
+}
+
+#[test]
+fn time_before_the_first_poll_of_an_instance_is_no_evidence_of_a_stall() {
+    let start = InstanceStart {
+        instance: CLIENT.to_owned(),
+        incarnation: 1,
+    };
+    let long_ns = 2 * LIMIT_MS * 1_000_000;
+    for (startup_ns, running_ns, is_stall) in [
+        (long_ns, None, false),
+        (long_ns, Some(0), false),
+        (long_ns, Some(long_ns), true),
+        (0, Some(long_ns), true),
+    ] {
+        let mut run = Run::default();
+        run.observe(&start).now_ns += startup_ns;
+        run.event(OpType::Invoke, CONNECT, Value::None);
+        run.event(OpType::Ok, CONNECT, Value::None);
+        if let Some(running_ns) = running_ns {
+            run.read(&[]).now_ns += running_ns;
+        }
+        run.time_out(Stall::Consumers)
+            .observe(&start)
+            .read(&[(0, 1)]);
+        assert_eq!(stall::find(&run.history()).is_some(), is_stall);
+    }
+}
+
+#[test]
+fn members_without_a_limit_stall_only_if_they_ran_for_most_of_the_wait() {
+    let start = InstanceStart {
+        instance: CLIENT.to_owned(),
+        incarnation: 1,
+    };
+    for (startup_ns, running_ns, is_stall) in [(2000, 1000, false), (1000, 2000, true)] {
+        let mut run = Run::default();
+        run.observe(&start).now_ns += startup_ns;
+        run.event(OpType::Invoke, CONNECT, Value::None);
+        run.event(OpType::Ok, CONNECT, Value::None);
+        run.read(&[]).now_ns += running_ns;
+        run.time_out(Stall::Consumers);
+        let header = serde_json::from_value(json!({"plimsoll": 1})).unwrap();
+        let history = History::new(Some(header), run.ops).unwrap();
+        assert_eq!(stall::find(&history).is_some(), is_stall);
+    }
+}
+
+#[test]
+fn only_a_poll_that_is_late_with_its_records_excuses_a_stall() {
+    let long_ns = 2 * LIMIT_MS * 1_000_000;
+    for (patience_ms, records, ends_in_time, is_stall) in [
+        (LIMIT_MS, vec![(0, 1)], true, false),
+        (LIMIT_MS, vec![(0, 1)], false, true),
+        (LIMIT_MS, vec![], true, true),
+        (3 * LIMIT_MS, vec![(0, 1)], true, true),
+    ] {
+        let mut run = Run::default();
+        let connected = json!({"patience_ms": patience_ms});
+        run.event(OpType::Invoke, CONNECT, Value::None);
+        run.event(OpType::Ok, CONNECT, connected.into());
+        run.event(OpType::Invoke, "poll", Value::Poll(None));
+        run.now_ns += long_ns;
+        if !ends_in_time {
+            run.time_out(Stall::Consumers);
+        }
+        let records = [(KEY.to_owned(), records)].into_iter().collect();
+        run.event(OpType::Ok, "poll", Value::Poll(Some(records)));
+        if ends_in_time {
+            run.time_out(Stall::Consumers);
+        }
+        assert_eq!(stall::find(&run.history()).is_some(), is_stall);
+    }
+}
+
+/// Returns whether a wait is a stall, in which the partitions in `stalled` get no commit. The
+/// transactions of `KEY` fail, on purpose if `planned`, and then nothing happens for `silence_ns`.
+fn is_stall_after_aborts(stalled: &[&str], planned: &[bool], silence_ns: u64) -> bool {
+    let offsets = |advance: i64| {
+        let mut read = CommittedOffsets::default();
+        for key in [KEY, "log-1"] {
+            let offset = if stalled.contains(&key) { 0 } else { advance };
+            read.offsets.insert(key.to_owned(), offset);
+        }
+        read
+    };
+    let mut run = Run::default();
+    run.observe(&offsets(0)).observe(&StepDone {
+        step: "1".to_owned(),
+        outcome: StepOutcome::Slept { slept_ms: 1 },
+    });
+    for (is_planned, value) in planned.iter().zip(1..) {
+        run.read(&[(0, 1)])
+            .report(TXN, value, OpType::Invoke, None)
+            .report(TXN, value, OpType::Fail, None);
+        if *is_planned {
+            mark_planned_abort(run.ops.last_mut().unwrap());
+        }
+    }
+    run.now_ns += silence_ns;
+    run.observe(&offsets(1)).time_out(Stall::Consumers);
+    stall::find(&run.history()).is_some()
+}
+
+#[test]
+fn a_partition_whose_transactions_the_workload_aborted_has_not_stalled() {
+    assert!(!is_stall_after_aborts(&[KEY], &[true; 2], 0));
+}
+
+#[test]
+fn planned_aborts_do_not_hide_a_stall() {
+    // The partition is not delivered again.
+    assert!(is_stall_after_aborts(&[KEY], &[true], 1000));
+    // Its other transactions fail.
+    assert!(is_stall_after_aborts(&[KEY], &[false, true], 0));
+    // Another partition is never delivered.
+    assert!(is_stall_after_aborts(&[KEY, "log-1"], &[true], 0));
+}
+
+#[test]
+fn a_fatal_error_is_a_finding_only_if_no_response_justifies_it() {
+    const OUT_OF_ORDER_SEQUENCE_NUMBER: i16 = 45;
+    let unjustified = Some((Client, Some(CauseKind::UnjustifiedFatalError)));
+    for (code, has_gaps, expected) in [
+        (TIMED_OUT, false, unjustified),
+        (TIMED_OUT, true, None),
+        (OUT_OF_ORDER_SEQUENCE_NUMBER, false, None),
+    ] {
+        let mut run = Run::default();
+        run.request_log.has_gaps = has_gaps;
+        run.produce(1, 4, Some(code)).observe(&ProducerFailed {
+            instance: CLIENT.to_owned(),
+            error: "broken".to_owned(),
+        });
+        let history = run.time_out(Stall::Producer).history();
+        let found = stall::find_fatal_error(&history, &run.request_log);
+        let found = found.map(|it| (it.cause.component, it.cause.kind.known()));
+        assert_eq!(found, expected, "{code}");
+        assert!(scenario_stall(&history).is_none());
+        let reason = plimsoll_checkers_core::coverage::faults_incomplete(&history).unwrap();
+        assert!(reason.ends_with("must be replaced: broken"), "{reason}");
+    }
+}
+
+#[test]
+fn the_error_of_another_producer_does_not_justify_a_fatal_error() {
+    const PRODUCER_FENCED: i16 = 90;
+    for (instance, is_finding) in [(CLIENT, true), ("other", false), ("unnamed", false)] {
+        let mut run = Run::default();
+        run.produce(1, 4, Some(PRODUCER_FENCED));
+        run.request_log.requests[0].client = "other".to_owned();
+        run.produce(2, 5, Some(TIMED_OUT)).observe(&ProducerFailed {
+            instance: instance.to_owned(),
+            error: "broken".to_owned(),
+        });
+        let found = stall::find_fatal_error(&run.history(), &run.request_log);
+        assert_eq!(found.is_some(), is_finding, "{instance}");
+    }
+}
+
+#[test]
+fn a_wait_for_consumers_is_no_stall_of_the_producer() {
+    for (stalled, expected) in [
+        (Stall::Producer, Some(Anomaly::StalledProducer)),
+        (Stall::Consumers, None),
+    ] {
+        let history = Run::default().time_out(stalled).history();
+        let found = stall::find_producer(&history).map(|it| it.anomaly);
+        assert_eq!(found, expected);
+    }
+}
+
+#[test]
+fn a_stall_is_due_to_failed_transactions_only_if_none_committed_during_the_wait() {
+    for (results, expected) in [
+        (vec![OpType::Fail], Some(CauseKind::FailedTransactions)),
+        (vec![OpType::Fail, OpType::Ok], None),
+        (vec![], None),
+    ] {
+        let mut run = Run::default();
+        run.report(TXN, 1, OpType::Invoke, None)
+            .report(TXN, 1, OpType::Ok, Some(0));
+        run.observe(&StepDone {
+            step: "1".to_owned(),
+            outcome: StepOutcome::Slept { slept_ms: 1 },
+        });
+        for (result, value) in results.into_iter().zip(2..) {
+            run.report(TXN, value, OpType::Invoke, None)
+                .report(TXN, value, result, None);
+        }
+        let found = stall::find(&run.time_out(Stall::Consumers).history()).unwrap();
+        assert_eq!(found.cause.kind.known(), expected);
+    }
+}
+
+#[test]
+fn a_lost_commit_is_due_to_the_client_only_if_no_request_can_have_made_it() {
+    let misreported = (Client, Some(CauseKind::MisreportedCommit));
+    for (offset, code, expected) in [
+        (8, Some(0), (Unknown, Some(CauseKind::AcceptedCommit))),
+        (8, None, (Unknown, None)),
+        (8, Some(UNKNOWN_MEMBER_ID), misreported),
+        (4, Some(0), misreported),
+    ] {
+        let mut run = Run::default();
+        let fields = Fields {
+            offset: Some(offset),
+            ..Fields::default()
+        };
+        run.event(OpType::Invoke, COMMIT, commit_value([(KEY.to_owned(), 8)]));
+        run.request(Api::OffsetCommit, fields, code);
+        run.event(OpType::Ok, COMMIT, Value::None);
+        let history = run.read(&[]).history();
+        for anomaly in [Anomaly::LostCommit, Anomaly::WrongCommittedOffset] {
+            let found = Finding {
+                ops: vec![1, 3],
+                ..violation(anomaly, &[], None)
+            };
+            let cause = Analysis::new(&history, &run.request_log).cause_of(&found);
+            assert_eq!((cause.component, cause.kind.known()), expected);
+        }
+    }
+}
+
+#[test]
+fn an_eviction_is_explained_only_by_a_leave_or_by_silence_after_a_heartbeat_or_sync() {
+    for (api, silence_ns, mechanism) in [
+        (Api::LeaveGroup, 0, Some(CauseKind::LeftGroup)),
+        (Api::Heartbeat, 1_000_000, Some(CauseKind::MissedHeartbeats)),
+        (Api::Heartbeat, 0, None),
+        (Api::SyncGroup, 1_000_000, Some(CauseKind::MissedHeartbeats)),
+        (Api::SyncGroup, 0, None),
+        (Api::JoinGroup, 1_000_000, None),
+    ] {
+        let mut run = Run::default();
+        run.event(OpType::Invoke, CONNECT, Value::None);
+        run.event(OpType::Ok, CONNECT, json!({"patience_ms": 1}).into());
+        run.observe(&GroupState::default())
+            .request(api, Fields::default(), Some(0));
+        run.now_ns += silence_ns;
+        let history = run.observe(&GroupState::default()).history();
+        let found = Finding {
+            ops: vec![2, 1, 3],
+            ..violation(Anomaly::SpuriousEviction, &[], None)
+        };
+        let cause = Analysis::new(&history, &run.request_log).cause_of(&found);
+        assert_eq!(cause.kind.known(), mechanism);
+    }
+}
+
+#[test]
+fn a_storm_is_named_after_what_preceded_the_joins() {
+    const REBALANCE_IN_PROGRESS: i16 = 27;
+    for (api, code, mechanism) in [
+        (Api::LeaveGroup, 0, CauseKind::LeftGroup),
+        (Api::Heartbeat, UNKNOWN_MEMBER_ID, CauseKind::FencedMember),
+        (Api::Heartbeat, REBALANCE_IN_PROGRESS, CauseKind::Rejoined),
+    ] {
+        let mut run = Run::default();
+        run.read(&[]).request(api, Fields::default(), Some(code));
+        run.request(Api::JoinGroup, Fields::default(), Some(0))
+            .read(&[]);
+        assert_eq!(
+            run.attribute(Anomaly::RebalanceStorm, &[]).1,
+            Some(mechanism)
+        );
+    }
+}
+
+#[test]
+fn a_violation_is_left_out_only_if_it_repeats_another_or_follows_from_one() {
+    let kept = [
+        violation(Anomaly::LostWrite, &[1], Some(CauseKind::NeverSent)),
+        violation(Anomaly::LostWrite, &[2], Some(CauseKind::ReusedSequence)),
+        violation(Anomaly::RealtimeOrder, &[8, 9], None),
+        violation(Anomaly::Custom("never-heard-of"), &[1], None),
+    ];
+    let left_out = [
+        violation(Anomaly::LostWrite, &[3], Some(CauseKind::NeverSent)),
+        violation(Anomaly::InconsistentOffsets, &[3, 4], None),
+        violation(Anomaly::LostInput, &[5], Some(CauseKind::Consequence)),
+    ];
+    assert_eq!(distinct([&kept[..], &left_out].concat()), kept);
+    assert_eq!(distinct(left_out[2..].to_vec()).len(), 1);
+}
+
+#[test]
+fn a_member_with_a_program_has_its_calls_listed_without_routine_polls() {
+    let mut run = Run::default();
+    run.read(&[(0, 1)]).read(&[(1, 2), (2, 3)]).read(&[]);
+    let seek = json!({"op": "seek", "offsets": {KEY: 1}});
+    run.event(OpType::Invoke, "seek", seek.into());
+    run.event(OpType::Ok, "seek", Value::None);
+    run.read(&[(3, 4), (7, 8)]).read(&[(8, 9)]);
+    let found = Finding {
+        ops: vec![7, 9],
+        ..violation(Anomaly::PositionSkip, &[], None)
+    };
+    let mut header = run.history().header().unwrap().clone();
+    header.instances = vec![CLIENT.to_owned()];
+    let select = |header| {
+        let history = History::new(Some(header), run.ops.clone()).unwrap();
+        calls::select(&history, &found)
+    };
+    assert!(select(header.clone()).is_empty());
+    header.group.as_mut().unwrap().calls = Some(CallSettings {
+        resets_to_end: false,
+    });
+    let cited = select(header);
+    let rows = cited.iter().map(|it| (it.result.as_str(), it.is_involved));
+    let expected = [
+        ("log-0 offsets 1 to 2", false),
+        ("ok", true),
+        ("log-0 offsets 3 to 3, log-0 offsets 7 to 7", true),
+    ];
+    assert_eq!(Vec::from_iter(rows), expected);
+    assert_eq!(cited[1].arguments, json!({"offsets": {KEY: 1}}));
+}

@@ -1,0 +1,273 @@
+//! Indexes the request log of an application by input and by process.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use plimsoll_checkers_core::history::events::{InstanceExit, InstanceStart, Settled, topic_of};
+use plimsoll_checkers_core::history::request_log::{self, Api, RequestLog};
+use plimsoll_checkers_core::history::{History, HistoryError, Op, Outcome};
+
+use crate::{Facts, Input, Observed};
+
+/// The requests with which an application writes outputs and records its progress.
+const WRITES: [Api; 4] = [
+    Api::Produce,
+    Api::OffsetCommit,
+    Api::TxnOffsetCommit,
+    Api::EndTxn,
+];
+
+/// One incarnation of an instance. Its memory ends with it.
+#[derive(Debug)]
+pub(super) struct Process {
+    pub instance: String,
+    pub start_ns: u64,
+    /// The time and status of its exit, unless the harness stopped it at the end of the run.
+    pub exit: Option<(u64, String)>,
+    /// When it got the SIGTERM that led to that exit.
+    pub shutdown_ns: Option<u64>,
+}
+
+impl Process {
+    pub fn end_ns(&self) -> u64 {
+        self.exit.as_ref().map_or(u64::MAX, |(time_ns, _)| *time_ns)
+    }
+}
+
+/// An entry of the request log, and the index of the process that sent it.
+#[derive(Debug)]
+pub(super) struct Request {
+    pub process: usize,
+    pub logged: request_log::Request,
+}
+
+impl std::ops::Deref for Request {
+    type Target = request_log::Request;
+
+    fn deref(&self) -> &Self::Target {
+        &self.logged
+    }
+}
+
+/// A commit that may have taken effect.
+#[derive(Debug)]
+struct Commit {
+    request: usize,
+    /// The highest offset of the partition in this commit or an earlier one.
+    highest: i64,
+}
+
+/// All requests of an application. Every list is in the order in which they were sent.
+#[derive(Debug, Default)]
+pub(super) struct Requests {
+    pub processes: Vec<Process>,
+    pub all: Vec<Request>,
+    /// By id, the fetches that returned an input, and the attempts to send an output of it.
+    fetches: BTreeMap<i64, Vec<usize>>,
+    sends: BTreeMap<i64, Vec<usize>>,
+    commits: BTreeMap<String, Vec<Commit>>,
+    /// The inputs that were written to a topic from which a later stage of the application reads.
+    pub forwarded: BTreeSet<i64>,
+}
+
+impl Requests {
+    /// Returns `None` unless the history has every request, and the process that sent it.
+    pub fn read(facts: &Facts<'_>) -> Result<Option<Self>, HistoryError> {
+        let events = Observed::<RequestLog>::all(facts.history)?;
+        let mut logged = Vec::from_iter(events.into_iter().flat_map(|event| event.value.requests));
+        if logged.iter().any(hides_progress) {
+            return Ok(None);
+        }
+        logged.retain(is_relevant);
+        logged.sort_by_key(|request| request.sent_ns);
+        let processes = processes(facts.history);
+        let identify = |logged: request_log::Request| {
+            let process = sender(facts, &processes, &logged)?;
+            Some(Request { process, logged })
+        };
+        let all: Option<Vec<_>> = logged.into_iter().map(identify).collect();
+        let Some(all) = all.filter(|it| !it.is_empty()) else {
+            return Ok(None);
+        };
+        let mut requests = Self {
+            processes,
+            all,
+            ..Self::default()
+        };
+        requests.index_fetches(facts);
+        requests.index_sends(facts);
+        requests.index_commits();
+        // A consumer with another address bypasses the proxy.
+        let is_complete = !facts.is_consumed() || !requests.fetches.is_empty();
+        Ok(is_complete.then_some(requests))
+    }
+
+    fn index_fetches(&mut self, facts: &Facts<'_>) {
+        for (request, index) in self.all.iter().zip(0..) {
+            for id in fetched_ids(facts, request) {
+                self.fetches.entry(id).or_default().push(index);
+            }
+        }
+    }
+
+    fn index_sends(&mut self, facts: &Facts<'_>) {
+        let fetched = self.all.iter().filter_map(|request| request.fetched());
+        let read = BTreeSet::from_iter(fetched.map(topic_of));
+        for (request, index) in self.all.iter().zip(0..) {
+            let Some(partition) = request.produced() else {
+                continue;
+            };
+            let ids = &request.fields.values;
+            if facts.output_acks(request).is_some() {
+                for id in ids {
+                    self.sends.entry(*id).or_default().push(index);
+                }
+            } else if request.is_acknowledged() && read.contains(topic_of(partition)) {
+                self.forwarded.extend(ids);
+            }
+        }
+    }
+
+    fn index_commits(&mut self) {
+        for (request, index) in self.all.iter().zip(0..) {
+            let Some(partition) = &request.partition else {
+                continue;
+            };
+            let Some(offset) = request.committed(partition) else {
+                continue;
+            };
+            let is_transactional = request.api == Api::TxnOffsetCommit;
+            if request.outcome() == Outcome::Fail || (is_transactional && self.is_aborted(index)) {
+                continue;
+            }
+            let commits = self.commits.entry(partition.clone()).or_default();
+            let highest = commits
+                .last()
+                .map_or(offset, |last| last.highest.max(offset));
+            commits.push(Commit {
+                request: index,
+                highest,
+            });
+        }
+    }
+
+    /// Returns whether the transaction of the request at `index` did not commit.
+    fn is_aborted(&self, index: usize) -> bool {
+        let process = self.all[index].process;
+        let end = self.all[index..].iter().find(|later| {
+            later.process == process && later.api == Api::EndTxn && later.outcome() != Outcome::Fail
+        });
+        end.is_none_or(|end| end.fields.is_commit == Some(false))
+    }
+
+    /// Returns the fetches that returned the input `id`.
+    pub fn fetches(&self, id: i64) -> Vec<&Request> {
+        self.select(self.fetches.get(&id))
+    }
+
+    /// Returns the attempts to write an output of the input `id` to the output topic.
+    pub fn sends(&self, id: i64) -> Vec<&Request> {
+        self.select(self.sends.get(&id))
+    }
+
+    /// Returns the `acks` of each such attempt that the application took for a success.
+    pub fn trusted_acks(&self, id: i64) -> Vec<i16> {
+        let acks = |send: &Request| {
+            let acks = send.fields.acks?;
+            (acks == 0 || send.is_acknowledged()).then_some(acks)
+        };
+        self.sends(id).into_iter().filter_map(acks).collect()
+    }
+
+    fn select(&self, indices: Option<&Vec<usize>>) -> Vec<&Request> {
+        let indices = indices.into_iter().flatten();
+        indices.map(|index| &self.all[*index]).collect()
+    }
+
+    /// Returns the first commit that moved the group past `input`.
+    pub fn commit_past(&self, input: &Input<'_>) -> Option<&Request> {
+        let (commits, offset) = (self.commits.get(input.partition)?, input.offset?);
+        let first = commits.partition_point(|commit| commit.highest <= offset);
+        let last_fetch_ns = self
+            .fetches(input.id)
+            .last()
+            .map_or(0, |fetch| fetch.sent_ns);
+        let mut later = commits[first..].iter().map(|it| &self.all[it.request]);
+        later.find(|commit| {
+            // Another delivery shows that a commit without a response had no effect.
+            let has_effect = commit.outcome() == Outcome::Ok || last_fetch_ns < commit.sent_ns;
+            has_effect && commit.committed(input.partition) > Some(offset)
+        })
+    }
+}
+
+/// Returns whether the rules would have needed the contents of a request that could not be decoded.
+fn hides_progress(request: &request_log::Request) -> bool {
+    request.is_unreadable && (request.api == Api::Fetch || WRITES.contains(&request.api))
+}
+
+fn is_relevant(request: &request_log::Request) -> bool {
+    request.fetched().is_some()
+        || WRITES.contains(&request.api)
+        || matches!(request.api, Api::JoinGroup | Api::LeaveGroup)
+}
+
+/// Returns the ids of the inputs that `request` returned, if it is a fetch.
+pub(super) fn fetched_ids(facts: &Facts<'_>, request: &Request) -> Vec<i64> {
+    let (Some(partition), Some(offsets)) = (request.fetched(), request.fetched_offsets()) else {
+        return Vec::new();
+    };
+    let stored = facts.input_log.partitions.get(partition);
+    let stored = stored.map_or(&[][..], Vec::as_slice);
+    let from = stored.partition_point(|it| it.offset < offsets.start);
+    let records = stored[from..]
+        .iter()
+        .take_while(|it| it.offset < offsets.end);
+    records.map(|it| it.id).collect()
+}
+
+fn processes(history: &History) -> Vec<Process> {
+    let settled = history.observations::<Settled>().next();
+    let settled_ns = settled.map_or(u64::MAX, |(op, _)| op.time);
+    let exits = Vec::from_iter(history.observations::<InstanceExit>());
+    let starts = history.observations::<InstanceStart>();
+    let process = |(op, start): (&Op, InstanceStart)| {
+        let mut later = exits.iter().filter(|(exit, _)| exit.index > op.index);
+        let exit = later
+            .find(|(_, exit)| exit.instance == start.instance)
+            .filter(|(op, exit)| !exit.expected || op.time < settled_ns);
+        let since_ns = |(op, exit): &(&Op, InstanceExit)| {
+            Some(
+                op.time
+                    .saturating_sub(exit.shutdown_ms?.saturating_mul(1_000_000)),
+            )
+        };
+        Process {
+            shutdown_ns: exit.and_then(since_ns),
+            exit: exit.map(|(op, exit)| (op.time, exit.status.clone())),
+            instance: start.instance,
+            start_ns: op.time,
+        }
+    };
+    starts.map(process).collect()
+}
+
+/// Returns the index of the process that sent `request`, if that is certain.
+fn sender(
+    facts: &Facts<'_>,
+    processes: &[Process],
+    request: &request_log::Request,
+) -> Option<usize> {
+    let mut name = &request.client;
+    if !facts.is_instance(name) {
+        name = &processes.first()?.instance;
+        if processes.iter().any(|process| process.instance != *name) {
+            return None;
+        }
+    }
+    let is_own = |it: &Process| it.instance == *name;
+    let latest = processes
+        .iter()
+        .rposition(|process| is_own(process) && process.start_ns <= request.sent_ns);
+    // On a busy machine, a start can be recorded after the first request.
+    latest.or_else(|| processes.iter().position(is_own))
+}

@@ -1,0 +1,110 @@
+//! Gives each finding the mechanism that the final state of its transactions shows.
+//!
+//! A torn transaction also loses or repeats inputs, and exposes aborted records. Those findings are
+//! marked as consequences, so that one bug does not look like five.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use plimsoll_checkers_core::cause::CauseKind;
+use plimsoll_checkers_core::finding::{Anomaly, Finding};
+use plimsoll_checkers_core::history::txn::{EMPTY_TXN, input_id};
+use plimsoll_checkers_core::history::{History, Outcome};
+
+use super::transactions::{RecordState, Transaction, Transactions};
+
+/// The transactions that have an output of each input.
+type ByInput<'t, 'h> = BTreeMap<i64, Vec<&'t Transaction<'h>>>;
+
+pub(super) fn assign(history: &History, transactions: &Transactions<'_>, findings: &mut [Finding]) {
+    if findings.is_empty() {
+        return;
+    }
+    let mut by_input = ByInput::new();
+    for txn in &transactions.all {
+        for record in txn.records() {
+            by_input
+                .entry(input_id(record.value))
+                .or_default()
+                .push(txn);
+        }
+    }
+    let mut dropped = BTreeSet::new();
+    for txn in history.operations().filter(|it| it.f() == EMPTY_TXN) {
+        let value = txn.input();
+        let ids = value["dropped"].as_array().into_iter().flatten();
+        dropped.extend(ids.filter_map(serde_json::Value::as_i64));
+    }
+    // The log does not show what became of a transaction without records.
+    let is_dropped = |it: &Finding| {
+        [Anomaly::LostInput, Anomaly::DuplicateOutput].contains(&it.anomaly)
+            && it.values.iter().any(|id| dropped.contains(id))
+    };
+    for finding in findings.iter_mut().filter(|finding| !is_dropped(finding)) {
+        let kind = cause_kind(transactions, &by_input, finding);
+        finding.cause.fill_in(kind);
+    }
+}
+
+fn cause_kind(
+    transactions: &Transactions<'_>,
+    by_input: &ByInput<'_, '_>,
+    finding: &Finding,
+) -> Option<CauseKind> {
+    let value = *finding.values.first()?;
+    let attempts = by_input.get(&input_id(value));
+    let attempts = attempts.map_or(&[][..], Vec::as_slice);
+    match finding.anomaly {
+        Anomaly::LostInput | Anomaly::DuplicateOutput
+            if attempts.iter().any(|attempt| is_broken(attempt)) =>
+        {
+            Some(CauseKind::Consequence)
+        }
+        Anomaly::LostInput if attempts.is_empty() => Some(CauseKind::NeverDelivered),
+        Anomaly::LostInput => Some(CauseKind::SkippedAfterAbort),
+        Anomaly::DuplicateOutput => match attempts
+            .iter()
+            .filter(|attempt| attempt.committed > 0)
+            .count()
+        {
+            0 | 1 => Some(CauseKind::StoredTwice),
+            _ => Some(CauseKind::CommittedTwice),
+        },
+        Anomaly::LostCommit
+        | Anomaly::G1a
+        | Anomaly::PrecommittedRead
+        | Anomaly::TornTransaction => {
+            let has_record =
+                |txn: &&&Transaction<'_>| txn.records().iter().any(|record| record.value == value);
+            if is_torn(attempts.iter().find(has_record)?)
+                && finding.anomaly != Anomaly::TornTransaction
+            {
+                return Some(CauseKind::Consequence);
+            }
+            match transactions.state(finding.affected_key()?, value) {
+                RecordState::Committed => Some(CauseKind::CommittedInLog),
+                RecordState::Aborted => Some(CauseKind::AbortedInLog),
+                RecordState::Absent => Some(CauseKind::MissingFromLog),
+                RecordState::Open | RecordState::Unknown => None,
+            }
+        }
+        // It is a G1a whose producer did not learn of the abort.
+        Anomaly::VanishedRead => {
+            let state = transactions.state(finding.affected_key()?, value);
+            matches!(state, RecordState::Aborted).then_some(CauseKind::AbortedInLog)
+        }
+        _ => None,
+    }
+}
+
+fn is_torn(txn: &Transaction<'_>) -> bool {
+    txn.committed > 0 && txn.discarded > 0
+}
+
+/// Returns whether the transaction has a finding of its own.
+fn is_broken(txn: &Transaction<'_>) -> bool {
+    match txn.op.outcome() {
+        Outcome::Ok => txn.discarded > 0,
+        Outcome::Fail => txn.committed > 0,
+        Outcome::Info => is_torn(txn),
+    }
+}

@@ -1,0 +1,77 @@
+//! `lost-input` and `duplicate-output`: an input was processed never, or more than once.
+//!
+//! A member that has lost its partitions is fenced only if its library sends the group generation
+//! with the offsets (KIP-447). Otherwise duplicates are permitted.
+
+use std::collections::BTreeSet;
+
+use plimsoll_checkers_core::cause::Component;
+use plimsoll_checkers_core::guarantees::Delivery;
+use plimsoll_checkers_core::history::Outcome;
+use plimsoll_checkers_core::history::member::CONNECT;
+use plimsoll_checkers_core::history::txn::{EMPTY_TXN, NO_INPUT, input_id};
+
+use crate::{Expectation, Facts, FinalRead, PipelineVerdict, StoredRecord, end_to_end};
+
+/// Stands in for the partition of the inputs that a transaction dropped.
+const DROPPED: &str = "the transactions without records";
+
+pub(super) fn check(facts: &Facts<'_>, verdict: &mut PipelineVerdict) {
+    let mut output = facts.output_log.clone();
+    for records in output.partitions.values_mut() {
+        records
+            .iter_mut()
+            .for_each(|record| record.id = input_id(record.id));
+        records.retain(|record| record.id != NO_INPUT);
+    }
+    for read in output.results.values_mut() {
+        let blocked = &mut read.value.blocked;
+        blocked.iter_mut().for_each(|it| it.1 = input_id(it.1));
+        blocked.retain(|it| it.1 != NO_INPUT);
+    }
+    add_dropped(facts, &mut output);
+    let delivery = if lacks_group_fencing(facts) {
+        verdict.note("the client library commits offsets without the group generation (KIP-447), so it cannot guarantee exactly-once processing");
+        Delivery::AtLeastOnce
+    } else {
+        Delivery::ExactlyOnce
+    };
+    let expectation = Expectation {
+        delivery,
+        ordered: false,
+        subject: Component::Unknown,
+    };
+    end_to_end::check_output(facts, &output, &expectation, verdict);
+}
+
+/// Counts a committed transaction without records as the output of its inputs. One with an unknown
+/// outcome counts only for the inputs that have no other.
+fn add_dropped<'h>(facts: &Facts<'h>, output: &mut FinalRead<'h>) {
+    let mut processed = BTreeSet::from_iter(output.ids());
+    for outcome in [Outcome::Ok, Outcome::Info] {
+        let all = facts.history.operations();
+        for txn in all.filter(|it| it.f() == EMPTY_TXN && it.outcome() == outcome) {
+            let (value, op) = (txn.input(), txn.completion.unwrap_or(txn.invocation));
+            let ids = value["dropped"].as_array().into_iter().flatten();
+            for id in ids.filter_map(serde_json::Value::as_i64) {
+                if processed.insert(id) || outcome == Outcome::Ok {
+                    let records = output.partitions.entry(DROPPED).or_default();
+                    let offset = records.last().map_or(0, |record| record.offset + 1);
+                    records.push(StoredRecord { offset, id, op });
+                }
+            }
+        }
+    }
+}
+
+fn lacks_group_fencing(facts: &Facts<'_>) -> bool {
+    facts
+        .history
+        .ok_operations(CONNECT)
+        .next()
+        .is_some_and(|connect| {
+            let ready = connect.output();
+            let features = ready["supports"].as_array();
+            features.is_some_and(|features| features.iter().all(|name| name != "group_fencing"))
+        })
+}

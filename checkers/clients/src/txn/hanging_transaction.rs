@@ -1,0 +1,73 @@
+//! `hanging-transaction`: a transaction is still open long after its timeout.
+//!
+//! It holds back the last stable offset, so `read_committed` consumers stall (KIP-664). Only the
+//! time since the cluster recovered counts, because a coordinator that is down aborts nothing.
+
+use plimsoll_checkers_core::cause::Component;
+use plimsoll_checkers_core::finding::{Anomaly, Finding};
+use plimsoll_checkers_core::history::events::Settled;
+use plimsoll_checkers_core::history::txn::TxnSettings;
+use plimsoll_checkers_core::statistics::seconds;
+
+use super::transactions::Transactions;
+use crate::{Facts, PipelineVerdict};
+
+const EVIDENCE: &str = "No marker follows the record. The broker accepted a write after its transaction ended (KIP-890), or the client did not apply transaction.timeout.ms.";
+
+pub(super) fn check(
+    facts: &Facts<'_>,
+    transactions: &Transactions<'_>,
+    settings: TxnSettings,
+    verdict: &mut PipelineVerdict,
+) {
+    verdict.checked(
+        Anomaly::HangingTransaction,
+        "a transaction blocks read_committed consumers long after its timeout",
+    );
+    let reads = facts.output_log.results.values();
+    for read in reads.filter(|read| read.error.is_none() && read.lso < read.hw) {
+        let value = read.open.iter().min().map(|&(_, value)| value);
+        let oldest = value.and_then(|value| {
+            let mut all = transactions.all.iter();
+            all.find(|txn| txn.records().iter().any(|record| record.value == value))
+        });
+        let overdue = oldest
+            .zip(recovered_ns(facts))
+            .filter(|(txn, recovered_ns)| {
+                let since_ns = txn.last_event().time.max(*recovered_ns);
+                read.op.time.saturating_sub(since_ns) / 1_000_000 >= settings.hanging_limit_ms()
+            });
+        let Some((txn, _)) = overdue else {
+            verdict.add_not_tested(format!(
+                "a transaction in {} was open during the final read",
+                read.key
+            ));
+            continue;
+        };
+        let message = format!(
+            "The {} was still open at {}, despite its timeout of {} ms. The last stable offset of {} is stuck at {}, which hides {} committed records.",
+            txn.describe(),
+            seconds(read.op.time),
+            settings.timeout_ms,
+            read.key,
+            read.lso,
+            read.blocked.len()
+        );
+        let mut finding = Finding::from_events(
+            Anomaly::HangingTransaction,
+            message,
+            [read.op, txn.last_event()],
+        );
+        finding.values.extend(value);
+        verdict.add(
+            finding
+                .with_key(&read.key)
+                .caused_by(Component::Unknown, EVIDENCE),
+        );
+    }
+}
+
+fn recovered_ns(facts: &Facts<'_>) -> Option<u64> {
+    let (op, last) = facts.history.observations::<Settled>().next_back()?;
+    last.settled.then_some(op.time)
+}

@@ -1,0 +1,265 @@
+//! The anomalies of a compacted topic: a replica's latest value of a key is not the one that was
+//! written last.
+//!
+//! Compaction may remove any record but the last committed one of each key, so every replica must
+//! give the same table. Source: Kafka's design documentation, "Log Compaction".
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use plimsoll_checkers_core::cause::{CauseKind, Component};
+use plimsoll_checkers_core::finding::{Anomaly, Finding};
+use plimsoll_checkers_core::history::pipeline::{TableRead, TableWrite};
+use plimsoll_checkers_core::history::{DataLoss, HistoryError, Outcome};
+use plimsoll_checkers_core::verdict::Unit;
+
+use crate::{Facts, Observed, PipelineVerdict};
+
+const DEFINITIONS: [(Anomaly, &str); 5] = [
+    (
+        Anomaly::ResurrectedKey,
+        "a replica has a value for a deleted key",
+    ),
+    (
+        Anomaly::AbortedValue,
+        "a replica's latest value of a key was aborted",
+    ),
+    (
+        Anomaly::StaleValue,
+        "a replica lacks the last committed value of a key",
+    ),
+    (
+        Anomaly::DivergentTable,
+        "replicas disagree on whether a write took effect",
+    ),
+    (
+        Anomaly::BlockedReplica,
+        "a transaction has ended on one replica, but not on another",
+    ),
+];
+const EVIDENCE: &str = "plimsoll's own client read this from the replica twice. The topic has delete.retention.ms=1000; by default, a replica must be away for a day to miss a tombstone or a marker.";
+
+type Write<'h> = Observed<'h, TableWrite>;
+type Read<'h> = Observed<'h, TableRead>;
+
+pub(super) fn check(facts: &Facts<'_>, verdict: &mut PipelineVerdict) -> Result<(), HistoryError> {
+    let writes = Observed::<TableWrite>::all(facts.history)?.into_iter();
+    let writes = BTreeMap::from_iter(writes.map(|it| (it.id, it)));
+    let reads = Observed::<TableRead>::all(facts.history)?;
+    if writes.is_empty() && reads.is_empty() {
+        return Ok(());
+    }
+    if let Some(reason) = obstacle(facts, &reads) {
+        verdict.add_not_tested(format!("the compacted topic was not checked: {reason}"));
+        return Ok(());
+    }
+    for (name, definition) in DEFINITIONS {
+        verdict.checked(name, definition);
+    }
+    let removed = reads.iter().map(|read| read.removed_tombstones).max();
+    verdict.metric("tombstones removed", removed, Unit::Count);
+    if removed == Some(0) {
+        verdict.add_not_tested("the log cleaner removed no tombstone; make the run longer");
+    }
+    let (blocked, stable): (Vec<_>, Vec<_>) = reads.iter().partition(|read| read.lso < read.hw);
+    let findings = blocked.into_iter().map(|read| {
+        let message = format!(
+            "On {}, read_committed consumers of the compacted topic stop at offset {} of {}.",
+            read.node, read.lso, read.hw
+        );
+        attributed(
+            Finding::from_events(Anomaly::BlockedReplica, message, [read.op]),
+            true,
+        )
+    });
+    for finding in findings.chain(compare(&writes, &stable)) {
+        verdict.add(finding);
+    }
+    Ok(())
+}
+
+fn attributed(finding: Finding, has_diverged: bool) -> Finding {
+    let mechanism = if has_diverged {
+        CauseKind::SomeReplicas
+    } else {
+        CauseKind::AllReplicas
+    };
+    finding
+        .caused_by(Component::Broker, EVIDENCE)
+        .through(mechanism)
+}
+
+fn obstacle(facts: &Facts<'_>, reads: &[Read<'_>]) -> Option<String> {
+    // Only the input topic is monitored, so a loss here could not be traced to its cause.
+    let is_destructive = |loss| loss != DataLoss::None;
+    let mut faults = facts.timeline.faults.iter();
+    if let Some(fault) = faults.find(|fault| is_destructive(fault.description.data_loss)) {
+        return Some(format!(
+            "a {} fault may have destroyed records",
+            fault.fault
+        ));
+    }
+    let unread = |it: &Read<'_>| Some(format!("{}: {}", it.node, it.error.as_ref()?));
+    reads.iter().find_map(unread).or_else(|| match reads {
+        [] => Some("no replica was read".to_owned()),
+        _ if reads.iter().all(|read| read.lso < read.hw) => {
+            Some("a transaction is open".to_owned())
+        }
+        _ => None,
+    })
+}
+
+/// Returns at most one finding per key.
+fn compare(writes: &BTreeMap<u32, Write<'_>>, reads: &[&Read<'_>]) -> Vec<Finding> {
+    let tables = reads
+        .iter()
+        .map(|read| read.values.iter().copied().collect());
+    let tables: Vec<BTreeMap<u32, u32>> = tables.collect();
+    let mut by_key: BTreeMap<u32, Vec<&Write<'_>>> = BTreeMap::new();
+    for write in writes.values() {
+        by_key.entry(write.key).or_default().push(write);
+    }
+    let check_key = |(key, writes): (&u32, &Vec<&Write<'_>>)| {
+        let values = Vec::from_iter(tables.iter().map(|it| it.get(key).copied()));
+        let wrong = values.iter().find_map(|value| anomaly(writes, *value));
+        let has_diverged = BTreeSet::from_iter(&values).len() > 1;
+        let (name, expected) =
+            wrong.or(has_diverged.then_some((Anomaly::DivergentTable, String::new())))?;
+        let found = reads.iter().zip(&values).map(|(read, value)| match value {
+            Some(value) => format!("{value} on {}", read.node),
+            None => format!("absent on {}", read.node),
+        });
+        let found = Vec::from_iter(found).join(", ");
+        let message = format!("Key {key} of the compacted topic is {found}{expected}.");
+        let ops = writes.iter().map(|write| write.op);
+        Some(attributed(
+            Finding::from_events(name, message, ops),
+            has_diverged,
+        ))
+    };
+    by_key.iter().filter_map(check_key).collect()
+}
+
+/// Names the anomaly and ends its sentence, if `found` cannot be the result of a key's `writes`.
+fn anomaly(writes: &[&Write<'_>], found: Option<u32>) -> Option<(Anomaly, String)> {
+    let value = |it: &Write<'_>| (!it.is_tombstone).then_some(it.id);
+    let with = |outcome| writes.iter().filter(move |write| write.outcome == outcome);
+    let last = with(Outcome::Ok).next_back();
+    // An indeterminate write can take effect at any later time.
+    let is_pending = with(Outcome::Info).any(|it| value(it) == found);
+    if is_pending || last.and_then(|it| value(it)) == found {
+        return None;
+    }
+    let aborted = with(Outcome::Fail).find(|it| Some(it.id) == found);
+    Some(match (aborted, last) {
+        (Some(it), _) => (
+            Anomaly::AbortedValue,
+            format!(", but write {} was aborted", it.id),
+        ),
+        (_, Some(it)) if it.is_tombstone => {
+            (Anomaly::ResurrectedKey, ", but it was deleted".to_owned())
+        }
+        (_, Some(it)) => (
+            Anomaly::StaleValue,
+            format!(", but {} was committed last", it.id),
+        ),
+        (None, None) => (
+            Anomaly::StaleValue,
+            ", but that was never written".to_owned(),
+        ),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use plimsoll_checkers_core::history::History;
+    use plimsoll_checkers_core::history::Outcome::{Fail, Info, Ok};
+    use plimsoll_checkers_core::history::pipeline::Observation;
+    use plimsoll_checkers_core::verdict::Validity;
+    use serde_json::json;
+
+    use super::*;
+    use crate::test_run::TestRun;
+
+    /// Key 1 gets the value 1, and then a second write. The replicas have these values for it.
+    fn verdict(second: (bool, Outcome), replicas: [TableRead; 2]) -> (Validity, Vec<Anomaly>) {
+        let mut run = TestRun::new("txn", json!({"timeout_ms": 6000}));
+        for (id, (is_tombstone, outcome)) in [(1, (false, Ok)), (2, (second.0, Info)), (2, second)]
+        {
+            let key = 1;
+            run.push(
+                TableWrite {
+                    id,
+                    key,
+                    is_tombstone,
+                    outcome,
+                }
+                .to_op(),
+            );
+        }
+        replicas.iter().for_each(|it| _ = run.push(it.to_op()));
+        let history = History::new(Some(run.header), run.ops).unwrap();
+        let mut verdict = PipelineVerdict::new("txn");
+        check(&Facts::new(&history).unwrap(), &mut verdict).unwrap();
+        let verdict = verdict.finish();
+        (verdict.valid, verdict.violations)
+    }
+
+    fn replica(value: Option<u32>) -> TableRead {
+        TableRead {
+            values: Vec::from_iter(value.map(|value| (1, value))),
+            removed_tombstones: 1,
+            ..TableRead::default()
+        }
+    }
+
+    #[test]
+    fn every_replica_must_have_the_last_committed_value() {
+        for (second, right, wrong, anomaly) in [
+            ((true, Ok), None, Some(1), Anomaly::ResurrectedKey),
+            ((false, Fail), Some(1), Some(2), Anomaly::AbortedValue),
+            ((false, Ok), Some(2), Some(1), Anomaly::StaleValue),
+            ((false, Ok), Some(2), None, Anomaly::StaleValue),
+            ((false, Info), Some(1), Some(2), Anomaly::DivergentTable),
+            ((true, Info), None, Some(1), Anomaly::DivergentTable),
+        ] {
+            let found = verdict(second, [right, right].map(replica));
+            assert_eq!(found, (Validity::Valid, vec![]), "{anomaly}");
+            let found = verdict(second, [right, wrong].map(replica));
+            assert_eq!(found, (Validity::Invalid, vec![anomaly]));
+        }
+    }
+
+    #[test]
+    fn an_open_transaction_is_a_violation_only_if_another_replica_has_ended_it() {
+        let blocked = || TableRead {
+            hw: 9,
+            ..replica(Some(1))
+        };
+        let found = verdict((false, Ok), [replica(Some(2)), blocked()]);
+        assert_eq!(found, (Validity::Invalid, vec![Anomaly::BlockedReplica]));
+        assert_eq!(
+            verdict((false, Ok), [blocked(), blocked()]).0,
+            Validity::Unknown
+        );
+    }
+
+    #[test]
+    fn a_topic_that_was_not_read_or_not_cleaned_is_unknown() {
+        let unread = TableRead {
+            error: Some("timed out".into()),
+            ..replica(None)
+        };
+        assert_eq!(
+            verdict((false, Ok), [replica(Some(2)), unread]).0,
+            Validity::Unknown
+        );
+        let dirty = || TableRead {
+            removed_tombstones: 0,
+            ..replica(Some(2))
+        };
+        assert_eq!(
+            verdict((false, Ok), [dirty(), dirty()]).0,
+            Validity::Unknown
+        );
+    }
+}

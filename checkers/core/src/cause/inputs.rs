@@ -1,0 +1,87 @@
+//! The causes of an application's violations, and the life of an input as the evidence for one.
+//!
+//! These are only the types. The rules are in the checker of the `app` workload.
+
+use serde::{Deserialize, Serialize};
+
+use super::CauseKind;
+use crate::finding::Anomaly;
+use crate::history::request_log::Reply;
+
+/// The violations of one run of an application that have the same anomaly and cause.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CauseSummary {
+    /// How they came about.
+    pub kind: CauseKind,
+    /// The anomaly, such as `lost-input`.
+    pub anomaly: Anomaly,
+    /// The number of affected inputs. It is 0 if the violation names none.
+    pub inputs: u64,
+    /// The description of the first violation.
+    pub message: String,
+    /// What happened to the first of those inputs.
+    pub life: Option<Life>,
+}
+
+/// What happened to one input.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Life {
+    /// The input's id.
+    pub id: i64,
+    /// The events in order of time.
+    pub events: Vec<LifeEvent>,
+    /// What the last instance that held it logged at that time.
+    pub log: Option<LogExcerpt>,
+}
+
+/// One event in a [`Life`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LifeEvent {
+    /// Nanoseconds since the start of the run.
+    pub time_ns: u64,
+    /// The instance, unless it concerns none.
+    pub instance: Option<String>,
+    /// What happened.
+    pub step: Step,
+}
+
+/// What happened in a [`LifeEvent`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Step {
+    /// The input was acknowledged, at this offset of this partition.
+    Written(String, i64),
+    /// An input that is not a record of a topic was accepted.
+    Accepted,
+    /// The instance received the offsets in this range, whose end is exclusive.
+    Fetched(i64, i64),
+    /// The instance sent an output of the input with this id to this partition.
+    Sent(i64, String),
+    /// The instance got this reply to its send.
+    Replied(Reply),
+    /// This many further attempts to send are left out.
+    Retried(u64),
+    /// The instance committed this offset, which is past the input.
+    Committed(i64),
+    /// The instance asked to join its group.
+    Joined,
+    /// The instance got SIGTERM.
+    Terminated,
+    /// The instance started.
+    Started,
+    /// The instance exited with this status.
+    Exited(String),
+    /// The fault with this label began.
+    Fault(String),
+    /// The fault with this label ended.
+    Healed(String),
+}
+
+/// A few lines of an instance's log.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LogExcerpt {
+    /// The instance.
+    pub instance: String,
+    /// The lines that report an error, and then the last of the others.
+    pub lines: Vec<String>,
+}

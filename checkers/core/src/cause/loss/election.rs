@@ -1,0 +1,355 @@
+//! Decides whether one election can have lost a committed record.
+//!
+//! Every ISR member has every committed record, so a new leader can lack one in only two ways: it
+//! was elected from outside the ISR, or a storage fault destroyed its copy. If a leader epoch was
+//! skipped, the same can have happened to a leader that the monitor never saw.
+//!
+//! Sources: Kafka's design documentation, "Unclean leader election", and KIP-966.
+
+use super::quorum::{after, storage_cause};
+use crate::cause::{CauseKind, LossCause};
+use crate::finding::Permitted;
+use crate::guarantees::{Flush, Settings};
+use crate::history::{DataLoss, FaultAction, FaultEffect};
+use crate::statistics::{and_list, seconds};
+use crate::timeline::{
+    FaultWindow, Isr, METADATA_LAG_NS, MONITOR_LAG_NS, ShortenedLog, Term, Timeline,
+};
+
+/// The start of a term, seen from a record that an earlier term appended.
+pub(super) struct Election<'t> {
+    pub timeline: &'t Timeline,
+    /// The settings that apply to this record in this election.
+    pub settings: Settings,
+    pub key: &'t str,
+    /// The terms from the record's up to, but not including, `term`.
+    pub since: &'t [Term],
+    /// All terms before `term`.
+    pub before: &'t [Term],
+    pub term: &'t Term,
+    pub leader: i64,
+    pub sent_ns: u64,
+    pub committed_ns: u64,
+}
+
+impl Election<'_> {
+    /// Returns why the new leader may lack the record, or `None` if it must have it.
+    pub fn explain(&self) -> Option<LossCause> {
+        let eligible = self.eligible()?;
+        let observed = self.explain_observed(eligible);
+        let skipped = self.doubt_skipped_epoch(eligible, observed.is_some());
+        let causes = observed.into_iter().chain(skipped);
+        let mut cause = causes.min_by_key(|cause| cause.permitted)?;
+        if self.term.is_deduced {
+            cause.evidence +=
+                " No broker reported that election, but the next leader epoch shows its result.";
+        }
+        cause.evidence.extend(self.changed_settings());
+        Some(cause)
+    }
+
+    fn explain_observed(&self, eligible: &Isr) -> Option<LossCause> {
+        let damage = self.damage(self.leader);
+        if !eligible.members.contains(&self.leader) {
+            return (damage.is_some() || !self.had_record(METADATA_LAG_NS))
+                .then(|| self.unclean(eligible));
+        }
+        if let Some(damage) = damage {
+            return Some(self.damaged(
+                damage,
+                eligible,
+                self.has_no_intact_candidate(damage, eligible),
+            ));
+        }
+        if self.timeline.is_shared
+            && let Some(outage) = self.outage_with_data_loss(eligible)
+        {
+            // A broker that discards records when it starts would look the same.
+            let evidence = format!(
+                "{outage} It then led the partition. Its disk was replaced or lost data; the ISR had been {}.",
+                self.names(eligible)
+            );
+            return Some(CauseKind::DiskLoss.because(Permitted::Undecided, evidence));
+        }
+        // An unclean election makes its winner the only ISR member.
+        let is_alone = self
+            .term
+            .isrs
+            .first()
+            .is_some_and(|isr| isr.members == [self.leader]);
+        let may_be_unclean = is_alone && eligible.members.len() > 1 && !self.had_record(0);
+        (may_be_unclean && self.may_be_unclean()).then(|| {
+            let evidence = format!(
+                "{}. It may have left the ISR between two observations.",
+                self.summary()
+            );
+            CauseKind::Unknown.because(Permitted::Undecided, evidence)
+        })
+    }
+
+    /// Returns an undecided cause if a leader that nobody saw may have been entitled to lack the record.
+    fn doubt_skipped_epoch(&self, eligible: &Isr, is_explained: bool) -> Option<LossCause> {
+        let last_led = self.before.iter().rposition(|it| it.leader.is_some())?;
+        let terms = &self.before[last_led..];
+        let mut pairs = terms.iter().zip(terms[1..].iter().chain([self.term]));
+        let (before, _) = pairs.find(|(before, after)| after.follows_gap(before))?;
+        let mut members = eligible.members.iter();
+        let has_damaged_member =
+            !is_explained && members.any(|member| self.damage(*member).is_some());
+        (self.may_be_unclean() || has_damaged_member).then(|| {
+            let evidence = format!(
+                "{}. No broker reported leader epoch {}, whose leader may have lacked the records.",
+                self.summary(),
+                before.epoch + 1
+            );
+            CauseKind::Unknown.because(Permitted::Undecided, evidence)
+        })
+    }
+
+    /// Returns a sentence about an outage in which the new leader can have lost its copy.
+    fn outage_with_data_loss(&self, eligible: &Isr) -> Option<String> {
+        if let Some(log) = self.shortened_log() {
+            return Some(log.describe());
+        }
+        // An emptied log can outgrow its last polled end before the next poll. The only ISR member
+        // has nobody to recover from, so its outage is enough.
+        let name = self.timeline.nodes.name(self.leader);
+        let span_ns = self.sent_ns..=self.term.seen_ns;
+        let down = seconds(self.timeline.nodes.outage_in(&name, span_ns)?);
+        (eligible.members == [self.leader]).then(|| {
+            format!("{name} stopped responding at {down}, and returned without the records.")
+        })
+    }
+
+    /// Returns the new leader's log if it shrank in an outage after the send, and has not recovered.
+    pub fn shortened_log(&self) -> Option<&ShortenedLog> {
+        let (name, first) = (
+            self.timeline.nodes.name(self.leader),
+            self.term.samples.first(),
+        );
+        let began_ns = first.map_or(self.term.seen_ns, |it| it.time_ns);
+        self.timeline.nodes.shortened.iter().rfind(|log| {
+            (log.node.as_str(), log.key.as_str()) == (name.as_str(), self.key)
+                && (self.sent_ns..=began_ns).contains(&log.back_ns)
+                && first.is_none_or(|it| it.log_end < log.end_before)
+        })
+    }
+
+    /// Returns a sentence that starts with a space, if the topic was reconfigured before the election.
+    fn changed_settings(&self) -> Option<String> {
+        let changes = self
+            .timeline
+            .topics
+            .changes_before(self.key, self.term.seen_ns);
+        let each = Vec::from_iter(changes.iter().map(|(time_ns, change)| {
+            format!("{}={} at {}", change.name, change.to, seconds(*time_ns))
+        }));
+        (!each.is_empty()).then(|| format!(" The topic had been changed to {}.", and_list(&each)))
+    }
+
+    /// Formats the election as in "n2 became leader of log-0 at 2.5 s".
+    pub fn summary(&self) -> String {
+        let (name, time) = (
+            self.timeline.nodes.name(self.leader),
+            seconds(self.term.seen_ns),
+        );
+        format!("{name} became leader of {} at {time}", self.key)
+    }
+
+    /// Returns the size below which an ISR stops committing, if ELR makes use of that.
+    fn elr_minimum(&self) -> Option<usize> {
+        let minimum = self
+            .settings
+            .min_insync
+            .min(self.settings.replication_factor);
+        self.settings.elr.then_some(minimum.into())
+    }
+
+    /// Returns the replicas that had every committed record before the election.
+    fn eligible(&self) -> Option<&Isr> {
+        let minimum = self.elr_minimum().unwrap_or(1).max(1);
+        let mut isrs = self.before.iter().flat_map(|term| &term.isrs);
+        isrs.rfind(|isr| isr.members.len() >= minimum)
+    }
+
+    /// Returns whether the new leader appended the record, or was in the ISR at least `margin_ns`
+    /// after the commit.
+    fn had_record(&self, margin_ns: u64) -> bool {
+        let margin_ns = margin_ns + self.timeline.isr_lag_ns;
+        let led = self.since.iter().filter(|term| term.leader.is_some());
+        let is_origin = self
+            .since
+            .first()
+            .is_some_and(|origin| origin.leader == Some(self.leader));
+        is_origin
+            || led.flat_map(|term| &term.isrs).any(|isr| {
+                isr.confirmed_ns >= self.committed_ns.saturating_add(margin_ns)
+                    && isr.members.contains(&self.leader)
+            })
+    }
+
+    /// Returns the last fault that destroyed the copy on `node`, unless the node caught up again.
+    pub fn damage(&self, node: i64) -> Option<&FaultWindow> {
+        let name = self.timeline.nodes.name(node);
+        let mut faults = self.timeline.faults.during(self.sent_ns, self.term.seen_ns);
+        let damage = faults.rfind(|fault| {
+            let destroys = match fault.description.data_loss {
+                DataLoss::None => false,
+                DataLoss::Unsynced => self.settings.flush == Flush::Never,
+                DataLoss::Volatile | DataLoss::Any => true,
+            };
+            let was_down =
+                fault.description.effect == FaultEffect::Crash && fault.from_ns < self.sent_ns;
+            destroys && !was_down && fault.has_target(&name)
+        })?;
+        // A change can be reported late, but nobody catches up from a leader that has stopped.
+        let mut changes = self
+            .since
+            .iter()
+            .filter(|term| term.leader.is_some() && term.closed_ns >= damage.end_ns())
+            .flat_map(|term| term.isrs.windows(2));
+        let has_rejoined = changes.any(|pair| {
+            pair[1].seen_ns >= damage.end_ns()
+                && !pair[1].may_be_stale
+                && pair[1].members.contains(&node)
+                && !pair[0].members.contains(&node)
+        });
+        (!has_rejoined).then_some(damage)
+    }
+
+    /// Returns whether the winner of a clean election lacked `offset` when the old leader stopped, and
+    /// no fault can have destroyed its copy by then.
+    pub fn never_had(&self, offset: Option<i64>) -> bool {
+        let (name, origin) = (self.timeline.nodes.name(self.leader), self.since.first());
+        let Some((origin, sample)) = origin.and_then(|it| Some((it, it.orphans.get(&name)?)))
+        else {
+            return false;
+        };
+        // A log that was cut at an earlier corruption would not reach the leader's last observed end.
+        let is_uncut = |fault: &FaultWindow| {
+            fault.description.effect == FaultEffect::Disk
+                && (origin.samples.last()).is_some_and(|last| {
+                    fault.from_ns < last.requested_ns && last.log_end <= sample.log_end
+                })
+        };
+        let mut faults = self.timeline.faults.during(self.sent_ns, sample.time_ns);
+        Some(sample.log_end) <= offset
+            && sample.requested_ns >= self.committed_ns
+            && !self.may_be_unclean()
+            && self
+                .eligible()
+                .is_some_and(|isr| isr.members.contains(&self.leader))
+            && !faults.any(|fault| {
+                fault.description.can_destroy_data() && fault.has_target(&name) && !is_uncut(fault)
+            })
+    }
+
+    fn forced_by(&self) -> Option<&FaultWindow> {
+        let (from_ns, to_ns) = (
+            self.term.seen_ns.saturating_sub(MONITOR_LAG_NS),
+            self.term.seen_ns,
+        );
+        let mut faults = self.timeline.faults.around(from_ns, to_ns);
+        faults.find(|fault| fault.description.does(FaultAction::ForceElection))
+    }
+
+    fn may_be_unclean(&self) -> bool {
+        self.settings.allows_unclean_election() || self.forced_by().is_some()
+    }
+
+    fn unclean(&self, eligible: &Isr) -> LossCause {
+        let mut damages = eligible.members.iter().map(|node| self.damage(*node));
+        // With every eligible copy gone, there was nobody better to elect.
+        if damages.clone().all(|it| it.is_some())
+            && let Some(damage) = damages.next().flatten()
+            && !self.may_be_unclean()
+        {
+            return self.damaged(damage, eligible, Permitted::Yes);
+        }
+        let forced = self.forced_by();
+        let (faults, seen_ns) = (&self.timeline.faults, self.term.seen_ns);
+        let hits_member = |fault: &&FaultWindow| {
+            eligible
+                .members
+                .iter()
+                .any(|id| fault.has_target(&self.timeline.nodes.name(*id)))
+        };
+        let involved = Vec::from_iter(
+            faults
+                .during(self.term.from_ns, seen_ns)
+                .filter(hits_member),
+        );
+        let election = format!(
+            "{}{} from outside the ISR, which was {}.",
+            self.summary(),
+            forced.map_or("", |_| " by a forced election"),
+            self.names(eligible)
+        );
+        let evidence = after(&involved, election);
+        LossCause {
+            faults: involved
+                .into_iter()
+                .chain(forced)
+                .map(|fault| fault.id)
+                .collect(),
+            ..CauseKind::UncleanElection.because(Permitted::from(self.may_be_unclean()), evidence)
+        }
+    }
+
+    /// Decides whether the controller was entitled to elect a replica that had lost data.
+    fn has_no_intact_candidate(&self, damage: &FaultWindow, eligible: &Isr) -> Permitted {
+        let (faults, seen_ns) = (&self.timeline.faults, self.term.seen_ns);
+        if eligible
+            .members
+            .iter()
+            .all(|node| self.damage(*node).is_some())
+        {
+            return Permitted::Yes;
+        }
+        let Some(minimum) = self.elr_minimum().filter(|_| !self.may_be_unclean()) else {
+            // Without ELR, any ISR member is elected if another fault keeps the others away.
+            let mut others = faults.around(damage.from_ns, seen_ns);
+            return Permitted::from(others.any(|it| it.id != damage.id && it.from_ns <= seen_ns));
+        };
+        // With ELR, a replica stays eligible until it shuts down uncleanly.
+        let crashes = faults
+            .around(eligible.confirmed_ns.min(damage.from_ns), seen_ns)
+            .filter(|it| {
+                matches!(
+                    it.description.effect,
+                    FaultEffect::Crash | FaultEffect::Disk
+                ) || it.description.can_destroy_data()
+            });
+        let crashed = std::collections::BTreeSet::from_iter(crashes.flat_map(|it| &it.targets));
+        let members = eligible.members.iter();
+        match members
+            .filter(|id| crashed.contains(&self.timeline.nodes.name(**id)))
+            .count()
+        {
+            count if count >= minimum => Permitted::Yes,
+            // A later ISR may have been missed.
+            _ if crashed.len() >= minimum => Permitted::Undecided,
+            _ => Permitted::No,
+        }
+    }
+
+    pub fn damaged(&self, damage: &FaultWindow, eligible: &Isr, permitted: Permitted) -> LossCause {
+        let others = eligible
+            .members
+            .iter()
+            .filter_map(|node| self.damage(*node));
+        let faults = Vec::from_iter(others.chain([damage]));
+        let (election, isr) = (self.summary(), self.names(eligible));
+        let evidence = after(
+            &faults,
+            format!("{election} without having recovered its data. The ISR had been {isr}."),
+        );
+        storage_cause(damage, &faults, permitted, evidence)
+    }
+
+    fn names(&self, isr: &Isr) -> String {
+        and_list(&Vec::from_iter(
+            isr.members.iter().map(|id| self.timeline.nodes.name(*id)),
+        ))
+    }
+}

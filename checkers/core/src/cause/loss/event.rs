@@ -1,0 +1,47 @@
+//! The event in the cluster that lost some records.
+
+use serde::{Deserialize, Serialize};
+
+use crate::cause::CauseKind;
+use crate::finding::{Decision, Permitted};
+
+/// The observed event behind a loss. All records that one election lost share it.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct LossCause {
+    /// The kind of event.
+    pub kind: CauseKind,
+    /// Whether it permits the loss.
+    pub permitted: Permitted,
+    /// What was observed, in complete sentences.
+    pub evidence: String,
+    /// The ids of the faults that took part in the event. Empty if the cause is unknown.
+    pub faults: Vec<u64>,
+}
+
+impl LossCause {
+    /// Returns whether the event may be an administrator's doing, which no setting prevents.
+    pub fn may_be_administrative(&self) -> bool {
+        match self.kind {
+            CauseKind::LogStartMoved | CauseKind::TopicDeleted => true,
+            CauseKind::DiskLoss => self.faults.is_empty(),
+            _ => false,
+        }
+    }
+
+    /// Returns the decision on a finding that only this event can permit.
+    pub fn decision(&self) -> Decision {
+        Decision::new(self.permitted, &self.evidence)
+    }
+}
+
+impl CauseKind {
+    /// Returns an event of this kind in which no fault took part.
+    pub fn because(self, permitted: Permitted, evidence: String) -> LossCause {
+        LossCause {
+            kind: self,
+            permitted,
+            evidence,
+            faults: Vec::new(),
+        }
+    }
+}

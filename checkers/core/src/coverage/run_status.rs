@@ -1,0 +1,99 @@
+//! Detects runs that did not go as planned: harness failures, failed restarts, unfinished scenarios,
+//! faults that could not be injected, early stops and missing features.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::history::events::{
+    AfterExit, FaultEvent, FaultPhase, HarnessFailed, MissingFeature, NodeExit, ProducerFailed,
+    ScenarioIncomplete, Stopped,
+};
+use crate::history::{History, Observation, Op};
+
+/// Returns the last exit of a node that stayed down, if `op` records one.
+pub fn failed_restart(op: &Op) -> Option<NodeExit> {
+    NodeExit::from_op(op).filter(|exit| exit.next == AfterExit::GaveUp)
+}
+
+/// Describes a failed restart in a clause that quotes the node's log.
+pub fn describe_failed_restart(NodeExit { node, cause, .. }: &NodeExit) -> String {
+    format!("{node} did not restart after a storage fault: {cause}")
+}
+
+/// The reason given for not counting a finding after a harness failure.
+pub const UNRELIABLE_RUN: &str = "the harness failed, so findings from this run are not reliable";
+
+/// Returns the cause of the harness failure, if the history records one.
+pub fn harness_failure(history: &History) -> Option<String> {
+    recorded_reason(history, |it: HarnessFailed| it.reason)
+}
+
+/// Explains why the planned faults were not completed, if they were not. Such a run is never valid.
+pub fn faults_incomplete(history: &History) -> Option<String> {
+    if let Some(exit) = history.ops().iter().find_map(failed_restart) {
+        return Some(describe_failed_restart(&exit));
+    }
+    if let Some(error) = recorded_reason(history, |it: ProducerFailed| it.error) {
+        return Some(format!(
+            "the run was cut short, because the producer reported a fatal error and must be replaced: {error}"
+        ));
+    }
+    match recorded_reason(history, |it: ScenarioIncomplete| it.reason) {
+        Some(reason) => Some(format!("the scenario did not finish: {reason}")),
+        None => failed_fault_kinds(history),
+    }
+}
+
+/// Names the required kinds of fault of which every attempt failed, if there are any.
+///
+/// Random faults are a sample, so a kind whose turn never came is not one of them.
+pub fn failed_fault_kinds(history: &History) -> Option<String> {
+    let header = history.header()?;
+    header.fault_goal.filter(|goal| goal.needs_each_kind)?;
+    let (mut skipped, mut installed) = (BTreeMap::new(), BTreeSet::new());
+    for op in history.ops() {
+        match FaultEvent::from_op(op).map(|event| event.phase) {
+            Some(FaultPhase::Skipped { reason }) => _ = skipped.entry(&op.f).or_insert(reason),
+            Some(FaultPhase::Installed { .. }) => _ = installed.insert(&op.f),
+            _ => {}
+        }
+    }
+    skipped.retain(|kind, _| header.fault_kinds.contains(kind) && !installed.contains(kind));
+    let failed = skipped.iter().map(|(kind, why)| format!("{kind} ({why})"));
+    (!skipped.is_empty()).then(|| {
+        format!(
+            "these faults could not be injected: {}. Remove the cause, raise --time-limit, or remove them from --faults",
+            Vec::from_iter(failed).join(", ")
+        )
+    })
+}
+
+/// Explains what clients asked the built-in broker for in vain, if they did.
+pub fn missing_features(history: &History) -> Option<String> {
+    let features = history.observations::<MissingFeature>();
+    MissingFeature::explain(&features.map(|(_, it)| it).collect())
+}
+
+/// Returns the reason of the first `T`. The event counts even if its value is malformed.
+pub fn recorded_reason<T: Observation>(
+    history: &History,
+    reason: fn(T) -> String,
+) -> Option<String> {
+    let op = history.ops().iter().find(|op| T::is(op))?;
+    Some(T::from_op(op).map_or("no reason was recorded".to_owned(), reason))
+}
+
+/// Describes when the run was interrupted, if it was.
+#[expect(clippy::cast_precision_loss, reason = "times for display")]
+pub fn stopped(history: &History) -> Option<String> {
+    let seconds = |ns: u64| ns as f64 / 1e9;
+    let op = history.ops().iter().find(|op| Stopped::is(op))?;
+    let header = history.header();
+    let limit = header.and_then(|header| header.time_limit_ms);
+    let limit_text = limit.map_or(String::new(), |ms| {
+        format!(" of {:.1} s", seconds(ms.saturating_mul(1_000_000)))
+    });
+    let after = seconds(op.time);
+    Some(format!(
+        "the run was stopped after {after:.1} s{limit_text}"
+    ))
+}

@@ -1,0 +1,227 @@
+//! One occurrence of an anomaly, with its evidence.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+use super::{Anomaly, Decision, Permitted};
+use crate::cause::{Cause, CauseKind, Component};
+use crate::guarantees::Scope;
+use crate::history::words::RecordValue;
+use crate::history::{History, Op, Operation};
+
+/// The maximum number of findings, and of lost records, in a verdict's JSON. All are counted.
+pub const LISTED_IN_JSON: usize = 5_000;
+
+/// Further evidence that only one checker has, by its key in JSON.
+pub type Details = BTreeMap<String, serde_json::Value>;
+
+/// One verified occurrence of an anomaly. A new finding is a violation with an unknown cause.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Finding {
+    /// What kind of thing happened.
+    pub anomaly: Anomaly,
+    /// The affected partition or key. Empty if the finding concerns none.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub key: String,
+    /// The affected offset, if any.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub offset: Option<i64>,
+    /// The values of the affected records, if they are known.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[serde(serialize_with = "write_values", deserialize_with = "read_values")]
+    pub values: Vec<i64>,
+    /// The indices of the operations that prove it.
+    pub ops: Vec<u64>,
+    /// The time of the affected operation, in nanoseconds since the start of the run.
+    pub time_ns: u64,
+    /// A description of this occurrence.
+    pub message: String,
+    /// Whether the settings permit it.
+    pub permitted: Permitted,
+    /// Why it is permitted, or why that is undecided.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
+    /// How it came about, and in which component.
+    pub cause: Cause,
+    /// The change that fixes it, in complete sentences, if one is known.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub recommendation: Option<String>,
+    /// The circumstances that determine whether the guarantees permit it.
+    #[serde(skip)]
+    pub scope: Scope,
+    /// Further evidence, such as the longest linearizable prefix.
+    #[serde(flatten)]
+    pub details: Details,
+}
+
+impl Finding {
+    /// Returns a finding without evidence, for use in a struct expression.
+    pub fn of(anomaly: Anomaly) -> Self {
+        Self {
+            anomaly,
+            key: String::new(),
+            offset: None,
+            values: Vec::new(),
+            ops: Vec::new(),
+            time_ns: 0,
+            message: String::new(),
+            permitted: Permitted::No,
+            reason: None,
+            cause: Cause::default(),
+            recommendation: None,
+            scope: Scope::Any,
+            details: Details::new(),
+        }
+    }
+
+    /// Returns a finding that `supporting_ops` prove.
+    ///
+    /// `message` should be one complete sentence. Timelines mark the last of `supporting_ops`.
+    pub fn new(
+        anomaly: Anomaly,
+        message: impl Into<String>,
+        supporting_ops: &[Operation<'_>],
+    ) -> Self {
+        let events = supporting_ops
+            .iter()
+            .map(|op| op.completion.unwrap_or(op.invocation));
+        Self::from_events(anomaly, message, events)
+    }
+
+    /// Like [`Self::new`], for evidence that consists of single events, such as observations.
+    pub fn from_events<'h>(
+        anomaly: Anomaly,
+        message: impl Into<String>,
+        events: impl IntoIterator<Item = &'h Op>,
+    ) -> Self {
+        let mut events = Vec::from_iter(events);
+        events.dedup_by_key(|op| op.index);
+        Self {
+            ops: events.iter().map(|op| op.index).collect(),
+            time_ns: events.last().map_or(0, |op| op.time),
+            message: message.into(),
+            ..Self::of(anomaly)
+        }
+    }
+
+    /// Sets the affected key or partition.
+    pub fn with_key(mut self, key: impl Into<String>) -> Self {
+        self.key = key.into();
+        self
+    }
+
+    /// Sets the value of the affected record.
+    pub fn with_value(mut self, value: i64) -> Self {
+        self.values = vec![value];
+        self
+    }
+
+    /// Adds evidence under the JSON key `name`.
+    pub fn with_detail(mut self, name: &str, value: impl Into<serde_json::Value>) -> Self {
+        self.details.insert(name.to_owned(), value.into());
+        self
+    }
+
+    /// Sets the cause.
+    pub fn with_cause(mut self, cause: Cause) -> Self {
+        self.cause = cause;
+        self
+    }
+
+    /// Names the responsible component. `evidence` is one or more complete sentences.
+    pub fn caused_by(self, component: Component, evidence: impl Into<String>) -> Self {
+        self.with_cause(component.because(evidence))
+    }
+
+    /// Says how it came about, if that was observed. Call it after [`Self::caused_by`].
+    pub fn through(mut self, kind: impl Into<Option<CauseKind>>) -> Self {
+        self.cause = self.cause.through(kind);
+        self
+    }
+
+    /// Records whether it is permitted, and why.
+    pub fn decide(&mut self, decision: Decision) {
+        self.permitted = decision.permitted;
+        self.reason = (decision.permitted != Permitted::No).then_some(decision.reason);
+    }
+
+    /// Like [`Self::decide`], for a finding under construction.
+    pub fn decided(mut self, decision: Decision) -> Self {
+        self.decide(decision);
+        self
+    }
+
+    /// Marks the finding as permitted if there is a `reason`.
+    pub fn permitted_if(self, reason: Option<&str>) -> Self {
+        match reason {
+            Some(reason) => self.decided(Decision::new(Permitted::Yes, reason)),
+            None => self,
+        }
+    }
+
+    /// Returns the affected partition or key, if the finding concerns one.
+    pub fn affected_key(&self) -> Option<&str> {
+        (!self.key.is_empty()).then_some(&self.key)
+    }
+
+    /// Returns the events of `history` that prove it.
+    pub fn events<'h>(&self, history: &'h History) -> impl Iterator<Item = &'h Op> {
+        let ops = history.ops();
+        let find = |index: &u64| ops.get(ops.binary_search_by_key(index, |op| op.index).ok()?);
+        self.ops.iter().filter_map(find)
+    }
+
+    /// Returns the first and the last of its events, which may be the same one.
+    pub fn first_and_last<'h>(&self, history: &'h History) -> Option<(&'h Op, &'h Op)> {
+        self.events(history).next().zip(self.events(history).last())
+    }
+
+    /// Returns whether the settings are known to permit it.
+    pub fn is_permitted(&self) -> bool {
+        self.permitted == Permitted::Yes
+    }
+
+    /// Returns whether it makes the verdict invalid.
+    pub fn is_violation(&self) -> bool {
+        self.permitted == Permitted::No && !self.anomaly.is_about_progress()
+    }
+}
+
+fn write_values<S: Serializer>(values: &[i64], serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.collect_seq(values.iter().map(|&value| RecordValue(value)))
+}
+
+fn read_values<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<i64>, D::Error> {
+    let values = Vec::<RecordValue>::deserialize(deserializer)?;
+    Ok(values.into_iter().map(|RecordValue(value)| value).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::history::words;
+
+    #[test]
+    fn a_finding_is_read_back_from_its_json() {
+        let finding = Finding::of(Anomaly::LostWrite)
+            .with_key("log-0")
+            .with_value(words::encode("word").unwrap())
+            .with_detail("prefix", json!([1, 2]))
+            .caused_by(Component::Broker, "A consumer had read it.")
+            .through(CauseKind::LeaderChange)
+            .decided(Decision::new(Permitted::Undecided, "No poll saw the ISR."));
+        let json = json!(finding);
+        assert_eq!(json["permitted"], json!(null));
+        assert_eq!(json["cause"]["kind"], "leader-change");
+        assert_eq!(Finding::deserialize(json).unwrap(), finding);
+    }
+
+    #[test]
+    fn a_lack_of_progress_is_never_a_violation() {
+        assert!(Finding::of(Anomaly::LostWrite).is_violation());
+        assert!(!Finding::of(Anomaly::NotRecovered).is_violation());
+    }
+}

@@ -1,0 +1,243 @@
+//! What an application does without faults, and the form in which its outputs are compared.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value as Json;
+
+use super::side_topic::SideRole;
+use crate::cause::CauseSummary;
+
+const FIELDS_MAX: usize = 64;
+/// A longer value is replaced with its hash.
+const VALUE_CHARS_MAX: usize = 40;
+
+/// How an application's outputs relate to its inputs.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Shape {
+    /// Not known yet, because this is one of the runs without faults.
+    #[default]
+    Unknown,
+    /// Every input has this many outputs, unless it goes to another topic.
+    Each(u32),
+    /// The number of outputs depends on the input, as in a filter.
+    Varying,
+    /// The outputs have no id, so they are compared by their contents.
+    Anonymous,
+    /// Only the last output of each key is determined, as in a cached aggregate.
+    Latest,
+    /// The runs without faults show no shape, for this reason.
+    Unreliable(String),
+}
+
+/// What the user has declared about the outputs of each input.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum OutputsPerInput {
+    /// A later output of the same key may replace it, as in a cached table.
+    Latest,
+    /// Each input has this many.
+    #[serde(untagged)]
+    Each(u32),
+}
+
+impl OutputsPerInput {
+    /// Returns the number of outputs, if it is the same for every input.
+    pub fn count(self) -> Option<u32> {
+        match self {
+            Self::Latest => None,
+            Self::Each(count) => Some(count),
+        }
+    }
+}
+
+/// The behavior of an application in two runs without faults on the same inputs.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Reference {
+    /// The runs had the inputs from 1 to this id. It is 0 during the first of them.
+    pub inputs: i64,
+    /// The inputs below this id were sent while the application started.
+    pub first_id: i64,
+    /// How the outputs relate to the inputs.
+    pub shape: Shape,
+    /// Whether each output has a total, and came too slowly to show whether a cache merges outputs.
+    pub may_be_cached: bool,
+    /// Whether the outputs name their inputs.
+    pub has_ids: bool,
+    /// The fields that differed between the runs.
+    pub ignored: BTreeSet<String>,
+    /// Those of them that were never null.
+    pub never_null: BTreeSet<String>,
+    /// The inputs that had no output in either run, if the shape is [`Shape::Varying`].
+    pub filtered: BTreeSet<i64>,
+    /// The input topics of which no input had an output.
+    pub silent_topics: BTreeSet<String>,
+    /// The other topics whose inputs also had an output, such as an audit log or an earlier stage.
+    pub passed_topics: BTreeSet<String>,
+    /// The topics besides the output that had records, and the most advanced role of their records.
+    pub side_topics: BTreeMap<String, SideRole>,
+    /// The inputs that were lost even without faults.
+    pub losses: Vec<CauseSummary>,
+    /// The number of inputs in other topics that may stand in for an output.
+    pub diverted: u64,
+    /// The milliseconds from an instance's start until it processed a record.
+    pub start_ms: Option<u64>,
+    /// The typical time between commits. `None` if the application did not commit all of its input.
+    pub commit_interval_ms: Option<u64>,
+    /// The longest time between two commits.
+    pub slowest_commit_ms: Option<u64>,
+    /// The CPU time of the runs, in percent of their duration.
+    pub cpu_percent: Option<u64>,
+    /// Whether each instance had its own network, and so its own ports.
+    pub has_namespaces: bool,
+    /// Whether the application joined a consumer group.
+    pub has_members: bool,
+    /// Whether it wrote to any topic besides its output, such as a changelog.
+    pub writes_other_topics: bool,
+    /// Whether it sent outputs with `acks=0`, to which a broker never responds.
+    pub ignores_responses: bool,
+    /// The outputs of the first run. A history has them in [`Outputs`](super::pipeline::Outputs).
+    pub outputs: Vec<Output>,
+}
+
+impl Reference {
+    /// Returns whether a run must not have more inputs, because their outputs could not be predicted.
+    pub fn limits_inputs(&self) -> bool {
+        self.shape == Shape::Varying || self.needs_all_inputs()
+    }
+
+    /// Returns whether a run must have exactly the same inputs.
+    pub fn needs_all_inputs(&self) -> bool {
+        matches!(
+            self.shape,
+            Shape::Unknown | Shape::Anonymous | Shape::Latest
+        ) && self.inputs > 0
+    }
+}
+
+/// One output record, split into fields that can be compared separately.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Output {
+    /// The id of its input, if it has one.
+    pub id: Option<i64>,
+    /// The `key`, and the value: by JSON pointer, as `word N` of a text, or as a whole.
+    pub fields: BTreeMap<String, String>,
+}
+
+impl Output {
+    /// The field that holds the record's key.
+    pub const KEY: &str = "key";
+
+    /// Splits a record. Most headers are left out, because they hold trace ids.
+    pub fn new(id: Option<i64>, key: Option<&[u8]>, value: &[u8]) -> Self {
+        let mut output = Self {
+            id,
+            ..Self::default()
+        };
+        if let Some(key) = key {
+            output.fields.insert(Self::KEY.to_owned(), shorten(key));
+        }
+        match (serde_json::from_slice(value), as_text(value)) {
+            (Ok(json @ (Json::Object(_) | Json::Array(_))), _) => output.add_json("", &json),
+            (_, Some(text)) if text.contains(is_separator) => {
+                let words = text.split(is_separator).filter(|word| !word.is_empty());
+                for (word, number) in words.zip(1..) {
+                    output.add(format!("word {number}"), word.as_bytes());
+                }
+            }
+            _ => output.add("value".to_owned(), value),
+        }
+        output
+    }
+
+    /// Adds a header if it holds an idempotency key.
+    pub fn add_header(&mut self, name: &str, value: &[u8]) {
+        if Self::is_idempotency_key(name) {
+            self.add(format!("header {name}"), value);
+        }
+    }
+
+    /// Returns whether a receiver recognizes a repeated output by the field `name`.
+    pub fn is_idempotency_key(name: &str) -> bool {
+        let name = name.to_lowercase();
+        name.contains("idempoten") && ["key", "id", "token"].iter().any(|it| name.ends_with(it))
+    }
+
+    fn add_json(&mut self, pointer: &str, json: &Json) {
+        match json {
+            Json::Object(members) => (members.iter())
+                .for_each(|(name, member)| self.add_json(&format!("{pointer}/{name}"), member)),
+            Json::Array(items) => (items.iter().enumerate())
+                .for_each(|(index, item)| self.add_json(&format!("{pointer}/{index}"), item)),
+            Json::String(text) => self.add(pointer.to_owned(), text.as_bytes()),
+            other => self.add(pointer.to_owned(), other.to_string().as_bytes()),
+        }
+    }
+
+    fn add(&mut self, name: String, value: &[u8]) {
+        // A date, or a time in minutes, can be equal in both runs without faults and differ later.
+        if self.fields.len() < FIELDS_MAX && !as_text(value).is_some_and(is_time) {
+            self.fields.insert(name, shorten(value));
+        }
+    }
+}
+
+fn is_separator(c: char) -> bool {
+    c.is_whitespace() || matches!(c, ',' | ';' | '|')
+}
+
+fn as_text(bytes: &[u8]) -> Option<&str> {
+    let text = std::str::from_utf8(bytes).ok()?;
+    (!text.contains(|c: char| c.is_control() && !c.is_whitespace())).then_some(text)
+}
+
+fn is_time(text: &str) -> bool {
+    let pattern = text.replace(|c: char| c.is_ascii_digit(), "0");
+    ["0000-00-00", "0000/00/00", "00:00"]
+        .iter()
+        .any(|it| pattern.contains(it))
+}
+
+fn shorten(bytes: &[u8]) -> String {
+    match as_text(bytes).filter(|text| text.len() <= VALUE_CHARS_MAX) {
+        Some(text) => text.to_owned(),
+        // FNV-1a, because the standard hasher may change between releases.
+        None => {
+            let step =
+                |hash: u64, byte: &u8| (hash ^ u64::from(*byte)).wrapping_mul(0x100_0000_01b3);
+            format!("#{:016x}", bytes.iter().fold(0xcbf2_9ce4_8422_2325, step))
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn splits_json_and_text_and_hashes_binary_values() {
+        let fields =
+            |value: &[u8]| Vec::from_iter(Output::new(None, None, value).fields.into_keys());
+        assert_eq!(fields(br#"{"a":{"b":[1]},"day":"2026-01-31"}"#), ["/a/b/0"]);
+        assert_eq!(fields(b"7, paid"), ["word 1", "word 2"]);
+        assert_ne!(
+            Output::new(None, None, b"\0 1"),
+            Output::new(None, None, b"\0 2")
+        );
+        assert_eq!(fields(b"\0 1"), ["value"]);
+    }
+
+    #[test]
+    fn keeps_only_the_headers_that_hold_an_idempotency_key() {
+        let mut output = Output::default();
+        for name in ["Idempotency-Key", "Idempotent-Replayed", "traceparent"] {
+            output.add_header(name, b"a");
+        }
+        assert_eq!(
+            Vec::from_iter(output.fields.keys()),
+            ["header Idempotency-Key"]
+        );
+    }
+}

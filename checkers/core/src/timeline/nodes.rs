@@ -1,0 +1,120 @@
+//! When each node responded to the monitor, and which replicas returned with a shorter log.
+//!
+//! In a cluster that others administer, a shorter log is the only sign that a disk was replaced.
+
+use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
+
+use crate::history::events::NodePoll;
+use crate::statistics::seconds;
+
+/// The names and outages of the nodes, and the ends of their logs.
+#[derive(Debug, Clone, Default)]
+pub struct Nodes {
+    /// Node names by id. A node that does not report its id reveals it by leading.
+    names: BTreeMap<i64, String>,
+    /// The times at which each node did not respond.
+    down_ns: BTreeMap<String, Vec<u64>>,
+    /// The times at which each node responded again.
+    back_ns: BTreeMap<String, Vec<u64>>,
+    /// The last log end offset and its time, by node and partition.
+    ends: BTreeMap<(String, String), (i64, u64)>,
+    pub(crate) shortened: Vec<ShortenedLog>,
+}
+
+/// A log that ended at a lower offset after an outage of its node than before.
+#[derive(Debug, Clone)]
+pub(crate) struct ShortenedLog {
+    pub node: String,
+    pub key: String,
+    down_ns: u64,
+    pub back_ns: u64,
+    pub end_before: i64,
+    end_after: i64,
+}
+
+impl Nodes {
+    /// Returns the name of the node with this id. One that was never seen is assumed to be `n<id>`.
+    pub fn name(&self, id: i64) -> String {
+        let known = self.names.get(&id).cloned();
+        known.unwrap_or_else(|| format!("n{id}"))
+    }
+
+    /// Returns the id of `node`, under the same assumption as [`Self::name`].
+    pub fn id(&self, node: &str) -> Option<i64> {
+        match self.names.iter().find(|(_, name)| *name == node) {
+            Some((id, _)) => Some(*id),
+            None => node.strip_prefix('n')?.parse().ok(),
+        }
+    }
+
+    /// Returns the first time from `time_ns` on at which `node` was not known to be unresponsive.
+    pub fn responsive_from(&self, node: &str, time_ns: u64) -> Option<u64> {
+        let Some(down_ns) = self.outage_in(node, 0..=time_ns) else {
+            return Some(time_ns);
+        };
+        let mut returns = self.back_ns.get(node)?.iter().copied();
+        let back_ns = returns.find(|back_ns| *back_ns >= down_ns)?;
+        Some(back_ns.max(time_ns))
+    }
+
+    fn is_down(&self, node: &str) -> bool {
+        let last = |times: &BTreeMap<String, Vec<u64>>| times.get(node)?.last().copied();
+        last(&self.down_ns) > last(&self.back_ns)
+    }
+
+    pub(super) fn learn_name(&mut self, id: i64, node: &str) {
+        self.names.entry(id).or_insert_with(|| node.to_owned());
+    }
+
+    /// Returns the last time in `span_ns` at which `node` stopped responding.
+    pub fn outage_in(&self, node: &str, span_ns: RangeInclusive<u64>) -> Option<u64> {
+        let mut times = self.down_ns.get(node)?.iter().copied();
+        times.rfind(|time_ns| span_ns.contains(time_ns))
+    }
+
+    pub(super) fn observe(&mut self, poll: &NodePoll, time_ns: u64) {
+        if poll.up == Some(false) {
+            let times = self.down_ns.entry(poll.node.clone()).or_default();
+            times.push(time_ns);
+        } else if poll.up == Some(true) && self.is_down(&poll.node) {
+            let times = self.back_ns.entry(poll.node.clone()).or_default();
+            times.push(time_ns);
+        }
+        for replica in &poll.partitions {
+            let Some(end_after) = replica.log_end else {
+                continue;
+            };
+            let id = (poll.node.clone(), replica.key.clone());
+            if let Some((end_before, before_ns)) = self.ends.insert(id, (end_after, time_ns))
+                && let Some(&down_ns) = self.down_ns.get(&poll.node).and_then(|it| it.last())
+                && before_ns <= down_ns
+                && end_after < end_before
+            {
+                self.shortened.push(ShortenedLog {
+                    node: poll.node.clone(),
+                    key: replica.key.clone(),
+                    down_ns,
+                    back_ns: time_ns,
+                    end_before,
+                    end_after,
+                });
+            }
+        }
+    }
+}
+
+impl ShortenedLog {
+    /// Returns one sentence.
+    pub fn describe(&self) -> String {
+        format!(
+            "{} stopped responding at {}, and returned at {} with a log of {} that ended at offset {} instead of {}.",
+            self.node,
+            seconds(self.down_ns),
+            seconds(self.back_ns),
+            self.key,
+            self.end_after,
+            self.end_before
+        )
+    }
+}

@@ -1,0 +1,138 @@
+//! Decides whether an observed failure permits the findings of a store.
+//!
+//! A store that has lost acknowledged writes can also serve values that it had overwritten. Its
+//! guarantees still apply to every finding that no such failure explains.
+
+use std::collections::BTreeMap;
+
+use plimsoll_checkers_core::cause::{CauseKind, LossCause, Quorum};
+use plimsoll_checkers_core::finding::{Anomaly, Decision, Finding, Permitted};
+use plimsoll_checkers_core::guarantees::{GuaranteedLevel, Store, StoreGuarantees};
+use plimsoll_checkers_core::history::Model;
+
+use super::DEADLINE_MS;
+use super::findings::{FindingCollector, Subject};
+use super::guarantees::permits;
+use super::indexed::HistoryIndex;
+
+/// What a store still guarantees after it has lost data.
+const AFTER_DATA_LOSS: StoreGuarantees = StoreGuarantees {
+    level: GuaranteedLevel::Eventual,
+    fresh_reads: false,
+    keeps_acknowledged: false,
+    converges: true,
+};
+
+/// The time that an operation can take.
+const MARGIN_NS: u64 = DEADLINE_MS * 1_000_000;
+
+/// The observed causes of a run's findings.
+#[derive(Default)]
+pub(super) struct Failures {
+    /// For each kind of finding, the explanation by storage faults of the one that they explain least.
+    storage: BTreeMap<(Anomaly, Subject), LossCause>,
+    /// Whether a write was lost although no primary failed. Only a leaderless store may do that.
+    has_loss_without_failover: bool,
+}
+
+impl Failures {
+    pub fn new(indexed: &HistoryIndex<'_>, store: &Store, findings: &FindingCollector) -> Self {
+        let mut failures = Self::default();
+        if findings.stored.is_empty() {
+            return failures;
+        }
+        let timeline = &indexed.timeline;
+        let quorum = Quorum {
+            copies: store.copies.unwrap_or(indexed.nodes.len() / 2 + 1),
+            replicas: &[],
+            vulnerable_to: &store.vulnerable_to,
+        };
+        let has_primary =
+            indexed.timeline.leaders.were_observed() && !store.mode.starts_with("quorum");
+        for (index, (subject, finding)) in findings.stored.iter().enumerate() {
+            let (from_ns, mut to_ns) = interval(indexed, finding);
+            // A primary orders its writes, so one that accepted a later, surviving write had lost this one.
+            if has_primary && let Some(overtaken_ns) = findings.overtaken_ns.get(&index) {
+                to_ns = *overtaken_ns;
+            }
+            failures.has_loss_without_failover |=
+                has_primary && is_loss(finding.anomaly) && !timeline.has_failover(from_ns, to_ns);
+            let cause = match permits(&AFTER_DATA_LOSS, finding.anomaly, *subject, None) {
+                Some(_) => Some(timeline.explain_quorum_loss(quorum, from_ns, to_ns)),
+                None if finding.anomaly == Anomaly::Diverged && store.mode == "raft" => {
+                    timeline.doubt_consistency(quorum, to_ns)
+                }
+                None => None,
+            };
+            if let Some(cause) = cause {
+                let worst = failures
+                    .storage
+                    .entry((finding.anomaly, *subject))
+                    .or_insert_with(|| cause.clone());
+                if cause.permitted > worst.permitted {
+                    *worst = cause;
+                }
+            }
+        }
+        failures
+    }
+
+    /// Decides the findings of one kind. `by_guarantees` is why the guarantees permit them, if they do.
+    pub fn decide(
+        &self,
+        anomaly: Anomaly,
+        subject: Subject,
+        by_guarantees: Option<String>,
+    ) -> Decision {
+        let by_guarantees =
+            by_guarantees.filter(|_| !(is_loss(anomaly) && self.has_loss_without_failover));
+        let (permitted, reason) = match (by_guarantees, self.storage.get(&(anomaly, subject))) {
+            (Some(reason), _) => (Permitted::Yes, reason),
+            (None, Some(cause)) => (cause.permitted, cause.evidence.clone()),
+            (None, None) => (Permitted::No, String::new()),
+        };
+        Decision { permitted, reason }
+    }
+
+    /// Returns a storage fault that permits findings. One that syncing would not survive comes first.
+    pub fn data_loss(&self) -> Option<LossCause> {
+        let permitted = self
+            .storage
+            .values()
+            .filter(|it| it.permitted == Permitted::Yes);
+        permitted
+            .min_by_key(|it| it.kind == CauseKind::PowerLoss)
+            .cloned()
+    }
+}
+
+pub(super) fn is_loss(anomaly: Anomaly) -> bool {
+    matches!(anomaly, Anomaly::LostWrite | Anomaly::LostUpdate)
+}
+
+/// Returns the interval in which a failure must have happened to explain `finding`.
+fn interval(indexed: &HistoryIndex<'_>, finding: &Finding) -> (u64, u64) {
+    let ops = indexed.history.ops();
+    let positions = finding
+        .ops
+        .iter()
+        .filter_map(|index| ops.binary_search_by_key(index, |op| op.index).ok());
+    let times = positions
+        .flat_map(|at| [at, indexed.history.partner(at).unwrap_or(at)])
+        .map(|at| ops[at].time);
+    // A counter does not show which adds it lost, and stays short of them for good.
+    let first_ns = times
+        .clone()
+        .min()
+        .filter(|_| indexed.model != Model::Counter);
+    let last_ns = times.max();
+    match finding.anomaly {
+        // A write is known to be lost only at the end of the run.
+        Anomaly::LostWrite => (finding.time_ns.saturating_sub(MARGIN_NS), u64::MAX),
+        Anomaly::LostUpdate => (first_ns.unwrap_or(0), u64::MAX),
+        _ => (
+            first_ns.unwrap_or(0),
+            last_ns.unwrap_or(0).max(finding.time_ns),
+        ),
+    }
+}

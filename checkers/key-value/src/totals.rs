@@ -1,0 +1,93 @@
+//! Computes the [`Totals`] of a key-value run.
+
+use plimsoll_checkers_core::finding::Anomaly;
+use plimsoll_checkers_core::history::Model;
+use plimsoll_checkers_core::measures::{Latency, LatencyHistogram, OutageTracker};
+use plimsoll_checkers_core::verdict::{Totals, measured};
+
+use super::Analysis;
+use super::indexed::{Access, AccessOutcome, HistoryIndex, NEVER};
+
+pub(super) fn measure(
+    indexed: &HistoryIndex<'_>,
+    analysis: &Analysis,
+    permits_loss: Option<bool>,
+) -> Totals {
+    let accesses = indexed.accesses.iter();
+    let (reads, writes): (Vec<&Access>, Vec<&Access>) =
+        accesses.partition(|access| access.read.is_some());
+    let count = |outcome: AccessOutcome| {
+        writes
+            .iter()
+            .filter(|write| write.outcome == outcome)
+            .count() as u64
+    };
+    let has_final_read = indexed.replicas.last().is_some();
+    let has_reads = reads.iter().any(|read| read.is_served());
+    let shows_duplicates = indexed.model == Model::SetFull && has_reads;
+    Totals {
+        attempted: Some(writes.len() as u64),
+        acked: Some(count(AccessOutcome::Ok)),
+        failed: Some(count(AccessOutcome::Fail) + count(AccessOutcome::Mismatch)),
+        indeterminate: Some(count(AccessOutcome::Unknown)),
+        lost_acked: measured(analysis.lost_adds.unwrap_or(analysis.lost), has_final_read),
+        lost_ms: None,
+        unverified: None,
+        loss_permitted: permits_loss,
+        duplicates: measured(
+            analysis.findings.count(&[Anomaly::Duplicate]),
+            shows_duplicates,
+        ),
+        stale_reads: measured(analysis.stale.len() as u64, has_reads),
+        faults: Some(indexed.faults.len() as u64),
+        leader_changes: measured(
+            indexed.timeline.leaders.changes,
+            indexed.timeline.leaders.were_observed(),
+        ),
+        unavailable_ms: outage_ms(indexed, &writes),
+        reads_unavailable_ms: outage_ms(indexed, &reads),
+        latency_ms: latency(indexed, &writes),
+    }
+}
+
+fn latency(indexed: &HistoryIndex<'_>, writes: &[&Access]) -> Latency {
+    let mut latencies = LatencyHistogram::default();
+    for write in writes
+        .iter()
+        .filter(|write| write.outcome == AccessOutcome::Ok)
+    {
+        let (invoked, completed) = (indexed.op(write.inv), indexed.op(write.end));
+        latencies.record(completed.time.saturating_sub(invoked.time));
+    }
+    latencies.measure()
+}
+
+/// Returns the total time in which none of `accesses` succeeded, or `None` if there are none.
+fn outage_ms(indexed: &HistoryIndex<'_>, accesses: &[&Access]) -> Option<u64> {
+    let mut events: Vec<(u32, &Access)> = accesses
+        .iter()
+        .flat_map(|&access| [(access.inv, access), (access.end, access)])
+        .filter(|(position, _)| *position != NEVER)
+        .collect();
+    events.sort_unstable_by_key(|(position, _)| *position);
+    let mut outages = OutageTracker::default();
+    for (position, access) in events {
+        let time = indexed.op(position).time;
+        match (position == access.inv, access.is_served()) {
+            (true, _) => outages.request(time),
+            (false, true) => outages.succeed(time),
+            (false, false) => outages.fail(time),
+        }
+    }
+    let faults: Vec<_> = indexed
+        .faults
+        .iter()
+        .map(|fault| fault.window.clone())
+        .collect();
+    let total_ns: u64 = outages
+        .finish(&faults)
+        .iter()
+        .map(|(from, to)| to - from)
+        .sum();
+    (!accesses.is_empty()).then_some(total_ns / 1_000_000)
+}

@@ -1,0 +1,234 @@
+//! Evaluates the findings of a key-value run against the store's guarantees.
+//!
+//! Any finding that is not permitted makes the run invalid. Otherwise any unknown reason makes it
+//! unknown. A run in which the harness failed reports no violations.
+
+use std::collections::BTreeMap;
+
+use plimsoll_checkers_core::cause::{Cause, LossCause};
+use plimsoll_checkers_core::coverage::{UNRELIABLE_RUN, harness_failure, stopped};
+use plimsoll_checkers_core::finding::{Anomaly, Decision, Finding, Permitted};
+use plimsoll_checkers_core::guarantees::{GuaranteedLevel, Store, StoreGuarantees};
+use plimsoll_checkers_core::history::Model;
+use plimsoll_checkers_core::verdict::{Counts, Level, Verdict};
+use serde::Serialize;
+
+use super::data_loss::{Failures, is_loss};
+use super::findings::Subject;
+use super::guarantees::permits;
+use super::indexed::{AccessOutcome, HistoryIndex};
+use super::levels::{DataState, ReadConsistency};
+use super::{
+    Analysis, Convergence, ReadLevel, Series, Siblings, Staleness, StoreWindow, anomalies,
+    not_tested, totals,
+};
+
+/// Anomalies that rule out every level above eventual consistency.
+const BREAK_EVERY_LEVEL: [Anomaly; 5] = [
+    Anomaly::LostWrite,
+    Anomaly::LostUpdate,
+    Anomaly::PhantomRead,
+    Anomaly::G1a,
+    Anomaly::Duplicate,
+];
+
+/// The convergence, staleness and availability of a run.
+pub(super) struct Measurements {
+    pub convergence: Convergence,
+    pub staleness: BTreeMap<ReadLevel, Staleness>,
+    pub deadline_ms: u64,
+    pub conclusive_ms: u64,
+    pub windows: Vec<StoreWindow>,
+    pub series: Series,
+}
+
+/// The verdict on a run against a key-value store.
+pub type StoreVerdict = Verdict<StoreDetail>;
+
+/// The part of a verdict that only the register, set and counter workloads have.
+#[derive(Debug, Clone, PartialEq, Serialize)]
+pub struct StoreDetail {
+    /// The data type of the workload.
+    pub model: Model,
+    /// The replication mode, as named in the header.
+    pub mode: String,
+    /// The guarantees that were checked. The key `guarantees` holds a log's, which differ in shape.
+    #[serde(rename = "store_guarantees")]
+    pub guarantees: StoreGuarantees,
+    /// The storage faults that permit lost writes or read anomalies, if any do.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub data_loss: Option<LossCause>,
+    /// The strongest level observed for the reads that the guarantees cover.
+    pub level: Level,
+    /// The observed consistency of each read level in the run.
+    pub levels: BTreeMap<ReadLevel, ReadConsistency>,
+    /// Whether and when the replicas converged.
+    pub convergence: Convergence,
+    /// Stale reads by level.
+    pub staleness: BTreeMap<ReadLevel, Staleness>,
+    /// Statistics on concurrent values.
+    pub siblings: Siblings,
+    /// The response deadline, in milliseconds. A slower response counts as unavailability.
+    pub deadline_ms: u64,
+    /// The shortest fault that can show availability, in milliseconds: the deadline plus the failure
+    /// detection time, if the history states one.
+    pub conclusive_fault_ms: u64,
+    /// Availability by time window and side of the network partition.
+    pub windows: Vec<StoreWindow>,
+    /// Operation outcomes over time, for charts.
+    pub series: Series,
+}
+
+/// Builds the verdict. `configured` holds the guarantees without `--strict`, which decide
+/// the responsible component.
+pub(super) fn check(
+    indexed: &HistoryIndex<'_>,
+    store: Store,
+    configured: StoreGuarantees,
+    mut analysis: Analysis,
+    measured: Measurements,
+    mut not_tested: Vec<String>,
+) -> StoreVerdict {
+    let guarantees = store.guarantees;
+    let data_state = DataState {
+        is_corrupt: analysis.findings.count(&BREAK_EVERY_LEVEL) > 0,
+        agreed: measured.convergence.agreed,
+    };
+    analysis
+        .levels
+        .values_mut()
+        .for_each(|consistency| consistency.update_level(data_state));
+    let covered_reads = covered_reads(guarantees.level, &analysis.levels);
+    let failed = harness_failure(indexed.history);
+    let failures = Failures::new(indexed, &store, &analysis.findings);
+    let decide_by = |guarantees: &StoreGuarantees, anomaly, subject| {
+        failures.decide(
+            anomaly,
+            subject,
+            permits(guarantees, anomaly, subject, covered_reads),
+        )
+    };
+    let decide = |anomaly: Anomaly, subject: Subject| match &failed {
+        Some(_) => Decision {
+            permitted: Permitted::Yes,
+            reason: UNRELIABLE_RUN.to_owned(),
+        },
+        None => decide_by(&guarantees, anomaly, subject),
+    };
+    let evaluate = |(subject, finding): (Subject, Finding)| {
+        let cause = match &failed {
+            Some(_) => Cause::for_failed_harness(),
+            None => Cause::for_store(&decide_by(&configured, finding.anomaly, subject)),
+        };
+        let decision = decide(finding.anomaly, subject);
+        finding.with_cause(cause).decided(decision)
+    };
+    let mut findings = Vec::from_iter(analysis.findings.stored.drain(..).map(evaluate));
+    // Put violations first. The stable sort preserves the order within each group.
+    findings.sort_by_key(|finding| std::cmp::Reverse(finding.permitted));
+    let losses = findings.iter().filter(|finding| is_loss(finding.anomaly));
+    let permits_loss = match losses.map(|loss| loss.permitted).max() {
+        None => Some(!guarantees.keeps_acknowledged || failures.data_loss().is_some()),
+        Some(worst) => worst.into(),
+    };
+    let convergence = &measured.convergence;
+    not_tested.extend(not_tested::collect(
+        indexed,
+        &guarantees,
+        covered_reads,
+        &analysis,
+        convergence,
+    ));
+
+    let (totals, counts) = (
+        totals::measure(indexed, &analysis, permits_loss),
+        counts(indexed, &analysis),
+    );
+    let mut verdict = Verdict::new(StoreDetail {
+        model: indexed.model,
+        mode: store.mode,
+        guarantees,
+        data_loss: failures.data_loss(),
+        level: observed_level(covered_reads, &analysis.levels),
+        levels: analysis.levels,
+        convergence: measured.convergence,
+        staleness: measured.staleness,
+        siblings: analysis.siblings,
+        deadline_ms: measured.deadline_ms,
+        conclusive_fault_ms: measured.conclusive_ms,
+        windows: measured.windows,
+        series: measured.series,
+    });
+    (verdict.totals, verdict.counts, verdict.findings) = (totals, counts, findings);
+    verdict.stopped = stopped(indexed.history);
+    verdict.seed = indexed.history.header().map(|header| header.seed);
+    for (anomaly, definition) in anomalies::checked_for(indexed.model) {
+        verdict.checked(anomaly, definition);
+    }
+    for ((anomaly, subject), count) in analysis.findings.counts {
+        verdict.count_findings(anomaly, decide(anomaly, subject).permitted, count);
+    }
+    if let Some(cause) = failed {
+        verdict.add_harness_failure(cause);
+    }
+    verdict.add_undecided();
+    for reason in not_tested {
+        verdict.add_not_tested(reason);
+    }
+    verdict
+}
+
+/// Returns the read level that a guarantee covers: the strongest in the run, except that
+/// linearizability never covers local reads.
+fn covered_reads(
+    guaranteed: GuaranteedLevel,
+    levels: &BTreeMap<ReadLevel, ReadConsistency>,
+) -> Option<ReadLevel> {
+    let strongest = levels.keys().next().copied();
+    let is_covered = |level: &ReadLevel| {
+        *level == ReadLevel::Newest || guaranteed < GuaranteedLevel::Linearizable
+    };
+    strongest.filter(is_covered)
+}
+
+fn observed_level(
+    covered_reads: Option<ReadLevel>,
+    levels: &BTreeMap<ReadLevel, ReadConsistency>,
+) -> Level {
+    let consistency = match covered_reads {
+        Some(level) => levels.get(&level),
+        None => levels.values().next(),
+    };
+    consistency.map_or(Level::Unknown, |consistency| consistency.level.clone())
+}
+
+fn counts(indexed: &HistoryIndex<'_>, analysis: &Analysis) -> Counts {
+    let count = |is_read: bool, outcome: Option<AccessOutcome>| {
+        let accesses = indexed.accesses.iter();
+        let accesses = accesses.filter(|access| access.read.is_some() == is_read);
+        let wanted =
+            accesses.filter(|access| outcome.is_none_or(|outcome| access.outcome == outcome));
+        wanted.count() as u64
+    };
+    Counts::from([
+        ("attempt_count", count(false, None)),
+        ("acknowledged_count", count(false, Some(AccessOutcome::Ok))),
+        ("fail_count", count(false, Some(AccessOutcome::Fail))),
+        ("differs_count", count(false, Some(AccessOutcome::Mismatch))),
+        ("info_count", count(false, Some(AccessOutcome::Unknown))),
+        ("read_count", count(true, Some(AccessOutcome::Ok))),
+        (
+            "read_fail_count",
+            count(true, None) - count(true, Some(AccessOutcome::Ok)),
+        ),
+        (
+            "lost_count",
+            analysis
+                .findings
+                .count(&[Anomaly::LostWrite, Anomaly::LostUpdate]),
+        ),
+        ("gone_count", analysis.lost),
+        ("stale_count", analysis.stale.len() as u64),
+        ("keys_count", indexed.keys.len() as u64),
+    ])
+}

@@ -1,0 +1,126 @@
+//! Attributes duplicates and reordering by the headers of the stored batches.
+//!
+//! The producer writes the producer id, epoch and sequence, and the batch CRC covers them. Within
+//! one id and epoch a broker must append each sequence once and in order, and it must reject older
+//! epochs (KIP-98). It cannot recognize a record that is resent after an epoch bump (KIP-360).
+
+use std::collections::BTreeSet;
+
+use plimsoll_checkers_core::cause::Component::{self, Broker, Client, Unknown};
+use plimsoll_checkers_core::cause::{Cause, CauseKind};
+
+use crate::facts::copies::StoredCopy;
+
+/// The maximum number of copies listed in the evidence.
+const COPIES_LISTED: usize = 4;
+
+/// Attributes a record with several `copies`. Returns `None` if fewer than two are known.
+///
+/// `follows_failure` is whether its producer had given up on a record, which is a client's own
+/// reason to bump its epoch.
+pub(super) fn duplicate(copies: &[StoredCopy], follows_failure: bool) -> Option<Cause> {
+    let (first, rest) = copies.split_first().filter(|(_, rest)| !rest.is_empty())?;
+    let spans_epochs = rest.iter().any(|copy| copy.producer() != first.producer());
+    let mut seen = BTreeSet::new();
+    let mut numbered = copies
+        .iter()
+        .filter_map(|copy| Some((copy.producer()?, copy.sequence())));
+    let (component, mechanism, conclusion) = if numbered.any(|number| !seen.insert(number)) {
+        (
+            Broker,
+            Some(CauseKind::SameSequence),
+            "The broker appended the same producer id, epoch and sequence twice",
+        )
+    } else if rest.iter().all(|copy| copy.batch == first.batch) {
+        (
+            Client,
+            Some(CauseKind::SameBatch),
+            "The client put the record into one batch twice",
+        )
+    } else if copies.iter().any(|copy| copy.producer().is_none()) {
+        (
+            Unknown,
+            None,
+            "Without a producer id, a client retry looks the same as a repeated append",
+        )
+    } else if rest
+        .iter()
+        .any(|copy| copy.batch.producer_id != first.batch.producer_id)
+    {
+        (
+            Client,
+            Some(CauseKind::NewProducerId),
+            "The client resent the record under a different producer id, which a broker cannot deduplicate",
+        )
+    } else if spans_epochs && !follows_failure {
+        (
+            Unknown,
+            Some(CauseKind::NewEpochWithoutFailure),
+            "The client resent the record under a different producer epoch although no send had failed; a broker that has lost its producer state can force that",
+        )
+    } else if spans_epochs {
+        (
+            Client,
+            Some(CauseKind::NewEpoch),
+            "The client resent the record under a different producer epoch, which a broker cannot deduplicate",
+        )
+    } else {
+        (
+            Client,
+            Some(CauseKind::NewSequence),
+            "The client resent the record with a new sequence number, which a broker cannot deduplicate",
+        )
+    };
+    Some(citing(component, conclusion, copies).through(mechanism))
+}
+
+/// Attributes an inversion: the producer received `earlier` first, but it has the higher offset.
+pub(super) fn reordering(earlier: StoredCopy, later: StoredCopy) -> Cause {
+    let (component, mechanism, conclusion) = match earlier.producer().zip(later.producer()) {
+        _ if earlier.batch == later.batch => (
+            Client,
+            Some(CauseKind::SameBatch),
+            "The client put both records into one batch in the wrong order",
+        ),
+        None => (
+            Unknown,
+            None,
+            "Without sequence numbers, the order in which the client sent the batches is not known",
+        ),
+        _ if later.was_produced_before(&earlier) => (
+            Client,
+            Some(CauseKind::MisnumberedRecords),
+            "The client assigned sequence numbers in the wrong order, and the broker followed them",
+        ),
+        _ if earlier.was_produced_before(&later) => (
+            Broker,
+            Some(CauseKind::OutOfSequence),
+            "The client numbered the records in order, and the broker appended them out of sequence",
+        ),
+        Some(((id, epoch), (later_id, later_epoch))) if id == later_id && epoch < later_epoch => (
+            Broker,
+            Some(CauseKind::StaleEpoch),
+            "The broker accepted an old producer epoch after a newer one",
+        ),
+        // A client also starts a new epoch when a broker has wrongly accepted a gap in the sequence.
+        Some(((id, _), (later_id, _))) => (
+            Unknown,
+            Some(if id == later_id {
+                CauseKind::NewEpoch
+            } else {
+                CauseKind::NewProducerId
+            }),
+            "The sequence numbers of these batches cannot be compared",
+        ),
+    };
+    citing(component, conclusion, &[later, earlier]).through(mechanism)
+}
+
+fn citing(component: Component, conclusion: &str, copies: &[StoredCopy]) -> Cause {
+    let listed: Vec<String> = copies
+        .iter()
+        .take(COPIES_LISTED)
+        .map(ToString::to_string)
+        .collect();
+    component.because(format!("{conclusion}: {}.", listed.join("; ")))
+}

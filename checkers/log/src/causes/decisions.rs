@@ -1,0 +1,137 @@
+//! Compares the findings of a log with the guarantees, and counts them.
+
+use std::collections::BTreeMap;
+
+use plimsoll_checkers_core::cause::Cause;
+use plimsoll_checkers_core::coverage::UNRELIABLE_RUN;
+use plimsoll_checkers_core::finding::{Anomaly, Finding, LISTED_IN_JSON, Permitted};
+use plimsoll_checkers_core::guarantees::{Guarantees, Scope};
+
+use crate::anomalies::CHECKS;
+use crate::causes::{ComponentEvidence, LossEvidence};
+use crate::check_result::Findings;
+use crate::measures::Measures;
+
+/// The decisions on the findings of a run.
+#[derive(Default)]
+pub(crate) struct Decisions {
+    /// The findings, violations first. Those that only repeat an entry of [`Measures::lost`] are
+    /// limited in number, unless they are undecided.
+    pub listed: Vec<Finding>,
+    /// The number of findings, listed or not.
+    pub counts: BTreeMap<(Anomaly, Permitted), u64>,
+    has_harness_failed: bool,
+}
+
+impl Decisions {
+    /// Takes the findings out of `all` and decides them. Also finds the cause of each lost record.
+    pub(crate) fn new(all: &mut Findings, guarantees: &Guarantees) -> Self {
+        let mut decisions = Self {
+            has_harness_failed: all.harness_failure.is_some(),
+            ..Self::default()
+        };
+        decisions.add_excerpts(all, guarantees);
+        decisions.add(
+            std::mem::take(&mut all.findings),
+            (&all.loss_evidence, &all.component_evidence),
+            &mut all.measures,
+            guarantees,
+        );
+        if let Some(other_topics) = &mut all.other_topics {
+            for found in std::mem::take(&mut other_topics.findings) {
+                if !decisions.has_harness_failed && decisions.count(&found, found.permitted) {
+                    decisions.listed.push(found);
+                }
+            }
+        }
+        // The sort is stable, so each group stays in order of severity.
+        (decisions.listed).sort_by_key(|it| std::cmp::Reverse(it.permitted));
+        decisions
+    }
+
+    fn add_excerpts(&mut self, all: &mut Findings, guarantees: &Guarantees) {
+        let mut excerpts = std::mem::take(&mut all.excerpts);
+        let ids = excerpts.ids();
+        if ids.is_empty() {
+            return;
+        }
+        let lost = &mut all.measures.lost;
+        for id in ids {
+            let Some(checked) = excerpts.check(id, &mut all.loss_evidence) else {
+                all.measures.final_read_incomplete = true;
+                let reason = "missing records could not be verified; this is a bug in the checker";
+                all.not_tested = vec![reason.into()];
+                continue;
+            };
+            let mut measures = Measures {
+                lost: checked.lost,
+                ..Measures::default()
+            };
+            let evidence = (&all.loss_evidence, &checked.component_evidence);
+            self.add(checked.findings, evidence, &mut measures, guarantees);
+            lost.append(&mut measures.lost);
+        }
+        lost.sort_unstable_by_key(|record| record.op);
+        let severity = |it: &Finding| CHECKS.iter().position(|c| c.anomaly == it.anomaly);
+        self.listed.sort_by_cached_key(severity);
+    }
+
+    fn add(
+        &mut self,
+        findings: Vec<Finding>,
+        (evidence, component_evidence): (&LossEvidence, &ComponentEvidence),
+        measures: &mut Measures,
+        guarantees: &Guarantees,
+    ) {
+        let rules = evidence.under(guarantees);
+        rules.explain_losses(measures);
+        let configured = guarantees.without_strict();
+        for (index, finding) in findings.into_iter().enumerate() {
+            if self.has_harness_failed {
+                if self.count(&finding, Permitted::Yes) {
+                    let finding = finding.with_cause(Cause::for_failed_harness());
+                    self.listed.push(finding.permitted_if(Some(UNRELIABLE_RUN)));
+                }
+                continue;
+            }
+            let loss = rules.cause(index, &finding, measures);
+            let decision = rules.decide(guarantees, &finding, loss.as_ref());
+            if self.count(&finding, decision.permitted) {
+                let subject = subject_of_settings(&finding);
+                let by_settings = rules.decide(&configured, &subject, loss.as_ref());
+                let cause =
+                    component_evidence.cause_of(&finding, &configured, &by_settings, loss.as_ref());
+                self.listed
+                    .push(finding.decided(decision).with_cause(cause));
+            }
+        }
+    }
+
+    /// Counts a finding, and returns whether to list it.
+    fn count(&mut self, finding: &Finding, permitted: Permitted) -> bool {
+        let id = (finding.anomaly, permitted);
+        let count = self.counts.entry(id).or_insert(0);
+        *count += 1;
+        *count <= LISTED_IN_JSON as u64
+            || permitted == Permitted::Undecided
+            || (finding.anomaly != Anomaly::LostWrite && finding.scope != Scope::Lost)
+    }
+}
+
+/// Returns the finding whose decision says whether the settings are responsible for `finding`.
+fn subject_of_settings(finding: &Finding) -> Finding {
+    let anomaly = match finding.scope {
+        Scope::Lost => Anomaly::LostWrite,
+        _ => finding.anomaly,
+    };
+    // It is the missing acknowledgment that permits an unacknowledged record, not a setting.
+    let scope = match finding.scope {
+        Scope::Lost | Scope::Unacknowledged => Scope::Any,
+        scope => scope,
+    };
+    Finding {
+        anomaly,
+        scope,
+        ..finding.clone()
+    }
+}

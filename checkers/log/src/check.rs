@@ -1,0 +1,194 @@
+//! The entry points of the log checker.
+
+use plimsoll_checkers_core::coverage::{
+    NotTested, faults_incomplete, harness_failure, missing_features, recorded_reason, stopped,
+};
+use plimsoll_checkers_core::finding::{Anomaly, Finding};
+use plimsoll_checkers_core::history::events::Unchecked;
+use plimsoll_checkers_core::history::{History, Process};
+use plimsoll_checkers_core::verdict::ModelVerdict;
+
+use crate::anomalies::{CHECKS, FindingSink, TRANSACTION_CHECKS, changing_topics};
+use crate::causes::{ComponentEvidence, LossEvidence};
+use crate::check_result::Findings;
+use crate::consistency;
+use crate::exposure::Exposure;
+use crate::facts::Facts;
+use crate::measures::{Measures, fault_coverage, measure};
+use crate::stream::{Accuracy, Excerpts, LogStream};
+use crate::watch::other_topics::OtherTopics;
+use crate::watch::own_topic;
+
+/// Checks a log history for every anomaly.
+///
+/// Runs the streaming checker first, and falls back to [`check_full`] if that is not conclusive.
+pub fn check(history: &History) -> Findings {
+    check_streaming(history).unwrap_or_else(|| check_full(history))
+}
+
+/// Returns the streaming checker's result, or `None` if a full check is needed.
+fn check_streaming(history: &History) -> Option<Findings> {
+    let mut stream = LogStream::new(Some(history.header()?.clone()));
+    for op in history.ops() {
+        if !stream.suspicions().is_empty() {
+            return None;
+        }
+        stream.push(op).ok()?;
+    }
+    let (mut findings, _) = stream.finish().conclude(Accuracy::Exact)?;
+    // A `LogStream` does not retain their observations.
+    findings.other_topics = OtherTopics::check(history);
+    findings.not_tested_by_watch = own_topic::not_tested(history, &findings.measures);
+    Some(findings)
+}
+
+/// Checks a log history without the streaming fast path.
+///
+/// [`check`] returns the same result and is much faster on histories without anomalies.
+pub fn check_full(history: &History) -> Findings {
+    let facts = Facts::new(history);
+    let mut sink = FindingSink::default();
+    for checker in &CHECKS {
+        checker.run(&facts, &mut sink);
+    }
+    let topic_gaps = changing_topics::check(history, &mut sink);
+    let loss_evidence = LossEvidence::collect(&facts, &sink.findings);
+    let mut measures = measure(&facts);
+    let duplicates = sink
+        .findings
+        .iter()
+        .filter(|f| f.anomaly == Anomaly::Duplicate);
+    measures.duplicates = duplicates.count() as u64;
+    let reordered = sink
+        .findings
+        .iter()
+        .filter(|f| f.anomaly == Anomaly::ProducerOrder);
+    measures.reordered = facts
+        .has_producer_instances
+        .then(|| reordered.count() as u64);
+    let mut not_tested = not_tested(&facts, &measures);
+    not_tested.extend(topic_gaps.iter().flatten().cloned());
+    not_tested.extend(sink.unverified());
+    Findings {
+        consistency: consistency::measure(&facts, &sink.findings),
+        component_evidence: ComponentEvidence::collect(&facts, &sink.findings),
+        loss_evidence,
+        findings: sink.findings,
+        excerpts: Excerpts::default(),
+        other_topics: OtherTopics::check(history),
+        has_changing_topics: topic_gaps.is_some(),
+        not_tested_by_watch: own_topic::not_tested(history, &measures),
+        not_tested: not_tested.into_iter().map(NotTested::from).collect(),
+        measures,
+        harness_failure: harness_failure(history),
+        stopped: stopped(history),
+        seed: history.header().map(|header| header.seed),
+    }
+}
+
+/// Runs the checks that apply to the output of transactions, and declares them in `verdict`. Returns
+/// their findings, which the caller decides and adds.
+///
+/// Only the partitions that `includes` accepts are checked. They have no barrier, so `last_offset`
+/// supplies the last record of a final read that is known to be complete.
+pub fn check_transactions(
+    history: &History,
+    includes: &dyn Fn(&str) -> bool,
+    last_offset: &dyn Fn(&str) -> Option<i64>,
+    verdict: &mut ModelVerdict,
+) -> Vec<Finding> {
+    let facts = Facts::of_partitions(history, includes, last_offset);
+    let mut sink = FindingSink::default();
+    for check in &TRANSACTION_CHECKS {
+        verdict.checked(check.anomaly, check.definition);
+        check.run(&facts, &mut sink);
+    }
+    if let Some(unverified) = sink.unverified() {
+        verdict.add_not_tested(unverified);
+    }
+    sink.findings
+}
+
+fn not_tested(facts: &Facts<'_>, measures: &Measures) -> Vec<String> {
+    let mut not_tested = Vec::from_iter(missing_features(facts.history));
+    not_tested.extend(faults_incomplete(facts.history));
+    if let Some(reason) = recorded_reason(facts.history, |it: Unchecked| it.reason) {
+        not_tested.push(reason);
+        return not_tested;
+    }
+    let mut ops = facts.history.ops().iter();
+    if ops.all(|op| op.process == Process::Nemesis) {
+        not_tested.push("the history contains no client operations".to_owned());
+    } else if measures.attempted + measures.reads == 0 {
+        not_tested.push("the history contains no sends or polls".to_owned());
+    } else if measures.acked == 0 && !read_unacknowledged_record(facts) {
+        not_tested.push("nothing was acknowledged, so nothing was tested".to_owned());
+    }
+    if let Some((_, settled)) = facts.settled.as_ref().filter(|(_, it)| !it.settled) {
+        not_tested.push(format!(
+            "not recovered at the settle limit: {}",
+            settled.unsettled.join(", ")
+        ));
+    }
+    if measures.is_from_proxy {
+        let gaps = Exposure::not_tested_in(facts.history);
+        not_tested.extend(gaps.iter().map(ToString::to_string));
+    }
+    if facts.has_final_reads {
+        not_tested.extend(unread(facts, measures));
+    } else if facts.history.header().is_some() && measures.attempted > 0 {
+        not_tested.push("the run ended before its final reads".to_owned());
+    }
+    let unread = measures.unverified.saturating_sub(measures.removed.unread);
+    if unread > 0 {
+        not_tested.push(format!("{unread} acknowledged records were never read"));
+    } else if measures.acked > 0 && measures.unverified == measures.acked {
+        not_tested.push(
+            "every acknowledged record was removed before it was read; raise the retention limits"
+                .to_owned(),
+        );
+    }
+    // Any other reason is more specific, and can be why the faults had no visible effect.
+    if not_tested.is_empty() && measures.lost_acked == 0 && harness_failure(facts.history).is_none()
+    {
+        not_tested.extend(fault_coverage(measures).missed_goal(facts.history.header()));
+    }
+    not_tested
+}
+
+/// Returns whether a record sent with `acks=0` was read, so that the run tested something.
+fn read_unacknowledged_record(facts: &Facts<'_>) -> bool {
+    let mut sends = facts
+        .partitions
+        .iter()
+        .flat_map(|partition| &partition.sends);
+    sends.any(|send| send.acks == Some(0) && !send.barrier && send.read_offsets.is_some())
+}
+
+/// Describes each partition whose replicas were not all read up to the barrier.
+fn unread(facts: &Facts<'_>, measures: &Measures) -> Vec<String> {
+    let mut unread = Vec::new();
+    for partition in &facts.partitions {
+        if !partition.needs_final_log(measures.is_from_proxy) {
+            continue;
+        }
+        let complete = partition.complete_finals().count();
+        let expected = partition.replication_factor.unwrap_or(1);
+        if partition.barrier.is_none() {
+            unread.push(format!("{} has no acknowledged barrier", partition.key));
+        } else if complete == 0 {
+            unread.push(format!("{} was not read to its barrier", partition.key));
+        } else if let Some(offset) = partition.uncovered_offset() {
+            unread.push(format!(
+                "a final read of {} did not cover offset {offset}, which is known to have held a record",
+                partition.key
+            ));
+        } else if complete < expected {
+            unread.push(format!(
+                "only {complete} of {expected} replicas of {} were read to its barrier",
+                partition.key
+            ));
+        }
+    }
+    unread
+}

@@ -1,0 +1,582 @@
+//! Counts the requests of the user's own clients that met each fault.
+//!
+//! A network fault threatens only the records that are written while it lasts. Without such a
+//! write, the absence of loss says nothing about a producer. A fault on a leader threatens only the
+//! records that are sent to that leader.
+//!
+//! Fetch requests count instead if the test only consumes. They cannot count beside a producer, because
+//! a consumer in the background would hide that its records were sent too late.
+//!
+//! Any other fault can also test earlier records, or a client that waits for a leader and so sends only
+//! Metadata requests. While every broker is down, the proxy sees no requests, even if a client is waiting.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use plimsoll_checkers_core::coverage::NotTested;
+use plimsoll_checkers_core::history::events::{TopicDeleted, topic_of};
+use plimsoll_checkers_core::history::request_log::{Api, Request, RequestLog};
+use plimsoll_checkers_core::history::{FaultEffect, History, Op, OpType};
+use plimsoll_checkers_core::timeline::{FaultWindow, Leaders, PartitionLeaders, Timeline};
+
+const REMEDY: &str = "Send records while the fault lasts. A client on an asyncio event loop cannot \
+                      send during a blocking call, so await the methods of kafka.aio there";
+/// The target of a fault that matters without a replica.
+const CONTROLLER_ROLE: &str = "controller";
+/// The requests to which any broker would give the same response.
+const DISCOVERY: [Api; 4] = [
+    Api::ApiVersions,
+    Api::Metadata,
+    Api::FindCoordinator,
+    Api::InitProducerId,
+];
+
+/// A whole Produce request. A retry is another one.
+struct ProduceSent {
+    /// The broker that it was sent to.
+    node: String,
+    /// The topics that it has records for.
+    topics: BTreeSet<String>,
+}
+
+/// A fault, and the requests that were sent while it was in effect.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Exposure {
+    /// The fault.
+    pub window: FaultWindow,
+    /// The number of Fetch requests to each broker.
+    pub fetches: BTreeMap<String, u64>,
+    /// The number of Produce requests for each combination of topics.
+    requests: BTreeMap<BTreeSet<String>, u64>,
+    /// Whether a client sent any other request to a target, or while a target refused connections.
+    has_waiting_client: bool,
+    /// Whether a client had needed a target for such a request by the heal, as it needs its coordinator.
+    has_used_target: bool,
+    /// Whether every broker was down at some time, so that the proxy could see no client.
+    is_blackout: bool,
+    /// The clients' topics of which a target led a partition when the fault began.
+    led: BTreeSet<String>,
+    /// The clients' topics of which a target ever had a replica.
+    hosted: BTreeSet<String>,
+    /// The topics that had a record when the fault began.
+    sent_before: BTreeSet<String>,
+    /// The topics that a client deleted after the heal.
+    deleted_after: BTreeSet<String>,
+    /// The topics of the Produce requests that were sent to a target.
+    sent_to_target: BTreeSet<String>,
+    /// The topics of the last Produce request to a target before the fault.
+    sent_last: BTreeSet<String>,
+    /// The topics of the Produce requests from the start of the fault to the end of the history.
+    sent_since_start: BTreeSet<String>,
+}
+
+impl Exposure {
+    /// Returns the faults of a history that a proxy recorded, ordered by start time.
+    pub fn measure(history: &History) -> Vec<Self> {
+        let Timeline {
+            faults: windows,
+            leaders,
+            ..
+        } = Timeline::new(history);
+        let written = written_topics(history, u64::MAX);
+        let mut faults = Vec::from_iter(windows.iter().cloned().map(|window| Self {
+            led: &led_topics(&leaders, &window) & &written,
+            hosted: &hosted_topics(&leaders, &window) & &written,
+            sent_before: written_topics(history, window.from_ns),
+            deleted_after: deleted_topics(history, window.end_ns()),
+            is_blackout: is_blackout(&leaders, &windows, &window),
+            window,
+            has_waiting_client: false,
+            has_used_target: false,
+            fetches: BTreeMap::new(),
+            requests: BTreeMap::new(),
+            sent_to_target: BTreeSet::new(),
+            sent_last: BTreeSet::new(),
+            sent_since_start: BTreeSet::new(),
+        }));
+        let log = RequestLog::read(history).unwrap_or_default();
+        for (time_ns, request) in produce_requests(history, &log) {
+            for fault in &mut faults {
+                fault.count(time_ns, &request);
+            }
+        }
+        for request in whole_requests(&log).map(|parts| &parts[0]) {
+            let sent_ns = request.sent_ns;
+            for fault in &mut faults {
+                if request.api == Api::Fetch && fault.window.contains(sent_ns) {
+                    *fault.fetches.entry(request.node.clone()).or_default() += 1;
+                }
+                let is_other = !matches!(request.api, Api::Produce | Api::Fetch);
+                if is_other && sent_ns <= fault.window.end_ns() {
+                    fault.count_other(sent_ns, request);
+                }
+            }
+        }
+        faults
+    }
+
+    /// Counts a Produce request.
+    fn count(&mut self, time_ns: u64, request: &ProduceSent) {
+        if time_ns < self.window.from_ns {
+            if self.window.has_target(&request.node) {
+                self.sent_last.clone_from(&request.topics);
+            }
+            return;
+        }
+        if !self.sent_since_start.is_superset(&request.topics) {
+            self.sent_since_start.extend(request.topics.clone());
+        }
+        if self.window.contains(time_ns) {
+            *self.requests.entry(request.topics.clone()).or_default() += 1;
+            if self.window.has_target(&request.node) {
+                self.sent_to_target.extend(request.topics.clone());
+            }
+        }
+    }
+
+    /// Counts a request other than Produce and Fetch that was sent before the heal.
+    fn count_other(&mut self, time_ns: u64, request: &Request) {
+        let is_to_target = self.window.has_target(&request.node);
+        let is_during = self.window.contains(time_ns);
+        self.has_used_target |= is_to_target && (is_during || !DISCOVERY.contains(&request.api));
+        self.has_waiting_client |=
+            is_during && (is_to_target || self.window.description.stops_node());
+    }
+
+    /// Returns the number of Produce requests that had records for a topic that `is_checked`.
+    pub fn requests(&self, is_checked: &dyn Fn(&str) -> bool) -> u64 {
+        let requests = self.requests.iter();
+        requests
+            .filter(|(topics, _)| topics.iter().any(|topic| is_checked(topic)))
+            .map(|(_, count)| count)
+            .sum()
+    }
+
+    /// Returns the [gaps](Self::gaps) of a history, for the topics whose records it has.
+    pub(crate) fn not_tested_in(history: &History) -> Vec<NotTested> {
+        let written = written_topics(history, u64::MAX);
+        Self::not_tested(&Self::measure(history), &|it| written.contains(it))
+    }
+
+    /// Returns a gap for each network fault that tested none of the topics that are checked, or else one
+    /// if no fault at all did.
+    ///
+    /// A fault that the test held until it healed it must have met a request. Faults that end by
+    /// themselves, such as random ones, are a sample, in which one is enough.
+    pub fn not_tested(faults: &[Self], is_checked: &dyn Fn(&str) -> bool) -> Vec<NotTested> {
+        let (held, timed): (Vec<_>, Vec<_>) = faults
+            .iter()
+            .filter(|fault| fault.window.description.affects_links())
+            .partition(|fault| fault.window.injection.lasts_ms.is_none());
+        let untested = |fault: &&Self| fault.untested(is_checked);
+        let mut not_tested = Vec::from_iter(held.iter().filter_map(untested));
+        if timed.iter().all(|it| untested(it).is_some()) {
+            not_tested.extend(timed.first().and_then(untested));
+        }
+        if not_tested.is_empty() && !faults.iter().any(|fault| fault.is_blackout) {
+            not_tested.extend(Self::doubt(faults, is_checked));
+        }
+        not_tested
+    }
+
+    /// Explains why the first of the `faults` tested nothing that the proxy can see, if none of them did.
+    pub fn doubt(faults: &[Self], is_checked: &dyn Fn(&str) -> bool) -> Option<NotTested> {
+        let misses: Option<Vec<_>> = faults.iter().map(|fault| fault.miss(is_checked)).collect();
+        misses?.into_iter().next()
+    }
+
+    /// Names a checked topic whose leader this fault hit, and whose deletion then hid what that did.
+    pub fn erased(&self, is_checked: &dyn Fn(&str) -> bool) -> Option<NotTested> {
+        let mut topics = self.led.intersection(&self.deleted_after);
+        let topic = topics.find(|topic| is_checked(topic))?;
+        Some(NotTested::new(
+            format!("a client deleted {topic} after a fault on its leader, which hides any loss"),
+            "Check before you delete it, or name the topics to check",
+        ))
+    }
+
+    fn miss(&self, is_checked: &dyn Fn(&str) -> bool) -> Option<NotTested> {
+        let (window, description) = (&self.window, &self.window.description);
+        let fault = format!("the {} of {}", description.label, window.targets.join(", "));
+        // A request fault begins after its first hit, so the last request before it or a retry shows the topic.
+        if description.effect == FaultEffect::Other {
+            let written = &self.sent_since_start | &self.sent_last;
+            let is_elsewhere = !written.is_empty() && !written.iter().any(|it| is_checked(it));
+            return (is_elsewhere && self.fetches.is_empty()).then(|| {
+                NotTested::new(
+                    format!("from {fault} on, clients have written only to unchecked topics"),
+                    "Keep other producers from using up the fault",
+                )
+            });
+        }
+        // A node that keeps its memory threatens earlier records only by a failover.
+        let threatened = if description.freezes_node() || description.affects_links() {
+            &self.led
+        } else {
+            &self.hosted
+        };
+        let mut at_risk = threatened.intersection(&self.sent_before);
+        if at_risk.any(|it| is_checked(it)) {
+            return None;
+        }
+        if self.requests(is_checked) == 0 && self.fetches.is_empty() && !self.has_waiting_client {
+            return Some(NotTested::new(
+                format!(
+                    "{fault} met no request for a checked topic, and put no earlier record at risk"
+                ),
+                "Send records before the fault and while it lasts",
+            ));
+        }
+        let mut topics = self.hosted.union(&self.sent_to_target);
+        let is_involved = topics.any(|topic| is_checked(topic))
+            || self.fetches.keys().any(|key| window.has_target(key))
+            || self.has_used_target
+            || window.injection.role == CONTROLLER_ROLE;
+        (!is_involved).then(|| {
+            NotTested::new(
+                format!("{fault} hit no replica of a checked topic, and no request for one"),
+                "Target the leader of a partition that the test writes to",
+            )
+        })
+    }
+
+    fn untested(&self, is_checked: &dyn Fn(&str) -> bool) -> Option<NotTested> {
+        let (fault, targets) = (
+            &self.window.description.label,
+            self.window.targets.join(", "),
+        );
+        let has_checked = |topics: &BTreeSet<String>| topics.iter().any(|topic| is_checked(topic));
+        let only_consumes = !self.fetches.is_empty() && !has_checked(&self.sent_since_start);
+        if !only_consumes && self.requests(is_checked) == 0 {
+            let (topic, recommendation) = if self.requests.is_empty() {
+                ("", REMEDY)
+            } else {
+                (
+                    " to a checked topic",
+                    "Write to one while the fault lasts, or also check the topics that were written",
+                )
+            };
+            let missing = format!(
+                "no client sent a record{topic} during the {fault} of {targets}, so that fault tested no write"
+            );
+            return Some(NotTested::new(missing, recommendation));
+        }
+        let (has_met_target, requests, action) = if only_consumes {
+            let has_met_target = self.fetches.keys().any(|key| self.window.has_target(key));
+            (has_met_target, "Fetch requests", "read from")
+        } else {
+            (has_checked(&self.sent_to_target), "records", "write to")
+        };
+        if has_met_target {
+            return None;
+        }
+        let topic = self.led.iter().find(|it| is_checked(it))?;
+        Some(NotTested::new(
+            format!(
+                "during the {fault} of {targets}, clients sent {requests} only to other brokers"
+            ),
+            format!("Before the failover, {action} a partition of {topic} that the target leads"),
+        ))
+    }
+}
+
+/// Iterates over the requests of `log`, each with all of its parts.
+fn whole_requests(log: &RequestLog) -> impl Iterator<Item = &[Request]> {
+    log.requests.chunk_by(|a, b| a.id == b.id)
+}
+
+/// Returns the Produce requests with their times.
+///
+/// Without any, all records are from earlier runs and precede every fault. The first attempt of each
+/// then stands in for a request.
+fn produce_requests(history: &History, log: &RequestLog) -> Vec<(u64, ProduceSent)> {
+    let mut requests = Vec::new();
+    for parts in whole_requests(log) {
+        let partitions = parts.iter().filter_map(Request::produced);
+        let topics = BTreeSet::from_iter(partitions.map(|key| topic_of(key).to_owned()));
+        if !topics.is_empty() {
+            let node = parts[0].node.clone();
+            requests.push((parts[0].sent_ns, ProduceSent { node, topics }));
+        }
+    }
+    if !requests.is_empty() {
+        return requests;
+    }
+    let first_attempt = |op: &Op| {
+        let topics = [topic_of(&op.value.sends().first()?.key).to_owned()].into();
+        let node = op.node.clone()?;
+        Some((op.time, ProduceSent { node, topics }))
+    };
+    let invoked = history.ops().iter().filter(|op| op.kind == OpType::Invoke);
+    invoked.filter_map(first_attempt).collect()
+}
+
+/// Returns whether `window` and the `faults` that overlap it stopped every broker that has a replica.
+fn is_blackout(leaders: &Leaders, faults: &[FaultWindow], window: &FaultWindow) -> bool {
+    let overlaps =
+        |it: &&FaultWindow| it.from_ns <= window.end_ns() && window.from_ns <= it.end_ns();
+    let stops = faults
+        .iter()
+        .filter(overlaps)
+        .filter(|fault| fault.description.stops_node());
+    let mut brokers = leaders
+        .partitions
+        .values()
+        .flat_map(PartitionLeaders::replicas);
+    window.description.stops_node()
+        && brokers.all(|broker| stops.clone().any(|stop| stop.has_target(broker)))
+}
+
+/// Returns the topics of which a target of `window` led a partition at its start.
+fn led_topics(leaders: &Leaders, window: &FaultWindow) -> BTreeSet<String> {
+    topics_of_targets(leaders, window, |partition, target| {
+        let role = partition.role_at(target, window.from_ns);
+        role.is_some_and(|role| role.is_leader)
+    })
+}
+
+/// Returns the topics of which a target of `window` ever reported a replica.
+fn hosted_topics(leaders: &Leaders, window: &FaultWindow) -> BTreeSet<String> {
+    topics_of_targets(leaders, window, PartitionLeaders::has_replica_on)
+}
+
+/// Returns the topics that have a partition which `selects` for some target of `window`.
+fn topics_of_targets(
+    leaders: &Leaders,
+    window: &FaultWindow,
+    selects: impl Fn(&PartitionLeaders, &str) -> bool,
+) -> BTreeSet<String> {
+    let mut topics = BTreeSet::new();
+    for (key, partition) in &leaders.partitions {
+        if window
+            .targets
+            .iter()
+            .any(|target| selects(partition, target))
+        {
+            topics.insert(topic_of(key).to_owned());
+        }
+    }
+    topics
+}
+
+/// Returns the topics that a client deleted after `since_ns`.
+fn deleted_topics(history: &History, since_ns: u64) -> BTreeSet<String> {
+    let deletions = history.observations::<TopicDeleted>();
+    let later = deletions.filter(|(op, _)| op.time > since_ns);
+    later.map(|(_, it)| it.topic).collect()
+}
+
+/// Returns the topics to which a record was sent before `until_ns`.
+fn written_topics(history: &History, until_ns: u64) -> BTreeSet<String> {
+    let earlier = history.ops().iter().filter(|op| op.time < until_ns);
+    let sends = earlier.flat_map(|op| op.value.sends());
+    let topics = BTreeSet::from_iter(sends.map(|it| topic_of(&it.key)));
+    topics.into_iter().map(str::to_owned).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use plimsoll_checkers_core::history::{Observation, Process, SendMop, Value};
+    use serde_json::json;
+
+    use super::*;
+
+    fn fault(name: &str, phase: &str, id: u64, lasts_ms: Option<u64>) -> Op {
+        let value = json!({ "id": id, "phase": phase, "targets": ["n1"], "lasts_ms": lasts_ms, "applied_late": 0 });
+        Op::new(Process::Nemesis, OpType::Info, name, Value::Other(value))
+    }
+
+    fn sent_to(node: &str, api: Api) -> Request {
+        Request {
+            node: node.to_owned(),
+            api,
+            ..Request::default()
+        }
+    }
+
+    fn logged(requests: Vec<Request>) -> Op {
+        let has_gaps = false;
+        RequestLog { requests, has_gaps }.to_op()
+    }
+
+    /// Returns one Produce request with records for two partitions.
+    fn request(topic: &str) -> Op {
+        let part = |index| Request {
+            partition: Some(format!("{topic}-{index}")),
+            ..sent_to("n1", Api::Produce)
+        };
+        logged(vec![part(0), part(1)])
+    }
+
+    /// Measures consecutive faults, each with requests for these topics, and one request between them.
+    fn measure(name: &str, lasts_ms: Option<u64>, faults: &[&[&str]]) -> Vec<Exposure> {
+        let mut ops = Vec::new();
+        for (topics, id) in faults.iter().zip(1..) {
+            ops.extend([request("a"), fault(name, "installed", id, lasts_ms)]);
+            ops.extend(topics.iter().map(|topic| request(topic)));
+            ops.extend([fault(name, "healed", id, lasts_ms), request("a")]);
+        }
+        Exposure::measure(&history(ops))
+    }
+
+    fn history(mut ops: Vec<Op>) -> History {
+        for (op, index) in ops.iter_mut().zip(0..) {
+            if let Some(mut log) = RequestLog::from_op(op) {
+                for part in &mut log.requests {
+                    (part.id, part.sent_ns) = (index, index);
+                }
+                *op = log.to_op();
+            }
+            (op.index, op.time) = (index, index);
+        }
+        History::new(None, ops).unwrap()
+    }
+
+    fn fetch(node: &str) -> Op {
+        logged(vec![sent_to(node, Api::Fetch)])
+    }
+
+    /// Returns the gaps of one partition of n1, which leads a partition of the topic `a`.
+    fn gaps_around(before: &[Op], during: &[Op], after: &[Op]) -> Vec<NotTested> {
+        let [start, end] = ["installed", "healed"].map(|it| [fault("partition", it, 1, None)]);
+        let ops = [before, &start[..], during, &end[..], after].concat();
+        let mut faults = Exposure::measure(&history(ops));
+        faults[0].led.insert("a".to_owned());
+        Exposure::not_tested(&faults, &|_| true)
+    }
+
+    #[test]
+    fn a_history_without_requests_is_judged_by_its_records() {
+        let record = SendMop {
+            key: "a-0".to_owned(),
+            offset: None,
+            value: 1,
+        };
+        let send = [OpType::Invoke, OpType::Info].map(|kind| Op {
+            node: Some("n1".to_owned()),
+            ..Op::new(
+                Process::Client(0),
+                kind,
+                "send",
+                Value::Send(vec![record.clone()]),
+            )
+        });
+        assert_eq!(gaps_around(&[], &send, &[]), []);
+        let not_tested = gaps_around(&send, &[], &[]);
+        assert!(
+            not_tested[0].missing.contains("no client sent"),
+            "{not_tested:?}"
+        );
+    }
+
+    #[test]
+    fn a_test_that_only_consumes_must_fetch_from_the_target() {
+        assert_eq!(gaps_around(&[request("a")], &[fetch("n1")], &[]), []);
+        let not_tested = gaps_around(&[request("a")], &[fetch("n2")], &[fetch("n1")]);
+        assert!(
+            not_tested[0].missing.contains("Fetch requests only"),
+            "{not_tested:?}"
+        );
+    }
+
+    #[test]
+    fn a_consumer_does_not_hide_that_a_record_was_sent_too_late() {
+        let not_tested = gaps_around(&[], &[fetch("n1")], &[request("a")]);
+        assert!(
+            not_tested[0].missing.contains("no client sent"),
+            "{not_tested:?}"
+        );
+    }
+
+    #[test]
+    fn each_held_network_fault_must_meet_a_request() {
+        let faults = measure("partition", None, &[&["a", "b"], &[]]);
+        let counts = Vec::from_iter(faults.iter().map(|fault| fault.requests(&|_| true)));
+        assert_eq!(counts, [2, 0]);
+        assert_eq!(Exposure::not_tested(&faults, &|_| true).len(), 1);
+        assert_eq!(Exposure::not_tested(&faults[..1], &|_| true), []);
+    }
+
+    #[test]
+    fn a_request_for_an_unchecked_topic_does_not_count() {
+        let faults = measure("delay", None, &[&["b"]]);
+        let not_tested = Exposure::not_tested(&faults, &|it| it == "a");
+        assert!(
+            not_tested[0].missing.contains("to a checked topic"),
+            "{not_tested:?}"
+        );
+        assert_eq!(Exposure::not_tested(&faults, &|it| it == "b"), []);
+    }
+
+    #[test]
+    fn one_of_the_random_faults_must_meet_a_request() {
+        let faults = measure("partition", Some(500), &[&[], &[], &["a"]]);
+        assert_eq!(Exposure::not_tested(&faults, &|_| true), []);
+        assert_eq!(Exposure::not_tested(&faults[..2], &|_| true).len(), 1);
+    }
+
+    /// Returns one fault on a follower of `a`, which has earlier records, with requests to the leader.
+    fn on_follower(name: &str, during: &[&str]) -> Exposure {
+        Exposure {
+            hosted: ["a".to_owned()].into(),
+            sent_before: ["a".to_owned()].into(),
+            sent_to_target: BTreeSet::new(),
+            is_blackout: false,
+            ..measure(name, None, &[during]).remove(0)
+        }
+    }
+
+    /// Returns the number of gaps, and whether there is a doubt.
+    fn assess(faults: &[Exposure]) -> (usize, bool) {
+        let doubt = Exposure::doubt(faults, &|_| true);
+        (
+            Exposure::not_tested(faults, &|_| true).len(),
+            doubt.is_some(),
+        )
+    }
+
+    #[test]
+    fn a_crash_needs_earlier_records_or_a_client() {
+        let mut crash = on_follower("kill", &[]);
+        assert_eq!(assess(&[crash.clone()]), (0, false));
+        crash.sent_before.clear();
+        assert_eq!(assess(&[crash.clone()]), (1, true));
+        assert_eq!(assess(&[]), (0, false));
+        let metadata = sent_to("n2", Api::Metadata);
+        crash.count_other(crash.window.from_ns, &metadata);
+        assert_eq!(assess(&[crash]), (0, false));
+    }
+
+    #[test]
+    fn a_crash_of_every_broker_hides_the_clients_and_is_only_a_doubt() {
+        let mut crash = on_follower("kill", &[]);
+        crash.sent_before.clear();
+        crash.is_blackout = true;
+        assert_eq!(assess(&[crash]), (0, true));
+    }
+
+    #[test]
+    fn a_pause_needs_a_request_a_leader_or_another_fault() {
+        let mut idle = on_follower("pause", &[]);
+        assert_eq!(assess(&[idle.clone()]), (1, true));
+        assert_eq!(assess(&[on_follower("pause", &["a"])]), (0, false));
+        assert_eq!(
+            assess(&[idle.clone(), on_follower("kill", &[])]),
+            (0, false)
+        );
+        idle.led.insert("a".to_owned());
+        assert_eq!(assess(&[idle]), (0, false));
+    }
+
+    #[test]
+    fn a_node_without_a_replica_matters_only_as_a_coordinator_or_the_controller() {
+        let mut fault = on_follower("partition", &["a"]);
+        assert_eq!(assess(&[fault.clone()]), (0, false));
+        fault.hosted.clear();
+        assert_eq!(assess(&[fault.clone()]), (1, true));
+        let mut coordinator = fault.clone();
+        coordinator.count_other(0, &sent_to("n1", Api::Heartbeat));
+        assert_eq!(assess(&[coordinator]), (0, false));
+        fault.window.injection.role = CONTROLLER_ROLE.to_owned();
+        assert_eq!(assess(&[fault]), (0, false));
+    }
+}

@@ -1,0 +1,296 @@
+//! Distinguishes records that retention or compaction removed from records that were lost.
+//!
+//! The final read of a cleaned log is incomplete, so earlier reads fill in the rest. A record that
+//! is in no final log counts as removed only if no other record took its offset, and either
+//!
+//! - it is below the log start offset, and old enough or far enough from the end for retention, or
+//! - the topic is compacted, and a later record has the same key.
+//!
+//! Any retention limit counts that was in force while the record was stored.
+//!
+//! Source: Kafka's design documentation, "Log Compaction".
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use plimsoll_checkers_core::finding::Anomaly;
+use plimsoll_checkers_core::guarantees::{Scope, Settings};
+use plimsoll_checkers_core::history::events::RecordsRemoved;
+use plimsoll_checkers_core::history::{Cleanup, History, Outcome, record_key};
+use plimsoll_checkers_core::timeline::Topics;
+
+use super::Partition;
+use super::cleanup_bounds::CleanupBounds;
+use super::records::{Absence, Send, widen};
+
+/// Brokers measure age by the wall clock, histories by a monotonic one.
+const CLOCK_TOLERANCE_MS: u64 = 1000;
+
+/// The most authoritative read of an offset. Fields are in order of precedence.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct OffsetRead {
+    is_final: bool,
+    leader_epoch: i32,
+    returned: u32,
+    value: i64,
+}
+
+impl Partition<'_> {
+    /// Returns whether a replica may lack this record because of retention or compaction.
+    pub(crate) fn is_removable(&self, offset: i64, value: i64) -> bool {
+        let expired = |row: usize| self.cleanup.is_expired(offset, &self.sends[row]);
+        self.cleanup.observed.contains(&value)
+            || self.cleanup.is_superseded(offset, value)
+            || self.send_of(value).is_some_and(expired)
+    }
+
+    /// Returns whether the state of the idempotent producer of `send` may have expired before it
+    /// appended at `offset`, which it had done by `seen_ns` (KIP-854). The state also ends when
+    /// retention deletes the producer's last record.
+    pub(crate) fn may_have_forgotten(
+        &self,
+        history: &History,
+        send: &Send,
+        (offset, seen_ns): (i64, u64),
+    ) -> bool {
+        let settings = history
+            .header()
+            .and_then(|header| header.guarantees.settings.as_ref());
+        let CleanupBounds {
+            policy, log_start, ..
+        } = self.cleanup;
+        let retention_ms = policy.retention_ms.filter(|_| log_start > 0);
+        let limits_ms = [policy.producer_expiration_ms, retention_ms];
+        let limit_ms = limits_ms.into_iter().flatten().min();
+        let Some(limit_ms) = limit_ms.filter(|_| settings.is_some_and(|it| it.idempotent)) else {
+            return false;
+        };
+        let is_old = |time_ns: u64| {
+            seen_ns.saturating_sub(time_ns) / 1_000_000 + CLOCK_TOLERANCE_MS >= limit_ms
+        };
+        // Each raw client has a producer id of its own.
+        let has_same_id = |other: &&Send| match send.producer {
+            Some(_) => other.producer == send.producer,
+            None => other.value == send.value,
+        };
+        let own = self.sends.iter().filter(has_same_id);
+        let first_offset = |it: &Send| it.read_offsets.map(|(low, _)| low).or(it.offset);
+        let mut before = own.filter(|it| first_offset(it).is_some_and(|low| low < offset));
+        is_old(0) && before.all(|it| is_old(history.ops()[it.invoke as usize].time))
+    }
+
+    /// Takes over what the final read of the user's own records found to be removed.
+    pub(super) fn accept_removals(&mut self, removed: RecordsRemoved) {
+        for (values, absence) in [
+            (&removed.overwritten, Absence::Unexplained),
+            (&removed.deleted, Absence::Expired),
+            (&removed.compacted, Absence::Compacted),
+        ] {
+            for &value in values {
+                let send = self.send_of(value).map(|row| &mut self.sends[row]);
+                if let Some(send) = send.filter(|send| send.final_offsets.is_none()) {
+                    send.absence = Some(absence);
+                }
+            }
+        }
+        self.cleanup.observed.extend(removed.deleted);
+        self.cleanup.observed.extend(removed.compacted);
+        self.cleanup.overwritten.extend(removed.overwritten);
+    }
+
+    /// Returns whether compaction can explain a consumer skipping this record.
+    pub(crate) fn may_be_skipped(&self, offset: i64, value: i64) -> bool {
+        let cleanup = &self.cleanup;
+        // The superseding record may have been lost since, or never have been read.
+        let successor_unknown = cleanup.reads_may_vanish || !self.has_final_log();
+        cleanup.is_compacted() && (successor_unknown || self.is_removable(offset, value))
+    }
+
+    /// Decides why each record that is in no final log is absent.
+    pub(super) fn account_for_cleanup(&mut self, history: &History, topics: &Topics) {
+        let Some(cleanup) = self.cleanup_bounds(history, topics) else {
+            return;
+        };
+        let nothing_removed = cleanup.log_start <= 0 && !cleanup.is_compacted();
+        self.cleanup = cleanup;
+        if nothing_removed || !self.has_final_log() {
+            return;
+        }
+        let offset_reads = self.offset_reads();
+        self.cleanup.newest = self.newest_by_key(&offset_reads);
+        let missing = (0..self.sends.len()).filter(|&row| self.sends[row].final_offsets.is_none());
+        let missing: Vec<usize> = missing.collect();
+        let removed = self.restore_removed(&offset_reads);
+        let (default_absence, mut free_offsets) = self.absence_without_offset();
+        for row in missing {
+            let send = &self.sends[row];
+            self.sends[row].absence = match (removed.get(&row), send.offset) {
+                (Some(&absence), _) => Some(absence),
+                (None, Some(offset)) => Some(self.absence_of_ack(send, offset, &offset_reads)),
+                (None, None) if send.read_offsets.is_some() => Some(Absence::Unexplained),
+                (None, None)
+                    if send.outcome == Outcome::Ok
+                        && send.acks == Some(0)
+                        && !self.cleanup.reads_may_vanish =>
+                {
+                    free_offsets -= 1;
+                    Some(if free_offsets < 0 {
+                        Absence::Unexplained
+                    } else {
+                        default_absence
+                    })
+                }
+                (None, None) => (send.outcome == Outcome::Ok).then_some(default_absence),
+            };
+        }
+    }
+
+    fn cleanup_bounds(&self, history: &History, topics: &Topics) -> Option<CleanupBounds> {
+        let header = history.header()?;
+        let policy = header.topics.get(self.key)?.cleanup?;
+        let ops = history.ops();
+        let finals = || self.reads.iter().filter(|read| read.ok && read.is_final);
+        let end_ns = finals()
+            .map(|read| ops[read.completion as usize].time)
+            .max();
+        let policies = topics.cleanups(policy, self.key);
+        let old_before = |(policy, until_ns): &(Cleanup, u64)| {
+            let (retention_ms, last_ns) =
+                (policy.retention_ms?, end_ns.unwrap_or(0).min(*until_ns));
+            let age_ms = |time_ns: u64| last_ns.saturating_sub(time_ns) / 1_000_000;
+            Some(ops.partition_point(|op| {
+                op.time <= *until_ns && age_ms(op.time) + CLOCK_TOLERANCE_MS >= retention_ms
+            }))
+        };
+        let kept = policies.iter().filter_map(|it| it.0.retention_records);
+        let starts = finals().filter_map(|read| Some(read.info?.log_start));
+        let last_rank = self.offsets.len().checked_sub(1);
+        // Unlike `vanished-read`, this stays permitted under --strict.
+        let offsets_reused = header
+            .guarantees
+            .permits(Anomaly::InconsistentOffsets, Scope::Any);
+        let was_unclean = |settings: &Settings| {
+            let weakest = topics.weakest(settings, self.key, (0, u64::MAX));
+            weakest.unclean_elections && !settings.unclean_elections
+        };
+        Some(CleanupBounds {
+            policy: Cleanup {
+                retention_records: kept.min(),
+                ..policy
+            },
+            log_start: starts.max().unwrap_or(0),
+            old_before: policies.iter().filter_map(old_before).max().unwrap_or(0),
+            last_offset: last_rank.map_or(0, |rank| self.offsets.number(rank)),
+            newest: BTreeMap::new(),
+            reads_may_vanish: offsets_reused.is_some()
+                || header.guarantees.settings.as_ref().is_some_and(was_unclean),
+            observed: BTreeSet::new(),
+            overwritten: BTreeSet::new(),
+        })
+    }
+
+    fn offset_reads(&self) -> BTreeMap<i64, OffsetRead> {
+        let mut offset_reads = BTreeMap::new();
+        for read in self.reads.iter().filter(|read| read.ok) {
+            for &(offset, value) in read.records {
+                let offset_read = OffsetRead {
+                    is_final: read.is_final,
+                    leader_epoch: read.info.map_or(-1, |info| info.leader_epoch),
+                    returned: read.completion,
+                    value,
+                };
+                let best = offset_reads.entry(offset).or_insert(offset_read);
+                *best = offset_read.max(*best);
+            }
+        }
+        offset_reads
+    }
+
+    fn newest_by_key(&self, offset_reads: &BTreeMap<i64, OffsetRead>) -> BTreeMap<i64, i64> {
+        let Some(keys) = self.cleanup.policy.compacted_keys else {
+            return BTreeMap::new();
+        };
+        let mut newest = BTreeMap::new();
+        for (&offset, offset_read) in offset_reads.iter().filter(|(_, seen)| seen.is_final) {
+            newest.insert(record_key(offset_read.value, keys), offset);
+        }
+        newest
+    }
+
+    /// Puts records that were read and then removed back into the known log, so that the order and
+    /// skip checks cover them. Returns what removed them, by row.
+    fn restore_removed(
+        &mut self,
+        offset_reads: &BTreeMap<i64, OffsetRead>,
+    ) -> BTreeMap<usize, Absence> {
+        let mut removed = BTreeMap::new();
+        for (&offset, offset_read) in offset_reads {
+            let (Some(row), Some(rank)) =
+                (self.send_of(offset_read.value), self.offsets.rank(offset))
+            else {
+                continue;
+            };
+            let absence = self.absence_at(&self.sends[row], offset);
+            if absence == Absence::Unexplained || self.known[rank].is_some() {
+                continue;
+            }
+            removed.insert(row, absence);
+            if !self.cleanup.reads_may_vanish {
+                self.known[rank] = Some(offset_read.value);
+                widen(&mut self.sends[row].final_offsets, offset);
+            }
+        }
+        removed
+    }
+
+    fn absence_at(&self, send: &Send, offset: i64) -> Absence {
+        // Replicas expire segments independently. One that still has the offset must have the record,
+        // unless compaction took it.
+        let is_expected = !self.cleanup.is_compacted()
+            && send.final_offsets.is_none()
+            && self.complete_finals().any(|log| log.covers(offset));
+        if self.cleanup.is_expired(offset, send) && !is_expected {
+            Absence::Expired
+        } else if self.cleanup.is_superseded(offset, send.value) {
+            Absence::Compacted
+        } else {
+            Absence::Unexplained
+        }
+    }
+
+    /// Cleanup never reuses an offset, so another record at the acknowledged one proves a loss.
+    fn absence_of_ack(
+        &self,
+        send: &Send,
+        offset: i64,
+        offset_reads: &BTreeMap<i64, OffsetRead>,
+    ) -> Absence {
+        let displaces = |other: &OffsetRead| {
+            let may_be_the_lost_one = self.cleanup.reads_may_vanish && other.returned < send.invoke;
+            other.value != send.value && !may_be_the_lost_one
+        };
+        if offset_reads.get(&offset).is_some_and(displaces) {
+            Absence::Unexplained
+        } else {
+            self.absence_at(send, offset)
+        }
+    }
+
+    /// A record that was neither read nor given an offset (acks=0) can have been removed only from
+    /// an offset whose record is unknown. Also returns the number of such offsets.
+    fn absence_without_offset(&self) -> (Absence, i64) {
+        let barrier = self.barrier.map_or(0, |barrier| barrier.offset);
+        let read = self.reads.iter().flat_map(|read| read.records);
+        let acked = self.sends.iter().filter_map(|send| send.offset);
+        let observed = read.map(|record| record.0).chain(acked);
+        let observed: BTreeSet<i64> = observed.collect();
+        let CleanupBounds { policy, .. } = self.cleanup;
+        let expires = self.cleanup.old_before > 0 || policy.retention_records.is_some();
+        let free_offsets = barrier.max(0) - observed.range(0..barrier.max(0)).count() as i64;
+        let absence = match (0..barrier).find(|offset| !observed.contains(offset)) {
+            Some(offset) if expires && offset < self.cleanup.log_start => Absence::Expired,
+            Some(_) if policy.compacted_keys.is_some() => Absence::Compacted,
+            _ => Absence::Unexplained,
+        };
+        (absence, free_offsets)
+    }
+}

@@ -1,0 +1,231 @@
+//! The downtime of a log: write and read outages per partition, for all clients and for each client
+//! location. Both checkers use this tracker, and every report shows its result.
+//!
+//! Only what an ordinary client does counts. That excludes barriers, sends with `acks=0`, final
+//! reads, and polls of a replica that the consumer chose.
+
+use std::collections::BTreeMap;
+
+use plimsoll_checkers_core::history::Header;
+use plimsoll_checkers_core::measures::{Spans, TopicOutages};
+use plimsoll_checkers_core::timeline::FaultWindow;
+use serde::Serialize;
+
+use super::locations::Locations;
+
+/// Unavailability of writes and of reads.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+pub struct Availability {
+    /// Time during which no send was acknowledged.
+    pub writes: Downtime,
+    /// Time during which no poll of the leader was served.
+    pub reads: Downtime,
+    /// The same for each client location, if the header records more than one.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub by_location: BTreeMap<String, LocationAvailability>,
+}
+
+/// Unavailability for the clients at one location. These clients either share a node's side of
+/// every network partition, or are never partitioned.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+pub struct LocationAvailability {
+    /// Time during which none of their sends was acknowledged.
+    pub writes: Downtime,
+    /// Time during which none of their reads succeeded. `None` if they made no reads.
+    pub reads: Option<Downtime>,
+}
+
+/// The outages of each partition.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+pub struct Downtime {
+    /// The largest total downtime of any partition, in milliseconds.
+    pub worst_ms: u64,
+    /// The partition with the most downtime, if any had an outage.
+    pub worst: Option<String>,
+    /// The total downtime of each partition that had a request, in milliseconds.
+    pub by_partition: BTreeMap<String, u64>,
+    /// The (start, end) of each outage, in milliseconds since the start of the run.
+    pub outages_ms: BTreeMap<String, Vec<(u64, u64)>>,
+}
+
+/// Outages by partition.
+type ByPartition<'h> = BTreeMap<&'h str, Spans>;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Access {
+    Write,
+    Read,
+}
+
+/// A request that counts for availability.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Request {
+    pub access: Access,
+    /// The index of the partition's key in the list that [`AvailabilityTracker::finish`] gets.
+    pub partition: u32,
+    /// The id of the client's location, or 0 if it has none.
+    pub location: u8,
+}
+
+/// Measures [`Availability`] from requests and their completions, in order of time.
+#[derive(Debug)]
+pub(crate) struct AvailabilityTracker {
+    pub locations: Locations,
+    all: ClientOutages,
+    by_location: Vec<ClientOutages>,
+}
+
+/// The outages of a group of clients.
+#[derive(Debug, Clone, Default)]
+struct ClientOutages {
+    writes: TopicOutages,
+    reads: TopicOutages,
+    /// The high watermark of each partition in the latest response.
+    watermarks: BTreeMap<u32, i64>,
+}
+
+impl ClientOutages {
+    #[inline]
+    fn of(&mut self, access: Access) -> &mut TopicOutages {
+        match access {
+            Access::Write => &mut self.writes,
+            Access::Read => &mut self.reads,
+        }
+    }
+}
+
+impl AvailabilityTracker {
+    pub(crate) fn new(header: Option<&Header>) -> Self {
+        let locations = Locations::new(header);
+        Self {
+            all: ClientOutages::default(),
+            by_location: vec![ClientOutages::default(); locations.names.len()],
+            locations,
+        }
+    }
+
+    #[inline]
+    pub(crate) fn request(&mut self, request: Request, time: u64) {
+        for clients in self.groups(request) {
+            let outages = clients.of(request.access);
+            outages.request(request.partition as usize, time);
+        }
+    }
+
+    /// Records any completion other than the response to a poll.
+    #[inline]
+    pub(crate) fn complete(&mut self, request: Request, time: u64, is_served: bool) {
+        for clients in self.groups(request) {
+            let outages = clients.of(request.access);
+            outages.complete(request.partition as usize, time, is_served);
+        }
+    }
+
+    /// Records the response to a poll, which `is_stale` if an acknowledged record is at or above its
+    /// high watermark `hw`. The consumer is not served if that watermark is also stuck.
+    #[inline]
+    pub(crate) fn complete_poll(&mut self, request: Request, time: u64, hw: i64, is_stale: bool) {
+        for clients in self.groups(request) {
+            let has_moved = clients.watermarks.insert(request.partition, hw) != Some(hw);
+            let is_served = has_moved || !is_stale;
+            (clients.reads).complete(request.partition as usize, time, is_served);
+        }
+    }
+
+    /// Returns the groups that include the client of `request`.
+    #[inline]
+    fn groups(&mut self, request: Request) -> impl Iterator<Item = &mut ClientOutages> {
+        let index = usize::from(request.location).wrapping_sub(1);
+        std::iter::once(&mut self.all).chain(self.by_location.get_mut(index))
+    }
+
+    /// Returns the availability, and the write outages of each partition.
+    ///
+    /// An outage for all clients counts for every location, even one that was idle at the time.
+    /// Otherwise a subset of the clients could appear more available than the whole.
+    pub(crate) fn finish(
+        self,
+        keys: &[impl AsRef<str>],
+        faults: &[FaultWindow],
+    ) -> (Availability, Vec<Spans>) {
+        let by_key = |outages: TopicOutages| {
+            let partitions = outages.finish(faults).into_iter();
+            ByPartition::from_iter(partitions.map(|(id, spans)| (keys[id].as_ref(), spans)))
+        };
+        let (writes, reads) = (by_key(self.all.writes), by_key(self.all.reads));
+        let by_location = self.by_location.into_iter().map(|local| {
+            let local_reads = Some(by_key(local.reads)).filter(|it| !it.is_empty());
+            LocationAvailability {
+                writes: Downtime::from_outages(&union(by_key(local.writes), &writes)),
+                reads: local_reads.map(|it| Downtime::from_outages(&union(it, &reads))),
+            }
+        });
+        let availability = Availability {
+            writes: Downtime::from_outages(&writes),
+            reads: Downtime::from_outages(&reads),
+            by_location: self.locations.names.into_iter().zip(by_location).collect(),
+        };
+        (availability, writes.into_values().collect())
+    }
+}
+
+/// Returns the union of two sets of outages, per partition.
+fn union<'h>(mut local: ByPartition<'h>, all: &ByPartition<'h>) -> ByPartition<'h> {
+    for (key, spans) in all {
+        local.entry(key).or_default().extend(spans);
+    }
+    for spans in local.values_mut() {
+        spans.sort_unstable();
+        spans.dedup_by(|next, last| {
+            let overlaps = next.0 <= last.1;
+            if overlaps {
+                last.1 = last.1.max(next.1);
+            }
+            overlaps
+        });
+    }
+    local
+}
+
+impl Downtime {
+    fn from_outages(outages: &ByPartition<'_>) -> Self {
+        let mut all = Self::default();
+        for (key, spans) in outages {
+            all.add(key, spans);
+        }
+        all
+    }
+
+    fn add(&mut self, key: &str, outages: &[(u64, u64)]) {
+        let sum = to_ms(outages.iter().map(|(from, to)| to - from).sum());
+        self.by_partition.insert(key.to_owned(), sum);
+        if sum > self.worst_ms {
+            self.worst_ms = sum;
+            self.worst = Some(key.to_owned());
+        }
+        if !outages.is_empty() {
+            let spans = outages.iter().map(|&(from, to)| (to_ms(from), to_ms(to)));
+            self.outages_ms.insert(key.to_owned(), spans.collect());
+        }
+    }
+}
+
+fn to_ms(ns: u64) -> u64 {
+    ns / 1_000_000
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn location_outages_include_global_outages() {
+        let all = ByPartition::from([("log-0", vec![(10, 20), (40, 60)]), ("log-1", vec![(1, 2)])]);
+        let local = ByPartition::from([("log-0", vec![(15, 30), (70, 80)])]);
+        let expected = ByPartition::from([
+            ("log-0", vec![(10, 30), (40, 60), (70, 80)]),
+            ("log-1", vec![(1, 2)]),
+        ]);
+        assert_eq!(union(local, &all), expected);
+    }
+}

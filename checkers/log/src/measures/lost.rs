@@ -1,0 +1,149 @@
+//! Lists the lost records with the broker that acknowledged each.
+
+use std::collections::BTreeMap;
+
+use plimsoll_checkers_core::cause::MissingRecord;
+use plimsoll_checkers_core::finding::LISTED_IN_JSON;
+use plimsoll_checkers_core::timeline::Timeline;
+use serde::{Serialize, Serializer};
+
+use super::Measures;
+use crate::anomalies;
+use crate::causes::missing_record;
+use crate::facts::records::Send;
+use crate::facts::{Facts, Partition};
+
+/// An acknowledged record that was lost.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct LostRecord {
+    /// The partition key.
+    pub key: String,
+    /// The record's value.
+    pub value: i64,
+    /// The acknowledged offset.
+    pub offset: Option<i64>,
+    /// The time of the acknowledgment, in nanoseconds since the start of the run.
+    pub acked_ns: u64,
+    /// Node that acknowledged it.
+    pub node: Option<String>,
+    /// Whether `node` was inferred from the observed leaders because the client did not report it.
+    pub node_inferred: bool,
+    /// The value that the final log has at that offset.
+    pub replaced_by: Option<i64>,
+    /// Whether the replacing record is the barrier.
+    pub replaced_by_barrier: bool,
+    /// An index into [`Measures::causes`], set by [`evaluate`](crate::evaluate).
+    pub cause: usize,
+    /// Index of the acknowledging op.
+    pub op: u64,
+    /// The evidence from which the cause is derived.
+    #[serde(skip)]
+    pub missing: MissingRecord,
+}
+
+pub(super) fn serialize_first<S: Serializer>(
+    lost: &[LostRecord],
+    to: S,
+) -> Result<S::Ok, S::Error> {
+    to.collect_seq(lost.iter().take(LISTED_IN_JSON))
+}
+
+pub(crate) fn list(facts: &Facts<'_>, timeline: &Timeline) -> Vec<LostRecord> {
+    let mut lost = Vec::new();
+    for partition in &facts.partitions {
+        let record = |send| record(facts, timeline, partition, send);
+        if partition.has_final_log() {
+            let sends = partition.sends.iter();
+            lost.extend(sends.filter(|send| partition.is_lost(send)).map(record));
+        } else {
+            let skipped = anomalies::lost_without_final_log(partition).into_iter();
+            lost.extend(skipped.map(|(send, _)| record(send)));
+        }
+    }
+    lost.sort_by_key(|record| (record.acked_ns, record.op));
+    lost
+}
+
+fn record(
+    facts: &Facts<'_>,
+    timeline: &Timeline,
+    partition: &Partition<'_>,
+    send: &Send,
+) -> LostRecord {
+    let ack = facts.op(send.completion);
+    let missing = missing_record(facts, partition, send, send.offset);
+    let node = (ack.node.clone()).or_else(|| timeline.acknowledger(partition.key, &missing));
+    let rank = send
+        .offset
+        .and_then(|offset| partition.offsets.rank(offset));
+    let replaced_by = rank
+        .and_then(|rank| partition.known[rank])
+        .filter(|&value| value != send.value);
+    LostRecord {
+        key: partition.key.to_owned(),
+        value: send.value,
+        offset: send.offset,
+        acked_ns: ack.time,
+        node_inferred: node.is_some() && ack.node.is_none(),
+        node,
+        replaced_by,
+        replaced_by_barrier: replaced_by.is_some_and(|value| partition.is_barrier(value)),
+        cause: 0,
+        op: ack.index,
+        missing,
+    }
+}
+
+/// Returns the length of the time in which the lost records were acknowledged. They must have their causes.
+pub(crate) fn lost_ms(measures: &Measures) -> Option<u64> {
+    if measures.lost_acked == 0 {
+        return (!measures.final_read_incomplete).then_some(0);
+    }
+    // A proxy does not know the times of an earlier run's records, and another tool may record none.
+    let has_times = !measures.is_from_proxy && measures.lost.iter().any(|it| it.acked_ns > 0);
+    let acks = measures.lost.iter();
+    let acks = acks.map(|it| ((it.key.as_str(), it.cause), it.acked_ns));
+    has_times.then(|| covered_ms(acks))
+}
+
+/// Each loss covers the time from its first acknowledgment to its last. The time between two losses does
+/// not count, and time that several share counts once. The result is 0 only if there is no loss.
+pub(crate) fn covered_ms<Loss: Ord>(acks: impl Iterator<Item = (Loss, u64)>) -> u64 {
+    let mut spans: BTreeMap<Loss, (u64, u64)> = BTreeMap::new();
+    for (loss, time_ns) in acks {
+        let span = spans.entry(loss).or_insert((time_ns, time_ns));
+        *span = (span.0.min(time_ns), span.1.max(time_ns));
+    }
+    let mut spans = Vec::from_iter(spans.into_values());
+    spans.sort_unstable();
+    let least_ms = u64::from(!spans.is_empty());
+    let (mut total_ns, mut counted_until_ns) = (0_u64, 0_u64);
+    for (from_ns, to_ns) in spans {
+        total_ns += to_ns.saturating_sub(from_ns.max(counted_until_ns));
+        counted_until_ns = to_ns.max(counted_until_ns);
+    }
+    total_ns.div_ceil(1_000_000).max(least_ms)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn overlapping_losses_count_once_and_the_time_between_losses_does_not_count() {
+        let acks = [(1, 10), (2, 15), (1, 20), (2, 30), (3, 100), (3, 105)];
+        let acks = acks.map(|(loss, ms): (u8, u64)| (loss, ms * 1_000_000));
+        assert_eq!(covered_ms(acks.into_iter()), 25);
+    }
+
+    #[test]
+    fn no_time_is_lost_only_if_the_final_read_shows_that() {
+        for (final_read_incomplete, expected) in [(false, Some(0)), (true, None)] {
+            let measures = Measures {
+                final_read_incomplete,
+                ..Measures::default()
+            };
+            assert_eq!(lost_ms(&measures), expected);
+        }
+    }
+}

@@ -1,0 +1,107 @@
+//! Measures a failover to the backup, and checks the offsets with which the group continues there.
+
+use std::collections::BTreeSet;
+
+use plimsoll_checkers_core::cause::Component;
+use plimsoll_checkers_core::finding::{Anomaly, Finding};
+use plimsoll_checkers_core::history::Op;
+use plimsoll_checkers_core::history::mirror::{GroupResumed, Offsets};
+use plimsoll_checkers_core::verdict::ModelVerdict;
+
+use super::facts::Facts;
+use super::figures::GroupFigures;
+use super::records;
+
+/// Returns the time from the primary's last acknowledgment until every partition of the backup had
+/// taken a write.
+pub(super) fn writes_resumed_ms(facts: &Facts<'_>) -> Option<u64> {
+    since_last_ack_ms(facts, facts.writes.last()?.0)
+}
+
+fn since_last_ack_ms(facts: &Facts<'_>, event: &Op) -> Option<u64> {
+    let acks = facts.records.values().filter_map(|record| record.ack);
+    let earlier = acks.filter(|it| it.index < event.index);
+    let last_ns = earlier.map(|it| it.time).max()?;
+    Some(event.time.saturating_sub(last_ns) / 1_000_000)
+}
+
+/// Returns `None` if the group did not move, or had no offsets to move with.
+pub(super) fn check_group(facts: &Facts<'_>, verdict: &mut ModelVerdict) -> Option<GroupFigures> {
+    let (op, moved) = facts.moved.as_ref()?;
+    let translated = moved.translated();
+    if translated.is_empty() {
+        verdict.add_not_tested(
+            "the mirror neither synced the group's offsets nor wrote a checkpoint, so the group does not know where to continue",
+        );
+        return None;
+    }
+    for (key, partition) in &facts.backup {
+        if !partition.is_empty() && !translated.contains_key(key) {
+            verdict.add_not_tested(format!("the mirror translated no offset for {key}"));
+        }
+    }
+    verdict.checked(
+        Anomaly::SkippedRecord,
+        "a record in the backup precedes the group's translated offset, and was never processed",
+    );
+    let ahead = values_ahead(facts, translated);
+    let mut skipped = 0;
+    for (key, offset) in translated {
+        let count = count_skipped(facts, key, *offset, &ahead);
+        if count > 0 {
+            verdict.add(finding(facts, op, key, *offset, count));
+        }
+        skipped += count;
+    }
+    let resumed = facts.history.observations::<GroupResumed>().next();
+    Some(GroupFigures {
+        is_synced: !moved.synced.is_empty(),
+        skipped,
+        repeated: ahead.iter().filter(|it| is_processed(facts, **it)).count() as u64,
+        resumed_ms: resumed.and_then(|(op, _)| since_last_ack_ms(facts, op)),
+    })
+}
+
+fn is_processed(facts: &Facts<'_>, value: i64) -> bool {
+    facts
+        .records
+        .get(&value)
+        .is_some_and(|record| record.is_processed)
+}
+
+/// Returns the records that the group gets from the backup.
+fn values_ahead(facts: &Facts<'_>, translated: &Offsets) -> BTreeSet<i64> {
+    let ranges = translated.iter().filter_map(|(key, offset)| {
+        let partition = facts.backup.get(key)?;
+        Some(partition.range(*offset..))
+    });
+    ranges.flatten().map(|(_, value)| *value).collect()
+}
+
+/// Counts the records before `offset` that the group never gets. Those that were written after the
+/// failover count too.
+fn count_skipped(facts: &Facts<'_>, key: &str, offset: i64, ahead: &BTreeSet<i64>) -> u64 {
+    let before = facts.backup.get(key).into_iter();
+    let before = before.flat_map(|it| it.range(..offset).map(|(_, value)| *value));
+    let mirrored = before.filter(|it| !is_processed(facts, *it) && !ahead.contains(it));
+    let written = facts.writes.iter();
+    let written = written.filter(|(_, it)| it.key == key && it.offset < offset);
+    (BTreeSet::from_iter(mirrored).len() + written.count()) as u64
+}
+
+fn finding(facts: &Facts<'_>, moved: &Op, key: &str, offset: i64, count: u64) -> Finding {
+    let mut message = format!(
+        "The group continues at offset {offset} of {key}, after {} that it never processed.",
+        records(count)
+    );
+    let write = facts.writes.iter().find(|(_, it)| it.key == key);
+    if let Some((_, write)) = write.filter(|(_, it)| it.offset < offset) {
+        message += &format!(
+            " At the failover, the partition ended at offset {}. A consumer skips what is written up to its offset, or else applies auto.offset.reset.",
+            write.offset
+        );
+    }
+    Finding::from_events(Anomaly::SkippedRecord, message, [moved])
+        .with_key(key)
+        .caused_by(Component::Application, "The mirror translated this offset.")
+}

@@ -1,0 +1,113 @@
+//! Checks that a mirror says so when records vanish from its source before it has copied them.
+
+use plimsoll_checkers_core::cause::Component;
+use plimsoll_checkers_core::finding::{Anomaly, Finding};
+use plimsoll_checkers_core::history::events::InstanceExit;
+use plimsoll_checkers_core::history::mirror::{MirrorLog, MirrorWarning};
+use plimsoll_checkers_core::verdict::ModelVerdict;
+
+use super::facts::{Facts, Position};
+use super::figures::{Alarm, GapFigures};
+use super::losses::{self, Loss, Missing};
+use super::records;
+
+/// Returns how the mirror reacted to the deletion of source records, if there was one.
+pub(super) fn alarm(facts: &Facts<'_>) -> Option<Alarm> {
+    let deletion = facts.first_deletion()?;
+    let mut exits = facts.history.observations::<InstanceExit>();
+    let exit = exits.rfind(|(op, exit)| op.index > deletion.index && !exit.expected);
+    let log = facts.history.observations::<MirrorLog>().next_back();
+    let log = log.map(|(_, log)| log).unwrap_or_default();
+    let offsets = gap_offsets(facts);
+    let cites_gap = |it: &MirrorWarning| it.numbers.iter().any(|it| offsets.contains(it));
+    let warnings = || log.warnings.iter();
+    if let Some(report) = warnings().find(|it| !it.is_routine && cites_gap(it)) {
+        return Some(Alarm::Logged(report.line.clone()));
+    }
+    if let Some((exit, _)) = exit {
+        let mut arrivals = facts.records.values().filter_map(|record| record.arrival);
+        return Some(if arrivals.any(|it| it.index > exit.index) {
+            Alarm::Restarted
+        } else {
+            Alarm::Exited
+        });
+    }
+    Some(match warnings().min_by_key(|it| it.is_routine) {
+        Some(warning) => Alarm::Unclear(warning.line.clone()),
+        None if log.lines > 0 => Alarm::Silent,
+        None => Alarm::Unknown,
+    })
+}
+
+/// Returns the offsets on both sides of each end of a gap, which tie a warning in any format to it.
+/// The source's padding makes them too large for a date or a partition. The gap's size could be either.
+fn gap_offsets(facts: &Facts<'_>) -> Vec<i64> {
+    let last_copied = facts.copied.iter().filter_map(|(key, copied)| {
+        let (_, offset) = copied.iter().rfind(|it| facts.was_deleted(key, **it))?;
+        Some(*offset)
+    });
+    let trims = facts.trims.iter().map(|(_, it)| it);
+    let last_deleted = trims
+        .filter(|it| facts.copied.contains_key(it.key.as_str()))
+        .map(|it| it.offset.saturating_sub(1));
+    last_copied
+        .chain(last_deleted)
+        .flat_map(|it| [it, it.saturating_add(1)])
+        .collect()
+}
+
+/// Counts what the gap cost. A hole after the mirror has resumed has another cause, and does not count.
+pub(super) fn measure(facts: &Facts<'_>, missing: &[Missing<'_>], alarm: Alarm) -> GapFigures {
+    let mut gap = GapFigures {
+        deleted: losses::count(missing, Loss::Deleted),
+        skipped: 0,
+        has_stale_position: false,
+        alarm,
+    };
+    for (&key, copied) in &facts.copied {
+        let Some(&resumed) = copied.iter().find(|it| !facts.was_deleted(key, **it)) else {
+            continue;
+        };
+        let holes = missing
+            .iter()
+            .filter(|it| it.key == key && it.loss == Loss::Hole);
+        let skipped = holes.filter(|it| it.position < resumed).count() as u64;
+        let stopped = copied.range(..resumed).next_back();
+        gap.skipped += skipped;
+        gap.has_stale_position |= skipped > 0 && stopped.is_some_and(|it| is_stale(*it, resumed));
+    }
+    gap
+}
+
+/// A stored position is at most that after the last copy, and less if the mirror stores it rarely.
+fn is_stale((old_topic, last_copied): Position, (topic, resumed): Position) -> bool {
+    topic > old_topic && resumed <= last_copied.saturating_add(1)
+}
+
+pub(super) fn check(facts: &Facts<'_>, gap: &GapFigures, verdict: &mut ModelVerdict) {
+    verdict.checked(
+        Anomaly::SilentGap,
+        "the mirror continued after a gap in its source, without a warning",
+    );
+    match gap.alarm {
+        _ if gap.size() == 0 => {
+            verdict.add_not_tested("the mirror had copied every record that was deleted, so no gap was tested");
+        }
+        Alarm::Exited | Alarm::Logged(_) => {}
+        Alarm::Restarted | Alarm::Unclear(_) => verdict.add_not_tested(
+            "the mirror exited or warned after the gap, but perhaps for another reason. A warning counts if it names the topic and the offset at which the gap starts or ends, and a restart alone does not cause it",
+        ),
+        Alarm::Unknown => verdict.add_not_tested(
+            "the mirror printed no log with levels such as INFO and WARN, so it is unknown whether it reports a gap. Make it write one to its standard output",
+        ),
+        Alarm::Silent => {
+            let message = format!(
+                "The mirror missed {}, and continued without a warning.",
+                records(gap.size())
+            );
+            let evidence = "It did not exit, and no warning or error in its log names the topic.";
+            let finding = Finding::from_events(Anomaly::SilentGap, message, facts.first_deletion());
+            verdict.add(finding.caused_by(Component::Application, evidence));
+        }
+    }
+}

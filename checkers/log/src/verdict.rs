@@ -1,0 +1,174 @@
+//! The verdict on a log: its findings, compared with the guarantees.
+
+use std::collections::BTreeSet;
+use std::num::NonZeroUsize;
+
+use plimsoll_checkers_core::finding::{Anomaly, Finding, LISTED_IN_JSON, Permitted};
+use plimsoll_checkers_core::guarantees::{Guarantees, Scope};
+use plimsoll_checkers_core::history::events::TopicsFollowed;
+use plimsoll_checkers_core::verdict::{Counts, Totals, Verdict, measured};
+use serde::Serialize;
+
+use crate::anomalies::{CHECKS, changing_topics};
+use crate::causes::Decisions;
+use crate::check_result::Findings;
+use crate::consistency::Consistency;
+use crate::measures::{Measures, lost_ms};
+use crate::watch::other_topics;
+
+/// The verdict on a replicated log.
+pub type LogVerdict = Verdict<LogDetail>;
+
+/// The part of a verdict that only the log workload has.
+#[derive(Debug, Clone, PartialEq, Serialize)]
+pub struct LogDetail {
+    /// The strongest consistency level that was not refuted.
+    #[serde(flatten)]
+    pub consistency: Consistency,
+    /// Counts, availability and latency.
+    #[serde(flatten)]
+    pub measures: Measures,
+    /// The number of lost records that the JSON leaves out of `lost`, if any.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub lost_omitted: Option<NonZeroUsize>,
+    /// The names of the fields that are empty because the history was checked as a stream.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub unmeasured: Vec<&'static str>,
+    /// The other topics that a watch followed, and those that it could not see.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub other_topics: Option<TopicsFollowed>,
+    /// The guarantees that the history was checked against.
+    pub guarantees: Guarantees,
+}
+
+/// Compares `findings` with `guarantees` and returns the verdict.
+///
+/// Any violation makes the verdict invalid. Otherwise it is unknown if something was not tested, and
+/// valid if everything was. After a harness failure it is always unknown. The verdict counts all
+/// findings, permitted or not.
+pub fn evaluate(mut findings: Findings, guarantees: &Guarantees) -> LogVerdict {
+    let decisions = Decisions::new(&mut findings, guarantees);
+    let checked = checked_anomalies(&decisions, guarantees, &findings);
+    let mut not_tested = findings.not_tested;
+    not_tested.extend(findings.not_tested_by_watch);
+    not_tested.extend(
+        findings
+            .other_topics
+            .iter()
+            .flat_map(|topics| topics.not_tested()),
+    );
+    let mut verdict = Verdict::new(LogDetail {
+        consistency: findings.consistency,
+        lost_omitted: NonZeroUsize::new(
+            findings.measures.lost.len().saturating_sub(LISTED_IN_JSON),
+        ),
+        measures: findings.measures,
+        unmeasured: Vec::new(),
+        other_topics: findings.other_topics.map(|topics| topics.followed),
+        guarantees: guarantees.clone(),
+    });
+    for (anomaly, definition) in checked {
+        verdict.checked(anomaly, definition);
+    }
+    verdict.findings = decisions.listed;
+    for ((anomaly, permitted), count) in decisions.counts {
+        verdict.count_findings(anomaly, permitted, count);
+    }
+    if let Some(cause) = findings.harness_failure {
+        verdict.add_harness_failure(cause);
+    }
+    verdict.add_undecided();
+    for untested in not_tested {
+        verdict.add_not_tested(untested);
+    }
+    verdict.counts = shared_counts(&verdict.measures, &verdict.findings);
+    verdict.totals = totals(&verdict.measures, guarantees, worst_loss(&verdict.findings));
+    verdict.stopped = findings.stopped;
+    verdict.seed = findings.seed;
+    verdict
+}
+
+/// Returns whether the least permitted of the lost writes is permitted, if there are any.
+fn worst_loss(findings: &[Finding]) -> Option<Permitted> {
+    let losses = findings
+        .iter()
+        .filter(|finding| finding.anomaly == Anomaly::LostWrite);
+    losses.map(|loss| loss.permitted).max()
+}
+
+fn totals(measures: &Measures, guarantees: &Guarantees, loss: Option<Permitted>) -> Totals {
+    let was_read = !measures.final_read_incomplete;
+    let awaited_acks =
+        measures.attempted > 0 && measures.unacknowledged == 0 && !measures.is_from_proxy;
+    let has_reads = measures.reads > 0 && !measures.is_from_proxy;
+    let (writes, reads) = (&measures.unavailable.writes, &measures.unavailable.reads);
+    let has_polls = !reads.by_partition.is_empty() && !measures.is_from_proxy;
+    Totals {
+        attempted: Some(measures.attempted),
+        acked: Some(measures.acked),
+        failed: Some(measures.failed),
+        indeterminate: Some(measures.indeterminate),
+        lost_acked: measured(measures.lost_acked, was_read),
+        lost_ms: lost_ms(measures),
+        unverified: Some(measures.unverified),
+        loss_permitted: match loss {
+            None => Some(guarantees.permits(Anomaly::LostWrite, Scope::Any).is_some()),
+            Some(permitted) => permitted.into(),
+        },
+        duplicates: measured(measures.duplicates, was_read),
+        stale_reads: measured(measures.stale_reads, has_reads),
+        faults: Some(measures.faults),
+        leader_changes: measured(measures.leader_changes, measures.leaders_observed),
+        unavailable_ms: awaited_acks.then_some(writes.worst_ms),
+        reads_unavailable_ms: has_polls.then_some(reads.worst_ms),
+        latency_ms: measures.latency_ms,
+    }
+}
+
+/// Returns the log's counts under the names that the other models use.
+fn shared_counts(measures: &Measures, findings: &[Finding]) -> Counts {
+    let phantoms = findings
+        .iter()
+        .filter(|finding| finding.anomaly == Anomaly::PhantomRead);
+    Counts::from([
+        ("attempt_count", measures.attempted),
+        ("acknowledged_count", measures.acked),
+        ("fail_count", measures.failed),
+        ("info_count", measures.indeterminate),
+        ("lost_count", measures.lost_acked),
+        ("duplicated_count", measures.duplicates),
+        ("unexpected_count", phantoms.count() as u64),
+        ("recovered_count", measures.unacked_but_present),
+        ("removed_count", measures.removed.total()),
+        ("unverified_count", measures.unverified),
+        ("stale_count", measures.stale_reads),
+        ("read_count", measures.reads),
+    ])
+}
+
+/// Returns the anomalies whose checks apply to this run, with their definitions.
+fn checked_anomalies(
+    decisions: &Decisions,
+    guarantees: &Guarantees,
+    findings: &Findings,
+) -> Vec<(Anomaly, &'static str)> {
+    let found = BTreeSet::from_iter(decisions.counts.keys().map(|(anomaly, _)| *anomaly));
+    let applies = |anomaly| match anomaly {
+        Anomaly::StaleRead | Anomaly::MonotonicReads | Anomaly::ReadYourWrites => {
+            guarantees.linearizable_reads
+        }
+        Anomaly::ProducerOrder => findings.measures.reordered.is_some(),
+        Anomaly::ClientCrash | Anomaly::FailedRestart => found.contains(&anomaly),
+        Anomaly::NeverConverged => guarantees.eventual,
+        _ => true,
+    };
+    let checks = CHECKS.iter().filter(|check| applies(check.anomaly));
+    let mut checked = Vec::from_iter(checks.map(|check| (check.anomaly, check.definition)));
+    if findings.has_changing_topics {
+        checked.extend(changing_topics::ANOMALIES);
+    }
+    if findings.other_topics.is_some() {
+        checked.extend(other_topics::ANOMALIES);
+    }
+    checked
+}

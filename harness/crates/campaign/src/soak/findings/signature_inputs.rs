@@ -1,0 +1,429 @@
+//! Derives the signatures of a run from what it observed.
+
+use plimsoll_checkers::history::events::Stall;
+use plimsoll_checkers::{
+    Anomaly, CauseKind, Component, Finding, LossCause, Permitted, StoredVerdict,
+};
+use plimsoll_run::{Finished, Situation};
+use plimsoll_spec::options::{Acks, Options};
+use plimsoll_systems::client_library::Library;
+use serde::Deserialize;
+
+use super::signature::{NO_RECOVERY, OTHER_LIBRARY, Signature};
+use super::track_record::{KnownBug, Software};
+use crate::soak::record::{Record, RunStatus};
+
+/// The anomalies that cause others, in the order in which one names a run's finding.
+const CAUSES: [Anomaly; 9] = [
+    Anomaly::ReadAboveHw,
+    Anomaly::TwoLeaders,
+    Anomaly::TornTransaction,
+    Anomaly::HangingTransaction,
+    Anomaly::ResurrectedKey,
+    Anomaly::LostWrite,
+    Anomaly::DivergentReplicas,
+    Anomaly::LostInput,
+    Anomaly::VanishedRead,
+];
+const DAMAGE: [(Situation, &str); 4] = [
+    (Situation::Corruption, "corruption"),
+    (Situation::DiskLoss, "disk-loss"),
+    (Situation::DiskError, "disk-error"),
+    (Situation::PowerLoss, "power-loss"),
+];
+/// Why a stall makes no finding if the cluster lost a leader by itself.
+const UNSTABLE_CLUSTER: &str = "a leader was lost although no fault was injected, so the machine may be too busy for this cluster";
+
+/// What decides a run's signatures, apart from its [`Record`].
+pub struct SignatureInputs {
+    /// Whether the settings are those that people choose in order to lose nothing.
+    is_durable: bool,
+    stall: Option<Anomaly>,
+    /// What did not recover, if that ended the scenario.
+    unrecovered: Option<Stall>,
+    /// The observed causes of its losses. Empty for workloads that report none.
+    causes: Vec<LossCause>,
+    /// The distinct violations, or else a blocked call or stalled clients that have no excuse.
+    violations: Vec<Finding>,
+    library: Option<&'static str>,
+    tested: Vec<(Software, String)>,
+}
+
+impl SignatureInputs {
+    pub fn new(run: &Finished, verdict: &StoredVerdict, options: &Options) -> Self {
+        let system = match options.system.properties.name {
+            _ if options.system.properties.kafka.is_some() => Some(Software::Kafka),
+            "nats" => Some(Software::Nats),
+            _ => None,
+        };
+        let versions = std::iter::once(&run.system_version).chain(&run.upgrade_version);
+        let systems = versions.filter_map(|version| Some((system?, version.clone())));
+        let library = options.library_version();
+        let library = library.map(|(it, version)| (Software::Client(it), version.to_owned()));
+        let causes = Deserialize::deserialize(&run.verdict["causes"]).unwrap_or_default();
+        let violations = run.explanations.iter().map(|it| it.violation.clone());
+        Self {
+            unrecovered: run.scenario.as_ref().and_then(|scenario| scenario.stall),
+            is_durable: run.facts.acks_all && !run.facts.unclean_elections,
+            stall: NO_RECOVERY
+                .into_iter()
+                .find(|anomaly| verdict.anomaly_counts.contains_key(anomaly)),
+            tested: systems.chain(library).collect(),
+            ..Self::from_simulation(options, causes, violations.collect())
+        }
+    }
+
+    pub fn from_simulation(
+        options: &Options,
+        causes: Vec<LossCause>,
+        violations: Vec<Finding>,
+    ) -> Self {
+        let library = options
+            .client
+            .bundled()
+            .map_or(OTHER_LIBRARY, Library::name);
+        Self {
+            is_durable: options.acks == Acks::All && !options.unclean_elections,
+            stall: None,
+            unrecovered: None,
+            causes,
+            violations,
+            library: options.client.is_library().then_some(library),
+            tested: Vec::new(),
+        }
+    }
+
+    /// Gives `record` its signatures, and recognizes them. Returns the position of each one's violation.
+    pub fn apply_to(&self, record: &mut Record) -> Vec<(String, usize)> {
+        if self.is_stall_of_unstable_cluster(record) {
+            record.finding = format!("{}; {UNSTABLE_CLUSTER}", record.finding);
+        }
+        let mut positions = Vec::new();
+        for (signature, position) in self.signatures(record) {
+            let name = signature.to_string();
+            if record.signatures.contains(&name) {
+                continue;
+            }
+            if let Some(bug) = KnownBug::recognize(&signature, &self.tested) {
+                record.recognized.insert(name.clone(), bug.name.to_owned());
+            }
+            positions.extend(position.map(|it| (name.clone(), it)));
+            record.signatures.push(name);
+        }
+        positions
+    }
+
+    /// Returns whether the run stalled after losing a leader without any fault. A broker that is starved of
+    /// CPU loses its session in this way, so the stall is no evidence against the system.
+    fn is_stall_of_unstable_cluster(&self, record: &Record) -> bool {
+        let reached = |situation| record.situations.contains(&situation);
+        record.status == RunStatus::Unknown
+            && (self.stall.is_some() || self.unrecovered.is_some())
+            && record.faults == Some(0)
+            && (reached(Situation::Failover) || reached(Situation::NoInSyncReplica))
+    }
+
+    /// Returns the storage fault that caused a loss, and did not merely occur in the same run.
+    fn storage_loss(&self, record: &Record) -> Option<CauseKind> {
+        let reached = |situation| record.situations.contains(&situation);
+        if !self.causes.is_empty() {
+            let is_storage =
+                |it: &&LossCause| it.kind.is_storage() && it.permitted == Permitted::Yes;
+            let kinds = self
+                .causes
+                .iter()
+                .filter(is_storage)
+                .map(|cause| cause.kind);
+            return kinds.max();
+        }
+        match DAMAGE.iter().find(|(it, _)| reached(*it))?.0 {
+            _ if reached(Situation::ForcedElection) => None,
+            Situation::PowerLoss => Some(CauseKind::PowerLoss),
+            _ => Some(CauseKind::DiskLoss),
+        }
+    }
+
+    /// Returns the signatures of the run's findings, the most serious first, each with the position of
+    /// its violation.
+    fn signatures(&self, record: &Record) -> Vec<(Signature, Option<usize>)> {
+        let reached = |situation| record.situations.contains(&situation);
+        let damage = DAMAGE.into_iter().find(|(it, _)| reached(*it));
+        let signature = |anomaly: Anomaly, mechanism, component| Signature {
+            anomaly,
+            workload: record.workload.clone(),
+            cause: mechanism,
+            component,
+            library: (self.library)
+                .filter(|_| matches!(component, Component::Client | Component::Unknown)),
+            damage: damage
+                .map(|it| it.1)
+                .filter(|_| component != Component::Client),
+        };
+        let of_cluster =
+            |anomaly, mechanism| vec![(signature(anomaly, mechanism, Component::Broker), None)];
+        let observed = self.violations.iter().enumerate().map(|(position, it)| {
+            let (mechanism, component) = (it.cause.kind.known(), it.cause.component);
+            (signature(it.anomaly, mechanism, component), Some(position))
+        });
+        let has_permitted_loss = record.status == RunStatus::PermittedLoss
+            || self.unrecovered.is_some() && record.lost_acked > Some(0);
+        let loss = self
+            .storage_loss(record)
+            .filter(|_| has_permitted_loss && self.is_durable);
+        let has = |anomaly: Anomaly| self.violations.iter().any(|it| it.anomaly == anomaly);
+        let mut signatures = match (record.status, self.stall) {
+            (RunStatus::Invalid, _) => observed.collect(),
+            _ if loss.is_some() && reached(Situation::SeveralNodesLostData) => {
+                of_cluster(Anomaly::PermittedLossSeveralNodes, loss)
+            }
+            _ if loss.is_some() => of_cluster(Anomaly::PermittedLossOneNode, loss),
+            _ if self.is_stall_of_unstable_cluster(record) => Vec::new(),
+            (RunStatus::Unknown, Some(stall)) => of_cluster(stall, None),
+            (RunStatus::Unknown, None) if has(Anomaly::BlockedClient) => observed.collect(),
+            (RunStatus::Unknown, None) if self.unrecovered.is_some() => {
+                let is_of_consumers = self.unrecovered == Some(Stall::Consumers);
+                let mut stalls = if is_of_consumers || has(Anomaly::StalledProducer) {
+                    observed.collect()
+                } else {
+                    of_cluster(Anomaly::NotRecovered, None)
+                };
+                for (it, _) in stalls.iter_mut().filter(|_| record.faults == Some(0)) {
+                    it.anomaly = Anomaly::NoProgress;
+                }
+                stalls
+            }
+            // A fatal error ends the run before any wait times out.
+            (RunStatus::Unknown, None) if has(Anomaly::StalledProducer) => observed.collect(),
+            _ => Vec::new(),
+        };
+        signatures.sort_by_cached_key(|(it, _)| {
+            let rank = CAUSES.iter().position(|name| *name == it.anomaly);
+            (
+                rank.unwrap_or(CAUSES.len()),
+                it.anomaly,
+                it.cause.is_none(),
+                it.cause,
+            )
+        });
+        signatures
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use plimsoll_spec::options::Overrides;
+
+    use super::*;
+
+    fn names(inputs: &SignatureInputs, record: &Record) -> Vec<String> {
+        let signatures = inputs.signatures(record);
+        signatures.iter().map(|(it, _)| it.to_string()).collect()
+    }
+
+    fn violation(anomaly: Anomaly, component: Component, mechanism: Option<CauseKind>) -> Finding {
+        Finding::of(anomaly)
+            .caused_by(component, "")
+            .through(mechanism)
+    }
+
+    #[test]
+    fn a_signature_has_the_library_unless_it_is_cleared_and_the_damage_unless_it_is_at_fault() {
+        let violations = vec![
+            violation(Anomaly::Custom("never heard of"), Component::Unknown, None),
+            violation(
+                Anomaly::Duplicate,
+                Component::Client,
+                Some(CauseKind::NewEpoch),
+            ),
+            violation(
+                Anomaly::Duplicate,
+                Component::Broker,
+                Some(CauseKind::SameSequence),
+            ),
+            violation(
+                Anomaly::LostWrite,
+                Component::Client,
+                Some(CauseKind::NeverSent),
+            ),
+        ];
+        let options = "client=sarama".parse::<Overrides>().unwrap().options();
+        let record = Record {
+            status: RunStatus::Invalid,
+            workload: "log".into(),
+            situations: [Situation::PowerLoss].into(),
+            ..Record::default()
+        };
+        assert_eq!(
+            names(
+                &SignatureInputs::from_simulation(&options, Vec::new(), violations),
+                &record
+            ),
+            [
+                "lost-write.log.never-sent.sarama",
+                "duplicate.log.same-sequence.power-loss",
+                "duplicate.log.new-epoch.sarama",
+                "never-heard-of.log.unclassified.sarama.power-loss",
+            ]
+        );
+    }
+
+    #[test]
+    fn a_stall_needs_a_fault_to_be_a_failed_recovery_and_one_of_consumers_names_the_library() {
+        let options = "client=sarama".parse::<Overrides>().unwrap().options();
+        for (faults, stalled, expected) in [
+            (1, Stall::Cluster, "not-recovered.txn.unclassified"),
+            (
+                1,
+                Stall::Consumers,
+                "stalled-consumers.txn.unclassified.sarama",
+            ),
+            (0, Stall::Cluster, "no-progress.txn.unclassified"),
+            (0, Stall::Consumers, "no-progress.txn.unclassified.sarama"),
+        ] {
+            let record = Record {
+                status: RunStatus::Unknown,
+                workload: "txn".into(),
+                faults: Some(faults),
+                ..Record::default()
+            };
+            let mut inputs = SignatureInputs {
+                unrecovered: Some(stalled),
+                ..SignatureInputs::from_simulation(&options, Vec::new(), Vec::new())
+            };
+            if stalled == Stall::Consumers {
+                // The checker does not explain a stall that it excuses.
+                assert!(names(&inputs, &record).is_empty());
+                let stall = violation(Anomaly::StalledConsumers, Component::Unknown, None);
+                inputs.violations.push(stall);
+            }
+            assert_eq!(names(&inputs, &record), [expected]);
+        }
+    }
+
+    #[test]
+    fn a_stall_is_no_finding_if_a_leader_was_lost_without_a_fault() {
+        use Situation::{Failover, NoInSyncReplica, UnknownOutcome};
+        let inputs = SignatureInputs {
+            unrecovered: Some(Stall::Cluster),
+            ..SignatureInputs::from_simulation(
+                &Overrides::default().options(),
+                Vec::new(),
+                Vec::new(),
+            )
+        };
+        for (faults, situation, expected) in [
+            (0, NoInSyncReplica, ""),
+            (0, Failover, ""),
+            (0, UnknownOutcome, "no-progress.log.unclassified"),
+            (1, NoInSyncReplica, "not-recovered.log.unclassified"),
+        ] {
+            let mut record = Record {
+                status: RunStatus::Unknown,
+                workload: "log".into(),
+                faults: Some(faults),
+                situations: [situation].into(),
+                ..Record::default()
+            };
+            inputs.apply_to(&mut record);
+            assert_eq!(record.signatures.concat(), expected);
+            assert_eq!(
+                record.finding.contains(UNSTABLE_CLUSTER),
+                expected.is_empty()
+            );
+        }
+    }
+
+    #[test]
+    fn a_stalled_producer_names_its_library() {
+        let options = "client=sarama".parse::<Overrides>().unwrap().options();
+        let record = Record {
+            status: RunStatus::Unknown,
+            workload: "log".into(),
+            faults: Some(1),
+            ..Record::default()
+        };
+        let stall = violation(Anomaly::StalledProducer, Component::Unknown, None);
+        let inputs = SignatureInputs {
+            unrecovered: Some(Stall::Producer),
+            ..SignatureInputs::from_simulation(&options, Vec::new(), vec![stall])
+        };
+        let expected = "stalled-producer.log.unclassified.sarama";
+        assert_eq!(names(&inputs, &record), [expected]);
+    }
+
+    #[test]
+    fn a_fatal_error_is_a_finding_only_if_the_checker_explains_it() {
+        let options = "client=sarama".parse::<Overrides>().unwrap().options();
+        let record = Record {
+            status: RunStatus::Unknown,
+            workload: "log".into(),
+            ..Record::default()
+        };
+        let mut inputs = SignatureInputs::from_simulation(&options, Vec::new(), Vec::new());
+        assert!(names(&inputs, &record).is_empty());
+        let mechanism = Some(CauseKind::UnjustifiedFatalError);
+        let fatal = violation(Anomaly::StalledProducer, Component::Client, mechanism);
+        inputs.violations.push(fatal);
+        let expected = "stalled-producer.log.unjustified-fatal-error.sarama";
+        assert_eq!(names(&inputs, &record), [expected]);
+    }
+
+    #[test]
+    fn a_storage_fault_that_did_not_cause_the_loss_makes_no_finding() {
+        use plimsoll_checkers::CauseKind;
+        let record = Record {
+            status: RunStatus::PermittedLoss,
+            situations: [Situation::PowerLoss, Situation::ForcedElection].into(),
+            ..Record::default()
+        };
+        for (kind, count) in [(CauseKind::UncleanElection, 0), (CauseKind::PowerLoss, 1)] {
+            let cause = LossCause {
+                kind,
+                permitted: Permitted::Yes,
+                evidence: String::new(),
+                faults: Vec::new(),
+            };
+            let inputs = SignatureInputs::from_simulation(
+                &Overrides::default().options(),
+                vec![cause],
+                Vec::new(),
+            );
+            assert_eq!(inputs.signatures(&record).len(), count, "{kind:?}");
+        }
+    }
+
+    #[test]
+    fn only_a_loss_despite_durable_settings_is_a_finding() {
+        use Situation::{PowerLoss, SeveralNodesLostData};
+        for (options, situations, expected) in [
+            (
+                "",
+                &[PowerLoss][..],
+                "permitted-loss-one-node.log.power-loss",
+            ),
+            (
+                "",
+                &[PowerLoss, SeveralNodesLostData],
+                "permitted-loss-several-nodes.log.power-loss",
+            ),
+            ("acks=1", &[PowerLoss], ""),
+            ("unclean-elections", &[PowerLoss], ""),
+        ] {
+            let record = Record {
+                status: RunStatus::PermittedLoss,
+                workload: "log".into(),
+                situations: situations.iter().copied().collect(),
+                ..Record::default()
+            };
+            let options = options.parse::<Overrides>().unwrap().options();
+            assert_eq!(
+                names(
+                    &SignatureInputs::from_simulation(&options, Vec::new(), Vec::new()),
+                    &record
+                )
+                .concat(),
+                expected
+            );
+        }
+    }
+}

@@ -1,0 +1,31 @@
+//! The sentences for the steps in the life of an input.
+
+use plimsoll_checkers::cause::Step;
+use plimsoll_checkers::history::request_log::Reply;
+
+use crate::numbers::counted;
+
+/// Describes a step in the life of the input `id`. The name of any instance comes before it.
+pub(super) fn step(step: &Step, id: i64) -> String {
+    match step {
+        Step::Written(partition, offset) => format!("written to {partition} at offset {offset}"),
+        Step::Accepted => "accepted".to_owned(),
+        Step::Fetched(first, end) => match end.saturating_sub(1) {
+            last if last == *first => format!("fetched offset {first}"),
+            last => format!("fetched offsets {first} to {last}"),
+        },
+        Step::Sent(own, partition) if *own == id => format!("sent its output to {partition}"),
+        Step::Sent(other, partition) => format!("sent the output of input {other} to {partition}"),
+        Step::Replied(Reply::Ok) => "got an acknowledgment".to_owned(),
+        Step::Replied(Reply::Error { name, .. }) => format!("got the error {name}"),
+        Step::Replied(Reply::Missing) => "got no response".to_owned(),
+        Step::Retried(count) => format!("made {}", counted(*count, "more attempt")),
+        Step::Committed(offset) => format!("committed offset {offset}"),
+        Step::Joined => "asked to join the group".to_owned(),
+        Step::Terminated => "got SIGTERM".to_owned(),
+        Step::Started => "started".to_owned(),
+        Step::Exited(status) => format!("exited ({status})"),
+        Step::Fault(label) => format!("fault began: {label}"),
+        Step::Healed(label) => format!("fault ended: {label}"),
+    }
+}
