@@ -16,6 +16,9 @@ pub struct Lines {
 
 impl Lines {
     /// Calls `line` with the number and content of each line that `bytes` completes.
+    ///
+    /// # Errors
+    /// If a line is too long, or `line` returns an error.
     pub fn push_bytes(
         &mut self,
         mut bytes: &[u8],
@@ -36,6 +39,9 @@ impl Lines {
     }
 
     /// Processes one complete line, with or without its newline.
+    ///
+    /// # Errors
+    /// If the line is too long, or `line` returns an error.
     pub fn push_line(
         &mut self,
         bytes: &[u8],

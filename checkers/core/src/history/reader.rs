@@ -203,6 +203,9 @@ impl NamedProcesses {
 }
 
 /// Parses a header line.
+///
+/// # Errors
+/// If the line is not a header, or has an unsupported format version.
 pub fn read_header(number: u64, text: &str) -> Result<Header, HistoryError> {
     let header = Header::parse(text).map_err(|reason| HistoryError::new(number, reason))?;
     if header.extra.contains_key("process") {
@@ -223,6 +226,9 @@ pub fn read_header(number: u64, text: &str) -> Result<Header, HistoryError> {
 /// Parses an operation line. `previous` is the index and time of the preceding operation.
 ///
 /// Returns `None` for a named process, which can be numbered only once the whole history is known.
+///
+/// # Errors
+/// If the line is not an operation.
 pub fn read_op(
     number: u64,
     text: &str,

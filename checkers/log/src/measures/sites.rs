@@ -81,7 +81,7 @@ impl SiteMeasures {
                     DataLoss::Any => measures.destroyed_sites.push(lost),
                     _ => measures.down_sites.push(lost),
                 }
-            } else if has_site_clients && isolates_targets(&window, racks.len()) {
+            } else if has_site_clients && isolates_targets(window, racks.len()) {
                 let others = BTreeSet::from_iter(racks.values().filter(|rack| *rack != site));
                 let sides = [vec![site.clone()], others.into_iter().cloned().collect()];
                 measures.sides.extend(sides.map(|it| fault.side(site, it)));

@@ -176,6 +176,9 @@ impl Header {
     }
 
     /// Verifies that the field `name` is well-formed or absent, before a check depends on it.
+    ///
+    /// # Errors
+    /// If the field is malformed.
     pub fn validate_field(&self, name: &str) -> Result<(), HistoryError> {
         let parsed = self.extra.get(name).map(|value| parse_field(name, value));
         match parsed {

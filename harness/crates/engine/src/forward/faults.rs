@@ -42,15 +42,16 @@ struct Armed {
 
 impl Armed {
     fn hit(&mut self, instance: &str, is_response: bool) -> bool {
-        let is_hit = match self.kind == FaultKind::DependencyDrops {
-            true if is_response => {
-                self.passed += 1;
-                PASSED_RESPONSES
-                    .get(self.hits)
-                    .is_some_and(|passed| self.passed > *passed)
-            }
+        let is_hit = if self.kind != FaultKind::DependencyDrops {
             // A request that has been applied keeps its response.
-            _ => self.kind != FaultKind::DependencyDrops && !is_response,
+            !is_response
+        } else if is_response {
+            self.passed += 1;
+            PASSED_RESPONSES
+                .get(self.hits)
+                .is_some_and(|passed| self.passed > *passed)
+        } else {
+            false
         };
         if is_hit {
             (self.hits, self.passed) = (self.hits + 1, 0);

@@ -28,7 +28,7 @@ pub fn system_before_upgrade(options: &Options, steps: &[Step]) -> Option<Settin
     let is_newest = options.system.properties.has_operations()
         && !options.system.names_version()
         && options.kafka_home.is_none();
-    if !upgrades || !is_newest || !options.upgrade_to.is_none() {
+    if !upgrades || !is_newest || options.upgrade_to.is_some() {
         return None;
     }
     Key::System.parse(&format!("kafka:{PREVIOUS_VERSION}")).ok()

@@ -84,10 +84,12 @@ impl HttpConnection {
     }
 }
 
+type Stream = TokioIo<Box<dyn Io>>;
+
 /// The half of a connection that reads and writes the stream, but only while it is polled.
 struct Driver {
     /// `None` once the connection has closed.
-    connection: Option<http1::Connection<TokioIo<Box<dyn Io>>, Full<Bytes>>>,
+    connection: Option<http1::Connection<Stream, Full<Bytes>>>,
 }
 
 impl Driver {
