@@ -81,7 +81,7 @@ fn register_kind(kind: FaultKind) -> Result<(), FaultNameError> {
 
 /// Returns the kinds that the running program has added with [`register`].
 pub fn registered() -> Vec<FaultKind> {
-    Vec::from_iter(kinds().iter().copied().filter(|it| it.is_custom()))
+    Vec::from_iter(kinds().iter().copied().filter(|kind| kind.is_custom()))
 }
 
 fn kinds() -> MutexGuard<'static, Vec<FaultKind>> {

@@ -52,9 +52,13 @@ fn parse_options(options: &str) -> anyhow::Result<Overrides> {
     let settings = flags
         .split(" --")
         .map(str::trim)
-        .filter(|it| !it.is_empty());
+        .filter(|flag| !flag.is_empty());
     settings
-        .map(|it| it.replacen(' ', "=", 1).parse().map_err(anyhow::Error::msg))
+        .map(|flag| {
+            flag.replacen(' ', "=", 1)
+                .parse()
+                .map_err(anyhow::Error::msg)
+        })
         .collect()
 }
 

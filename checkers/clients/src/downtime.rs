@@ -36,7 +36,8 @@ pub(super) fn producer_ms(facts: &Facts<'_>) -> Option<u64> {
         }
     }
     let partitions = outages.finish(&facts.timeline.faults).into_iter();
-    let totals_ns = partitions.map(|(_, spans)| spans.iter().map(|it| it.1 - it.0).sum::<u64>());
+    let totals_ns =
+        partitions.map(|(_, spans)| spans.iter().map(|span| span.1 - span.0).sum::<u64>());
     totals_ns.max().map(|ns| ns / 1_000_000)
 }
 
@@ -79,7 +80,7 @@ fn sends_by_partition<'h>(facts: &Facts<'h>) -> BTreeMap<&'h str, Vec<Progress>>
         sends.push((offset, input.sent_ns));
         *next = input
             .offset
-            .map_or(offset, |it| offset.max(it.saturating_add(1)));
+            .map_or(offset, |stored| offset.max(stored.saturating_add(1)));
     }
     let partitions = partitions.into_iter().filter(|(_, (next, _))| *next > 0);
     partitions.map(|(key, (_, sends))| (key, sends)).collect()
@@ -94,7 +95,9 @@ fn stalled_ns(
     sends: Option<&[Progress]>,
     period_ns: &Range<u64>,
 ) -> Option<u64> {
-    let intervals_ns = commits.windows(2).map(|it| it[1].1.saturating_sub(it[0].1));
+    let intervals_ns = commits
+        .windows(2)
+        .map(|pair| pair[1].1.saturating_sub(pair[0].1));
     let mut intervals_ns = Vec::from_iter(intervals_ns);
     intervals_ns.sort_unstable();
     // The lower quartile, because a slow committer has few intervals and an outage is one of them.
@@ -108,7 +111,7 @@ fn stalled_ns(
         }
     };
     let starts = [(0, 0)].into_iter().chain(commits.iter().copied());
-    let ends_ns = commits.iter().map(|it| it.1).chain([u64::MAX]);
+    let ends_ns = commits.iter().map(|commit| commit.1).chain([u64::MAX]);
     let waits_ns = starts.zip(ends_ns).map(|((offset, since_ns), until_ns)| {
         let since_ns = since_ns.max(first_sent_ns(offset)).max(period_ns.start);
         until_ns.min(period_ns.end).saturating_sub(since_ns)
@@ -127,7 +130,7 @@ mod tests {
         let number = |first: i64, times_s: &[u64]| {
             Vec::from_iter((first..).zip(times_s.iter().map(|s| s * S)))
         };
-        let sends = sends_s.map(|it| number(0, it));
+        let sends = sends_s.map(|time_s| number(0, time_s));
         stalled_ns(&number(1, commits_s), sends.as_deref(), &(0..end_s * S)).map(|ns| ns / S)
     }
 

@@ -153,7 +153,10 @@ impl<'h> Facts<'h> {
 
     /// Returns whether the subject fetches its inputs from topics.
     pub(super) fn is_consumed(&self) -> bool {
-        self.header.app.as_ref().is_none_or(|it| it.input.is_none())
+        self.header
+            .app
+            .as_ref()
+            .is_none_or(|app| app.input.is_none())
     }
 
     /// Returns the `acks` of `request`, if it is a send to the output topic.
@@ -169,7 +172,7 @@ impl<'h> Facts<'h> {
     }
 
     pub(super) fn hits_dependency(&self, fault: &FaultWindow) -> bool {
-        let mut dependencies = self.header.app.iter().flat_map(|it| &it.dependencies);
+        let mut dependencies = self.header.app.iter().flat_map(|app| &app.dependencies);
         let links = &fault.injection.impaired;
         dependencies.any(|name| links.iter().any(|(_, to)| to == name))
     }

@@ -45,10 +45,10 @@ fn reason(
     now_ns: u64,
 ) -> Option<String> {
     let keys = facts.header.topics.keys().map(String::as_str);
-    let inputs = keys.filter(|it| key.is_none() && facts.info.is_input(it));
+    let inputs = keys.filter(|topic| key.is_none() && facts.info.is_input(topic));
     let fenced = inputs
         .chain(key)
-        .find(|it| is_fenced(facts, member, it, now_ns))?;
+        .find(|key| is_fenced(facts, member, key, now_ns))?;
     Some(format!(
         "a fault returned FENCED_LEADER_EPOCH, and no newer epoch of {fenced} was observed after its heal, so a correct client may still be waiting for one (KIP-320)"
     ))
@@ -57,7 +57,12 @@ fn reason(
 fn is_fenced(facts: &Facts<'_>, member: Option<&str>, key: &str, now_ns: u64) -> bool {
     let faults = facts.timeline.faults.iter();
     faults
-        .filter(|fault| fault.rejections.iter().any(|it| fences(it, member, key)))
+        .filter(|fault| {
+            fault
+                .rejections
+                .iter()
+                .any(|rejection| fences(rejection, member, key))
+        })
         // Only the first hit has a time, so the last may be as late as the heal.
         .any(|fault| fault.from_ns <= now_ns && !has_new_epoch(facts, key, fault.end_ns(), now_ns))
 }

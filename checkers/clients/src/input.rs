@@ -96,8 +96,8 @@ fn report_loss(
 
 fn missing(facts: &Facts<'_>, input: &Input<'_>) -> MissingRecord {
     let log = facts.input_log.partitions.get(input.partition);
-    let stored =
-        log.and_then(|log| log.get(log.partition_point(|it| Some(it.offset) < input.offset)));
+    let stored = log
+        .and_then(|log| log.get(log.partition_point(|record| Some(record.offset) < input.offset)));
     let other = stored
         .and_then(|stored| facts.input(stored.id))
         .filter(|other| other.outcome == Outcome::Ok);

@@ -85,7 +85,7 @@ impl Requests {
             Some(Request { process, logged })
         };
         let all: Option<Vec<_>> = logged.into_iter().map(identify).collect();
-        let Some(all) = all.filter(|it| !it.is_empty()) else {
+        let Some(all) = all.filter(|all| !all.is_empty()) else {
             return Ok(None);
         };
         let mut requests = Self {
@@ -191,7 +191,9 @@ impl Requests {
             .fetches(input.id)
             .last()
             .map_or(0, |fetch| fetch.sent_ns);
-        let mut later = commits[first..].iter().map(|it| &self.all[it.request]);
+        let mut later = commits[first..]
+            .iter()
+            .map(|commit| &self.all[commit.request]);
         later.find(|commit| {
             // Another delivery shows that a commit without a response had no effect.
             let has_effect = commit.outcome() == Outcome::Ok || last_fetch_ns < commit.sent_ns;
@@ -218,11 +220,11 @@ pub(super) fn fetched_ids(facts: &Facts<'_>, request: &Request) -> Vec<i64> {
     };
     let stored = facts.input_log.partitions.get(partition);
     let stored = stored.map_or(&[][..], Vec::as_slice);
-    let from = stored.partition_point(|it| it.offset < offsets.start);
+    let from = stored.partition_point(|record| record.offset < offsets.start);
     let records = stored[from..]
         .iter()
-        .take_while(|it| it.offset < offsets.end);
-    records.map(|it| it.id).collect()
+        .take_while(|record| record.offset < offsets.end);
+    records.map(|record| record.id).collect()
 }
 
 fn processes(history: &History) -> Vec<Process> {
@@ -264,7 +266,7 @@ fn sender(
             return None;
         }
     }
-    let is_own = |it: &Process| it.instance == *name;
+    let is_own = |process: &Process| process.instance == *name;
     let latest = processes
         .iter()
         .rposition(|process| is_own(process) && process.start_ns <= request.sent_ns);

@@ -45,8 +45,9 @@ struct Disturbances {
 
 pub(super) fn check(facts: &Facts<'_>, verdict: &mut PipelineVerdict) {
     let connect = facts.history.ok_operations(CONNECT).next();
-    let connected = connect.and_then(|it| Connected::deserialize(it.output().as_ref()).ok());
-    let Some(patience_ms) = connected.and_then(|it| it.patience_ms) else {
+    let connected =
+        connect.and_then(|connect| Connected::deserialize(connect.output().as_ref()).ok());
+    let Some(patience_ms) = connected.and_then(|connected| connected.patience_ms) else {
         return;
     };
     // These findings have no fault near them, so a loss by the brokers cannot explain them.
@@ -80,7 +81,7 @@ impl Disturbances {
             end_ns: end.map_or(0, |op| op.time),
         };
         let faults = facts.timeline.faults.iter();
-        for fault in faults.filter(|it| leaderless::rejection(it).is_none()) {
+        for fault in faults.filter(|fault| leaderless::rejection(fault).is_none()) {
             // Reconnects back off, and a request that was sent before the heal still has to time out.
             let to_ns = fault.end_ns().saturating_add(disturbances.recovery_ns);
             disturbances.add(fault.from_ns, to_ns, None);
@@ -154,7 +155,7 @@ impl Disturbances {
         // A commit that waits for a slow replica or disk holds up the heartbeats behind it.
         let sends = history
             .operations()
-            .filter(|it| client(it.invocation) == FEEDER);
+            .filter(|operation| client(operation.invocation) == FEEDER);
         for send in sends {
             if let Some(ns) = send.latency_ns().filter(|ns| *ns > GAP_NS) {
                 self.add(send.invocation.time, send.invocation.time + ns, None);
@@ -189,7 +190,8 @@ fn evictions(facts: &Facts<'_>, disturbances: &Disturbances) -> Vec<Finding> {
     let mut findings = Vec::new();
     for pair in facts.group_states.windows(2) {
         let (before, after) = (&pair[0], &pair[1]);
-        let is_gone = |it: &&GroupMember| after.members.iter().all(|other| other.id != it.id);
+        let is_gone =
+            |member: &&GroupMember| after.members.iter().all(|other| other.id != member.id);
         for member in before.members.iter().filter(is_gone) {
             let Some(instance) = member.instance.as_deref() else {
                 continue;
@@ -197,7 +199,7 @@ fn evictions(facts: &Facts<'_>, disturbances: &Disturbances) -> Vec<Finding> {
             let ids = before
                 .members
                 .iter()
-                .filter(|it| it.instance == member.instance);
+                .filter(|other| other.instance == member.instance);
             let time_ns = after.op.time;
             if ids.count() > 1
                 || disturbances.cover(time_ns, time_ns, Some(instance))
@@ -232,7 +234,7 @@ fn reported_eviction(facts: &Facts<'_>, disturbances: &Disturbances) -> Option<F
             !disturbances.cover(op.time, op.time, None) && is_connected(facts, client(op), op)
         })?;
     let mut descriptions = facts.group_states.iter();
-    let before = descriptions.rfind(|it| it.op.index < lost.index)?;
+    let before = descriptions.rfind(|state| state.op.index < lost.index)?;
     let message = format!(
         "{} lost its partitions at {}, although it kept polling.",
         client(lost),
@@ -251,7 +253,7 @@ fn eviction(
 ) -> Finding {
     let connects = facts.history.ok_operations(CONNECT);
     let connect = connects
-        .filter_map(|it| it.completion)
+        .filter_map(|connect| connect.completion)
         .filter(|op| client(op) == instance && op.index < proof.index)
         .last();
     let events = [Some(before), connect, Some(proof)];
@@ -282,7 +284,7 @@ fn storm(facts: &Facts<'_>, disturbances: &Disturbances) -> Option<Finding> {
         let own = rebalances.entry(client(op)).or_default();
         if own
             .last()
-            .is_some_and(|it| op.time - it.time < SAME_REBALANCE_NS)
+            .is_some_and(|last| op.time - last.time < SAME_REBALANCE_NS)
         {
             continue;
         }
@@ -427,7 +429,7 @@ mod tests {
         }
         let verdict = run.finish(&[], &[]).check();
         let cited = verdict.findings[0].ops.iter();
-        let names = Vec::from_iter(cited.map(|it| run.ops[*it as usize].f.as_str()));
+        let names = Vec::from_iter(cited.map(|index| run.ops[*index as usize].f.as_str()));
         assert_eq!(names, [GroupState::NAME, CONNECT, GroupState::NAME]);
     }
 

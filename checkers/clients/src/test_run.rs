@@ -134,10 +134,10 @@ impl TestRun {
     /// Records the steps of `app-1` in `script`, such as `fetch 1 2; send 1; commit 1; kill`. The numbers
     /// are ids, which are one more than their offsets.
     pub fn play(&mut self, script: &str) -> &mut Self {
-        for step in script.split(';').filter(|it| !it.trim().is_empty()) {
+        for step in script.split(';').filter(|step| !step.trim().is_empty()) {
             let mut words = step.split_whitespace();
             let verb = words.next().unwrap();
-            self.step(verb, words.map(|it| it.parse().unwrap()).collect());
+            self.step(verb, words.map(|word| word.parse().unwrap()).collect());
         }
         self
     }

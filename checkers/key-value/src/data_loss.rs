@@ -99,9 +99,9 @@ impl Failures {
         let permitted = self
             .storage
             .values()
-            .filter(|it| it.permitted == Permitted::Yes);
+            .filter(|cause| cause.permitted == Permitted::Yes);
         permitted
-            .min_by_key(|it| it.kind == CauseKind::PowerLoss)
+            .min_by_key(|cause| cause.kind == CauseKind::PowerLoss)
             .cloned()
     }
 }

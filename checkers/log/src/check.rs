@@ -112,7 +112,7 @@ pub fn check_transactions(
 fn not_tested(facts: &Facts<'_>, measures: &Measures) -> Vec<String> {
     let mut not_tested = Vec::from_iter(missing_features(facts.history));
     not_tested.extend(faults_incomplete(facts.history));
-    if let Some(reason) = recorded_reason(facts.history, |it: Unchecked| it.reason) {
+    if let Some(reason) = recorded_reason(facts.history, |event: Unchecked| event.reason) {
         not_tested.push(reason);
         return not_tested;
     }

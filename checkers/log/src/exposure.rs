@@ -154,7 +154,7 @@ impl Exposure {
     /// Returns the [gaps](Self::gaps) of a history, for the topics whose records it has.
     pub(crate) fn not_tested_in(history: &History) -> Vec<NotTested> {
         let written = written_topics(history, u64::MAX);
-        Self::not_tested(&Self::measure(history), &|it| written.contains(it))
+        Self::not_tested(&Self::measure(history), &|topic| written.contains(topic))
     }
 
     /// Returns a gap for each network fault that tested none of the topics that are checked, or else one
@@ -169,7 +169,7 @@ impl Exposure {
             .partition(|fault| fault.window.injection.lasts_ms.is_none());
         let untested = |fault: &&Self| fault.untested(is_checked);
         let mut not_tested = Vec::from_iter(held.iter().filter_map(untested));
-        if timed.iter().all(|it| untested(it).is_some()) {
+        if timed.iter().all(|fault| untested(fault).is_some()) {
             not_tested.extend(timed.first().and_then(untested));
         }
         if not_tested.is_empty() && !faults.iter().any(|fault| fault.is_blackout) {
@@ -200,7 +200,8 @@ impl Exposure {
         // A request fault begins after its first hit, so the last request before it or a retry shows the topic.
         if description.effect == FaultEffect::Other {
             let written = &self.sent_since_start | &self.sent_last;
-            let is_elsewhere = !written.is_empty() && !written.iter().any(|it| is_checked(it));
+            let is_elsewhere =
+                !written.is_empty() && !written.iter().any(|topic| is_checked(topic));
             return (is_elsewhere && self.fetches.is_empty()).then(|| {
                 NotTested::new(
                     format!("from {fault} on, clients have written only to unchecked topics"),
@@ -215,7 +216,7 @@ impl Exposure {
             &self.hosted
         };
         let mut at_risk = threatened.intersection(&self.sent_before);
-        if at_risk.any(|it| is_checked(it)) {
+        if at_risk.any(|topic| is_checked(topic)) {
             return None;
         }
         if self.requests(is_checked) == 0 && self.fetches.is_empty() && !self.has_waiting_client {
@@ -269,7 +270,7 @@ impl Exposure {
         if has_met_target {
             return None;
         }
-        let topic = self.led.iter().find(|it| is_checked(it))?;
+        let topic = self.led.iter().find(|topic| is_checked(topic))?;
         Some(NotTested::new(
             format!(
                 "during the {fault} of {targets}, clients sent {requests} only to other brokers"
@@ -313,7 +314,7 @@ fn produce_requests(history: &History, log: &RequestLog) -> Vec<(u64, ProduceSen
 /// Returns whether `window` and the `faults` that overlap it stopped every broker that has a replica.
 fn is_blackout(leaders: &Leaders, faults: &[FaultWindow], window: &FaultWindow) -> bool {
     let overlaps =
-        |it: &&FaultWindow| it.from_ns <= window.end_ns() && window.from_ns <= it.end_ns();
+        |other: &&FaultWindow| other.from_ns <= window.end_ns() && window.from_ns <= other.end_ns();
     let stops = faults
         .iter()
         .filter(overlaps)
@@ -369,7 +370,7 @@ fn deleted_topics(history: &History, since_ns: u64) -> BTreeSet<String> {
 fn written_topics(history: &History, until_ns: u64) -> BTreeSet<String> {
     let earlier = history.ops().iter().filter(|op| op.time < until_ns);
     let sends = earlier.flat_map(|op| op.value.sends());
-    let topics = BTreeSet::from_iter(sends.map(|it| topic_of(&it.key)));
+    let topics = BTreeSet::from_iter(sends.map(|send| topic_of(&send.key)));
     topics.into_iter().map(str::to_owned).collect()
 }
 
@@ -437,7 +438,8 @@ mod tests {
 
     /// Returns the gaps of one partition of n1, which leads a partition of the topic `a`.
     fn gaps_around(before: &[Op], during: &[Op], after: &[Op]) -> Vec<NotTested> {
-        let [start, end] = ["installed", "healed"].map(|it| [fault("partition", it, 1, None)]);
+        let [start, end] =
+            ["installed", "healed"].map(|phase| [fault("partition", phase, 1, None)]);
         let ops = [before, &start[..], during, &end[..], after].concat();
         let mut faults = Exposure::measure(&history(ops));
         faults[0].led.insert("a".to_owned());
@@ -499,12 +501,12 @@ mod tests {
     #[test]
     fn a_request_for_an_unchecked_topic_does_not_count() {
         let faults = measure("delay", None, &[&["b"]]);
-        let not_tested = Exposure::not_tested(&faults, &|it| it == "a");
+        let not_tested = Exposure::not_tested(&faults, &|topic| topic == "a");
         assert!(
             not_tested[0].missing.contains("to a checked topic"),
             "{not_tested:?}"
         );
-        assert_eq!(Exposure::not_tested(&faults, &|it| it == "b"), []);
+        assert_eq!(Exposure::not_tested(&faults, &|topic| topic == "b"), []);
     }
 
     #[test]

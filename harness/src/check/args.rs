@@ -168,9 +168,10 @@ impl CheckArgs {
         let parts = [
             Some(format!("plimsoll check {}", file.display())),
             self.model.map(|model| format!("--model {}", model.name())),
-            self.independent.map(|it| format!("--independent={it}")),
+            self.independent
+                .map(|is_independent| format!("--independent={is_independent}")),
             self.failed_cas
-                .map(|it| format!("--failed-cas {}", it.name())),
+                .map(|rule| format!("--failed-cas {}", rule.name())),
             initial.map(|initial| format!("--initial '{initial}'")),
             guarantees.map(|path| format!("--guarantees {}", path.display())),
             self.strict.then(|| "--strict".to_owned()),

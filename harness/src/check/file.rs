@@ -66,7 +66,7 @@ pub(super) fn check_in_memory(args: &CheckArgs, file: &Path) -> Result<CheckedHi
     let verdict = verdict(args, file, history, selection)?;
     let disks = match (&verdict, evidence_dir(file)) {
         (AnyVerdict::Log(_), Some(dir)) => {
-            evidence::DiskEvidence::load(&dir).map_err(|it| UsageError(it.to_string()))?
+            evidence::DiskEvidence::load(&dir).map_err(|error| UsageError(error.to_string()))?
         }
         _ => None,
     };
@@ -145,7 +145,7 @@ fn reject_overwrite(history: &Path, page: &Path) -> Result<(), UsageError> {
     let Ok(target) = page.canonicalize() else {
         return Ok(());
     };
-    let is_history = history.canonicalize().is_ok_and(|it| it == target);
+    let is_history = history.canonicalize().is_ok_and(|path| path == target);
     let dir = target.parent();
     if !is_history && !dir.is_some_and(|dir| dir.join(run_dir::MANIFEST).exists()) {
         return Ok(());

@@ -206,7 +206,9 @@ pub(super) fn looks_like_history(path: &Path) -> bool {
 pub fn uncompressed_name(path: &Path) -> Option<&str> {
     let name = path.file_name()?.to_str()?;
     let mut suffixes = COMPRESSION_SUFFIXES.iter();
-    suffixes.find_map(|it| name.strip_suffix(it)).or(Some(name))
+    suffixes
+        .find_map(|suffix| name.strip_suffix(suffix))
+        .or(Some(name))
 }
 
 fn starts_like_history(path: &Path) -> bool {

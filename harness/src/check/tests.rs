@@ -311,7 +311,7 @@ fn the_fast_path_produces_the_same_report_as_the_full_check() {
         let streamed = streamed.expect("the fast path applies");
         let full = file::check_in_memory(&args, &path).expect("a readable history");
         let [streamed, full] =
-            [streamed, full].map(|it| it.render(&args, &path, Some(Screen::PLAIN)));
+            [streamed, full].map(|checked| checked.render(&args, &path, Some(Screen::PLAIN)));
         assert_eq!(streamed.output, full.output);
         assert_eq!(streamed.validity, Validity::Valid);
     }

@@ -101,7 +101,7 @@ impl OptionArgs<'_> {
         matrix.iter().try_for_each(Setting::refuse_redacted)?;
         if matrix
             .iter()
-            .any(|it| matches!(it, Setting::Workload(it) if it.is_external()))
+            .any(|setting| matches!(setting, Setting::Workload(workload) if workload.is_external()))
         {
             return Err(UsageError(
                 "`up` is a command, not a workload; run `plimsoll up`".to_owned(),
@@ -154,7 +154,7 @@ fn flag(key: Key, defaults: &Overrides, splits: bool) -> Arg {
         .get(key)
         .map(Setting::text)
         .or(info.default.map(str::to_owned));
-    let default = default.filter(|it| !matches!(it.as_str(), "" | "false"));
+    let default = default.filter(|text| !matches!(text.as_str(), "" | "false"));
     let default = default.map_or_else(String::new, |value| format!(" [default: {value}]"));
     let summary = info.help.split(". ").next().unwrap_or_default();
     let arg = Arg::new(info.name)
@@ -195,7 +195,7 @@ impl TypedValueParser for SettingParser {
         let (key, splits, choices) = (self.key, self.splits, self.key.info().choices);
         let parser = StringValueParser::new().try_map(move |text| {
             let several = key.split_values(&text).filter(|_| splits);
-            several.map_or_else(|| key.parse(&text).map(|it| vec![it]), Ok)
+            several.map_or_else(|| key.parse(&text).map(|setting| vec![setting]), Ok)
         });
         parser.parse_ref(command, arg, value).map_err(|error| {
             let suggestion = (!choices.is_empty())

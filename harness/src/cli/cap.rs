@@ -69,7 +69,7 @@ mod tests {
     fn accepts_only_key_value_stores() {
         for store in ["etcd", "postgresql:synchronous=yes", "mine.toml"] {
             assert_eq!(
-                parse_system(store).map(|it| it.to_string()),
+                parse_system(store).map(|system| system.to_string()),
                 Ok(store.to_owned())
             );
         }

@@ -125,7 +125,7 @@ mod tests {
     fn every_visible_command_has_examples() {
         for command in documented()
             .get_subcommands()
-            .filter(|it| it.get_name() != "help")
+            .filter(|command| command.get_name() != "help")
         {
             let footer = command.get_after_help().map(ToString::to_string);
             let has_examples = footer.is_some_and(|text| text.contains("Example"));

@@ -48,16 +48,16 @@ struct Usage {
 
 /// Returns the config file of the working directory, if there is one.
 pub fn default_path() -> Option<&'static Path> {
-    Some(Path::new(CONFIG_FILE)).filter(|it| it.symlink_metadata().is_ok())
+    Some(Path::new(CONFIG_FILE)).filter(|path| path.symlink_metadata().is_ok())
 }
 
 impl ConfigFile {
     /// Reads the file for the subcommand of `root` that `matches` selects, which takes the test
     /// options `keys`. The tables of other commands are not checked.
     pub fn read(root: &Command, matches: &ArgMatches, keys: &[Key]) -> Result<Self, UsageError> {
-        let readers = || root.get_subcommands().filter(|it| reads_file(it));
+        let readers = || root.get_subcommands().filter(|command| reads_file(command));
         let selected = matches.subcommand().and_then(|(name, matches)| {
-            let command = readers().find(|it| it.get_name() == name)?;
+            let command = readers().find(|command| command.get_name() == name)?;
             Some((command, matches, chosen_path(matches)?))
         });
         let Some((command, matches, path)) = selected else {
@@ -189,11 +189,12 @@ fn chosen_path(matches: &ArgMatches) -> Option<&Path> {
     let is_read = !WITHOUT_FILE.iter().any(|id| is_given(matches, id));
     named
         .or(default_path())
-        .filter(|it| is_read && *it != Path::new("none"))
+        .filter(|path| is_read && *path != Path::new("none"))
 }
 
 fn is_given(matches: &ArgMatches, id: &str) -> bool {
-    matches.ids().any(|it| it == id) && matches.value_source(id) == Some(ValueSource::CommandLine)
+    matches.ids().any(|given| given == id)
+        && matches.value_source(id) == Some(ValueSource::CommandLine)
 }
 
 /// Returns the flags of `command` that a table can set and that are not test options.
@@ -239,7 +240,7 @@ fn to_arguments(
 ) -> Result<Vec<String>, UsageError> {
     if entry.has_table() {
         let meant = nearest_name(name, suite_keys(command).iter().copied());
-        let advice = meant.map(|it| format!("; write [[{}.{it}]]", command.get_name()));
+        let advice = meant.map(|table| format!("; write [[{}.{table}]]", command.get_name()));
         let advice = advice.unwrap_or_default();
         return Err(entry.error(&format!("`{name}` takes a value, not a table{advice}")));
     }
@@ -247,7 +248,7 @@ fn to_arguments(
         (false, "true") => vec![format!("--{name}")],
         (false, "false") => Vec::new(),
         (false, _) => return Err(entry.error(&format!("`{name}` must be true or false"))),
-        (true, _) => Vec::from_iter(entry.items().iter().map(|it| format!("--{name}={it}"))),
+        (true, _) => Vec::from_iter(entry.items().iter().map(|item| format!("--{name}={item}"))),
     };
     // Parsing them alone lets an error name the line.
     match command

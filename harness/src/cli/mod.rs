@@ -88,7 +88,7 @@ pub fn run(program: Program) -> anyhow::Result<Exit> {
         if name != plimsoll_run::JOB_COMMAND {
             let own_name = argv.first().filter(|_| program.is_named());
             Invocation {
-                program: own_name.map_or("plimsoll".to_owned(), |it| shell_quote(it)),
+                program: own_name.map_or("plimsoll".to_owned(), |name| shell_quote(name)),
                 verbosity: cli.verbose,
                 has_config_file: config_file::default_path().is_some(),
             }
@@ -118,7 +118,7 @@ pub fn run(program: Program) -> anyhow::Result<Exit> {
 
 /// Inserts `arguments` after the subcommand `name`, where a `--` cannot make them positional.
 fn with_arguments(argv: &[String], name: &str, arguments: &[String]) -> Vec<String> {
-    let index = argv.iter().skip(1).position(|it| it == name);
+    let index = argv.iter().skip(1).position(|argument| argument == name);
     let (before, after) = argv.split_at(index.map_or(argv.len(), |index| index + 2));
     [before, arguments, after].concat()
 }

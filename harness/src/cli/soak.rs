@@ -80,12 +80,14 @@ impl SoakArgs {
 /// Returns the suite of the config file, and the options that its runs cannot override.
 fn read_suite(options: &OptionArgs<'_>) -> anyhow::Result<(Suite, Overrides)> {
     let (all, flags) = (options.matrix()?, options.flags()?.last());
-    let is_fixed = |it: &Setting| {
-        flags.contains(it.key()) || SOAK_OPTIONS.contains(&it.key()) || it.is_custom()
+    let is_fixed = |setting: &Setting| {
+        flags.contains(setting.key())
+            || SOAK_OPTIONS.contains(&setting.key())
+            || setting.is_custom()
     };
     let (fixed, defaults) = (
         all.filter(is_fixed).single()?,
-        all.filter(|it| !is_fixed(it)),
+        all.filter(|setting| !is_fixed(setting)),
     );
     let given = fixed.clone().without(&SOAK_OPTIONS);
     Ok((

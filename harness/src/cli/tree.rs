@@ -187,8 +187,18 @@ fn help_template(root: &Command) -> String {
     let style = root.get_styles().get_header();
     for (heading, names) in GROUPS {
         let commands = names.iter().filter_map(|name| root.find_subcommand(name));
-        let row = |it: &Command| Some(format!("  {:<13}{}\n", it.get_name(), it.get_about()?));
-        let rows = String::from_iter(commands.filter(|it| !it.is_hide_set()).filter_map(row));
+        let row = |command: &Command| {
+            Some(format!(
+                "  {:<13}{}\n",
+                command.get_name(),
+                command.get_about()?
+            ))
+        };
+        let rows = String::from_iter(
+            commands
+                .filter(|command| !command.is_hide_set())
+                .filter_map(row),
+        );
         text += &format!("\n{style}{heading}:{style:#}\n{rows}");
     }
     text + &format!("\n{style}Options:{style:#}\n{{options}}{{after-help}}")
@@ -201,7 +211,10 @@ mod tests {
     #[test]
     fn every_command_is_in_one_group() {
         let root = Program::default().command();
-        for command in root.get_subcommands().filter(|it| !it.is_hide_set()) {
+        for command in root
+            .get_subcommands()
+            .filter(|command| !command.is_hide_set())
+        {
             let groups = GROUPS
                 .iter()
                 .filter(|(_, names)| names.contains(&command.get_name()));

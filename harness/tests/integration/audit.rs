@@ -38,8 +38,10 @@ pub fn assert_stopped_without(audit: &Value, rack: &str) {
 
 fn with_status<'a>(audit: &'a Value, status: &str) -> Vec<&'a str> {
     let incidents = audit["incidents"].as_array().unwrap().iter();
-    let matching = incidents.filter(|it| it["status"] == status);
-    matching.map(|it| it["name"].as_str().unwrap()).collect()
+    let matching = incidents.filter(|incident| incident["status"] == status);
+    matching
+        .map(|incident| incident["name"].as_str().unwrap())
+        .collect()
 }
 
 #[test]
@@ -86,7 +88,7 @@ fn the_verified_changes_make_the_whole_audit_pass() {
 fn an_incident_that_could_not_be_tested_prevents_a_pass_unless_it_is_skipped() {
     let sandbox = Sandbox::new();
     let kept = ["long-pause", "rack-outage", "coordinator-loss"];
-    let others = incident_names().filter(|it| !kept.contains(it));
+    let others = incident_names().filter(|name| !kept.contains(name));
     // Four nodes have no racks, so `rack-outage` does not apply.
     let line = format!(
         "audit {SIMULATED} --nodes 4 --skip {}",

@@ -19,7 +19,7 @@ fn assert_separates_the_settings(result: &Value) {
     let entry = |label: &str, incident: &str| {
         let mut entries = result["results"].as_array().unwrap().iter();
         entries
-            .find(|it| it["label"] == label && it["incident"] == incident)
+            .find(|entry| entry["label"] == label && entry["incident"] == incident)
             .unwrap()
     };
     let lost = |label, incident| entry(label, incident)["lost"].as_u64().unwrap();

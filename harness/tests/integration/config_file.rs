@@ -132,7 +132,7 @@ fn a_soak_needs_no_suite() {
     assert_exit_code(&sandbox.run("soak --resume results/latest --runs 3"), 0);
     let log = fs::read_to_string(sandbox.results().join("latest/runs.jsonl")).unwrap();
     assert!(
-        log.contains(r#""run":2"#) && log.lines().all(|it| it.contains("--acks 1")),
+        log.contains(r#""run":2"#) && log.lines().all(|line| line.contains("--acks 1")),
         "{log}"
     );
 }
@@ -244,7 +244,12 @@ fn a_suite_is_in_the_file_and_is_resumed_without_it() {
     let summary = stdout_json(&output);
     let configurations = summary["configurations"].as_array().unwrap().iter();
     assert_eq!(
-        Vec::from_iter(configurations.map(|it| format!("{} {}", it["name"], it["runs"]))),
+        Vec::from_iter(
+            configurations.map(|configuration| format!(
+                "{} {}",
+                configuration["name"], configuration["runs"]
+            ))
+        ),
         [r#""a [acks=1]" 2"#, r#""a [acks=all]" 2"#]
     );
     let log = fs::read_to_string(sandbox.results().join("latest/runs.jsonl")).unwrap();

@@ -27,7 +27,7 @@ fn shows(output: &str, shown: &str) -> bool {
     let mut rest = output.as_slice();
     for part in shown
         .split(|line| *line == "...")
-        .filter(|it| !it.is_empty())
+        .filter(|part| !part.is_empty())
     {
         match rest.windows(part.len()).position(|lines| lines == part) {
             Some(start) => rest = &rest[start + part.len()..],

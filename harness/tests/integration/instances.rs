@@ -53,7 +53,7 @@ pub fn assert_every_fault(dir: &Path, output: &Output) {
     ] {
         let installed = values(fault)
             .into_iter()
-            .find(|it| it["phase"] == "installed")
+            .find(|event| event["phase"] == "installed")
             .expect(fault);
         assert_eq!(installed["targets"][0], target);
         assert_eq!(installed["cuts"].as_array().unwrap().len(), blocked_links);
@@ -62,12 +62,12 @@ pub fn assert_every_fault(dir: &Path, output: &Output) {
         assert!(
             values("instance-start")
                 .iter()
-                .any(|it| it["instance"] == instance && it["incarnation"] == incarnation)
+                .any(|event| event["instance"] == instance && event["incarnation"] == incarnation)
         );
         assert!(
             values("instance-exit")
                 .iter()
-                .any(|it| it["instance"] == instance && it["expected"] == true)
+                .any(|event| event["instance"] == instance && event["expected"] == true)
         );
         assert!(run.join(format!("instances/{instance}.log")).exists());
     }

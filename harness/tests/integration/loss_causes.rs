@@ -104,10 +104,12 @@ impl Truth {
             _ => false,
         };
         // A log loses a suffix. If that began at a committed record, a commit could not have saved the rest.
-        let mut same_loss = lost.iter().filter(|it| {
-            (&it.key, it.cause) == (&record.key, record.cause) && it.offset <= record.offset
+        let mut same_loss = lost.iter().filter(|other| {
+            (&other.key, other.cause) == (&record.key, record.cause)
+                && other.offset <= record.offset
         });
-        has_happened && (!has_acks_all || same_loss.any(|it| truth.committed.contains(&it.value)))
+        has_happened
+            && (!has_acks_all || same_loss.any(|other| truth.committed.contains(&other.value)))
     }
 }
 
@@ -196,7 +198,7 @@ fn nightly_no_fault_or_setting_hides_a_bug_that_loses_records() {
         };
         if ["--workload", "--scenario", "--strict"]
             .iter()
-            .any(|it| flags.contains(it))
+            .any(|flag| flags.contains(flag))
         {
             continue;
         }
@@ -255,7 +257,9 @@ fn a_later_fault_or_a_setting_does_not_excuse_an_earlier_loss() {
             "bug=ack-all-on-local-append fault-target=leader triggered-faults=false time-limit=6 {more}"
         );
         let mut verdicts = (1..20).map(|seed| checked_run(&options, seed));
-        let lossy = verdicts.find(|it| it.measures.lost_acked > 0).unwrap();
+        let lossy = verdicts
+            .find(|verdict| verdict.measures.lost_acked > 0)
+            .unwrap();
         assert_eq!(lossy.violations, [Anomaly::LostWrite], "{more}");
     }
 }

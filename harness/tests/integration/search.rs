@@ -32,8 +32,8 @@ fn a_finding_gets_a_page_and_a_smaller_scenario_that_repeats_it() {
     let summary = soak(dir.path(), &line, 1);
     let finding = findings(&summary)
         .iter()
-        .filter(|it| text(&it["signature"]).starts_with("lost-write.log"))
-        .max_by_key(|it| it["hits"].as_u64());
+        .filter(|finding| text(&finding["signature"]).starts_with("lost-write.log"))
+        .max_by_key(|finding| finding["hits"].as_u64());
     let (finding, soak_dir) = (finding.expect("a loss"), Path::new(text(&summary["dir"])));
     // Of 20 runs, at most four selected the steps, and the others measure the hit rate with new seeds.
     let [hits, runs] = ["hits", "repeated_runs"].map(|name| finding[name].as_u64().unwrap());
@@ -90,7 +90,7 @@ fn known_findings_keep_a_soak_green_until_another_appears() {
     let summary = soak(dir.path(), line, 1);
     let signatures = findings(&summary)
         .iter()
-        .flat_map(|it| it["signatures"].as_array().unwrap());
+        .flat_map(|finding| finding["signatures"].as_array().unwrap());
     let all = Vec::from_iter(signatures.map(text)).join("\n");
     for (known, code) in [(all.clone(), 0), (all.replace("lost-write", "# fixed"), 1)] {
         std::fs::write(dir.path().join("known"), known).unwrap();
@@ -191,7 +191,7 @@ fn shards_merge_their_findings_coverage_and_corpora() {
             assert!(
                 findings(&merged)
                     .iter()
-                    .any(|it| it["signature"] == finding["signature"])
+                    .any(|other| other["signature"] == finding["signature"])
             );
             assert!(
                 dir.path()

@@ -281,7 +281,7 @@ fn nightly_every_zoo_bug_is_found_by_its_documented_search() {
         assert!(
             violations
                 .iter()
-                .any(|it| expected.contains(&it.as_str().into())),
+                .any(|violation| expected.contains(&violation.as_str().into())),
             "{name}: {violations:?}"
         );
         found += 1;
@@ -324,7 +324,10 @@ fn hash_of_histories(runs: u32, threads: usize) -> u64 {
             })
         };
         let shares = Vec::from_iter((0..threads).map(share));
-        shares.into_iter().map(|it| it.join().unwrap()).fold(0, xor)
+        shares
+            .into_iter()
+            .map(|thread| thread.join().unwrap())
+            .fold(0, xor)
     })
 }
 

@@ -33,7 +33,7 @@ pub fn assert_only_one_side_writes(audit: &Value, majority: &str, minority: &str
 pub fn assert_destroyed(audit: &Value, site: &str, has_loss: bool) {
     let result = incident(audit, "site-destroyed");
     let failures = result["failures"].as_array().unwrap().iter();
-    let kinds = Vec::from_iter(failures.map(|it| it["kind"].as_str().unwrap()));
+    let kinds = Vec::from_iter(failures.map(|failure| failure["kind"].as_str().unwrap()));
     assert_eq!(
         kinds,
         Vec::from_iter(has_loss.then_some("loss")),

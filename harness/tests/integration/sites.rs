@@ -60,7 +60,7 @@ fn a_comparison_takes_each_list_of_sites_as_one_value() {
     assert_exit_code(&output, 0);
     let result = stdout_json(&output);
     let entries = result["results"].as_array().unwrap().iter();
-    let labels = Vec::from_iter(entries.map(|it| it["label"].as_str().unwrap()));
+    let labels = Vec::from_iter(entries.map(|entry| entry["label"].as_str().unwrap()));
     assert_eq!(labels, ["east + west + third", "east + west + north"]);
 }
 
@@ -92,7 +92,7 @@ fn an_audit_leads_with_the_sites_and_what_their_incidents_cost() {
     assert!(page.find("<figure").unwrap() < page.find("<table").unwrap());
     let report = read(&sandbox, "audit/audit.md");
     for name in ["rack-outage", "site-destroyed"] {
-        let mut rows = report.lines().filter(|it| it.starts_with('|'));
+        let mut rows = report.lines().filter(|line| line.starts_with('|'));
         let row = rows.find(|row| row.contains(name)).expect(&report);
         assert_contains(row, &["without west: after"]);
     }

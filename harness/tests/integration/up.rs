@@ -303,7 +303,7 @@ fn expect(command: &mut Command, code: i32, texts: &[&str]) {
     let printed = String::from_utf8_lossy(&output.stdout).into_owned() + &stderr(&output);
     assert_eq!(output.status.code(), Some(code), "{printed}");
     assert!(
-        texts.iter().all(|it| printed.contains(it)),
+        texts.iter().all(|text| printed.contains(text)),
         "{texts:?}: {printed}"
     );
 }
@@ -352,7 +352,8 @@ fn every_documented_test_is_one_that_is_run() {
     let tested = tested.map(read).concat();
     for page in ["README.md", "docs/how-to/your-tests.md"].map(read) {
         let blocks = page.split("```").skip(1).step_by(2);
-        let is_test = |it: &&str| it.contains("assert_no_loss") || it.contains("assertNoLoss");
+        let is_test =
+            |block: &&str| block.contains("assert_no_loss") || block.contains("assertNoLoss");
         let tests = Vec::from_iter(blocks.filter(is_test));
         assert!(!tests.is_empty());
         for block in tests {
@@ -441,7 +442,7 @@ fn the_spring_example_fails_only_for_the_buggy_service() {
 #[test]
 #[ignore = "requires Java and Maven"]
 fn nightly_the_spring_example_also_works_with_namespaces() {
-    assert_spring_example_finds_the_bug(|it| it);
+    assert_spring_example_finds_the_bug(|command| command);
 }
 
 #[test]

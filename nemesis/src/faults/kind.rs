@@ -104,7 +104,9 @@ impl FaultKind {
 impl FaultGroup {
     /// Returns the kinds that the group selects, in the order of the table.
     pub fn kinds(self) -> Vec<FaultKind> {
-        FaultKind::built_in().filter(|it| it.is_in(self)).collect()
+        FaultKind::built_in()
+            .filter(|kind| kind.is_in(self))
+            .collect()
     }
 }
 

@@ -9,9 +9,9 @@ const UPDATE_COMMAND: &str = "PLIMSOLL_UPDATE_DOCS=1 cargo test --workspace --li
 
 fn row(kind: FaultKind) -> String {
     let spec = kind.spec();
-    let strength = spec.presets.get(1).map(|it| format!("={it}"));
+    let strength = spec.presets.get(1).map(|preset| format!("={preset}"));
     let only = (spec.targets != FaultTargets::Any).then(|| format!("{:?}", spec.targets));
-    let needs = spec.needs.iter().map(|it| format!("{it:?}"));
+    let needs = spec.needs.iter().map(|need| format!("{need:?}"));
     let mut requires = Vec::from_iter(needs.chain(only));
     requires.dedup();
     let restart = spec

@@ -96,7 +96,9 @@ impl ClusterView {
         }
         let held = |rack: &[String]| {
             let partitions = self.partitions.values();
-            partitions.map(|it| count(rack, &it.replicas)).max()
+            partitions
+                .map(|partition| count(rack, &partition.replicas))
+                .max()
         };
         let most = racks.iter().filter_map(|(_, rack)| held(rack)).max();
         // The loss of a rack with fewer replicas would say nothing about that of the others.
@@ -129,8 +131,12 @@ impl ClusterView {
     /// Returns the partition to aim at instead of the first, if that one's leader is not a voter and
     /// another's is. The failure of such a leader also weakens the quorum, so it is the harder test.
     pub fn harder_partition(&self) -> Option<&String> {
-        let has_voting_leader =
-            |it: &PartitionView| it.leader.iter().any(|node| self.voters.contains(node));
+        let has_voting_leader = |partition: &PartitionView| {
+            partition
+                .leader
+                .iter()
+                .any(|node| self.voters.contains(node))
+        };
         let position = self.partitions.values().position(has_voting_leader)?;
         (position > 0).then(|| self.partitions.keys().nth(position))?
     }

@@ -63,7 +63,8 @@ impl Nemesis for ClockNemesis {
         if let Some((change, names)) = self.active.remove(&id) {
             for (name, target) in targets.iter().filter(|(name, _)| names.contains(name)) {
                 // Jumps add up, but a clock has only one rate.
-                let is_drift = |it: &ClockChange| matches!(it, ClockChange::RatePerMille(_));
+                let is_drift =
+                    |change: &ClockChange| matches!(change, ClockChange::RatePerMille(_));
                 let others = self
                     .active
                     .values()

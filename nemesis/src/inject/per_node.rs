@@ -111,7 +111,7 @@ pub struct PerNode<F> {
 impl<F: NodeFault> PerNode<F> {
     /// Returns the built-in kind whose row is `F::SPEC`, or else a custom one.
     fn kind() -> FaultKind {
-        let built_in = FaultKind::built_in().find(|it| it.spec() == F::SPEC);
+        let built_in = FaultKind::built_in().find(|kind| kind.spec() == F::SPEC);
         built_in.unwrap_or(FaultKind::Custom(const { &F::SPEC }))
     }
 

@@ -89,5 +89,7 @@ fn links_to_unpinned(targets: &[String], grudge: &Grudge) -> Grudge {
 pub(super) fn by_address<'a>(
     namespaces: impl Iterator<Item = &'a Netns>,
 ) -> BTreeMap<Ipv4Addr, Netns> {
-    namespaces.map(|it| (it.addr(), it.clone())).collect()
+    namespaces
+        .map(|namespace| (namespace.addr(), namespace.clone()))
+        .collect()
 }

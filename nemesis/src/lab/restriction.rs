@@ -164,7 +164,7 @@ mod tests {
 
     #[test]
     fn a_container_gets_the_flags_for_its_user_and_runtime() {
-        let mut docker = host(|it| (it.is_container, it.has_seccomp_filter) = (true, true));
+        let mut docker = host(|host| (host.is_container, host.has_seccomp_filter) = (true, true));
         assert!(remedy(docker, Errno::EPERM, true).contains("seccomp=unconfined"));
         docker.is_root = true;
         assert!(remedy(docker, Errno::EPERM, true).contains("--cap-add SYS_ADMIN"));
@@ -174,7 +174,7 @@ mod tests {
 
     #[test]
     fn apparmor_is_blamed_only_after_a_user_has_created_the_namespaces() {
-        let mut ubuntu = host(|it| it.has_apparmor_restriction = true);
+        let mut ubuntu = host(|host| host.has_apparmor_restriction = true);
         assert!(remedy(ubuntu, Errno::EACCES, false).contains("apparmor_restrict"));
         ubuntu.has_seccomp_filter = true;
         assert!(remedy(ubuntu, Errno::EPERM, true).contains("RestrictNamespaces"));
@@ -184,7 +184,7 @@ mod tests {
 
     #[test]
     fn a_sysctl_is_named_even_in_a_container() {
-        let mut docker = host(|it| it.is_container = true);
+        let mut docker = host(|host| host.is_container = true);
         docker.zero_limit = Some("max_net_namespaces");
         assert!(remedy(docker, Errno::ENOSPC, true).contains("user.max_net_namespaces="));
         docker.forbids_unprivileged_clone = true;
@@ -193,7 +193,7 @@ mod tests {
 
     #[test]
     fn an_error_that_no_restriction_explains_gets_no_remedy() {
-        let docker = host(|it| it.is_container = true);
+        let docker = host(|host| host.is_container = true);
         assert_eq!(docker.explain(Errno::EMFILE, true), None);
         assert_eq!(Host::default().explain(Errno::EPERM, true), None);
     }

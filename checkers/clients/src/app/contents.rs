@@ -27,8 +27,8 @@ pub(super) const NULL: &str = "null";
 pub(super) fn recorded_outputs(history: &History) -> Result<Vec<Output>, HistoryError> {
     let chunks = Observed::<Outputs>::all(history)?
         .into_iter()
-        .filter(|it| !it.is_reference);
-    Ok(chunks.flat_map(|it| it.value.records).collect())
+        .filter(|chunk| !chunk.is_reference);
+    Ok(chunks.flat_map(|chunk| chunk.value.records).collect())
 }
 
 pub(super) fn last_by_key(outputs: &[Output]) -> BTreeMap<&str, &Output> {
@@ -193,15 +193,16 @@ fn last_differences<'o>(
         subject: format!("key {key}"),
         id: found
             .get(key)
-            .and_then(|it| it.id)
+            .and_then(|output| output.id)
             .filter(|_| reference.has_ids),
         expected: stable(reference, expected),
         found: found
             .get(key)
-            .map(|it| stable(reference, it))
+            .map(|output| stable(reference, output))
             .unwrap_or_default(),
     });
-    each.filter(|it| it.expected != it.found).collect()
+    each.filter(|difference| difference.expected != difference.found)
+        .collect()
 }
 
 fn check_last(
@@ -278,7 +279,7 @@ fn replacements<'o>(
     });
     let replaced = missing.filter_map(|expected| {
         let key = expected.get(Output::KEY);
-        let candidates = new.get_mut(&key).filter(|it| !it.is_empty())?;
+        let candidates = new.get_mut(&key).filter(|outputs| !outputs.is_empty())?;
         let is_shifted = |found: &&Fields<'_>| {
             Difference::between(expected, found)
                 .permission(Delivery::AtLeastOnce, &trends)
@@ -335,7 +336,7 @@ fn check_counts(
         delivery,
         verdict,
     );
-    let events = || facts.drain.iter().map(|it| it.op);
+    let events = || facts.drain.iter().map(|drain| drain.op);
     for (name, count, sign, what, permitted) in [
         (
             Anomaly::LostInput,
@@ -404,11 +405,14 @@ fn report(
         let finding = Finding::from_events(
             Anomaly::WrongOutput,
             message,
-            facts.drain.iter().map(|it| it.op),
+            facts.drain.iter().map(|drain| drain.op),
         );
-        let ids = Vec::from_iter(differences.iter().filter_map(|it| it.id));
-        let is_ahead =
-            |it: &Difference<'_>| it.permission(Delivery::AtLeastOnce, &trends).is_some();
+        let ids = Vec::from_iter(differences.iter().filter_map(|difference| difference.id));
+        let is_ahead = |difference: &Difference<'_>| {
+            difference
+                .permission(Delivery::AtLeastOnce, &trends)
+                .is_some()
+        };
         let affected = if differences.iter().all(is_ahead) {
             Affected::CountedTwice(ids)
         } else {

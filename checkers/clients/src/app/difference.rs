@@ -94,7 +94,7 @@ impl<'o> Difference<'o> {
                     .and_then(|(found, expected)| compare(found, expected));
                 let trend = trends
                     .get(name)
-                    .map(|it| if is_forward { *it } else { it.reverse() });
+                    .map(|trend| if is_forward { *trend } else { trend.reverse() });
                 change.is_some_and(Ordering::is_ne) && change == trend
             })
         };
@@ -115,7 +115,7 @@ impl<'o> Difference<'o> {
         }
         match self.fields().next().filter(|_| !self.found.is_empty()) {
             Some((name, expected, found)) => {
-                let [expected, found] = [expected, found].map(|it| it.unwrap_or("absent"));
+                let [expected, found] = [expected, found].map(|value| value.unwrap_or("absent"));
                 format!(
                     "for {}, {name} is {found} instead of {expected}",
                     self.subject

@@ -98,11 +98,11 @@ impl Expected {
     pub(crate) fn read(history: &History, delivered: &BTreeSet<i64>) -> Result<Self, HistoryError> {
         let reference = read_reference(history)?;
         let others = Observed::<Diverted>::all(history)?;
-        let others = others.into_iter().map(|it| it.value);
+        let others = others.into_iter().map(|observed| observed.value);
         let malformed = Observed::<Malformed>::all(history)?;
-        let malformed = malformed.iter().map(|it| it.id).collect();
+        let malformed = malformed.iter().map(|observed| observed.id).collect();
         let settings = history.header().and_then(|header| header.app.as_ref());
-        let declared = settings.and_then(|it| it.outputs_per_input?.count());
+        let declared = settings.and_then(|app| app.outputs_per_input?.count());
         Ok(Self::new(
             (reference, declared),
             others,
@@ -218,7 +218,7 @@ fn read_reference(history: &History) -> Result<Option<Reference>, HistoryError> 
         return Ok(None);
     };
     let entries = Observed::<Outputs>::all(history)?.into_iter();
-    let entries = entries.filter(|it| it.is_reference);
+    let entries = entries.filter(|entry| entry.is_reference);
     Ok(Some(Reference {
         outputs: entries.flat_map(|entry| entry.value.records).collect(),
         ..observed.value

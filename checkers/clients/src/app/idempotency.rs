@@ -36,7 +36,7 @@ pub(super) fn check(facts: &Facts<'_>, outputs: &[Output], verdict: &mut Pipelin
         let finding = Finding::from_events(
             Anomaly::WrongOutput,
             message,
-            facts.drain.iter().map(|it| it.op),
+            facts.drain.iter().map(|drain| drain.op),
         );
         let evidence =
             "Each was stored once, and a receiver recognizes a repetition only by that key.";

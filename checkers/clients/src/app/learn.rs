@@ -82,7 +82,7 @@ pub fn learn_reference(
         let outputs = || first.outputs.iter().chain(&second.outputs);
         reference.never_null.clone_from(&reference.ignored);
         reference.never_null.retain(|name| {
-            outputs().all(|it| it.fields.get(name).is_some_and(|value| value != NULL))
+            outputs().all(|output| output.fields.get(name).is_some_and(|value| value != NULL))
         });
         if matches!(reference.shape, Shape::Each(_) | Shape::Varying) {
             let needed = first.needed(second);
@@ -150,7 +150,11 @@ impl<'h> Sample<'h> {
     fn writes_other_topics(&self) -> bool {
         let output = self.facts.info.output.as_deref();
         let mut requests = self.requests.iter().flat_map(|request| &request.all);
-        requests.any(|it| it.produced().is_some_and(|it| Some(topic_of(it)) != output))
+        requests.any(|request| {
+            request
+                .produced()
+                .is_some_and(|key| Some(topic_of(key)) != output)
+        })
     }
 
     fn ignores_responses(&self) -> bool {
@@ -166,9 +170,9 @@ impl<'h> Sample<'h> {
             .filter(|input| Some(input.id) >= facts.first_id);
         let has_crashed = crashes(facts)
             .iter()
-            .any(|(op, _)| Some(op.time) >= fed.clone().next().map(|it| it.sent_ns));
+            .any(|(op, _)| Some(op.time) >= fed.clone().next().map(|input| input.sent_ns));
         facts.incomplete_reason().or_else(|| {
-            let problem = match fed.any(|it| it.outcome != Outcome::Ok) {
+            let problem = match fed.any(|input| input.outcome != Outcome::Ok) {
                 true => "some inputs were not accepted without faults",
                 false if has_crashed => "the application crashed without a fault",
                 false => return None,
@@ -181,7 +185,7 @@ impl<'h> Sample<'h> {
     /// any. A faster run would then seem to lose them.
     fn may_hide_cache(&self, varying: &BTreeSet<String>) -> bool {
         let inputs = self.facts.inputs.iter();
-        let fed = inputs.filter(|it| Some(it.id) >= self.facts.first_id);
+        let fed = inputs.filter(|input| Some(input.id) >= self.facts.first_id);
         fed.count() < CACHE_INPUTS_PER_KEY * self.keys()
             && self.has_total(varying, self.keys() / KEYS_PER_STEP)
     }
@@ -226,8 +230,8 @@ impl<'h> Sample<'h> {
         let needed = |((id, own), others): ((i64, u32), u32)| {
             let expected = &self.facts.expected;
             // A topic whose other inputs have outputs can also lead to a filter.
-            let is_set_aside =
-                (expected.consumed_from(id)).is_some_and(|it| !expected.passed_topics.contains(it));
+            let is_set_aside = (expected.consumed_from(id))
+                .is_some_and(|topic| !expected.passed_topics.contains(topic));
             let seen = own.max(others).max(is_set_aside.into());
             (id, declared.unwrap_or(seen))
         };
@@ -247,8 +251,8 @@ impl<'h> Sample<'h> {
         let counts = self.counts(other);
         let is_lost = |(id, count): &(&i64, &u32)| needed.get(*id) > Some(*count);
         let ids = Vec::from_iter(counts.iter().filter(is_lost).map(|(id, _)| *id));
-        let expect = self.facts.header.app.as_ref().map(|it| it.expect);
-        let is_permitted = expect.is_some_and(|it| it.permits_loss().is_some());
+        let expect = self.facts.header.app.as_ref().map(|app| app.expect);
+        let is_permitted = expect.is_some_and(|delivery| delivery.permits_loss().is_some());
         if is_permitted {
             return Ok(Vec::new());
         }
@@ -273,7 +277,7 @@ impl<'h> Sample<'h> {
     /// Adds the outputs of the inputs that only the `other` run did not lose.
     fn borrow_outputs(&mut self, other: &Self) {
         let counts = self.counts(other);
-        let is_lost = |it: &&Output| it.id.is_some_and(|id| counts.get(&id) == Some(&0));
+        let is_lost = |output: &&Output| output.id.is_some_and(|id| counts.get(&id) == Some(&0));
         self.outputs
             .extend(other.outputs.iter().filter(is_lost).cloned());
     }
@@ -310,7 +314,7 @@ fn compare(
     let is_in_both = |id: &i64| {
         [&counts, &other_counts]
             .iter()
-            .all(|it| it.get(id) > Some(&0))
+            .all(|by_id| by_id.get(id) > Some(&0))
     };
     let agree = if reference.has_ids {
         (counts.iter()).all(|(id, count)| !is_in_both(id) || other_counts[id] == *count)
@@ -320,18 +324,18 @@ fn compare(
     let outputs_of = |has_id: &dyn Fn(&i64) -> bool| {
         [first, second].map(|sample| {
             let outputs = sample.outputs.iter();
-            Vec::from_iter(outputs.filter(|it| it.id.as_ref().is_none_or(has_id)))
+            Vec::from_iter(outputs.filter(|output| output.id.as_ref().is_none_or(has_id)))
         })
     };
     let [all, other] = outputs_of(&is_in_both);
-    let varying = varying_fields(&all, &other, |it| it.id);
+    let varying = varying_fields(&all, &other, |output| output.id);
     let declaration = first.declaration().filter(|_| reference.has_ids);
     if let Some(OutputsPerInput::Each(count)) = declaration {
         return (Shape::Each(count), varying);
     }
     let [all, other] = outputs_of(&|id| counts.contains_key(id));
     let is_sparse = 2 * all.len() < counts.len() || declaration == Some(OutputsPerInput::Latest);
-    let unequal = varying_fields(&all, &other, |it| it.id);
+    let unequal = varying_fields(&all, &other, |output| output.id);
     // A cache omits many outputs, or else shows in a total. Any other output that comes and goes is lost.
     let has_total = || first.has_total(&varying, 0);
     if (!reference.has_ids || is_sparse || (counts != other_counts && has_total()))
@@ -370,14 +374,17 @@ fn latest_value(
     is_sparse: bool,
 ) -> Option<BTreeSet<String>> {
     let [last, other] =
-        [first, second].map(|it| Vec::from_iter(last_by_key(&it.outputs).into_values()));
-    let mut ignored = varying_fields(&last, &other, |it| it.fields.get(Output::KEY).cloned());
+        [first, second].map(|sample| Vec::from_iter(last_by_key(&sample.outputs).into_values()));
+    let mut ignored = varying_fields(&last, &other, |output| {
+        output.fields.get(Output::KEY).cloned()
+    });
     let converges = varying.difference(&ignored).any(|name| name != Output::KEY);
     // Both runs can flush their caches at the same inputs. The last input of each key is among them.
     let keys = first.keys();
     let mut newest = first.facts.inputs.iter().rev().take(keys);
-    let is_cached =
-        is_sparse && keys > 0 && newest.all(|input| last.iter().any(|it| it.id == Some(input.id)));
+    let is_cached = is_sparse
+        && keys > 0
+        && newest.all(|input| last.iter().any(|output| output.id == Some(input.id)));
     let has_same_keys = !last.is_empty() && !ignored.contains(Output::KEY);
     ignored.remove(ID);
     (has_same_keys && (converges || is_cached)).then_some(ignored)

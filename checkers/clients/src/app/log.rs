@@ -26,16 +26,16 @@ impl<'h> Logs<'h> {
         instance: Option<&str>,
         period: RangeInclusive<u64>,
     ) -> Option<LogExcerpt> {
-        let is_near = |it: &&Observed<'_, InstanceLog>| {
-            it.op.time >= *period.start() && it.since_ns <= *period.end()
+        let is_near = |entry: &&Observed<'_, InstanceLog>| {
+            entry.op.time >= *period.start() && entry.since_ns <= *period.end()
         };
         let near = Vec::from_iter(self.0.iter().filter(is_near));
         let notable = near
             .iter()
-            .find(|it| !it.errors.is_empty())
+            .find(|entry| !entry.errors.is_empty())
             .or(near.first());
-        let instance = instance.or(notable.map(|it| it.instance.as_str()))?;
-        let entries = Vec::from_iter(near.iter().filter(|it| it.instance == instance));
+        let instance = instance.or(notable.map(|entry| entry.instance.as_str()))?;
+        let entries = Vec::from_iter(near.iter().filter(|entry| entry.instance == instance));
         // An error that is repeated differs only in its times and addresses.
         let mut seen = BTreeSet::new();
         let is_new = |line: &&String| seen.insert(line.replace(|c: char| !c.is_alphabetic(), ""));
@@ -53,8 +53,13 @@ impl<'h> Logs<'h> {
     /// Quotes the first line of an excerpt, as a sentence that starts with a space.
     pub fn quote(&self, instance: Option<&str>, period: RangeInclusive<u64>) -> String {
         let excerpt = self.excerpt(instance, period);
-        let quote =
-            |it: LogExcerpt| Some(format!(" {} logged: {}", it.instance, it.lines.first()?));
+        let quote = |excerpt: LogExcerpt| {
+            Some(format!(
+                " {} logged: {}",
+                excerpt.instance,
+                excerpt.lines.first()?
+            ))
+        };
         excerpt.and_then(quote).unwrap_or_default()
     }
 }

@@ -47,7 +47,10 @@ pub(super) fn check(facts: &Facts<'_>, verdict: &mut PipelineVerdict) -> Result<
         _ => return Ok(()),
     };
     if restart.has_stopped {
-        let events = first.map(|it| it.op).into_iter().chain([restart.op]);
+        let events = first
+            .map(|observed| observed.op)
+            .into_iter()
+            .chain([restart.op]);
         let finding = Finding::from_events(Anomaly::StalledInput, format!("{problem}."), events);
         let finding = finding.caused_by(Component::Application, EVIDENCE);
         verdict.add_with(Affected::Stalled(ids), finding);

@@ -47,7 +47,9 @@ impl Plateau<'_> {
         self.moved_ns.filter(|moved_ns| {
             // A rebalance can be seen after the commit that it caused.
             let window = calm_ns..=moved_ns.saturating_add(IN_FLIGHT_NS);
-            !disturbances.iter().any(|it| window.contains(&it.from_ns))
+            !disturbances
+                .iter()
+                .any(|disturbance| window.contains(&disturbance.from_ns))
         })
     }
 }
@@ -61,7 +63,7 @@ struct Search<'f, 'h> {
 
 pub(super) fn check<'h>(facts: &Facts<'h>, logs: &Logs<'h>, verdict: &mut PipelineVerdict) {
     let plateaus = plateaus(facts);
-    if plateaus.iter().all(|it| it.offset <= 0) {
+    if plateaus.iter().all(|plateau| plateau.offset <= 0) {
         return;
     }
     verdict.checked(
@@ -88,7 +90,7 @@ pub(super) fn check<'h>(facts: &Facts<'h>, logs: &Logs<'h>, verdict: &mut Pipeli
     let disturbances = disturbances(facts);
     for plateau in plateaus
         .iter()
-        .filter(|it| it.last.time.saturating_sub(it.first.time) >= STUCK_NS)
+        .filter(|plateau| plateau.last.time.saturating_sub(plateau.first.time) >= STUCK_NS)
     {
         let Some(calm) = search.calm(plateau, &disturbances) else {
             continue;
@@ -230,11 +232,11 @@ fn started_ns(facts: &Facts<'_>, start: &Op, name: &str) -> Option<u64> {
             .is_none_or(|instance| instance == name)
             && before
                 .last()
-                .is_none_or(|state| state.members.iter().all(|it| it.id != member.id))
+                .is_none_or(|state| state.members.iter().all(|other| other.id != member.id))
     };
     let joined = after.iter().find(|state| state.members.iter().any(is_new));
     joined
-        .map(|it| it.op)
+        .map(|state| state.op)
         .into_iter()
         .chain(exit.map(|(op, _)| op))
         .map(|op| op.time)
@@ -275,7 +277,7 @@ impl<'f, 'h> Search<'f, 'h> {
             .time
             .max(self.backlog(plateau).first()?.op.time);
         let margin_ns = self.commit_interval_ns().unwrap_or(0).saturating_mul(2);
-        let starts = disturbances.iter().map(|it| it.from_ns);
+        let starts = disturbances.iter().map(|disturbance| disturbance.from_ns);
         let mut ends =
             BTreeSet::from_iter(starts.filter(|ns| (since_ns..plateau.last.time).contains(ns)));
         ends.insert(plateau.last.time);
@@ -288,7 +290,9 @@ impl<'f, 'h> Search<'f, 'h> {
             });
             let recovered = earlier.clone().map(Disturbance::recovered_ns);
             let due_ns = recovered.fold(since_ns.saturating_add(STUCK_NS), u64::max);
-            let from_ns = earlier.map(|it| it.to_ns).fold(since_ns, u64::max);
+            let from_ns = earlier
+                .map(|disturbance| disturbance.to_ns)
+                .fold(since_ns, u64::max);
             (due_ns.saturating_add(margin_ns) <= to_ns).then_some((from_ns, to_ns))
         })
     }
@@ -318,8 +322,8 @@ impl<'f, 'h> Search<'f, 'h> {
             waiting.offset?,
             seconds(from_ns),
             seconds(to_ns),
-            owner.map_or("it had no owner".to_owned(), |it| format!(
-                "its owner was {it}"
+            owner.map_or("it had no owner".to_owned(), |owner| format!(
+                "its owner was {owner}"
             )),
             self.logs.quote(owner, plateau.first.time..=to_ns)
         );
@@ -345,7 +349,7 @@ impl<'f, 'h> Search<'f, 'h> {
         let mut old = backlog
             .iter()
             .copied()
-            .take_while(|it| it.op.time <= from_ns.midpoint(to_ns));
+            .take_while(|input| input.op.time <= from_ns.midpoint(to_ns));
         let shows_times = facts.info.output.is_some()
             && facts.output_log.complete
             && facts.expected.may_have_ids();
@@ -355,8 +359,9 @@ impl<'f, 'h> Search<'f, 'h> {
         }
         let [before, by_end] =
             [from_ns.saturating_add(IN_FLIGHT_NS), to_ns].map(|ns| self.outputs_by(ns));
-        let is_new = |it: &&Input<'_>| by_end.contains(&it.id) && !before.contains(&it.id);
-        let waiting = old.find(|it| facts.expected.count(it.id) > 0 && !by_end.contains(&it.id));
+        let is_new = |input: &&Input<'_>| by_end.contains(&input.id) && !before.contains(&input.id);
+        let waiting =
+            old.find(|input| facts.expected.count(input.id) > 0 && !by_end.contains(&input.id));
         waiting.filter(|_| !backlog.iter().any(is_new))
     }
 
@@ -366,10 +371,10 @@ impl<'f, 'h> Search<'f, 'h> {
             .facts
             .end_offsets
             .iter()
-            .take_while(|it| it.op.time <= time_ns);
+            .take_while(|ends| ends.op.time <= time_ns);
         let ends = BTreeMap::from_iter(
             observed
-                .flat_map(|it| &it.hw)
+                .flat_map(|ends| &ends.hw)
                 .map(|(key, end)| (key.as_str(), *end)),
         );
         let partitions = self.facts.output_log.partitions.iter();
@@ -377,7 +382,7 @@ impl<'f, 'h> Search<'f, 'h> {
             let end = ends.get(key).copied().unwrap_or(0);
             records.iter().take_while(move |record| record.offset < end)
         });
-        visible.map(|it| it.id).collect()
+        visible.map(|record| record.id).collect()
     }
 
     /// Returns whether, by `to_ns`, another partition had committed all its inputs from `sent_ns`.
@@ -393,28 +398,32 @@ impl<'f, 'h> Search<'f, 'h> {
             .filter(|(key, _)| **key != plateau.partition);
         others.any(|(key, inputs)| {
             let last = inputs.iter().rfind(|input| input.op.time <= sent_ns);
-            let is_recent = last
-                .is_some_and(|it| it.op.time.saturating_add(IN_FLIGHT_NS) >= plateau.first.time);
+            let is_recent = last.is_some_and(|input| {
+                input.op.time.saturating_add(IN_FLIGHT_NS) >= plateau.first.time
+            });
             is_recent
                 && commit.and_then(|commit| commit.offsets.get(*key).copied())
-                    > last.and_then(|it| it.offset)
+                    > last.and_then(|input| input.offset)
         })
     }
 
     fn crash_loop(&self, plateaus: &[Plateau<'_>]) -> Option<(Affected, Finding)> {
         let facts = self.facts;
         let drain = facts.drain.as_ref().filter(|drain| !drain.drained)?;
-        let is_final = |it: &&Plateau<'_>| drain.committed.get(it.partition) == Some(&it.offset);
+        let is_final = |plateau: &&Plateau<'_>| {
+            drain.committed.get(plateau.partition) == Some(&plateau.offset)
+        };
         let stuck = plateaus
             .iter()
             .filter(is_final)
-            .filter(|it| !self.backlog(it).is_empty());
-        let malformed = |it: &Plateau<'_>| {
-            let mut backlog = self.backlog(it).iter().copied();
-            backlog.find(|it| facts.expected.malformed.contains(&it.id))
+            .filter(|plateau| !self.backlog(plateau).is_empty());
+        let malformed = |plateau: &Plateau<'_>| {
+            let mut backlog = self.backlog(plateau).iter().copied();
+            backlog.find(|input| facts.expected.malformed.contains(&input.id))
         };
         // The record that causes the crash is in the partition that stopped first.
-        let plateau = stuck.min_by_key(|it| (malformed(it).is_none(), it.first.time))?;
+        let plateau =
+            stuck.min_by_key(|plateau| (malformed(plateau).is_none(), plateau.first.time))?;
         let calm_ns = facts
             .timeline
             .faults
@@ -430,7 +439,7 @@ impl<'f, 'h> Search<'f, 'h> {
             plateau.offset.max(0),
             plateau.partition,
             malformed(plateau)
-                .and_then(|it| it.offset)
+                .and_then(|input| input.offset)
                 .map_or(String::new(), |at| format!(
                     ", which has a malformed input at offset {at}"
                 )),

@@ -54,7 +54,7 @@ fn run(expect: &str, reference: &Reference, records: &Records) -> TestRun {
     .feed(&INPUTS)
     .finish(
         &INPUTS,
-        &Vec::from_iter(records.iter().filter_map(|it| it.0)),
+        &Vec::from_iter(records.iter().filter_map(|record| record.0)),
     )
     .push(
         Outputs {
@@ -551,7 +551,11 @@ fn a_partition_that_moves_on_without_a_fault_was_only_slow() {
         };
         run.push(commit.to_op()).finish(&[1, 2, 3], &[1, 2, 3, 4]);
         assert_verdict(run.read("input-1", &[4]), valid, violations);
-        let has_note = run.check().notes.iter().any(|it| it.contains("resumed"));
+        let has_note = run
+            .check()
+            .notes
+            .iter()
+            .any(|note| note.contains("resumed"));
         assert_eq!(has_note, valid == Valid);
     }
 }
@@ -652,8 +656,9 @@ fn repeated_exits_at_one_offset_are_a_crash_loop() {
             .to_op(),
         );
         assert_verdict(&run, valid, violations);
-        let names_it = |it: &Finding| {
-            it.message.contains("offset 1 of input-0") && it.message.contains("ValueError")
+        let names_it = |finding: &Finding| {
+            finding.message.contains("offset 1 of input-0")
+                && finding.message.contains("ValueError")
         };
         assert!(run.check().findings.iter().all(names_it));
     }

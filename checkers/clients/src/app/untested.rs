@@ -108,7 +108,7 @@ impl Work<'_> {
         } else if let Some(commit) = self.withheld_commit(target?) {
             Some(self.inputs().any(|input| {
                 let own = self.requests.commit_past(input);
-                own.is_some_and(|it| it.id == commit.id)
+                own.is_some_and(|own| own.id == commit.id)
             }))
         } else {
             Some(self.is_in_flight(target, fault.from_ns.min(end_ns)..=end_ns))
@@ -123,12 +123,16 @@ impl Work<'_> {
             .next()
             .map_or(fault.from_ns, |change| change.op.time);
         let stable = changes.find(|change| change.state == "Stable");
-        from_ns..=stable.map_or(fault.end_ns(), |it| it.op.time)
+        from_ns..=stable.map_or(fault.end_ns(), |state| state.op.time)
     }
 
     /// Returns the commit that a crash was aimed at. Only the inputs in it were at stake.
     fn withheld_commit(&self, process: usize) -> Option<&Request> {
-        let mut own = self.requests.all.iter().filter(|it| it.process == process);
+        let mut own = self
+            .requests
+            .all
+            .iter()
+            .filter(|request| request.process == process);
         own.rfind(|request| request.api == Api::OffsetCommit)
             .filter(|commit| commit.outcome() == Outcome::Ok && commit.received.is_none())
     }
@@ -136,13 +140,14 @@ impl Work<'_> {
     /// Iterates over the inputs that need an output.
     fn inputs(&self) -> impl Iterator<Item = &Input<'_>> {
         let inputs = self.facts.inputs.iter();
-        inputs.filter(|it| self.facts.expected.count(it.id) > 0)
+        inputs.filter(|input| self.facts.expected.count(input.id) > 0)
     }
 
     /// Returns whether `process`, or else any, held an unfinished input at some time in `period`.
     fn is_in_flight(&self, process: Option<usize>, period: RangeInclusive<u64>) -> bool {
-        let fetches = self.requests.all.iter().rev().filter(|it| {
-            process.is_none_or(|process| it.process == process) && it.ended_ns <= *period.end()
+        let fetches = self.requests.all.iter().rev().filter(|request| {
+            process.is_none_or(|process| request.process == process)
+                && request.ended_ns <= *period.end()
         });
         let ids = fetches.flat_map(|fetch| fetched_ids(self.facts, fetch));
         let mut inputs = ids.filter_map(|id| self.facts.input(id));
@@ -153,7 +158,7 @@ impl Work<'_> {
 
     /// Without commits, the application's own record of its progress is invisible.
     fn is_done(&self, input: &Input<'_>, time_ns: u64) -> bool {
-        let is_before = |it: &Request| it.is_acknowledged() && it.ended_ns < time_ns;
+        let is_before = |request: &Request| request.is_acknowledged() && request.ended_ns < time_ns;
         let is_committed = self.requests.commit_past(input).is_some_and(is_before);
         let has_visible_output =
             self.facts.info.output.is_some() && self.facts.expected.may_have_ids();

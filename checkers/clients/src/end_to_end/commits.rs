@@ -77,15 +77,17 @@ impl<'f> CommitHistory<'f> {
         range: &InputRange<'_>,
         until_ns: u64,
     ) -> impl Iterator<Item = &Disruption<'f>> {
-        self.disruptions.iter().filter(move |it| {
-            it.from_ns <= until_ns
-                && it.to_ns >= range.first.sent_ns
-                && !it.unaffected.contains(&range.first.partition)
+        self.disruptions.iter().filter(move |disruption| {
+            disruption.from_ns <= until_ns
+                && disruption.to_ns >= range.first.sent_ns
+                && !disruption.unaffected.contains(&range.first.partition)
         })
     }
 
     pub fn has_broker_fault(&self) -> bool {
-        self.disruptions.iter().any(|it| !it.is_instance)
+        self.disruptions
+            .iter()
+            .any(|disruption| !disruption.is_instance)
     }
 }
 

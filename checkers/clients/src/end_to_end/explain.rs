@@ -41,7 +41,7 @@ impl<'f> Explainer<'f> {
         Self {
             facts,
             expectation,
-            input: facts.header.app.as_ref().and_then(|it| it.input.clone()),
+            input: facts.header.app.as_ref().and_then(|app| app.input.clone()),
             // Inputs that were lost because of acks=1 were never visible to the subject.
             is_broker_suspect: (tally.lost_by_broker > 0 && !input::settings_permit_loss(facts))
                 || (may_truncate && timeline.has_broker_fault()),
@@ -71,7 +71,12 @@ impl<'f> Explainer<'f> {
             .timeline
             .disruptions(range, time_ns.saturating_add(AFTER_COMMIT_NS));
         let nearby = nearby.filter(|_| self.requests.is_none());
-        let cause = nearby.min_by_key(|it| (!it.ends_instance, it.from_ns.abs_diff(time_ns)));
+        let cause = nearby.min_by_key(|disruption| {
+            (
+                !disruption.ends_instance,
+                disruption.from_ns.abs_diff(time_ns),
+            )
+        });
         let event = match commit {
             None if self.input.is_some() => format!("accepted by {}", seconds(time_ns)),
             None => format!("written by {}", seconds(time_ns)),
@@ -96,7 +101,7 @@ impl<'f> Explainer<'f> {
         let outputs = self.facts.expected.count(id);
         let was_acknowledged = self
             .requests
-            .is_some_and(|it| it.trusted_acks(id).len() >= outputs as usize);
+            .is_some_and(|requests| requests.trusted_acks(id).len() >= outputs as usize);
         let finding = if was_acknowledged {
             finding.caused_by(
                 Component::Unknown,
@@ -126,7 +131,13 @@ impl<'f> Explainer<'f> {
         let time_ns = commit.map_or(range.last.op.time, |commit| commit.op.time);
         let nearby = self.timeline.disruptions(range, time_ns);
         let nearby = nearby.filter(|_| self.requests.is_none());
-        let cause = nearby.max_by_key(|it| (it.ends_instance, it.is_instance, it.from_ns));
+        let cause = nearby.max_by_key(|disruption| {
+            (
+                disruption.ends_instance,
+                disruption.is_instance,
+                disruption.from_ns,
+            )
+        });
         let event = format!("output {} times", range.outputs);
         let result = match commit {
             Some(_) => format!(
@@ -205,10 +216,10 @@ impl<'f> Explainer<'f> {
     /// Describes a rollback of the committed offset that may have made a consumer repeat or skip
     /// `range`.
     fn rollback(&self, range: &InputRange<'_>) -> Option<String> {
-        let rollback = self.timeline.rollbacks.iter().find(|it| {
-            it.partition == range.first.partition
-                && it.to <= range.last_offset
-                && it.time_ns.saturating_add(AFTER_COMMIT_NS) >= range.first.sent_ns
+        let rollback = self.timeline.rollbacks.iter().find(|rollback| {
+            rollback.partition == range.first.partition
+                && rollback.to <= range.last_offset
+                && rollback.time_ns.saturating_add(AFTER_COMMIT_NS) >= range.first.sent_ns
         })?;
         let change = match rollback.to {
             ..0 => "disappeared".to_owned(),

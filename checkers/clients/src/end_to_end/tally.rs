@@ -24,7 +24,7 @@ pub(super) struct InputRange<'f> {
 impl InputRange<'_> {
     /// Returns the ids of those `parts` that were joined to this range. The parts are in offset order.
     pub fn select(&self, facts: &Facts<'_>, parts: &[Self]) -> Vec<i64> {
-        let position = |it: &Self| (it.first.partition.to_owned(), it.first_offset);
+        let position = |part: &Self| (part.first.partition.to_owned(), part.first_offset);
         let start = position(self);
         let parts = parts[parts.partition_point(|part| position(part) < start)..].iter();
         let parts = parts.take_while(|part| {
@@ -33,9 +33,9 @@ impl InputRange<'_> {
         let stored = facts.input_log.partitions.get(self.first.partition);
         let stored = stored.map_or(&[][..], Vec::as_slice);
         let ids = |part: &Self| {
-            let from = stored.partition_point(|it| it.offset < part.first_offset);
-            let to = stored.partition_point(|it| it.offset <= part.last_offset);
-            stored[from..to.max(from)].iter().map(|it| it.id)
+            let from = stored.partition_point(|record| record.offset < part.first_offset);
+            let to = stored.partition_point(|record| record.offset <= part.last_offset);
+            stored[from..to.max(from)].iter().map(|record| record.id)
         };
         parts.flat_map(ids).collect()
     }
@@ -101,7 +101,7 @@ impl<'f> Tally<'f> {
                 outputs: facts.expected.deliveries(input.id, outputs[index]),
                 count: 1,
             };
-            let was_sent = requests.is_some_and(|it| !it.sends(input.id).is_empty());
+            let was_sent = requests.is_some_and(|requests| !requests.sends(input.id).is_empty());
             tally.add(facts, record, stored[index], was_sent);
         }
         tally

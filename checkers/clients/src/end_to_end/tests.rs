@@ -286,9 +286,9 @@ fn a_valid_run_reports_only_the_exits_that_no_fault_caused() {
         let metric = verdict
             .metrics
             .iter()
-            .find(|it| it.label == "unexpected exits");
+            .find(|metric| metric.label == "unexpected exits");
         assert_eq!(
-            (verdict.valid, metric.and_then(|it| it.value)),
+            (verdict.valid, metric.and_then(|metric| metric.value)),
             (Valid, reported)
         );
     }
@@ -309,7 +309,10 @@ fn a_valid_run_with_few_faults_on_instances_has_a_caveat() {
         let mut run = run_with_fault_goal();
         (0..faults).for_each(|_| _ = run.fault("kill", "app-1"));
         let verdict = run.finish(IDS, IDS).check();
-        let caveat = verdict.notes.iter().find(|it| it.contains("weak evidence"));
+        let caveat = verdict
+            .notes
+            .iter()
+            .find(|note| note.contains("weak evidence"));
         assert_eq!((verdict.valid, caveat.is_some()), (Valid, has_caveat));
     }
 }

@@ -18,7 +18,7 @@ pub(super) fn check(
     partition: &Partition<'_>,
 ) -> Option<Finding> {
     let spares = |fault: &&FaultWindow| {
-        leaderless::rejection(fault).is_some_and(|it| !it.selects(partition.key))
+        leaderless::rejection(fault).is_some_and(|rejection| !rejection.selects(partition.key))
     };
     let mut faults = cx.facts.timeline.faults.iter().filter(spares);
     faults.find_map(|fault| check_during(cx, group, partition, fault))
@@ -41,17 +41,23 @@ fn check_during(
     }
     let delivered = || {
         let all = partition.batches.iter();
-        all.take_while(|it| it.poll.index < poll.index)
+        all.take_while(|batch| batch.poll.index < poll.index)
     };
-    let end = delivered().map(|it| it.end_offset()).max().unwrap_or(0);
+    let end = delivered()
+        .map(|batch| batch.end_offset())
+        .max()
+        .unwrap_or(0);
     let (offset, acked) = first_readable(cx, partition, partition.rank(end))?;
-    let deliveries = delivered().map(|it| it.poll.time);
+    let deliveries = delivered().map(|batch| batch.poll.time);
     let since_ns = deliveries.fold(calm_since(cx, group, fault, poll), u64::max);
     let wait_ns = since_ns.max(acked.time)..=poll.time;
     // A leader can also be lost without a fault, so only the time in which it accepted records counts.
     let inputs = cx.facts.inputs.iter();
-    let acks = inputs.filter(|it| it.partition == partition.key && it.offset.is_some());
-    let waited_ns = accepting_ns(acks.map(|it| it.op.time).filter(|ns| wait_ns.contains(ns)));
+    let acks = inputs.filter(|input| input.partition == partition.key && input.offset.is_some());
+    let waited_ns = accepting_ns(
+        acks.map(|input| input.op.time)
+            .filter(|ns| wait_ns.contains(ns)),
+    );
     if waited_ns / MILLISECOND_NS < cx.settings.assignment_limit_ms {
         return None;
     }
@@ -63,7 +69,7 @@ fn check_during(
         at(poll)
     );
     // What the member had fetched before a revocation does not explain the stall.
-    let revocation = assignment.end.filter(|it| it.index < poll.index);
+    let revocation = assignment.end.filter(|end| end.index < poll.index);
     let events = revocation.into_iter().chain([poll]);
     let finding = Finding::from_events(Anomaly::StuckPartition, message, events);
     let finding = finding.with_key(partition.key).caused_by(
@@ -87,11 +93,14 @@ fn calm_since(cx: &Context<'_>, group: &Group<'_>, fault: &FaultWindow, now: &Op
         .timeline
         .faults
         .iter()
-        .filter(|it| it.id != fault.id);
-    let others = others.map(|it| (it.from_ns, it.end_ns()));
-    let slow = group.slow_ops.iter().map(|it| (it.0.time, it.1.time));
+        .filter(|other| other.id != fault.id);
+    let others = others.map(|other| (other.from_ns, other.end_ns()));
+    let slow = group
+        .slow_ops
+        .iter()
+        .map(|slow_op| (slow_op.0.time, slow_op.1.time));
     let connects = cx.facts.history.ok_operations(CONNECT);
-    let connects = connects.map(|it| (it.invocation.time, it.invocation.time));
+    let connects = connects.map(|connect| (connect.invocation.time, connect.invocation.time));
     let periods = others.chain(slow).chain(connects);
     let begun = periods.filter(|(from_ns, _)| *from_ns <= now.time);
     begun.map(|(_, to_ns)| to_ns).fold(fault.from_ns, u64::max)

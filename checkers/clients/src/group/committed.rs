@@ -69,7 +69,9 @@ pub(super) fn rollback<'a>(
     let (from, confirmation, cause) = if cx.settings.commit == CommitMode::Auto {
         let readings = &partition.readings;
         let before = readings.partition_point(|reading| reading.op.time < since_ns);
-        let newer = readings[..before].last().filter(|it| it.offset > offset)?;
+        let newer = readings[..before]
+            .last()
+            .filter(|reading| reading.offset > offset)?;
         (
             newer.offset,
             newer.op,
@@ -78,7 +80,9 @@ pub(super) fn rollback<'a>(
     } else {
         let acked = &partition.acked;
         let before = acked.partition_point(|commit| commit.completion.time < since_ns);
-        let newer = acked[..before].last().filter(|it| it.offset > offset)?;
+        let newer = acked[..before]
+            .last()
+            .filter(|commit| commit.offset > offset)?;
         (
             newer.offset,
             newer.completion,

@@ -26,11 +26,12 @@ pub(super) fn was_retained(cx: &Context<'_>, key: &str, offsets: Range<i64>, tim
         .topics
         .get(key)
         .and_then(|topic| topic.cleanup);
-    let ignores_age = |it: Cleanup| it.compacted_keys.is_some() || it.retention_records.is_some();
+    let ignores_age =
+        |cleanup: Cleanup| cleanup.compacted_keys.is_some() || cleanup.retention_records.is_some();
     if offsets.is_empty() || cleanup.is_none_or(ignores_age) {
         return false;
     }
-    let retention_ns = limit_ns(cx, key, |it| it.retention_ms);
+    let retention_ns = limit_ns(cx, key, |cleanup| cleanup.retention_ms);
     cx.facts.inputs.iter().any(|input| {
         input.partition == key
             && input.offset.is_some_and(|offset| offsets.contains(&offset))
@@ -59,7 +60,8 @@ pub(super) fn permit(cx: &Context<'_>, partition: &Partition<'_>, findings: &mut
 /// An old offset expires only while no member subscribes to its topic (KIP-211, KIP-496). The partition
 /// then gets a new owner before its next commit.
 fn expired_periods(cx: &Context<'_>, partition: &Partition<'_>) -> Vec<RangeInclusive<u64>> {
-    let Some(retention_ns) = limit_ns(cx, partition.key, |it| it.offsets_retention_ms) else {
+    let Some(retention_ns) = limit_ns(cx, partition.key, |cleanup| cleanup.offsets_retention_ms)
+    else {
         return Vec::new();
     };
     let mut commits = Vec::from_iter(
@@ -77,8 +79,10 @@ fn expired_periods(cx: &Context<'_>, partition: &Partition<'_>) -> Vec<RangeIncl
         if assigned_ns < due_ns || !may_have_been_empty(cx, due_ns, assigned_ns) {
             return None;
         }
-        let higher = commits[next..].iter().find(|it| it.offset > last.offset);
-        Some(due_ns..=higher.map_or(u64::MAX, |it| it.op.time))
+        let higher = commits[next..]
+            .iter()
+            .find(|commit| commit.offset > last.offset);
+        Some(due_ns..=higher.map_or(u64::MAX, |commit| commit.op.time))
     });
     periods.collect()
 }

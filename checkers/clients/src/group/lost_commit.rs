@@ -22,7 +22,7 @@ pub(super) fn check(
     }
     let lost = rollbacks
         .iter()
-        .filter(|it| it.cause == RollbackReason::Unexplained);
+        .filter(|rollback| rollback.cause == RollbackReason::Unexplained);
     lost.map(|rollback| {
         Finding::from_events(
             Anomaly::LostCommit,

@@ -105,7 +105,7 @@ fn pauses_ms(partition: &Partition<'_>) -> Vec<u64> {
             .partition_point(|batch| batch.poll.index < assigned.index);
         let delivery_ns = partition.batches[..before]
             .last()
-            .map_or(0, |it| it.poll.time);
+            .map_or(0, |batch| batch.poll.time);
         let from_ns = end.map_or(delivery_ns.max(pair[0].start.time), |end| end.time);
         (assigned.time - from_ns) / MILLISECOND_NS
     };

@@ -40,23 +40,24 @@ fn covering_reading<'p, 'a>(
     let (first, end, next_poll) = (batch.first_offset(), batch.end_offset(), batch.next_poll?);
     // A member that closed during a poll may have committed records that the history does not show.
     let mut interrupted = partition.interrupted_polls.iter();
-    if interrupted.any(|it| (first..=end).contains(it)) {
+    if interrupted.any(|offset| (first..=end).contains(offset)) {
         return None;
     }
     let has_other_source = |reading: &Reading<'_>| {
         let others = later.iter();
-        let mut others = others.take_while(|it| it.poll.index < reading.op.index);
-        others.any(|it| it.end_offset() >= reading.offset)
+        let mut others = others.take_while(|other| other.poll.index < reading.op.index);
+        others.any(|other| other.end_offset() >= reading.offset)
     };
     let from = first.max(reached);
-    let covers = |it: &Reading<'_>| {
-        it.offset > from && (it.offset <= end || is_own_overshoot(cx, partition, batch, from, it))
+    let covers = |reading: &Reading<'_>| {
+        reading.offset > from
+            && (reading.offset <= end || is_own_overshoot(cx, partition, batch, from, reading))
     };
     let start = (partition.readings).partition_point(|reading| reading.op.index < batch.poll.index);
     partition.readings[start..]
         .iter()
-        .take_while(|it| it.op.index < next_poll.index)
-        .find(|it| covers(it) && !has_other_source(it))
+        .take_while(|reading| reading.op.index < next_poll.index)
+        .find(|reading| covers(reading) && !has_other_source(reading))
 }
 
 /// Returns whether a `reading` beyond `batch` covers a record at or after `from`, and only the member of
@@ -75,7 +76,7 @@ fn is_own_overshoot(
         partition.rank(*offset).abs_diff(rank) as u64 <= cx.settings.max_poll_records
     };
     rank > partition.rank(from)
-        && later_owners.all(|it| it.start.index > reading.op.index)
+        && later_owners.all(|owner| owner.start.index > reading.op.index)
         && !partition.interrupted_polls.iter().any(may_cover)
 }
 

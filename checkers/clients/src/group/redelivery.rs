@@ -153,8 +153,8 @@ fn committing_revocation<'a>(
 ///
 /// Such a member cannot commit. Its library may not know that, and report an ordinary revocation.
 fn was_evicted(cx: &Context<'_>, assigned: &Op, revoked: &Op) -> bool {
-    let is_another = |it: &GroupMember| {
-        let instance = it.instance.as_deref();
+    let is_another = |other: &GroupMember| {
+        let instance = other.instance.as_deref();
         instance.is_some_and(|name| name != member(revoked))
     };
     // A member that closes must commit before it leaves, and may report the revocation after both.
@@ -167,6 +167,6 @@ fn was_evicted(cx: &Context<'_>, assigned: &Op, revoked: &Op) -> bool {
     let end = close.unwrap_or(revoked);
     let descriptions = cx.facts.group_states.iter();
     descriptions
-        .filter(|it| (assigned.index..end.index).contains(&it.op.index))
-        .any(|it| it.members.iter().all(is_another))
+        .filter(|state| (assigned.index..end.index).contains(&state.op.index))
+        .any(|state| state.members.iter().all(is_another))
 }

@@ -70,7 +70,7 @@ fn finding(
     let readings = &partition.readings;
     let passed = readings.get(readings.partition_point(|reading| reading.offset <= last.offset));
     let passed = passed
-        .filter(|it| it.offset > last.offset)
+        .filter(|reading| reading.offset > last.offset)
         .or(readings.last())?;
     let offsets = match records {
         [only] => format!("offset {}", only.offset),

@@ -236,7 +236,7 @@ fn clean_handover_is_valid_and_measured() {
     let pause = verdict
         .metrics
         .iter()
-        .find(|it| it.label == "max rebalance pause");
+        .find(|metric| metric.label == "max rebalance pause");
     assert_eq!(pause.unwrap().value, Some(2200));
 }
 

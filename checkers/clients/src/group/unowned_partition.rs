@@ -51,7 +51,7 @@ pub(super) fn check(
 /// consumes. Returns `None` if there is no description.
 pub(super) fn mechanism(facts: &Facts<'_>, key: &str, now: &Op) -> Option<CauseKind> {
     let mut descriptions = facts.group_states.iter();
-    let group = descriptions.rfind(|it| it.op.index < now.index)?;
+    let group = descriptions.rfind(|state| state.op.index < now.index)?;
     let members = || group.members.iter();
     let Some(holder) = group.holder(key) else {
         return Some(match group.state.as_str() {
@@ -60,7 +60,7 @@ pub(super) fn mechanism(facts: &Facts<'_>, key: &str, now: &Op) -> Option<CauseK
         });
     };
     let has_twin = holder.instance.is_some()
-        && members().any(|it| it.instance == holder.instance && it.id != holder.id);
+        && members().any(|other| other.instance == holder.instance && other.id != holder.id);
     Some(match has_twin {
         true if group.epoch.is_some() && was_reloaded(facts, holder, now) => {
             CauseKind::ReloadedMember
@@ -73,8 +73,9 @@ pub(super) fn mechanism(facts: &Facts<'_>, key: &str, now: &Op) -> Option<CauseK
 /// Returns whether the coordinator at `now` has read `member` from its log, and did not see it join.
 fn was_reloaded(facts: &Facts<'_>, member: &GroupMember, now: &Op) -> bool {
     let mut descriptions = facts.group_states.iter();
-    let first = descriptions.find(|it| it.members.iter().any(|it| it.id == member.id));
-    let is_later = |op: &Op| first.is_some_and(|it| it.op.index < op.index && op.index < now.index);
+    let first = descriptions.find(|state| state.members.iter().any(|other| other.id == member.id));
+    let is_later =
+        |op: &Op| first.is_some_and(|state| state.op.index < op.index && op.index < now.index);
     let mut coordinators = facts.history.observations::<Coordinator>();
     let current = coordinators.rfind(|(op, it)| !it.transactional && op.index < now.index);
     current.is_some_and(|(moved, coordinator)| {

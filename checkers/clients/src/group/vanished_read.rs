@@ -18,23 +18,25 @@ pub(super) fn check(cx: &Context<'_>, partition: &Partition<'_>) -> Option<Findi
     // Only its acknowledgment says which record an expired offset had.
     let inputs = (cx.facts.inputs.iter()).filter(|input| input.partition == partition.key);
     let acked = inputs.filter_map(|input| Some((input.offset?, input.id)));
-    let expired = BTreeMap::from_iter(acked.filter(|it| it.0 < read.log_start));
+    let expired = BTreeMap::from_iter(acked.filter(|input| input.0 < read.log_start));
     // Retention and compaction remove offsets, but never replace a record or shorten the log.
     let has_vanished = |&&(offset, id): &&(i64, i64)| {
         let stored = partition.log.get(partition.rank(offset));
         // A corrupt record has a negative id.
         id < 0
-            || expired.get(&offset).is_some_and(|it| *it != id)
-            || stored.map_or(last.is_some(), |it| it.offset == offset && it.id != id)
+            || expired.get(&offset).is_some_and(|acked_id| *acked_id != id)
+            || stored.map_or(last.is_some(), |record| {
+                record.offset == offset && record.id != id
+            })
     };
     let mut batches = partition
         .batches
         .iter()
-        .take_while(|batch| batch.poll.index < first.map_or(read.op, |it| it.op).index);
+        .take_while(|batch| batch.poll.index < first.map_or(read.op, |read| read.op).index);
     let (poll, (offset, id)) =
         batches.find_map(|batch| Some((batch.poll, batch.records.iter().find(has_vanished)?)))?;
     let stored = partition.log.get(partition.rank(*offset)).or(last);
-    let proof = stored.map_or(read.op, |it| it.op);
+    let proof = stored.map_or(read.op, |read| read.op);
     let message = format!(
         "{} received record {id} at offset {offset} of {} at {}, but the final log does not have it there. The partition's positions and commits were not checked.",
         member(poll),

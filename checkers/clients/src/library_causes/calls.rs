@@ -33,19 +33,19 @@ pub(super) fn select(history: &History, violation: &Finding) -> Vec<CitedCall> {
     let header = history.header();
     let header = header.filter(|header| header.group.is_some_and(|group| group.calls.is_some()));
     let mut cited: Vec<CitedCall> = Vec::new();
-    for member in header.iter().flat_map(|it| &it.instances) {
+    for member in header.iter().flat_map(|header| &header.instances) {
         let calls = calls_of(history, member, violation);
         let involved = (0..calls.len()).filter(|at| is_involved(&calls[*at], violation));
         let shown = BTreeSet::from_iter(involved.flat_map(|at| at.saturating_sub(BEFORE)..=at));
         cited.extend(shown.into_iter().map(|at| cite(&calls[at], violation)));
     }
-    cited.sort_by_key(|it| it.time_ns);
+    cited.sort_by_key(|call| call.time_ns);
     cited
 }
 
 /// Polls would crowd out the other calls, so only the last of a series that delivered records is kept.
 fn calls_of<'h>(history: &'h History, member: &str, violation: &Finding) -> Vec<Operation<'h>> {
-    let is_routine = |it: &Operation<'_>| it.f() == "poll" && !is_involved(it, violation);
+    let is_routine = |call: &Operation<'_>| call.f() == "poll" && !is_involved(call, violation);
     let mut calls: Vec<Operation<'h>> = Vec::new();
     for call in history.operations() {
         let is_own = call.invocation.client.as_deref() == Some(member) && call.f() != PROCESS;
@@ -67,7 +67,7 @@ fn is_involved(call: &Operation<'_>, violation: &Finding) -> bool {
 
 fn has_records(poll: &Operation<'_>, key: &str) -> bool {
     let records = poll.completion.and_then(|op| op.value.polled()?.get(key));
-    records.is_some_and(|it| !it.is_empty())
+    records.is_some_and(|records| !records.is_empty())
 }
 
 fn cite(call: &Operation<'_>, violation: &Finding) -> CitedCall {

@@ -59,7 +59,8 @@ fn stale_commit(
     let commits = requests(request_log, Api::OffsetCommit, &violation.key);
     let commits = Vec::from_iter(commits.filter(|(_, it)| it.is_accepted() && it.sent_ns <= to_ns));
     let is_stale = |newer: &Request, stale: &Request| {
-        let answered_ns = |it: &Request| it.response.as_ref().map(|response| response.time_ns);
+        let answered_ns =
+            |request: &Request| request.response.as_ref().map(|response| response.time_ns);
         stale.fields.offset < newer.fields.offset
             && answered_ns(newer) <= Some(stale.sent_ns)
             && answered_ns(stale) >= Some(from_ns)
@@ -73,7 +74,10 @@ fn stale_commit(
         return None;
     }
     let conclusion = Some((Some(Client), CauseKind::StaleCommit));
-    Some(Inference::new(conclusion, pair.iter().map(|it| it.0)))
+    Some(Inference::new(
+        conclusion,
+        pair.iter().map(|commit| commit.0),
+    ))
 }
 
 /// Returns whether the sender of the `stale` commit was told a lower offset after the `newer` one.
@@ -82,8 +86,8 @@ fn was_misled(request_log: &RequestLog, newer: &Request, stale: &Request) -> boo
     requests(request_log, Api::OffsetFetch, key)
         .filter(|(_, it)| it.client == stale.client)
         .filter_map(|(_, it)| it.received.as_ref())
-        .filter(|it| (newer.sent_ns..=stale.sent_ns).contains(&it.time_ns))
-        .any(|it| it.error.is_none() && it.fields.offset < newer.fields.offset)
+        .filter(|response| (newer.sent_ns..=stale.sent_ns).contains(&response.time_ns))
+        .any(|response| response.error.is_none() && response.fields.offset < newer.fields.offset)
 }
 
 /// Follows the acknowledged commit that a later read of the committed offset did not show.
@@ -97,8 +101,8 @@ fn missing_commit(
     let commit =
         commits.find(|commit| commit.completion.is_some_and(|op| op.index == ack.index))?;
     let mut offsets = commit_offsets(&commit.invocation.value)?.into_iter();
-    let offset = Some(offsets.find(|it| it.0 == violation.key)?.1);
-    let is_own = |it: &Request| Some(&it.client) == ack.client.as_ref();
+    let offset = Some(offsets.find(|commit| commit.0 == violation.key)?.1);
+    let is_own = |request: &Request| Some(&request.client) == ack.client.as_ref();
     if !request_log.requests.iter().any(is_own) {
         return None;
     }
@@ -106,14 +110,17 @@ fn missing_commit(
     let applied = requests(request_log, Api::OffsetCommit, &violation.key)
         .filter(|(_, it)| it.sent_ns <= read.time && (it.is_accepted() || it.is_unanswered()));
     let applied = Vec::from_iter(applied);
-    let Some(last) = applied.iter().rposition(|it| it.1.fields.offset == offset) else {
+    let Some(last) = applied
+        .iter()
+        .rposition(|commit| commit.1.fields.offset == offset)
+    else {
         let conclusion = Some((Some(Client), CauseKind::MisreportedCommit));
         return Some(Inference::new(conclusion, []));
     };
     let (position, request) = applied[last];
     let is_kept = applied[last..]
         .iter()
-        .all(|it| it.1.fields.offset >= offset);
+        .all(|commit| commit.1.fields.offset >= offset);
     let conclusion = Some((None, CauseKind::AcceptedCommit));
     (request.is_accepted() && is_kept).then(|| Inference::new(conclusion, [position]))
 }
@@ -159,7 +166,7 @@ fn stale_lookup(
     // A member that merely reads past the result has ignored it.
     let is_target = |response: &Response| {
         let mut runs = records.chunk_by(|a, b| a.0.saturating_add(1) == b.0);
-        runs.any(|run| run.first().map(|it| it.0) == response.fields.offset)
+        runs.any(|run| run.first().map(|first| first.0) == response.fields.offset)
     };
     let (position, _) = requests(request_log, Api::ListOffsets, &violation.key)
         .filter(|(_, it)| Some(&it.client) == poll.client.as_ref())
@@ -200,10 +207,10 @@ fn failed_offset_fetch(
         return None;
     }
     let poll = violation.events(history).last()?;
-    let is_relevant = |it: &Request| match it.api {
+    let is_relevant = |request: &Request| match request.api {
         // An error of the whole request has no partition.
-        Api::OffsetFetch => it.partition.is_none() || it.is_about(&violation.key),
-        Api::Fetch => it.is_about(&violation.key),
+        Api::OffsetFetch => request.partition.is_none() || request.is_about(&violation.key),
+        Api::Fetch => request.is_about(&violation.key),
         _ => false,
     };
     let position = request_log.requests.iter().rposition(|request| {
@@ -223,7 +230,7 @@ fn last_fetch(
     violation: &Finding,
 ) -> Option<Inference> {
     let (first, poll) = violation.first_and_last(history)?;
-    let is_owner = |it: &Request| Some(&it.client) == poll.client.as_ref();
+    let is_owner = |request: &Request| Some(&request.client) == poll.client.as_ref();
     if !request_log.requests.iter().any(is_owner) {
         return None;
     }
@@ -249,5 +256,8 @@ fn last_fetch(
             .known()
             .unwrap_or(CauseKind::NeverFetched),
     };
-    Some(Inference::new(Some((None, mechanism)), last.map(|it| it.0)))
+    Some(Inference::new(
+        Some((None, mechanism)),
+        last.map(|last| last.0),
+    ))
 }

@@ -39,7 +39,7 @@ pub(super) fn select(
     };
     let mut shown = BTreeSet::new();
     for &position in ends(&involved) {
-        let is_related = |it: &usize| related(Some(&all[position].client), it);
+        let is_related = |index: &usize| related(Some(&all[position].client), index);
         shown.extend((0..position).rev().filter(is_related).take(NEIGHBORS.0));
         shown.extend(
             (position + 1..all.len())
@@ -53,9 +53,13 @@ pub(super) fn select(
         for event in events.first().into_iter().chain(events.last()) {
             // The harness's own events have no requests, so those of every client are shown.
             let client = event.client.as_ref();
-            let client = client.filter(|name| all.iter().any(|it| it.client == **name));
-            let earlier = (0..all.partition_point(|it| it.sent_ns <= event.time)).rev();
-            shown.extend(earlier.filter(|it| related(client, it)).take(BEFORE_EVENT));
+            let client = client.filter(|name| all.iter().any(|request| request.client == **name));
+            let earlier = (0..all.partition_point(|request| request.sent_ns <= event.time)).rev();
+            shown.extend(
+                earlier
+                    .filter(|index| related(client, index))
+                    .take(BEFORE_EVENT),
+            );
         }
     }
     let cite = |position| CitedRequest {
@@ -80,7 +84,7 @@ fn is_relevant(request: &Request, key: &str) -> bool {
         && request
             .received
             .as_ref()
-            .is_some_and(|it| it.error.is_none());
+            .is_some_and(|response| response.error.is_none());
     let is_about_key = request.is_about(key) || request.describes(key);
     !is_routine && (key.is_empty() || request.partition.is_none() || is_about_key)
 }

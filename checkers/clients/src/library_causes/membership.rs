@@ -26,7 +26,7 @@ pub(super) fn eviction(request_log: &RequestLog, events: &[&Op]) -> Option<Infer
     };
     let mut own = requests(request_log, connect.time..=after.time);
     own.retain(|(_, it)| Some(&it.client) == connect.client.as_ref());
-    let has_left = |it: &Request| it.sent_ns >= before.time && is_leave(it);
+    let has_left = |request: &Request| request.sent_ns >= before.time && is_leave(request);
     find(&own, CauseKind::LeftGroup, has_left).or_else(|| {
         let connected = Connected::deserialize(connect.value.to_json().as_ref()).ok()?;
         let patience_ns = connected.patience_ms?.saturating_mul(1_000_000);
@@ -44,7 +44,7 @@ pub(super) fn eviction(request_log: &RequestLog, events: &[&Op]) -> Option<Infer
 /// Returns from when a member owes its next heartbeat. It owes none while it waits for a rebalance.
 fn session_start_ns(request: &Request) -> Option<u64> {
     match request.api {
-        Api::SyncGroup => request.received.as_ref().map(|it| it.time_ns),
+        Api::SyncGroup => request.received.as_ref().map(|response| response.time_ns),
         api => HEARTBEATS.contains(&api).then_some(request.sent_ns),
     }
 }
@@ -52,13 +52,20 @@ fn session_start_ns(request: &Request) -> Option<u64> {
 /// Looks for what any member did between the first and the last rebalance.
 pub(super) fn storm(request_log: &RequestLog, events: &[&Op]) -> Option<Inference> {
     let all = requests(request_log, events.first()?.time..=events.last()?.time);
-    let is_fenced = |it: &Request| {
-        let code = it.received.as_ref().and_then(|response| response.error);
-        code.is_some_and(|it| FENCING_ERRORS.contains(&it))
+    let is_fenced = |request: &Request| {
+        let code = request
+            .received
+            .as_ref()
+            .and_then(|response| response.error);
+        code.is_some_and(|code| FENCING_ERRORS.contains(&code))
     };
     find(&all, CauseKind::LeftGroup, is_leave)
         .or_else(|| find(&all, CauseKind::FencedMember, is_fenced))
-        .or_else(|| find(&all, CauseKind::Rejoined, |it| it.api == Api::JoinGroup))
+        .or_else(|| {
+            find(&all, CauseKind::Rejoined, |request| {
+                request.api == Api::JoinGroup
+            })
+        })
 }
 
 /// Returns the requests about membership that were sent in a period, with their positions.
@@ -76,7 +83,7 @@ fn find(
     shows: impl Fn(&Request) -> bool,
 ) -> Option<Inference> {
     let found = requests.iter().filter(|(_, it)| shows(it));
-    let inference = Inference::new(Some((None, kind)), found.map(|it| it.0));
+    let inference = Inference::new(Some((None, kind)), found.map(|found| found.0));
     (!inference.requests.is_empty()).then_some(inference)
 }
 
@@ -87,7 +94,7 @@ fn is_leave(request: &Request) -> bool {
         .as_ref()
         .and_then(|response| response.fields.generation);
     match request.api {
-        Api::ConsumerGroupHeartbeat => epoch.is_some_and(|it| it < 0),
+        Api::ConsumerGroupHeartbeat => epoch.is_some_and(|epoch| epoch < 0),
         api => api == Api::LeaveGroup && request.is_accepted(),
     }
 }

@@ -66,8 +66,9 @@ impl<'a> Stall<'a> {
     fn of_producer(request_log: &RequestLog, violation: &'a Finding) -> Option<Self> {
         let value = violation.values.first()?;
         let mut all = request_log.requests.iter();
-        let last =
-            all.rfind(|it| it.is_about(&violation.key) && it.fields.values.contains(value))?;
+        let last = all.rfind(|request| {
+            request.is_about(&violation.key) && request.fields.values.contains(value)
+        })?;
         Some(Self {
             client: last.client.clone(),
             key: &violation.key,
@@ -117,8 +118,10 @@ impl<'a> Stall<'a> {
 
     /// Returns the late requests for the partition that a broker responded to.
     fn attempts<'r>(&self, own: &Requests<'r>) -> Vec<(usize, &'r Request)> {
-        let is_attempt = |it: &Request| {
-            ROUTED.contains(&it.api) && it.is_about(self.key) && it.response.is_some()
+        let is_attempt = |request: &Request| {
+            ROUTED.contains(&request.api)
+                && request.is_about(self.key)
+                && request.response.is_some()
         };
         let all = own.iter().copied();
         all.filter(|(_, it)| is_attempt(it) && self.is_late(it))
@@ -140,28 +143,38 @@ impl<'a> Stall<'a> {
         let (descriptions, attempts) = (self.descriptions(own), self.attempts(own));
         let (&(position, told), earlier) = descriptions.split_last()?;
         let last_two = attempts.last_chunk::<2>()?;
-        let is_wrong = |it: &Request| {
-            it.sent_ns > told.time_ns && is_misrouted(it) && contradicts(it, &told.fields)
+        let is_wrong = |request: &Request| {
+            request.sent_ns > told.time_ns
+                && is_misrouted(request)
+                && contradicts(request, &told.fields)
         };
-        if told.error.is_some() || !last_two.iter().all(|it| is_wrong(it.1)) {
+        if told.error.is_some() || !last_two.iter().all(|entry| is_wrong(entry.1)) {
             return None;
         }
         let (epoch, id) = (told.fields.leader_epoch, &told.fields.topic_id);
-        let earlier = || earlier.iter().map(|it| &it.1.fields);
+        let earlier = || earlier.iter().map(|entry| &entry.1.fields);
         // A client must ignore metadata with a lower epoch than it knows (KIP-320), unless the topic's id
         // has changed. It can also learn an epoch from other responses.
-        let is_stale = earlier().any(|it| it.topic_id == *id && it.leader_epoch > epoch);
-        let has_epoch_restarted = earlier().any(|it| {
-            it.topic_id.is_some() && id.is_some() && it.topic_id != *id && it.leader_epoch >= epoch
+        let is_stale =
+            earlier().any(|fields| fields.topic_id == *id && fields.leader_epoch > epoch);
+        let has_epoch_restarted = earlier().any(|fields| {
+            fields.topic_id.is_some()
+                && id.is_some()
+                && fields.topic_id != *id
+                && fields.leader_epoch >= epoch
         });
         let conclusion = if has_epoch_restarted && !is_stale {
             (Some(Client), CauseKind::IgnoredTopicId)
-        } else if is_stale || last_two.iter().any(|it| it.1.fields.leader_epoch > epoch) {
+        } else if is_stale
+            || last_two
+                .iter()
+                .any(|attempt| attempt.1.fields.leader_epoch > epoch)
+        {
             (None, CauseKind::IgnoredLeader)
         } else {
             (Some(Client), CauseKind::IgnoredLeader)
         };
-        let involved = last_two.iter().map(|it| it.0).chain([position]);
+        let involved = last_two.iter().map(|attempt| attempt.0).chain([position]);
         Some(Inference::new(Some(conclusion), involved))
     }
 
@@ -169,16 +182,16 @@ impl<'a> Stall<'a> {
     /// blamed, because the proxy misses attempts on broken connections.
     fn missing_refresh(&self, own: &Requests<'_>) -> Option<Inference> {
         let &(position, refresh) = own.iter().rfind(|(_, it)| it.api == Api::Metadata)?;
-        let is_running = own.last().is_some_and(|it| self.is_late(it.1));
+        let is_running = own.last().is_some_and(|last| self.is_late(last.1));
         let has_reason = self.is_unclaimed
             || self
                 .descriptions(own)
                 .last()
-                .is_none_or(|it| it.1.error.is_some())
+                .is_none_or(|description| description.1.error.is_some())
             || self
                 .attempts(own)
                 .last()
-                .is_some_and(|it| is_misrouted(it.1));
+                .is_some_and(|attempt| is_misrouted(attempt.1));
         let conclusion = Some((None, CauseKind::NoMetadataRefresh));
         (is_running && has_reason && !self.is_late(refresh))
             .then(|| Inference::new(conclusion, [position]))
@@ -191,7 +204,7 @@ fn is_misrouted(request: &Request) -> bool {
         .response
         .as_ref()
         .and_then(|response| response.error);
-    code.is_some_and(|it| ROUTING_ERRORS.contains(&it))
+    code.is_some_and(|code| ROUTING_ERRORS.contains(&code))
 }
 
 /// Returns whether `request` has another leader or leader epoch than the client was `told`.

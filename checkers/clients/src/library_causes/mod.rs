@@ -157,7 +157,7 @@ pub fn explain<D>(
     request_log: Option<&RequestLog>,
 ) -> Vec<ExampleFinding> {
     let mut violations = distinct_violations(&verdict.findings);
-    let analysis = request_log.map(|it| Analysis::new(history, it));
+    let analysis = request_log.map(|request_log| Analysis::new(history, request_log));
     if violations.is_empty() && verdict.counts.contains_key(BLOCKED_COUNT) {
         return Vec::from_iter(blocked_call(history, analysis.as_ref()));
     } else if violations.is_empty() && !verdict.counts.contains_key(FENCED_COUNT) {
@@ -171,7 +171,9 @@ pub fn explain<D>(
         }
     }
     let explain = |violation| {
-        let involved = analysis.as_ref().map(|it| it.infer(&violation).requests);
+        let involved = analysis
+            .as_ref()
+            .map(|analysis| analysis.infer(&violation).requests);
         cite(
             violation,
             history,
@@ -194,8 +196,9 @@ fn cite(
     analysis: Option<&Analysis<'_>>,
     involved: Vec<usize>,
 ) -> ExampleFinding {
-    let requests =
-        analysis.map(|it| excerpt::select(it.history, it.request_log, &violation, involved));
+    let requests = analysis.map(|analysis| {
+        excerpt::select(analysis.history, analysis.request_log, &violation, involved)
+    });
     let last = violation.events(history).last();
     ExampleFinding {
         requests: requests.unwrap_or_default(),
@@ -207,7 +210,7 @@ fn cite(
 
 fn blocked_call(history: &History, analysis: Option<&Analysis<'_>>) -> Option<ExampleFinding> {
     let call = Facts::new(history).ok()?.blocked_call()?;
-    let inference = analysis.and_then(|it| it.transactions.blocked(call));
+    let inference = analysis.and_then(|analysis| analysis.transactions.blocked(call));
     let inference = inference.unwrap_or_default();
     let violation = Finding {
         ops: vec![call.index],
@@ -233,20 +236,31 @@ pub fn distinct_violations(findings: &[Finding]) -> Vec<Finding> {
 }
 
 fn distinct(mut violations: Vec<Finding>) -> Vec<Finding> {
-    let records =
-        |it: &Finding| Vec::from_iter(it.values.iter().map(|value| (it.key.clone(), *value)));
+    let records = |finding: &Finding| {
+        Vec::from_iter(
+            finding
+                .values
+                .iter()
+                .map(|value| (finding.key.clone(), *value)),
+        )
+    };
     let causes = violations.iter();
-    let causes = causes.filter(|it| [Anomaly::LostWrite, Anomaly::Duplicate].contains(&it.anomaly));
+    let causes = causes
+        .filter(|finding| [Anomaly::LostWrite, Anomaly::Duplicate].contains(&finding.anomaly));
     let displaced = BTreeSet::from_iter(causes.flat_map(records));
-    let is_consequence = |it: &Finding| {
-        it.cause.kind == CauseKind::Consequence
-            || DISPLACEMENTS.contains(&it.anomaly)
-                && records(it).iter().any(|it| displaced.contains(it))
+    let is_consequence = |finding: &Finding| {
+        finding.cause.kind == CauseKind::Consequence
+            || DISPLACEMENTS.contains(&finding.anomaly)
+                && records(finding)
+                    .iter()
+                    .any(|record| displaced.contains(record))
     };
     if !violations.iter().all(is_consequence) {
-        violations.retain(|it| !is_consequence(it));
+        violations.retain(|finding| !is_consequence(finding));
     }
     let mut seen = BTreeSet::new();
-    violations.retain(|it| seen.insert((it.anomaly, it.cause.kind, it.cause.component)));
+    violations.retain(|finding| {
+        seen.insert((finding.anomaly, finding.cause.kind, finding.cause.component))
+    });
     violations
 }

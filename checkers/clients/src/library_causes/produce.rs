@@ -90,8 +90,8 @@ impl<'a> Records<'a> {
         let mut issued = BTreeSet::new();
         let all = request_log.requests.iter();
         records.reissued = all
-            .filter(|it| it.api == Api::InitProducerId)
-            .filter_map(|it| it.received.as_ref()?.fields.producer)
+            .filter(|request| request.api == Api::InitProducerId)
+            .filter_map(|request| request.received.as_ref()?.fields.producer)
             .filter(|producer| !issued.insert(*producer))
             .collect();
         // A client with another address bypasses the proxy.
@@ -156,11 +156,11 @@ impl<'a> Records<'a> {
             }
             _ => ids().find_map(|id| self.false_report(id, is_loss)),
         };
-        let rivals = attempts().filter_map(|it| self.rival(it));
-        let requests = attempts().chain(rivals).map(|it| it.position);
-        let mut inference = Inference::new(mechanism.map(|it| (Some(Client), it)), requests);
-        let is_appended =
-            attempts().any(|it| it.request.is_accepted() && self.earlier_uses(it).is_empty());
+        let rivals = attempts().filter_map(|attempt| self.rival(attempt));
+        let requests = attempts().chain(rivals).map(|attempt| attempt.position);
+        let mut inference = Inference::new(mechanism.map(|kind| (Some(Client), kind)), requests);
+        let is_appended = attempts()
+            .any(|attempt| attempt.request.is_accepted() && self.earlier_uses(attempt).is_empty());
         if is_loss && self.is_complete && mechanism.is_none() && is_appended {
             inference.component = Some(Broker);
         }
@@ -170,8 +170,10 @@ impl<'a> Records<'a> {
     /// Returns the other records that were sent with the attempt's sequence number before it.
     fn earlier_uses(&self, attempt: &Attempt<'a>) -> Vec<&Attempt<'a>> {
         let uses = attempt.slot().and_then(|slot| self.slots.get(&slot));
-        let is_other = |it: &&Attempt<'_>| {
-            it.position < attempt.position && it.value != attempt.value && it.request.is_forwarded
+        let is_other = |other: &&Attempt<'_>| {
+            other.position < attempt.position
+                && other.value != attempt.value
+                && other.request.is_forwarded
         };
         uses.into_iter().flatten().filter(is_other).collect()
     }
@@ -180,8 +182,8 @@ impl<'a> Records<'a> {
     fn rival(&self, attempt: &Attempt<'a>) -> Option<&Attempt<'a>> {
         let key = attempt.request.partition.as_deref()?;
         let uses = self.earlier_uses(attempt).into_iter();
-        uses.filter(|it| self.stored.contains(&(key, it.value)))
-            .min_by_key(|it| !it.request.is_accepted())
+        uses.filter(|other| self.stored.contains(&(key, other.value)))
+            .min_by_key(|other| !other.request.is_accepted())
     }
 
     /// Returns how the client's report about a record contradicts its requests, if it does.
@@ -189,8 +191,9 @@ impl<'a> Records<'a> {
         let ((result, offset), attempts) = (*self.reports.get(&id)?, self.attempts(id));
         if result == OpType::Fail {
             // The records of an aborted transaction are appended too.
-            let may_be_appended =
-                |it: &Attempt<'_>| it.request.is_accepted() || it.request.is_unanswered();
+            let may_be_appended = |attempt: &Attempt<'_>| {
+                attempt.request.is_accepted() || attempt.request.is_unanswered()
+            };
             let is_wrong = offset.is_none() && !is_loss && attempts.iter().any(may_be_appended);
             return is_wrong.then_some(CauseKind::MisreportedFailure);
         }
@@ -222,7 +225,7 @@ impl<'a> Records<'a> {
         let (offset, rivals) = (last.offset()?, self.earlier_uses(last));
         let has_rival = rivals
             .iter()
-            .any(|it| read.records.contains(&(offset, it.value)));
+            .any(|rival| read.records.contains(&(offset, rival.value)));
         self.reuse(last).filter(|_| has_rival)
     }
 

@@ -23,26 +23,27 @@ pub(super) fn unprompted(
     }
     let target = poll.value.polled()?.get(key)?.first()?.0;
     let (delivery_ns, delivered) = last_delivery(history, key, poll)?;
-    let is_own = |it: &Request| {
-        Some(&it.client) == poll.client.as_ref() && (it.partition.is_none() || it.is_about(key))
+    let is_own = |request: &Request| {
+        Some(&request.client) == poll.client.as_ref()
+            && (request.partition.is_none() || request.is_about(key))
     };
     let all = &request_log.requests;
     let last_fetch = |until_ns: u64, matches: &dyn Fn(&Request) -> bool| {
-        all.iter().rposition(|it| {
-            let has_arrived = it
+        all.iter().rposition(|request| {
+            let has_arrived = request
                 .received
                 .as_ref()
-                .is_some_and(|it| it.time_ns <= until_ns);
-            it.api == Api::Fetch && is_own(it) && has_arrived && matches(it)
+                .is_some_and(|response| response.time_ns <= until_ns);
+            request.api == Api::Fetch && is_own(request) && has_arrived && matches(request)
         })
     };
-    let source = last_fetch(delivery_ns, &|it| has_returned(it, delivered))?;
-    let repeat = last_fetch(poll.time, &|it| it.fields.offset == Some(target))?;
+    let source = last_fetch(delivery_ns, &|fetch| has_returned(fetch, delivered))?;
+    let repeat = last_fetch(poll.time, &|fetch| fetch.fields.offset == Some(target))?;
     let period_ns = all[source].sent_ns..=all[repeat].sent_ns;
     let is_prompt = |request: &Request| {
         let received = request.received.as_ref();
         is_own(request)
-            && received.is_some_and(|it| period_ns.contains(&it.time_ns))
+            && received.is_some_and(|response| period_ns.contains(&response.time_ns))
             && can_move(request)
     };
     let is_unprompted = target <= delivered && source < repeat && !all.iter().any(is_prompt);
@@ -64,7 +65,10 @@ fn last_delivery(history: &History, key: &str, poll: &Op) -> Option<(u64, i64)> 
 }
 
 fn has_returned(fetch: &Request, offset: i64) -> bool {
-    let end = fetch.received.as_ref().and_then(|it| it.fields.end_offset);
+    let end = fetch
+        .received
+        .as_ref()
+        .and_then(|response| response.fields.end_offset);
     (fetch.fields.offset.zip(end)).is_some_and(|(start, end)| (start..end).contains(&offset))
 }
 

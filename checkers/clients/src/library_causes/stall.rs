@@ -105,19 +105,21 @@ fn delay_ns(history: &History, since_ns: u64, end: &Op) -> u64 {
 /// member could be evicted. A busy harness takes that long to read megabytes from an adapter.
 fn late_polls(history: &History, end: &Op) -> BTreeSet<u64> {
     let connect = history.ok_operations(CONNECT).next();
-    let connected = connect.and_then(|it| Connected::deserialize(it.output().as_ref()).ok());
-    let Some(patience_ms) = connected.and_then(|it| it.patience_ms) else {
+    let connected =
+        connect.and_then(|connect| Connected::deserialize(connect.output().as_ref()).ok());
+    let Some(patience_ms) = connected.and_then(|connected| connected.patience_ms) else {
         return BTreeSet::new();
     };
     let has_delivered = |op: &Op| {
         let records = op.value.polled();
-        op.index < end.index && records.is_some_and(|it| it.values().any(|it| !it.is_empty()))
+        op.index < end.index
+            && records.is_some_and(|by_key| by_key.values().any(|records| !records.is_empty()))
     };
     let polls = history.ok_operations("poll");
     polls
-        .filter(|it| it.latency_ns() > Some(patience_ms.saturating_mul(1_000_000)))
-        .filter(|it| it.completion.is_some_and(has_delivered))
-        .map(|it| it.invocation.index)
+        .filter(|poll| poll.latency_ns() > Some(patience_ms.saturating_mul(1_000_000)))
+        .filter(|poll| poll.completion.is_some_and(has_delivered))
+        .map(|poll| poll.invocation.index)
         .collect()
 }
 
@@ -156,7 +158,7 @@ fn transactions_of<'a>(history: &'a History, key: &str, end: &Op) -> Vec<&'a Op>
     for op in history.ops().iter().take_while(|op| op.index < end.index) {
         let records = op.value.polled().and_then(|polled| polled.get(key));
         let ends_txn = [TXN, EMPTY_TXN].contains(&op.f.as_str()) && op.kind != OpType::Invoke;
-        if records.is_some_and(|it| !it.is_empty()) {
+        if records.is_some_and(|records| !records.is_empty()) {
             receivers.insert(op.client.as_deref());
         } else if ends_txn && receivers.remove(&op.client.as_deref()) {
             // Only a member's first transaction after a poll covers that poll.
@@ -192,7 +194,7 @@ pub(super) fn find_fatal_error(history: &History, request_log: &RequestLog) -> O
         .requests
         .iter()
         .filter(|request| request.sent_ns <= op.time);
-    let requests = earlier.filter(|it| !is_named || it.client == instance);
+    let requests = earlier.filter(|request| !is_named || request.client == instance);
     let mut errors = requests.filter_map(|request| request.received.as_ref()?.error);
     if request_log.has_gaps || errors.any(|code| FATAL_ERRORS.contains(&code)) {
         return None;

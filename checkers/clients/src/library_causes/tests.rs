@@ -711,7 +711,7 @@ fn stalled_consumers_are_explained_unless_they_were_fenced() {
         let mut verdict = Verdict::new(());
         verdict.counts.insert(count, 1);
         let found = explain(&verdict, &history, None);
-        let names = Vec::from_iter(found.iter().map(|it| it.violation.anomaly));
+        let names = Vec::from_iter(found.iter().map(|example| example.violation.anomaly));
         assert_eq!(names, expected);
     }
 }
@@ -850,7 +850,7 @@ fn a_fatal_error_is_a_finding_only_if_no_response_justifies_it() {
         });
         let history = run.time_out(Stall::Producer).history();
         let found = stall::find_fatal_error(&history, &run.request_log);
-        let found = found.map(|it| (it.cause.component, it.cause.kind.known()));
+        let found = found.map(|finding| (finding.cause.component, finding.cause.kind.known()));
         assert_eq!(found, expected, "{code}");
         assert!(scenario_stall(&history).is_none());
         let reason = plimsoll_checkers_core::coverage::faults_incomplete(&history).unwrap();
@@ -881,7 +881,7 @@ fn a_wait_for_consumers_is_no_stall_of_the_producer() {
         (Stall::Consumers, None),
     ] {
         let history = Run::default().time_out(stalled).history();
-        let found = stall::find_producer(&history).map(|it| it.anomaly);
+        let found = stall::find_producer(&history).map(|finding| finding.anomaly);
         assert_eq!(found, expected);
     }
 }
@@ -1023,7 +1023,9 @@ fn a_member_with_a_program_has_its_calls_listed_without_routine_polls() {
         resets_to_end: false,
     });
     let cited = select(header);
-    let rows = cited.iter().map(|it| (it.result.as_str(), it.is_involved));
+    let rows = cited
+        .iter()
+        .map(|call| (call.result.as_str(), call.is_involved));
     let expected = [
         ("log-0 offsets 1 to 2", false),
         ("ok", true),

@@ -39,7 +39,7 @@ pub(super) struct Transactions<'a> {
 
 impl<'a> Transactions<'a> {
     pub fn new(history: &'a History, request_log: &'a RequestLog) -> Self {
-        let is_transaction = |it: &Operation<'_>| [TXN, EMPTY_TXN].contains(&it.f());
+        let is_transaction = |operation: &Operation<'_>| [TXN, EMPTY_TXN].contains(&operation.f());
         let all = history.operations().filter(is_transaction).collect();
         Self { all, request_log }
     }
@@ -64,7 +64,7 @@ impl<'a> Transactions<'a> {
             Anomaly::PrecommittedRead => span.late_end(|is_commit| is_commit),
             _ => None,
         };
-        let requests = span.abandoned.iter().chain(&span.own).map(|it| it.0);
+        let requests = span.abandoned.iter().chain(&span.own).map(|entry| entry.0);
         (conclusion.is_some() || !is_missing).then(|| Inference {
             evidence: is_missing.then_some(EARLY_COMMIT),
             ..Inference::new(conclusion, requests)
@@ -73,14 +73,14 @@ impl<'a> Transactions<'a> {
 
     /// Returns how far the blocked transaction that `invocation` began has come.
     pub fn blocked(&self, invocation: &Op) -> Option<Inference> {
-        let is_it = |it: &Operation<'_>| it.invocation.index == invocation.index;
+        let is_it = |operation: &Operation<'_>| operation.invocation.index == invocation.index;
         let span = self.span(self.all.iter().position(is_it)?);
         let mechanism = match span.own.last()?.1.api {
             Api::AddOffsetsToTxn | Api::TxnOffsetCommit => CauseKind::BlockedAtOffsets,
             Api::EndTxn | Api::InitProducerId => CauseKind::BlockedAtEnd,
             _ => CauseKind::BlockedAtRecords,
         };
-        let requests = span.own.iter().map(|it| it.0);
+        let requests = span.own.iter().map(|entry| entry.0);
         Some(Inference::new(Some((None, mechanism)), requests))
     }
 
@@ -93,7 +93,10 @@ impl<'a> Transactions<'a> {
             (txn.invocation.client == invocation.client).then_some(txn.invocation.time)
         };
         // A transaction without records is so short that a late request can outlast it.
-        let mut earlier = self.all[..index].iter().rev().filter(|it| it.f() == TXN);
+        let mut earlier = self.all[..index]
+            .iter()
+            .rev()
+            .filter(|operation| operation.f() == TXN);
         let previous_ns = earlier.find_map(start_ns);
         let next_ns = self.all[index + 1..].iter().find_map(start_ns);
         let member = invocation.client.as_deref().unwrap_or_default();
@@ -102,13 +105,13 @@ impl<'a> Transactions<'a> {
         Span {
             own: self.sent(member, invocation.time, next_ns.unwrap_or(u64::MAX)),
             abandoned,
-            completed_ns: completion.map_or(u64::MAX, |it| it.time),
+            completed_ns: completion.map_or(u64::MAX, |op| op.time),
         }
     }
 
     fn sent(&self, member: &str, from_ns: u64, to_ns: u64) -> Requests<'a> {
         let all = &self.request_log.requests;
-        let first = all.partition_point(|it| it.sent_ns < from_ns);
+        let first = all.partition_point(|request| request.sent_ns < from_ns);
         (first..)
             .zip(&all[first..])
             .take_while(|(_, it)| it.sent_ns < to_ns)
@@ -123,50 +126,56 @@ impl Span<'_> {
     fn of(&self, api: Api) -> impl Iterator<Item = &Request> {
         self.own
             .iter()
-            .map(|it| it.1)
-            .filter(move |it| it.api == api)
+            .map(|entry| entry.1)
+            .filter(move |request| request.api == api)
     }
 
     /// `explains` says whether an early commit, or else an early abort, can have caused the violation.
     fn late_end(&self, explains: impl Fn(bool) -> bool) -> Conclusion {
-        let mut outcomes = self.abandoned.iter().filter_map(|it| it.1.fields.is_commit);
+        let mut outcomes = self
+            .abandoned
+            .iter()
+            .filter_map(|entry| entry.1.fields.is_commit);
         let is_late = outcomes.any(explains);
         is_late.then_some((None, CauseKind::LateEndTxn))
     }
 
     /// Looks for a late commit of a transaction that its producer gave up before `value` was appended.
     fn early_commit(&self, value: i64) -> Conclusion {
-        let is_appended = |it: &Request| it.is_accepted() && it.fields.values.contains(&value);
-        let is_commit = |it: &Request| it.fields.is_commit == Some(true);
+        let is_appended =
+            |request: &Request| request.is_accepted() && request.fields.values.contains(&value);
+        let is_commit = |request: &Request| request.fields.is_commit == Some(true);
         let is_given_up =
             !self.of(Api::Produce).any(is_appended) && !self.of(Api::EndTxn).any(is_commit);
         self.late_end(|commits| commits && is_given_up)
     }
 
     fn late_write(&self, value: i64) -> Conclusion {
-        let is_late = |it: &&Request| it.is_unanswered() && it.fields.values.contains(&value);
+        let is_late =
+            |request: &&Request| request.is_unanswered() && request.fields.values.contains(&value);
         let write = self.of(Api::Produce).find(is_late)?;
         let mut ends = self.of(Api::EndTxn).chain(self.of(Api::InitProducerId));
-        ends.any(|it| it.is_accepted() && it.sent_ns > write.sent_ns)
+        ends.any(|request| request.is_accepted() && request.sent_ns > write.sent_ns)
             .then_some((Some(Component::Broker), CauseKind::WriteAfterEnd))
     }
 
     /// Explains markers that do not match the outcome that the client reported.
     fn wrong_end(&self) -> Conclusion {
-        let may_apply = |it: &&Request| it.is_accepted() || it.is_unanswered();
+        let may_apply = |request: &&Request| request.is_accepted() || request.is_unanswered();
         let ends = || self.of(Api::EndTxn).filter(may_apply);
-        let asks = |is_commit| ends().any(|it| it.fields.is_commit == Some(is_commit));
+        let asks = |is_commit| ends().any(|request| request.fields.is_commit == Some(is_commit));
         let mut inits = self.of(Api::InitProducerId).filter(may_apply);
-        if inits.any(|it| it.sent_ns < self.completed_ns) {
+        if inits.any(|request| request.sent_ns < self.completed_ns) {
             return Some((None, CauseKind::Reinitialized));
         } else if asks(true) && asks(false) {
             return Some((None, CauseKind::CommitAndAbort));
         }
         self.late_end(|is_commit| !asks(is_commit)).or_else(|| {
-            let end = ends().find(|it| it.is_accepted())?;
-            let is_settled = |it: &Request| {
-                let response = it.response.as_ref();
-                !it.is_forwarded || response.is_some_and(|response| response.time_ns <= end.sent_ns)
+            let end = ends().find(|request| request.is_accepted())?;
+            let is_settled = |request: &Request| {
+                let response = request.response.as_ref();
+                !request.is_forwarded
+                    || response.is_some_and(|response| response.time_ns <= end.sent_ns)
             };
             self.of(Api::Produce)
                 .all(is_settled)

@@ -20,8 +20,8 @@ impl Inference {
         requests: impl IntoIterator<Item = usize>,
     ) -> Self {
         Self {
-            component: conclusion.and_then(|it| it.0),
-            kind: conclusion.map(|it| it.1),
+            component: conclusion.and_then(|conclusion| conclusion.0),
+            kind: conclusion.map(|conclusion| conclusion.1),
             evidence: None,
             requests: requests.into_iter().collect(),
         }

@@ -29,15 +29,18 @@ pub(super) fn assign(history: &History, transactions: &Transactions<'_>, finding
         }
     }
     let mut dropped = BTreeSet::new();
-    for txn in history.operations().filter(|it| it.f() == EMPTY_TXN) {
+    for txn in history
+        .operations()
+        .filter(|operation| operation.f() == EMPTY_TXN)
+    {
         let value = txn.input();
         let ids = value["dropped"].as_array().into_iter().flatten();
         dropped.extend(ids.filter_map(serde_json::Value::as_i64));
     }
     // The log does not show what became of a transaction without records.
-    let is_dropped = |it: &Finding| {
-        [Anomaly::LostInput, Anomaly::DuplicateOutput].contains(&it.anomaly)
-            && it.values.iter().any(|id| dropped.contains(id))
+    let is_dropped = |finding: &Finding| {
+        [Anomaly::LostInput, Anomaly::DuplicateOutput].contains(&finding.anomaly)
+            && finding.values.iter().any(|id| dropped.contains(id))
     };
     for finding in findings.iter_mut().filter(|finding| !is_dropped(finding)) {
         let kind = cause_kind(transactions, &by_input, finding);

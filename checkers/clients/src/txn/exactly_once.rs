@@ -26,8 +26,10 @@ pub(super) fn check(facts: &Facts<'_>, verdict: &mut PipelineVerdict) {
     }
     for read in output.results.values_mut() {
         let blocked = &mut read.value.blocked;
-        blocked.iter_mut().for_each(|it| it.1 = input_id(it.1));
-        blocked.retain(|it| it.1 != NO_INPUT);
+        blocked
+            .iter_mut()
+            .for_each(|record| record.1 = input_id(record.1));
+        blocked.retain(|record| record.1 != NO_INPUT);
     }
     add_dropped(facts, &mut output);
     let delivery = if lacks_group_fencing(facts) {
@@ -50,7 +52,9 @@ fn add_dropped<'h>(facts: &Facts<'h>, output: &mut FinalRead<'h>) {
     let mut processed = BTreeSet::from_iter(output.ids());
     for outcome in [Outcome::Ok, Outcome::Info] {
         let all = facts.history.operations();
-        for txn in all.filter(|it| it.f() == EMPTY_TXN && it.outcome() == outcome) {
+        for txn in
+            all.filter(|operation| operation.f() == EMPTY_TXN && operation.outcome() == outcome)
+        {
             let (value, op) = (txn.input(), txn.completion.unwrap_or(txn.invocation));
             let ids = value["dropped"].as_array().into_iter().flatten();
             for id in ids.filter_map(serde_json::Value::as_i64) {

@@ -43,7 +43,7 @@ type Read<'h> = Observed<'h, TableRead>;
 
 pub(super) fn check(facts: &Facts<'_>, verdict: &mut PipelineVerdict) -> Result<(), HistoryError> {
     let writes = Observed::<TableWrite>::all(facts.history)?.into_iter();
-    let writes = BTreeMap::from_iter(writes.map(|it| (it.id, it)));
+    let writes = BTreeMap::from_iter(writes.map(|write| (write.id, write)));
     let reads = Observed::<TableRead>::all(facts.history)?;
     if writes.is_empty() && reads.is_empty() {
         return Ok(());
@@ -98,7 +98,7 @@ fn obstacle(facts: &Facts<'_>, reads: &[Read<'_>]) -> Option<String> {
             fault.fault
         ));
     }
-    let unread = |it: &Read<'_>| Some(format!("{}: {}", it.node, it.error.as_ref()?));
+    let unread = |read: &Read<'_>| Some(format!("{}: {}", read.node, read.error.as_ref()?));
     reads.iter().find_map(unread).or_else(|| match reads {
         [] => Some("no replica was read".to_owned()),
         _ if reads.iter().all(|read| read.lso < read.hw) => {
@@ -119,7 +119,7 @@ fn compare(writes: &BTreeMap<u32, Write<'_>>, reads: &[&Read<'_>]) -> Vec<Findin
         by_key.entry(write.key).or_default().push(write);
     }
     let check_key = |(key, writes): (&u32, &Vec<&Write<'_>>)| {
-        let values = Vec::from_iter(tables.iter().map(|it| it.get(key).copied()));
+        let values = Vec::from_iter(tables.iter().map(|table| table.get(key).copied()));
         let wrong = values.iter().find_map(|value| anomaly(writes, *value));
         let has_diverged = BTreeSet::from_iter(&values).len() > 1;
         let (name, expected) =
@@ -141,15 +141,15 @@ fn compare(writes: &BTreeMap<u32, Write<'_>>, reads: &[&Read<'_>]) -> Vec<Findin
 
 /// Names the anomaly and ends its sentence, if `found` cannot be the result of a key's `writes`.
 fn anomaly(writes: &[&Write<'_>], found: Option<u32>) -> Option<(Anomaly, String)> {
-    let value = |it: &Write<'_>| (!it.is_tombstone).then_some(it.id);
+    let value = |write: &Write<'_>| (!write.is_tombstone).then_some(write.id);
     let with = |outcome| writes.iter().filter(move |write| write.outcome == outcome);
     let last = with(Outcome::Ok).next_back();
     // An indeterminate write can take effect at any later time.
-    let is_pending = with(Outcome::Info).any(|it| value(it) == found);
-    if is_pending || last.and_then(|it| value(it)) == found {
+    let is_pending = with(Outcome::Info).any(|write| value(write) == found);
+    if is_pending || last.and_then(|write| value(write)) == found {
         return None;
     }
-    let aborted = with(Outcome::Fail).find(|it| Some(it.id) == found);
+    let aborted = with(Outcome::Fail).find(|write| Some(write.id) == found);
     Some(match (aborted, last) {
         (Some(it), _) => (
             Anomaly::AbortedValue,
@@ -196,7 +196,9 @@ mod tests {
                 .to_op(),
             );
         }
-        replicas.iter().for_each(|it| _ = run.push(it.to_op()));
+        replicas
+            .iter()
+            .for_each(|replica| _ = run.push(replica.to_op()));
         let history = History::new(Some(run.header), run.ops).unwrap();
         let mut verdict = PipelineVerdict::new("txn");
         check(&Facts::new(&history).unwrap(), &mut verdict).unwrap();

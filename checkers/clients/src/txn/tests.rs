@@ -381,7 +381,7 @@ fn a_torn_transaction_accounts_for_its_other_findings_and_a_skipped_input_does_n
             Anomaly::LostCommit,
             Anomaly::LostInput
         ]
-        .map(|it| mechanism(&torn, it)),
+        .map(|anomaly| mechanism(&torn, anomaly)),
         [AbortedInLog, Consequence, Consequence].map(Some)
     );
     let skipped = TxnRun::new()

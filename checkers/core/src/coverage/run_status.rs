@@ -24,7 +24,7 @@ pub const UNRELIABLE_RUN: &str = "the harness failed, so findings from this run 
 
 /// Returns the cause of the harness failure, if the history records one.
 pub fn harness_failure(history: &History) -> Option<String> {
-    recorded_reason(history, |it: HarnessFailed| it.reason)
+    recorded_reason(history, |event: HarnessFailed| event.reason)
 }
 
 /// Explains why the planned faults were not completed, if they were not. Such a run is never valid.
@@ -32,12 +32,12 @@ pub fn faults_incomplete(history: &History) -> Option<String> {
     if let Some(exit) = history.ops().iter().find_map(failed_restart) {
         return Some(describe_failed_restart(&exit));
     }
-    if let Some(error) = recorded_reason(history, |it: ProducerFailed| it.error) {
+    if let Some(error) = recorded_reason(history, |event: ProducerFailed| event.error) {
         return Some(format!(
             "the run was cut short, because the producer reported a fatal error and must be replaced: {error}"
         ));
     }
-    match recorded_reason(history, |it: ScenarioIncomplete| it.reason) {
+    match recorded_reason(history, |event: ScenarioIncomplete| event.reason) {
         Some(reason) => Some(format!("the scenario did not finish: {reason}")),
         None => failed_fault_kinds(history),
     }

@@ -117,7 +117,7 @@ impl Ability {
 
     /// Returns whether an adapter that `supports` these features has this one.
     pub fn is_in(self, supports: &[String]) -> bool {
-        supports.iter().any(|it| it == self.name())
+        supports.iter().any(|supported| supported == self.name())
     }
 }
 

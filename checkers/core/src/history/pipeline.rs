@@ -60,7 +60,7 @@ impl PipelineInfo {
     pub fn is_input(&self, partition: &str) -> bool {
         partition
             .rsplit_once('-')
-            .is_some_and(|(topic, _)| self.input.split(',').any(|it| it == topic))
+            .is_some_and(|(topic, _)| self.input.split(',').any(|input| input == topic))
     }
 }
 

@@ -162,7 +162,10 @@ impl Output {
     /// Returns whether a receiver recognizes a repeated output by the field `name`.
     pub fn is_idempotency_key(name: &str) -> bool {
         let name = name.to_lowercase();
-        name.contains("idempoten") && ["key", "id", "token"].iter().any(|it| name.ends_with(it))
+        name.contains("idempoten")
+            && ["key", "id", "token"]
+                .iter()
+                .any(|suffix| name.ends_with(suffix))
     }
 
     fn add_json(&mut self, pointer: &str, json: &Json) {
@@ -197,7 +200,7 @@ fn is_time(text: &str) -> bool {
     let pattern = text.replace(|c: char| c.is_ascii_digit(), "0");
     ["0000-00-00", "0000/00/00", "00:00"]
         .iter()
-        .any(|it| pattern.contains(it))
+        .any(|shape| pattern.contains(shape))
 }
 
 fn shorten(bytes: &[u8]) -> String {

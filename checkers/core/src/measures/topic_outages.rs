@@ -112,7 +112,8 @@ impl Gap {
         let mut changes = faults
             .iter()
             .flat_map(|fault| [Some(fault.from_ns), fault.to_ns]);
-        let is_change = |time: Option<u64>| time.is_some_and(|it| self.span_ns.contains(&it));
+        let is_change =
+            |time: Option<u64>| time.is_some_and(|time_ns| self.span_ns.contains(&time_ns));
         if self.ends_served == Some(false) && !changes.any(is_change) {
             return None;
         }

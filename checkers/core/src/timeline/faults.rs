@@ -131,7 +131,7 @@ impl FaultTracker {
         window.from_ns = self.started_ns.remove(&window.id).unwrap_or(window.from_ns);
         let row = self
             .windows
-            .partition_point(|it| it.from_ns <= window.from_ns);
+            .partition_point(|other| other.from_ns <= window.from_ns);
         for later in self.open.values_mut().filter(|later| **later >= row) {
             *later += 1;
         }

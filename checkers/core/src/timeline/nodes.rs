@@ -87,7 +87,10 @@ impl Nodes {
             };
             let id = (poll.node.clone(), replica.key.clone());
             if let Some((end_before, before_ns)) = self.ends.insert(id, (end_after, time_ns))
-                && let Some(&down_ns) = self.down_ns.get(&poll.node).and_then(|it| it.last())
+                && let Some(&down_ns) = self
+                    .down_ns
+                    .get(&poll.node)
+                    .and_then(|times_ns| times_ns.last())
                 && before_ns <= down_ns
                 && end_after < end_before
             {

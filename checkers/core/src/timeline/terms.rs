@@ -136,8 +136,8 @@ impl Terms {
             let index = known.unwrap_or_else(|| self.begin_term(leader, &view));
             // A follower can lag, so only a change in its view is news. The leader may be dead by then.
             let before = self.views.get(node);
-            let is_news = before.is_some_and(|it| {
-                it.state.epoch == view.state.epoch && it.state.isr != view.state.isr
+            let is_news = before.is_some_and(|before| {
+                before.state.epoch == view.state.epoch && before.state.isr != view.state.isr
             });
             if known.is_none() || view.state.is_leader() || is_news {
                 self.all[index].add(&view, is_news);

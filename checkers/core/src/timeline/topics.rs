@@ -74,24 +74,30 @@ impl Topics {
 
     /// Returns the ends of the topics that had the partition `key`, in order.
     pub fn deletions(&self, key: &str) -> &[Deletion] {
-        self.0.get(topic_of(key)).map_or(&[], |it| &it.deletions)
+        self.0
+            .get(topic_of(key))
+            .map_or(&[], |topic| &topic.deletions)
     }
 
     /// Returns the end of the topic that had the partition `key` at `time_ns`.
     pub fn deletion_after(&self, key: &str, time_ns: u64) -> Option<&Deletion> {
-        self.deletions(key).iter().find(|it| time_ns <= it.seen_ns)
+        self.deletions(key)
+            .iter()
+            .find(|deletion| time_ns <= deletion.seen_ns)
     }
 
     /// Returns the weakest settings that the partition `key` can have had in an interval.
     pub fn weakest(&self, header: &Settings, key: &str, span: (u64, u64)) -> Settings {
         let periods = self.periods(key);
-        let min_insync = changed(periods, span, |it| it.min_insync).min();
-        let is_unclean = changed(periods, span, |it| it.unclean_elections).max();
-        let flush_messages = changed(periods, span, |it| it.flush_messages).max();
+        let min_insync = changed(periods, span, |config| config.min_insync).min();
+        let is_unclean = changed(periods, span, |config| config.unclean_elections).max();
+        let flush_messages = changed(periods, span, |config| config.flush_messages).max();
         Settings {
             min_insync: min_insync.unwrap_or(header.min_insync),
             unclean_elections: is_unclean.unwrap_or(header.unclean_elections),
-            flush: flush_messages.map_or(header.flush, |it| Flush::from_interval(&it.to_string())),
+            flush: flush_messages.map_or(header.flush, |interval| {
+                Flush::from_interval(&interval.to_string())
+            }),
             ..header.clone()
         }
     }
@@ -115,19 +121,26 @@ impl Topics {
             return vec![(header, u64::MAX)];
         };
         let each = periods.iter();
-        each.map(|it| (cleanup(header, &first.config, &it.config), it.until_ns))
-            .collect()
+        each.map(|period| {
+            (
+                cleanup(header, &first.config, &period.config),
+                period.until_ns,
+            )
+        })
+        .collect()
     }
 
     fn periods(&self, key: &str) -> &[Period] {
-        self.0.get(topic_of(key)).map_or(&[], |it| &it.periods)
+        self.0
+            .get(topic_of(key))
+            .map_or(&[], |topic| &topic.periods)
     }
 }
 
 impl Topic {
     fn request(&mut self, op: &Op) {
         // The monitor can see a deletion before its client does.
-        self.deletions.pop_if(|it| it.is_open());
+        self.deletions.pop_if(|deletion| deletion.is_open());
         self.deletions.push(Deletion {
             from_ns: op.time,
             seen_ns: op.time.saturating_add(METADATA_LAG_NS),
@@ -141,8 +154,8 @@ impl Topic {
     fn apply(&mut self, change: &TopicChange, op: &Op) -> bool {
         let age_ns = change.within_ms.saturating_mul(1_000_000);
         let from_ns = (op.time.saturating_sub(age_ns)).saturating_sub(METADATA_LAG_NS);
-        let is_known = (self.deletions.last()).is_some_and(|it| {
-            it.is_requested && from_ns.saturating_sub(it.seen_ns) <= PROPAGATION_NS
+        let is_known = (self.deletions.last()).is_some_and(|deletion| {
+            deletion.is_requested && from_ns.saturating_sub(deletion.seen_ns) <= PROPAGATION_NS
         });
         if change.ends_topic() && !is_known {
             self.deletions.push(Deletion {
@@ -163,7 +176,11 @@ impl Topic {
         if state.id.is_some() {
             self.identified = state.clone();
         }
-        match self.deletions.last_mut().filter(|it| it.is_open()) {
+        match self
+            .deletions
+            .last_mut()
+            .filter(|deletion| deletion.is_open())
+        {
             Some(deletion) if is_successor => deletion.recreated_ns = Some(op.time),
             // It has the same id, so the brokers that responded had not loaded their metadata.
             Some(_) => _ = self.deletions.pop(),
@@ -198,7 +215,7 @@ fn changed<T: PartialEq>(
 ) -> impl Iterator<Item = T> {
     let mut values = periods.iter().filter_map(|period| setting(&period.config));
     let first = values.next();
-    let has_changed = values.any(|it| Some(it) != first);
+    let has_changed = values.any(|value| Some(value) != first);
     periods
         .iter()
         .filter(move |period| has_changed && period.from_ns <= to_ns && from_ns <= period.until_ns)
@@ -207,7 +224,7 @@ fn changed<T: PartialEq>(
 
 /// Returns the policy under `config`, given the `header`'s policy under the `first` configuration.
 fn cleanup(header: Cleanup, first: &TopicConfig, config: &TopicConfig) -> Cleanup {
-    let deletes = (config.cleanup_policy.as_ref()).is_none_or(|it| it.contains("delete"));
+    let deletes = (config.cleanup_policy.as_ref()).is_none_or(|policy| policy.contains("delete"));
     let limit = |value: Option<i64>| u64::try_from(value?).ok().filter(|_| deletes);
     let has_same_policy = config.cleanup_policy == first.cleanup_policy;
     let mut cleanup = header;

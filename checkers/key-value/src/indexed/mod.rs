@@ -134,7 +134,11 @@ impl<'h> HistoryIndex<'h> {
             faults: faults::read(history, &timeline),
             timeline,
         };
-        for node in history.header().into_iter().flat_map(|it| &it.nodes) {
+        for node in history
+            .header()
+            .into_iter()
+            .flat_map(|header| &header.nodes)
+        {
             indexed.nodes.number(node);
         }
         indexed.replicas = replicas::read(history, &mut indexed.nodes, &mut indexed.keys)?;

@@ -125,7 +125,9 @@ impl ReplicaReport {
 
     /// Returns the values for `key` as canonical JSON text.
     pub fn texts(&self, key: &str) -> Vec<String> {
-        self.siblings(key).map(|it| it.to_string()).collect()
+        self.siblings(key)
+            .map(|sibling| sibling.to_string())
+            .collect()
     }
 
     /// Like [`Self::texts`], but sorts siblings and set elements so that replicas can be compared.

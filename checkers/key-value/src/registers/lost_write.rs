@@ -116,14 +116,14 @@ pub(super) fn find(
     for write in latest(&lost, &order) {
         let verified = verify(indexed, register, &order, &lineages, write, round);
         let overtaken_ns = || {
-            let mut later =
-                (register.writes.iter()).filter(|it| it.inv > write.ret && it.ret != NEVER);
-            let survivor = later.find(|it| {
+            let mut later = (register.writes.iter())
+                .filter(|other| other.inv > write.ret && other.ret != NEVER);
+            let survivor = later.find(|other| {
                 lineages
                     .iter()
-                    .any(|lineage| lineage.versions.contains(&it.to))
+                    .any(|lineage| lineage.versions.contains(&other.to))
             });
-            survivor.map(|it| indexed.op(it.ret).time)
+            survivor.map(|other| indexed.op(other.ret).time)
         };
         findings.add_loss(Anomaly::LostWrite, verified, overtaken_ns, || {
             describe(indexed, register, &order, &lineages, write, round)

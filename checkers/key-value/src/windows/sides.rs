@@ -87,7 +87,7 @@ impl Sides {
             .history
             .header()
             .into_iter()
-            .flat_map(|it| &it.nodes);
+            .flat_map(|header| &header.nodes);
         let nodes = BTreeSet::from_iter(nodes.cloned());
         let components = components(&nodes, &network_partition.window.injection.cuts);
         let majority = components

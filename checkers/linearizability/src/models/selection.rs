@@ -73,7 +73,7 @@ impl ModelSelection {
         let (model, model_from) = match overrides.model {
             Some(model) => (model, SettingSource::Option),
             None if header.is_some_and(Header::is_custom) => return Err(needs_custom_checker()),
-            None => match field(header, "model", |it| it.model)? {
+            None => match field(header, "model", |header| header.model)? {
                 Some(model) => (model, SettingSource::Header),
                 None => match infer_model(history)? {
                     Some(model) => (model, SettingSource::Ops),
@@ -83,7 +83,7 @@ impl ModelSelection {
         };
         let (independent, independent_from) = match overrides.independent {
             Some(enabled) => (enabled, SettingSource::Option),
-            None => match field(header, "independent", |it| it.independent)? {
+            None => match field(header, "independent", |header| header.independent)? {
                 Some(enabled) => (enabled, SettingSource::Header),
                 None if matches!(
                     model,
@@ -103,7 +103,7 @@ impl ModelSelection {
         };
         let (failed_cas, failed_cas_from) = match overrides.failed_cas {
             Some(meaning) => (meaning, SettingSource::Option),
-            None => match field(header, "failed_cas", |it| it.failed_cas)? {
+            None => match field(header, "failed_cas", |header| header.failed_cas)? {
                 Some(meaning) => (meaning, SettingSource::Header),
                 None if format == Format::EtcdLog => (FailedCas::Observes, SettingSource::Format),
                 None => (FailedCas::SaysNothing, SettingSource::Default),

@@ -107,7 +107,7 @@ impl<'a> ReadCheck<'a> {
     /// Iterates over the sends to the partition that began once every broker had its topic.
     fn sends(&self) -> impl Iterator<Item = &'a TopicWrite> + use<'a> {
         let (read, writes) = (self.read, self.writes.values().map(|(_, it)| it));
-        writes.filter(move |it| it.key == read.key && it.from_ns >= read.from_ns)
+        writes.filter(move |write| write.key == read.key && write.from_ns >= read.from_ns)
     }
 
     /// Returns whether the partition may have lacked the producer's state when `value` was retried,
@@ -149,13 +149,15 @@ impl<'a> ReadCheck<'a> {
     }
 
     fn losses(&mut self, guarantees: &Guarantees) {
-        let has_acks = (guarantees.settings.as_ref()).is_none_or(|it| it.acks != Acks::None);
+        let has_acks =
+            (guarantees.settings.as_ref()).is_none_or(|settings| settings.acks != Acks::None);
         if !has_acks || guarantees.permits(Anomaly::LostWrite, Scope::Any).is_some() {
             return;
         }
         let read = self.read;
         let stored = BTreeSet::from_iter(read.records.iter().map(|(_, value)| *value));
-        let is_due = |it: &&TopicWrite| it.outcome == Outcome::Ok && it.to_ns <= read.to_ns;
+        let is_due =
+            |write: &&TopicWrite| write.outcome == Outcome::Ok && write.to_ns <= read.to_ns;
         for lost in self.sends().filter(is_due) {
             if !stored.contains(&lost.value) {
                 let message = format!(
@@ -171,8 +173,8 @@ impl<'a> ReadCheck<'a> {
     fn stored_sends(&self) -> Vec<&'a TopicWrite> {
         let acked = self
             .sends()
-            .filter(|it| it.outcome == Outcome::Ok && it.to_ns <= self.read.to_ns);
-        let mut acked = BTreeMap::from_iter(acked.map(|it| (it.value, it)));
+            .filter(|write| write.outcome == Outcome::Ok && write.to_ns <= self.read.to_ns);
+        let mut acked = BTreeMap::from_iter(acked.map(|write| (write.value, write)));
         let records = self.read.records.iter();
         records
             .filter_map(|(_, value)| acked.remove(value))
@@ -188,13 +190,15 @@ impl<'a> ReadCheck<'a> {
         {
             return;
         }
-        let is_idempotent = (guarantees.settings.as_ref()).is_some_and(|it| it.idempotent);
+        let is_idempotent =
+            (guarantees.settings.as_ref()).is_some_and(|settings| settings.idempotent);
         let stored = self.stored_sends();
         for (index, pair) in stored.windows(2).enumerate() {
             let (later, earlier) = (pair[0], pair[1]);
             // A partition accepts any sequence number until it has a record of the producer.
-            let gave_state =
-                |it: &&TopicWrite| it.to_ns <= earlier.from_ns && !self.may_lack_state(it.value);
+            let gave_state = |write: &&TopicWrite| {
+                write.to_ns <= earlier.from_ns && !self.may_lack_state(write.value)
+            };
             // Without idempotence, the order comes from having one request in flight.
             let must_keep_order = || !is_idempotent || stored[..index].iter().any(gave_state);
             if earlier.value < later.value && must_keep_order() {
@@ -286,7 +290,7 @@ mod tests {
         };
         let ops = writes
             .iter()
-            .map(|it| write(it).to_op())
+            .map(|value| write(value).to_op())
             .chain([read.to_op()]);
         let ops = ops.zip(0..).map(|(op, index)| Op { index, ..op });
         let topics = json!({"log-0": {"cleanup": {"producer_expiration_ms": expiration_ms}}});

@@ -159,5 +159,8 @@ fn was_resent(facts: &Facts<'_>, send: &Send, copies: usize) -> bool {
         .find_map(|op| op.attempts.as_ref())
         .into_iter()
         .flatten();
-    attempts.filter(|it| it.outcome != Outcome::Fail).count() >= copies
+    attempts
+        .filter(|attempt| attempt.outcome != Outcome::Fail)
+        .count()
+        >= copies
 }

@@ -186,7 +186,7 @@ impl ComponentEvidence {
         match finding.anomaly {
             Anomaly::FailedRestart => Unknown.because("The node exits at startup, and its log gives the reason. It may need an operator's repair."),
             Anomaly::NotRecovered => Unknown.because("The cluster may be stuck, or it may need longer than the settle limit."),
-            name if changing_topics::ANOMALIES.iter().any(|it| it.0 == name) => Unknown.because("This depends on the client's delivery reports. Its log may show what it knew about the topic."),
+            name if changing_topics::ANOMALIES.iter().any(|entry| entry.0 == name) => Unknown.because("This depends on the client's delivery reports. Its log may show what it knew about the topic."),
             Anomaly::PhantomRead => Unknown.because("The record may have been corrupted, or another producer may have written it."),
             _ if self.sender == Sender::Raw => Cause::from_direct_observation(),
             Anomaly::Duplicate | Anomaly::ProducerOrder => Unknown.because("No read recorded the batch headers at all of these offsets."),

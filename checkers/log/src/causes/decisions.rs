@@ -45,7 +45,7 @@ impl Decisions {
             }
         }
         // The sort is stable, so each group stays in order of severity.
-        (decisions.listed).sort_by_key(|it| std::cmp::Reverse(it.permitted));
+        (decisions.listed).sort_by_key(|finding| std::cmp::Reverse(finding.permitted));
         decisions
     }
 
@@ -72,7 +72,7 @@ impl Decisions {
             lost.append(&mut measures.lost);
         }
         lost.sort_unstable_by_key(|record| record.op);
-        let severity = |it: &Finding| CHECKS.iter().position(|c| c.anomaly == it.anomaly);
+        let severity = |finding: &Finding| CHECKS.iter().position(|c| c.anomaly == finding.anomaly);
         self.listed.sort_by_cached_key(severity);
     }
 

@@ -61,7 +61,7 @@ impl Subject {
         }
         let index = facts
             .partitions
-            .binary_search_by_key(&finding.key.as_str(), |it| it.key);
+            .binary_search_by_key(&finding.key.as_str(), |partition| partition.key);
         let partition = &facts.partitions[index.ok()?];
         let rows = finding
             .values
@@ -209,11 +209,12 @@ impl Rules<'_> {
     pub fn cause(&self, index: usize, finding: &Finding, measures: &Measures) -> Option<LossCause> {
         if finding.anomaly == Anomaly::LostWrite {
             let lost = &measures.lost;
-            let position = |it: &LostRecord| (it.acked_ns, Some(it.op));
+            let position = |record: &LostRecord| (record.acked_ns, Some(record.op));
             let wanted = (finding.time_ns, finding.ops.first().copied());
-            let mut same_op = lost[lost.partition_point(|it| position(it) < wanted)..].iter();
-            let record =
-                same_op.find(|it| it.key == finding.key && finding.values == [it.value])?;
+            let mut same_op =
+                lost[lost.partition_point(|record| position(record) < wanted)..].iter();
+            let record = same_op
+                .find(|record| record.key == finding.key && finding.values == [record.value])?;
             return measures.causes.get(record.cause).cloned();
         }
         let (timeline, settings) = (&self.evidence.timeline, &self.settings);

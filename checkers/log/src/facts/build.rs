@@ -42,7 +42,7 @@ pub(super) fn facts<'h>(
     let (may_cycle, subscribes) = (builder.may_cycle, builder.subscribes);
     let nemesis_ops = || nemesis.iter().copied();
     let topic_gone = history.ops().iter().zip(0..).find_map(|(op, position)| {
-        let gone = TopicGone::from_op(op).filter(|it| it.is_whole_topic)?;
+        let gone = TopicGone::from_op(op).filter(|gone| gone.is_whole_topic)?;
         Some((position, gone.keys))
     });
     let mut facts = Facts {
@@ -197,13 +197,15 @@ impl<'h> Builder<'h, '_> {
     /// Returns whether a client asked to delete the topic after `send` was invoked.
     fn is_deleted_by_client(&self, key: &str, send: &Op) -> bool {
         let mut deletions = self.topics.deletions(key).iter();
-        deletions.any(|it| it.is_requested && send.index < it.op)
+        deletions.any(|deletion| deletion.is_requested && send.index < deletion.op)
     }
 
     /// Returns the position of the last deletion that a topic with another id has confirmed.
     fn last_replacement(history: &History, topics: &Topics, key: &str) -> Option<u32> {
         let mut deletions = topics.deletions(key).iter();
-        let index = deletions.rfind(|it| it.recreated_ns.is_some())?.op;
+        let index = deletions
+            .rfind(|deletion| deletion.recreated_ns.is_some())?
+            .op;
         let position = history.ops().binary_search_by_key(&index, |op| op.index);
         position.ok()?.try_into().ok()
     }

@@ -61,7 +61,9 @@ impl Partition<'_> {
         let retention_ms = policy.retention_ms.filter(|_| log_start > 0);
         let limits_ms = [policy.producer_expiration_ms, retention_ms];
         let limit_ms = limits_ms.into_iter().flatten().min();
-        let Some(limit_ms) = limit_ms.filter(|_| settings.is_some_and(|it| it.idempotent)) else {
+        let Some(limit_ms) =
+            limit_ms.filter(|_| settings.is_some_and(|settings| settings.idempotent))
+        else {
             return false;
         };
         let is_old = |time_ns: u64| {
@@ -73,9 +75,11 @@ impl Partition<'_> {
             None => other.value == send.value,
         };
         let own = self.sends.iter().filter(has_same_id);
-        let first_offset = |it: &Send| it.read_offsets.map(|(low, _)| low).or(it.offset);
-        let mut before = own.filter(|it| first_offset(it).is_some_and(|low| low < offset));
-        is_old(0) && before.all(|it| is_old(history.ops()[it.invoke as usize].time))
+        let first_offset =
+            |earlier: &Send| earlier.read_offsets.map(|(low, _)| low).or(earlier.offset);
+        let mut before =
+            own.filter(|earlier| first_offset(earlier).is_some_and(|low| low < offset));
+        is_old(0) && before.all(|earlier| is_old(history.ops()[earlier.invoke as usize].time))
     }
 
     /// Takes over what the final read of the user's own records found to be removed.
@@ -161,7 +165,9 @@ impl Partition<'_> {
                 op.time <= *until_ns && age_ms(op.time) + CLOCK_TOLERANCE_MS >= retention_ms
             }))
         };
-        let kept = policies.iter().filter_map(|it| it.0.retention_records);
+        let kept = policies
+            .iter()
+            .filter_map(|policy| policy.0.retention_records);
         let starts = finals().filter_map(|read| Some(read.info?.log_start));
         let last_rank = self.offsets.len().checked_sub(1);
         // Unlike `vanished-read`, this stays permitted under --strict.

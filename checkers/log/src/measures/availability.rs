@@ -154,10 +154,11 @@ impl AvailabilityTracker {
         };
         let (writes, reads) = (by_key(self.all.writes), by_key(self.all.reads));
         let by_location = self.by_location.into_iter().map(|local| {
-            let local_reads = Some(by_key(local.reads)).filter(|it| !it.is_empty());
+            let local_reads = Some(by_key(local.reads)).filter(|outages| !outages.is_empty());
             LocationAvailability {
                 writes: Downtime::from_outages(&union(by_key(local.writes), &writes)),
-                reads: local_reads.map(|it| Downtime::from_outages(&union(it, &reads))),
+                reads: local_reads
+                    .map(|local_outages| Downtime::from_outages(&union(local_outages, &reads))),
             }
         });
         let availability = Availability {

@@ -100,9 +100,10 @@ pub(crate) fn lost_ms(measures: &Measures) -> Option<u64> {
         return (!measures.final_read_incomplete).then_some(0);
     }
     // A proxy does not know the times of an earlier run's records, and another tool may record none.
-    let has_times = !measures.is_from_proxy && measures.lost.iter().any(|it| it.acked_ns > 0);
+    let has_times =
+        !measures.is_from_proxy && measures.lost.iter().any(|record| record.acked_ns > 0);
     let acks = measures.lost.iter();
-    let acks = acks.map(|it| ((it.key.as_str(), it.cause), it.acked_ns));
+    let acks = acks.map(|record| ((record.key.as_str(), record.cause), record.acked_ns));
     has_times.then(|| covered_ms(acks))
 }
 

@@ -41,8 +41,8 @@ pub(super) fn availability(facts: &Facts<'_>) -> (Availability, Vec<Spans>) {
                 (OpType::Invoke, _) => tracker.request(request, op.time),
                 (OpType::Ok, Access::Read) => {
                     let hw = op.reads.get(key).map_or(-1, |info| info.hw);
-                    let is_stale =
-                        (stale.get(key)).is_some_and(|it| it.contains(&(position as u32)));
+                    let is_stale = (stale.get(key))
+                        .is_some_and(|positions| positions.contains(&(position as u32)));
                     tracker.complete_poll(request, op.time, hw, is_stale);
                 }
                 (kind, _) => tracker.complete(request, op.time, kind == OpType::Ok),
@@ -70,7 +70,9 @@ fn written_keys<'h>(invocation: &'h Op, completion: &'h Op) -> impl Iterator<Ite
 fn polled_keys<'h>(invocation: &'h Op, completion: &'h Op) -> BTreeSet<&'h str> {
     let is_final = || completion.reads.values().any(|info| info.is_final);
     let mut requested = invocation.reads.values();
-    if !invocation.value.polls() || is_final() || requested.any(|it| it.is_final || it.any_replica)
+    if !invocation.value.polls()
+        || is_final()
+        || requested.any(|request| request.is_final || request.any_replica)
     {
         return BTreeSet::new();
     }

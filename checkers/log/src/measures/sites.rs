@@ -84,7 +84,9 @@ impl SiteMeasures {
             } else if has_site_clients && isolates_targets(window, racks.len()) {
                 let others = BTreeSet::from_iter(racks.values().filter(|rack| *rack != site));
                 let sides = [vec![site.clone()], others.into_iter().cloned().collect()];
-                measures.sides.extend(sides.map(|it| fault.side(site, it)));
+                measures
+                    .sides
+                    .extend(sides.map(|clients| fault.side(site, clients)));
             }
         }
         measures
@@ -92,7 +94,7 @@ impl SiteMeasures {
 
     /// Returns how long a destroyed site was gone, if writes did not resume without it.
     pub fn down_until_replaced_ms(&self) -> Option<u64> {
-        let mut writes = self.destroyed_sites.iter().filter_map(|it| it.writes);
+        let mut writes = self.destroyed_sites.iter().filter_map(|site| site.writes);
         let stopped = writes.find(|write| write.resumed_ms.is_none())?;
         Some(stopped.fault_ms)
     }
@@ -169,7 +171,11 @@ impl<'h> SiteFault<'h> {
 
     fn writes(&self, is_measured: impl Fn(&str) -> bool) -> Option<SiteWrites> {
         let (mut attempted, mut acked, mut first_acks) = (0, 0, BTreeMap::new());
-        for operation in self.history.operations().filter(|it| self.meets(it)) {
+        for operation in self
+            .history
+            .operations()
+            .filter(|operation| self.meets(operation))
+        {
             let invocation = operation.invocation;
             let is_own = invocation.client.as_deref().is_some_and(&is_measured);
             let Some(send) = invocation.value.sends().first().filter(|_| is_own) else {
@@ -177,7 +183,7 @@ impl<'h> SiteFault<'h> {
             };
             attempted += 1;
             let end = operation.completion.filter(|_| operation.is_ok());
-            if let Some(ack) = end.filter(|it| it.time <= self.to_ns) {
+            if let Some(ack) = end.filter(|ack| ack.time <= self.to_ns) {
                 acked += 1;
                 let first_ns = first_acks.entry(&send.key).or_insert(ack.time);
                 *first_ns = ack.time.min(*first_ns);
@@ -185,7 +191,7 @@ impl<'h> SiteFault<'h> {
         }
         let mut partitions = self.header.topics.keys();
         let resumed_ns = partitions.try_fold(0, |latest_ns: u64, key| {
-            first_acks.get(key).map(|it| latest_ns.max(*it))
+            first_acks.get(key).map(|ack_ns| latest_ns.max(*ack_ns))
         });
         let since_start_ms = |time_ns: u64| time_ns.saturating_sub(self.from_ns) / MS;
         (attempted > 0).then_some(SiteWrites {
@@ -201,7 +207,9 @@ impl<'h> SiteFault<'h> {
     fn meets(&self, operation: &Operation<'_>) -> bool {
         let invocation = operation.invocation;
         let settled_ns = self.to_ns.min(self.from_ns.saturating_add(FAULT_MARGIN_NS));
-        let is_held_up = operation.completion.is_none_or(|it| it.time > settled_ns);
+        let is_held_up = operation
+            .completion
+            .is_none_or(|completion| completion.time > settled_ns);
         invocation.acks != Some(0)
             && invocation.time < self.to_ns
             && (invocation.time >= self.from_ns || is_held_up)
@@ -265,7 +273,7 @@ mod tests {
     }
 
     fn figures(writes: Option<SiteWrites>) -> Option<(u64, u64, Option<u64>)> {
-        writes.map(|it| (it.attempted, it.acked, it.resumed_ms))
+        writes.map(|writes| (writes.attempted, writes.acked, writes.resumed_ms))
     }
 
     #[test]

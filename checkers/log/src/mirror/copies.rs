@@ -42,8 +42,8 @@ fn is_bypassed(facts: &Facts<'_>, fault: &FaultWindow) -> bool {
         .map_or(&[][..], |header| &header.instances);
     let from_ns = fault.from_ns.saturating_add(FAULT_MARGIN_NS);
     let to_ns = fault.end_ns().saturating_sub(FAULT_MARGIN_NS);
-    let has_crossed = |it: &Record<'_>| {
-        it.invocation.time > from_ns && it.arrival.is_some_and(|op| op.time < to_ns)
+    let has_crossed = |record: &Record<'_>| {
+        record.invocation.time > from_ns && record.arrival.is_some_and(|op| op.time < to_ns)
     };
     fault.description.effect == FaultEffect::Partition
         && instances.iter().any(|instance| fault.has_target(instance))
@@ -57,7 +57,8 @@ fn check_duplicates(facts: &Facts<'_>, verdict: &mut ModelVerdict) {
         "the mirror copied a record more than once",
     );
     let all = facts.records.values();
-    let duplicated = Vec::from_iter(all.filter(|it| it.copies > it.source_offsets.len().max(1)));
+    let duplicated =
+        Vec::from_iter(all.filter(|record| record.copies > record.source_offsets.len().max(1)));
     let count = duplicated.len() as u64;
     verdict.totals.duplicates = Some(count);
     if let Some(first) = duplicated.first() {

@@ -116,7 +116,10 @@ impl<'h> Facts<'h> {
 
     fn add_sends(&mut self) {
         let (history, read_index) = (self.history, self.read.map_or(u64::MAX, |read| read.index));
-        for operation in history.operations().filter(|it| it.f() == "send") {
+        for operation in history
+            .operations()
+            .filter(|operation| operation.f() == "send")
+        {
             let invocation = operation.invocation;
             let Some(send) = invocation.value.sends().first() else {
                 continue;
@@ -125,9 +128,9 @@ impl<'h> Facts<'h> {
             let record = Record {
                 key: &send.key,
                 invocation,
-                ack: ack.filter(|it| it.index < read_index),
+                ack: ack.filter(|ack| ack.index < read_index),
                 generation: self.generation_at(invocation),
-                acked_offset: ack.and_then(|it| it.value.sends().first()?.offset),
+                acked_offset: ack.and_then(|ack| ack.value.sends().first()?.offset),
                 source_offsets: BTreeSet::new(),
                 is_in_primary: false,
                 is_processed: false,
@@ -142,8 +145,9 @@ impl<'h> Facts<'h> {
     fn add_final_polls(&mut self) {
         let history = self.history;
         let barriers = history.ok_operations("barrier");
-        let barriers = barriers.filter_map(|it| it.completion?.value.sends().first());
-        let barriers = BTreeMap::from_iter(barriers.map(|it| (it.key.as_str(), it.offset)));
+        let barriers = barriers.filter_map(|barrier| barrier.completion?.value.sends().first());
+        let barriers =
+            BTreeMap::from_iter(barriers.map(|barrier| (barrier.key.as_str(), barrier.offset)));
         let polls = history.ok_operations("poll");
         let polls = polls.filter_map(|poll| poll.completion?.value.polled());
         for (key, polled) in polls.flat_map(|poll| poll.iter()) {
@@ -170,7 +174,10 @@ impl<'h> Facts<'h> {
     }
 
     fn add_copies(&mut self, batches: Vec<(&'h Op, BackupRecords)>) {
-        let unprocessed = self.found.as_ref().map_or(&[][..], |it| &it.unprocessed);
+        let unprocessed = self
+            .found
+            .as_ref()
+            .map_or(&[][..], |found| &found.unprocessed);
         for (op, batch) in batches {
             let partition = self.backup.entry(batch.key).or_default();
             for (offset, value) in batch.records {
@@ -193,12 +200,15 @@ impl<'h> Facts<'h> {
     /// Returns the number of acknowledged records that the final read of the backup lacks.
     pub fn count_absent(&self) -> u64 {
         let acked = self.records.values().filter(|record| record.ack.is_some());
-        acked.filter(|it| it.copies == 0).count() as u64
+        acked.filter(|record| record.copies == 0).count() as u64
     }
 
     /// Returns whether records were written before the mirror first started, and the backup has none.
     pub fn lacks_earlier_records(&self) -> bool {
-        let earlier = self.found.as_ref().map_or(&[][..], |it| &it.unprocessed);
+        let earlier = self
+            .found
+            .as_ref()
+            .map_or(&[][..], |found| &found.unprocessed);
         let mut copies = self.backup.values().flat_map(BTreeMap::values);
         !earlier.is_empty() && !copies.any(|copy| earlier.contains(copy))
     }

@@ -20,8 +20,8 @@ pub(super) fn writes_resumed_ms(facts: &Facts<'_>) -> Option<u64> {
 
 fn since_last_ack_ms(facts: &Facts<'_>, event: &Op) -> Option<u64> {
     let acks = facts.records.values().filter_map(|record| record.ack);
-    let earlier = acks.filter(|it| it.index < event.index);
-    let last_ns = earlier.map(|it| it.time).max()?;
+    let earlier = acks.filter(|ack| ack.index < event.index);
+    let last_ns = earlier.map(|ack| ack.time).max()?;
     Some(event.time.saturating_sub(last_ns) / 1_000_000)
 }
 
@@ -57,7 +57,10 @@ pub(super) fn check_group(facts: &Facts<'_>, verdict: &mut ModelVerdict) -> Opti
     Some(GroupFigures {
         is_synced: !moved.synced.is_empty(),
         skipped,
-        repeated: ahead.iter().filter(|it| is_processed(facts, **it)).count() as u64,
+        repeated: ahead
+            .iter()
+            .filter(|value| is_processed(facts, **value))
+            .count() as u64,
         resumed_ms: resumed.and_then(|(op, _)| since_last_ack_ms(facts, op)),
     })
 }
@@ -82,8 +85,8 @@ fn values_ahead(facts: &Facts<'_>, translated: &Offsets) -> BTreeSet<i64> {
 /// failover count too.
 fn count_skipped(facts: &Facts<'_>, key: &str, offset: i64, ahead: &BTreeSet<i64>) -> u64 {
     let before = facts.backup.get(key).into_iter();
-    let before = before.flat_map(|it| it.range(..offset).map(|(_, value)| *value));
-    let mirrored = before.filter(|it| !is_processed(facts, *it) && !ahead.contains(it));
+    let before = before.flat_map(|records| records.range(..offset).map(|(_, value)| *value));
+    let mirrored = before.filter(|value| !is_processed(facts, *value) && !ahead.contains(value));
     let written = facts.writes.iter();
     let written = written.filter(|(_, it)| it.key == key && it.offset < offset);
     (BTreeSet::from_iter(mirrored).len() + written.count()) as u64

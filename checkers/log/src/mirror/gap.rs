@@ -19,20 +19,25 @@ pub(super) fn alarm(facts: &Facts<'_>) -> Option<Alarm> {
     let log = facts.history.observations::<MirrorLog>().next_back();
     let log = log.map(|(_, log)| log).unwrap_or_default();
     let offsets = gap_offsets(facts);
-    let cites_gap = |it: &MirrorWarning| it.numbers.iter().any(|it| offsets.contains(it));
+    let cites_gap = |warning: &MirrorWarning| {
+        warning
+            .numbers
+            .iter()
+            .any(|number| offsets.contains(number))
+    };
     let warnings = || log.warnings.iter();
-    if let Some(report) = warnings().find(|it| !it.is_routine && cites_gap(it)) {
+    if let Some(report) = warnings().find(|warning| !warning.is_routine && cites_gap(warning)) {
         return Some(Alarm::Logged(report.line.clone()));
     }
     if let Some((exit, _)) = exit {
         let mut arrivals = facts.records.values().filter_map(|record| record.arrival);
-        return Some(if arrivals.any(|it| it.index > exit.index) {
+        return Some(if arrivals.any(|arrival| arrival.index > exit.index) {
             Alarm::Restarted
         } else {
             Alarm::Exited
         });
     }
-    Some(match warnings().min_by_key(|it| it.is_routine) {
+    Some(match warnings().min_by_key(|warning| warning.is_routine) {
         Some(warning) => Alarm::Unclear(warning.line.clone()),
         None if log.lines > 0 => Alarm::Silent,
         None => Alarm::Unknown,
@@ -43,16 +48,18 @@ pub(super) fn alarm(facts: &Facts<'_>) -> Option<Alarm> {
 /// The source's padding makes them too large for a date or a partition. The gap's size could be either.
 fn gap_offsets(facts: &Facts<'_>) -> Vec<i64> {
     let last_copied = facts.copied.iter().filter_map(|(key, copied)| {
-        let (_, offset) = copied.iter().rfind(|it| facts.was_deleted(key, **it))?;
+        let (_, offset) = copied
+            .iter()
+            .rfind(|offset| facts.was_deleted(key, **offset))?;
         Some(*offset)
     });
     let trims = facts.trims.iter().map(|(_, it)| it);
     let last_deleted = trims
-        .filter(|it| facts.copied.contains_key(it.key.as_str()))
-        .map(|it| it.offset.saturating_sub(1));
+        .filter(|trim| facts.copied.contains_key(trim.key.as_str()))
+        .map(|trim| trim.offset.saturating_sub(1));
     last_copied
         .chain(last_deleted)
-        .flat_map(|it| [it, it.saturating_add(1)])
+        .flat_map(|offset| [offset, offset.saturating_add(1)])
         .collect()
 }
 
@@ -65,16 +72,20 @@ pub(super) fn measure(facts: &Facts<'_>, missing: &[Missing<'_>], alarm: Alarm) 
         alarm,
     };
     for (&key, copied) in &facts.copied {
-        let Some(&resumed) = copied.iter().find(|it| !facts.was_deleted(key, **it)) else {
+        let Some(&resumed) = copied
+            .iter()
+            .find(|offset| !facts.was_deleted(key, **offset))
+        else {
             continue;
         };
         let holes = missing
             .iter()
-            .filter(|it| it.key == key && it.loss == Loss::Hole);
-        let skipped = holes.filter(|it| it.position < resumed).count() as u64;
+            .filter(|record| record.key == key && record.loss == Loss::Hole);
+        let skipped = holes.filter(|record| record.position < resumed).count() as u64;
         let stopped = copied.range(..resumed).next_back();
         gap.skipped += skipped;
-        gap.has_stale_position |= skipped > 0 && stopped.is_some_and(|it| is_stale(*it, resumed));
+        gap.has_stale_position |=
+            skipped > 0 && stopped.is_some_and(|position| is_stale(*position, resumed));
     }
     gap
 }

@@ -13,7 +13,7 @@ use super::facts::Facts;
 use super::records;
 
 pub(super) fn check(facts: &Facts<'_>, verdict: &mut ModelVerdict) {
-    let Some(count) = facts.found.as_ref().and_then(|it| it.record_keys) else {
+    let Some(count) = facts.found.as_ref().and_then(|found| found.record_keys) else {
         return;
     };
     verdict.checked(

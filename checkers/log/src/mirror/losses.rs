@@ -81,7 +81,7 @@ impl Missing<'_> {
 }
 
 pub(super) fn count(missing: &[Missing<'_>], loss: Loss) -> u64 {
-    missing.iter().filter(|it| it.loss == loss).count() as u64
+    missing.iter().filter(|record| record.loss == loss).count() as u64
 }
 
 /// Reports each range of missing records, and returns the records.
@@ -102,8 +102,10 @@ pub(super) fn check<'h>(
     }
     let numbered = ranges.iter().enumerate();
     let acks = numbered.flat_map(|(number, range)| {
-        let lost = range.iter().filter(move |it| !is_waiting(it.loss, alarm));
-        lost.map(move |it| (number, it.ack.time))
+        let lost = range
+            .iter()
+            .filter(move |record| !is_waiting(record.loss, alarm));
+        lost.map(move |record| (number, record.ack.time))
     });
     let acks = Vec::from_iter(acks);
     // An absent record that `find` could not classify may be lost.
@@ -136,7 +138,7 @@ fn find<'h>(facts: &Facts<'h>, verdict: &mut ModelVerdict) -> Vec<Missing<'h>> {
             );
             continue;
         };
-        let last_copied = copied.get(key).and_then(|it| it.last());
+        let last_copied = copied.get(key).and_then(|offsets| offsets.last());
         let is_tail = last_copied.is_none_or(|end| position > *end);
         let loss = classify(facts, record, position, is_tail, is_destroyed);
         if loss == Loss::Stalled && !(is_overdue && record.is_in_primary) {
@@ -151,7 +153,7 @@ fn find<'h>(facts: &Facts<'h>, verdict: &mut ModelVerdict) -> Vec<Missing<'h>> {
             ack,
         });
     }
-    missing.sort_by_key(|it| (it.key, it.position));
+    missing.sort_by_key(|record| (record.key, record.position));
     missing
 }
 
@@ -189,7 +191,7 @@ fn finding(facts: &Facts<'_>, range: &[Missing<'_>], alarm: Option<&Alarm>) -> O
     let mut finding = Finding::from_events(name, message, [first.ack, last.ack])
         .with_key(first.key)
         .permitted_if(permitted_because(facts, first.loss, alarm));
-    finding.values = range.iter().map(|it| it.value).collect();
+    finding.values = range.iter().map(|record| record.value).collect();
     Some(match first.loss {
         Loss::Primary => finding.caused_by(
             Component::Broker,

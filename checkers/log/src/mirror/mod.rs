@@ -51,7 +51,7 @@ fn check_backup(facts: &Facts<'_>, verdict: &mut ModelVerdict) -> MirrorFigures 
     copies::check(facts, verdict);
     keys::check(facts, verdict);
     let figures = MirrorFigures {
-        remote_topic: facts.found.as_ref().map(|it| it.remote_topic.clone()),
+        remote_topic: facts.found.as_ref().map(|found| found.remote_topic.clone()),
         tail: losses::count(&missing, Loss::Tail),
         lacks_earlier_records: facts.lacks_earlier_records(),
         writes_resumed_ms: failover::writes_resumed_ms(facts),

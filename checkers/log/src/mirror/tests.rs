@@ -223,7 +223,8 @@ fn a_cut_that_the_mirror_bypasses_tests_nothing() {
 
 /// The group has processed records 1 to 3 of 5, and the backup has all from offset 0 on.
 fn moved(synced: Option<i64>, checkpoint: Option<i64>) -> ModelVerdict {
-    let offsets = |it: Option<i64>| Offsets::from_iter(it.map(|it| (REMOTE.to_owned(), it)));
+    let offsets =
+        |given: Option<i64>| Offsets::from_iter(given.map(|offset| (REMOTE.to_owned(), offset)));
     let mut run = Run::new(5);
     run.observe(GroupProcessed {
         key: SOURCE.to_owned(),
@@ -272,8 +273,8 @@ fn trimmed() -> Run {
 
 /// Returns a log with a warning that has `number`, if there is one.
 fn log(lines: u64, number: Option<i64>) -> MirrorLog {
-    let warnings = Vec::from_iter(number.map(|it| MirrorWarning {
-        numbers: vec![0, it],
+    let warnings = Vec::from_iter(number.map(|number| MirrorWarning {
+        numbers: vec![0, number],
         ..MirrorWarning::default()
     }));
     MirrorLog { lines, warnings }

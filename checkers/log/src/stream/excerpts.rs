@@ -72,7 +72,7 @@ impl Excerpts {
     ) {
         match (event.kind, read) {
             (_, Some((response, records))) => {
-                let is_relevant = |it: &&(i64, i64)| places.get(it.1).state != State::Kept;
+                let is_relevant = |record: &&(i64, i64)| places.get(record.1).state != State::Kept;
                 let records = Vec::from_iter(records.iter().filter(is_relevant).copied());
                 if let Some(&invoked) = self.invoked.get(&event.process) {
                     let lines = [invoked, self.line(index, event, node)];
@@ -115,7 +115,8 @@ impl Excerpts {
         response: FetchResponse,
         records: &[(i64, i64)],
     ) {
-        let has_barrier = (records.iter()).any(|it| places.get(it.1).state == State::Unsent);
+        let has_barrier =
+            (records.iter()).any(|record| places.get(record.1).state == State::Unsent);
         let range = |record: &(i64, i64)| {
             if has_barrier {
                 EVERY_RANGE
@@ -182,7 +183,8 @@ impl Excerpts {
         let is_barrier = |value| shared.sends.iter().any(|send| send.event.value == value);
         for poll in own.polls.iter().chain(&shared.polls) {
             let records = poll.records.iter().copied();
-            let records = records.filter(|it| range_of(it.0) == range || is_barrier(it.1));
+            let records =
+                records.filter(|record| range_of(record.0) == range || is_barrier(record.1));
             let polled = [(key.clone(), records.collect())].into_iter().collect();
             ops.push(self.op(&poll.lines[0], "poll", Value::Poll(None)));
             ops.push(Op {
@@ -201,7 +203,7 @@ impl Excerpts {
             EventKind::SendFailed | EventKind::ReadFailed => OpType::Fail,
             EventKind::SendUnknown => OpType::Info,
         };
-        let node = self.nodes.iter().find(|it| Some(*it.1) == *node);
+        let node = self.nodes.iter().find(|entry| Some(*entry.1) == *node);
         Op {
             index: *index,
             time: event.time,

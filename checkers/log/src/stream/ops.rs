@@ -141,10 +141,12 @@ impl LogStream {
         if HarnessFailed::is(op) {
             self.require_full_check("a run in which the harness failed");
         }
-        if TopicDeleted::is(op) || TopicChange::from_op(op).is_some_and(|it| it.ends_topic()) {
+        if TopicDeleted::is(op)
+            || TopicChange::from_op(op).is_some_and(|change| change.ends_topic())
+        {
             self.require_full_check("a topic that was deleted");
         }
-        if InstanceExit::from_op(op).is_some_and(|it| it.is_crash()) {
+        if InstanceExit::from_op(op).is_some_and(|exit| exit.is_crash()) {
             self.require_full_check("a client that crashed");
         }
         if ProducerFailed::is(op) {

@@ -65,7 +65,8 @@ pub fn check_lines(mut read: impl FnMut(&mut StreamReader) -> Option<()>) -> Opt
         reader.feed.start = (pass, places);
         read(&mut reader).map(|()| reader)
     };
-    let finish = |reader: StreamReader| Some(reader.finish()).filter(|it| it.suspicions.is_empty());
+    let finish =
+        |reader: StreamReader| Some(reader.finish()).filter(|result| result.suspicions.is_empty());
     if let Some(result) = finish(run(Pass::Plain, Places::default())?) {
         return Some(result);
     }

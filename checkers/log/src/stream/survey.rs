@@ -61,7 +61,7 @@ impl Places {
         let first = if self.0.is_empty() {
             None
         } else {
-            records.iter().position(|it| self.is_missing(it.1))
+            records.iter().position(|record| self.is_missing(record.1))
         };
         records.split_at(first.unwrap_or(records.len())).into()
     }
@@ -150,7 +150,11 @@ impl Survey {
     /// Returns the places if some records are missing, and each of them was overwritten or is beyond
     /// the end of the log. Any other absence can be due to retention, which needs a full check.
     pub(super) fn finish(mut self) -> Option<Places> {
-        let missing = self.places.0.iter().filter(|it| it.state == State::Missing);
+        let missing = self
+            .places
+            .0
+            .iter()
+            .filter(|place| place.state == State::Missing);
         let mut is_replaced = BTreeMap::from_iter(missing.map(|place| (place.id(), false)));
         for place in &mut self.places.0 {
             if place.state == State::Kept

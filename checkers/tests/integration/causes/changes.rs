@@ -173,7 +173,7 @@ fn only_the_records_before_a_clients_deletion_go_unchecked() {
         .send(21, "send", -1, (0, 2), 2)
         .leads(40, 3, 1, &[1, 3])
         .assert(3, Invalid, LeaderChange);
-    let lost = verdict.measures.lost.iter().map(|it| it.value);
+    let lost = verdict.measures.lost.iter().map(|record| record.value);
     assert_eq!((verdict.measures.acked, Vec::from_iter(lost)), (1, vec![2]));
 }
 

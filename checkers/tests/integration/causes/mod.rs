@@ -327,7 +327,13 @@ fn the_cause_is_the_wipe_and_not_an_earlier_reassignment() {
             .starts_with("n2 lost its disk at 40.0 s")
     );
     assert_eq!(
-        Vec::from_iter(verdict.measures.fault_windows.iter().map(|it| it.lost)),
+        Vec::from_iter(
+            verdict
+                .measures
+                .fault_windows
+                .iter()
+                .map(|window| window.lost)
+        ),
         [0, 1]
     );
 }

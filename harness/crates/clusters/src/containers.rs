@@ -225,7 +225,12 @@ pub fn open(request: OpenRequest<'_>) -> anyhow::Result<Opened> {
         node_services: compose.node_services(),
         volatile_dirs: compose.volatile_dirs.clone(),
         backup: compose.open_backup(options.app_service.as_deref().unwrap_or_default())?,
-        dependencies: Vec::from_iter(compose.dependencies.iter().map(|it| it.0.clone())),
+        dependencies: Vec::from_iter(
+            compose
+                .dependencies
+                .iter()
+                .map(|dependency| dependency.0.clone()),
+        ),
         ..ClusterInfo::new(system, compose.layout(), "container network", capabilities)
     };
     Ok(Opened::Cluster(Box::new(Containers {
@@ -260,8 +265,11 @@ impl Containers {
             };
         }
         let containers = self.compose.containers.iter();
-        let nodes =
-            NodeSet::from_containers(containers.map(|it| Arc::new(it.clone()) as _).collect())?;
+        let nodes = NodeSet::from_containers(
+            containers
+                .map(|container| Arc::new(container.clone()) as _)
+                .collect(),
+        )?;
         self.live
             .start(&nodes.with_instances(self.info.instances.clone()))
     }

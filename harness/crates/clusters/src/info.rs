@@ -103,7 +103,7 @@ impl ClusterInfo {
 
     /// Returns the nodes, followed by those of a backup.
     pub fn layout_with_backup(&self) -> Layout {
-        let backup = self.backup.iter().flat_map(|it| &it.layout.nodes);
+        let backup = self.backup.iter().flat_map(|backup| &backup.layout.nodes);
         Layout {
             nodes: self.layout.nodes.iter().chain(backup).cloned().collect(),
         }
@@ -175,13 +175,15 @@ impl ClusterInfo {
     /// Returns the TLS and SASL settings that clients need.
     pub fn security(&self) -> Security {
         let remote = self.remote.as_ref();
-        remote.map(|it| it.context().security).unwrap_or_default()
+        remote
+            .map(|remote| remote.context().security)
+            .unwrap_or_default()
     }
 
     /// Identifies a cluster that outlives the run, for the history's header.
     pub fn identity(&self) -> Option<Value> {
         let remote = self.remote.as_ref()?;
-        let broker = |it: &BrokerMetadata| json!({ "node": broker_name(it.id), "id": it.id, "address": address(it) });
+        let broker = |broker: &BrokerMetadata| json!({ "node": broker_name(broker.id), "id": broker.id, "address": address(broker) });
         let brokers = Vec::from_iter(remote.brokers().iter().map(broker));
         let security = self.security().to_string();
         Some(json!({ "cluster_id": remote.id(), "security": security, "brokers": brokers }))

@@ -76,7 +76,7 @@ impl LiveNodes {
         info.proxy = None;
         if effective.options.workload.is_external() {
             if info.host_proxy.is_none() {
-                let netns = lab.map(|it| it.netns(UNPINNED_NETNS)).transpose()?;
+                let netns = lab.map(|lab| lab.netns(UNPINNED_NETNS)).transpose()?;
                 let proxy = HostProxy::start(&info.layout, info.client_port(), netns);
                 info.host_proxy = Some(proxy.context("starting the proxy for clients")?);
             }
@@ -141,8 +141,8 @@ impl LiveNodes {
 
 /// Records the loss of a proxy's port as a harness failure, because it looks like a broker's outage.
 fn check_proxies(info: &ClusterInfo, outcome: &mut RunOutcome) {
-    let ports = info.proxy.iter().map(|it| &it.ports);
-    let mut ports = ports.chain(info.host_proxy.iter().map(|it| &it.ports));
+    let ports = info.proxy.iter().map(|proxy| &proxy.ports);
+    let mut ports = ports.chain(info.host_proxy.iter().map(|proxy| &proxy.ports));
     if let Some(reason) = ports.find_map(PortMirrors::failure)
         && outcome.failure.is_none()
     {

@@ -32,7 +32,7 @@ impl MissingFeatureFiles {
     /// # Errors
     /// If a file cannot be removed.
     pub fn clear(&self) -> anyhow::Result<()> {
-        for path in self.0.iter().filter(|it| it.exists()) {
+        for path in self.0.iter().filter(|path| path.exists()) {
             std::fs::remove_file(path).with_context(|| format!("removing {}", path.display()))?;
         }
         Ok(())
@@ -51,7 +51,10 @@ impl MissingFeatureFiles {
                 text => text.with_context(context)?,
             };
             // An incomplete line is still being written, and its request has no response yet.
-            for line in text.split_inclusive('\n').filter(|it| it.ends_with('\n')) {
+            for line in text
+                .split_inclusive('\n')
+                .filter(|line| line.ends_with('\n'))
+            {
                 features.insert(serde_json::from_str(line).with_context(context)?);
             }
         }

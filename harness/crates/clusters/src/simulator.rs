@@ -189,7 +189,9 @@ impl Simulator {
             live: observer.live,
             dropped: observer.canceled,
             stop: observer.stopped,
-            inspector: observer.inspector.map(|it| it as &mut dyn Inspector),
+            inspector: observer
+                .inspector
+                .map(|inspector| inspector as &mut dyn Inspector),
         }))
     }
 
@@ -204,7 +206,7 @@ impl Simulator {
         let address = |node: &NodeSpec, port: Option<u16>| Some(node.socket(port?).to_string());
         let controllers = layout.nodes.iter().filter(|node| node.is_controller);
         let voters = controllers
-            .filter_map(|it| Some(format!("{}@{}", it.id, address(it, ports.controller)?)));
+            .filter_map(|node| Some(format!("{}@{}", node.id, address(node, ports.controller)?)));
         let roles = [
             node.is_broker.then_some(Role::Broker),
             node.is_controller.then_some(Role::Controller),

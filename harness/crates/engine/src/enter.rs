@@ -55,7 +55,7 @@ pub fn launch(
     variables: impl IntoIterator<Item = (OsString, OsString)>,
 ) -> anyhow::Result<Exit> {
     let relay = forwards.relay_to_host()?;
-    let variables = relay.iter().map(|it| it.variable()).chain(variables);
+    let variables = relay.iter().map(|relay| relay.variable()).chain(variables);
     let code = lab::launch(args, &Vec::from_iter(variables))?;
     Exit::from_code(code)
         .with_context(|| format!("the lab process exited with unknown code {code}"))

@@ -64,9 +64,9 @@ pub fn remember(command: &str) {
         // A JAAS string has a password of its own.
         remember(value);
         let mut known = KNOWN.write().unwrap_or_else(PoisonError::into_inner);
-        if value.len() >= KNOWN_BYTES_MIN && !known.iter().any(|it| it == value) {
+        if value.len() >= KNOWN_BYTES_MIN && !known.iter().any(|secret| secret == value) {
             known.push(value.to_owned());
-            known.sort_by_key(|it| std::cmp::Reverse(it.len()));
+            known.sort_by_key(|secret| std::cmp::Reverse(secret.len()));
         }
     }
 }
@@ -97,7 +97,7 @@ fn find(text: &str) -> Vec<Range<usize>> {
     while let Some(offset) = text[at..].find(is_in_name) {
         let start = at + offset;
         at = text.len() - text[start..].trim_start_matches(is_in_name).len();
-        if let Some(range) = secret_after(text, start..at).filter(|it| !it.is_empty()) {
+        if let Some(range) = secret_after(text, start..at).filter(|range| !range.is_empty()) {
             // The arguments of a command substitution are searched as well.
             if !is_reference(text, range.clone()) {
                 at = range.end;
@@ -158,7 +158,7 @@ fn value_of<'a>(name: &str, rest: &'a str, is_quoted: bool) -> Option<&'a str> {
         let value = value.trim_start();
         let scheme = ["bearer ", "basic ", "token ", "apikey "]
             .into_iter()
-            .find(|it| value.to_ascii_lowercase().starts_with(it));
+            .find(|scheme| value.to_ascii_lowercase().starts_with(scheme));
         (is_quoted || lowercase == "authorization")
             .then(|| value[scheme.map_or(0, str::len)..].trim_start())
     } else {
@@ -201,7 +201,7 @@ fn value_length(text: &str, enclosing: Option<char>) -> usize {
         return end.map_or(text.len(), |(at, ..)| at);
     };
     for quote in ["\\\"", "\"", "'"] {
-        if let Some(length) = text.strip_prefix(quote).and_then(|it| it.find(quote)) {
+        if let Some(length) = text.strip_prefix(quote).and_then(|rest| rest.find(quote)) {
             return length + 2 * quote.len();
         }
     }

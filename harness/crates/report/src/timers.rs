@@ -30,8 +30,10 @@ impl ChangedTimers {
 
     /// Returns the timers that any of several runs had.
     pub fn union<'a>(runs: impl IntoIterator<Item = &'a Self>) -> Self {
-        let timers = runs.into_iter().flat_map(|it| &it.0);
-        timers.map(|it| (it.name.as_str(), it.ms)).collect()
+        let timers = runs.into_iter().flat_map(|run| &run.0);
+        timers
+            .map(|timer| (timer.name.as_str(), timer.ms))
+            .collect()
     }
 
     /// Returns one short sentence to show next to a downtime. It is empty if no timer was changed.
@@ -42,7 +44,10 @@ impl ChangedTimers {
     /// Like [`Self::note`], but names up to `max` timers.
     pub(crate) fn note_with(&self, max: usize) -> Block {
         let named = self.0.iter().take(max);
-        let named = join(named.map(|it| format!("{}={}", it.name, it.ms)), ", ");
+        let named = join(
+            named.map(|timer| format!("{}={}", timer.name, timer.ms)),
+            ", ",
+        );
         let rest = self.0.len().saturating_sub(max);
         let rest = text_if(rest > 0, format!(" and {rest} more (listed in the JSON)"));
         let note = format!("Measured with non-default timers: {named}{rest}.");

@@ -140,14 +140,16 @@ impl Child {
     /// If the child cannot be started or observed.
     pub fn run_one(&self, command: Command, interrupted: &AtomicBool) -> anyhow::Result<RunResult> {
         let mut first = None;
-        self.run(command, interrupted, &mut |it| _ = first.get_or_insert(it))?;
+        self.run(command, interrupted, &mut |message| {
+            _ = first.get_or_insert(message)
+        })?;
         first.context("the run has no result")
     }
 
     /// Returns the end of a sentence that names the log, unless it is empty.
     fn keep_log(&self) -> Option<String> {
         let kept = self.log_file().with_extension("failed.log");
-        if fs::metadata(self.log_file()).ok()?.len() <= 0 {
+        if fs::metadata(self.log_file()).ok()?.len() == 0 {
             return None;
         }
         fs::copy(self.log_file(), &kept).ok()?;

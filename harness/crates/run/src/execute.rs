@@ -97,7 +97,8 @@ pub fn can_share_cluster(first: &RunSpec, next: &RunSpec) -> bool {
         options.workload.is_log() || options.workload.is_mirror() && !first.is_set(Key::Topic);
     can_rename
         && !cluster.has_virtual_time
-        && Description::load(&options.system).is_ok_and(|it| it.speaks == Protocol::Kafka)
+        && Description::load(&options.system)
+            .is_ok_and(|description| description.speaks == Protocol::Kafka)
         && shared(first) == shared(next)
         && !PER_TOPIC.iter().any(is_inherited)
         && has_rack(first) == has_rack(next)
@@ -126,7 +127,7 @@ fn execute(
     for test in &job.tests {
         test.options()
             .commands()
-            .try_for_each(|it| it.refuse_redacted())?;
+            .try_for_each(|command| command.refuse_redacted())?;
         for (_, command) in test.secret_options() {
             secret::remember(&command);
         }

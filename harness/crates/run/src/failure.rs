@@ -47,7 +47,7 @@ fn report(run: Run<'_>, error: &anyhow::Error) -> anyhow::Result<()> {
     let mut meta = meta(run, &history)?;
     meta.start_failure = error
         .downcast_ref()
-        .map(|it: &StartFailure| it.cause.clone());
+        .map(|failure: &StartFailure| failure.cause.clone());
     if history.header().is_none() {
         // The run failed before the history's header was written.
         meta.header.system.clear();

@@ -26,7 +26,7 @@ pub fn header(run: Run<'_>, session: &dyn Driver) -> Header {
     // The checker of a key-value store expects a replica on each of these nodes.
     let layout = cluster.layout_with_backup();
     let nodes = layout.nodes.iter();
-    let nodes = nodes.filter(|it| it.is_broker || options.workload.data_type().is_none());
+    let nodes = nodes.filter(|node| node.is_broker || options.workload.data_type().is_none());
     let instances = cluster.instances.iter().map(Instance::name);
     let instances = instances.filter(|_| options.instance_count().is_some());
     let fault_kinds = options.faults.kinds.iter().filter(|_| scenario.is_none());
@@ -35,15 +35,15 @@ pub fn header(run: Run<'_>, session: &dyn Driver) -> Header {
         topics: topics(run),
         clients: clients(run)
             .iter()
-            .map(|it| (it.name.clone(), client_info(run, it)))
+            .map(|client| (client.name.clone(), client_info(run, client)))
             .collect(),
-        nodes: nodes.map(|it| it.name.clone()).collect(),
+        nodes: nodes.map(|node| node.name.clone()).collect(),
         instances: instances.map(str::to_owned).collect(),
         setup: Some(setup(run)),
         external: cluster.identity(),
         isr_report_lag_ms: run.effective.isr_report_lag_ms(),
         time_limit_ms: Some(options.time_limit.ms).filter(|ms| *ms != UNTIL_STOPPED_MS),
-        fault_kinds: fault_kinds.map(|it| it.name().to_owned()).collect(),
+        fault_kinds: fault_kinds.map(|kind| kind.name().to_owned()).collect(),
         fault_goal: fault_goal(run),
         scenario: scenario.map(scenario_summary),
         minimized: scenario.is_some_and(|scenario| scenario.minimized),
@@ -100,7 +100,7 @@ fn topics(run: Run<'_>) -> BTreeMap<String, TopicInfo> {
     };
     let partitions = 0..i32::from(options.partitions);
     partitions
-        .map(|it| (key(&options.topic, it), info()))
+        .map(|partition| (key(&options.topic, partition), info()))
         .collect()
 }
 

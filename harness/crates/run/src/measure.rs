@@ -45,7 +45,9 @@ impl ScenarioMeasures {
         Self {
             healthy_latency_ms: healthy_latency(history),
             writes_stalled_ms: stalled_ms(history, Condition::awaits_writes),
-            consumers_stalled_ms: stalled_ms(history, |it| *it == Condition::Consumed),
+            consumers_stalled_ms: stalled_ms(history, |condition| {
+                *condition == Condition::Consumed
+            }),
             stalled_rack: stalled_rack(history),
             incident_ms: until_recovery_ms(history, first_fault_ns(history)),
             active_ms: until_recovery_ms(history, first_action_ns(history)),
@@ -83,7 +85,7 @@ fn is_wipe_fatal(history: &History) -> bool {
                 && fault.fault.parse().is_ok_and(FaultKind::affects_storage)
         });
         exit.next == AfterExit::GaveUp
-            && last_damage.is_some_and(|it| it.fault == FaultKind::Wipe.name())
+            && last_damage.is_some_and(|damage| damage.fault == FaultKind::Wipe.name())
     })
 }
 
@@ -121,7 +123,7 @@ fn stalled_ms(history: &History, is_awaited: fn(&Condition) -> bool) -> Option<u
                 waited_ms,
                 timed_out: Some(_),
                 ..
-            } if Condition::deserialize(&condition).is_ok_and(|it| is_awaited(&it)) => {
+            } if Condition::deserialize(&condition).is_ok_and(|parsed| is_awaited(&parsed)) => {
                 if !has_fault {
                     return None;
                 }
@@ -175,7 +177,7 @@ fn healthy_latency(history: &History) -> Latency {
     let end_ns = first_fault_ns(history).unwrap_or(0);
     let window = end_ns.saturating_sub(LATENCY_WINDOW_NS)..end_ns;
     let mut latencies_ns = Vec::new();
-    for operation in history.operations().filter(|it| it.is_ok()) {
+    for operation in history.operations().filter(|operation| operation.is_ok()) {
         let invocation = operation.invocation;
         let is_write = matches!(&*invocation.f, "send" | "write" | "cas" | "add");
         let end = operation

@@ -28,7 +28,7 @@ pub fn read_reference(options: &Options) -> Result<Option<Reference>, UsageError
         for name in options
             .ignore_fields
             .iter()
-            .flat_map(|it| it.split(','))
+            .flat_map(|list| list.split(','))
             .map(str::trim)
         {
             reference.never_null.remove(name);

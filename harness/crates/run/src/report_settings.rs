@@ -153,7 +153,7 @@ fn value(run: Run<'_>, options: &Options, scenario: Option<&Scenario>, key: Key)
         Key::Retries => or("0"),
         Key::RecordSize => text.map_or("minimal".to_owned(), |size| format!("{size} bytes")),
         Key::Keys | Key::Bug => text
-            .filter(|it| it != "0")
+            .filter(|value| value != "0")
             .unwrap_or_else(|| "none".to_owned()),
         Key::Elr => if run.effective.elr { "on" } else { "off" }.to_owned(),
         Key::Workload if options.workload == WorkloadChoice::Custom => run.record.name.to_owned(),
@@ -162,7 +162,7 @@ fn value(run: Run<'_>, options: &Options, scenario: Option<&Scenario>, key: Key)
         Key::Faults | Key::FaultInterval if run.spec.takes_steps() => return None,
         Key::Faults => scenario.map_or_else(
             || faults(options),
-            |it| format!("from scenario {}", it.name),
+            |scenario| format!("from scenario {}", scenario.name),
         ),
         Key::FaultInterval if scenario.is_some() || options.faults.kinds.is_empty() => {
             "none".to_owned()
@@ -195,7 +195,7 @@ fn faults(options: &Options) -> String {
 
 /// Returns the rows for sites, storage and an upgrade, as far as the run has them.
 fn machine_rows(run: Run<'_>) -> impl Iterator<Item = (&'static str, String)> {
-    let sites = Sites::of(&run.cluster.layout).map(|it| it.to_string());
+    let sites = Sites::of(&run.cluster.layout).map(|sites| sites.to_string());
     let torn = if run.options.torn_writes {
         ", torn writes"
     } else {

@@ -93,7 +93,7 @@ impl RunResult {
     pub fn from_error(error: &anyhow::Error) -> Self {
         let reason = error_chain(error);
         let culprits = error.downcast_ref::<Culprits>();
-        let names = culprits.map_or_else(Vec::new, |it| it.names.clone());
+        let names = culprits.map_or_else(Vec::new, |culprits| culprits.names.clone());
         if error.is::<NotApplicable>() {
             Self::NotApplicable(reason, names)
         } else if error.is::<Unsupported>() {
@@ -134,7 +134,7 @@ impl RunResult {
         let line = serde_json::to_string(self)? + "\n";
         let opened = File::options().append(true).open(file);
         opened
-            .and_then(|mut it| it.write_all(line.as_bytes()))
+            .and_then(|mut file| file.write_all(line.as_bytes()))
             .with_context(|| format!("writing {}", file.display()))
     }
 }

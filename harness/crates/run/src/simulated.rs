@@ -179,7 +179,7 @@ impl<'a> Simulation<'a> {
             None => self.run_log(Observer::until(canceled))?.1,
         };
         let faults = verdict.measures.fault_windows.iter();
-        let faults = Vec::from_iter(faults.map(|it| it.window.clone()));
+        let faults = Vec::from_iter(faults.map(|measures| measures.window.clone()));
         Ok(RunSummary {
             fault_kinds: injected_kinds(&requested, &faults),
             causes: verdict.measures.causes.clone(),

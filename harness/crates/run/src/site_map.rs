@@ -52,7 +52,7 @@ pub fn site_map(run: Run<'_>, history: &History) -> Option<SiteMap> {
         let nodes = backup.layout.nodes.iter();
         map.sites.push(MappedSite {
             name: backup.site.clone(),
-            nodes: nodes.map(|it| node(run, it, &replicas)).collect(),
+            nodes: nodes.map(|spec| node(run, spec, &replicas)).collect(),
         });
         map.mirror = Some(MirrorLink {
             name: backup.mirror.clone(),
@@ -65,9 +65,9 @@ pub fn site_map(run: Run<'_>, history: &History) -> Option<SiteMap> {
 /// Returns the replicas in a backup, under the keys of their source partitions.
 fn remote_replicas(run: Run<'_>, history: &History) -> Replicas {
     let found = history.observations::<MirrorFound>().take(1);
-    let entry = |it: RemoteReplica| {
-        let source = key(&run.options.topic, it.partition);
-        ((it.node, source), it.is_leader)
+    let entry = |replica: RemoteReplica| {
+        let source = key(&run.options.topic, replica.partition);
+        ((replica.node, source), replica.is_leader)
     };
     found.flat_map(|(_, it)| it.replicas).map(entry).collect()
 }

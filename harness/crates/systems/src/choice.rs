@@ -60,7 +60,10 @@ impl SystemChoice {
             ("compose", _) if !rest.is_empty() => {
                 (&bundled::COMPOSE, Argument::ComposeFile(rest.into()))
             }
-            _ if Path::new(text).extension().is_some_and(|it| it == "toml") => {
+            _ if Path::new(text)
+                .extension()
+                .is_some_and(|extension| extension == "toml") =>
+            {
                 (&bundled::FILE, Argument::DescriptionFile(text.into()))
             }
             _ => return Err(unknown_system(text)),

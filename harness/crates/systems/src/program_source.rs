@@ -47,7 +47,7 @@ impl ProgramSource {
 
 fn is_executable(file: &Path) -> bool {
     let metadata = file.metadata();
-    metadata.is_ok_and(|it| it.is_file() && it.permissions().mode() & 0o111 != 0)
+    metadata.is_ok_and(|metadata| metadata.is_file() && metadata.permissions().mode() & 0o111 != 0)
 }
 
 /// Expands a `*` in `pattern` to the matching directories, highest version first.

@@ -182,9 +182,9 @@ impl TomlSystem {
     ) -> anyhow::Result<Command> {
         let values = self.values(node)?;
         let optional = self.description.optional.iter();
-        let added =
-            optional.filter(|it| it.to_prepare == to_prepare && has_value(&values, &it.when));
-        let added = added.flat_map(|it| &it.args);
+        let added = optional
+            .filter(|option| option.to_prepare == to_prepare && has_value(&values, &option.when));
+        let added = added.flat_map(|option| &option.args);
         let args = args.iter().chain(added);
         let mut filled = args.map(|arg| fill(arg, &values, "the command"));
         let program = filled.next().context("the command is empty")??;
@@ -218,7 +218,8 @@ impl TomlSystem {
                         .collect::<anyhow::Result<_>>()?
                 }
             };
-            let is_enabled = |values: &&Values| file.when.iter().all(|it| has_value(values, it));
+            let is_enabled =
+                |values: &&Values| file.when.iter().all(|name| has_value(values, name));
             for values in contexts.iter().filter(is_enabled) {
                 let text = texts.entry(path.clone()).or_default();
                 text.push_str(&fill(&file.text, values, "file.text")?);

@@ -85,13 +85,15 @@ impl Cluster {
 
     pub fn wait_for_brokers(&self, count: usize) {
         eventually("the brokers", || {
-            self.describe().is_some_and(|it| it.brokers.len() == count)
+            self.describe()
+                .is_some_and(|metadata| metadata.brokers.len() == count)
         });
     }
 
     pub fn wait_for_topics(&self, names: &[&str]) {
         eventually("the topics", || {
-            self.describe().is_some_and(|it| it.topics.keys().eq(names))
+            self.describe()
+                .is_some_and(|metadata| metadata.topics.keys().eq(names))
         });
     }
 

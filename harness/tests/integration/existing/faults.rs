@@ -180,7 +180,8 @@ fn nightly_faults_are_skipped_while_another_broker_is_down() {
         .unwrap();
     let cause = |node: &str| {
         let mut changes = changes.iter();
-        let first = changes.find(|it| it["node"] == node && it["kind"] == "unresponsive");
+        let first =
+            changes.find(|change| change["node"] == node && change["kind"] == "unresponsive");
         first.unwrap()["during_fault"].as_str()
     };
     assert_eq!((cause("n42"), cause("n1001")), (None, Some("kill n1001")));

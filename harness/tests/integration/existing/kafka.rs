@@ -144,7 +144,7 @@ fn unclean_election_loses_what_kcat_misses(kafka: &Kafka) {
     let missing = &acknowledged_values(&run) - &stored;
     let lost = verdict["lost"].as_array().unwrap().iter();
     assert_eq!(
-        BTreeSet::from_iter(lost.map(|it| it["value"].as_i64().unwrap())),
+        BTreeSet::from_iter(lost.map(|record| record["value"].as_i64().unwrap())),
         missing
     );
     assert!(missing.len() >= 200 && verdict["lost_acked"] == missing.len());

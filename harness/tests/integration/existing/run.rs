@@ -40,7 +40,7 @@ impl Run {
         let entries = fs::read_dir(&self.out)
             .unwrap()
             .flatten()
-            .map(|it| it.path());
+            .map(|entry| entry.path());
         let mut runs = entries.filter(|path| path.join("test.json").exists());
         runs.next().unwrap_or_default()
     }
@@ -90,14 +90,14 @@ impl Run {
             {
                 let op: Value = serde_json::from_str(line).unwrap_or_default();
                 let replicas = op["value"]["partitions"].as_array().into_iter().flatten();
-                for leader in replicas.filter(|it| it["role"] == "leader") {
+                for leader in replicas.filter(|replica| replica["role"] == "leader") {
                     sizes.insert(
                         leader["key"].to_string(),
                         leader["isr"].as_array().unwrap().len(),
                     );
                 }
             }
-            sizes.len() == partitions && sizes.values().all(|it| *it == size)
+            sizes.len() == partitions && sizes.values().all(|other| *other == size)
         });
     }
 
@@ -134,6 +134,6 @@ pub fn changes(verdict: &Value) -> Vec<String> {
     Vec::from_iter(
         changes
             .iter()
-            .map(|it| format!("{} {}", text(it, "node"), text(it, "kind"))),
+            .map(|change| format!("{} {}", text(change, "node"), text(change, "kind"))),
     )
 }

@@ -46,7 +46,7 @@ fn nightly_every_kind_of_fault_is_injected_and_healed_over_ssh() {
     let windows = verdict["fault_windows"].as_array().unwrap();
     for kind in ["kill", "shutdown", "pause", "isolate"] {
         assert!(
-            windows.iter().any(|it| it["fault"] == kind),
+            windows.iter().any(|window| window["fault"] == kind),
             "{kind}: {}",
             stderr(&output)
         );
@@ -54,7 +54,7 @@ fn nightly_every_kind_of_fault_is_injected_and_healed_over_ssh() {
     assert!(
         windows
             .iter()
-            .all(|it| it["targets"].as_array().unwrap().len() == 1)
+            .all(|window| window["targets"].as_array().unwrap().len() == 1)
     );
     for pair in windows.windows(2) {
         assert!(pair[0]["to_ns"].as_u64().unwrap() <= pair[1]["from_ns"].as_u64().unwrap());

@@ -29,7 +29,7 @@ fn finish(mut run: Run, code: i32, causes: &[&str]) -> Value {
     let verdict = run.finish(code);
     println!("{}", run.stderr());
     let found = verdict["causes"].as_array().unwrap().iter();
-    let found = BTreeSet::from_iter(found.map(|it| it["kind"].as_str().unwrap()));
+    let found = BTreeSet::from_iter(found.map(|change| change["kind"].as_str().unwrap()));
     assert_eq!(Vec::from_iter(found), causes);
     verdict
 }

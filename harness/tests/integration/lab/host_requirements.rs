@@ -117,6 +117,9 @@ fn doctor_test_and_up_give_the_same_remedy_under_seccomp() {
             parts[1].split(['\n', '"']).next().unwrap().to_owned()
         });
         assert!(messages[0].contains("To permit them"), "{messages:?}");
-        assert!(messages.iter().all(|it| *it == messages[0]), "{messages:?}");
+        assert!(
+            messages.iter().all(|message| *message == messages[0]),
+            "{messages:?}"
+        );
     }
 }

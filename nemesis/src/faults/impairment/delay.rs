@@ -56,7 +56,9 @@ impl Behavior for Delay {
 
     fn evidence(&self, log: &ProbeLog, _: Instant) -> Option<String> {
         let half = Duration::from_millis(self.delay_ms.into()) / 2;
-        let late = log.latencies().find(|it| *it >= self.minimum().max(half))?;
+        let late = log
+            .latencies()
+            .find(|latency| *latency >= self.minimum().max(half))?;
         Some(format!("a packet took {} ms", late.as_millis()))
     }
 

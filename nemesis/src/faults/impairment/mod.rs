@@ -93,7 +93,9 @@ impl Impairment {
     /// Returns the strengths that random schedules use. Empty if `kind` is not an impairment.
     pub fn presets(kind: FaultKind) -> Vec<Impairment> {
         let presets = kind.spec().presets.iter();
-        presets.flat_map(|it| Self::parse(kind, it)).collect()
+        presets
+            .flat_map(|preset| Self::parse(kind, preset))
+            .collect()
     }
 
     /// Parses a strength, such as `100ms/20ms` for [`FaultKind::Delay`].

@@ -58,13 +58,14 @@ impl ProbeLog {
     }
 
     pub fn latencies(&self) -> impl Iterator<Item = Duration> {
-        let latency = |it: &Arrival| Some(it.at.duration_since(*self.sent.get(it.number)?));
+        let latency =
+            |arrival: &Arrival| Some(arrival.at.duration_since(*self.sent.get(arrival.number)?));
         self.arrivals.iter().filter_map(latency)
     }
 
     /// Returns the sequence numbers of the probes that have arrived.
     pub fn arrived(&self) -> BTreeSet<usize> {
-        self.arrivals.iter().map(|it| it.number).collect()
+        self.arrivals.iter().map(|arrival| arrival.number).collect()
     }
 
     /// Returns the number of probes that count as lost, or `None` if it is zero.

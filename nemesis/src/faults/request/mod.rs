@@ -125,7 +125,7 @@ impl RequestFault {
                 Some(ErrorCode::TopicAuthorizationFailed)
             }
             _ => {
-                let is_usual = |it: &&ErrorCode| !api.errors().fatal.contains(it);
+                let is_usual = |code: &&ErrorCode| !api.errors().fatal.contains(code);
                 let usual = Vec::from_iter(possible.iter().filter(is_usual));
                 let index = self.selector.salt.checked_rem(usual.len() as u64)?;
                 Some(*usual[index as usize])
@@ -140,7 +140,7 @@ impl RequestFault {
             RequestAction::RejectRequest => api.errors().rejections(),
             _ => api.errors().after_applying.into(),
         };
-        errors.retain(|it| self.partitions.is_empty() || it.is_per_partition(api));
+        errors.retain(|code| self.partitions.is_empty() || code.is_per_partition(api));
         errors
     }
 

@@ -40,7 +40,7 @@ impl<'f> Context<'f> {
     ) -> Self {
         let losses = violations
             .iter()
-            .filter(|it| matches!(it.affected, Affected::Lost(_)));
+            .filter(|violation| matches!(violation.affected, Affected::Lost(_)));
         let mut context = Self {
             facts,
             requests,
@@ -116,22 +116,22 @@ impl<'f> Context<'f> {
     /// Returns whether `process` finished an input that it received after `time_ns`.
     pub fn has_moved_on(&self, process: usize, time_ns: u64) -> bool {
         let by_key = self.newest_finished_ns.get(&process);
-        by_key.is_some_and(|it| it.values().any(|newest_ns| *newest_ns > time_ns))
+        by_key.is_some_and(|times_ns| times_ns.values().any(|newest_ns| *newest_ns > time_ns))
     }
 
     /// Like [`Self::has_lived_on`], for the key of the input `id`. The workers of a process can differ in speed.
     pub fn has_outlived(&self, process: usize, id: i64, time_ns: u64) -> bool {
         let by_key = self.newest_finished_ns.get(&process);
         self.requests.processes[process].exit.is_none()
-            || by_key.and_then(|it| it.get(&self.key(id))) > Some(&time_ns)
+            || by_key.and_then(|times_ns| times_ns.get(&self.key(id))) > Some(&time_ns)
     }
 
     /// Returns whether the process of `fetch` wrote an output for one of its inputs after `id`.
     pub fn has_passed_over(&self, fetch: &Request, id: i64) -> bool {
         let later = fetched_ids(self.facts, fetch)
             .into_iter()
-            .filter(|it| *it > id);
-        let mut sends = later.flat_map(|it| self.requests.sends(it));
+            .filter(|later_id| *later_id > id);
+        let mut sends = later.flat_map(|later_id| self.requests.sends(later_id));
         sends.any(|send| send.process == fetch.process && send.is_acknowledged())
     }
 
@@ -160,13 +160,13 @@ impl<'f> Context<'f> {
         let failed = self.failed_sends.get(&process).into_iter().flatten();
         failed
             .copied()
-            .filter(move |it| overlap(&(it.sent_ns..=it.ended_ns), &period))
+            .filter(move |request| overlap(&(request.sent_ns..=request.ended_ns), &period))
     }
 
     /// Iterates over the faults that were active in `period`.
     pub fn faults(&self, period: Period) -> impl Iterator<Item = &FaultWindow> {
         let faults = self.facts.timeline.faults.iter();
-        faults.filter(move |it| overlap(&(it.from_ns..=it.end_ns()), &period))
+        faults.filter(move |fault| overlap(&(fault.from_ns..=fault.end_ns()), &period))
     }
 
     /// Returns a fault on a dependency that was active in `period`.
@@ -177,10 +177,10 @@ impl<'f> Context<'f> {
 
     /// Returns the first request of `process` to join its group that was open in `period`.
     pub fn join(&self, process: usize, period: &Period) -> Option<&Request> {
-        self.requests.all.iter().find(|it| {
-            it.process == process
-                && it.api == Api::JoinGroup
-                && overlap(&(it.sent_ns..=it.ended_ns), period)
+        self.requests.all.iter().find(|request| {
+            request.process == process
+                && request.api == Api::JoinGroup
+                && overlap(&(request.sent_ns..=request.ended_ns), period)
         })
     }
 
@@ -190,11 +190,13 @@ impl<'f> Context<'f> {
     /// has resumed. Members of a KIP-848 group send no JoinGroup.
     pub fn has_rebalance(&self, fetch: &Request, done_ns: u64) -> bool {
         let all = &self.requests.all;
-        let mut earlier = all[..all.partition_point(|it| it.sent_ns < fetch.sent_ns)].iter();
-        let previous =
-            earlier.rfind(|it| it.process == fetch.process && it.fetched() == fetch.fetched());
+        let mut earlier =
+            all[..all.partition_point(|request| request.sent_ns < fetch.sent_ns)].iter();
+        let previous = earlier.rfind(|request| {
+            request.process == fetch.process && request.fetched() == fetch.fetched()
+        });
         let start_ns = self.requests.processes[fetch.process].start_ns;
-        let period = previous.map_or(start_ns, |it| it.ended_ns)..=done_ns;
+        let period = previous.map_or(start_ns, |request| request.ended_ns)..=done_ns;
         let mut changes = self.facts.group_states.iter();
         changes.any(|change| period.contains(&change.op.time))
             || self.join(fetch.process, &period).is_some()
@@ -207,7 +209,7 @@ fn is_each_commit_after_a_send(facts: &Facts<'_>, requests: &Requests) -> bool {
         Some(requests.sends(input.id).first()?.sent_ns < requests.commit_past(input)?.sent_ns)
     };
     let mut orders = facts.inputs.iter().filter_map(is_after).peekable();
-    orders.peek().is_some() && orders.all(|it| it)
+    orders.peek().is_some() && orders.all(|is_ordered| is_ordered)
 }
 
 fn overlap(a: &Period, b: &Period) -> bool {

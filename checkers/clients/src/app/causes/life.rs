@@ -35,9 +35,9 @@ pub(super) fn of(
     }
     sends.extend(fetches.into_iter().chain(commit));
     let last = sends.iter().max_by_key(|send| send.ended_ns);
-    let mut end_ns = last.map_or(input.op.time, |it| it.ended_ns);
+    let mut end_ns = last.map_or(input.op.time, |send| send.ended_ns);
     // The exit of a process that was cut short is the end of the story.
-    if let Some(last) = last.filter(|it| !context.has_lived_on(it.process, it.ended_ns)) {
+    if let Some(last) = last.filter(|send| !context.has_lived_on(send.process, send.ended_ns)) {
         end_ns = end_ns.max(requests.processes[last.process].end_ns());
     }
     let is_stall = matches!(affected, Affected::Stalled(_) | Affected::CrashLoop(_));
@@ -51,7 +51,7 @@ pub(super) fn of(
     story.add_processes(&sends.iter().map(|send| send.process).collect(), &period);
     story.add_faults(&period);
     story.events.sort_by_key(|event| event.time_ns);
-    let instance = last.map(|it| requests.processes[it.process].instance.as_str());
+    let instance = last.map(|send| requests.processes[send.process].instance.as_str());
     let log_end_ns = if is_stall { u64::MAX } else { end_ns };
     Some(Life {
         id,
@@ -70,7 +70,7 @@ fn arrival(context: &Context<'_>, input: &Input<'_>, first_fetch: Option<&Reques
     };
     LifeEvent {
         // On a busy machine, a send is recorded later than it happened.
-        time_ns: first_fetch.map_or(time_ns, |it| it.ended_ns.min(time_ns)),
+        time_ns: first_fetch.map_or(time_ns, |fetch| fetch.ended_ns.min(time_ns)),
         instance: None,
         step,
     }
@@ -132,11 +132,14 @@ impl Story<'_> {
             if let Some(join) = context.join(index, period) {
                 self.add(join.sent_ns, index, Step::Joined);
             }
-            if let Some(time_ns) = process.shutdown_ns.filter(|it| period.contains(it)) {
+            if let Some(time_ns) = process
+                .shutdown_ns
+                .filter(|time_ns| period.contains(time_ns))
+            {
                 self.add(time_ns, index, Step::Terminated);
             }
             if let Some((time_ns, status)) =
-                process.exit.clone().filter(|it| period.contains(&it.0))
+                process.exit.clone().filter(|exit| period.contains(&exit.0))
             {
                 self.add(time_ns, index, Step::Exited(status));
             }
@@ -146,15 +149,15 @@ impl Story<'_> {
     fn add_faults(&mut self, period: &Period) {
         let context = self.context;
         // The exit of an instance already tells of a fault that stopped it.
-        let faults = context
-            .faults(period.clone())
-            .filter(|it| !(it.description.stops_node() && context.facts.hits_instance(it)));
+        let faults = context.faults(period.clone()).filter(|fault| {
+            !(fault.description.stops_node() && context.facts.hits_instance(fault))
+        });
         for fault in faults {
             let label = match &fault.targets[..] {
                 [target] => format!("{} ({target})", fault.description.label),
                 _ => fault.description.label.clone(),
             };
-            let end = fault.to_ns.filter(|it| period.contains(it));
+            let end = fault.to_ns.filter(|to_ns| period.contains(to_ns));
             let end = end.map(|time_ns| (time_ns, Step::Healed(label.clone())));
             for (time_ns, step) in [(fault.from_ns, Step::Fault(label))].into_iter().chain(end) {
                 self.events.push(LifeEvent {

@@ -71,7 +71,7 @@ fn after_acknowledgment(context: &Context<'_>, input: &Input<'_>) -> Option<Caus
         let is_plain = commit.api == Api::OffsetCommit;
         return is_plain.then_some(CauseKind::CommittedOutsideTransaction);
     }
-    Some(if acks.iter().all(|it| *it >= 0) {
+    Some(if acks.iter().all(|ack| *ack >= 0) {
         CauseKind::WeakAcks
     } else {
         CauseKind::LostByCluster
@@ -82,10 +82,10 @@ fn after_acknowledgment(context: &Context<'_>, input: &Input<'_>) -> Option<Caus
 fn without_fetch(context: &Context<'_>, input: &Input<'_>) -> CauseKind {
     let settings = context.facts.header.app.as_ref();
     let description = settings
-        .and_then(|it| it.input.as_ref())
+        .and_then(|app| app.input.as_ref())
         .filter(|_| !context.requests.forwarded.contains(&input.id));
-    let is_request = description.is_some_and(|it| !it.is_stored_first);
-    let is_stored = description.is_some_and(|it| it.is_stored_first);
+    let is_request = description.is_some_and(|description| !description.is_stored_first);
+    let is_stored = description.is_some_and(|description| description.is_stored_first);
     let sends = context.requests.sends(input.id);
     match sends.last() {
         // The sender of a request may have heard of the failure too late.
@@ -103,9 +103,9 @@ fn is_passed_after_restart(context: &Context<'_>, input: &Input<'_>) -> bool {
     let (all, processes) = (&context.requests.all, &context.requests.processes);
     let is_newer = |id: &i64| {
         let other = context.facts.input(*id);
-        other.is_some_and(|it| it.sent_ns > input.op.time)
+        other.is_some_and(|other| other.sent_ns > input.op.time)
     };
-    let mut later = all[all.partition_point(|it| it.sent_ns < input.op.time)..].iter();
+    let mut later = all[all.partition_point(|request| request.sent_ns < input.op.time)..].iter();
     let passing = later.find(|send| send.fields.values.iter().any(is_newer));
     passing.is_some_and(|send| {
         let start_ns = processes[send.process].start_ns;
@@ -124,7 +124,8 @@ fn holder<'f>(context: &Context<'f>, input: &Input<'_>) -> Result<Holder<'f>, Ca
         None => fetches.last(),
     };
     let Some(fetch) = fetch else {
-        let is_skipped = commit.is_some() || requests.all.iter().any(|it| is_beyond(it, input));
+        let is_skipped =
+            commit.is_some() || requests.all.iter().any(|request| is_beyond(request, input));
         return Err(if is_skipped {
             CauseKind::Skipped
         } else {
@@ -149,7 +150,7 @@ fn is_beyond(request: &Request, input: &Input<'_>) -> bool {
 
 fn is_skipped_redelivery(context: &Context<'_>, input: &Input<'_>, holder: &Holder<'_>) -> bool {
     let (requests, again_ns) = (context.requests, holder.fetch.ended_ns);
-    let has_died = |it: &&Request| requests.processes[it.process].end_ns() < again_ns;
+    let has_died = |request: &&Request| requests.processes[request.process].end_ns() < again_ns;
     let was_interrupted = requests.fetches(input.id).iter().any(has_died)
         || holder.sends.iter().any(|send| send.ended_ns < again_ns);
     was_interrupted
@@ -202,9 +203,11 @@ fn without_send(context: &Context<'_>, input: &Input<'_>, holder: &Holder<'_>) -
     let dependency_fault = context.dependency_fault(holder.period());
     if !context.has_outlived(holder.process, input.id, holder.done_ns()) {
         // An outage hides whether it was done with the input, unless a survivor did the same.
-        let is_shared = |it: &FaultWindow| has_dropping_survivor(context, it.from_ns..=it.end_ns());
+        let is_shared =
+            |fault: &FaultWindow| has_dropping_survivor(context, fault.from_ns..=fault.end_ns());
         let shutdown_ns = context.requests.processes[holder.process].shutdown_ns;
-        let was_stopping = shutdown_ns.is_some_and(|it| Some(it) <= holder.commit_ns);
+        let was_stopping =
+            shutdown_ns.is_some_and(|shutdown_ns| Some(shutdown_ns) <= holder.commit_ns);
         return match dependency_fault.is_some_and(is_shared) {
             true => CauseKind::DroppedInDependencyFault,
             false if was_stopping => CauseKind::CommittedAtShutdown,
@@ -240,8 +243,9 @@ fn was_held_with_malformed(context: &Context<'_>, holder: &Holder<'_>) -> bool {
     malformed
         .filter_map(|id| context.facts.input(*id))
         .any(|input| {
-            let is_own =
-                |it: &&Request| it.process == holder.process && it.ended_ns <= holder.done_ns();
+            let is_own = |request: &&Request| {
+                request.process == holder.process && request.ended_ns <= holder.done_ns()
+            };
             let commit = context.requests.commit_past(input);
             context.requests.fetches(input.id).iter().any(is_own)
                 && commit.is_none_or(|commit| commit.sent_ns >= holder.fetch.ended_ns)
@@ -251,9 +255,9 @@ fn was_held_with_malformed(context: &Context<'_>, holder: &Holder<'_>) -> bool {
 /// A record can fail without ever being sent: it expires in the producer's buffer, or the producer refuses
 /// it after an error. That is the likely fate of an input if the process gave up on outputs that it did send.
 fn while_sends_failed(context: &Context<'_>, holder: &Holder<'_>) -> Option<CauseKind> {
-    let is_fault = |it: &&Request| {
+    let is_fault = |request: &&Request| {
         let mut faults = context.faults(holder.period());
-        faults.any(|fault| fault.contains(it.ended_ns))
+        faults.any(|fault| fault.contains(request.ended_ns))
     };
     let all = context.failed_sends(holder.process, 0..=u64::MAX);
     let near = context.failed_sends(holder.process, holder.period());
@@ -275,6 +279,7 @@ fn has_dropping_survivor(context: &Context<'_>, period: Period) -> bool {
     let inputs = context.lost.iter().rev();
     let inputs = inputs.filter_map(|id| context.facts.input(*id));
     let mut holders = inputs.filter_map(|input| holder(context, input).ok());
-    holders
-        .any(|it| period.contains(&it.done_ns()) && context.has_lived_on(it.process, it.done_ns()))
+    holders.any(|other| {
+        period.contains(&other.done_ns()) && context.has_lived_on(other.process, other.done_ns())
+    })
 }

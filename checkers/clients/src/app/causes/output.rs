@@ -14,7 +14,7 @@ pub(super) fn duplicate(context: &Context<'_>, input: &Input<'_>) -> CauseKind {
     sends.retain(|send| send.outcome() != Outcome::Fail);
     let is_fetched_between = |first: &Request, next: &Request| {
         let mut times_ns = fetches.iter().map(|fetch| fetch.ended_ns);
-        times_ns.any(|it| (first.sent_ns..next.sent_ns).contains(&it))
+        times_ns.any(|time_ns| (first.sent_ns..next.sent_ns).contains(&time_ns))
     };
     let is_redelivery = |pair: &[&Request]| {
         pair[0].process != pair[1].process || is_fetched_between(pair[0], pair[1])
@@ -43,11 +43,13 @@ pub(super) fn counted_twice(context: &Context<'_>) -> CauseKind {
 /// The output of `input` follows that of the later input `by`.
 pub(super) fn reordering(context: &Context<'_>, input: &Input<'_>, by: i64) -> CauseKind {
     let [own, later] = [input.id, by].map(|id| context.requests.sends(id));
-    let overtaking = later.iter().find(|it| it.outcome() != Outcome::Fail);
+    let overtaking = later.iter().find(|other| other.outcome() != Outcome::Fail);
     let Some(overtaking) = overtaking else {
         return CauseKind::Unknown;
     };
-    let mut own = own.iter().filter(|it| it.process == overtaking.process);
+    let mut own = own
+        .iter()
+        .filter(|other| other.process == overtaking.process);
     match own.next() {
         Some(first) if first.sent_ns <= overtaking.sent_ns && first.outcome() != Outcome::Ok => {
             CauseKind::OvertakenRetry
@@ -74,11 +76,11 @@ fn has_failed_before(context: &Context<'_>, input: &Input<'_>, send: &Request) -
 /// An attempt on a dead or refused connection never reaches the proxy.
 fn follows_broker_failure(context: &Context<'_>, send: &Request) -> bool {
     let mut all = context.requests.all.iter();
-    let previous = all.rfind(|it| {
-        it.process == send.process
-            && it.produced() == send.produced()
-            && it.is_acknowledged()
-            && it.ended_ns < send.sent_ns
+    let previous = all.rfind(|other| {
+        other.process == send.process
+            && other.produced() == send.produced()
+            && other.is_acknowledged()
+            && other.ended_ns < send.sent_ns
     });
     previous.is_some_and(|previous| {
         let mut faults = context.faults(previous.ended_ns..=send.sent_ns);
@@ -97,7 +99,7 @@ pub(super) fn wrong(context: &Context<'_>, input: &Input<'_>) -> CauseKind {
     if authors.is_empty() {
         authors = context.requests.fetches(input.id);
     }
-    let has_taken_over = |it: &&Request| context.has_taken_over(it, input);
+    let has_taken_over = |fetch: &&Request| context.has_taken_over(fetch, input);
     if was_held_in_dependency_fault(context, input) {
         CauseKind::WrongInDependencyFault
     } else if authors.iter().any(has_taken_over) {
@@ -114,6 +116,6 @@ fn was_held_in_dependency_fault(context: &Context<'_>, input: &Input<'_>) -> boo
         .first()
         .map_or(input.sent_ns, |fetch| fetch.ended_ns);
     let end = sends.last().copied().or(requests.commit_past(input));
-    let to_ns = end.map_or(from_ns, |it| it.sent_ns);
+    let to_ns = end.map_or(from_ns, |request| request.sent_ns);
     context.dependency_fault(from_ns..=to_ns).is_some()
 }

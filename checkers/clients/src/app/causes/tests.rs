@@ -24,7 +24,11 @@ fn run(expect: &str, script: &str) -> TestRun {
 
 fn diagnoses(run: &mut TestRun, outputs: &[i64]) -> Vec<CauseKind> {
     let verdict = run.finish(&INPUTS, outputs).check();
-    verdict.input_causes.iter().map(|it| it.kind).collect()
+    verdict
+        .input_causes
+        .iter()
+        .map(|cause| cause.kind)
+        .collect()
 }
 
 #[test]

@@ -45,13 +45,16 @@ impl AutoCommits {
     ) -> bool {
         let all = self.0.get(key).map_or(&[][..], Vec::as_slice);
         let source = reading.and_then(|(time_ns, committed)| {
-            all.iter().position(|it| {
-                let is_ordered = !it.is_manual && it.offsets != UNKNOWN;
-                is_ordered && it.time_ns < time_ns && it.offsets.contains(&committed)
+            all.iter().position(|commit| {
+                let is_ordered = !commit.is_manual && commit.offsets != UNKNOWN;
+                is_ordered && commit.time_ns < time_ns && commit.offsets.contains(&committed)
             })
         });
         let (earlier, later) = all.split_at(source.unwrap_or(0));
-        let mut possible = earlier.iter().filter(|it| it.is_manual).chain(later);
-        possible.any(|it| it.time_ns <= read.time && it.offsets.contains(&offset))
+        let mut possible = earlier
+            .iter()
+            .filter(|commit| commit.is_manual)
+            .chain(later);
+        possible.any(|commit| commit.time_ns <= read.time && commit.offsets.contains(&offset))
     }
 }

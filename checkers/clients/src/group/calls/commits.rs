@@ -35,8 +35,8 @@ pub(super) struct Commit<'a> {
 impl<'a> Commits<'a> {
     pub fn new(history: &'a History, disturbances: &Disturbances) -> Self {
         let mut registers = BTreeMap::<&str, Register<'_>>::new();
-        let commits = history.operations().filter(|it| it.f() == COMMIT);
-        for commit in commits.filter(|it| it.outcome() != Outcome::Fail) {
+        let commits = history.operations().filter(|commit| commit.f() == COMMIT);
+        for commit in commits.filter(|commit| commit.outcome() != Outcome::Fail) {
             let is_final = is_final(&commit, disturbances);
             for (key, offset) in commit_offsets(&commit.invocation.value).unwrap_or_default() {
                 let Register { commits, by_offset } = registers.entry(key).or_default();
@@ -56,17 +56,24 @@ impl<'a> Commits<'a> {
     /// `since_ns` until `read`.
     pub fn may_hold(&self, key: &str, offset: Option<i64>, since_ns: u64, read: &Op) -> bool {
         let Some(offset) = offset else {
-            return !self.of(key).iter().any(|it| it.is_acked_by(since_ns));
+            return !self
+                .of(key)
+                .iter()
+                .any(|commit| commit.is_acked_by(since_ns));
         };
         self.with_offset(key, offset, read).any(|(commit, later)| {
-            let mut later = later.iter().take_while(|it| it.invocation.time < since_ns);
-            !later.any(|it| it.is_acked_by(since_ns) && it.replaces(commit))
+            let mut later = later
+                .iter()
+                .take_while(|other| other.invocation.time < since_ns);
+            !later.any(|other| other.is_acked_by(since_ns) && other.replaces(commit))
         })
     }
 
     /// Returns the last commit that was acknowledged before `time_ns`.
     pub fn last_acked(&self, key: &str, time_ns: u64) -> Option<&Commit<'a>> {
-        self.of(key).iter().rfind(|it| it.is_acked_by(time_ns))
+        self.of(key)
+            .iter()
+            .rfind(|commit| commit.is_acked_by(time_ns))
     }
 
     /// Returns whether the member of `last` still had a commit of `offset` in flight when it issued `last`.
@@ -76,7 +83,7 @@ impl<'a> Commits<'a> {
     }
 
     fn of(&self, key: &str) -> &[Commit<'a>] {
-        self.0.get(key).map_or(&[], |it| &it.commits)
+        self.0.get(key).map_or(&[], |register| &register.commits)
     }
 
     /// Iterates over the commits of `offset` that began before `op`, each with those that began after it.
@@ -87,7 +94,10 @@ impl<'a> Commits<'a> {
         op: &Op,
     ) -> impl Iterator<Item = (&Commit<'a>, &[Commit<'a>])> {
         let (commits, limit) = (self.of(key), op.index);
-        let indices = self.0.get(key).and_then(|it| it.by_offset.get(&offset));
+        let indices = self
+            .0
+            .get(key)
+            .and_then(|register| register.by_offset.get(&offset));
         let indices = indices.into_iter().flatten();
         let found = indices.filter_map(move |index| commits[*index..].split_first());
         found.filter(move |(commit, _)| commit.invocation.index < limit)
@@ -104,7 +114,8 @@ impl Commit<'_> {
     }
 
     fn precedes(&self, other: &Commit<'_>) -> bool {
-        self.ack.is_some_and(|it| it.index < other.invocation.index)
+        self.ack
+            .is_some_and(|ack| ack.index < other.invocation.index)
     }
 
     fn replaces(&self, earlier: &Commit<'_>) -> bool {

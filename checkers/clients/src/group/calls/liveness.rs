@@ -164,7 +164,7 @@ fn stall(
 
 /// Reports the call that `caller` has been blocked in for too long by `now`.
 pub(super) fn blocked_call(shared: &Shared<'_>, caller: &Member<'_>, now: &Op) -> Option<Finding> {
-    let call = Some(caller.last).filter(|it| it.kind == OpType::Invoke)?;
+    let call = Some(caller.last).filter(|call| call.kind == OpType::Invoke)?;
     let mut partitions = shared.sends.partitions();
     let seconds = partitions.find_map(|key| shared.overdue_seconds(key, call.time, now))?;
     let message = format!(

@@ -184,7 +184,11 @@ impl<'a> Member<'a> {
         for (key, records) in poll.value.polled().into_iter().flatten() {
             count += records.len() as u64;
             let found = self.deliver(shared, key, records, invocation, poll);
-            findings.extend(found.into_iter().map(|it| it.with_key(key.as_str())));
+            findings.extend(
+                found
+                    .into_iter()
+                    .map(|finding| finding.with_key(key.as_str())),
+            );
         }
         if count < shared.settings.max_poll_records {
             self.idle_polls.push(poll.time);
@@ -216,8 +220,9 @@ impl<'a> Member<'a> {
             .find(|record| !shared.sends.may_hold(key, **record));
         findings.extend(wrong.map(|record| wrong_record(key, *record, poll)));
         if let Some(position) = self.owned.get_mut(key) {
-            let offsets = records.iter().map(|it| it.0);
-            findings.extend(offsets.filter_map(|it| position.deliver(shared, key, it, poll)));
+            let offsets = records.iter().map(|record| record.0);
+            findings
+                .extend(offsets.filter_map(|offset| position.deliver(shared, key, offset, poll)));
         }
         // A library may commit a part of a poll.
         let offsets = first..=last.saturating_add(1);
@@ -263,7 +268,14 @@ impl<'a> Member<'a> {
             "The library decides what a poll returns.",
         );
         let revoked = self.former.get(key).map(|_| CauseKind::AfterRevocation);
-        Some(finding.through(self.owned.get(key).map(|it| it.cause).or(revoked)))
+        Some(
+            finding.through(
+                self.owned
+                    .get(key)
+                    .map(|position| position.cause)
+                    .or(revoked),
+            ),
+        )
     }
 
     /// Applies what can take effect before a call returns.
@@ -370,9 +382,9 @@ impl<'a> Member<'a> {
     fn pause(&mut self, partitions: Vec<String>, op: &'a Op) {
         for key in partitions {
             let position = self.owned.get_mut(&key);
-            let is_certain = position.is_some_and(|it| {
-                it.blame(CauseKind::AfterPause, op);
-                op.kind == OpType::Ok && it.loose_ns.is_none()
+            let is_certain = position.is_some_and(|position| {
+                position.blame(CauseKind::AfterPause, op);
+                op.kind == OpType::Ok && position.loose_ns.is_none()
             });
             if is_certain {
                 _ = self.paused.insert(key, Pause::Since(op));
@@ -396,7 +408,7 @@ impl<'a> Member<'a> {
 
     fn seek(&mut self, shared: &Shared<'a>, offsets: &Offsets, invocation: &Op, op: &'a Op) {
         let [is_strict, is_early] =
-            [Ability::StrictReset, Ability::EarlySeek].map(|it| self.has(it));
+            [Ability::StrictReset, Ability::EarlySeek].map(|ability| self.has(ability));
         for (key, offset) in offsets {
             self.waiting.remove(key);
             if let Some(position) = self.owned.get_mut(key) {

@@ -94,11 +94,11 @@ impl<'a> Replay<'a> {
             shared.resize(resize);
         } else if let Some(exit) = InstanceExit::from_op(op) {
             let member = self.members.get(exit.instance.as_str());
-            let crash = member.and_then(|it| liveness::crash(shared, it, &exit, op));
+            let crash = member.and_then(|member| liveness::crash(shared, member, &exit, op));
             self.findings.extend(crash);
         } else if ProgramsEnded::is(op) {
             let members = self.members.values();
-            let blocked = members.filter_map(|it| liveness::blocked_call(shared, it, op));
+            let blocked = members.filter_map(|member| liveness::blocked_call(shared, member, op));
             self.findings.extend(blocked);
         } else if (op.f.as_str(), op.kind) == (CONNECT, OpType::Ok) {
             let connected = Connected::deserialize(op.value.to_json().as_ref()).ok()?;
@@ -123,8 +123,14 @@ fn report_coverage(facts: &Facts<'_>, verdict: &mut PipelineVerdict) {
     let history = facts.history;
     let names = ConsumerCall::MEMBERSHIP.into_iter();
     let names = names.chain(ConsumerCall::LOCAL).chain([COMMIT]);
-    let counts = Vec::from_iter(names.map(|it| (it, history.ok_operations(it).count() as u64)));
-    let unused = Vec::from_iter(counts.iter().filter(|it| it.1 == 0).map(|it| it.0));
+    let counts =
+        Vec::from_iter(names.map(|name| (name, history.ok_operations(name).count() as u64)));
+    let unused = Vec::from_iter(
+        counts
+            .iter()
+            .filter(|count| count.1 == 0)
+            .map(|count| count.0),
+    );
     if !unused.is_empty() {
         let unused = unused.join(", ");
         verdict.note(format!("This run did not test these calls: {unused}"));
@@ -143,7 +149,9 @@ fn report_coverage(facts: &Facts<'_>, verdict: &mut PipelineVerdict) {
             "The client lacks these features, so they were not tested: {lacking}"
         ));
     }
-    let polls = history.ok_operations("poll").filter_map(|it| it.completion);
+    let polls = history
+        .ok_operations("poll")
+        .filter_map(|poll| poll.completion);
     let polls = polls.filter(|op| facts.is_instance(super::member(op)));
     let batches = polls.flat_map(|op| op.value.polled().into_iter().flatten());
     let records: u64 = batches.map(|(_, records)| records.len() as u64).sum();
@@ -155,7 +163,7 @@ fn report_coverage(facts: &Facts<'_>, verdict: &mut PipelineVerdict) {
         let pending = ended.pending.join(", ");
         verdict.add_not_tested(format!("the run ended without progress from {pending}"));
     }
-    let calls: u64 = counts.iter().map(|it| it.1).sum();
+    let calls: u64 = counts.iter().map(|count| count.1).sum();
     let resizes = history.observations::<TopicResize>().count() as u64;
     verdict.counts.insert("processed", records);
     verdict.metric("topic changes", Some(resizes), Unit::Count);
@@ -167,8 +175,11 @@ fn report_coverage(facts: &Facts<'_>, verdict: &mut PipelineVerdict) {
 
 fn lacking_abilities(facts: &Facts<'_>) -> Vec<&'static str> {
     let connect = facts.history.ok_operations(CONNECT).next();
-    let connected = connect.and_then(|it| Connected::deserialize(it.output().as_ref()).ok());
+    let connected =
+        connect.and_then(|connect| Connected::deserialize(connect.output().as_ref()).ok());
     let supports = BTreeSet::from_iter(connected.unwrap_or_default().supports);
     let names = Ability::VARIANTS.iter().copied();
-    names.filter(|it| !supports.contains(*it)).collect()
+    names
+        .filter(|ability| !supports.contains(*ability))
+        .collect()
 }

@@ -88,7 +88,7 @@ impl<'a> Position<'a> {
         let previous = self.last_seek.replace((op, starts.clone()));
         self.replaced.extend(previous);
         self.replaced
-            .retain(|it| op.time - it.0.time < SEEK_MEMORY_NS);
+            .retain(|seek| op.time - seek.0.time < SEEK_MEMORY_NS);
         self.move_to(starts, is_certain);
     }
 
@@ -103,9 +103,9 @@ impl<'a> Position<'a> {
             poll.time - op.time < SEEK_MEMORY_NS
                 && starts
                     .iter()
-                    .any(|it| shared.allows(key, *it, offset, poll))
+                    .any(|start| shared.allows(key, *start, offset, poll))
         };
-        self.replaced.iter().rfind(explains).map(|it| it.0)
+        self.replaced.iter().rfind(explains).map(|seek| seek.0)
     }
 
     pub fn blame(&mut self, cause: CauseKind, op: &'a Op) {
@@ -149,7 +149,7 @@ impl<'a> Position<'a> {
                 .through(mechanism)
         });
         let is_reached = |start: &Start| shared.allows(key, *start, offset, poll);
-        _ = self.last_seek.take_if(|it| it.1.iter().any(is_reached));
+        _ = self.last_seek.take_if(|seek| seek.1.iter().any(is_reached));
         self.starts.clear();
         self.starts.push(Start::At(offset.saturating_add(1)));
         (self.has_delivered, self.lookup_ns) = (true, None);

@@ -21,8 +21,10 @@ struct Sent {
 impl<'a> Sends<'a> {
     pub fn new(history: &'a History) -> Self {
         let mut partitions = BTreeMap::<&str, Sent>::new();
-        let sends = history.operations().filter(|it| it.f() == "send");
-        for send in sends.filter(|it| it.outcome() != Outcome::Fail) {
+        let sends = history
+            .operations()
+            .filter(|operation| operation.f() == "send");
+        for send in sends.filter(|operation| operation.outcome() != Outcome::Fail) {
             let acked = send.completion.filter(|_| send.is_ok());
             let op = acked.unwrap_or(send.invocation);
             for (index, record) in op.value.sends().iter().enumerate() {
@@ -44,27 +46,27 @@ impl<'a> Sends<'a> {
 
     /// Returns whether the record `id` can be at `offset`.
     pub fn may_hold(&self, key: &str, (offset, id): (i64, i64)) -> bool {
-        let stored = self.0.get(key).and_then(|it| it.offsets.get(&id));
+        let stored = self.0.get(key).and_then(|sent| sent.offsets.get(&id));
         stored.is_some_and(|at| at.is_none_or(|at| at == offset))
     }
 
     /// Returns whether `offset` was known by `time_ns` to follow another record of its batch. Each send is
     /// one batch, which brokers append and replicate as a whole, so the log never ends there.
     pub fn is_inside_batch(&self, key: &str, offset: i64, time_ns: u64) -> bool {
-        let acked_ns = self.0.get(key).and_then(|it| it.inner.get(&offset));
+        let acked_ns = self.0.get(key).and_then(|sent| sent.inner.get(&offset));
         // A later batch can belong to a recreated topic.
         acked_ns.is_some_and(|ns| *ns <= time_ns)
     }
 
     /// Returns an offset that the end of the log had reached by `time_ns`.
     pub fn end_at(&self, key: &str, time_ns: u64) -> i64 {
-        self.acks(key, 0, time_ns).last().map_or(0, |it| it.1)
+        self.acks(key, 0, time_ns).last().map_or(0, |ack| ack.1)
     }
 
     /// Returns the time and end offset of the acknowledgments from `from_ns` until before `to_ns`.
     pub fn acks(&self, key: &str, from_ns: u64, to_ns: u64) -> &[(u64, i64)] {
-        let acks = self.0.get(key).map_or(&[][..], |it| &it.acks);
-        let acks = &acks[..acks.partition_point(|it| it.0 < to_ns)];
-        &acks[acks.partition_point(|it| it.0 < from_ns)..]
+        let acks = self.0.get(key).map_or(&[][..], |sent| &sent.acks);
+        let acks = &acks[..acks.partition_point(|ack| ack.0 < to_ns)];
+        &acks[acks.partition_point(|ack| ack.0 < from_ns)..]
     }
 }

@@ -69,8 +69,10 @@ impl<'a> Shared<'a> {
         calls: CallSettings,
     ) -> Result<Self, HistoryError> {
         let operations = facts.history.operations();
-        let slow = operations.filter(|it| it.latency_ns() >= Some(SLOW_NS));
-        let slow = Vec::from_iter(slow.filter_map(|it| Some((it.invocation, it.completion?))));
+        let slow = operations.filter(|operation| operation.latency_ns() >= Some(SLOW_NS));
+        let slow = Vec::from_iter(
+            slow.filter_map(|operation| Some((operation.invocation, operation.completion?))),
+        );
         let disturbances = Disturbances::new(facts, &slow)?.without_error_responses();
         Ok(Self {
             facts,
@@ -129,7 +131,7 @@ impl<'a> Shared<'a> {
             .iter()
             .rev()
             .skip_while(|commit| commit.op.time >= time_ns);
-        let last = earlier.find_map(|it| Some((it.op.time, *it.offsets.get(key)?)));
+        let last = earlier.find_map(|commit| Some((commit.op.time, *commit.offsets.get(key)?)));
         last.filter(|(_, offset)| *offset >= 0)
     }
 
@@ -196,7 +198,7 @@ impl<'a> Shared<'a> {
                 "the start of a batch at or after offset",
             ),
             Start::Committed(since_ns) if self.settings.commit == CommitMode::Auto => {
-                let committed = self.reading(key, since_ns).map_or(0, |it| it.1);
+                let committed = self.reading(key, since_ns).map_or(0, |reading| reading.1);
                 (
                     committed,
                     "a position that its group had been at since offset",
@@ -239,12 +241,12 @@ impl<'a> Shared<'a> {
         let last = self.commits.last_acked(key, since_ns);
         let overlaps = |(offset, last)| self.commits.overlaps(key, offset, last);
         let is_reordered = offset.zip(last).is_some_and(overlaps);
-        let expected = last.map_or("no commit had been acknowledged".to_owned(), |it| {
-            let (name, time) = (member(it.invocation), at(it.invocation));
-            format!("{name} had committed {} at {time}", it.offset)
+        let expected = last.map_or("no commit had been acknowledged".to_owned(), |commit| {
+            let (name, time) = (member(commit.invocation), at(commit.invocation));
+            format!("{name} had committed {} at {time}", commit.offset)
         });
         let message = describe_committed(key, offset, read, &expected);
-        let events = last.and_then(|it| it.ack).into_iter().chain([read]);
+        let events = last.and_then(|commit| commit.ack).into_iter().chain([read]);
         let finding =
             Finding::from_events(Anomaly::WrongCommittedOffset, message, events).with_key(key);
         Some(if is_reordered {
@@ -267,7 +269,9 @@ impl<'a> Shared<'a> {
         if !self.has_stable_offsets(key) {
             return None;
         }
-        let earlier = self.reading(key, self.stale(since_ns, read)).map(|it| it.1);
+        let earlier = self
+            .reading(key, self.stale(since_ns, read))
+            .map(|reading| reading.1);
         let (expected, evidence, mechanism) = match offset {
             None => (format!("it had been {}", earlier?), LOST_EVIDENCE, None),
             Some(_) if offset <= earlier => return None,
@@ -288,7 +292,7 @@ impl<'a> Shared<'a> {
     pub fn check_observed_commits(&self) -> Vec<Finding> {
         let first = |key: &String| {
             self.facts.commits.iter().find_map(|read| {
-                let offset = Some(*read.offsets.get(key)?).filter(|it| *it >= 0);
+                let offset = Some(*read.offsets.get(key)?).filter(|offset| *offset >= 0);
                 self.check_committed(key, offset, read.start_ns, read.op)
             })
         };
@@ -298,8 +302,10 @@ impl<'a> Shared<'a> {
     /// Checks [`Self::reported_commits`], once the positions of all members are known.
     pub fn check_reported_commits(&self) -> Vec<Finding> {
         let all = self.reported_commits.iter();
-        all.filter_map(|it| self.check_automatic(&it.key, it.offset, it.since_ns, it.read))
-            .collect()
+        all.filter_map(|commit| {
+            self.check_automatic(&commit.key, commit.offset, commit.since_ns, commit.read)
+        })
+        .collect()
     }
 
     /// Returns what the coordinator said before `now` about a partition that no member consumes.
@@ -320,14 +326,14 @@ impl<'a> Shared<'a> {
             .faults
             .iter()
             .filter(|fault| fault.from_ns <= now.time);
-        faults.map(|it| it.end_ns()).fold(since_ns, u64::max)
+        faults.map(|fault| fault.end_ns()).fold(since_ns, u64::max)
     }
 
     /// Returns for how many seconds `key` has been accepting records without a fault since `since_ns`, if
     /// that is long enough for any library to recover.
     pub fn overdue_seconds(&self, key: &str, since_ns: u64, now: &Op) -> Option<u64> {
         let acks = (self.sends).acks(key, self.calm_since(since_ns, now), now.time);
-        let span_ns = accepting_ns(acks.iter().map(|it| it.0));
+        let span_ns = accepting_ns(acks.iter().map(|ack| ack.0));
         let is_overdue = span_ns / MILLISECOND_NS >= self.settings.assignment_limit_ms;
         (is_overdue && acks.len() >= ACKS_MIN).then_some(span_ns / SECOND_NS)
     }
@@ -339,6 +345,6 @@ fn describe_committed(key: &str, offset: Option<i64>, read: &Op, expected: &str)
         "At {}, {} found the committed offset of {key} to be {}, although {expected}.",
         at(read),
         read.client.as_deref().unwrap_or("the harness"),
-        offset.map_or("absent".to_owned(), |it| it.to_string())
+        offset.map_or("absent".to_owned(), |offset| offset.to_string())
     )
 }

@@ -151,10 +151,11 @@ impl Run {
             .findings
             .iter()
             .filter(|finding| finding.is_violation());
-        let found = BTreeSet::from_iter(forbidden.map(|it| match it.cause.kind.known() {
-            Some(kind) => format!("{} {}", it.anomaly, kind.name()),
-            None => it.anomaly.to_string(),
-        }));
+        let found =
+            BTreeSet::from_iter(forbidden.map(|finding| match finding.cause.kind.known() {
+                Some(kind) => format!("{} {}", finding.anomaly, kind.name()),
+                None => finding.anomaly.to_string(),
+            }));
         let found = Vec::from_iter(found.iter().map(String::as_str));
         assert_eq!(found, violations, "{:#?}", verdict.findings);
         verdict

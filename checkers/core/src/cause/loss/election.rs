@@ -89,7 +89,7 @@ impl Election<'_> {
 
     /// Returns an undecided cause if a leader that nobody saw may have been entitled to lack the record.
     fn doubt_skipped_epoch(&self, eligible: &Isr, is_explained: bool) -> Option<LossCause> {
-        let last_led = self.before.iter().rposition(|it| it.leader.is_some())?;
+        let last_led = self.before.iter().rposition(|term| term.leader.is_some())?;
         let terms = &self.before[last_led..];
         let mut pairs = terms.iter().zip(terms[1..].iter().chain([self.term]));
         let (before, _) = pairs.find(|(before, after)| after.follows_gap(before))?;
@@ -127,11 +127,11 @@ impl Election<'_> {
             self.timeline.nodes.name(self.leader),
             self.term.samples.first(),
         );
-        let began_ns = first.map_or(self.term.seen_ns, |it| it.time_ns);
+        let began_ns = first.map_or(self.term.seen_ns, |sample| sample.time_ns);
         self.timeline.nodes.shortened.iter().rfind(|log| {
             (log.node.as_str(), log.key.as_str()) == (name.as_str(), self.key)
                 && (self.sent_ns..=began_ns).contains(&log.back_ns)
-                && first.is_none_or(|it| it.log_end < log.end_before)
+                && first.is_none_or(|sample| sample.log_end < log.end_before)
         })
     }
 
@@ -221,7 +221,8 @@ impl Election<'_> {
     /// no fault can have destroyed its copy by then.
     pub fn never_had(&self, offset: Option<i64>) -> bool {
         let (name, origin) = (self.timeline.nodes.name(self.leader), self.since.first());
-        let Some((origin, sample)) = origin.and_then(|it| Some((it, it.orphans.get(&name)?)))
+        let Some((origin, sample)) =
+            origin.and_then(|leadership| Some((leadership, leadership.orphans.get(&name)?)))
         else {
             return false;
         };
@@ -260,7 +261,7 @@ impl Election<'_> {
     fn unclean(&self, eligible: &Isr) -> LossCause {
         let mut damages = eligible.members.iter().map(|node| self.damage(*node));
         // With every eligible copy gone, there was nobody better to elect.
-        if damages.clone().all(|it| it.is_some())
+        if damages.clone().all(|damage| damage.is_some())
             && let Some(damage) = damages.next().flatten()
             && !self.may_be_unclean()
         {
@@ -309,18 +310,21 @@ impl Election<'_> {
         let Some(minimum) = self.elr_minimum().filter(|_| !self.may_be_unclean()) else {
             // Without ELR, any ISR member is elected if another fault keeps the others away.
             let mut others = faults.around(damage.from_ns, seen_ns);
-            return Permitted::from(others.any(|it| it.id != damage.id && it.from_ns <= seen_ns));
+            return Permitted::from(
+                others.any(|other| other.id != damage.id && other.from_ns <= seen_ns),
+            );
         };
         // With ELR, a replica stays eligible until it shuts down uncleanly.
         let crashes = faults
             .around(eligible.confirmed_ns.min(damage.from_ns), seen_ns)
-            .filter(|it| {
+            .filter(|fault| {
                 matches!(
-                    it.description.effect,
+                    fault.description.effect,
                     FaultEffect::Crash | FaultEffect::Disk
-                ) || it.description.can_destroy_data()
+                ) || fault.description.can_destroy_data()
             });
-        let crashed = std::collections::BTreeSet::from_iter(crashes.flat_map(|it| &it.targets));
+        let crashed =
+            std::collections::BTreeSet::from_iter(crashes.flat_map(|fault| &fault.targets));
         let members = eligible.members.iter();
         match members
             .filter(|id| crashed.contains(&self.timeline.nodes.name(**id)))

@@ -27,8 +27,8 @@ pub struct Quorum<'a> {
 impl Quorum<'_> {
     fn targets<'f>(&self, faults: impl Iterator<Item = &'f FaultWindow>) -> usize {
         let targets = faults.flat_map(|fault| &fault.targets);
-        let replicas =
-            targets.filter(|it| self.replicas.is_empty() || self.replicas.contains(&it.as_str()));
+        let replicas = targets
+            .filter(|node| self.replicas.is_empty() || self.replicas.contains(&node.as_str()));
         BTreeSet::from_iter(replicas).len()
     }
 
@@ -52,7 +52,7 @@ impl Timeline {
         let observed = self.faults.around(sent_ns, gone_ns);
         let first_damage = observed
             .clone()
-            .find(|it| it.from_ns <= gone_ns && quorum.is_damaged_by(it));
+            .find(|fault| fault.from_ns <= gone_ns && quorum.is_damaged_by(fault));
         let may_have_lagged = first_damage.is_some_and(|damage| {
             damage.from_ns <= sent_ns.saturating_add(FAULT_MARGIN_NS)
                 || quorum.targets(observed) >= quorum.copies
@@ -83,7 +83,7 @@ impl Timeline {
     ) -> Option<LossCause> {
         let damages = self.faults.during(sent_ns, gone_ns);
         damages
-            .filter(|it| quorum.is_damaged_by(it))
+            .filter(|fault| quorum.is_damaged_by(fault))
             .find_map(|damage| {
                 let from_ns = damage.from_ns.saturating_sub(margin_ns);
                 let to_ns = damage.end_ns().saturating_add(margin_ns).min(gone_ns);
@@ -137,7 +137,7 @@ pub(super) fn storage_cause(
         .iter()
         .filter(|fault| fault.description.can_destroy_data());
     LossCause {
-        faults: BTreeSet::from_iter(destructive.map(|it| it.id))
+        faults: BTreeSet::from_iter(destructive.map(|fault| fault.id))
             .into_iter()
             .collect(),
         ..kind.because(permitted, evidence)

@@ -46,7 +46,11 @@ impl Timeline {
         if origins.iter().any(was_succeeded) {
             origins.retain(was_succeeded);
         }
-        let leaders = BTreeSet::from_iter(origins.iter().filter_map(|it| search.terms[*it].leader));
+        let leaders = BTreeSet::from_iter(
+            origins
+                .iter()
+                .filter_map(|index| search.terms[*index].leader),
+        );
         leaders
             .first()
             .filter(|_| leaders.len() == 1)
@@ -56,7 +60,7 @@ impl Timeline {
     /// Explains the loss of a record of the partition `key`.
     pub fn explain(&self, settings: &Settings, key: &str, missing: &MissingRecord) -> LossCause {
         let deletion = self.topics.deletion_after(key, missing.sent_ns);
-        if let Some(deletion) = deletion.filter(|it| !it.is_requested) {
+        if let Some(deletion) = deletion.filter(|deletion| !deletion.is_requested) {
             return self.explain_in_deleted_topic(settings, key, missing, deletion);
         }
         let search = self.search(key, missing);
@@ -95,14 +99,18 @@ impl Timeline {
             ..self.search(key, &missing)
         };
         let origins = search.origins();
-        if !origins.is_empty() && origins.iter().all(|it| search.window(*it).is_proof()) {
+        if !origins.is_empty()
+            && origins
+                .iter()
+                .all(|origin| search.window(*origin).is_proof())
+        {
             return search.explain_by_protocol(settings);
         }
         let (from_ns, seen_ns) = (deletion.from_ns, deletion.seen_ns);
         let mut earlier = self.faults.during(0, seen_ns);
         let was_in_fault = self.faults.around(from_ns, seen_ns).next().is_some();
         let may_be_forgotten = was_in_fault && !self.is_from_proxy
-            || earlier.any(|it| it.description.can_destroy_data());
+            || earlier.any(|fault| fault.description.can_destroy_data());
         if may_be_forgotten && !self.is_shared {
             return search.explain_vanished(settings);
         }
@@ -126,7 +134,8 @@ impl Timeline {
         let mut causes = Vec::new();
         for (key, terms) in &self.terms {
             let terms = &terms.all;
-            let led = Vec::from_iter((0..terms.len()).filter(|it| terms[*it].leader.is_some()));
+            let led =
+                Vec::from_iter((0..terms.len()).filter(|index| terms[*index].leader.is_some()));
             for pair in led.windows(2) {
                 let (old, new) = (&terms[pair[0]], &terms[pair[1]]);
                 if new.from_ns <= to_ns && from_ns <= new.seen_ns.saturating_add(MONITOR_LAG_NS) {
@@ -172,7 +181,7 @@ impl Timeline {
             || self
                 .faults
                 .around(from_ns, to_ns)
-                .any(|it| it.description.stops_node())
+                .any(|fault| fault.description.stops_node())
     }
 
     fn search<'t>(&'t self, key: &'t str, missing: &'t MissingRecord) -> Search<'t> {
@@ -250,7 +259,7 @@ impl Window {
 impl Search<'_> {
     /// Returns whether a later leader is known to have lacked the record.
     fn is_truncated(&self) -> bool {
-        (self.origins().iter()).any(|it| self.window(*it).is_proof())
+        (self.origins().iter()).any(|origin| self.window(*origin).is_proof())
     }
 
     fn explain_by_protocol(&self, settings: &Settings) -> LossCause {
@@ -293,16 +302,16 @@ impl Search<'_> {
                 .samples
                 .partition_point(|sample| sample.time_ns < sent_ns)];
             offset.is_none_or(|offset| {
-                earlier.last().is_none_or(|it| it.log_end <= offset)
+                earlier.last().is_none_or(|sample| sample.log_end <= offset)
                     && term
                         .sample_after(stored_ns)
-                        .is_none_or(|it| it.log_end > offset)
+                        .is_none_or(|sample| sample.log_end > offset)
             })
         };
         if origins.iter().any(has_crossed) {
             origins.retain(has_crossed);
         } else {
-            origins.retain(|it| !self.is_after_restart(&self.terms[*it]));
+            origins.retain(|origin| !self.is_after_restart(&self.terms[*origin]));
         }
         origins
     }
@@ -321,7 +330,8 @@ impl Search<'_> {
     }
 
     fn window(&self, origin: usize) -> Window {
-        let later = (origin + 1..self.terms.len()).filter(|it| self.terms[*it].leader.is_some());
+        let later =
+            (origin + 1..self.terms.len()).filter(|index| self.terms[*index].leader.is_some());
         let until_short = |terms: &mut dyn Iterator<Item = usize>| {
             let mut window = Window {
                 terms: Vec::new(),
@@ -344,8 +354,12 @@ impl Search<'_> {
                 term.seen_ns <= *time_ns
                     || term.from_ns <= *time_ns && self.is_led_by(term, node.as_ref())
             };
-            let terms =
-                until_short(&mut later.clone().take_while(|it| has_begun(&self.terms[*it]))).terms;
+            let terms = until_short(
+                &mut later
+                    .clone()
+                    .take_while(|index| has_begun(&self.terms[*index])),
+            )
+            .terms;
             let own = &self.terms[origin];
             // Otherwise the other record is older, and came back with a leader from its own time.
             let is_replaced = !terms.is_empty()
@@ -412,7 +426,9 @@ impl Search<'_> {
         self.missing.committed_ns.or_else(|| {
             let (samples, offset) = (&self.terms[origin].samples, self.missing.offset?);
             let later = &samples[samples.partition_point(|sample| sample.log_end <= offset)..];
-            let commit = later.iter().find(|it| it.high_watermark > Some(offset))?;
+            let commit = later
+                .iter()
+                .find(|sample| sample.high_watermark > Some(offset))?;
             Some(commit.time_ns)
         })
     }
@@ -433,8 +449,8 @@ impl Search<'_> {
             return cause;
         }
         let last = window.terms.last().filter(|_| window.is_bounded);
-        let gone_ns = last.map_or(missing.gone_ns(), |it| {
-            self.terms[*it].seen_ns.max(missing.stored_ns)
+        let gone_ns = last.map_or(missing.gone_ns(), |index| {
+            self.terms[*index].seen_ns.max(missing.stored_ns)
         });
         // A leader can have come and gone between two observations.
         let observed = &self.terms[origin..=last.copied().unwrap_or(origin)];
@@ -474,7 +490,7 @@ impl Search<'_> {
         let elections = || {
             window
                 .iter()
-                .filter_map(|it| self.election(settings, origin, *it))
+                .filter_map(|index| self.election(settings, origin, *index))
         };
         let mut best: Option<LossCause> = None;
         for cause in elections().rev().filter_map(|election| election.explain()) {
@@ -525,15 +541,15 @@ impl Search<'_> {
         }
         let later = self.terms[origin].sample_after(missing.stored_ns);
         if later
-            .and_then(|it| it.high_watermark)
-            .is_some_and(|it| Some(it) <= missing.offset)
+            .and_then(|sample| sample.high_watermark)
+            .is_some_and(|high_watermark| Some(high_watermark) <= missing.offset)
         {
             return Some(
                 " The records were acknowledged while they were above the high watermark.",
             );
         }
-        let next =
-            (origin + 1..self.terms.len()).find_map(|it| self.election(settings, origin, it))?;
+        let next = (origin + 1..self.terms.len())
+            .find_map(|index| self.election(settings, origin, index))?;
         next.never_had(missing.offset)
             .then_some(" An in-sync replica did not have the records after they were acknowledged.")
     }

@@ -183,7 +183,8 @@ impl InstanceExit {
         const SIGNALS: [i32; 4] = [4, 6, 8, 11];
 
         !self.expected
-            && (self.is_library_crash || self.signal.is_some_and(|it| SIGNALS.contains(&it)))
+            && (self.is_library_crash
+                || self.signal.is_some_and(|signal| SIGNALS.contains(&signal)))
     }
 }
 

@@ -34,12 +34,12 @@ pub enum FeatureKind {
 impl MissingFeature {
     /// Says what is missing and how to get it, unless `features` is empty.
     pub fn explain(features: &BTreeSet<Self>) -> Option<String> {
-        let names = Vec::from_iter(features.iter().map(|it| match it.kind {
-            FeatureKind::Api => format!("the {} API", it.name),
-            FeatureKind::TopicSetting => format!("the topic setting {}", it.name),
-            _ => it.name.clone(),
+        let names = Vec::from_iter(features.iter().map(|feature| match feature.kind {
+            FeatureKind::Api => format!("the {} API", feature.name),
+            FeatureKind::TopicSetting => format!("the topic setting {}", feature.name),
+            _ => feature.name.clone(),
         }));
-        let is_removed = |it: &Self| it.kind == FeatureKind::RemovedVersion;
+        let is_removed = |feature: &Self| feature.kind == FeatureKind::RemovedVersion;
         let advice = if features.iter().any(is_removed) {
             "Kafka 4 has no such old versions either, so set a newer Kafka version in the client, or use --system kafka:3.9.2"
         } else {

@@ -132,17 +132,18 @@ impl TopicConfig {
             let (from, to) = from.zip(to)?;
             Some(SettingChange { name, from, to })
         });
-        both.filter(|it| it.from != it.to).collect()
+        both.filter(|change| change.from != change.to).collect()
     }
 
     fn values(&self) -> [Option<String>; 6] {
         [
-            self.min_insync.map(|it| it.to_string()),
-            self.unclean_elections.map(|it| it.to_string()),
-            self.flush_messages.map(|it| it.to_string()),
+            self.min_insync.map(|count| count.to_string()),
+            self.unclean_elections
+                .map(|is_enabled| is_enabled.to_string()),
+            self.flush_messages.map(|count| count.to_string()),
             self.cleanup_policy.clone(),
-            self.retention_ms.map(|it| it.to_string()),
-            self.retention_bytes.map(|it| it.to_string()),
+            self.retention_ms.map(|ms| ms.to_string()),
+            self.retention_bytes.map(|bytes| bytes.to_string()),
         ]
     }
 }

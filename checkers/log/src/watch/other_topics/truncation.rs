@@ -53,12 +53,14 @@ fn cause(log: &ShortLog) -> (Component, String) {
         0 => "an empty log, so its disk lost the partition",
         _ => "a shorter log, so its disk lost data",
     };
-    if !epochs.is_empty() && epochs.iter().all(|it| it.replicas == [leader]) {
+    if !epochs.is_empty() && epochs.iter().all(|epoch| epoch.replicas == [leader]) {
         let text = format!("n{leader}, the only replica, returned with {disk}.");
         return (Component::Configuration, text);
     }
     let pairs = || epochs.iter().zip(epochs.iter().skip(1));
-    let was_in_sync = epochs.first().is_some_and(|it| it.isr.contains(&leader));
+    let was_in_sync = epochs
+        .first()
+        .is_some_and(|epoch| epoch.isr.contains(&leader));
     let saw_no_other = pairs().all(|(_, next)| next.leader.is_none_or(|id| id == leader));
     let saw_all = pairs().all(|(one, next)| one.epoch.checked_add(1) == Some(next.epoch));
     let unclean = pairs().find(|(one, next)| one.was_eligible(next) == Some(false));

@@ -50,7 +50,12 @@ impl ApplicationBug {
         let Some(run) = record.measurements() else {
             return;
         };
-        if run.detail.input_causes.iter().any(|it| self.includes(it)) {
+        if run
+            .detail
+            .input_causes
+            .iter()
+            .any(|cause| self.includes(cause))
+        {
             self.runs_with += 1;
         } else if run.valid != Validity::Unknown
             && run.not_tested.is_none()
@@ -74,7 +79,7 @@ impl ApplicationBug {
         if !self.related.contains(&other) {
             self.related.push(other);
         }
-        self.related.retain(|it| *it != self.example.kind);
+        self.related.retain(|kind| *kind != self.example.kind);
         if !self.incidents.iter().any(|name| name == incident) {
             self.incidents.push(incident.to_owned());
         }
@@ -110,7 +115,7 @@ pub(crate) fn group<'a>(
         for found in record
             .measurements()
             .iter()
-            .flat_map(|it| &it.detail.input_causes)
+            .flat_map(|verdict| &verdict.detail.input_causes)
         {
             add(&record.key.incident, found, record.report());
         }

@@ -191,6 +191,8 @@ fn reordered(verdict: &StoredVerdict<WorkloadFigures>) -> Option<u64> {
     let is_order =
         |anomaly| anomaly == Anomaly::ReorderedOutput || ORDER_ANOMALIES.contains(&anomaly);
     let checks = verdict.checked_anomalies.iter();
-    let found = checks.filter(|it| is_order(it.anomaly)).map(|it| it.found);
+    let found = checks
+        .filter(|summary| is_order(summary.anomaly))
+        .map(|summary| summary.found);
     found.reduce(u64::saturating_add)
 }

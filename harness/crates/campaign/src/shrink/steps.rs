@@ -273,7 +273,7 @@ mod tests {
         let (needed, mut sizes) = ([all[5].clone(), all[7].clone()], Vec::new());
         let reduced = reduce_steps(all, &mut |steps| {
             sizes.push(steps.len());
-            Ok(needed.iter().all(|it| steps.contains(it)))
+            Ok(needed.iter().all(|step| steps.contains(step)))
         });
         assert_eq!(reduced.unwrap(), needed);
         assert_eq!(sizes[..2], [4, 6]);
@@ -322,7 +322,8 @@ mod tests {
             "{inject='pause'}, {sleep='1s'}, {inject='kill', name='a'}, {wait='leader-changes'},
              {heal='a'}, {heal='all'}, {wait='writes'}, {inject='power'}, {heal='all'}",
         );
-        let select = |indices: &[usize]| Vec::from_iter(indices.iter().map(|it| all[*it].clone()));
+        let select =
+            |indices: &[usize]| Vec::from_iter(indices.iter().map(|index| all[*index].clone()));
         assert_eq!(cut_after(&all, 1), select(&[0, 1, 5, 6]));
         assert_eq!(cut_after(&all, 2), select(&[0, 1, 2, 4, 5, 6]));
         assert_eq!(cut_after(&all, 8), all);

@@ -54,7 +54,11 @@ impl ClientLogs {
 
     /// Condenses the logs of the clients that sent the `cited` requests, or else of all.
     pub(crate) fn condensed(&self, cited: &[CitedRequest]) -> Vec<LogLine> {
-        let is_cited = |file: &Path| cited.iter().any(|it| is_log_of(file, &it.request.client));
+        let is_cited = |file: &Path| {
+            cited
+                .iter()
+                .any(|cited| is_log_of(file, &cited.request.client))
+        };
         let has_cited = self.files.iter().any(|file| is_cited(file));
         let files = self
             .files

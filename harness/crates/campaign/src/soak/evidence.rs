@@ -61,7 +61,8 @@ impl Evidence {
             Some((name, run.explanations.get(position)?.clone()))
         };
         let violated = verdict.checked_anomalies.iter();
-        let violated = violated.filter(|it| it.violations > 0 && !it.definition.is_empty());
+        let violated =
+            violated.filter(|summary| summary.violations > 0 && !summary.definition.is_empty());
         let explanations = BTreeMap::from_iter(explained.into_iter().filter_map(explanation));
         let dir = run.client.as_ref().map(|client| run.dir.join(&client.logs));
         let logs = ClientLogs::new(dir.as_deref(), options.client_config.secrets());
@@ -77,7 +78,7 @@ impl Evidence {
                 .collect(),
             explanations,
             definitions: violated
-                .map(|it| (it.anomaly, it.definition.to_string()))
+                .map(|summary| (summary.anomaly, summary.definition.to_string()))
                 .collect(),
             client: run.client.clone(),
             tested: Vec::new(),

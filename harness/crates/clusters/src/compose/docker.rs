@@ -108,8 +108,8 @@ pub(crate) fn log_between(
     until: Option<&str>,
     lines: Option<usize>,
 ) -> anyhow::Result<String> {
-    let until = until.map(|it| format!("--until={it}"));
-    let tail = lines.map(|it| format!("--tail={it}"));
+    let until = until.map(|time| format!("--until={time}"));
+    let tail = lines.map(|count| format!("--tail={count}"));
     let mut args = vec!["logs", "--since", since];
     args.extend(until.iter().chain(&tail).map(String::as_str));
     args.push(id);

@@ -163,9 +163,12 @@ fn container(json: &Value) -> Option<ContainerInfo> {
         exit_code: state["ExitCode"].as_i64().unwrap_or_default(),
         restart_count: json["RestartCount"].as_i64().unwrap_or_default(),
         health: text(&state["Health"]["Status"]),
-        last_probe: items(&state["Health"]["Log"])
-            .last()
-            .and_then(|it| Some((it["ExitCode"].as_i64()?, it["Output"].as_str()?.to_owned()))),
+        last_probe: items(&state["Health"]["Log"]).last().and_then(|probe| {
+            Some((
+                probe["ExitCode"].as_i64()?,
+                probe["Output"].as_str()?.to_owned(),
+            ))
+        }),
         stop_signal: text(&config["StopSignal"]),
         command: command
             .flat_map(str::split_whitespace)

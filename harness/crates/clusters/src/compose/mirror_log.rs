@@ -14,7 +14,7 @@ const REPEATS_MAX: usize = 10;
 /// Summarizes `log`. `control` is the log of an earlier start, which met no gap.
 pub(super) fn summarize(log: &str, control: &str, topic: &str) -> MirrorLog {
     let [log, control] = [log, control].map(console::strip_ansi_codes);
-    let routine = BTreeSet::from_iter(warnings(&control, topic).map(|it| wording(it, topic)));
+    let routine = BTreeSet::from_iter(warnings(&control, topic).map(|line| wording(line, topic)));
     let mut counts: BTreeMap<_, usize> = BTreeMap::new();
     let warnings = warnings(&log, topic).filter_map(|line| {
         let wording = wording(line, topic);
@@ -27,7 +27,7 @@ pub(super) fn summarize(log: &str, control: &str, topic: &str) -> MirrorLog {
             is_routine,
         })
     });
-    let is_own = |line: &&str| !NOT_LOG_LINES.iter().any(|it| line.starts_with(it));
+    let is_own = |line: &&str| !NOT_LOG_LINES.iter().any(|prefix| line.starts_with(prefix));
     MirrorLog {
         // Without levels, a warning looks like any other line.
         lines: log
@@ -41,7 +41,7 @@ pub(super) fn summarize(log: &str, control: &str, topic: &str) -> MirrorLog {
 
 fn warnings<'a>(log: &'a str, topic: &str) -> impl Iterator<Item = &'a str> {
     log.lines()
-        .filter(|it| names_topic(it, topic) && level(it, topic) == Some(Level::Warning))
+        .filter(|line| names_topic(line, topic) && level(line, topic) == Some(Level::Warning))
 }
 
 /// Returns `line` without times, offsets and generated ids. Partitions remain, because the mirror may
@@ -56,7 +56,9 @@ fn numbers(line: &str, topic: &str) -> Vec<i64> {
     let line = line.replace(topic, " ");
     let both = format!("{line} {}", line.replace(',', ""));
     let digits = both.split(|c: char| !c.is_ascii_digit());
-    Vec::from_iter(BTreeSet::from_iter(digits.filter_map(|it| it.parse().ok())))
+    Vec::from_iter(BTreeSet::from_iter(
+        digits.filter_map(|number| number.parse().ok()),
+    ))
 }
 
 /// Returns the words of `line` in lower case, without those in the name of `topic`.
@@ -70,7 +72,7 @@ fn words(line: &str, topic: &str) -> Vec<String> {
 fn names(line: &str) -> impl Iterator<Item = &str> {
     let is_in_name = |c: char| c.is_alphanumeric() || matches!(c, '.' | '_' | '-');
     line.split(move |c| !is_in_name(c))
-        .filter(|it| !it.is_empty())
+        .filter(|word| !word.is_empty())
 }
 
 /// A partition such as `orders-0` names its topic. The group `orders-group` does not, and neither do
@@ -78,13 +80,13 @@ fn names(line: &str) -> impl Iterator<Item = &str> {
 fn names_topic(line: &str, topic: &str) -> bool {
     names(line).any(|name| {
         let rest = name.trim_end_matches('.').strip_prefix(topic);
-        rest.is_some_and(|it| it.is_empty() || is_partition_suffix(it))
+        rest.is_some_and(|rest| rest.is_empty() || is_partition_suffix(rest))
     })
 }
 
 fn is_partition_suffix(text: &str) -> bool {
     let number = text.strip_prefix('-');
-    number.is_some_and(|it| it.parse::<u32>().is_ok())
+    number.is_some_and(|number| number.parse::<u32>().is_ok())
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -247,10 +247,10 @@ impl ComposeCluster {
 
     /// Returns the prefix of Kafka's variables in each service that takes its settings from them.
     pub(crate) fn setting_prefixes(&self) -> BTreeMap<String, String> {
-        let prefix = |it: &Member| {
+        let prefix = |member: &Member| {
             Some((
-                it.container.service().to_owned(),
-                setting_prefix(it)?.to_owned(),
+                member.container.service().to_owned(),
+                setting_prefix(member)?.to_owned(),
             ))
         };
         self.topology.members().filter_map(prefix).collect()
@@ -322,7 +322,7 @@ impl ComposeCluster {
             self.runtime.block_on(port)
         };
         let nodes = self.topology.nodes.iter().map(|(spec, _)| spec);
-        nodes.filter(|it| it.is_broker).map(open).collect()
+        nodes.filter(|node| node.is_broker).map(open).collect()
     }
 
     /// Forwards one gateway port, which is returned, to the chosen listener of each node. Its clients
@@ -356,7 +356,8 @@ impl ComposeCluster {
     /// # Errors
     /// If a node has exited, the helper cannot build the overlay network, or it does not show the latency.
     pub(crate) fn build_overlay(&self, latency: Option<SiteLatency>) -> anyhow::Result<()> {
-        let attached = |it: &Container| Some((it.name().to_owned(), it.attachment()?));
+        let attached =
+            |container: &Container| Some((container.name().to_owned(), container.attachment()?));
         let mut nodes: Vec<_> = self
             .containers
             .iter()

@@ -90,7 +90,11 @@ pub fn attach(
     config: &DiskConfig,
     interrupt: &Interrupt,
 ) -> anyhow::Result<()> {
-    let ids = Vec::from_iter(topology.members().map(|it| it.container.id.as_str()));
+    let ids = Vec::from_iter(
+        topology
+            .members()
+            .map(|member| member.container.id.as_str()),
+    );
     let volume = Volume::create(&project.name)?;
     docker(&[&["stop", "-t", "0"], &ids[..]].concat())?;
     let mut number = 0;

@@ -47,7 +47,9 @@ impl LiveCluster {
         ask(first, Request::Metadata)?;
         let mut cluster = remote.describe().map_err(anyhow::Error::msg)?;
         let all_partitions = cluster.topics.values().flatten();
-        let replica_hosts = all_partitions.flat_map(|it| it.replicas.clone()).collect();
+        let replica_hosts = all_partitions
+            .flat_map(|partition| partition.replicas.clone())
+            .collect();
         let offsets_partitions = cluster.topics.get(OFFSETS_TOPIC).cloned();
         let Some(partitions) = cluster.topics.remove(topic) else {
             let hint = suggestion(topic, cluster.topics.keys().map(String::as_str));

@@ -70,7 +70,11 @@ pub fn describe(live: &LiveCluster, copy: &mut LocalCopy) {
     let mut omitted = Omitted::new();
     let entries = live.brokers.values().flatten();
     let entries = entries.filter(|entry| is_relevant(entry, live));
-    let is_known = |name: &str| FAMILIES.split_whitespace().any(|it| name.starts_with(it));
+    let is_known = |name: &str| {
+        FAMILIES
+            .split_whitespace()
+            .any(|family| name.starts_with(family))
+    };
     let mut brokers = select(entries, is_known, &mut omitted);
     resolve_disagreements(live, &mut brokers, copy);
     copy_offsets_topic(live, &mut brokers, copy);
@@ -139,7 +143,7 @@ fn resolve_disagreements(live: &LiveCluster, settings: &mut Settings<'_>, copy: 
             UNCLEAN_ELECTIONS => values.get("true"),
             _ => None,
         };
-        *value = weakest.map_or(value.as_str(), |it| it).to_owned();
+        *value = weakest.map_or(value.as_str(), |weakest| weakest).to_owned();
         let values = Vec::from_iter(values).join(", ");
         let reason = format!("the brokers disagree ({values}), and the copy has {value}");
         copy.differs(*name, reason);
@@ -173,7 +177,7 @@ fn apply(
     let key = option(BrokerConfig::default()).key();
     for (name, value) in settings {
         let is_given = config.iter().any(|(other, _)| other == name);
-        let equivalent = equivalent_option(name).filter(|it| copy.options.contains(*it));
+        let equivalent = equivalent_option(name).filter(|option| copy.options.contains(*option));
         match equivalent.or(is_given.then_some(key)) {
             Some(key) => copy.differs(format!("{name}={value}"), format!("{key} replaces it")),
             None => config = config.with(name, &value),

@@ -31,7 +31,7 @@ impl Effective<'_> {
     /// Returns how long a leader may keep a change of its ISR from the other brokers, if it can.
     pub fn isr_report_lag_ms(&self) -> Option<u64> {
         let versions = values::<String>(&self.brokers, "inter.broker.protocol.version");
-        let is_prompt = versions.map(|it| has_alter_isr(&it)).min() == Some(true);
+        let is_prompt = versions.map(|version| has_alter_isr(&version)).min() == Some(true);
         (self.uses_zookeeper() && !is_prompt).then_some(ISR_PROPAGATION_MS_MAX)
     }
 

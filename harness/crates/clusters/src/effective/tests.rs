@@ -188,8 +188,8 @@ fn default_timers_restore_every_timer_of_the_bundled_descriptions() {
     ];
     for (name, _) in descriptions
         .iter()
-        .flat_map(|it| it.lines())
-        .filter_map(|it| it.split_once(".ms="))
+        .flat_map(|description| description.lines())
+        .filter_map(|line| line.split_once(".ms="))
     {
         let mut known = KAFKA_OPTION_TIMERS.iter().chain(&KAFKA_OTHER_TIMERS);
         assert!(

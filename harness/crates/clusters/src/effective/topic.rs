@@ -22,7 +22,7 @@ impl Effective<'_> {
         let options = &self.options;
         let inherited = values::<u64>(&self.brokers, BROKER_FLUSH)
             .max()
-            .map(|it| it.to_string());
+            .map(|count| count.to_string());
         let matches_option = |messages: &String| {
             !self.spec.is_set(Key::Flush) || Flush::from_interval(messages) == options.flush
         };
@@ -88,8 +88,9 @@ impl Effective<'_> {
         let size = self.options.record_size;
         let [low, high, ..] = self.seed.to_le_bytes();
         RecordFormat {
-            size: size.map(|it| it.bytes),
-            variation: size.and_then(|it| it.is_varied.then_some(u16::from_le_bytes([low, high]))),
+            size: size.map(|size| size.bytes),
+            variation: size
+                .and_then(|size| size.is_varied.then_some(u16::from_le_bytes([low, high]))),
             // The user's own programs may not expect a null value.
             has_tombstones: self.options.client.bundled().is_some()
                 && !self.options.workload.properties().has_user_clients,

@@ -74,7 +74,7 @@ fn default_replication_factor(effective: &Effective<'_>, brokers: usize) -> i16 
     // levels may be too old for -1.
     let is_reliable = |factor: &i16| *factor > 1 || effective.features.is_empty();
     // The built-in broker lowers its default to the number of brokers.
-    let fits = |factor: &i16| usize::try_from(*factor).is_ok_and(|it| it <= brokers);
+    let fits = |factor: &i16| usize::try_from(*factor).is_ok_and(|factor| factor <= brokers);
     reported.filter(is_reliable).filter(fits).unwrap_or(-1)
 }
 
@@ -87,7 +87,7 @@ pub(super) fn adopt_replication_factor(
     let replicas = admin
         .await_partitions()?
         .into_iter()
-        .map(|it| it.replicas.len());
+        .map(|partition| partition.replicas.len());
     effective.options.replication_factor = u16::try_from(replicas.min().unwrap_or(0))?;
     effective.inherit_topic_defaults();
     Ok(())

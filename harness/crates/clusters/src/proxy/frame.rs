@@ -34,7 +34,7 @@ impl<R: AsyncRead + Unpin> FrameReader<R> {
             let length = self
                 .buffer
                 .first_chunk()
-                .map_or(0, |it| u32::from_be_bytes(*it)) as usize;
+                .map_or(0, |bytes| u32::from_be_bytes(*bytes)) as usize;
             if length > FRAME_BYTES_MAX {
                 return Err(io::Error::other("not the Kafka protocol"));
             }

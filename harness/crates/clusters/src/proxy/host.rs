@@ -51,7 +51,11 @@ impl HostPorts {
     /// If the flags of a descriptor cannot be set.
     pub fn share(&self) -> io::Result<(OsString, OsString)> {
         self.set_flags(FdFlag::empty())?;
-        let numbers = Vec::from_iter(self.0.iter().map(|it| it.as_raw_fd().to_string()));
+        let numbers = Vec::from_iter(
+            self.0
+                .iter()
+                .map(|listener| listener.as_raw_fd().to_string()),
+        );
         Ok((VARIABLE.into(), numbers.join(",").into()))
     }
 
@@ -66,22 +70,24 @@ impl HostPorts {
                 .ok()
                 .filter(|_| stage() == Stage::Runner);
             *lock(&INHERITED) = numbers.map(|numbers| {
-                let numbers = numbers.split(',').filter_map(|it| it.parse::<RawFd>().ok());
+                let numbers = numbers
+                    .split(',')
+                    .filter_map(|number| number.parse::<RawFd>().ok());
                 // SAFETY: the launcher passed these descriptors to this process, which takes them once.
                 Self(
                     numbers
-                        .map(|it| unsafe { TcpListener::from_raw_fd(it) })
+                        .map(|fd| unsafe { TcpListener::from_raw_fd(fd) })
                         .collect(),
                 )
             });
         });
         lock(&INHERITED)
             .iter()
-            .try_for_each(|it| it.set_flags(FdFlag::FD_CLOEXEC))
+            .try_for_each(|listeners| listeners.set_flags(FdFlag::FD_CLOEXEC))
     }
 
     fn set_flags(&self, flags: FdFlag) -> io::Result<()> {
-        let set = |it| fcntl(it, FcntlArg::F_SETFD(flags)).map(drop);
+        let set = |listener| fcntl(listener, FcntlArg::F_SETFD(flags)).map(drop);
         Ok(self.0.iter().try_for_each(set)?)
     }
 }
@@ -145,7 +151,7 @@ impl HostProxy {
                 recorder: recorder.clone(),
             };
             let (broker, endpoints) = (node.socket(port), endpoints.clone());
-            let serve = move |it| serve(it, broker, endpoints.clone(), tap.clone());
+            let serve = move |stream| serve(stream, broker, endpoints.clone(), tap.clone());
             runtime.spawn(mirrors.add(listener, broker, serve));
         }
         Ok(Self {

@@ -35,7 +35,8 @@ impl LeaderHistory {
     pub fn observe(&self, response: MetadataResponse) {
         let mut seen = lock(&self.0);
         let brokers = response.brokers.into_iter();
-        seen.brokers.extend(brokers.map(|it| (it.node_id, it)));
+        seen.brokers
+            .extend(brokers.map(|broker| (broker.node_id, broker)));
         for topic in &response.topics {
             for partition in topic
                 .partitions
@@ -50,21 +51,25 @@ impl LeaderHistory {
     /// Returns the Metadata `response` with the previous leaders, or `None` if none has changed.
     pub fn roll_back(&self, request: &Request, response: &Bytes) -> Option<Bytes> {
         let seen = lock(&self.0);
-        edit(response, request.version, |it: &mut MetadataResponse| {
-            let mut is_stale = false;
-            for topic in &mut it.topics {
-                for at in 0..topic.partitions.len() {
-                    let key = key(topic, topic.partitions[at].partition_index);
-                    if let Some(previous) = seen.previous.get(&key) {
-                        topic.partitions[at] = previous.clone();
-                        is_stale = true;
+        edit(
+            response,
+            request.version,
+            |metadata: &mut MetadataResponse| {
+                let mut is_stale = false;
+                for topic in &mut metadata.topics {
+                    for at in 0..topic.partitions.len() {
+                        let key = key(topic, topic.partitions[at].partition_index);
+                        if let Some(previous) = seen.previous.get(&key) {
+                            topic.partitions[at] = previous.clone();
+                            is_stale = true;
+                        }
                     }
                 }
-            }
-            // A lagging broker still lists a leader that has died.
-            it.brokers = seen.brokers.values().cloned().collect();
-            is_stale
-        })
+                // A lagging broker still lists a leader that has died.
+                metadata.brokers = seen.brokers.values().cloned().collect();
+                is_stale
+            },
+        )
     }
 }
 

@@ -149,7 +149,7 @@ impl Proxy {
                 },
             };
             let (broker, endpoints) = (node.socket(broker_port), endpoints.clone());
-            let serve = move |it| serve(it, broker, endpoints.clone(), tap.clone());
+            let serve = move |stream| serve(stream, broker, endpoints.clone(), tap.clone());
             runtime.spawn(self.ports.add(listener, broker, serve));
         }
         self.threads.push(spawn(runtime)?);

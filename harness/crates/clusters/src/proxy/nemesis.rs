@@ -59,7 +59,7 @@ impl RequestNemesis {
 
 impl Nemesis for RequestNemesis {
     fn kinds(&self) -> Vec<FaultKind> {
-        Vec::from_iter(FaultKind::built_in().filter(|it| it.affects_requests()))
+        Vec::from_iter(FaultKind::built_in().filter(|kind| kind.affects_requests()))
     }
 
     fn start(

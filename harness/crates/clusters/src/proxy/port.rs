@@ -105,7 +105,9 @@ async fn until_down(
     let mut refresh = None;
     loop {
         probes.tick().await;
-        let probe = connect(broker, PROBE_TIMEOUT).await.map_err(|it| it.kind());
+        let probe = connect(broker, PROBE_TIMEOUT)
+            .await
+            .map_err(|error| error.kind());
         // The address of a killed container is gone.
         if let Err(ErrorKind::ConnectionRefused | ErrorKind::HostUnreachable) = probe {
             return Ok(refresh);

@@ -52,7 +52,7 @@ impl Request {
 
     /// Returns the API, if faults can select it.
     pub fn fault_api(&self) -> Option<Api> {
-        Api::ALL.into_iter().find(|it| self.is(*it))
+        Api::ALL.into_iter().find(|known| self.is(*known))
     }
 
     /// Returns a request with the same correlation id, which the broker gets instead of this one.

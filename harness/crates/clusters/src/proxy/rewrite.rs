@@ -125,7 +125,8 @@ fn limit_versions(response: &mut ApiVersionsResponse, produce_max: i16) -> bool 
 /// Returns the newest version that we can decode, if the API has addresses or faults can select it.
 fn decodable_version(key: i16) -> Option<i16> {
     let api = ApiKey::try_from(key).ok()?;
-    let is_decoded = api == ApiKey::DescribeCluster || Api::ALL.iter().any(|it| *it as i16 == key);
+    let is_decoded =
+        api == ApiKey::DescribeCluster || Api::ALL.iter().any(|known| *known as i16 == key);
     is_decoded.then(|| match api {
         // Later versions have only the topics' ids, and rejections name the topics.
         ApiKey::OffsetCommit | ApiKey::OffsetFetch => 9,

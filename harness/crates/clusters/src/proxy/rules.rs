@@ -118,7 +118,10 @@ impl Rule {
             && request.received >= self.armed
             && (fault.committed.is_none() || fault.committed == request.committed)
             && !self.holds.contains_key(&route.client)
-            && (self.hits == 0 || fault.chance.is_none_or(|it| it.selects(self.rng.random())));
+            && (self.hits == 0
+                || fault
+                    .chance
+                    .is_none_or(|chance| chance.selects(self.rng.random())));
         is_selected.then_some(api)
     }
 
@@ -126,11 +129,13 @@ impl Rule {
     pub fn hit(&mut self, route: &Route, request: &Request, effect: &str) -> usize {
         self.first_hit.get_or_insert_with(|| route.clone());
         if self.hits < EVIDENCE_MAX {
-            let end = request
-                .committed
-                .map_or("", |it| if it { " (commit)" } else { " (abort)" });
+            let end =
+                request.committed.map_or(
+                    "",
+                    |is_commit| if is_commit { " (commit)" } else { " (abort)" },
+                );
             let unknown = || format!("API {}", request.api_key);
-            let api = request.api().map_or_else(unknown, |it| format!("{it:?}"));
+            let api = request.api().map_or_else(unknown, |api| format!("{api:?}"));
             self.evidence.push(format!(
                 "{api} v{} #{}{end} from {} to {}: {effect}",
                 request.version, request.correlation, route.client, route.broker

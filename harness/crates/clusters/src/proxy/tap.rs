@@ -139,7 +139,7 @@ impl Tap {
         let mut holes = rules
             .values_mut()
             .filter(|rule| rule.fault.action == RequestAction::BlackHole);
-        let hole = holes.find(|it| it.covers(&self.route))?;
+        let hole = holes.find(|fault| fault.covers(&self.route))?;
         hole.hit(&self.route, request, "got no response");
         Some(hole.delay(UNTIL_HEALED_MS))
     }

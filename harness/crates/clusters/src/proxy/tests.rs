@@ -255,10 +255,10 @@ impl Fixture {
         client.send(&[&Bytes::from_static(&[0, 250, 0, 0, 127, 0, 0, 0, 0, 0])]);
         let mut accepted = Vec::new();
         let index = wait_for(|| {
-            accepted.extend(self.broker.accept().map(|it| Peer(it.0)));
+            accepted.extend(self.broker.accept().map(|accepted| Peer(accepted.0)));
             accepted
                 .iter()
-                .position(|it| it.has_input() && it.receive().is_some())
+                .position(|peer| peer.has_input() && peer.receive().is_some())
         });
         let broker = accepted.swap_remove(index);
         Link { client, broker }
@@ -296,12 +296,12 @@ fn connections_are_refused_while_the_broker_is_down() {
     use nix::sys::socket::{Backlog, Shutdown, listen, shutdown};
 
     let fixture = Fixture::new(RequestAction::ErrorResponse, |_| {});
-    let connect = || TcpStream::connect(fixture.addr()).map_err(|it| it.kind());
+    let connect = || TcpStream::connect(fixture.addr()).map_err(|error| error.kind());
     shutdown(fixture.broker.as_raw_fd(), Shutdown::Read).unwrap();
     wait_for(|| {
         connect()
             .err()
-            .filter(|it| *it == io::ErrorKind::ConnectionRefused)
+            .filter(|kind| *kind == io::ErrorKind::ConnectionRefused)
     });
     listen(&fixture.broker, Backlog::MAXCONN).unwrap();
     wait_for(|| connect().ok());
@@ -523,7 +523,8 @@ fn the_log_has_the_sequence_number_and_both_responses() {
         (fields.producer, fields.sequence, &fields.values[..]),
         (Some((7, 1)), Some(5), &[33][..])
     );
-    let [response, received] = [&seen.response, &seen.received].map(|it| it.clone().unwrap());
+    let [response, received] =
+        [&seen.response, &seen.received].map(|response| response.clone().unwrap());
     assert_eq!((response.error, response.fields.offset), (None, Some(42)));
     assert_eq!(received.error, Some(error_code::REQUEST_TIMED_OUT));
     assert!(!log.has_gaps);
@@ -658,7 +659,9 @@ fn a_retry_is_rejected_only_with_an_error_that_leaves_its_first_attempt_open() {
         (ErrorCode::MessageTooLarge, 34, true),
         (ErrorCode::NotLeaderOrFollower, 33, true),
     ] {
-        let fixture = Fixture::unarmed(RequestAction::RejectRequest, |it| it.error = Some(error));
+        let fixture = Fixture::unarmed(RequestAction::RejectRequest, |fault| {
+            fault.error = Some(error)
+        });
         fixture.proxy.record(LIBRARY);
         let link = fixture.connect();
         link.forward(&produce_record(1, 33, None));

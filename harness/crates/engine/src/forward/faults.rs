@@ -137,7 +137,12 @@ impl DependencyNemesis {
     }
 
     fn gate_of(&self, id: u64) -> Option<&Gate> {
-        let has_fault = |gate: &&Gate| gate.fault.borrow().as_ref().is_some_and(|it| it.id == id);
+        let has_fault = |gate: &&Gate| {
+            gate.fault
+                .borrow()
+                .as_ref()
+                .is_some_and(|armed| armed.id == id)
+        };
         self.gates.iter().map(Arc::as_ref).find(has_fault)
     }
 }
@@ -157,7 +162,7 @@ impl Nemesis for DependencyNemesis {
         let turn = self.turns.entry(kind).or_default();
         let gate = self.gates.iter().cycle().nth(*turn);
         *turn += 1;
-        if let Some(gate) = gate.filter(|it| it.fault.borrow().is_none()) {
+        if let Some(gate) = gate.filter(|gate| gate.fault.borrow().is_none()) {
             let armed = Armed {
                 id,
                 kind,
@@ -172,7 +177,8 @@ impl Nemesis for DependencyNemesis {
     }
 
     fn is_pending(&mut self, id: u64, _: &mut Targets) -> bool {
-        let is_waiting = |it: &Armed| it.hits == 0 && it.since.elapsed() < FIRST_HIT_TIMEOUT;
+        let is_waiting =
+            |armed: &Armed| armed.hits == 0 && armed.since.elapsed() < FIRST_HIT_TIMEOUT;
         self.gate_of(id)
             .is_some_and(|gate| gate.fault.borrow().as_ref().is_some_and(is_waiting))
     }
@@ -244,7 +250,7 @@ mod tests {
         });
         planned
             .iter()
-            .for_each(|it| _ = nemesis.start(it, &view, targets).unwrap());
+            .for_each(|planned| _ = nemesis.start(planned, &view, targets).unwrap());
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let mut client = TcpStream::connect(listener.local_addr().unwrap())
             .await

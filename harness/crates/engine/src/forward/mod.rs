@@ -137,7 +137,7 @@ impl Forwards {
             // The harness's own commands run outside the instances, and are never disturbed.
             let users = namespaces
                 .iter()
-                .map(|it| Some((it.name().to_owned(), Arc::clone(&gate))));
+                .map(|namespace| Some((namespace.name().to_owned(), Arc::clone(&gate))));
             for (listener, user) in inner.zip(users).chain([(bind(), None)]) {
                 let listener =
                     listener.with_context(|| format!("--app-forward: listening on port {port}"))?;

@@ -116,7 +116,7 @@ pub fn replace_header(path: &Path, header: &Header) -> io::Result<()> {
 pub fn read_history(path: &Path) -> anyhow::Result<History> {
     let context = || format!("reading the journal {}", path.display());
     let file = File::open(path).with_context(context)?;
-    let mut file: Box<dyn Read> = if path.extension().is_some_and(|it| it == "zst") {
+    let mut file: Box<dyn Read> = if path.extension().is_some_and(|extension| extension == "zst") {
         Box::new(zstd::Decoder::new(file).with_context(context)?)
     } else {
         Box::new(file)

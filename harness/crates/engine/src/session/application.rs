@@ -38,7 +38,7 @@ impl GroupTracker {
         let known = self
             .application
             .as_ref()
-            .and_then(|it| it.report.commit_interval_ms);
+            .and_then(|application| application.report.commit_interval_ms);
         known
             .unwrap_or(DEFAULT_COMMIT_INTERVAL_MS)
             .saturating_mul(MS)
@@ -46,9 +46,9 @@ impl GroupTracker {
 
     /// Returns whether the output has grown just now, and well after the last disturbance.
     pub fn has_new_output(&self) -> bool {
-        self.application.as_ref().is_some_and(|it| {
-            it.output_ns > self.disturbed_ns + OBSERVATION_NS
-                && it.output_ns + OBSERVATION_NS >= self.now_ns
+        self.application.as_ref().is_some_and(|application| {
+            application.output_ns > self.disturbed_ns + OBSERVATION_NS
+                && application.output_ns + OBSERVATION_NS >= self.now_ns
         })
     }
 
@@ -56,9 +56,16 @@ impl GroupTracker {
     /// never commits has none.
     pub fn lagging(&self, since_ns: u64) -> Option<&str> {
         self.committed_since(0)?;
-        let mut ends = self.application.iter().flat_map(|it| &it.report.ends);
+        let mut ends = self
+            .application
+            .iter()
+            .flat_map(|application| &application.report.ends);
         let lagging = ends.find(|(key, end)| {
-            let committed = self.report.committed.get(*key).map_or(0, |it| *it.max(&0));
+            let committed = self
+                .report
+                .committed
+                .get(*key)
+                .map_or(0, |offset| *offset.max(&0));
             committed < **end && self.last_commit_ns(key) <= Some(since_ns)
         });
         lagging.map(|(key, _)| key.as_str())
@@ -84,7 +91,10 @@ impl GroupTracker {
 
     /// Returns the time in which an instance that is able to start has joined its group, in milliseconds.
     pub fn start_timeout_ms(&self) -> u64 {
-        let start_ms = self.application.as_ref().and_then(|it| it.report.start_ms);
+        let start_ms = self
+            .application
+            .as_ref()
+            .and_then(|application| application.report.start_ms);
         start_ms
             .unwrap_or(DEFAULT_START_MS)
             .saturating_mul(2)
@@ -101,14 +111,19 @@ impl GroupTracker {
                 let working = self.working();
                 // The probes of the startup are not yet a steady load.
                 let has_news = self.committed_since(since_ns).is_some()
-                    || self.application.iter().any(|it| it.output_ns > since_ns);
+                    || self
+                        .application
+                        .iter()
+                        .any(|application| application.output_ns > since_ns);
                 let owners = self
                     .report
                     .members
                     .iter()
                     .filter(|member| !member.partitions.is_empty());
-                let mut owners = owners.filter_map(|it| it.instance.as_ref());
-                match owners.find(|it| self.instances().contains(it) && !working.contains(it)) {
+                let mut owners = owners.filter_map(|member| member.instance.as_ref());
+                match owners.find(|instance| {
+                    self.instances().contains(instance) && !working.contains(instance)
+                }) {
                     Some(idle) => Some(format!("{idle} has not committed")),
                     None => unless(
                         !working.is_empty() && has_news,
@@ -142,18 +157,22 @@ impl GroupTracker {
                 let slowest_ms = self
                     .application
                     .as_ref()
-                    .and_then(|it| it.report.slowest_commit_ms);
+                    .and_then(|application| application.report.slowest_commit_ms);
                 let slowest_ms = slowest_ms.unwrap_or(0).max(DEFAULT_COMMIT_INTERVAL_MS);
                 self.unless_passed(slowest_ms.saturating_mul(MS), since_ns)
             }
             ApplicationState::BacklogFetched => {
                 let mut application = self.application.iter();
-                let is_due =
-                    application.any(|it| it.report.awaits_backlog || !it.orders.feeds.is_empty());
+                let is_due = application.any(|application| {
+                    application.report.awaits_backlog || !application.orders.feeds.is_empty()
+                });
                 unless(!is_due, "no instance has fetched it")
             }
             ApplicationState::Idle => {
-                let output_ns = self.application.as_ref().map_or(0, |it| it.output_ns);
+                let output_ns = self
+                    .application
+                    .as_ref()
+                    .map_or(0, |application| application.output_ns);
                 let is_quiet = output_ns.max(since_ns) + OBSERVATION_NS <= self.now_ns;
                 unless(is_quiet, "the output is still growing")
             }
@@ -170,7 +189,7 @@ impl GroupTracker {
         let silenced = |name: &str| {
             self.application
                 .iter()
-                .any(|it| it.orders.silenced.contains(name))
+                .any(|application| application.orders.silenced.contains(name))
         };
         let expected = BTreeSet::from_iter(self.running().filter(|name| !silenced(name)));
         let found: Option<BTreeSet<_>> = members
@@ -178,7 +197,7 @@ impl GroupTracker {
             .map(|member| member.instance.as_deref())
             .collect();
         // If the instances share an address, only the number of members is known.
-        let is_complete = found.map_or(members.len() >= expected.len(), |it| it == expected);
+        let is_complete = found.map_or(members.len() >= expected.len(), |found| found == expected);
         (self.report.is_rebalancing || !is_complete)
             .then(|| format!("it has {} members", members.len()))
     }

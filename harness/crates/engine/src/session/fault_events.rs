@@ -36,7 +36,7 @@ pub(super) fn installed(
             role: fault.selector().role.to_string(),
             strength: strength(fault),
             scope: scope(fault),
-            plane: fault.plane().map(|it| it.name().to_owned()),
+            plane: fault.plane().map(|plane| plane.name().to_owned()),
             cuts: verified.cuts,
             impaired: verified.impaired,
             proof: verified.proof,
@@ -103,14 +103,14 @@ fn action(spec: FaultSpec) -> Option<FaultAction> {
 }
 
 pub(super) fn healed(report: HealReport) -> FaultPhase {
-    let rejections = report.rejections.into_iter().map(|it| Rejection {
-        client: it.client,
-        error: match it.error {
+    let rejections = report.rejections.into_iter().map(|rejection| Rejection {
+        client: rejection.client,
+        error: match rejection.error {
             faults::ErrorCode::FencedLeaderEpoch => RejectionError::FencedLeaderEpoch,
             faults::ErrorCode::LeaderNotAvailable => RejectionError::LeaderNotAvailable,
             other => RejectionError::Other(other.to_string()),
         },
-        partitions: it.partitions,
+        partitions: rejection.partitions,
     });
     FaultPhase::Healed {
         links: report.links.iter().map(|link| json!(link)).collect(),

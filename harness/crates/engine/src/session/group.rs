@@ -214,8 +214,10 @@ impl GroupTracker {
             .any(|member| member.instance.is_some());
         let has_committed = |instance: &str| {
             if knows_owners {
-                let owned = self.members_of(instance).flat_map(|it| &it.partitions);
-                return owned.filter_map(|it| self.commits.get(it)).any(is_recent);
+                let owned = self
+                    .members_of(instance)
+                    .flat_map(|member| &member.partitions);
+                return owned.filter_map(|key| self.commits.get(key)).any(is_recent);
             }
             // Any stalled partition could be this instance's.
             let mut used = self

@@ -78,7 +78,9 @@ pub fn spread_over_sites(clients: &mut [ClientPlan], nodes: &[NodeInfo]) {
     let mut brokers = Vec::from_iter((0..nodes.len()).filter(is_serving));
     brokers.sort_by_key(|index| {
         let earlier = nodes[..*index].iter();
-        earlier.filter(|it| it.rack == nodes[*index].rack).count()
+        earlier
+            .filter(|node| node.rack == nodes[*index].rack)
+            .count()
     });
     for client in clients {
         if let Side::With(node) = &mut client.side {

@@ -49,7 +49,8 @@ impl TopicTracker {
             responds: true,
         };
         let previous = self.views.insert(node, view);
-        let within_ms = (now_ns - previous.as_ref().map_or(0, |it| it.at_ns)).div_ceil(MS);
+        let within_ms =
+            (now_ns - previous.as_ref().map_or(0, |previous| previous.at_ns)).div_ceil(MS);
         let names = BTreeSet::from_iter(self.recorded.keys().chain(topics.keys()));
         let changed = names
             .into_iter()
@@ -71,20 +72,21 @@ impl TopicTracker {
         if state == recorded || id.is_some_and(|id| self.replaced_ids.contains(id)) {
             return false;
         }
-        let has_changed = previous.is_some_and(|it| it.topics.get(name) != state);
-        let mut current = self.views.values().filter(|it| it.responds);
+        let has_changed = previous.is_some_and(|previous| previous.topics.get(name) != state);
+        let mut current = self.views.values().filter(|view| view.responds);
         match state {
             // A broker that has just started may not know the topic yet. Only an id would show later
             // that it had not been deleted.
             None => {
-                let has_id = recorded.is_some_and(|it| it.id.is_some());
-                let has_dropped_it = has_changed && previous.is_some_and(|it| it.responds);
-                (has_id || has_dropped_it) && current.all(|it| !it.topics.contains_key(name))
+                let has_id = recorded.is_some_and(|topic| topic.id.is_some());
+                let has_dropped_it =
+                    has_changed && previous.is_some_and(|previous| previous.responds);
+                (has_id || has_dropped_it) && current.all(|view| !view.topics.contains_key(name))
             }
             Some(_) => {
                 has_changed
                     || recorded.is_none()
-                    || current.all(|it| it.topics.get(name) != recorded)
+                    || current.all(|view| view.topics.get(name) != recorded)
             }
         }
     }
@@ -95,8 +97,9 @@ impl TopicTracker {
             return;
         };
         let before = self.recorded.insert(change.topic.clone(), after.clone());
-        let replaced = before.filter(|it| it.is_other_than(after));
-        self.replaced_ids.extend(replaced.and_then(|it| it.id));
+        let replaced = before.filter(|before| before.is_other_than(after));
+        self.replaced_ids
+            .extend(replaced.and_then(|before| before.id));
     }
 }
 
@@ -121,7 +124,7 @@ mod tests {
         });
         let describe =
             |state: TopicState| format!("{}{}", state.id.unwrap_or_default(), state.partitions);
-        Vec::from_iter(changes.map(|it| it.after.map_or("gone".to_owned(), describe)))
+        Vec::from_iter(changes.map(|change| change.after.map_or("gone".to_owned(), describe)))
     }
 
     #[test]

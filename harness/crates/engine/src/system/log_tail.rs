@@ -58,21 +58,21 @@ pub struct LogNews {
 
 /// Reads the complete lines of an application's `log` from `position` on, and advances that.
 pub(super) fn log_news(log: &Path, position: &mut u64) -> LogNews {
-    let length = std::fs::metadata(log).map_or(*position, |it| it.len());
+    let length = std::fs::metadata(log).map_or(*position, |metadata| metadata.len());
     if length == *position {
         return LogNews::default();
     }
     let mut text = tail(log, *position).unwrap_or_default();
     let complete = text
         .iter()
-        .rposition(|it| *it == b'\n')
+        .rposition(|byte| *byte == b'\n')
         .map_or(0, |at| at + 1);
     *position = length.saturating_sub((text.len() - complete) as u64);
     text.truncate(complete);
     let text = strip_str(&String::from_utf8_lossy(&text)).to_string();
     let lines = text
         .lines()
-        .filter(|it| !it.trim().is_empty() && !is_frame(it));
+        .filter(|line| !line.trim().is_empty() && !is_frame(line));
     let (errors, others): (Vec<_>, Vec<_>) = lines.partition(|line| reports_error(line));
     let last = &others[others.len().saturating_sub(ERROR_LINES)..];
     LogNews {
@@ -112,7 +112,7 @@ fn is_frame(line: &str) -> bool {
 fn reports_error(line: &str) -> bool {
     let text = line.to_lowercase();
     let markers = ["error", "exception", "fatal", "panic", "fail"];
-    let first = markers.iter().filter_map(|it| text.find(it)).min();
+    let first = markers.iter().filter_map(|marker| text.find(marker)).min();
     first.is_some_and(|at| {
         let mut before = text[..at].split(|c: char| !c.is_alphabetic());
         !before.any(|word| matches!(word, "info" | "debug"))

@@ -156,7 +156,7 @@ impl NodeSet {
             .iter()
             .map(|process| (process.name(), process.supervisor()));
         let containers = self.containers.iter();
-        processes.chain(containers.map(|it| (it.name(), it.supervisor())))
+        processes.chain(containers.map(|container| (container.name(), container.supervisor())))
     }
 
     /// Returns each node's name and how many times it has been started.

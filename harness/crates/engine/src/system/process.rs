@@ -427,7 +427,7 @@ mod tests {
         while !nodes
             .take_exits()
             .iter()
-            .any(|it| it.node == "n2" && it.cause.contains("only other nodes"))
+            .any(|exit| exit.node == "n2" && exit.cause.contains("only other nodes"))
         {
             assert_eq!(nodes.unexpected_exit(), None);
             assert!(Instant::now() < deadline, "the exit was not detected");

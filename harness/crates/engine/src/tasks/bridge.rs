@@ -74,12 +74,17 @@ impl Workload for Bridge {
     type Response = Action;
 
     fn checkers(&mut self) -> Vec<Box<dyn Checker>> {
-        self.workload.iter().flat_map(|it| it.checkers()).collect()
+        self.workload
+            .iter()
+            .flat_map(|workload| workload.checkers())
+            .collect()
     }
 
     fn describe(&self, header: &mut Header) {
         header.model = Some(Model::Custom);
-        self.workload.iter().for_each(|it| it.describe(header));
+        self.workload
+            .iter()
+            .for_each(|workload| workload.describe(header));
     }
 
     fn on_phase(&mut self, cx: &mut Cx) {

@@ -94,10 +94,10 @@ impl Change {
             ChangeKind::JoinedIsr => format!("{node} joined the ISR of {partitions}"),
             ChangeKind::TopicDeleted => format!("topic {} was deleted", self.topic),
             ChangeKind::TopicCreated => format!("topic {} was created", self.topic),
-            ChangeKind::TopicAltered => String::from_iter(self.setting.iter().map(|it| {
+            ChangeKind::TopicAltered => String::from_iter(self.setting.iter().map(|setting| {
                 format!(
                     "{} of {} changed from {} to {}",
-                    it.name, self.topic, it.from, it.to
+                    setting.name, self.topic, setting.from, setting.to
                 )
             })),
         }
@@ -125,10 +125,11 @@ struct Changes(Vec<Change>);
 impl Changes {
     fn add(&mut self, time_ns: u64, kind: ChangeKind, node: String, partition: Option<u32>) {
         let recent = self.0.iter_mut().rev();
-        let mut recent = recent.take_while(|it| time_ns <= it.time_ns.saturating_add(MERGE_NS));
-        let is_same = |it: &&mut Change| {
-            (it.kind, &it.node) == (kind, &node)
-                && partition.is_some_and(|number| !it.partitions.contains(&number))
+        let mut recent =
+            recent.take_while(|change| time_ns <= change.time_ns.saturating_add(MERGE_NS));
+        let is_same = |change: &&mut Change| {
+            (change.kind, &change.node) == (kind, &node)
+                && partition.is_some_and(|number| !change.partitions.contains(&number))
         };
         match recent.find(is_same) {
             Some(same) => same.partitions.extend(partition),

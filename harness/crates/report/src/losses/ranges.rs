@@ -27,8 +27,8 @@ pub(super) fn group(lost: &[LostRecord]) -> Vec<LostRange> {
             && lost[*a].offset.and_then(|offset| offset.checked_add(1)) == lost[*b].offset
     };
     let chunks = order.chunk_by(is_next);
-    let mut ranges = Vec::from_iter(chunks.map(|it| LostRange {
-        indices: it.to_vec(),
+    let mut ranges = Vec::from_iter(chunks.map(|chunk| LostRange {
+        indices: chunk.to_vec(),
     }));
     ranges.sort_by_key(|range| (&lost[range.indices[0]].key, lost[range.indices[0]].offset));
     ranges

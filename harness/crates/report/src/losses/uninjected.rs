@@ -29,7 +29,11 @@ impl UninjectedFault {
 
 pub(crate) fn uninjected_faults(history: &History, events: &RunEvents<'_>) -> Vec<UninjectedFault> {
     let mut uninjected = Vec::new();
-    for kind in history.header().into_iter().flat_map(|it| &it.fault_kinds) {
+    for kind in history
+        .header()
+        .into_iter()
+        .flat_map(|header| &header.fault_kinds)
+    {
         let kind = kind.as_str();
         if !events.faults.iter().any(|fault| fault.is_of_kind(kind)) {
             let ops = events.ops.iter().filter(|op| op.f == kind);

@@ -83,7 +83,7 @@ fn as_text(context: &Context<'_>, found: &[&AnomalySummary]) -> Vec<Block> {
         if context.verdict.permitted().contains(&kind.anomaly) {
             let undecided = violations
                 .iter()
-                .filter(|it| it.permitted == Permitted::Undecided)
+                .filter(|finding| finding.permitted == Permitted::Undecided)
                 .count() as u64;
             let name = format!(
                 "{} ({})",

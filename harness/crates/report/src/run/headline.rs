@@ -87,7 +87,13 @@ fn caveat(context: &Context<'_>) -> String {
         .is_some_and(|header| header.fault_goal.is_some());
     match (context.verdict.valid(), context.verdict) {
         (Validity::Valid, _) if has_random_faults => {
-            let kinds = join(context.uninjected().iter().map(|it| &it.fault), ", ");
+            let kinds = join(
+                context
+                    .uninjected()
+                    .iter()
+                    .map(|uninjected| &uninjected.fault),
+                ", ",
+            );
             text_if(
                 !kinds.is_empty(),
                 format!("These faults did not run: {kinds}."),

@@ -240,7 +240,8 @@ impl<'h> RunReport<'h> {
             (None, AnyVerdict::Model(verdict)) => model::document(context, verdict),
         };
         let sections = &mut document.sections;
-        let has_metrics = |it: &&mut Section| matches!(it.blocks.first(), Some(Block::Metrics(_)));
+        let has_metrics =
+            |section: &&mut Section| matches!(section.blocks.first(), Some(Block::Metrics(_)));
         if let Some(metrics) = sections.iter_mut().find(has_metrics) {
             let timers = ChangedTimers(self.meta.header.changed_timers.clone());
             let note = match context.medium {
@@ -249,7 +250,9 @@ impl<'h> RunReport<'h> {
             };
             metrics.blocks.insert(1, note);
         }
-        let position = sections.iter().position(|it| it.title == findings::TITLE);
+        let position = sections
+            .iter()
+            .position(|section| section.title == findings::TITLE);
         let position = position.unwrap_or(sections.len());
         let shared = [
             crate::sites::section(&self.sites, context.max_rows(SITE_ROWS_MAX)),

@@ -21,7 +21,7 @@ pub(super) fn document(context: &Context<'_>, verdict: &ModelVerdict) -> Documen
     let notes = verdict.notes.iter().map(|note| format!("Note: {note}."));
     document.summary.extend(notes.map(Block::Note));
     let diagnoses = verdict.input_causes.iter();
-    let diagnoses = diagnoses.flat_map(|it| input_cause::of_run(it, context.is_page()));
+    let diagnoses = diagnoses.flat_map(|cause| input_cause::of_run(cause, context.is_page()));
     document.sections = vec![
         Section::new("", vec![Block::Metrics(metrics(context, verdict))]),
         Section::new("Diagnosis", diagnoses.collect()),
@@ -64,7 +64,7 @@ fn headline(context: &Context<'_>, verdict: &ModelVerdict) -> Headline {
     let leader_changes = verdict
         .totals
         .leader_changes
-        .filter(|it| *it > 0 || !is_mirror);
+        .filter(|count| *count > 0 || !is_mirror);
     let coverage = summarize_faults(&context.events.faults, leader_changes);
     let coverage = text_if(verdict.totals.faults.is_some(), coverage);
     let text = format!("The {} checker found no violation.", verdict.checker_name());

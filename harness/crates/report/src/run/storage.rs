@@ -42,7 +42,7 @@ fn effects(context: &Context<'_>, effect: FaultEffect) -> [Block; 2] {
     let faults = context.events.faults.iter();
     let faults = faults.filter(|fault| fault.description.effect == effect);
     let lines = faults.filter_map(|fault| {
-        let evidence = Some(&fault.injection.proof).filter(|it| !it.is_empty())?;
+        let evidence = Some(&fault.injection.proof).filter(|proof| !proof.is_empty())?;
         let time = timestamp(fault.from_ns);
         Some(format!("At {time}, {}: {evidence}", fault.fault).into())
     });

@@ -126,7 +126,10 @@ mod tests {
     }
 
     fn page(map: &SiteMap) -> String {
-        map.drawing().iter().map(|it| it.render().0).collect()
+        map.drawing()
+            .iter()
+            .map(|drawing| drawing.render().0)
+            .collect()
     }
 
     #[test]
@@ -151,7 +154,8 @@ mod tests {
             backup_site: "west".to_owned(),
         });
         let page = page(&map);
-        let order = ["east", "primary", "mm2", "west", "backup"].map(|it| page.find(it).unwrap());
+        let order =
+            ["east", "primary", "mm2", "west", "backup"].map(|name| page.find(name).unwrap());
         assert!(order.is_sorted(), "{page}");
         assert!(markdown_blocks(&map.listing()).contains("to which mm2 copies"));
     }

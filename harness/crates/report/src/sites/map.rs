@@ -136,8 +136,8 @@ impl SiteMap {
         let voters = |site: &MappedSite| site.nodes.iter().filter(|node| node.role.votes()).count();
         let all: usize = self.sites.iter().map(voters).sum();
         let sites = self.sites.iter();
-        let sites = sites.filter(|it| all > 0 && 2 * voters(it) >= all);
-        sites.map(|it| it.name.clone()).collect()
+        let sites = sites.filter(|site| all > 0 && 2 * voters(site) >= all);
+        sites.map(|site| site.name.clone()).collect()
     }
 
     pub(super) fn latency(&self) -> String {

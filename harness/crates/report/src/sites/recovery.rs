@@ -69,7 +69,7 @@ impl<'a> SiteRecovery<'a> {
     }
 
     fn answer(&self, time_prefix: &str) -> String {
-        match self.writes.map(|it| (it.resumed_ms, it.acked)) {
+        match self.writes.map(|writes| (writes.resumed_ms, writes.acked)) {
             None => NOT_MEASURED.to_owned(),
             Some((Some(ms), _)) => format!("{time_prefix}{}", after_ms(ms)),
             Some((None, 0)) => "no".to_owned(),
@@ -79,7 +79,7 @@ impl<'a> SiteRecovery<'a> {
 
     /// Returns a phrase such as "in west during the cut", if writes were seen not to resume.
     pub fn outage(&self) -> Option<String> {
-        self.writes.filter(|it| it.resumed_ms.is_none())?;
+        self.writes.filter(|writes| writes.resumed_ms.is_none())?;
         Some(match self.fault {
             Fault::Down => format!("while {} was down", self.site),
             Fault::CutOff(_) => format!("{} during the cut", self.side()?),
@@ -131,7 +131,9 @@ pub(crate) fn section(measures: &SiteMeasures, rows_max: usize) -> Section {
             Fault::CutOff(sites) => format!("in {}", and_list(sites)),
             Fault::Down | Fault::Destroyed => "all".to_owned(),
         };
-        let acked = it.writes.map(|it| share(it.acked, it.attempted));
+        let acked = it
+            .writes
+            .map(|writes| share(writes.acked, writes.attempted));
         let acked = acked.as_deref().unwrap_or(NOT_MEASURED);
         table.push(row![it.fault_name(), clients, it.outcome(), acked]);
     }

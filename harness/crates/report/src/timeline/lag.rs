@@ -29,7 +29,7 @@ pub(super) fn lanes(
 ) -> Vec<Lane> {
     let (mut ends, mut outputs) = (BTreeMap::new(), Vec::new());
     for op in history.ops() {
-        let observed = EndOffsets::from_op(op).into_iter().flat_map(|it| it.hw);
+        let observed = EndOffsets::from_op(op).into_iter().flat_map(|ends| ends.hw);
         for (key, end) in observed.filter(|(key, _)| !info.is_input(key)) {
             let known = ends.entry(key).or_insert(0);
             outputs.push((op.time, end.saturating_sub(*known).max(0).unsigned_abs()));

@@ -56,7 +56,7 @@ fn owner(state: &GroupState, partition: &String) -> (Symbol, String) {
         .iter()
         .filter(|member| member.partitions.contains(partition));
     let names = join(
-        owners.map(|it| it.instance.as_deref().unwrap_or("a member")),
+        owners.map(|member| member.instance.as_deref().unwrap_or("a member")),
         ", ",
     );
     match state.state.as_str() {

@@ -41,14 +41,14 @@ impl Tracker {
         } else if let Some(phase) = PhaseStart::from_op(op) {
             self.has_healed |= phase.name == Phase::Heal;
         } else if let Some(StepOutcome::Operated { fault, .. }) =
-            StepDone::from_op(op).map(|it| it.outcome)
+            StepDone::from_op(op).map(|step| step.outcome)
         {
             self.operations.insert(fault);
         } else if let Some(fault) = FaultWindow::from_op(op) {
             self.installed(fault);
         } else if let Some(event) = FaultEvent::from_op(op) {
             self.ended(&event);
-        } else if let Some(read) = TopicRead::from_op(op).filter(|it| !it.records.is_empty()) {
+        } else if let Some(read) = TopicRead::from_op(op).filter(|read| !read.records.is_empty()) {
             self.reach(TopicRecreated, read.is_recreated);
             self.reach(PartitionAdded, read.is_added);
         } else {
@@ -86,14 +86,18 @@ impl Tracker {
         if let Some(state) = GroupState::from_op(op) {
             self.is_rebalancing = !matches!(state.state.as_str(), "Stable" | "Empty" | "Dead");
             let mut silenced = self.faults.values().filter(|fault| silences(fault));
-            let is_evicted = silenced.any(|it| it.targets.iter().any(|name| is_instance(name)));
+            let is_evicted =
+                silenced.any(|fault| fault.targets.iter().any(|name| is_instance(name)));
             self.reach(MemberEvicted, is_evicted);
         } else if let Some(Coordinator { key, node, .. }) = Coordinator::from_op(op) {
             let previous = self.coordinators.insert(key, node.clone());
-            self.reach(CoordinatorMoved, previous.is_some_and(|it| it != node));
+            self.reach(
+                CoordinatorMoved,
+                previous.is_some_and(|before| before != node),
+            );
         } else if let Some(write) = TableWrite::from_op(op) {
             let mut away = self.faults.values().filter(|fault| disables(fault));
-            let is_away = away.any(|it| it.targets.iter().any(is_node));
+            let is_away = away.any(|fault| fault.targets.iter().any(is_node));
             self.reach(
                 DeletedWhileAway,
                 is_away && write.is_tombstone && write.outcome == Outcome::Ok,
@@ -108,7 +112,10 @@ impl Tracker {
     fn observe(&mut self, poll: NodePoll, time_ns: u64) {
         if let Some(id) = poll.controller {
             let previous = self.controller.replace(id);
-            self.reach(ControllerFailover, previous.is_some_and(|it| it != id));
+            self.reach(
+                ControllerFailover,
+                previous.is_some_and(|before| before != id),
+            );
         }
         for replica in &poll.partitions {
             let partition = self.partitions.entry(replica.key.clone()).or_default();
@@ -139,7 +146,7 @@ impl Tracker {
         });
         self.reach(FaultDuringRebalance, self.is_rebalancing);
         let mut running = self.operations.iter();
-        let has_operation = running.any(|it| *it != id && self.faults.contains_key(it));
+        let has_operation = running.any(|other| *other != id && self.faults.contains_key(other));
         self.reach(FaultDuringOperation, has_operation);
         self.reach(
             MemberCrashed,
@@ -188,7 +195,7 @@ impl Tracker {
         };
         let is_crash = fault.description.effect == FaultEffect::Crash;
         let partitions = self.partitions.values();
-        for partition in partitions.filter(|it| it.is_led_by(&fault.targets)) {
+        for partition in partitions.filter(|partition| partition.is_led_by(&fault.targets)) {
             if is_crash && partition.has_one_in_sync() && partition.count() > 1 {
                 self.reached.insert(LastReplicaCrashed);
             }
@@ -205,11 +212,11 @@ impl Tracker {
                 .values()
                 .filter(|fault| selects(fault))
                 .flat_map(|fault| &fault.targets);
-            BTreeSet::from_iter(targets.filter(|it| self.nodes.contains(*it))).len()
+            BTreeSet::from_iter(targets.filter(|target| self.nodes.contains(*target))).len()
         };
         let (faulted, down) = (
-            nodes_with(|it| it.description.effect != FaultEffect::Other),
-            nodes_with(|it| it.description.stops_node()),
+            nodes_with(|fault| fault.description.effect != FaultEffect::Other),
+            nodes_with(|fault| fault.description.stops_node()),
         );
         self.reach(OverlappingFaults, faulted > 1);
         self.reach(AllNodesDown, down > 0 && down == self.nodes.len());

@@ -64,8 +64,8 @@ impl Console {
         Builder::new().name("stdin".to_owned()).spawn(move || {
             let lines = io::stdin().lock().split(b'\n').map_while(Result::ok);
             lines
-                .filter(|it| !it.trim_ascii().is_empty())
-                .try_for_each(|it| sender.blocking_send(it))
+                .filter(|line| !line.trim_ascii().is_empty())
+                .try_for_each(|line| sender.blocking_send(line))
         })?;
         let is_closed = watch::Sender::new(false);
         let on_signal = is_closed.clone();
@@ -87,7 +87,7 @@ impl Console {
         let (mut lines, mut is_closed) = (self.lines.lock().await, self.is_closed.subscribe());
         tokio::select! {
             biased;
-            _ = is_closed.wait_for(|it| *it) => None,
+            _ = is_closed.wait_for(|is_closed| *is_closed) => None,
             line = lines.recv() => line,
         }
     }

@@ -75,14 +75,15 @@ fn run(
         &record,
         Box::new(|run| workload::bind(run, shared)),
     );
-    if outcome.as_ref().is_ok_and(|it| it.stopped) {
+    if outcome.as_ref().is_ok_and(|outcome| outcome.stopped) {
         console.close();
     }
     // The history has them now, and the next test begins as soon as this one gets its response.
     if matches!(console.run.borrow().ending, Ending::Reset { .. }) {
         executor.cluster.info().missing_features.clear()?;
     }
-    let is_quiet = |it: &RunOutcome| it.is_complete() && it.session.stats().faults == 0;
+    let is_quiet =
+        |outcome: &RunOutcome| outcome.is_complete() && outcome.session.stats().faults == 0;
     if console.run.borrow().is_idle && outcome.as_ref().is_ok_and(is_quiet) {
         outcome?.recorder.close()?;
         std::fs::remove_dir_all(record.dir.path())?;
@@ -93,7 +94,7 @@ fn run(
     let of_all = workload::observed(&effective, console, &Scope::default());
     let of_scope = workload::observed(&effective, console, &console.run.borrow().scope);
     let [run, scoped] =
-        [&of_all, &of_scope].map(|it| Run::new(it, executor.cluster.info(), &record));
+        [&of_all, &of_scope].map(|options| Run::new(options, executor.cluster.info(), &record));
     let concluded = write_test_files(run).and(outcome).and_then(|outcome| {
         if outcome.is_complete() {
             saved?;

@@ -75,12 +75,13 @@ impl Request {
         if fields.contains_key("check") && fields.contains_key("topics") {
             return LimitedCheck::deserialize(fields)
                 .ok()
-                .filter(|it| it.check && !it.topics.is_empty())
-                .map(|it| Self::CheckOf(it.topics))
+                .filter(|request| request.check && !request.topics.is_empty())
+                .map(|request| Self::CheckOf(request.topics))
                 .ok_or_else(|| r#"expected {"check":true,"topics":["NAME"]}"#.to_owned());
         }
         if fields.contains_key("coordinator") {
-            let request = CoordinatorRequest::deserialize(fields).map_err(|it| it.to_string())?;
+            let request =
+                CoordinatorRequest::deserialize(fields).map_err(|error| error.to_string())?;
             return Ok(Self::Coordinator(if request.transactional {
                 CoordinatorKey::Transaction(request.coordinator)
             } else {
@@ -104,8 +105,8 @@ impl Request {
         match fields.contains_key("topic") {
             true => TopicRequest::deserialize(fields)
                 .map(Self::Topic)
-                .map_err(|it| it.to_string()),
-            false if !STEPS.iter().any(|it| fields.contains_key(*it)) => Err(format!(
+                .map_err(|error| error.to_string()),
+            false if !STEPS.iter().any(|step| fields.contains_key(*step)) => Err(format!(
                 "expected one of topic, check, reset, supported, coordinator, {}",
                 STEPS.join(", ")
             )),
@@ -125,10 +126,10 @@ impl TopicRequest {
             name: self.topic.clone(),
             partitions: self
                 .partitions
-                .map_or(defaults.partitions, |it| it.get().into()),
+                .map_or(defaults.partitions, |count| count.get().into()),
             replication_factor: self
                 .replication_factor
-                .map_or(defaults.replication_factor, |it| it.get().into()),
+                .map_or(defaults.replication_factor, |count| count.get().into()),
             configs: configs.into_iter().collect(),
             broker_racks: defaults.broker_racks.clone(),
         }
@@ -136,10 +137,10 @@ impl TopicRequest {
 
     /// Describes the topic's partitions, unless they contradict the request.
     pub fn respond(&self, states: Vec<Option<PartitionState>>) -> Result<Value, String> {
-        let replicas = states.iter().flatten().map(|it| it.replicas).max();
+        let replicas = states.iter().flatten().map(|state| state.replicas).max();
         if self
             .partitions
-            .is_some_and(|it| usize::from(it.get()) != states.len())
+            .is_some_and(|count| usize::from(count.get()) != states.len())
             || self
                 .replication_factor
                 .zip(replicas)

@@ -39,7 +39,7 @@ impl Scope {
         let is_kept = |op: &&Op| {
             let sent = op.value.sends().iter().map(|send| &send.key);
             let mut keys = sent.chain(op.reads.iter().map(|(key, _)| key));
-            let unchecked = Unchecked::from_op(op).and_then(|it| it.key);
+            let unchecked = Unchecked::from_op(op).and_then(|unchecked| unchecked.key);
             keys.all(|key| self.has_partition(key))
                 && unchecked.is_none_or(|key| self.has_partition(&key))
         };
@@ -75,14 +75,17 @@ impl RunFindings {
         // The findings list only the first losses.
         let losses = lost
             .iter()
-            .filter(|it| causes[it.cause].permitted == Permitted::No);
-        let keys = findings.map(|it| &it.key);
+            .filter(|record| causes[record.cause].permitted == Permitted::No);
+        let keys = findings.map(|finding| &finding.key);
         // The run's command starts the cluster, but does not repeat the caller's test.
         let summary = report.terminal_with_replay(Screen::PLAIN, None);
         Ok(Self {
             lost: lost.clone(),
             missing: verdict.measures.missing_unacknowledged,
-            violated: keys.chain(losses.map(|it| &it.key)).cloned().collect(),
+            violated: keys
+                .chain(losses.map(|record| &record.key))
+                .cloned()
+                .collect(),
             summary: summary.trim_end().to_owned(),
         })
     }
@@ -96,7 +99,9 @@ impl RunFindings {
     }
 
     fn lost_in<'a>(&'a self, scope: &'a Scope) -> impl Iterator<Item = &'a LostRecord> {
-        self.lost.iter().filter(|it| scope.has_partition(&it.key))
+        self.lost
+            .iter()
+            .filter(|record| scope.has_partition(&record.key))
     }
 
     fn has_violation_in(&self, scope: &Scope) -> bool {
@@ -137,10 +142,10 @@ impl Results {
     ) -> anyhow::Result<(Validity, Value)> {
         let mut findings = RunFindings::new(report)?;
         let faults = Exposure::measure(history);
-        let timeline = protocol::timeline(&faults, &|it| scope.has_topic(it));
+        let timeline = protocol::timeline(&faults, &|topic| scope.has_topic(topic));
         self.faults.extend(faults);
         let sends = history.ops().iter().flat_map(|op| op.value.sends());
-        self.written.extend(sends.map(|it| it.key.clone()));
+        self.written.extend(sends.map(|send| send.key.clone()));
         let (valid, mut response) = if scope.0.is_empty() {
             self.answer(history, report, scope)?
         } else {
@@ -176,23 +181,24 @@ impl Results {
 
     /// Warns if no fault tested anything in `scope`, where no check was inconclusive for that reason.
     fn doubt(&self, scope: &Scope) -> Option<String> {
-        Exposure::doubt(&self.faults, &|it| scope.has_topic(it)).map(|it| format!("{it}."))
+        Exposure::doubt(&self.faults, &|topic| scope.has_topic(topic))
+            .map(|sentence| format!("{sentence}."))
     }
 
     /// Warns if the deletion of a topic hid what a fault did to it.
     fn erased(&self, scope: &Scope) -> Option<String> {
         let mut faults = self.faults.iter();
-        let erased = faults.find_map(|fault| fault.erased(&|it| scope.has_topic(it)))?;
+        let erased = faults.find_map(|fault| fault.erased(&|topic| scope.has_topic(topic)))?;
         Some(format!("{erased}."))
     }
 
     /// Describes the new `findings` that the caller has not asked about: any at a reset, and at a check
     /// the violations in other topics.
     fn unreported(&self, findings: &RunFindings, scope: &Scope, ending: Ending) -> Option<String> {
-        let is_new = |key: &&String| self.earlier.iter().all(|it| !it.violated.contains(*key));
+        let is_new = |key: &&String| self.earlier.iter().all(|run| !run.violated.contains(*key));
         let mut violated = findings.violated.iter().filter(is_new);
         let problem = if let Ending::Reset { .. } = ending {
-            let known_missing = self.earlier.last().map_or(0, |it| it.missing);
+            let known_missing = self.earlier.last().map_or(0, |run| run.missing);
             let has_loss = !findings.lost.is_empty() || findings.missing > known_missing;
             (has_loss || violated.next().is_some())
                 .then(|| "no check covered this result; end the test with one".to_owned())?
@@ -212,23 +218,23 @@ impl Results {
         let (verdict, current) = (log_verdict(report)?, RunFindings::new(report)?);
         let earlier = Vec::from_iter(
             (self.earlier.iter())
-                .filter(|it| it.has_violation_in(scope) || it.lost_in(scope).next().is_some()),
+                .filter(|run| run.has_violation_in(scope) || run.lost_in(scope).next().is_some()),
         );
         let has_violation = verdict.valid == Validity::Invalid
-            || earlier.iter().any(|it| it.has_violation_in(scope));
-        let mut lost = Vec::from_iter(earlier.iter().flat_map(|it| it.lost_in(scope)));
+            || earlier.iter().any(|run| run.has_violation_in(scope));
+        let mut lost = Vec::from_iter(earlier.iter().flat_map(|run| run.lost_in(scope)));
         let mut gaps = unwritten_topics(history, scope, &lost);
         match &verdict.reason {
             Some(reason) if gaps.is_empty() => gaps.push(reason.clone().into()),
             Some(_) => {}
-            None => gaps.extend(Exposure::not_tested(&self.faults, &|it| {
-                scope.has_topic(it)
+            None => gaps.extend(Exposure::not_tested(&self.faults, &|topic| {
+                scope.has_topic(topic)
             })),
         }
         let conclusion = Conclusion::of_run(has_violation, gaps);
 
         let reason = conclusion.reason();
-        let label = |it: &&RunFindings| format!("From an earlier check:\n{}", it.summary);
+        let label = |run: &&RunFindings| format!("From an earlier check:\n{}", run.summary);
         let mut summary = Vec::from_iter(earlier.iter().map(label));
         // The verdict of a run without findings would contradict one that has another source.
         let stands_alone = reason == verdict.reason && earlier.is_empty();
@@ -237,7 +243,7 @@ impl Results {
             summary.push(current.summary.clone());
         }
         if !stands_alone {
-            summary.splice(..0, reason.map(|it| format!("UNKNOWN: {it}.")));
+            summary.splice(..0, reason.map(|reason| format!("UNKNOWN: {reason}.")));
         }
         let acknowledged = verdict.measures.acked + lost.len() as u64;
         lost.extend(&current.lost);
@@ -257,9 +263,14 @@ impl Results {
 /// that were `lost` in earlier runs.
 fn unwritten_topics(history: &History, scope: &Scope, lost: &[&LostRecord]) -> Vec<NotTested> {
     let sends = history.ops().iter().flat_map(|op| op.value.sends());
-    let keys = sends.map(|it| &it.key).chain(lost.iter().map(|it| &it.key));
-    let written = BTreeSet::from_iter(keys.map(|it| topic_of(it)));
-    let unwritten = scope.0.iter().filter(|it| !written.contains(it.as_str()));
+    let keys = sends
+        .map(|send| &send.key)
+        .chain(lost.iter().map(|record| &record.key));
+    let written = BTreeSet::from_iter(keys.map(|key| topic_of(key)));
+    let unwritten = scope
+        .0
+        .iter()
+        .filter(|topic| !written.contains(topic.as_str()));
     let gap = |name| {
         NotTested::new(
             format!("the topic {name} has no record to check"),

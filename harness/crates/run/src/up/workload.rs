@@ -58,7 +58,7 @@ pub fn bind(run: Run<'_>, console: Rc<Console>) -> anyhow::Result<BoundWorkload>
         ports: proxy.ports.clone(),
         greeting: json!({
             "bootstrap_servers": Vec::from_iter(proxy.addresses.values().map(ToString::to_string)).join(","),
-            "brokers": Vec::from_iter(settings.brokers().map(|it| &it.name)),
+            "brokers": Vec::from_iter(settings.brokers().map(|broker| &broker.name)),
             "system": cluster.title,
         }),
         topic_defaults: run.effective.topic(),
@@ -77,7 +77,7 @@ pub fn bind(run: Run<'_>, console: Rc<Console>) -> anyhow::Result<BoundWorkload>
 pub fn observed<'a>(planned: &Effective<'a>, console: &Console, scope: &Scope) -> Effective<'a> {
     let mut effective = planned.clone();
     let (run, ledger) = (console.run.borrow(), console.ledger.borrow());
-    let (options, is_checked) = (&mut effective.options, |it: &str| scope.has_topic(it));
+    let (options, is_checked) = (&mut effective.options, |topic: &str| scope.has_topic(topic));
     if effective.spec.takes_steps() {
         options
             .faults
@@ -109,15 +109,15 @@ pub fn observed<'a>(planned: &Effective<'a>, console: &Console, scope: &Scope) -
         .min();
     options.replication_factor = replicas.unwrap_or(options.replication_factor);
     options.min_insync = values(MIN_INSYNC)
-        .filter_map(|it| it.parse().ok())
+        .filter_map(|value| value.parse().ok())
         .min()
         .or(options.min_insync);
-    let is_unclean = values(UNCLEAN_ELECTIONS).map(|it| it == "true").max();
+    let is_unclean = values(UNCLEAN_ELECTIONS).map(|value| value == "true").max();
     options.unclean_elections = is_unclean.unwrap_or(options.unclean_elections)
         || ledger.has_switched_elections(&is_checked);
-    let flush = values(TOPIC_FLUSH).map(|it| Flush::from_interval(it));
+    let flush = values(TOPIC_FLUSH).map(|value| Flush::from_interval(value));
     options.flush = flush
-        .max_by_key(|it| *it == Flush::Never)
+        .max_by_key(|flush| *flush == Flush::Never)
         .unwrap_or(options.flush);
     effective
 }
@@ -236,7 +236,7 @@ impl Server {
                 Ok(Request::Topic(request)) => self.topic(&request, topics).await,
                 Ok(Request::Coordinator(key)) => {
                     let broker = self.coordinator(key, topics).await;
-                    broker.map(|it| json!({ "broker": it }))
+                    broker.map(|name| json!({ "broker": name }))
                 }
                 Ok(Request::Supported) => self.supported(),
                 Err(reason) => Err(reason),
@@ -300,7 +300,7 @@ impl Server {
         }
         // The step may refer to a topic or a leader that is newer than the last poll.
         if !matches!(step.action, Action::Heal(_) | Action::Sleep(_)) {
-            let view = topics.observe(|it| Some(it.view())).await;
+            let view = topics.observe(|cluster| Some(cluster.view())).await;
             protocol::check_targets(&step.action, &view.unwrap_or_default())?;
         }
         let stops_node =

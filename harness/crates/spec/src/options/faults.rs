@@ -76,7 +76,10 @@ pub fn parse_faults(text: &str) -> Result<FaultSet, String> {
             Some((name, strength)) => (name, Some(strength)),
             None => (item, None),
         };
-        match FaultGroup::ALL.into_iter().find(|it| it.name() == name) {
+        match FaultGroup::ALL
+            .into_iter()
+            .find(|group| group.name() == name)
+        {
             Some(group) => set.add(group.kinds()),
             None => set.add([parse_kind(name)?]),
         }

@@ -73,13 +73,15 @@ impl Table {
 
     /// Removes the key `name`.
     pub fn take(&mut self, name: &str) -> Option<Entry> {
-        self.entries.extract_if(.., |it| it.name == name).last()
+        self.entries
+            .extract_if(.., |entry| entry.name == name)
+            .last()
     }
 
     /// Moves the keys in `names` to a table of their own.
     #[must_use]
     pub fn take_all(&mut self, names: &[&str]) -> Table {
-        let is_named = |it: &mut Entry| names.contains(&it.name.as_str());
+        let is_named = |entry: &mut Entry| names.contains(&entry.name.as_str());
         Table {
             position: self.position.clone(),
             entries: self.entries.extract_if(.., is_named).collect(),
@@ -88,7 +90,8 @@ impl Table {
 
     /// Removes the key `name` if its value is a table. `scenario` can also be an option.
     pub fn take_table(&mut self, name: &str) -> Option<Table> {
-        let is_table = |it: &mut Entry| it.name == name && matches!(it.value, Node::Table(_));
+        let is_table =
+            |entry: &mut Entry| entry.name == name && matches!(entry.value, Node::Table(_));
         match self.entries.extract_if(.., is_table).last()?.value {
             Node::Table(table) => Some(table),
             _ => None,
@@ -145,7 +148,7 @@ impl Entry {
     /// Returns whether the value is a table, or an array that has one.
     pub fn has_table(&self) -> bool {
         let mut elements = self.value.elements().iter();
-        elements.any(|it| matches!(it, Node::Table(_)))
+        elements.any(|node| matches!(node, Node::Table(_)))
     }
 
     /// Returns the elements of an array of tables.
@@ -224,14 +227,14 @@ impl Node {
 
     /// An array has several values of the option, unless it is flat and the option takes a list.
     fn settings(&self, key: Key) -> Result<Vec<Setting>, String> {
-        let is_table = |it: &Node| matches!(it, Node::Table(_));
+        let is_table = |node: &Node| matches!(node, Node::Table(_));
         if key == Key::Sites && self.elements().iter().any(is_table) {
             return Err(r#"`sites` is not a table; write sites = "east=n1+n2,west=n3""#.to_owned());
         }
         let is_flat = self
             .elements()
             .iter()
-            .all(|it| matches!(it, Node::Scalar(_)));
+            .all(|node| matches!(node, Node::Scalar(_)));
         let values = if key.info().syntax_of(&self.text()) == Syntax::List && is_flat {
             self.refuse_joined_lists(key)?;
             std::slice::from_ref(self)
@@ -261,7 +264,7 @@ impl Document {
     fn position(&self, offset: usize) -> Position {
         Position {
             file: self.file.clone(),
-            line: self.newlines.partition_point(|it| *it < offset) + 1,
+            line: self.newlines.partition_point(|newline| *newline < offset) + 1,
         }
     }
 
@@ -311,7 +314,10 @@ impl Overrides {
                 plain.unwrap_or(text.into())
             )
         };
-        self.iter().filter(|it| !it.is_custom()).map(line).collect()
+        self.iter()
+            .filter(|setting| !setting.is_custom())
+            .map(line)
+            .collect()
     }
 }
 

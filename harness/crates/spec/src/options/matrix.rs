@@ -15,27 +15,32 @@ impl Matrix {
     /// Returns the matrix without the options in `keys`.
     #[must_use]
     pub fn without(mut self, keys: &[Key]) -> Self {
-        self.0.retain(|it| !keys.contains(&it.key()));
+        self.0.retain(|setting| !keys.contains(&setting.key()));
         self
     }
 
     /// Returns the settings that satisfy `keep`.
     #[must_use]
     pub fn filter(&self, keep: impl Fn(&Setting) -> bool) -> Self {
-        Self(self.iter().filter(|it| keep(it)).cloned().collect())
+        Self(
+            self.iter()
+                .filter(|setting| keep(setting))
+                .cloned()
+                .collect(),
+        )
     }
 
     /// Returns the settings of `lower` that this matrix does not replace, followed by its own.
     #[must_use]
     pub fn over(&self, lower: &Matrix) -> Self {
-        let Self(mut settings) = lower.filter(|it| !self.sets(it.key()));
+        let Self(mut settings) = lower.filter(|setting| !self.sets(setting.key()));
         settings.extend_from_slice(&self.0);
         Self(settings)
     }
 
     /// Returns whether the option `key` is set, directly or through a Kafka setting.
     pub fn sets(&self, key: Key) -> bool {
-        self.iter().any(|it| it.sets(key))
+        self.iter().any(|setting| setting.sets(key))
     }
 
     /// Iterates over all settings.
@@ -45,7 +50,7 @@ impl Matrix {
 
     /// Iterates over the settings of an option.
     pub fn values(&self, key: Key) -> impl Iterator<Item = &Setting> {
-        self.0.iter().filter(move |it| it.key() == key)
+        self.0.iter().filter(move |setting| setting.key() == key)
     }
 
     /// Returns the last setting of each option.
@@ -84,7 +89,7 @@ impl Matrix {
             .try_fold(vec![self.last()], |partial, key| {
                 let vary = |base: Overrides| {
                     self.values(key)
-                        .map(move |it| base.clone().with(it.clone()))
+                        .map(move |setting| base.clone().with(setting.clone()))
                 };
                 let extended = Vec::from_iter(partial.into_iter().flat_map(vary).take(max + 1));
                 (extended.len() <= max).then_some(extended)
@@ -104,7 +109,7 @@ impl Key {
         if self.info().syntax_of(text) != Syntax::Word || PER_RUN_OPTIONS.contains(&self) {
             return None;
         }
-        text.split(',').map(|it| self.parse(it).ok()).collect()
+        text.split(',').map(|item| self.parse(item).ok()).collect()
     }
 }
 
@@ -120,7 +125,7 @@ impl FromIterator<Setting> for Matrix {
         for setting in settings {
             // Scripts append these to a replay command, so their last value wins.
             if PER_RUN_OPTIONS.contains(&setting.key()) {
-                distinct.retain(|it: &Setting| it.key() != setting.key());
+                distinct.retain(|other: &Setting| other.key() != setting.key());
             }
             if !distinct.contains(&setting) {
                 distinct.push(setting);
@@ -137,7 +142,7 @@ mod tests {
     #[test]
     fn the_last_axis_varies_fastest() {
         let settings = "acks=0 nodes=5 rate=5 acks=1 rate=6 acks=0 nodes=5".split(' ');
-        let matrix = Matrix::from_iter(settings.map(|it| it.parse().unwrap()));
+        let matrix = Matrix::from_iter(settings.map(|text| text.parse().unwrap()));
         let combinations = matrix.combinations(4).expect("four combinations");
         assert_eq!(combinations[1].flags(), " --acks 0 --nodes 5 --rate 6");
         assert!(matrix.combinations(3).is_none());

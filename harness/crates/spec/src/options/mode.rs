@@ -98,7 +98,7 @@ impl ModeChoice {
     /// If the mode is unknown, or a parameter is invalid for it.
     pub fn parse(text: &str) -> Result<ModeChoice, String> {
         let (name, settings) = text.split_once(':').unwrap_or((text, ""));
-        let known = MODES.into_iter().find(|it| it.mode.name() == name);
+        let known = MODES.into_iter().find(|known| known.mode.name() == name);
         let properties = known.ok_or_else(|| {
             let names = Mode::NAMES.join(", ");
             format!("unknown mode \"{name}\"; use one of {names}")
@@ -107,7 +107,7 @@ impl ModeChoice {
             properties,
             ..ModeChoice::default()
         };
-        for setting in settings.split(',').filter(|it| !it.is_empty()) {
+        for setting in settings.split(',').filter(|part| !part.is_empty()) {
             choice.set(setting)?;
         }
         Ok(choice)
@@ -175,7 +175,12 @@ impl fmt::Display for ModeChoice {
             (self.last_write_wins, "last-write-wins"),
             (self.lease, "lease"),
         ];
-        settings.extend(flags.iter().filter(|it| it.0).map(|it| it.1.to_owned()));
+        settings.extend(
+            flags
+                .iter()
+                .filter(|flag| flag.0)
+                .map(|flag| flag.1.to_owned()),
+        );
         if settings.is_empty() {
             Ok(())
         } else {
@@ -200,7 +205,7 @@ mod tests {
             assert_eq!(mode.to_string(), text);
         }
         assert_eq!(
-            ModeChoice::parse("quorum").map(|it| it.to_string()),
+            ModeChoice::parse("quorum").map(|choice| choice.to_string()),
             Ok("quorum:W=2,R=2".into())
         );
     }

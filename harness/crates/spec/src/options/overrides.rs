@@ -19,7 +19,7 @@ pub struct Overrides(Vec<Setting>);
 impl Overrides {
     /// Returns the setting of an option.
     pub fn get(&self, key: Key) -> Option<&Setting> {
-        self.iter().find(|it| it.key() == key)
+        self.iter().find(|setting| setting.key() == key)
     }
 
     /// Returns whether the option is set.
@@ -39,7 +39,7 @@ impl Overrides {
 
     /// Sets an option. An option that is already set keeps its position.
     pub fn set(&mut self, setting: Setting) {
-        match self.0.iter_mut().find(|it| it.key() == setting.key()) {
+        match self.0.iter_mut().find(|other| other.key() == setting.key()) {
             Some(existing) => *existing = setting,
             None => self.0.push(setting),
         }
@@ -88,7 +88,7 @@ impl Overrides {
     /// Returns these overrides without the options in `keys`.
     #[must_use]
     pub fn without(mut self, keys: &[Key]) -> Self {
-        self.0.retain(|it| !keys.contains(&it.key()));
+        self.0.retain(|setting| !keys.contains(&setting.key()));
         self
     }
 
@@ -117,7 +117,7 @@ impl Overrides {
     /// Returns the shell command that a report suggests for running `subcommand` with these options.
     pub fn command_line(&self, subcommand: &str) -> String {
         // Only the runs of a campaign have a timeout.
-        let applies = |it: &&Setting| subcommand != "test" || it.key() != Key::RunTimeout;
+        let applies = |setting: &&Setting| subcommand != "test" || setting.key() != Key::RunTimeout;
         Invocation::current().command(subcommand) + &flags(self.iter().filter(applies))
     }
 
@@ -178,7 +178,10 @@ pub(super) fn flags<'a>(settings: impl Iterator<Item = &'a Setting>) -> String {
             _ => format!(" {key} {}", shell_quote(&text)),
         }
     };
-    settings.filter(|it| !it.is_custom()).map(flag).collect()
+    settings
+        .filter(|setting| !setting.is_custom())
+        .map(flag)
+        .collect()
 }
 
 /// The last setting of a repeated option wins.
@@ -194,7 +197,7 @@ impl FromStr for Overrides {
 
     fn from_str(text: &str) -> Result<Self, UsageError> {
         text.split_whitespace()
-            .map(|it| it.parse().map_err(UsageError))
+            .map(|word| word.parse().map_err(UsageError))
             .collect()
     }
 }

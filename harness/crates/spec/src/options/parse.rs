@@ -69,7 +69,7 @@ pub(super) fn command(text: &str) -> Result<String, String> {
 }
 
 pub(super) fn fields(text: &str) -> Result<String, String> {
-    if text.split(',').any(|it| it.trim().is_empty()) {
+    if text.split(',').any(|item| item.trim().is_empty()) {
         Err("expected fields as a finding names them, such as /cache_hit,word 2".to_owned())
     } else {
         Ok(text.to_owned())

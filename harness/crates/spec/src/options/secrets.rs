@@ -50,9 +50,9 @@ impl RunSpec {
         let redacted = self
             .options
             .commands()
-            .filter(|it| it.text() != it.exposed_text());
+            .filter(|command| command.text() != command.exposed_text());
         redacted
-            .map(|it| (it.key().name().to_owned(), it.exposed_text()))
+            .map(|command| (command.key().name().to_owned(), command.exposed_text()))
             .collect()
     }
 

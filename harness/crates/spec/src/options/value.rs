@@ -37,16 +37,16 @@ option_values! {
     plimsoll_checkers::guarantees::Delivery, plimsoll_engine::forward::Forwards,
     plimsoll_engine::session::Placement, plimsoll_systems::SystemChoice,
     plimsoll_engine::system::Sites, plimsoll_workloads::WorkloadChoice,
-    plimsoll_workloads::transport::Bootstrap => |it| it.to_string();
-    Plane => |it| format!("{it:?}").to_lowercase();
-    ClientChoice => |it| match it {
+    plimsoll_workloads::transport::Bootstrap => |value| value.to_string();
+    Plane => |plane| format!("{plane:?}").to_lowercase();
+    ClientChoice => |client| match client {
         ClientChoice::Exec(command) => format!("exec:{}", command.join(" ")),
-        _ => it.to_string(),
+        _ => client.to_string(),
     };
-    OutputsPerInput => |it| it.count().map_or("latest".to_owned(), |count| count.to_string());
-    PathBuf => |it| it.display().to_string();
+    OutputsPerInput => |outputs| outputs.count().map_or("latest".to_owned(), |count| count.to_string());
+    PathBuf => |path| path.display().to_string();
     BrokerConfig => BrokerConfig::to_pairs;
-    super::client_config::ClientConfig => |it| it.source().to_owned();
-    faults::FaultSet => |it| it.join(",");
-    Duration => |it| if it.ms == UNTIL_STOPPED_MS { "none".to_owned() } else { it.to_string() };
+    super::client_config::ClientConfig => |config| config.source().to_owned();
+    faults::FaultSet => |faults| faults.join(",");
+    Duration => |duration| if duration.ms == UNTIL_STOPPED_MS { "none".to_owned() } else { duration.to_string() };
 }

@@ -26,11 +26,11 @@ impl Options {
     /// Returns what the user has declared about the application.
     pub fn declared(&self) -> Declared {
         let names = |list: &Option<String>| {
-            let names = list.iter().flat_map(|it| it.split(','));
+            let names = list.iter().flat_map(|list| list.split(','));
             names.map(str::to_owned).collect()
         };
         Declared {
-            outputs_per_input: self.outputs_per_input.and_then(|it| it.count()),
+            outputs_per_input: self.outputs_per_input.and_then(|outputs| outputs.count()),
             retry_topics: names(&self.retry_topics),
             dead_letter_topics: names(&self.dead_letter_topics),
         }
@@ -65,7 +65,7 @@ impl Options {
     pub fn can_start_afresh(&self) -> bool {
         let description = self.input_choice().properties().description;
         let is_new = self.output_choice().properties().is_in_cluster
-            && description.is_none_or(|it| !it.is_stored_first);
+            && description.is_none_or(|description| !description.is_stored_first);
         is_new || self.setup_command.is_some()
     }
 

@@ -238,7 +238,7 @@ impl Options {
             }
         }
         let kafka = self.system.properties.kafka;
-        (controllers == 0 && kafka.is_some_and(|it| it.uses_zookeeper))
+        (controllers == 0 && kafka.is_some_and(|kafka| kafka.uses_zookeeper))
             .then(|| "`sites` names no ZooKeeper server; add c1, c2 and so on".to_owned())
     }
 }

@@ -22,8 +22,8 @@ const TOLERANT_QUORUM: usize = 3;
 
 /// Returns the previous major release as the system, if `steps` upgrade it and no option names a version.
 pub fn system_before_upgrade(options: &Options, steps: &[Step]) -> Option<Setting> {
-    let upgrades = flatten(steps).iter().any(|it| {
-        matches!(&it.action, Action::Operate { operation, .. } if operation.kind == OperationKind::Upgrade)
+    let upgrades = flatten(steps).iter().any(|step| {
+        matches!(&step.action, Action::Operate { operation, .. } if operation.kind == OperationKind::Upgrade)
     });
     let is_newest = options.system.properties.has_operations()
         && !options.system.names_version()
@@ -42,7 +42,8 @@ pub(super) fn conflict(spec: &RunSpec) -> Option<String> {
     {
         return Some(format!("{what} requires --workload app, group or txn"));
     }
-    let needs_application = |it: &Scenario| it.needs_application(options.workload.is_pipeline());
+    let needs_application =
+        |scenario: &Scenario| scenario.needs_application(options.workload.is_pipeline());
     if spec.scenario().is_some_and(needs_application) && !options.is_app() {
         return Some("the scenario's steps require an application; add --app COMMAND".to_owned());
     }
@@ -73,7 +74,7 @@ pub(super) fn conflict(spec: &RunSpec) -> Option<String> {
     let is_internal = matches!(options.fault_plane, Plane::Replication | Plane::Controller);
     let upgrades = faults.contains(FaultKind::Operation(OperationKind::Upgrade));
     let steps = spec.scenario().map(|scenario| flatten(&scenario.steps));
-    let idles = (steps.iter().flatten()).any(|it| matches!(it.action, Action::Idle(_)));
+    let idles = (steps.iter().flatten()).any(|step| matches!(step.action, Action::Idle(_)));
     let problem = if options.fault_target == TargetRole::App && is_internal {
         "--fault-target app leaves the nodes alone; remove `fault-plane`"
     } else if spec.given().contains(Key::TornWrites) && !faults.contains(FaultKind::Power) {
@@ -148,7 +149,9 @@ pub fn check_nodes(
     };
     if let Some(layout) = layout {
         check_racks(options, scenario, layout)?;
-        scenario.map_or(Ok(()), |it| check_voting_leader(options, it, layout))?;
+        scenario.map_or(Ok(()), |scenario| {
+            check_voting_leader(options, scenario, layout)
+        })?;
     }
     let problem =
         scenario.and_then(|scenario| scenario.on_topic(&options.topic).bounds_error(&bounds));
@@ -165,7 +168,7 @@ fn check_voting_leader(
     let is_incident = INCIDENTS.iter().any(|(name, _)| *name == scenario.name);
     let mut targets = flatten(&scenario.steps)
         .into_iter()
-        .flat_map(|it| selectors(&it.action));
+        .flat_map(|step| selectors(&step.action));
     let hits_leader = targets.any(|target| target.role == TargetRole::Leader);
     let (voters, others): (Vec<_>, Vec<_>) =
         layout.nodes.iter().partition(|node| node.is_controller);
@@ -173,7 +176,7 @@ fn check_voting_leader(
     if is_incident && hits_leader && is_fragile && usize::from(options.partitions) <= others.len() {
         return Err(unsupported(format!(
             "the result depends on whether the leader is also a controller; add --partitions {} so that every broker leads one",
-            layout.nodes.iter().filter(|it| it.is_broker).count()
+            layout.nodes.iter().filter(|node| node.is_broker).count()
         )));
     }
     Ok(())

@@ -88,7 +88,7 @@ impl<'a> Layers<'a> {
             };
             source
                 .get(key)
-                .is_some_and(|it| defaults.get(key).as_ref() != Some(it))
+                .is_some_and(|setting| defaults.get(key).as_ref() != Some(setting))
         };
         match refused.iter().find(|(key, _)| is_changed(*key)) {
             Some((key, reason)) => Err(unsupported(format!(
@@ -128,8 +128,8 @@ impl<'a> Layers<'a> {
     pub fn add_defaults(&mut self, defaults: &Overrides) {
         let unset = defaults
             .iter()
-            .filter(|it| !self.explicit.contains(it.key()));
-        unset.for_each(|it| self.options.set(it.clone()));
+            .filter(|setting| !self.explicit.contains(setting.key()));
+        unset.for_each(|setting| self.options.set(setting.clone()));
         self.defaults = std::mem::take(&mut self.defaults).with_all(defaults);
     }
 

@@ -87,7 +87,7 @@ impl Options {
     pub fn input_topics(&self) -> Vec<&str> {
         let is_consumed = self.input_choice().properties().is_consumed;
         let topics = self.input.as_deref().filter(|_| is_consumed);
-        topics.map_or(Vec::new(), |it| it.split(',').collect())
+        topics.map_or(Vec::new(), |list| list.split(',').collect())
     }
 
     /// Applies the defaults of a pipeline workload, and makes its input the run's topic.
@@ -148,7 +148,7 @@ impl Options {
     pub(super) fn inapplicable_option(&self, given: &Overrides) -> Option<String> {
         let key = given
             .iter()
-            .map(|it| it.key())
+            .map(|setting| setting.key())
             .find(|key| !self.applies_to_workload(*key))?;
         let Some((_, kinds)) = APPLIES_TO.iter().find(|(keys, _)| keys.contains(&key)) else {
             return Some(format!(
@@ -193,7 +193,7 @@ impl Options {
         } else if kind == App {
             match self.app_conflict() {
                 Some(conflict) => conflict,
-                None => return self.app_config(&[]).err().map(|it| it.0),
+                None => return self.app_config(&[]).err().map(|error| error.0),
             }
         } else {
             return None;

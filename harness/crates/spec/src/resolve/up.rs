@@ -49,8 +49,11 @@ pub(super) fn add_defaults(
             "--enable-faults is for steps, which --faults replaces with random faults; remove one"
         )
     );
-    let enabled = options.enable_faults.iter().flat_map(|it| &it.kinds);
-    let enabled = String::from_iter(enabled.map(|it| format!(",{}", it.name())));
+    let enabled = options
+        .enable_faults
+        .iter()
+        .flat_map(|faults| &faults.kinds);
+    let enabled = String::from_iter(enabled.map(|kind| format!(",{}", kind.name())));
     let replicas = options.replication_factor.min(options.nodes);
     let defaults =
         format!("{DEFAULTS} replication-factor={replicas} faults={STEP_FAULTS}{enabled}");

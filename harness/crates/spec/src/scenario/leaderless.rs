@@ -14,8 +14,8 @@ pub fn adapt(steps: &mut [Step]) {
             Action::Assign(roles) => {
                 let leaders = roles
                     .values_mut()
-                    .filter(|it| it.role == TargetRole::Leader);
-                leaders.for_each(|it| it.role = TargetRole::Node("n1".to_owned()));
+                    .filter(|selector| selector.role == TargetRole::Leader);
+                leaders.for_each(|selector| selector.role = TargetRole::Node("n1".to_owned()));
             }
             Action::Wait(wait) if wait.condition == Condition::IsrFull => {
                 wait.condition = Condition::Writes

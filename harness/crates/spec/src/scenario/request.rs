@@ -48,7 +48,12 @@ impl RawFault {
             count: self.count.as_ref().map_or(Ok(default.count), count)?,
             chance: self.chance.as_deref().map(percent).transpose()?,
             error: self.error,
-            partitions: Vec::from_iter(self.partitions.iter().flatten().map(|it| i32::from(*it))),
+            partitions: Vec::from_iter(
+                self.partitions
+                    .iter()
+                    .flatten()
+                    .map(|partition| i32::from(*partition)),
+            ),
             release_after: self.release_after.as_ref().map(apis).transpose()?,
             delay_ms: self.delay.as_ref().map(delay).transpose()?,
             timeout_ms: self.timeout.as_ref().map_or(Ok(default.timeout_ms), time)?,

@@ -111,14 +111,20 @@ pub fn step_table(step: &Step) -> Table {
 /// Leaves out the keys that have their default.
 fn fault_fields(fault: &Fault) -> Fields {
     let selector = fault.selector();
-    let target = Some(&selector.role).filter(|it| **it != TargetRole::Random);
-    let after_ms = selector.trigger.map(|it| it.after_ms).filter(|ms| *ms > 0);
+    let target = Some(&selector.role).filter(|role| **role != TargetRole::Random);
+    let after_ms = selector
+        .trigger
+        .map(|trigger| trigger.after_ms)
+        .filter(|ms| *ms > 0);
     let fields = Fields::default()
         .with("inject", fault.kind())
         .with("target", target.map(ToString::to_string))
         .with("partition", &selector.partition)
-        .with("plane", fault.plane().filter(|it| *it != Plane::default()))
-        .with("when", selector.trigger.map(|it| it.event))
+        .with(
+            "plane",
+            fault.plane().filter(|plane| *plane != Plane::default()),
+        )
+        .with("when", selector.trigger.map(|trigger| trigger.event))
         .with("after", after_ms.map(time))
         .with(
             "salt",
@@ -141,11 +147,11 @@ fn request_fields(fields: Fields, fault: &RequestFault) -> Fields {
         .with("api", apis)
         .with("committed", fault.committed)
         .with("count", count_value(fault.count))
-        .with("chance", fault.chance.map(|it| it.to_string()))
+        .with("chance", fault.chance.map(|chance| chance.to_string()))
         .with("error", fault.error)
         .with(
             "partitions",
-            Some(&fault.partitions).filter(|it| !it.is_empty()),
+            Some(&fault.partitions).filter(|partitions| !partitions.is_empty()),
         )
         .with(
             "release-after",

@@ -51,7 +51,7 @@ impl Description {
         let value = self
             .synced
             .as_ref()
-            .and_then(|it| it.fill(&self.variable_values()).ok());
+            .and_then(|template| template.fill(&self.variable_values()).ok());
         matches!(value.as_deref(), Some("yes" | "true" | "on" | "always"))
     }
 

@@ -396,7 +396,11 @@ impl<'a> Validator<'a> {
             return Ok(Signal::SIGTERM);
         };
         let signals = [Signal::SIGTERM, Signal::SIGINT, Signal::SIGQUIT];
-        self.one_of("node.stop", stop, &signals.map(|it| (it.as_str(), it)))
+        self.one_of(
+            "node.stop",
+            stop,
+            &signals.map(|signal| (signal.as_str(), signal)),
+        )
     }
 
     fn file(&self, raw: &RawFile, values: &Values) -> Validated<FileTemplate> {

@@ -91,10 +91,10 @@ impl LeaderElection {
         let mut stuck = Vec::new();
         for (index, sample) in samples.iter().enumerate() {
             let status = self.fresh(now_ms, *sample);
-            let follows = |it: &ReplicationStatus| {
-                primary.is_some_and(|primary| primary.timeline == it.timeline)
+            let follows = |status: &ReplicationStatus| {
+                primary.is_some_and(|primary| primary.timeline == status.timeline)
             };
-            let is_stalled = status.is_some_and(|it| it.is_standby && !follows(&it));
+            let is_stalled = status.is_some_and(|status| status.is_standby && !follows(&status));
             let Some(healthy_ms) = self.healthy_ms.get_mut(index) else {
                 continue;
             };

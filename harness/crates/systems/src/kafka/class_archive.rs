@@ -24,7 +24,7 @@ impl Kafka {
     pub fn class_archive(&self) -> Option<PathBuf> {
         // A JVM rejects the archive of another build, and one that is older than the jars.
         let jvm = Command::new(&self.java).arg("-Xinternalversion").output();
-        let modified = fs::metadata(&self.libs).and_then(|it| it.modified());
+        let modified = fs::metadata(&self.libs).and_then(|metadata| metadata.modified());
         let inputs = (jvm.ok()?.stdout, &self.libs, modified.ok()?);
         let name = cache::name(&format!("kafka-classes-{}", self.version), inputs);
         let dir = cache::entry(&name, |dir| {

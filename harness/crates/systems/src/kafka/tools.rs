@@ -35,7 +35,7 @@ pub fn kafka_tools() -> anyhow::Result<PathBuf> {
         ],
         install_hint: "",
     })?;
-    let [java, libs] = [java, libs].map(|it| it.to_string_lossy().replace('\'', r"'\''"));
+    let [java, libs] = [java, libs].map(|path| path.to_string_lossy().replace('\'', r"'\''"));
     let java = format!("'{java}' {JAVA_OPTIONS} -cp '{libs}/*'");
     cache::entry(&cache::name("kafka-bin", (TOOLS, &java)), |dir| {
         for (name, class) in TOOLS {

@@ -42,7 +42,7 @@ fn assert_register_semantics(cluster: &Cluster) {
         let created = |node| {
             cluster
                 .execute(node, &create)
-                .is_ok_and(|it| is_written(&it))
+                .is_ok_and(|response| is_written(&response))
         };
         nodes.clone().any(created)
     });
@@ -58,8 +58,8 @@ fn assert_register_semantics(cluster: &Cluster) {
         });
         cluster.wait_until("a read returns the latest value or is redirected", || {
             let read = cluster.execute(node, &RegisterOp::Read(ReadLevel::Newest));
-            let wrong = |it: &RegisterResponse| {
-                matches!(it, RegisterResponse::Read { .. }) && !is_read_of(it, &last)
+            let wrong = |response: &RegisterResponse| {
+                matches!(response, RegisterResponse::Read { .. }) && !is_read_of(response, &last)
             };
             assert!(
                 !read.as_ref().is_ok_and(wrong),

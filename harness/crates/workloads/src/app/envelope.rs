@@ -18,14 +18,14 @@ fn find_all(json: &Json, value: &dyn Fn(i64) -> Vec<u8>) -> BTreeSet<i64> {
         // A sample without an id would match any number.
         let has_id = String::from_utf8_lossy(&value).contains(&id.to_string());
         has_id
-            && (json.as_str().is_some_and(|it| it.as_bytes() == value)
+            && (json.as_str().is_some_and(|text| text.as_bytes() == value)
                 || json.is_object()
-                    && serde_json::from_slice::<Json>(&value).is_ok_and(|it| it == *json))
+                    && serde_json::from_slice::<Json>(&value).is_ok_and(|parsed| parsed == *json))
     };
     let text = json.to_string();
     let mut numbers = text
         .split(|c: char| !c.is_ascii_digit())
-        .filter_map(|it| it.parse().ok());
+        .filter_map(|digits| digits.parse().ok());
 
     match (numbers.find(is_input), json) {
         (Some(id), _) => BTreeSet::from([id]),

@@ -15,7 +15,7 @@ pub fn read_samples(path: &Path) -> Result<Vec<Vec<u8>>, String> {
             let text = fs::read(path)?;
             let lines = text
                 .split(|byte| *byte == b'\n')
-                .map(|it| it.strip_suffix(b"\r").unwrap_or(it));
+                .map(|line| line.strip_suffix(b"\r").unwrap_or(line));
             return Ok(lines
                 .filter(|line| !line.is_empty())
                 .map(Vec::from)

@@ -26,7 +26,7 @@ impl NewTopic {
 fn alternate_racks(brokers: &[Broker]) -> Vec<&Broker> {
     let mut ranked = Vec::new();
     for (index, broker) in brokers.iter().enumerate() {
-        let earlier_in_rack = brokers[..index].iter().filter(|it| it.1 == broker.1);
+        let earlier_in_rack = brokers[..index].iter().filter(|other| other.1 == broker.1);
         ranked.push((earlier_in_rack.count(), broker));
     }
     ranked.sort_by_key(|(rank, _)| *rank);
@@ -37,7 +37,12 @@ fn alternate_racks(brokers: &[Broker]) -> Vec<&Broker> {
 fn choose(mut free: Vec<&Broker>, replicas: usize) -> Vec<i32> {
     let mut chosen: Vec<&Broker> = Vec::new();
     while chosen.len() < replicas {
-        let in_rack = |index: &usize| chosen.iter().filter(|it| it.1 == free[*index].1).count();
+        let in_rack = |index: &usize| {
+            chosen
+                .iter()
+                .filter(|other| other.1 == free[*index].1)
+                .count()
+        };
         let Some(next) = (0..free.len()).min_by_key(in_rack) else {
             break;
         };

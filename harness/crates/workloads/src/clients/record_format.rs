@@ -153,16 +153,16 @@ mod tests {
     #[test]
     fn varied_records_have_every_shape() {
         let shapes: [fn(&Record) -> bool; 7] = [
-            |it| it.key.is_none(),
-            |it| it.key == Some(Vec::new()),
-            |it| it.key.iter().any(|key| str::from_utf8(key).is_err()),
-            |it| it.headers.is_empty(),
-            |it| it.headers.iter().any(|(_, value)| value.is_empty()),
-            |it| it.value.iter().any(|value| value.len() < 20),
-            |it| it.value.iter().any(|value| value.len() > 1500),
+            |record| record.key.is_none(),
+            |record| record.key == Some(Vec::new()),
+            |record| record.key.iter().any(|key| str::from_utf8(key).is_err()),
+            |record| record.headers.is_empty(),
+            |record| record.headers.iter().any(|(_, value)| value.is_empty()),
+            |record| record.value.iter().any(|value| value.len() < 20),
+            |record| record.value.iter().any(|value| value.len() > 1500),
         ];
         let records = varied_records();
-        assert_eq!(shapes.map(|it| records.iter().any(it)), [true; 7]);
+        assert_eq!(shapes.map(|shape| records.iter().any(shape)), [true; 7]);
     }
 
     #[test]
@@ -180,17 +180,17 @@ mod tests {
         assert_eq!(read.records, [(0, 8)]);
         record.value = Some(Vec::new());
         assert_eq!(identify(&record), None);
-        assert!(varied_records().iter().all(|it| it.value.is_some()));
+        assert!(varied_records().iter().all(|record| record.value.is_some()));
     }
 
     #[test]
     fn any_change_of_a_varied_record_is_detected() {
         let changes: [fn(&mut Record); 5] = [
-            |it| it.key = it.key.take().xor(Some(Vec::new())),
-            |it| it.headers.reverse(),
-            |it| _ = it.headers.pop(),
-            |it| _ = it.value.as_mut().unwrap().pop(),
-            |it| *it.value.as_mut().unwrap().last_mut().unwrap() ^= 1,
+            |record| record.key = record.key.take().xor(Some(Vec::new())),
+            |record| record.headers.reverse(),
+            |record| _ = record.headers.pop(),
+            |record| _ = record.value.as_mut().unwrap().pop(),
+            |record| *record.value.as_mut().unwrap().last_mut().unwrap() ^= 1,
         ];
         for (record, number) in varied_records().into_iter().zip(0..) {
             assert_eq!(identify(&record), Some(number));

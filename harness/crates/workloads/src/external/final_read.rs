@@ -50,9 +50,9 @@ pub async fn final_read(
     let settled = move |cluster: &mut Cluster| {
         let unsettled = cluster
             .partitions()
-            .filter(|it| !is_healthy && cluster.agreed(it.0).is_none());
+            .filter(|partition| !is_healthy && cluster.agreed(partition.0).is_none());
         Settled {
-            unsettled: unsettled.map(|it| it.1).collect(),
+            unsettled: unsettled.map(|partition| partition.1).collect(),
             ..Settled::new(is_healthy)
         }
     };
@@ -162,12 +162,14 @@ async fn read_partition(
             records,
         });
     }
-    let replicas = Vec::from_iter(logs.iter().map(|it| it.records.as_slice()));
+    let replicas = Vec::from_iter(logs.iter().map(|log| log.records.as_slice()));
     ensure!(
         !can_wait || ledger.has_arrived(partition, &replicas),
         "a record with acks=0 has not arrived"
     );
-    unread.iter().for_each(|it| topics.tasks.record(it.to_op()));
+    unread
+        .iter()
+        .for_each(|read| topics.tasks.record(read.to_op()));
     let key = name.clone();
     topics.tasks.record(LogEnd { key, end }.to_op());
     for log in &logs {
@@ -179,14 +181,14 @@ async fn read_partition(
     let logs = FinalLogs {
         start,
         end,
-        is_compacted: policy.is_some_and(|it| it.contains("compact")),
+        is_compacted: policy.is_some_and(|policy| policy.contains("compact")),
         replicas,
     };
     if !logs.are_complete() {
         let written = ledger.written(partition, &logs.replicas);
         let removed = logs.removed(name, &written);
-        let mut unplaced = written.iter().filter(|it| it.offset.is_none());
-        if unplaced.any(|it| removed.deleted.contains(&it.number)) {
+        let mut unplaced = written.iter().filter(|record| record.offset.is_none());
+        if unplaced.any(|record| removed.deleted.contains(&record.number)) {
             let problem = "lacks records that were sent with acks=0, which may have been deleted or lost. Use a topic that has all its records";
             topics.tasks.record(unchecked(&removed.key, problem));
         }
@@ -252,7 +254,7 @@ async fn read_replica(
         records.extend(
             found
                 .into_iter()
-                .filter(|it| (fetch.offset..end).contains(&it.0)),
+                .filter(|record| (fetch.offset..end).contains(&record.0)),
         );
         fetch.offset = slice.next_offset;
     }
@@ -267,14 +269,18 @@ impl ReplicaLog {
         for run in self.records.chunk_by(|a, b| a.0 + 1 == b.0) {
             from = run[0].0;
             let (inside, rest) =
-                known.split_at(known.partition_point(|it| it.0 <= run[run.len() - 1].0));
+                known.split_at(known.partition_point(|record| record.0 <= run[run.len() - 1].0));
             known = rest;
             for records in inside.chunks(RECORDS_PER_POLL) {
                 ops.extend(self.poll(name, from, records));
                 from = records[records.len() - 1].0 + 1;
             }
         }
-        if self.records.last().is_none_or(|it| it.0 + 1 < self.end) {
+        if self
+            .records
+            .last()
+            .is_none_or(|record| record.0 + 1 < self.end)
+        {
             from = self.end;
         }
         ops.extend(self.poll(name, from, &[]));

@@ -307,12 +307,12 @@ impl Ledger {
         };
         Some(ProducerSettings {
             acks: records()
-                .map(|it| it.acks)
-                .filter(|it| *it != 0)
+                .map(|record| record.acks)
+                .filter(|acks| *acks != 0)
                 .max()
                 .unwrap_or(0),
-            is_idempotent: records().all(|it| it.is_idempotent),
-            retries: records().map(|it| it.attempts.len() - 1).max()?,
+            is_idempotent: records().all(|record| record.is_idempotent),
+            retries: records().map(|record| record.attempts.len() - 1).max()?,
         })
     }
 
@@ -323,7 +323,7 @@ impl Ledger {
         logs: &[&[(i64, Fingerprint)]],
     ) -> bool {
         self.records.values().all(|record| record.acks != 0)
-            || (self.written(partition, logs).iter()).all(|it| it.offset.is_some())
+            || (self.written(partition, logs).iter()).all(|write| write.offset.is_some())
     }
 
     /// Returns whether a client takes any record of `partition` for written.
@@ -356,7 +356,7 @@ impl Ledger {
                 is_replicated: self.records[&number].acks < 0,
             }));
         }
-        let found = BTreeSet::from_iter(written.iter().map(|it| it.number));
+        let found = BTreeSet::from_iter(written.iter().map(|write| write.number));
         let done = self.records.iter().filter(|(number, it)| {
             it.is_done
                 && it.partition == *partition

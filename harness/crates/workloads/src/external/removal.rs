@@ -39,7 +39,7 @@ impl FinalLogs<'_> {
 
     /// Returns the `written` records that some replica lacks by design, and those that were overwritten.
     pub fn removed(&self, key: String, written: &[Written]) -> RecordsRemoved {
-        let position = |it: &Written| Some((it.offset?, it.fingerprint));
+        let position = |record: &Written| Some((record.offset?, record.fingerprint));
         let stored = || {
             self.replicas
                 .iter()
@@ -55,29 +55,34 @@ impl FinalLogs<'_> {
             let last = last_sent.entry(it.fingerprint.key).or_insert(it.number);
             *last = it.number.max(*last);
         }
-        let kept = written.iter().filter(|it| it.offset >= Some(self.start));
-        let first_kept = kept.map(|it| it.number).min();
+        let kept = written
+            .iter()
+            .filter(|record| record.offset >= Some(self.start));
+        let first_kept = kept.map(|record| record.number).min();
         // Without an offset, only the order of the sends can place a record.
-        let is_deleted = |it: &Written| match it.offset {
+        let is_deleted = |record: &Written| match record.offset {
             Some(at) => at < self.start,
-            None => self.start > 0 && first_kept.is_none_or(|first| it.number < first),
+            None => self.start > 0 && first_kept.is_none_or(|first| record.number < first),
         };
-        let is_compacted = |it: &Written| {
-            let (key, is_obsolete) = (it.fingerprint.key, it.fingerprint.needs_no_successor);
+        let is_compacted = |record: &Written| {
+            let (key, is_obsolete) = (
+                record.fingerprint.key,
+                record.fingerprint.needs_no_successor,
+            );
             self.is_compacted
-                && match it.offset {
+                && match record.offset {
                     Some(at) => (is_obsolete || newest[&key] > at) && self.skips(at),
-                    None => is_obsolete || last_sent[&key] > it.number,
+                    None => is_obsolete || last_sent[&key] > record.number,
                 }
         };
         // An offset belongs to the record that a replica has there. Otherwise it belongs to one that
         // cleanup can have removed, and in doubt to the one whose loss would be a violation.
         let mut claims = Vec::from_iter(written);
-        claims.sort_by_key(|&it| {
+        claims.sort_by_key(|&record| {
             (
-                is_deleted(it) || is_compacted(it),
-                it.is_replicated,
-                it.number,
+                is_deleted(record) || is_compacted(record),
+                record.is_replicated,
+                record.number,
             )
         });
         let claims = claims.into_iter().filter_map(position);
@@ -102,7 +107,10 @@ impl FinalLogs<'_> {
     fn skips(&self, offset: i64) -> bool {
         let mut replicas = self.replicas.iter();
         offset < self.end
-            && replicas.any(|log| log.binary_search_by_key(&offset, |it| it.0).is_err())
+            && replicas.any(|log| {
+                log.binary_search_by_key(&offset, |record| record.0)
+                    .is_err()
+            })
     }
 }
 

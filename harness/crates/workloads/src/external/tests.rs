@@ -24,7 +24,7 @@ fn fingerprint(code: u64) -> Fingerprint {
 }
 
 fn identify(ledger: &Ledger, log: &[(i64, u64)]) -> Vec<(i64, i64)> {
-    let log = Vec::from_iter(log.iter().map(|it| (it.0, fingerprint(it.1))));
+    let log = Vec::from_iter(log.iter().map(|record| (record.0, fingerprint(record.1))));
     ledger.identify(&partition(), &log)
 }
 
@@ -176,12 +176,12 @@ fn the_settings_of_a_topic_ignore_those_of_the_others() {
     produce(&mut ledger, false, &[70], Some((0, 0)));
     administer(&mut ledger, Api::AlterConfigs, Some(partition().0));
     for (topic, is_affected) in [("orders", true), ("payments", false)] {
-        let is_checked = |it: &str| it == topic;
+        let is_checked = |name: &str| name == topic;
         assert_eq!(ledger.producer_settings(&is_checked).is_some(), is_affected);
         assert_eq!(ledger.has_switched_elections(&is_checked), is_affected);
     }
     administer(&mut ledger, Api::AlterConfigs, None);
-    assert!(ledger.has_switched_elections(&|it| it == "payments"));
+    assert!(ledger.has_switched_elections(&|name| name == "payments"));
 }
 
 #[test]

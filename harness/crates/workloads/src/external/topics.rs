@@ -56,7 +56,9 @@ impl Topics {
         while Instant::now() < deadline {
             sleep(POLL_INTERVAL).await;
             let find = find.clone();
-            let fresh = move |it: &mut Cluster| it.was_polled_since(since_ns).then(|| find(it))?;
+            let fresh = move |cluster: &mut Cluster| {
+                cluster.was_polled_since(since_ns).then(|| find(cluster))?
+            };
             if let Some(found) = self.tasks.with_cluster(fresh).await {
                 return Some(found);
             }
@@ -66,8 +68,9 @@ impl Topics {
 
     /// Waits until every broker serves and every ISR is full, and returns whether that happened.
     pub async fn await_health(&self) -> bool {
-        let is_healthy = |it: &Cluster| it.are_all_serving() && it.first_not_in_sync().is_none();
-        self.observe(move |it| is_healthy(it).then_some(()))
+        let is_healthy =
+            |cluster: &Cluster| cluster.are_all_serving() && cluster.first_not_in_sync().is_none();
+        self.observe(move |cluster| is_healthy(cluster).then_some(()))
             .await
             .is_some()
     }
@@ -75,7 +78,7 @@ impl Topics {
     /// Returns the partitions of a topic in order, or none if no broker has reported it.
     pub async fn describe(&self, name: &str) -> Vec<Option<PartitionState>> {
         let name = name.to_owned();
-        self.observe(move |it| Some(states(it, &name)))
+        self.observe(move |cluster| Some(states(cluster, &name)))
             .await
             .unwrap_or_default()
     }
@@ -95,8 +98,9 @@ impl Topics {
         };
         let led = move |cluster: &Cluster| {
             let states = states(cluster, &topic.name);
-            let is_led =
-                |it: &Option<PartitionState>| it.as_ref().is_some_and(|it| it.leader_confirms);
+            let is_led = |known: &Option<PartitionState>| {
+                known.as_ref().is_some_and(|state| state.leader_confirms)
+            };
             (states.len() >= count && states.iter().all(is_led)).then_some(states)
         };
         self.observe(led)
@@ -106,7 +110,7 @@ impl Topics {
 
     /// Returns the names of the topics, except internal ones and the run's own.
     pub async fn names(&self) -> BTreeSet<String> {
-        let mut names = self.tasks.with_cluster(|it| names(it)).await;
+        let mut names = self.tasks.with_cluster(|cluster| names(cluster)).await;
         names.remove(&self.tasks.settings().topic);
         names
     }
@@ -125,7 +129,7 @@ impl Topics {
                 error_code::name(code)
             );
         }
-        let gone = self.observe(move |it| names(it).is_disjoint(&doomed).then_some(()));
+        let gone = self.observe(move |cluster| names(cluster).is_disjoint(&doomed).then_some(()));
         // A client that was left open can create a topic again at once.
         let _ = tokio::time::timeout(DELETION_TIMEOUT, gone).await;
         Ok(())
@@ -149,7 +153,8 @@ impl Topics {
             .ask(&self.tasks.settings().topic, request, accept)
             .await;
         let id = found.context("no broker named one")??;
-        let name = move |it: &mut Cluster| Some(it.name(it.node_index(id)?).to_owned());
+        let name =
+            move |cluster: &mut Cluster| Some(cluster.name(cluster.node_index(id)?).to_owned());
         let name = self.tasks.with_cluster(name).await;
         name.with_context(|| format!("no broker has the id {id}"))
     }
@@ -208,17 +213,19 @@ impl Topics {
     }
 
     async fn is_serving(&self, node: NodeIndex) -> bool {
-        let is_serving = move |it: &mut Cluster| it.is_serving(it.name(node));
+        let is_serving = move |cluster: &mut Cluster| cluster.is_serving(cluster.name(node));
         self.tasks.with_cluster(is_serving).await
     }
 }
 
 /// A partition has no state while none of its brokers is running.
 fn states(cluster: &Cluster, topic: &str) -> Vec<Option<PartitionState>> {
-    let existing = BTreeSet::from_iter(cluster.partitions().map(|it| it.0));
+    let existing = BTreeSet::from_iter(cluster.partitions().map(|partition| partition.0));
     let exists = |number: &i32| existing.contains(number);
     let numbers = (0..).map_while(|index| cluster.number(topic, index).filter(exists));
-    numbers.map(|it| cluster.partition_state(it)).collect()
+    numbers
+        .map(|number| cluster.partition_state(number))
+        .collect()
 }
 
 fn names(cluster: &Cluster) -> BTreeSet<String> {

@@ -223,7 +223,11 @@ impl Workload for GeneratedWorkload {
                     self.workers
                         .push(Worker::new(name, Side::Everywhere, cx.new_process()));
                 }
-                self.generator.nodes = cx.settings.brokers().map(|it| it.name.clone()).collect();
+                self.generator.nodes = cx
+                    .settings
+                    .brokers()
+                    .map(|broker| broker.name.clone())
+                    .collect();
             }
             Phase::Settle => {
                 if self.finally.is_empty() {

@@ -192,7 +192,7 @@ impl GroupConfig {
         let given = self
             .overrides
             .get(name)
-            .and_then(|it| it.parse::<u32>().ok());
+            .and_then(|value| value.parse::<u32>().ok());
         given.map_or(default, u64::from)
     }
 }
@@ -226,7 +226,7 @@ fn the_assignment_limit_follows_the_session_timeout_that_is_in_force() {
 fn a_member_that_waits_for_its_fetches_rejoins_in_half_the_rebalance_timeout() {
     let short_ms = |name: &str| {
         let mut timers = EVERY_PROTOCOL.iter().chain(&CLASSIC_PROTOCOL);
-        timers.find(|it| it.0 == name).unwrap().1
+        timers.find(|timer| timer.0 == name).unwrap().1
     };
     // One fetch delays the heartbeat that learns of the rebalance, and another the JoinGroup.
     let rejoin_ms = short_ms("heartbeat.interval.ms") + 2 * short_ms("fetch.max.wait.ms");

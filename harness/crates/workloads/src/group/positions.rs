@@ -51,7 +51,9 @@ impl Positions {
 
     /// Includes every position in the next commit.
     pub fn commit_failed(&mut self) {
-        self.0.values_mut().for_each(|it| it.needs_commit = true);
+        self.0
+            .values_mut()
+            .for_each(|position| position.needs_commit = true);
     }
 }
 

@@ -52,7 +52,7 @@ impl FinalRead {
         let mut all = self.replicas.values();
         let first = all.next();
         self.replicas.values().all(|replica| replica.is_complete)
-            && all.all(|it| first.is_some_and(|first| first.values == it.values))
+            && all.all(|other| first.is_some_and(|first| first.values == other.values))
     }
 
     /// Returns whether every replica has exactly these values for `key`.
@@ -108,7 +108,7 @@ impl KeyValueWorkload {
     /// Sends a strong read for the next key, or ends the round if no key or node is left.
     fn confirm(&mut self, cx: &mut Cx) {
         let state = &self.final_read;
-        let next = state.confirmed.and_then(|it| state.keys.get(it));
+        let next = state.confirmed.and_then(|index| state.keys.get(index));
         let node = state.replicas.keys().nth(state.nodes_skipped);
         match (next.cloned(), node.copied()) {
             (Some(key), Some(node)) => self.read(node, key, ReadLevel::Newest, cx),

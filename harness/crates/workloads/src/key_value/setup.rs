@@ -97,7 +97,7 @@ impl KeyValueWorkload {
             return;
         }
         let task = self.setup.tasks.front();
-        let is_probe = task.is_some_and(|it| it.probes.is_some());
+        let is_probe = task.is_some_and(|task| task.probes.is_some());
         let reason = match response {
             // A probe accepts a redirect, which also proves that the node is serving.
             Ok(RegisterResponse::NotLeader(reason)) if !is_probe => reason,

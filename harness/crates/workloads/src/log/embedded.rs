@@ -25,7 +25,9 @@ impl LogWorkload {
 
     /// Returns whether the clients start no operation.
     pub(crate) fn is_paused(&self) -> bool {
-        self.embedding.as_ref().is_some_and(|it| it.is_paused)
+        self.embedding
+            .as_ref()
+            .is_some_and(|embedding| embedding.is_paused)
     }
 
     pub(crate) fn set_paused(&mut self, is_paused: bool) {
@@ -37,7 +39,9 @@ impl LogWorkload {
     /// Returns the partition and value of each record that was acknowledged since the last call.
     pub(crate) fn take_acknowledged(&mut self) -> Vec<(i32, i64)> {
         let embedding = self.embedding.as_mut();
-        embedding.map_or_else(Vec::new, |it| std::mem::take(&mut it.acknowledged))
+        embedding.map_or_else(Vec::new, |embedding| {
+            std::mem::take(&mut embedding.acknowledged)
+        })
     }
 
     /// Returns the leader of any partition of the topic, as clients that reach all nodes know it.

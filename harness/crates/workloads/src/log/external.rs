@@ -70,7 +70,7 @@ impl LogWorkload {
         let reads = &mut self.final_phases.reads;
         let leader_was_read = leader
             .and_then(|leader| reads.get(&leader))
-            .is_some_and(|it| it.done);
+            .is_some_and(|read| read.done);
         let Some(read) = reads.get_mut(&client).filter(|_| self.is_external) else {
             return false;
         };

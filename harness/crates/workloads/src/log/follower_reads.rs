@@ -49,11 +49,13 @@ impl LogWorkload {
         }
         // Only the first request of a poll names the rack, so a poll is redirected at most once.
         let named_rack = op.read.fetch.rack.take().is_some();
-        let Some(id) = fetched.and_then(|it| it.preferred_replica.filter(|_| named_rack)) else {
+        let Some(id) =
+            fetched.and_then(|response| response.preferred_replica.filter(|_| named_rack))
+        else {
             return false;
         };
         // The leader serves the poll after all if it has named itself or an unknown broker.
-        if let Some(follower) = cx.cluster.node_index(id).filter(|it| *it != op.node) {
+        if let Some(follower) = cx.cluster.node_index(id).filter(|node| *node != op.node) {
             preferred.insert(partition, id);
             op.redirect(follower);
         }

@@ -294,7 +294,10 @@ impl LogWorkload {
             rate: cx.settings.rate,
         };
         let seed = cx.settings.seed ^ STREAM_WORKLOAD;
-        let first_value = self.embedding.as_ref().map_or(1, |it| it.first_value);
+        let first_value = self
+            .embedding
+            .as_ref()
+            .map_or(1, |embedding| embedding.first_value);
         let generator = LogGenerator::new(seed, settings, cx.now_ns);
         self.generator = Some(generator.starting_at(first_value));
         for worker in 0..self.workers.len() {

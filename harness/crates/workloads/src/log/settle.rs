@@ -53,7 +53,8 @@ impl LogWorkload {
     /// Records the partitions that did not settle and any stale leaders.
     pub(super) fn record_unsettled(&mut self, cx: &mut Cx) {
         let agreement = cx.cluster.agreement();
-        let unsettled = (0..self.config.topic.partitions).filter(|it| !agreement.contains_key(it));
+        let unsettled = (0..self.config.topic.partitions)
+            .filter(|partition| !agreement.contains_key(partition));
         let result = Settled {
             unsettled: unsettled.map(|partition| self.key(partition)).collect(),
             two_leaders: cx.cluster.older_leaders(),

@@ -414,8 +414,8 @@ fn consumers_resume_after_a_truncation_and_the_loss_is_still_found() {
     };
     let history = History::new(None, run(config(0, false), &mut fake)).unwrap();
     let findings = plimsoll_checkers::check_full(&history);
-    for poll in history.operations().filter(|it| !it.is_ok()) {
-        assert!(poll.invocation.reads.values().all(|it| it.any_replica));
+    for poll in history.operations().filter(|operation| !operation.is_ok()) {
+        assert!(poll.invocation.reads.values().all(|read| read.any_replica));
     }
     assert_eq!(findings.measures.unavailable.reads.worst_ms, 0);
     assert!((200..=201).contains(&findings.measures.lost_acked));
@@ -440,7 +440,7 @@ fn read_with_rack(preferred_replica: Option<i32>, follower_error: Option<i16>) -
         ..config(0, false)
     };
     let history = History::new(None, run(config, &mut fake)).unwrap();
-    assert!(history.operations().all(|it| it.is_ok()));
+    assert!(history.operations().all(|operation| operation.is_ok()));
     assert!(plimsoll_checkers::check_full(&history).findings.is_empty());
     let counted = history
         .ops()

@@ -190,7 +190,7 @@ impl Supervisor {
 /// those of kafka-clients.
 fn patience_ms(consumer: &BTreeMap<String, String>) -> u64 {
     let ms = |name: &str, default: u64| {
-        let given = consumer.get(name).and_then(|it| it.parse().ok());
+        let given = consumer.get(name).and_then(|value| value.parse().ok());
         given.unwrap_or(default)
     };
     let heartbeat_ms = ms("heartbeat.interval.ms", 3000);

@@ -60,7 +60,7 @@ impl Arrivals {
 
     pub fn has_unprocessed(&self) -> bool {
         self.unprocessed_values()
-            .any(|it| self.arrived.contains(&it))
+            .any(|value| self.arrived.contains(&value))
     }
 
     pub fn is_of_this_run(&self, value: i64) -> bool {
@@ -108,7 +108,10 @@ impl Arrivals {
     pub fn has_ends(&self, cx: &Cx) -> bool {
         let copied_ns = &cx.cluster.mirror.copied_ns;
         let mut awaited = self.awaited.values();
-        awaited
-            .all(|(partition, acked_ns)| copied_ns.get(partition).is_some_and(|it| it >= acked_ns))
+        awaited.all(|(partition, acked_ns)| {
+            copied_ns
+                .get(partition)
+                .is_some_and(|time_ns| time_ns >= acked_ns)
+        })
     }
 }

@@ -141,7 +141,9 @@ impl Backup {
     /// Returns a call to the leader of a partition, if it has one.
     pub fn call_leader(&self, topic: &str, partition: i32, request: Request) -> Option<Call> {
         let mut partitions = self.topics.get(topic)?.iter();
-        let leader = partitions.find(|it| it.partition == partition)?.leader;
+        let leader = partitions
+            .find(|metadata| metadata.partition == partition)?
+            .leader;
         let request = Request::OnTopic(topic.to_owned(), Box::new(request));
         Some(Call::Backup(self.node_index(leader)?, request))
     }
@@ -155,7 +157,10 @@ impl Backup {
                 Some(remote) => remote == *name,
                 None => !name.starts_with("__") && !name.ends_with("internal"),
             });
-        topics.flat_map(|(name, all)| all.iter().map(move |it| (name.clone(), it.partition)))
+        topics.flat_map(|(name, all)| {
+            all.iter()
+                .map(move |metadata| (name.clone(), metadata.partition))
+        })
     }
 
     pub fn remote_partitions(&self) -> Vec<i32> {
@@ -164,7 +169,11 @@ impl Backup {
 
     /// Returns whether the remote topic has been read to its end, and still responds.
     pub fn is_current(&self) -> bool {
-        let is_at_end = |it: Partition| self.cursors.get(&it).is_some_and(|it| it.is_at_end);
+        let is_at_end = |partition: Partition| {
+            self.cursors
+                .get(&partition)
+                .is_some_and(|cursor| cursor.is_at_end)
+        };
         self.followed().next().is_some() && self.followed().all(is_at_end)
     }
 

@@ -111,7 +111,7 @@ impl MirrorWorkload {
         } = config;
         let (topic, format) = (log.topic.clone(), log.send.format);
         let exists = log.topic_exists;
-        let standstill = Some(settings.partitions + 1).filter(|it| *it < topic.partitions);
+        let standstill = Some(settings.partitions + 1).filter(|count| *count < topic.partitions);
         (log.topic.partitions, log.topic_exists) = (settings.partitions, true);
         let arrivals = Arrivals::new(&topic.name);
         let log = LogWorkload::new(log, settings).embedded(arrivals.first_value());
@@ -282,7 +282,7 @@ impl Workload for MirrorWorkload {
     }
 
     fn is_idle(&self) -> bool {
-        self.log.is_idle() && self.ending.is_some_and(|it| it.is_done)
+        self.log.is_idle() && self.ending.is_some_and(|ending| ending.is_done)
     }
 
     fn abandon(&mut self, reason: &str, cx: &mut Cx) {

@@ -131,7 +131,7 @@ impl MirrorWorkload {
         let progress = reply
             .as_ref()
             .ok()
-            .and_then(|it| self.accept(&order, it, cx));
+            .and_then(|reply| self.accept(&order, reply, cx));
         progress.unwrap_or_else(|| {
             let is_indeterminate = matches!(reply, Err(ClientError::Indeterminate(_)));
             let next = match order {

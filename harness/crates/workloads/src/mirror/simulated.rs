@@ -59,7 +59,7 @@ impl MirrorRoute {
     }
 
     fn first_task_client(&self) -> ClientId {
-        self.backup_clients.iter().max().map_or(0, |it| it + 1)
+        self.backup_clients.iter().max().map_or(0, |last| last + 1)
     }
 
     /// Returns the broker of `cluster` that has this `turn`.
@@ -73,7 +73,9 @@ impl MirrorRoute {
     /// In a simulation, the ids of both clusters' nodes are distinct.
     fn leader(&self, metadata: &Metadata, partition: i32) -> Option<NodeIndex> {
         let mut partitions = metadata.partitions.iter();
-        let leader = partitions.find(|it| it.partition == partition)?.leader;
+        let leader = partitions
+            .find(|candidate| candidate.partition == partition)?
+            .leader;
         self.nodes.iter().position(|node| node.id == leader)
     }
 }
@@ -209,7 +211,9 @@ impl SimulatedMirror {
                 *node += self.route.backup.start;
             }
         }
-        let starts = out.extract_if(first.., |it| matches!(it, Command::StartInstances));
+        let starts = out.extract_if(first.., |command| {
+            matches!(command, Command::StartInstances)
+        });
         if starts.count() > 0 {
             self.start(now_ns, out);
         }
@@ -239,7 +243,9 @@ impl Driver for SimulatedMirror {
         let first_client = self.route.first_task_client();
         match event {
             Event::Reply { client, result } if client >= first_client => {
-                let response = result.ok().and_then(|it| it.downcast::<Response>().ok());
+                let response = result
+                    .ok()
+                    .and_then(|message| message.downcast::<Response>().ok());
                 if let Some(task) = self.tasks.get_mut(client - first_client)
                     && task.receive(response.map(|response| *response), &self.route)
                 {
@@ -248,8 +254,8 @@ impl Driver for SimulatedMirror {
             }
             // The session knows only the primary. The polls of the other nodes pace the retries.
             Event::Node { node, .. } if !self.route.primary.contains(&node) => {
-                let waiting = self.tasks.iter_mut().filter(|it| !it.is_busy);
-                out.extend(waiting.map(|it| it.send(&self.route)));
+                let waiting = self.tasks.iter_mut().filter(|task| !task.is_busy);
+                out.extend(waiting.map(|task| task.send(&self.route)));
             }
             other => self.step_session(now_ns, other, out),
         }

@@ -168,7 +168,8 @@ impl MirrorWorkload {
         match action {
             MirrorAction::FailOver => {
                 let partitions = self.backup.remote_partitions().into_iter();
-                let writes = partitions.map(|it| Task::Send(Order::WriteToBackup(it)));
+                let writes =
+                    partitions.map(|partition| Task::Send(Order::WriteToBackup(partition)));
                 std::iter::once(Task::Do(Effect::PauseClients))
                     .chain(writes)
                     .collect()
@@ -214,8 +215,11 @@ impl MirrorWorkload {
     }
 
     fn plan_probes(&mut self, cx: &Cx) {
-        let missing = (0..cx.settings.partitions).filter(|it| !self.arrivals.has_probe(*it));
-        self.tasks = missing.map(|it| Task::Send(Order::Probe(it))).collect();
+        let missing =
+            (0..cx.settings.partitions).filter(|partition| !self.arrivals.has_probe(*partition));
+        self.tasks = missing
+            .map(|partition| Task::Send(Order::Probe(partition)))
+            .collect();
         self.tasks.push_back(Task::Do(Effect::CheckProbes));
     }
 
@@ -224,8 +228,11 @@ impl MirrorWorkload {
             Some(_) => Order::ReadSyncedOffsets,
             None => Order::FindCoordinator,
         };
-        let topics = self.backup.topics().filter(|it| Checkpoint::is_topic(it));
-        let checkpoints = topics.map(|it| Order::ReadCheckpoints(it.to_owned()));
+        let topics = self
+            .backup
+            .topics()
+            .filter(|topic| Checkpoint::is_topic(topic));
+        let checkpoints = topics.map(|topic| Order::ReadCheckpoints(topic.to_owned()));
         checkpoints.chain([synced]).map(Task::Send).collect()
     }
 
@@ -279,7 +286,8 @@ impl MirrorWorkload {
                     .unwrap_or("the group has not committed"),
             ),
             State::Longer(before) => (
-                (0..cx.settings.partitions).all(|it| self.group.ends.get(&it) > before.get(&it)),
+                (0..cx.settings.partitions)
+                    .all(|partition| self.group.ends.get(&partition) > before.get(&partition)),
                 "the new topic is not yet longer than the old one",
             ),
             // A mirror that writes in large batches may hold records for as long as it did before.
@@ -296,7 +304,7 @@ impl MirrorWorkload {
                 let is_complete = self.log.is_idle() && self.arrivals.is_complete();
                 let has_stopped = self
                     .ending
-                    .is_some_and(|it| quiet_ns(it.unhealthy_ns) >= limit_ns);
+                    .is_some_and(|ending| quiet_ns(ending.unhealthy_ns) >= limit_ns);
                 (
                     self.backup.is_read() || is_complete || has_stopped,
                     "the mirror is behind",
@@ -337,9 +345,9 @@ impl MirrorWorkload {
             Effect::RewindBackup => self.backup.rewind(),
             Effect::CompleteStep => cx.cluster.mirror.obstacle = None,
             Effect::End => {
-                self.ending = self.ending.map(|it| Ending {
+                self.ending = self.ending.map(|ending| Ending {
                     is_done: true,
-                    ..it
+                    ..ending
                 })
             }
         }
@@ -354,14 +362,19 @@ impl MirrorWorkload {
     }
 
     fn check_probes(&mut self, cx: &mut Cx) {
-        let has_all = (0..cx.settings.partitions).all(|it| self.arrivals.has_probe(it));
+        let has_all =
+            (0..cx.settings.partitions).all(|partition| self.arrivals.has_probe(partition));
         let Some(remote_topic) = self.backup.remote_topic.clone().filter(|_| has_all) else {
             return;
         };
         self.startup_ns = self.started_ns.map(|ns| cx.now_ns - ns);
         let unprocessed = self.standstill.map(|_| self.arrivals.unprocessed_values());
         let found = MirrorFound {
-            primary: cx.settings.brokers().map(|it| it.name.clone()).collect(),
+            primary: cx
+                .settings
+                .brokers()
+                .map(|broker| broker.name.clone())
+                .collect(),
             replicas: self.backup.replicas(&remote_topic),
             remote_topic,
             group: self.group.id.clone(),

@@ -206,7 +206,7 @@ impl Sites {
                 self.primary.log(partition),
                 self.origins.entry(partition).or_default(),
             );
-            let position = origins.last().map_or(0, |it| it + 1).max(source.start);
+            let position = origins.last().map_or(0, |last| last + 1).max(source.start);
             for (offset, value) in source.read(position) {
                 origins.push(offset);
                 self.backup.log(partition).values.push(value);
@@ -215,7 +215,7 @@ impl Sites {
             let translated = if self.skips_translation {
                 committed
             } else {
-                origins.iter().filter(|it| **it < committed).count() as i64
+                origins.iter().filter(|origin| **origin < committed).count() as i64
             };
             if self.translates_to_end {
                 let end = self.backup.log(partition).end();

@@ -63,7 +63,9 @@ impl Partition {
             }
             return None;
         }
-        let is_newest = self.newest().is_none_or(|it| it.epoch < state.epoch);
+        let is_newest = self
+            .newest()
+            .is_none_or(|newest| newest.epoch < state.epoch);
         let change = is_newest.then(|| self.elect(&state)).flatten();
         self.epochs.insert(state.epoch, state);
         change
@@ -111,7 +113,7 @@ impl Partition {
         self.watermark = Some(watermark);
         self.epochs.retain(|known, _| *known >= epoch);
         // A deposed leader keeps serving its old offsets.
-        if self.newest().is_some_and(|it| it.epoch == epoch) {
+        if self.newest().is_some_and(|newest| newest.epoch == epoch) {
             self.is_due = false;
             if reading.high_watermark.is_some() {
                 changes.extend(self.place_commits(watermark));
@@ -147,7 +149,7 @@ impl Partition {
         let mut kept = earlier;
         if earlier.is_missing_from(last_epoch, epoch_end) {
             let mut epochs = Vec::from_iter(self.epochs.values().cloned());
-            epochs.retain(|it| (earlier.epoch..=epoch).contains(&it.epoch));
+            epochs.retain(|state| (earlier.epoch..=epoch).contains(&state.epoch));
             changes.push(PartitionChange::ShortLog(ShortLog {
                 earlier,
                 leader,
@@ -168,7 +170,7 @@ impl Partition {
     /// Notes that the first offsets should have been read by now.
     pub fn end_baseline(&mut self) {
         if self.watermark.is_none() {
-            self.unread_epoch = self.newest().map(|it| it.epoch);
+            self.unread_epoch = self.newest().map(|newest| newest.epoch);
         }
     }
 

@@ -125,7 +125,10 @@ async fn read_partitions(
             target: *target,
             log_start: get(&starts, topic, index),
             high_watermark: get(&watermarks, topic, index),
-            epoch_end: ends.get(topic).and_then(|it| it.get(&index)).copied(),
+            epoch_end: ends
+                .get(topic)
+                .and_then(|by_partition| by_partition.get(&index))
+                .copied(),
         })
     }))
 }
@@ -154,7 +157,8 @@ async fn read_offline(
 
 /// Reads the ELRs that decide whether the next election is clean.
 async fn read_elr(broker: &mut impl Broker, poll: &mut Poll) -> Result<(), Unreachable> {
-    let awaits_election = |it: &PartitionMetadata| it.leader < 0 && it.replicas.len() > 1;
+    let awaits_election =
+        |partition: &PartitionMetadata| partition.leader < 0 && partition.replicas.len() > 1;
     let topics = poll.metadata.topics.iter();
     let offline = topics.filter(|(_, partitions)| partitions.iter().any(awaits_election));
     let names = Vec::from_iter(offline.map(|(name, _)| name.clone()));

@@ -66,7 +66,9 @@ impl Tracker {
             let view = self.views.get(&broker)?;
             Some(select(&view.owned, |name, index, &(epoch, leads)| {
                 let partition = self.topics.get(&view.key(name)?)?.partitions.get(&index)?;
-                let earlier = partition.watermark.map(|it| (it.high_watermark, it.epoch));
+                let earlier = partition
+                    .watermark
+                    .map(|watermark| (watermark.high_watermark, watermark.epoch));
                 (leads == as_leader).then_some(Target { epoch, earlier })
             }))
         };
@@ -251,7 +253,8 @@ impl Tracker {
             is_initial: !self.is_ending,
             topics: (!self.views.is_empty()).then_some(self.topics.len() as u64),
             groups: self.groups.is_some().then_some(read_groups),
-            hidden: (self.stored_topics.as_ref()).map(|it| it.iter().filter(is_hidden).collect()),
+            hidden: (self.stored_topics.as_ref())
+                .map(|topics| topics.iter().filter(is_hidden).collect()),
             unread_groups: unread_groups.map(|(group, _)| group).collect(),
             stale_groups: stale_groups.into_iter().collect(),
             ..followed

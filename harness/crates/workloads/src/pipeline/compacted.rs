@@ -120,13 +120,13 @@ impl CompactedTopic {
                 let node = self.cx.node_name(node);
                 reads.push(TableRead { node, ..read });
             }
-            let is_settled = |it: &TableRead| it.error.is_none() && it.lso == it.hw;
+            let is_settled = |read: &TableRead| read.error.is_none() && read.lso == read.hw;
             let is_late = Instant::now() >= deadline;
             if reads == previous && (is_late || !reads.is_empty() && reads.iter().all(is_settled)) {
                 return reads;
             } else if Instant::now() >= deadline + READ_LIMIT {
                 let error = Some("its contents kept changing".to_owned());
-                return Vec::from_iter(reads.pop().map(|it| TableRead { error, ..it }));
+                return Vec::from_iter(reads.pop().map(|read| TableRead { error, ..read }));
             }
             previous = reads;
             sleep(BACKOFF).await;
@@ -140,13 +140,15 @@ impl CompactedTopic {
         let end = end.context("its leader reported no end offset")?;
         // Each record yields two numbers: its key, and its value or 0.
         let numbers = |record: &Record| {
-            let number = |it: &Option<Vec<u8>>| it.as_deref().and_then(parse_number).unwrap_or(0);
+            let number =
+                |bytes: &Option<Vec<u8>>| bytes.as_deref().and_then(parse_number).unwrap_or(0);
             vec![number(&record.key), number(&record.value)]
         };
         let log = read_range(&self.topic, (node, 0), 0..end, &numbers).await?;
         let number = |(_, number): (i64, i64)| u32::try_from(number).unwrap_or(u32::MAX);
         let records = log.visible.chunks_exact(2);
-        let mut latest = BTreeMap::from_iter(records.map(|it| (number(it[0]), number(it[1]))));
+        let mut latest =
+            BTreeMap::from_iter(records.map(|pair| (number(pair[0]), number(pair[1]))));
         let removed = deleted.iter().filter(|key| latest.get(key) != Some(&0));
         let removed_tombstones = removed.count() as u64;
         latest.retain(|_, value| *value != 0);

@@ -99,9 +99,9 @@ impl PipelineContext {
         let observed = self.observed.borrow();
         let will_commit = match &self.config.reference {
             Some(reference) if reference.inputs > 0 => reference.commit_interval_ms.is_some(),
-            _ => observed.state.iter().any(|it| !it.members.is_empty()),
+            _ => observed.state.iter().any(|state| !state.members.is_empty()),
         };
-        !will_commit && observed.committed.values().all(|it| *it <= 0) && self.has_fetched()
+        !will_commit && observed.committed.values().all(|offset| *offset <= 0) && self.has_fetched()
     }
 
     /// Returns how far the subject has got in its input: its commits, or else its fetches.

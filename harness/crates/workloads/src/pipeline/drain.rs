@@ -83,7 +83,10 @@ async fn await_subject(cx: &PipelineContext, feeder: &mut Feeder) -> Result<Resu
             .map(|instance| instance.status().unexpected_exits)
             .sum::<u64>()
     };
-    let has_stalled_early = cx.tasks.with_cluster(|it| it.has_stalled_early).await;
+    let has_stalled_early = cx
+        .tasks
+        .with_cluster(|cluster| cluster.has_stalled_early)
+        .await;
     let mut crashes_at_commit = crashes();
     let mut may_expire = (cx.config.input.configs.iter()).any(|(name, _)| name == "retention.ms");
     loop {
@@ -105,7 +108,9 @@ async fn await_subject(cx: &PipelineContext, feeder: &mut Feeder) -> Result<Resu
             ensure!(
                 !cx.is_recording(),
                 "the application keeps exiting even without faults; check its input; {}",
-                crashed.map(|it| it.log_tail()).unwrap_or_default()
+                crashed
+                    .map(|instance| instance.log_tail())
+                    .unwrap_or_default()
             );
             return Ok(Err(format!(
                 "the application exited {CRASHES_MAX} times without a commit"
@@ -133,13 +138,13 @@ async fn await_subject(cx: &PipelineContext, feeder: &mut Feeder) -> Result<Resu
                     .config
                     .reference
                     .iter()
-                    .any(|it| !it.passed_topics.is_empty()),
+                    .any(|control| !control.passed_topics.is_empty()),
             // Without faults there is no backoff to wait for, and the shutdown flushes any buffer.
-            may_be_buffering: missing.iter().flatten().any(|it| it.has_newest)
+            may_be_buffering: missing.iter().flatten().any(|missing| missing.has_newest)
                 && !cx.is_recording(),
             is_complete: missing == Some(None),
             must_commit: cx.config.kind != PipelineKind::App,
-            has_committed: cx.committed().values().any(|it| *it > 0),
+            has_committed: cx.committed().values().any(|offset| *offset > 0),
             has_stalled_early,
         };
         if may_expire && status.lag > 0 && status.quiet.min(status.stable) >= QUIET_IF_MISSING {
@@ -267,37 +272,43 @@ mod tests {
 
     #[test]
     fn missing_output_needs_a_long_quiet_period_in_a_stable_group() {
-        assert_eq!(decide(2, |it| it.is_complete = true), Some(true));
+        assert_eq!(decide(2, |status| status.is_complete = true), Some(true));
         assert_eq!(decide(14, |_| {}), None);
         assert_eq!(decide(15, |_| {}), Some(true));
-        assert_eq!(decide(45, |it| it.has_later_stages = true), None);
-        assert_eq!(decide(90, |it| it.stable = Duration::ZERO), Some(false));
+        assert_eq!(decide(45, |status| status.has_later_stages = true), None);
+        assert_eq!(
+            decide(90, |status| status.stable = Duration::ZERO),
+            Some(false)
+        );
     }
 
     #[test]
     fn waits_longer_for_output_that_may_be_buffered() {
-        assert_eq!(decide(59, |it| it.may_be_buffering = true), None);
-        assert_eq!(decide(60, |it| it.may_be_buffering = true), Some(true));
+        assert_eq!(decide(59, |status| status.may_be_buffering = true), None);
+        assert_eq!(
+            decide(60, |status| status.may_be_buffering = true),
+            Some(true)
+        );
     }
 
     #[test]
     fn outlasts_the_default_session_timeout_and_commit_interval() {
-        assert_eq!(decide(45 + 30, |it| it.lag = 1), None);
-        assert_eq!(decide(90, |it| it.lag = 1), Some(false));
+        assert_eq!(decide(45 + 30, |status| status.lag = 1), None);
+        assert_eq!(decide(90, |status| status.lag = 1), Some(false));
     }
 
     #[test]
     fn progress_extends_the_wait_up_to_a_bound() {
-        assert_eq!(decide(1, |it| it.waited *= 359), None);
-        assert_eq!(decide(1, |it| it.waited *= 360), Some(false));
+        assert_eq!(decide(1, |status| status.waited *= 359), None);
+        assert_eq!(decide(1, |status| status.waited *= 360), Some(false));
     }
 
     #[test]
     fn progress_does_not_extend_the_wait_after_a_stall_before_the_first_fault() {
         for (waited_s, expected) in [(89, None), (90, Some(false))] {
-            let edit = |it: &mut Status| {
-                it.waited = Duration::from_secs(waited_s);
-                it.has_stalled_early = true;
+            let edit = |status: &mut Status| {
+                status.waited = Duration::from_secs(waited_s);
+                status.has_stalled_early = true;
             };
             assert_eq!(decide(1, edit), expected);
         }
@@ -306,12 +317,14 @@ mod tests {
     #[test]
     fn complete_output_replaces_commits_but_not_the_end_of_a_transaction() {
         assert_eq!(
-            decide(90, |it| (it.is_complete, it.lag) = (true, 1)),
+            decide(90, |status| (status.is_complete, status.lag) = (true, 1)),
             Some(true)
         );
         assert_eq!(
-            decide(90, |it| (it.is_complete, it.has_open_transactions) =
-                (true, true)),
+            decide(90, |status| (
+                status.is_complete,
+                status.has_open_transactions
+            ) = (true, true)),
             Some(false)
         );
     }

@@ -22,7 +22,9 @@ pub(super) async fn run(cx: &PipelineContext, feeder: &Feeder) -> Result<()> {
     }
     let outputs = Vec::from_iter(output.into_iter().flat_map(|log| log.contents));
     reference::record_outputs(cx, outputs);
-    diverted.iter().for_each(|it| cx.tasks.record(it.to_op()));
+    diverted
+        .iter()
+        .for_each(|diverted| cx.tasks.record(diverted.to_op()));
     Ok(())
 }
 

@@ -69,7 +69,8 @@ fn observe(cx: &PipelineContext, counter: &mut FetchCounter) {
         let Some(partition) = request.fetched().map(str::to_owned) else {
             continue;
         };
-        let Some(index) = (0..cx.input.partitions).find(|it| cx.input.key(*it) == partition) else {
+        let Some(index) = (0..cx.input.partitions).find(|index| cx.input.key(*index) == partition)
+        else {
             continue;
         };
         let leader = cx.input.leader(index);

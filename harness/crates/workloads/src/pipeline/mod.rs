@@ -114,7 +114,7 @@ impl PipelineConfig {
 
     /// Returns the input topics as `--input` lists them.
     fn input_names(&self) -> String {
-        Vec::from_iter(self.inputs().map(|it| it.name.as_str())).join(",")
+        Vec::from_iter(self.inputs().map(|topic| topic.name.as_str())).join(",")
     }
 }
 

@@ -120,8 +120,8 @@ fn is_recorded(
             let delivered = BTreeSet::from_iter(outputs.iter().filter_map(|output| output.id));
             let elsewhere = diverted
                 .iter()
-                .filter(|it| it.role != SideRole::Consumed)
-                .flat_map(|it| &it.ids)
+                .filter(|side| side.role != SideRole::Consumed)
+                .flat_map(|side| &side.ids)
                 .filter(|id| !delivered.contains(id));
             outputs.len() + BTreeSet::from_iter(elsewhere).len() >= feeder.acked_since_start()
         }

@@ -65,7 +65,12 @@ async fn shut_down(cx: &PipelineContext) -> bool {
 /// their earlier incarnations.
 async fn await_rest(cx: &PipelineContext, before: &[u64]) -> Result<()> {
     let old_members = cx.group_state().unwrap_or_default().members;
-    let has_group = !old_members.is_empty() || cx.config.reference.iter().any(|it| it.has_members);
+    let has_group = !old_members.is_empty()
+        || cx
+            .config
+            .reference
+            .iter()
+            .any(|control| control.has_members);
     let has_started = || {
         let mut instances = cx.instances.iter().zip(before);
         let state = cx.group_state().unwrap_or_default();

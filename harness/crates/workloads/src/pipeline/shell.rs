@@ -34,8 +34,8 @@ impl Exited {
     pub fn describe(&self) -> String {
         let printed = [&self.stderr, &self.stdout]
             .into_iter()
-            .find(|it| !it.trim().is_empty());
-        let text = hide_known(printed.map_or("it printed nothing", |it| it.trim()));
+            .find(|text| !text.trim().is_empty());
+        let text = hide_known(printed.map_or("it printed nothing", |text| text.trim()));
         let tail = text
             .char_indices()
             .nth_back(MAX_QUOTED_CHARS)

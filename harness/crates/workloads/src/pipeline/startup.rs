@@ -187,7 +187,7 @@ impl Idleness {
             groups => groups.to_string(),
         };
         // A rebalance waits for a silent member until its session expires.
-        if activity != self.activity || observed.listed_groups.values().any(|it| *it) {
+        if activity != self.activity || observed.listed_groups.values().any(|is_new| *is_new) {
             (self.activity, self.since) = (activity, Instant::now());
         }
         let limit = cx.settle_limit().mul_f32(IDLE_SHARE).max(IDLE_MIN) + start_allowance(cx);
@@ -246,8 +246,8 @@ fn join_grace(cx: &PipelineContext) -> Duration {
         .filter(|instance| !instance.is_spare())
         .count();
     let mut keys = cx.inputs.iter().flat_map(|topic| topic.keys());
-    let is_complete =
-        state.members.len() >= instances && keys.all(|key| owned(&state).any(|it| *it == key));
+    let is_complete = state.members.len() >= instances
+        && keys.all(|key| owned(&state).any(|owned_key| *owned_key == key));
     if is_complete && !is_rebalancing(&state) {
         Duration::ZERO
     } else {
@@ -267,7 +267,9 @@ fn explain_silence(
     let never =
         format!("did not consume topic {input} within {seconds} s (`settle-limit` extends that)");
     let description = cx.writer.properties().description;
-    let unit = description.as_ref().map_or("record", |it| &it.unit);
+    let unit = description
+        .as_ref()
+        .map_or("record", |description| &description.unit);
     let problem = match (&observed.group, observed.listed_groups.first_key_value()) {
         _ if !cx.writer.properties().is_consumed => match feeder.acked_since_start() {
             0 => format!(

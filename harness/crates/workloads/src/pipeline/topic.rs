@@ -135,7 +135,7 @@ impl Topic {
     pub fn replicas(&self, partition: i32) -> Vec<NodeIndex> {
         let metadata = self.metadata.borrow();
         let view = metadata.values().find_map(|view| view.get(&partition));
-        let ids = view.iter().flat_map(|it| &it.replicas);
+        let ids = view.iter().flat_map(|metadata| &metadata.replicas);
         ids.filter_map(|id| self.node_index(*id)).collect()
     }
 

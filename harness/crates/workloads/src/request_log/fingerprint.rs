@@ -39,7 +39,10 @@ impl Batch {
         Some(Self {
             partition,
             is_idempotent: header.producer_id >= 0,
-            records: fingerprints(bytes)?.into_iter().map(|it| it.1).collect(),
+            records: fingerprints(bytes)?
+                .into_iter()
+                .map(|record| record.1)
+                .collect(),
         })
     }
 }

@@ -47,7 +47,10 @@ impl Directory {
     }
 
     pub fn brokers(&self) -> Vec<Broker> {
-        lock(&self.0).iter().map(|it| it.broker.clone()).collect()
+        lock(&self.0)
+            .iter()
+            .map(|entry| entry.broker.clone())
+            .collect()
     }
 
     /// Replaces the broker with the same ID, or appends a new one.

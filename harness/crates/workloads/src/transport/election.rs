@@ -30,9 +30,14 @@ impl ElectionNemesis {
 
     /// Tries the brokers in turn, because some are down, and with ZooKeeper only the controller can.
     async fn elect(&self, view: &ClusterView) -> Result<(), String> {
-        let request = Request::ForceElection(view.offline_partitions().map(|it| it.1).collect());
+        let request = Request::ForceElection(
+            view.offline_partitions()
+                .map(|partition| partition.1)
+                .collect(),
+        );
         let (started, mut error) = (Instant::now(), String::new());
-        let brokers = (0..self.client.nodes.len()).filter(|it| self.client.nodes[*it].is_broker);
+        let brokers =
+            (0..self.client.nodes.len()).filter(|index| self.client.nodes[*index].is_broker);
         for node in brokers
             .cycle()
             .take_while(|_| started.elapsed() < TIME_LIMIT)

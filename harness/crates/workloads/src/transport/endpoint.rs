@@ -98,7 +98,7 @@ mod tests {
     fn parses_names_addresses_and_listener_prefixes() {
         let parsed = Bootstrap::parse("kafka-1:9092, [::1]:9093,SASL_SSL://10.0.0.1:9094");
         assert_eq!(
-            parsed.map(|it| it.to_string()).as_deref(),
+            parsed.map(|parsed| parsed.to_string()).as_deref(),
             Ok("kafka-1:9092,[::1]:9093,10.0.0.1:9094")
         );
         for text in ["", "kafka", ":9092", "a:0", "a:65536", "a:1,", "me:pw@a:1"] {

@@ -84,7 +84,11 @@ impl Transport for LogTransport {
             Some(Request::Produce(produce)) if self.producers.serves(client) => {
                 self.producers.send(client, produce.clone())
             }
-            _ => match self.workers.iter_mut().find(|it| it.1.contains(&client)) {
+            _ => match self
+                .workers
+                .iter_mut()
+                .find(|worker| worker.1.contains(&client))
+            {
                 Some((pool, _)) => pool.send(client, node, request, timeout),
                 None => self.pool.send(client, node, request, timeout),
             },

@@ -67,9 +67,12 @@ impl Transaction {
             });
         }
         let positions = inputs.iter();
-        let positions = BTreeMap::from_iter(
-            positions.map(|it| ((&it.topic, it.partition), it.offset.saturating_add(1))),
-        );
+        let positions = BTreeMap::from_iter(positions.map(|position| {
+            (
+                (&position.topic, position.partition),
+                position.offset.saturating_add(1),
+            )
+        }));
         let sends = records.iter().map(|record| SendMop {
             key: key(topic, record.partition),
             offset: None,

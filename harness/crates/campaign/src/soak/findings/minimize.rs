@@ -55,11 +55,11 @@ impl Triage {
         runs: &impl Trials,
     ) -> anyhow::Result<()> {
         let mut attempts = effort.attempts + 1;
-        if let Some(steps) = suspect_step.and_then(|it| episode_alone(&self.steps, it)) {
+        if let Some(steps) = suspect_step.and_then(|step| episode_alone(&self.steps, step)) {
             self.try_candidate(&steps, effort, runs)?;
             attempts -= 1;
         }
-        self.measure(attempts, runs, |it| it.hits > 0)?;
+        self.measure(attempts, runs, |triage| triage.hits > 0)?;
         self.replays = runs.replay(self)?;
         let calm = without_faults(&self.steps);
         if !calm.is_empty() && calm.len() < self.steps.len() {
@@ -73,7 +73,7 @@ impl Triage {
 
     /// Measures the hit rate, and shrinks the scenario if most runs hit.
     pub fn shrink(&mut self, effort: Effort, runs: &impl Trials) -> anyhow::Result<()> {
-        let is_reliable = |it: &Self| effort.is_deterministic || 2 * it.hits > effort.runs;
+        let is_reliable = |triage: &Self| effort.is_deterministic || 2 * triage.hits > effort.runs;
         self.measure(effort.runs.saturating_sub(self.runs), runs, is_reliable)?;
         if is_reliable(self) {
             reduce_steps(self.steps.clone(), &mut |steps| {
@@ -97,7 +97,7 @@ impl Triage {
             hits: 0,
             ..self.clone()
         };
-        candidate.measure(effort.attempts, runs, |it| it.hits > 0)?;
+        candidate.measure(effort.attempts, runs, |triage| triage.hits > 0)?;
         if candidate.hits > 0 {
             self.clone_from(&candidate);
             self.selection_runs = candidate.runs;
@@ -114,7 +114,7 @@ impl Triage {
         is_done: impl Fn(&Self) -> bool,
     ) -> anyhow::Result<()> {
         let first_seed = self.seed.wrapping_add(self.runs);
-        for seed in (0..count).map(|it| first_seed.wrapping_add(it)) {
+        for seed in (0..count).map(|offset| first_seed.wrapping_add(offset)) {
             if is_done(self) || !runs.may_run() {
                 break;
             }
@@ -166,7 +166,7 @@ mod tests {
     /// Triages three episodes of two steps, of which the last is suspected.
     fn triage(runs_max: usize, bug: Bug) -> (Triage, Vec<String>) {
         let episodes =
-            ["kill", "pause", "power"].map(|it| format!("{{inject='{it}'}}, {{heal='all'}}"));
+            ["kill", "pause", "power"].map(|fault| format!("{{inject='{fault}'}}, {{heal='all'}}"));
         let text = format!("title = 't'\nsteps = [{}]", episodes.join(","));
         let mut found = Triage {
             steps: Scenario::parse("t", &text).unwrap().steps,

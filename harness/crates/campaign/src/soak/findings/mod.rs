@@ -98,9 +98,15 @@ impl FindingGroup {
         if let Some(ExampleFinding { violation, .. }) = self.explanation() {
             return format!("{}: {}", violation.anomaly, violation.message);
         }
-        let mut sentences = self.first.evidence.iter().flat_map(|it| &it.sentences);
+        let mut sentences = self
+            .first
+            .evidence
+            .iter()
+            .flat_map(|evidence| &evidence.sentences);
         let prefix = format!("{}: ", signature::anomaly(&self.signature));
-        let named = sentences.clone().find(|it| it.starts_with(&prefix));
+        let named = sentences
+            .clone()
+            .find(|sentence| sentence.starts_with(&prefix));
         named
             .or(sentences.next())
             .unwrap_or(&self.first.finding)
@@ -132,10 +138,10 @@ impl FindingGroup {
 
     /// Says in a few words what each replay showed. It is empty if there was none.
     pub fn replays_note(&self) -> String {
-        let replays = self.triage.iter().flat_map(|it| &it.replays);
-        let sentences = replays.map(|it| {
-            let result = wording::replay_briefly(&it.result, &self.signatures);
-            format!("With {}: {result}.", it.subject)
+        let replays = self.triage.iter().flat_map(|triage| &triage.replays);
+        let sentences = replays.map(|replay| {
+            let result = wording::replay_briefly(&replay.result, &self.signatures);
+            format!("With {}: {result}.", replay.subject)
         });
         join(sentences, " ")
     }
@@ -158,13 +164,13 @@ impl FindingGroups {
             return;
         };
         let index = self.position(main, record);
-        match (index.map(|it| &mut self.0[it]), &record.triage) {
+        match (index.map(|index| &mut self.0[index]), &record.triage) {
             // Several shards can shrink the same finding.
             (Some(finding), Some(triage)) => {
                 if finding
                     .triage
                     .as_ref()
-                    .is_none_or(|it| triage.is_better_than(it))
+                    .is_none_or(|earlier| triage.is_better_than(earlier))
                 {
                     finding.triage = Some(triage.clone());
                 }
@@ -189,26 +195,31 @@ impl FindingGroups {
 
     /// Returns the finding with the main signature `main`, or else one that has had it as a side effect.
     fn position(&self, main: &String, record: &Record) -> Option<usize> {
-        let has_had = |it: &FindingGroup| {
-            it.first.status == record.status
-                && it.signatures.contains(main)
-                && signature::may_follow(main, &it.signature)
-                && (!it.is_recognized() || record.recognized.contains_key(main))
+        let has_had = |group: &FindingGroup| {
+            group.first.status == record.status
+                && group.signatures.contains(main)
+                && signature::may_follow(main, &group.signature)
+                && (!group.is_recognized() || record.recognized.contains_key(main))
         };
-        let named = self.0.iter().position(|it| it.signature == *main);
+        let named = self.0.iter().position(|group| group.signature == *main);
         named.or_else(|| self.0.iter().position(has_had))
     }
 
     /// Puts the signature first that is most likely a new bug, and the `known` ones last.
     pub fn choose_main(&self, record: &mut Record, known: &[String]) {
         let mut signatures = std::mem::take(&mut record.signatures);
-        let rank = |it: &String| (known.contains(it), record.recognized.contains_key(it));
+        let rank = |signature: &String| {
+            (
+                known.contains(signature),
+                record.recognized.contains_key(signature),
+            )
+        };
         signatures.sort_by_key(rank);
-        let is_new = |it: &String| {
+        let is_new = |name: &String| {
             let main = &signatures[0];
-            rank(it) == rank(main)
-                && (it == main || !signature::may_follow(it, main))
-                && self.position(it, record).is_none()
+            rank(name) == rank(main)
+                && (name == main || !signature::may_follow(name, main))
+                && self.position(name, record).is_none()
         };
         let index = signatures.iter().position(is_new);
         if let Some(index) = index {
@@ -221,14 +232,14 @@ impl FindingGroups {
     pub fn is_first(&self, record: &Record) -> bool {
         record.signatures.first().is_some_and(|main| {
             let index = self.position(main, record);
-            index.is_none_or(|it| self.0[it].prefers(record))
+            index.is_none_or(|index| self.0[index].prefers(record))
         })
     }
 
     pub fn signatures(&self) -> BTreeSet<String> {
         self.0
             .iter()
-            .flat_map(|it| it.signatures.iter().cloned())
+            .flat_map(|group| group.signatures.iter().cloned())
             .collect()
     }
 }
@@ -253,7 +264,11 @@ mod tests {
             findings.choose_main(&mut record, &[]);
             findings.add(&record);
         }
-        findings.0.into_iter().map(|it| it.signature).collect()
+        findings
+            .0
+            .into_iter()
+            .map(|group| group.signature)
+            .collect()
     }
 
     #[test]
@@ -351,7 +366,7 @@ mod tests {
     #[test]
     fn a_known_bug_does_not_absorb_its_side_effect_in_another_version() {
         let all = ["torn-transaction.txn.late-end-txn", "G1a.txn.late-end-txn"];
-        let recognized = all.map(|it| (it.to_owned(), "KAFKA-17754".to_owned()));
+        let recognized = all.map(|signature| (signature.to_owned(), "KAFKA-17754".to_owned()));
         let affected = Record {
             recognized: recognized.into(),
             ..run(&all)

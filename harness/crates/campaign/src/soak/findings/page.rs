@@ -179,8 +179,13 @@ impl Page<'_> {
             }
         });
         let shrunk = finding.triage.as_ref().filter(|triage| triage.is_shrunk());
-        let shrunk =
-            shrunk.map(|it| format!("from {} steps to {}", it.original_steps, it.steps.len()));
+        let shrunk = shrunk.map(|triage| {
+            format!(
+                "from {} steps to {}",
+                triage.original_steps,
+                triage.steps.len()
+            )
+        });
         let seen = format!(
             "{}, first in run {}",
             counted(finding.runs, "run"),
@@ -223,9 +228,9 @@ impl Page<'_> {
         let is_rare = triage.is_some_and(|triage| triage.runs > 0 && triage.hits == 0);
         let describe = |result: &ReplayResult| wording::replay(result, &finding.signatures);
         let fact = |(target, label)| {
-            let replays = finding.triage.iter().flat_map(|it| &it.replays);
+            let replays = finding.triage.iter().flat_map(|triage| &triage.replays);
             let mut replays = replays.chain(&self.evidence.tested);
-            let text = match replays.find(|it| it.target == target) {
+            let text = match replays.find(|replay| replay.target == target) {
                 Some(it) if is_rare && matches!(it.result, ReplayResult::Missed { .. }) => format!(
                     "{} ({}), but the finding did not recur where it was found either",
                     describe(&it.result),
@@ -318,7 +323,7 @@ impl Page<'_> {
         let (evidence, signature) = (self.evidence, &self.finding.signature);
         let cited = evidence.cited_logs.get(signature);
         let lines = cited.unwrap_or(&evidence.client_log).iter();
-        let lines = lines.map(|it| format!("{:>6}x  {}", count(it.count), it.text));
+        let lines = lines.map(|line| format!("{:>6}x  {}", count(line.count), line.text));
         let caption = "The first line of each kind in the first run, and how often it occurred";
         let last_lines = evidence.last_lines.get(signature).cloned();
         vec![
@@ -331,7 +336,11 @@ impl Page<'_> {
     }
 
     fn first_run(&self) -> Vec<Block> {
-        let sentences = self.evidence.sentences.iter().map(|it| it.clone().into());
+        let sentences = self
+            .evidence
+            .sentences
+            .iter()
+            .map(|sentence| sentence.clone().into());
         let report = self.link("Report and timeline", "report.html");
         let files = self.link("History and logs", "");
         vec![
@@ -377,7 +386,7 @@ impl Page<'_> {
 /// Says what the runs without faults showed. Their misses mean nothing if the runs with faults missed too.
 fn need_for_faults(triage: Option<&Triage>) -> String {
     let comparable = triage.filter(|triage| triage.hits > 0);
-    match comparable.map_or(0, |it| it.misses_without_faults) {
+    match comparable.map_or(0, |triage| triage.misses_without_faults) {
         0 => "It is not known whether a fault is needed.".to_owned(),
         runs => format!(
             "It did not recur in {} without faults.",

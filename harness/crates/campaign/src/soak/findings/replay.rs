@@ -149,7 +149,11 @@ mod tests {
     fn each_replay_changes_one_component() {
         let flags = |options: &str| {
             let targets = targets(&options.parse::<Overrides>().unwrap().options());
-            Vec::from_iter(targets.into_iter().map(|it| it.2.map(|it| it.options())))
+            Vec::from_iter(
+                targets
+                    .into_iter()
+                    .map(|target| target.2.map(|overrides| overrides.options())),
+            )
         };
         let mut old = flags("client=sarama:1.45.2").into_iter().flatten();
         let (kafka, newest) = (old.next().unwrap(), old.next().unwrap());

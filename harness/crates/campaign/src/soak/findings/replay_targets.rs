@@ -9,7 +9,9 @@ use std::cmp::max_by_key;
 
 /// Returns the replays that a run with `options` makes unnecessary.
 pub fn already_tested(options: &Options) -> Vec<Replay> {
-    let tested = targets(options).into_iter().filter(|it| it.2.is_none());
+    let tested = targets(options)
+        .into_iter()
+        .filter(|target| target.2.is_none());
     let replay = |(target, subject, _)| Replay {
         target,
         subject,
@@ -35,10 +37,14 @@ pub(super) fn targets(options: &Options) -> Vec<(ReplayTarget, String, Option<Ov
             Some(home) => format!("Apache Kafka in {}", home.display()),
             None => format!("Apache Kafka {version}"),
         },
-        kafka.map(|it| Overrides::from_iter(same_client.into_iter().chain([Setting::System(it)]))),
+        kafka.map(|kafka| {
+            Overrides::from_iter(same_client.into_iter().chain([Setting::System(kafka)]))
+        }),
     );
     let on_newest = library.map(|(library, version)| {
-        let newest = max_by_key(library.newest_version(), version, |it| parse_version(it));
+        let newest = max_by_key(library.newest_version(), version, |version| {
+            parse_version(version)
+        });
         (
             ReplayTarget::NewestVersion,
             format!("{library} {newest}"),

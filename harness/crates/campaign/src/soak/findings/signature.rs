@@ -43,7 +43,7 @@ impl fmt::Display for Signature {
         let anomaly = self.anomaly.name().replace(['.', ' '], "-");
         let mechanism = self.cause.map_or(UNCLASSIFIED, CauseKind::name);
         write!(f, "{anomaly}.{}.{mechanism}", self.workload)?;
-        let damage = self.damage.filter(|it| *it != mechanism);
+        let damage = self.damage.filter(|damage| *damage != mechanism);
         let mut rest = self.library.into_iter().chain(damage);
         rest.try_for_each(|part| write!(f, ".{part}"))
     }
@@ -62,14 +62,15 @@ pub(super) fn library(signature: &str) -> Option<&str> {
 /// Returns whether two signatures differ at most in the damage to storage, of which a smaller scenario
 /// may do less.
 pub(super) fn is_same_bug(left: &str, right: &str) -> bool {
-    let [parts, others] = [left, right].map(|it| it.split('.').take(REQUIRED_PARTS));
+    let [parts, others] = [left, right].map(|signature| signature.split('.').take(REQUIRED_PARTS));
     parts.eq(others) && library(left) == library(right)
 }
 
 /// Returns whether `effect` may be a side effect of `cause`, if one run has both. One bug of a cluster
 /// has many anomalies. Those of a library are separate bugs unless they share an observed mechanism.
 pub(super) fn may_follow(effect: &str, cause: &str) -> bool {
-    let [rest, other] = [effect, cause].map(|it| Vec::from_iter(it.split('.').skip(1)));
+    let [rest, other] =
+        [effect, cause].map(|signature| Vec::from_iter(signature.split('.').skip(1)));
     let is_of_cluster = library(effect).is_none() && library(cause).is_none();
     is_of_cluster || rest == other && !rest.contains(&UNCLASSIFIED)
 }
@@ -77,14 +78,15 @@ pub(super) fn may_follow(effect: &str, cause: &str) -> bool {
 /// Reads a file of known findings: one signature per line, and comments that begin with `#`.
 pub fn read_known(file: &Path) -> Result<Vec<String>, UsageError> {
     let invalid = |reason: String| UsageError(format!("--known {}: {reason}", file.display()));
-    let text = plimsoll_broker::small_file::read(file).map_err(|it| invalid(it.to_string()))?;
+    let text =
+        plimsoll_broker::small_file::read(file).map_err(|error| invalid(error.to_string()))?;
     parse_known(&text).map_err(invalid)
 }
 
 fn parse_known(text: &str) -> Result<Vec<String>, String> {
     let lines = text
         .lines()
-        .map(|it| it.split('#').next().unwrap_or_default().trim());
+        .map(|line| line.split('#').next().unwrap_or_default().trim());
     let signature = |(line, number): (&str, u32)| {
         let problem = match line.split('.').count() {
             _ if line.contains(|c: char| c.is_whitespace() || c == '*') => "is not a signature",

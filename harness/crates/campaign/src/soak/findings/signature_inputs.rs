@@ -61,7 +61,10 @@ impl SignatureInputs {
         let library = options.library_version();
         let library = library.map(|(it, version)| (Software::Client(it), version.to_owned()));
         let causes = Deserialize::deserialize(&run.verdict["causes"]).unwrap_or_default();
-        let violations = run.explanations.iter().map(|it| it.violation.clone());
+        let violations = run
+            .explanations
+            .iter()
+            .map(|example| example.violation.clone());
         Self {
             unrecovered: run.scenario.as_ref().and_then(|scenario| scenario.stall),
             is_durable: run.facts.acks_all && !run.facts.unclean_elections,
@@ -107,7 +110,7 @@ impl SignatureInputs {
             if let Some(bug) = KnownBug::recognize(&signature, &self.tested) {
                 record.recognized.insert(name.clone(), bug.name.to_owned());
             }
-            positions.extend(position.map(|it| (name.clone(), it)));
+            positions.extend(position.map(|position| (name.clone(), position)));
             record.signatures.push(name);
         }
         positions
@@ -128,7 +131,7 @@ impl SignatureInputs {
         let reached = |situation| record.situations.contains(&situation);
         if !self.causes.is_empty() {
             let is_storage =
-                |it: &&LossCause| it.kind.is_storage() && it.permitted == Permitted::Yes;
+                |cause: &&LossCause| cause.kind.is_storage() && cause.permitted == Permitted::Yes;
             let kinds = self
                 .causes
                 .iter()
@@ -156,7 +159,7 @@ impl SignatureInputs {
             library: (self.library)
                 .filter(|_| matches!(component, Component::Client | Component::Unknown)),
             damage: damage
-                .map(|it| it.1)
+                .map(|damage| damage.1)
                 .filter(|_| component != Component::Client),
         };
         let of_cluster =
@@ -170,7 +173,11 @@ impl SignatureInputs {
         let loss = self
             .storage_loss(record)
             .filter(|_| has_permitted_loss && self.is_durable);
-        let has = |anomaly: Anomaly| self.violations.iter().any(|it| it.anomaly == anomaly);
+        let has = |anomaly: Anomaly| {
+            self.violations
+                .iter()
+                .any(|violation| violation.anomaly == anomaly)
+        };
         let mut signatures = match (record.status, self.stall) {
             (RunStatus::Invalid, _) => observed.collect(),
             _ if loss.is_some() && reached(Situation::SeveralNodesLostData) => {

@@ -327,7 +327,7 @@ static BUGS: &[KnownBug] = &[
 
 impl KnownBug {
     pub fn named(name: &str) -> Option<&'static Self> {
-        BUGS.iter().find(|it| it.name == name)
+        BUGS.iter().find(|bug| bug.name == name)
     }
 
     /// Returns the bug that has `signature` in one of the `tested` versions.
@@ -338,10 +338,10 @@ impl KnownBug {
         let affects = |bug: &Self, (software, version): &(Software, String)| {
             let (first, last) = bug.versions;
             *software == bug.software
-                && parse_version(version).is_some_and(|it| (first..=last).contains(&it))
+                && parse_version(version).is_some_and(|version| (first..=last).contains(&version))
         };
         BUGS.iter()
-            .find(|bug| bug.has(signature) && tested.iter().any(|it| affects(bug, it)))
+            .find(|bug| bug.has(signature) && tested.iter().any(|tested| affects(bug, tested)))
     }
 
     fn has(&self, signature: &Signature) -> bool {
@@ -349,7 +349,7 @@ impl KnownBug {
             Software::Client(_) => Component::Broker,
             Software::Kafka | Software::Nats => Component::Client,
         };
-        let is_listed = |it| self.causes.contains(&it);
+        let is_listed = |kind| self.causes.contains(&kind);
         signature.component != cleared
             && signature.workload == self.workload
             && signature.damage == self.damage
@@ -360,7 +360,7 @@ impl KnownBug {
 
 pub(super) fn parse_version(version: &str) -> Option<Version> {
     let numbers = version.trim_start_matches('v').split('.');
-    let numbers: Option<Vec<u32>> = numbers.map(|it| it.parse().ok()).collect();
+    let numbers: Option<Vec<u32>> = numbers.map(|number| number.parse().ok()).collect();
     numbers?.try_into().ok()
 }
 
@@ -380,7 +380,7 @@ mod tests {
                 damage: None,
             };
             let tested = [(Software::Client(library), version.to_owned())];
-            KnownBug::recognize(&signature, &tested).map(|it| it.name)
+            KnownBug::recognize(&signature, &tested).map(|bug| bug.name)
         };
         let (client, reused) = (Component::Client, Some(ReusedSequence));
         assert_eq!(
@@ -420,7 +420,7 @@ mod tests {
                 (Software::Client(library), version.to_owned()),
             ];
             let bug = KnownBug::recognize(&signature, &tested);
-            assert_eq!(bug.map(|it| it.name), expected);
+            assert_eq!(bug.map(|bug| bug.name), expected);
         }
     }
 
@@ -471,7 +471,7 @@ mod tests {
             };
             let tested = [(Software::Client(ConfluentKafka), "2.16.2".to_owned())];
             let bug = KnownBug::recognize(&signature, &tested);
-            assert_eq!(bug.map(|it| it.name), expected);
+            assert_eq!(bug.map(|bug| bug.name), expected);
         }
     }
 
@@ -497,7 +497,7 @@ mod tests {
     #[test]
     fn the_track_record_has_every_bug_with_a_link() {
         let page = include_str!("../../../../../../docs/reference/track-record.md");
-        for bug in BUGS.iter().filter(|it| !it.link.is_empty()) {
+        for bug in BUGS.iter().filter(|bug| !bug.link.is_empty()) {
             assert!(page.contains(bug.name), "{}", bug.name);
         }
     }

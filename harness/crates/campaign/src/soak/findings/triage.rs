@@ -139,7 +139,7 @@ impl<'a> TriageJob<'a> {
 
     /// Returns a run that the soak must count, because it would otherwise pass despite a violation.
     pub fn into_violation(self) -> Option<Record> {
-        self.violation?.into_inner().map(|it| *it)
+        self.violation?.into_inner().map(|record| *record)
     }
 
     /// Keeps the run in `scratch` if it has the first violation that is not known.
@@ -159,7 +159,7 @@ impl<'a> TriageJob<'a> {
         let Some(slot) = self
             .violation
             .as_ref()
-            .filter(|it| is_new && it.get().is_none())
+            .filter(|slot| is_new && slot.get().is_none())
         else {
             return Ok(());
         };
@@ -191,7 +191,7 @@ impl<'a> TriageJob<'a> {
         retention::remove(&self.scratch_dir(runner));
         Record {
             triage: Some(self.conclude(triage)),
-            finding: error.map_or_else(String::new, |it| format!("{it:#}")),
+            finding: error.map_or_else(String::new, |error| format!("{error:#}")),
             wall_ms: millis(start.elapsed().saturating_sub(self.install_time())),
             ..Record::default()
         }
@@ -241,13 +241,15 @@ impl<'a> TriageJob<'a> {
         let is_stall = |record: &Record| {
             !record.status.is_conclusive() && NO_RECOVERY.contains(&anomaly(signature))
         };
-        let record = runner.simulate(&overrides, seed).filter(|it| !is_stall(it));
+        let record = runner
+            .simulate(&overrides, seed)
+            .filter(|record| !is_stall(record));
         let record = record.unwrap_or_else(|| runner.run(&overrides, seed, &scratch));
         self.keep_violation(&record, seed, &scratch, runner)?;
         let is_hit = record
             .signatures
             .iter()
-            .any(|it| is_same_bug(it, signature));
+            .any(|found| is_same_bug(found, signature));
         Ok((is_hit || record.status.is_conclusive()).then_some(is_hit))
     }
 }
@@ -370,7 +372,12 @@ mod tests {
                     hits,
                     ..Triage::default()
                 });
-                assert!(finding.triage.iter().all(|it| triage.is_better_than(it)));
+                assert!(
+                    finding
+                        .triage
+                        .iter()
+                        .all(|earlier| triage.is_better_than(earlier))
+                );
                 finding.triage = Some(triage);
                 stages.push(job.stage);
             }

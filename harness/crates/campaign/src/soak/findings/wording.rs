@@ -72,7 +72,7 @@ fn fault(fault: &Fault) -> String {
     let opening = match (fault, &fault.selector().role) {
         (Fault::Request(it), _) => {
             let requests = join([it.api_list().as_str(), "requests"], " ");
-            let error = it.error.map(|it| format!(" ({it})"));
+            let error = it.error.map(|error| format!(" ({error})"));
             requests + &error.unwrap_or_default()
         }
         (_, role) => {
@@ -109,7 +109,7 @@ fn recurred<'a>(result: &'a ReplayResult, own: &BTreeSet<String>) -> Vec<&'a Str
     let ReplayResult::Missed { others, .. } = result else {
         return Vec::new();
     };
-    let is_own = |other: &&String| own.iter().any(|it| is_same_bug(it, other));
+    let is_own = |other: &&String| own.iter().any(|signature| is_same_bug(signature, other));
     others.iter().filter(is_own).collect()
 }
 
@@ -215,13 +215,16 @@ fn time(ns: u64) -> String {
 
 /// Returns what the broker responded, and what the client received.
 fn responses(request: &Request) -> (String, String) {
-    let describe = |it: &Response| match it.error {
+    let describe = |response: &Response| match response.error {
         Some(code) => error_code::name(code),
         None if request.api == Api::Produce => join(
-            ["OK", &fields(request.api, &it.fields, "base offset")],
+            ["OK", &fields(request.api, &response.fields, "base offset")],
             ", ",
         ),
-        None => join(["OK", &fields(request.api, &it.fields, "offset")], ", "),
+        None => join(
+            ["OK", &fields(request.api, &response.fields, "offset")],
+            ", ",
+        ),
     };
     let response = match (&request.response, request.released_ns) {
         (Some(it), _) => describe(it),
@@ -249,16 +252,25 @@ fn fields(api: Api, fields: &Fields, offset_label: &str) -> String {
     let parts = [
         fields
             .is_commit
-            .map(|it| if it { "commit" } else { "abort" }.to_owned()),
+            .map(|is_commit| if is_commit { "commit" } else { "abort" }.to_owned()),
         fields
             .producer
             .map(|(id, epoch)| format!("producer id {id}, epoch {epoch}")),
-        fields.sequence.map(|it| format!("sequence {it}")),
+        fields
+            .sequence
+            .map(|sequence| format!("sequence {sequence}")),
         offset,
-        fields.generation.map(|it| format!("{generation} {it}")),
-        fields.topic_id.as_ref().map(|it| format!("topic id {it}")),
-        fields.leader.as_ref().map(|it| format!("leader {it}")),
-        fields.leader_epoch.map(|it| format!("leader epoch {it}")),
+        fields
+            .generation
+            .map(|number| format!("{generation} {number}")),
+        fields.topic_id.as_ref().map(|id| format!("topic id {id}")),
+        fields
+            .leader
+            .as_ref()
+            .map(|leader| format!("leader {leader}")),
+        fields
+            .leader_epoch
+            .map(|epoch| format!("leader epoch {epoch}")),
         Some(records(&fields.values)),
     ];
     join(parts.into_iter().flatten(), ", ")

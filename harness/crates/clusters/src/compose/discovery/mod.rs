@@ -71,7 +71,7 @@ pub(crate) fn discover(
         {
             let failed = containers.iter().find(|container| container.exit_code != 0);
             let failed = failed
-                .map(|it| format!("; {}", not_running(it)))
+                .map(|container| format!("; {}", not_running(container)))
                 .unwrap_or_default();
             bail!(
                 "the cluster is not ready after {} s: {reason:#}{failed}",
@@ -149,14 +149,17 @@ impl Inventory {
         let starting: Vec<ContainerInfo> = others
             .iter()
             .map(|(it, _)| *it)
-            .filter(|it| is_awaited(it, &members))
+            .filter(|container| is_awaited(container, &members))
             .cloned()
             .collect();
         // If a broker was recognized, any other listener on Kafka's port is assumed to be a proxy.
         if members.is_empty() && starting.is_empty() {
             others.retain(|(container, snapshot)| {
                 !container.addresses.is_empty()
-                    && snapshot.listening.iter().any(|it| it.port() == KAFKA_PORT)
+                    && snapshot
+                        .listening
+                        .iter()
+                        .any(|socket| socket.port() == KAFKA_PORT)
             });
             members.extend(
                 others
@@ -285,8 +288,9 @@ fn check_protocol(member: &Member) -> anyhow::Result<()> {
 /// share a broker's environment, so the environment alone is not enough.
 fn is_awaited(container: &ContainerInfo, members: &[Member]) -> bool {
     // A node that is configured only by a mounted file still starts the way its peers do.
-    let is_twin = |it: &Member| {
-        (&it.container.image, &it.container.command) == (&container.image, &container.command)
+    let is_twin = |member: &Member| {
+        (&member.container.image, &member.container.command)
+            == (&container.image, &container.command)
     };
     if members.iter().any(is_twin) {
         return true;
@@ -298,8 +302,8 @@ fn is_awaited(container: &ContainerInfo, members: &[Member]) -> bool {
     let Some(expected) = Server::expected(container) else {
         return false;
     };
-    let is_same = |it: &Member| {
-        (it.server.id, it.server.is_zookeeper) == (expected.id, expected.is_zookeeper)
+    let is_same = |member: &Member| {
+        (member.server.id, member.server.is_zookeeper) == (expected.id, expected.is_zookeeper)
     };
     expected.id.is_none() || !members.iter().any(is_same)
 }

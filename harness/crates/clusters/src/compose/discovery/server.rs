@@ -100,10 +100,10 @@ impl Server {
         // listener.
         let is_broker = settings
             .get("advertised.listeners")
-            .is_some_and(|it| it.contains("://"))
+            .is_some_and(|listeners| listeners.contains("://"))
             || ["kafka-server-start", "redpanda start"]
                 .iter()
-                .any(|it| text.contains(it));
+                .any(|command| text.contains(command));
         let is_zookeeper = zookeeper_id(container).is_some()
             || container.environment.contains_key("ZOOKEEPER_CLIENT_PORT");
         recognize(container, &command)
@@ -200,25 +200,27 @@ fn kafka(settings: &Properties) -> Server {
         settings
             .get(name)
             .map(String::as_str)
-            .filter(|it| !it.is_empty())
+            .filter(|value| !value.is_empty())
     };
     let values = |name: &str| list(get(name).unwrap_or_default());
     let roles = get("process.roles").unwrap_or("broker");
     let listeners = get("listeners").or(get("advertised.listeners"));
-    let is_controller =
-        |it: &Endpoint| values("controller.listener.names").any(|name| it.is_named(name));
+    let is_controller = |endpoint: &Endpoint| {
+        values("controller.listener.names").any(|name| endpoint.is_named(name))
+    };
     let (controller, mut broker): (Vec<_>, Vec<_>) = endpoints(listeners).partition(is_controller);
     let internal = get("inter.broker.listener.name")
         .or(get("security.inter.broker.protocol"))
         .unwrap_or("PLAINTEXT");
-    broker.sort_by_key(|it| it.is_named(internal));
-    let advertised = endpoints(get("advertised.listeners")).filter(|it| it.is_named(internal));
+    broker.sort_by_key(|endpoint| endpoint.is_named(internal));
+    let advertised =
+        endpoints(get("advertised.listeners")).filter(|endpoint| endpoint.is_named(internal));
     let quorum = ["controller.quorum.voters", "zookeeper.connect"]
         .into_iter()
         .flat_map(|name| endpoints(get(name)));
     let hosts = advertised
         .chain(quorum)
-        .map(|it| it.host)
+        .map(|endpoint| endpoint.host)
         .chain(get("advertised.host.name"));
     let data_dirs = get("log.dirs")
         .or(get("log.dir"))
@@ -231,15 +233,21 @@ fn kafka(settings: &Properties) -> Server {
         is_broker: roles.contains("broker"),
         is_controller: roles.contains("controller"),
         rack: get("broker.rack").map(str::to_owned),
-        client_ports: (!broker.is_empty()).then(|| broker.iter().map(|it| it.port).collect()),
+        client_ports: (!broker.is_empty())
+            .then(|| broker.iter().map(|endpoint| endpoint.port).collect()),
         listeners: endpoints(listeners)
-            .map(|it| (it.port, listener_config(settings, &it, is_controller(&it))))
+            .map(|endpoint| {
+                (
+                    endpoint.port,
+                    listener_config(settings, &endpoint, is_controller(&endpoint)),
+                )
+            })
             .collect(),
         replication_port: broker
             .iter()
-            .find(|it| it.is_named(internal))
-            .map(|it| it.port),
-        controller_ports: controller.iter().map(|it| it.port).collect(),
+            .find(|endpoint| endpoint.is_named(internal))
+            .map(|endpoint| endpoint.port),
+        controller_ports: controller.iter().map(|endpoint| endpoint.port).collect(),
         peer_hosts: hosts.map(str::to_owned).collect(),
         data_dirs: list(data_dirs)
             .chain(get("metadata.log.dir"))
@@ -264,12 +272,13 @@ fn listener_config(
         .to_uppercase();
     // Kafka maps a controller listener with any other name to PLAINTEXT.
     let is_secure = ["SSL", "SASL_PLAINTEXT", "SASL_SSL"].contains(&protocol.as_str());
-    let advertised = endpoints(get("advertised.listeners")).filter(|it| it.is_named(listener.name));
+    let advertised =
+        endpoints(get("advertised.listeners")).filter(|endpoint| endpoint.is_named(listener.name));
     let voter = endpoints(get("controller.quorum.voters"))
-        .filter(|it| is_controller && Some(it.name) == get("node.id"));
+        .filter(|endpoint| is_controller && Some(endpoint.name) == get("node.id"));
     let mut hosts = advertised
         .chain(voter)
-        .map(|it| it.host)
+        .map(|endpoint| endpoint.host)
         .chain([listener.host]);
     ListenerConfig {
         protocol: if is_secure {
@@ -315,15 +324,17 @@ fn redpanda(command: &[String]) -> Server {
     let addresses = |name| options(command, name).flat_map(|value| endpoints(Some(value)));
     let rpc = addresses("--rpc-addr")
         .next()
-        .map_or(REDPANDA_RPC_PORT, |it| it.port);
-    let ports: Vec<u16> = addresses("--kafka-addr").map(|it| it.port).collect();
+        .map_or(REDPANDA_RPC_PORT, |endpoint| endpoint.port);
+    let ports: Vec<u16> = addresses("--kafka-addr")
+        .map(|endpoint| endpoint.port)
+        .collect();
     Server {
         id: options(command, "--node-id").find_map(|id| id.parse().ok()),
         client_ports: (!ports.is_empty()).then_some(ports),
         replication_port: Some(rpc),
         controller_ports: vec![rpc],
         peer_hosts: addresses("--advertise-rpc-addr")
-            .map(|it| it.host.to_owned())
+            .map(|endpoint| endpoint.host.to_owned())
             .collect(),
         data_dirs: vec!["/var/lib/redpanda/data".to_owned()],
         ..Server::unknown_broker()
@@ -334,7 +345,7 @@ fn built_in(args: &[String]) -> Server {
     let port = |name| {
         endpoints(options(args, name).next())
             .next()
-            .map(|it| it.port)
+            .map(|endpoint| endpoint.port)
     };
     let plane = |name, offset| port(name).or_else(|| port("--listen")?.checked_add(offset));
     let roles = options(args, "--roles")

@@ -184,10 +184,16 @@ fn slow_brokers_are_awaited_but_sidecars_and_init_containers_are_not() {
         inventory
             .members
             .iter()
-            .map(|it| &it.container.name)
+            .map(|member| &member.container.name)
             .eq(["broker"])
     );
-    assert!(inventory.starting.iter().map(|it| &it.name).eq(["slow"]));
+    assert!(
+        inventory
+            .starting
+            .iter()
+            .map(|container| &container.name)
+            .eq(["slow"])
+    );
 }
 
 #[test]
@@ -290,7 +296,11 @@ fn the_protocol_selects_listeners_and_certificates_must_have_their_advertised_na
         KAFKA_INTER_BROKER_LISTENER_NAME=PEER KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=PEER:SSL,OUT:ssl";
     let routes = |protocol| {
         let routes = secure_node(variables, protocol).members[0].client_routes();
-        Vec::from_iter(routes.iter().map(|it| format!("{} {}", it.socket, it.host)))
+        Vec::from_iter(
+            routes
+                .iter()
+                .map(|route| format!("{} {}", route.socket, route.host)),
+        )
     };
     assert_eq!(
         routes("SSL"),

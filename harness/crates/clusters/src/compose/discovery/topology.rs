@@ -29,7 +29,7 @@ pub struct Member {
 impl Member {
     /// Returns the route to `port` if it is open.
     pub fn route(&self, port: u16, security: &Security) -> Option<Route> {
-        let mut socket = *self.listening.iter().find(|it| it.port() == port)?;
+        let mut socket = *self.listening.iter().find(|socket| socket.port() == port)?;
         if socket.ip().is_unspecified() {
             socket.set_ip(*self.container.addresses.values().next()?);
         }
@@ -223,7 +223,7 @@ impl Topology {
 
     /// Iterates over the nodes, followed by those of the backup.
     pub(crate) fn all_nodes(&self) -> impl Iterator<Item = &(NodeSpec, Member)> {
-        let backup = self.backup.iter().flat_map(|it| &it.nodes);
+        let backup = self.backup.iter().flat_map(|backup| &backup.nodes);
         self.nodes.iter().chain(backup)
     }
 
@@ -237,7 +237,11 @@ impl Topology {
         if self.nodes.len() == 1 {
             return None;
         }
-        let is_only_broker = self.members().filter(|it| it.server.is_broker).count() == 1;
+        let is_only_broker = self
+            .members()
+            .filter(|other| other.server.is_broker)
+            .count()
+            == 1;
         let is_direct = |host: &str| {
             let is_own = host
                 .parse()
@@ -252,7 +256,7 @@ impl Topology {
                 return Some(format!("container {name} has an IPv6 address, and network faults cover only IPv4"));
             }
             // No other node connects to the address that a single broker advertises.
-            let is_unused = |host: &str| is_only_broker && member.listener.iter().flat_map(|it| &it.brokers).any(|it| it.host == host);
+            let is_unused = |host: &str| is_only_broker && member.listener.iter().flat_map(|listener| &listener.brokers).any(|broker| broker.host == host);
             let host = member.server.peer_hosts.iter().find(|host| !is_direct(host) && !is_unused(host))?;
             Some(format!("container {name} uses {host} for traffic between nodes, which is not the name of a node's container, so network faults would miss that traffic"))
         })
@@ -268,7 +272,7 @@ impl Topology {
                 let (name, service) = (&container.name, container.service());
                 if self
                     .members()
-                    .filter(|it| it.container.service() == service)
+                    .filter(|other| other.container.service() == service)
                     .count()
                     > 1
                 {
@@ -320,7 +324,7 @@ fn identify_brokers(members: &mut [Member]) -> Result<(), String> {
             .as_ref()
             .map_or(&[][..], |listener| &listener.brokers);
         if let Some(BrokerMetadata { id, host, port }) =
-            listed.iter().find(|it| !ids.contains(&it.id))
+            listed.iter().find(|broker| !ids.contains(&broker.id))
         {
             return Err(format!(
                 "container {name} lists broker {id} at {host}:{port}, which is not a container of this file"

@@ -42,7 +42,7 @@ pub(crate) fn assemble(members: Vec<Member>, source_hosts: &[String]) -> Result<
 /// Some images give every cluster the same id. The brokers that each lists then tell them apart.
 fn group(brokers: Vec<Member>) -> Result<[Vec<Member>; 2], String> {
     let listeners = brokers.iter().filter_map(|broker| broker.listener.as_ref());
-    let ids_differ = BTreeSet::from_iter(listeners.map(|it| &it.cluster_id)).len() > 1;
+    let ids_differ = BTreeSet::from_iter(listeners.map(|listener| &listener.cluster_id)).len() > 1;
     let mut clusters: BTreeMap<BTreeSet<String>, Vec<Member>> = BTreeMap::new();
     for broker in brokers {
         let listener = broker.listener.iter();
@@ -52,14 +52,14 @@ fn group(brokers: Vec<Member>) -> Result<[Vec<Member>; 2], String> {
                 .collect()
         } else {
             listener
-                .flat_map(|it| &it.brokers)
-                .map(|it| format!("{}@{}:{}", it.id, it.host, it.port))
+                .flat_map(|listener| &listener.brokers)
+                .map(|broker| format!("{}@{}:{}", broker.id, broker.host, broker.port))
                 .collect()
         };
         clusters.entry(identity).or_default().push(broker);
     }
     let mut clusters = Vec::from_iter(clusters.into_values());
-    clusters.sort_by_key(|all| all.iter().map(|it| it.container.name.clone()).min());
+    clusters.sort_by_key(|all| all.iter().map(|broker| broker.container.name.clone()).min());
     clusters.try_into().map_err(|all: Vec<_>| {
         format!(
             "a mirror needs two Kafka clusters, but the brokers form {}; label the nodes of any others plimsoll.ignore=true",
@@ -72,16 +72,17 @@ fn group(brokers: Vec<Member>) -> Result<[Vec<Member>; 2], String> {
 /// choice, because no record arrives after a wrong one.
 fn evidence(brokers: &[Member], source_hosts: &[String]) -> [bool; 5] {
     let containers = || brokers.iter().map(|broker| &broker.container);
-    let has_label = |role: &str| containers().any(|it| it.label("cluster") == Some(role));
+    let has_label =
+        |role: &str| containers().any(|container| container.label("cluster") == Some(role));
     let has_word = |words: &[&str]| {
-        let mut parts =
-            containers().flat_map(|it| it.service().split(|c: char| !c.is_alphabetic()));
+        let mut parts = containers()
+            .flat_map(|container| container.service().split(|c: char| !c.is_alphabetic()));
         parts.any(|part| words.contains(&part))
     };
     [
         has_label("primary"),
         !has_label("backup"),
-        containers().any(|it| source_hosts.iter().any(|host| it.is_host(host))),
+        containers().any(|container| source_hosts.iter().any(|host| container.is_host(host))),
         has_word(&PRIMARY_WORDS),
         !has_word(&BACKUP_WORDS),
     ]

@@ -66,7 +66,7 @@ impl AppService<'_> {
             service["depends_on"][name]["condition"] == "service_completed_successfully"
         };
         words
-            .filter(|it| !it.is_empty() && !is_job(it))
+            .filter(|word| !word.is_empty() && !is_job(word))
             .map(str::to_owned)
             .collect()
     }
@@ -75,8 +75,8 @@ impl AppService<'_> {
         for key in ["depends_on", "links"] {
             match other.get_mut(key) {
                 Some(Value::Object(names)) => drop(names.remove(self.name)),
-                Some(Value::Array(names)) => names.retain(|it| {
-                    it.as_str().and_then(|it| it.split(':').next()) != Some(self.name)
+                Some(Value::Array(names)) => names.retain(|link| {
+                    link.as_str().and_then(|entry| entry.split(':').next()) != Some(self.name)
                 }),
                 _ => {}
             }
@@ -100,7 +100,7 @@ mod tests {
             instances: 1,
         }
         .named_hosts(&model);
-        let found = ["db", "my-cache", "migrate", "ui"].map(|it| named.contains(it));
+        let found = ["db", "my-cache", "migrate", "ui"].map(|name| named.contains(name));
         assert_eq!(found, [true, true, false, false]);
     }
 

@@ -88,7 +88,7 @@ fn check_service(service: &mut Value) -> anyhow::Result<()> {
             .or_else(|| device.as_str()?.split(':').next());
         let metadata = Path::new(source.unwrap_or_default()).metadata();
         ensure!(
-            !metadata.is_ok_and(|it| it.file_type().is_block_device()),
+            !metadata.is_ok_and(|metadata| metadata.file_type().is_block_device()),
             "{device} is a block device, which has no temporary substitute; use a volume"
         );
     }
@@ -156,7 +156,7 @@ fn check_network(service: &Value, hosts: &BTreeSet<String>) -> anyhow::Result<()
                 host.is_empty()
                     || [host, short]
                         .iter()
-                        .any(|it| hosts.contains(&it.to_lowercase())),
+                        .any(|name| hosts.contains(&name.to_lowercase())),
                 "{name} names {host}, which is not a service of this file, so the service could join a cluster that is in use; use a service name, or start the cluster yourself"
             );
         }
@@ -189,7 +189,7 @@ fn release_name(service: &mut Value, taken: &[&str]) {
     {
         let aliases = network["aliases"].as_array().into_iter().flatten();
         network["aliases"] = aliases
-            .filter(|it| Some(*it) != name.as_ref())
+            .filter(|alias| Some(*alias) != name.as_ref())
             .chain(&name)
             .cloned()
             .collect();
@@ -200,7 +200,10 @@ fn release_name(service: &mut Value, taken: &[&str]) {
 /// data.
 fn replace_volumes(model: &mut Value) {
     let all = mounts(model).filter_map(|mount| Mount::parse(mount));
-    let written: BTreeSet<String> = all.filter(|it| !it.read_only).map(|it| it.source).collect();
+    let written: BTreeSet<String> = all
+        .filter(|mount| !mount.read_only)
+        .map(|mount| mount.source)
+        .collect();
     let mut kept = BTreeSet::new();
     for (name, volume) in section(model, "volumes") {
         let is_external = volume["external"] == true || volume["external"].is_object();
@@ -212,7 +215,7 @@ fn replace_volumes(model: &mut Value) {
     }
     for json in mounts(model) {
         // Docker fills an empty volume from the image, even for a read-only mount.
-        if let Some(mount) = Mount::parse(json).filter(|it| kept.contains(&it.source)) {
+        if let Some(mount) = Mount::parse(json).filter(|mount| kept.contains(&mount.source)) {
             if json.is_string() {
                 *json = json!({ "type": "volume", "source": mount.source, "target": mount.target, "read_only": true });
             }
@@ -225,17 +228,20 @@ fn replace_volumes(model: &mut Value) {
 fn writable_paths(model: &mut Value) -> anyhow::Result<Vec<PathBuf>> {
     let mut paths = BTreeSet::new();
     for json in mounts(model) {
-        let Some(mut mount) = Mount::parse(json).filter(|it| it.is_bind && !it.read_only) else {
+        let Some(mut mount) = Mount::parse(json).filter(|mount| mount.is_bind && !mount.read_only)
+        else {
             continue;
         };
         let path = mount.host_path()?;
-        match path.metadata().map(|it| it.file_type()) {
+        match path.metadata().map(|metadata| metadata.file_type()) {
             Ok(kind) if kind.is_block_device() => bail!(
                 "{} is a block device, which has no temporary substitute; use a volume",
                 path.display()
             ),
             Ok(kind) if kind.is_socket() || kind.is_char_device() => {}
-            _ if SYSTEM_PATHS.iter().any(|it| path == Path::new(it))
+            _ if SYSTEM_PATHS
+                .iter()
+                .any(|system_path| path == Path::new(system_path))
                 || path.starts_with("/sys") =>
             {
                 mount.read_only = true;
@@ -252,7 +258,7 @@ fn writable_paths(model: &mut Value) -> anyhow::Result<Vec<PathBuf>> {
 /// Read-only mounts are redirected too: a broker may read what an init container has written.
 fn redirect_binds(model: &mut Value, copied: &[PathBuf], directory: &Path) -> anyhow::Result<()> {
     for json in mounts(model) {
-        let Some(mount) = Mount::parse(json).filter(|it| it.is_bind) else {
+        let Some(mount) = Mount::parse(json).filter(|mount| mount.is_bind) else {
             continue;
         };
         let path = mount.host_path()?;
@@ -270,7 +276,7 @@ fn redirect_binds(model: &mut Value, copied: &[PathBuf], directory: &Path) -> an
 /// Replaces the paths that exist only in plimsoll's own container by those of the Docker host.
 pub(crate) fn use_host_paths(model: &mut Value, own: &OwnMounts) -> anyhow::Result<()> {
     for json in mounts(model) {
-        if let Some(mount) = Mount::parse(json).filter(|it| it.is_bind)
+        if let Some(mount) = Mount::parse(json).filter(|mount| mount.is_bind)
             && let Some(path) = own.to_host(&mount.host_path()?)
         {
             *json = mount.to_bind(&path);
@@ -291,14 +297,16 @@ pub(crate) fn use_host_paths(model: &mut Value, own: &OwnMounts) -> anyhow::Resu
 /// Returns the host paths that `service` mounts.
 pub(crate) fn bound_paths(service: &Value) -> Vec<PathBuf> {
     let mounts = service["volumes"].as_array().into_iter().flatten();
-    let binds = mounts.filter_map(Mount::parse).filter(|it| it.is_bind);
-    binds.filter_map(|it| it.host_path().ok()).collect()
+    let binds = mounts
+        .filter_map(Mount::parse)
+        .filter(|mount| mount.is_bind);
+    binds.filter_map(|mount| mount.host_path().ok()).collect()
 }
 
 /// Binds `source` to `target` in `service`, in place of any mount that is there.
 pub(crate) fn replace_mount(service: &mut Value, source: &Path, target: &str) {
     let is_elsewhere = |json: &&Value| {
-        Mount::parse(json).is_none_or(|it| Path::new(&it.target) != Path::new(target))
+        Mount::parse(json).is_none_or(|mount| Path::new(&mount.target) != Path::new(target))
     };
     let mount = Mount {
         source: String::new(),
@@ -329,7 +337,9 @@ impl Mount {
             Some(short) => match short.split(':').collect::<Vec<_>>()[..] {
                 [target] => ("", target, false),
                 [source, target] => (source, target, false),
-                [source, target, mode] => (source, target, mode.split(',').any(|it| it == "ro")),
+                [source, target, mode] => {
+                    (source, target, mode.split(',').any(|option| option == "ro"))
+                }
                 _ => return None,
             },
             None if matches!(

@@ -38,7 +38,9 @@ impl MirrorService {
         let [(name, service)] = Vec::from_iter(candidates)[..] else {
             return None;
         };
-        let flow = config_texts(model, service).iter().find_map(|it| flow(it));
+        let flow = config_texts(model, service)
+            .iter()
+            .find_map(|text| flow(text));
         let [source_hosts, target_hosts] = flow.unwrap_or_default();
         Some(Self {
             name: name.to_owned(),
@@ -74,7 +76,7 @@ fn services(model: &Value) -> impl Iterator<Item = (&str, &Value)> {
 
 fn runs_mirror_maker(service: &Value) -> bool {
     let command = format!("{} {}", service["entrypoint"], service["command"]);
-    MIRROR_MAKER.iter().any(|it| command.contains(it))
+    MIRROR_MAKER.iter().any(|name| command.contains(name))
 }
 
 /// Returns the addresses of a broker's controllers or ZooKeeper servers.
@@ -84,12 +86,12 @@ fn quorum(name: &str, service: &Value) -> Option<BTreeSet<String>> {
         let mut named = variables
             .iter()
             .filter(|(it, _)| it.starts_with("KAFKA_") && it.ends_with(ending));
-        named.find_map(|(_, value)| value.as_str().filter(|it| it.contains(':')))
+        named.find_map(|(_, value)| value.as_str().filter(|text| text.contains(':')))
     };
     // Tools also connect to ZooKeeper, but they have no listeners.
     setting("LISTENERS")?;
     let endpoints = QUORUM_VARIABLES.into_iter().find_map(setting)?.split(',');
-    let addresses = endpoints.filter_map(|it| it.trim().rsplit('@').next());
+    let addresses = endpoints.filter_map(|endpoint| endpoint.trim().rsplit('@').next());
     let own = ["localhost", "127.0.0.1", "0.0.0.0"];
     let qualify = |address: &str| {
         own.iter()
@@ -108,11 +110,11 @@ fn config_texts(model: &Value, service: &Value) -> Vec<String> {
         texts.extend(config["content"].as_str().map(str::to_owned));
         paths.extend(config["file"].as_str().map(PathBuf::from));
     }
-    let files = paths.iter().flat_map(|it| files_at(it));
+    let files = paths.iter().flat_map(|path| files_at(path));
     // Reading a device or a pipe could block.
     texts.extend(
         files
-            .filter(|it| it.is_file())
+            .filter(|path| path.is_file())
             .filter_map(|file| properties::read(&file).ok()),
     );
     texts
@@ -122,8 +124,11 @@ fn files_at(path: &Path) -> Vec<PathBuf> {
     let Ok(entries) = path.read_dir() else {
         return vec![path.to_owned()];
     };
-    let mut files = Vec::from_iter(entries.flatten().map(|it| it.path()));
-    files.retain(|it| it.extension().is_some_and(|it| it == "properties"));
+    let mut files = Vec::from_iter(entries.flatten().map(|entry| entry.path()));
+    files.retain(|path| {
+        path.extension()
+            .is_some_and(|extension| extension == "properties")
+    });
     files.sort();
     files
 }
@@ -143,7 +148,7 @@ fn hosts(entries: &[(String, String)], alias: &str) -> Vec<String> {
     let name = format!("{alias}.bootstrap.servers");
     let servers = entries.iter().rfind(|(it, _)| *it == name);
     let servers = servers.into_iter().flat_map(|(_, list)| list.split(','));
-    let hosts = servers.filter_map(|it| it.trim().rsplit('/').next()?.split(':').next());
+    let hosts = servers.filter_map(|server| server.trim().rsplit('/').next()?.split(':').next());
     hosts.map(str::to_owned).collect()
 }
 

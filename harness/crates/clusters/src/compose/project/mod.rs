@@ -88,8 +88,8 @@ pub fn running(file: &Path, existing: &[ExistingContainer]) -> anyhow::Result<Op
         .filter(|name| !name.is_empty());
     let up = existing
         .iter()
-        .filter(|it| it.is_up && it.files.contains(&file));
-    let mut projects: BTreeSet<String> = up.map(|it| it.project.clone()).collect();
+        .filter(|container| container.is_up && container.files.contains(&file));
+    let mut projects: BTreeSet<String> = up.map(|container| container.project.clone()).collect();
     projects.retain(|name| chosen.as_ref().is_none_or(|chosen| chosen == name));
     if projects.len() > 1 {
         bail!(
@@ -119,7 +119,7 @@ pub fn containers(
         names.retain(|name| {
             existing
                 .iter()
-                .any(|it| it.name == *name && it.files.contains(&file))
+                .any(|container| container.name == *name && container.files.contains(&file))
         });
     }
     Ok(names)
@@ -160,7 +160,10 @@ impl DisposableProject {
             guard: Arc::clone(guard),
         };
         project.model = resolve(project.compose(), file, options.overrides, interrupt)?;
-        let taken: Vec<&str> = existing.iter().map(|it| it.name.as_str()).collect();
+        let taken: Vec<&str> = existing
+            .iter()
+            .map(|container| container.name.as_str())
+            .collect();
         let copies = isolate::isolate(&mut project.model, &taken, |paths| {
             scratch::copy(name, paths)
         })?;
@@ -244,7 +247,7 @@ impl DisposableProject {
             progress
                 .iter()
                 .flat_map(Progress::pending)
-                .for_each(|it| say!("Compose was waiting for {it}"));
+                .for_each(|service| say!("Compose was waiting for {service}"));
         }
         result?;
         Ok(self.guard.notify(&Notice::ComposeUp(None))?)

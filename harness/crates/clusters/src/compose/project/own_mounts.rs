@@ -42,8 +42,8 @@ impl OwnMounts {
     /// Returns the Docker host's path for `local`, if that is on a mount of this container.
     pub(crate) fn to_host(&self, local: &Path) -> Option<PathBuf> {
         let mounts = self.0.iter().flatten();
-        let containing = mounts.filter(|it| local.starts_with(&it.destination));
-        let mount = containing.max_by_key(|it| &it.destination)?;
+        let containing = mounts.filter(|mount| local.starts_with(&mount.destination));
+        let mount = containing.max_by_key(|mount| &mount.destination)?;
         rebase(local, &mount.destination, &mount.source)
     }
 

@@ -69,7 +69,7 @@ fn unmet_condition(model: &Value, container: &ContainerInfo) -> Option<String> {
     let is_awaited = |condition: &str| {
         services
             .values()
-            .any(|it| it["depends_on"][service]["condition"] == condition)
+            .any(|other| other["depends_on"][service]["condition"] == condition)
     };
     if is_awaited("service_completed_successfully") && status == "running" {
         return Some(format!(
@@ -77,7 +77,7 @@ fn unmet_condition(model: &Value, container: &ContainerInfo) -> Option<String> {
         ));
     }
     let health = container.health.as_ref();
-    let health = health.filter(|it| *it != "healthy" && is_awaited("service_healthy"))?;
+    let health = health.filter(|state| *state != "healthy" && is_awaited("service_healthy"))?;
     let probe = match &container.last_probe {
         None => "no check has finished".to_owned(),
         Some((code, output)) => match last_lines(output.as_bytes()).as_str() {

@@ -50,7 +50,8 @@ fn metadata_problems(
     expected: impl Iterator<Item = i32>,
 ) -> Vec<String> {
     let topics = metadata.topics.iter();
-    let partitions = topics.flat_map(|(topic, all)| all.iter().map(move |it| (topic, it)));
+    let partitions =
+        topics.flat_map(|(topic, all)| all.iter().map(move |partition| (topic, partition)));
     let replicas = partitions.clone().flat_map(|(_, it)| &it.replicas).copied();
     let mut missing = BTreeSet::from_iter(expected.chain(replicas));
     missing.retain(|id| metadata.brokers.iter().all(|broker| broker.id != *id));
@@ -62,9 +63,11 @@ fn metadata_problems(
     };
     let brokers = missing.iter().map(|id| format!("broker {id} is missing"));
     brokers
-        .chain(describe("offline partition", |it| it.leader < 0))
-        .chain(describe("under-replicated partition", |it| {
-            it.leader >= 0 && it.isr.len() < it.replicas.len()
+        .chain(describe("offline partition", |partition| {
+            partition.leader < 0
+        }))
+        .chain(describe("under-replicated partition", |partition| {
+            partition.leader >= 0 && partition.isr.len() < partition.replicas.len()
         }))
         .collect()
 }
@@ -86,7 +89,8 @@ pub(super) fn symptom(
         let mut partitions = metadata.partitions.iter();
         let behind = partitions
             .find(|partition| partition.replicas.contains(&id) && !partition.isr.contains(&id));
-        return Ok(behind.map(|it| format!("is not in the ISR of {}", key(topic, it.partition))));
+        return Ok(behind
+            .map(|partition| format!("is not in the ISR of {}", key(topic, partition.partition))));
     }
     let error = cluster.ping(broker).err();
     Ok(error.map(|error| format!("does not respond ({error})")))

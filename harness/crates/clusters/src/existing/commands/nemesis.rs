@@ -64,7 +64,12 @@ impl CommandNemesis {
     }
 
     fn choose(&self, planned: &PlannedFault, view: &ClusterView) -> Choice {
-        if self.active.is_some() || self.store.pending().map_or(true, |it| !it.is_empty()) {
+        if self.active.is_some()
+            || self
+                .store
+                .pending()
+                .map_or(true, |pending| !pending.is_empty())
+        {
             return Err("the previous fault has not been healed".to_owned());
         }
         let commands = |node: &String| {
@@ -200,7 +205,7 @@ impl Nemesis for CommandNemesis {
         }
         let verify = |broker: &i32| self.verify(name, *broker, &brokers);
         let proofs: Result<Vec<_>, _> = brokers.iter().map(verify).collect();
-        for heal in self.active.iter_mut().flat_map(|it| &mut it.heals) {
+        for heal in self.active.iter_mut().flat_map(|fault| &mut fault.heals) {
             heal.effect_deadline = None;
             // Without this update, a later heal merely looks for the effect first.
             let _ = self.store.save(heal);
@@ -214,7 +219,7 @@ impl Nemesis for CommandNemesis {
 
     // If this attempt fails, the guard makes another.
     fn heal(&mut self, id: u64, _: &mut Targets) -> Result<HealReport, InjectError> {
-        if let Some(ActiveFault { name, heals, .. }) = self.active.take_if(|it| it.id == id) {
+        if let Some(ActiveFault { name, heals, .. }) = self.active.take_if(|fault| fault.id == id) {
             for heal in &heals {
                 say!("healing the {}", heal.label());
             }

@@ -153,7 +153,10 @@ impl HealStore {
     /// If one of them cannot be read.
     pub fn pending(&self) -> anyhow::Result<Vec<PendingHeal>> {
         let mut files = list(&self.0)?;
-        files.retain(|path| path.extension().is_some_and(|it| it == "json"));
+        files.retain(|path| {
+            path.extension()
+                .is_some_and(|extension| extension == "json")
+        });
         let read = |path: &PathBuf| -> anyhow::Result<PendingHeal> {
             Ok(serde_json::from_slice(&fs::read(path)?)?)
         };
@@ -291,7 +294,8 @@ fn await_recovery(
 }
 
 fn root() -> anyhow::Result<PathBuf> {
-    let path = |name| Some(PathBuf::from(std::env::var_os(name)?)).filter(|it| it.is_absolute());
+    let path =
+        |name| Some(PathBuf::from(std::env::var_os(name)?)).filter(|path| path.is_absolute());
     let base = path("XDG_STATE_HOME").or_else(|| Some(path("HOME")?.join(".local/state")));
     let base = base.context("pending heals need a directory; set HOME or XDG_STATE_HOME")?;
     Ok(base.join("plimsoll/heals"))

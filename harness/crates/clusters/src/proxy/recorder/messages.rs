@@ -384,8 +384,8 @@ fn fetched(response: FetchResponse, names: &TopicNames) -> Option<Vec<Part>> {
             if range.is_some() || data.error_code != 0 {
                 let id = topic.topic_id.as_bytes();
                 let name = names.partition(&topic.topic, id, data.partition_index)?;
-                let mut part = Part::at(name, data.error_code, range.map_or(-1, |it| it.0));
-                part.fields.end_offset = range.map(|it| it.1);
+                let mut part = Part::at(name, data.error_code, range.map_or(-1, |range| range.0));
+                part.fields.end_offset = range.map(|range| range.1);
                 parts.push(part);
             }
         }
@@ -421,7 +421,7 @@ fn failure(code: i16) -> Option<Part> {
 
 /// Returns the first offset of the complete batches in `records`, and the offset after the last.
 fn offset_range(records: &Bytes) -> Option<(i64, i64)> {
-    let mut headers = batches(records).map_while(|it| Some(it.ok()?.0));
+    let mut headers = batches(records).map_while(|batch| Some(batch.ok()?.0));
     let first = headers.next()?;
     let last = headers
         .last()

@@ -37,7 +37,7 @@ impl MetadataFilter {
     /// Returns whether to keep a request that `client` sent at `time`.
     pub fn admit_request(&mut self, client: &str, time: Instant) -> bool {
         let last = self.requested.get(client);
-        let is_due = last.is_none_or(|it| time >= *it + REQUEST_INTERVAL);
+        let is_due = last.is_none_or(|last| time >= *last + REQUEST_INTERVAL);
         if is_due {
             self.requested.insert(client.to_owned(), time);
         }

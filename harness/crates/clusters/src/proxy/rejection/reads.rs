@@ -53,26 +53,29 @@ pub fn reject_read(
             })
         }
         (Api::Fetch, _) => edit(response, version, |r: &mut FetchResponse| {
-            fail!(r.responses.iter_mut(), partition_index, |it| *it =
-                PartitionData::default()
-                    .with_partition_index(it.partition_index)
-                    .with_high_watermark(-1))
+            fail!(r.responses.iter_mut(), partition_index, |partition| {
+                *partition = PartitionData::default()
+                    .with_partition_index(partition.partition_index)
+                    .with_high_watermark(-1)
+            })
         }),
         (Api::ListOffsets, _) => edit(response, version, |r: &mut ListOffsetsResponse| {
-            fail!(r.topics.iter_mut(), partition_index, |it| *it =
-                ListOffsetsPartitionResponse::default()
-                    .with_partition_index(it.partition_index))
+            fail!(r.topics.iter_mut(), partition_index, |partition| {
+                *partition = ListOffsetsPartitionResponse::default()
+                    .with_partition_index(partition.partition_index)
+            })
         }),
         (Api::OffsetForLeaderEpoch, _) => {
             edit(response, version, |r: &mut OffsetForLeaderEpochResponse| {
-                fail!(r.topics.iter_mut(), partition, |it| *it =
-                    EpochEndOffset::default().with_partition(it.partition))
+                fail!(r.topics.iter_mut(), partition, |partition| *partition =
+                    EpochEndOffset::default().with_partition(partition.partition))
             })
         }
         (Api::Metadata, ErrorCode::LeaderNotAvailable) => {
             edit(response, version, |r: &mut MetadataResponse| {
-                fail!(r.topics.iter_mut(), partition_index, |it| it.leader_id =
-                    NO_BROKER)
+                fail!(r.topics.iter_mut(), partition_index, |partition| {
+                    partition.leader_id = NO_BROKER
+                })
             })
         }
         (Api::Metadata, _) => edit(response, version, |r| fail_topics(r, code)),
@@ -80,10 +83,10 @@ pub fn reject_read(
         (Api::OffsetFetch, _) if error == ErrorCode::UnstableOffsetCommit || version < 2 => {
             edit(response, version, |r: &mut OffsetFetchResponse| {
                 let grouped = r.groups.iter_mut().flat_map(|group| &mut group.topics);
-                fail!(grouped, partition_index, |it| {
-                    (it.committed_offset, it.committed_leader_epoch) = (-1, -1)
-                }) | fail!(r.topics.iter_mut(), partition_index, |it| {
-                    (it.committed_offset, it.committed_leader_epoch) = (-1, -1)
+                fail!(grouped, partition_index, |partition| {
+                    (partition.committed_offset, partition.committed_leader_epoch) = (-1, -1)
+                }) | fail!(r.topics.iter_mut(), partition_index, |partition| {
+                    (partition.committed_offset, partition.committed_leader_epoch) = (-1, -1)
                 })
             })
         }
@@ -98,7 +101,10 @@ fn is_possible(request: &Request, frame: &Bytes, error: ErrorCode) -> Option<boo
     macro_rules! all_partitions {
         ($type:ty, |$it:ident| $holds:expr) => {{
             let topics = request.body::<$type>(frame)?.topics;
-            let mut partitions = topics.iter().flat_map(|it| &it.partitions).peekable();
+            let mut partitions = topics
+                .iter()
+                .flat_map(|partition| &partition.partitions)
+                .peekable();
             partitions.peek().is_some() && partitions.all(|$it| $holds)
         }};
     }
@@ -109,21 +115,27 @@ fn is_possible(request: &Request, frame: &Bytes, error: ErrorCode) -> Option<boo
             request.body::<FetchRequest>(frame)?.session_epoch > 0
         }
         (Api::Fetch, ErrorCode::UnknownLeaderEpoch | ErrorCode::FencedLeaderEpoch) => {
-            all_partitions!(FetchRequest, |it| it.current_leader_epoch >= 0)
+            all_partitions!(FetchRequest, |partition| partition.current_leader_epoch
+                >= 0)
         }
         (Api::ListOffsets, ErrorCode::UnknownLeaderEpoch | ErrorCode::FencedLeaderEpoch) => {
-            all_partitions!(ListOffsetsRequest, |it| it.current_leader_epoch >= 0)
+            all_partitions!(ListOffsetsRequest, |partition| partition
+                .current_leader_epoch
+                >= 0)
         }
         (
             Api::OffsetForLeaderEpoch,
             ErrorCode::UnknownLeaderEpoch | ErrorCode::FencedLeaderEpoch,
         ) => {
-            all_partitions!(OffsetForLeaderEpochRequest, |it| it.current_leader_epoch
+            all_partitions!(OffsetForLeaderEpochRequest, |partition| partition
+                .current_leader_epoch
                 >= 0)
         }
         // A new leader returns it until its high watermark has caught up (KIP-207).
         (Api::ListOffsets, ErrorCode::OffsetNotAvailable) => {
-            request.version >= 5 && all_partitions!(ListOffsetsRequest, |it| it.timestamp >= LATEST)
+            request.version >= 5
+                && all_partitions!(ListOffsetsRequest, |partition| partition.timestamp
+                    >= LATEST)
         }
         (Api::OffsetFetch, ErrorCode::UnstableOffsetCommit) => {
             request.body::<OffsetFetchRequest>(frame)?.require_stable

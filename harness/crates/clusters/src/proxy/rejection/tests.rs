@@ -48,13 +48,13 @@ where
         );
         // No Produce request allows for both this error and INVALID_PRODUCER_EPOCH.
         let errors = api.errors().rejections().into_iter();
-        let errors = Vec::from_iter(errors.filter(|it| *it != ErrorCode::UnknownProducerId));
+        let errors = Vec::from_iter(errors.filter(|code| *code != ErrorCode::UnknownProducerId));
         for error in &errors[..if version == newest { errors.len() } else { 1 }] {
             let response = if api.is_read() {
                 reject_read(&request, &frame, &success, &fault(&[]), *error)
             } else {
                 RejectedWrite::new(&request, &frame, &fault(&[]), *error)
-                    .and_then(|it| it.response(&request, &Bytes::from_static(&[0; 6])))
+                    .and_then(|write| write.response(&request, &Bytes::from_static(&[0; 6])))
             };
             let response = response.and_then(|response| decode::<R::Response>(&response, version));
             let field = format!("error_code: {},", *error as i16);
@@ -197,7 +197,7 @@ fn the_broker_gets_the_other_partitions_and_the_client_gets_both_results() {
         .unwrap()
         .responses;
     let results = topics[0].partition_responses.iter();
-    let results = Vec::from_iter(results.map(|it| (it.index, it.error_code)));
+    let results = Vec::from_iter(results.map(|result| (result.index, result.error_code)));
     assert_eq!((topics.len(), results), (1, vec![(0, 0), (1, 19)]));
 }
 

@@ -147,12 +147,15 @@ fn is_possible(request: &Request, frame: &Bytes, error: ErrorCode) -> Option<boo
 
 /// Returns whether every batch follows an earlier one of its producer, which a broker could have forgotten.
 fn continues_sequences(request: &ProduceRequest) -> bool {
-    let mut partitions = request.topic_data.iter().flat_map(|it| &it.partition_data);
+    let mut partitions = request
+        .topic_data
+        .iter()
+        .flat_map(|topic| &topic.partition_data);
     partitions.all(|data| {
         let first = data
             .records
             .as_ref()
-            .and_then(|it| batches(it).next()?.ok());
+            .and_then(|records| batches(records).next()?.ok());
         first.is_some_and(|(header, _)| header.producer_id >= 0 && header.base_sequence > 0)
     })
 }
@@ -175,15 +178,18 @@ fn error_response(
         ($Request:ty, $Response:ty, $Topic:ty, $Partition:ty) => {{
             let mut response = <$Response>::default();
             for topic in request.body::<$Request>(frame)?.topics {
-                let indexes = topic.partitions.iter().map(|it| it.partition_index);
-                let failed = indexes.filter(|it| is_rejected(*it)).map(|index| {
+                let indexes = topic
+                    .partitions
+                    .iter()
+                    .map(|partition| partition.partition_index);
+                let failed = indexes.filter(|index| is_rejected(*index)).map(|index| {
                     let result = <$Partition>::default().with_partition_index(index);
                     result.with_error_code(code)
                 });
                 let results = <$Topic>::default().with_partitions(failed.collect());
                 response.topics.push(results.with_name(topic.name));
             }
-            response.topics.retain(|it| !it.partitions.is_empty());
+            response.topics.retain(|topic| !topic.partitions.is_empty());
             response.topics.first()?;
             encode(correlation, version, &response)
         }};
@@ -237,8 +243,8 @@ fn failed_produce(
         -1
     };
     let topics = request.topic_data.into_iter().map(|topic| {
-        let indexes = topic.partition_data.iter().map(|it| it.index);
-        let partitions = indexes.filter(|it| is_rejected(*it)).map(|index| {
+        let indexes = topic.partition_data.iter().map(|partition| partition.index);
+        let partitions = indexes.filter(|index| is_rejected(*index)).map(|index| {
             PartitionProduceResponse::default()
                 .with_index(index)
                 .with_error_code(code)
@@ -250,7 +256,7 @@ fn failed_produce(
             .with_name(topic.name)
             .with_topic_id(topic.topic_id)
     });
-    let topics = Vec::from_iter(topics.filter(|it| !it.partition_responses.is_empty()));
+    let topics = Vec::from_iter(topics.filter(|topic| !topic.partition_responses.is_empty()));
     (!topics.is_empty()).then(|| ProduceResponse::default().with_responses(topics))
 }
 
@@ -262,7 +268,7 @@ fn failed_addition(
 ) -> Option<AddPartitionsToTxnResponse> {
     let topics = request.v3_and_below_topics;
     let mut indexes = topics.iter().flat_map(|topic| &topic.partitions);
-    indexes.find(|it| is_rejected(**it))?;
+    indexes.find(|index| is_rejected(**index))?;
     let result = |index: &i32| {
         AddPartitionsToTxnPartitionResult::default()
             .with_partition_index(*index)
@@ -287,9 +293,11 @@ fn remainder(request: &Request, frame: &Bytes, is_rejected: &dyn Fn(i32) -> bool
         ($Request:ty, $topics:ident, $partitions:ident, $index:ident) => {{
             let mut body = request.body::<$Request>(frame)?;
             for topic in &mut body.$topics {
-                topic.$partitions.retain(|it| !is_rejected(it.$index));
+                topic
+                    .$partitions
+                    .retain(|partition| !is_rejected(partition.$index));
             }
-            body.$topics.retain(|it| !it.$partitions.is_empty());
+            body.$topics.retain(|topic| !topic.$partitions.is_empty());
             body.$topics.first()?;
             request.substitute(request.version, &body)
         }};
@@ -311,7 +319,7 @@ fn merge(request: &Request, reply: &Bytes, errors: &Bytes) -> Option<Bytes> {
             let failed = decode::<$Response>(errors, request.version)?.$topics;
             edit(reply, request.version, |response: &mut $Response| {
                 for topic in failed {
-                    match response.$topics.iter_mut().find(|it| $(it.$key == topic.$key)&&+) {
+                    match response.$topics.iter_mut().find(|existing| $(existing.$key == topic.$key)&&+) {
                         Some(same) => same.$partitions.extend(topic.$partitions),
                         None => response.$topics.push(topic),
                     }

@@ -109,7 +109,10 @@ impl Clients {
     pub fn receive(&mut self, cluster: &mut Cluster, event: ClientEvent) -> Option<Event> {
         match event {
             ClientEvent::Connected(conn)
-                if self.endpoints.get(&conn).is_none_or(|it| it.has_handshake) =>
+                if self
+                    .endpoints
+                    .get(&conn)
+                    .is_none_or(|endpoint| endpoint.has_handshake) =>
             {
                 cluster.request(conn, HANDSHAKE, Request::Admin(AdminRequest::Health));
                 None

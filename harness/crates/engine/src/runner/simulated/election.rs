@@ -52,7 +52,7 @@ impl PendingElection {
                     .results
                     .iter()
                     .find(|result| !has_leader(result.error));
-                failed.map(|it| it.message.clone().unwrap_or_default())
+                failed.map(|result| result.message.clone().unwrap_or_default())
             }
             ClientEvent::Closed(conn) if *conn == self.conn => Some("connection lost".to_owned()),
             _ => return None,

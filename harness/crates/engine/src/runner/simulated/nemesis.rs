@@ -71,7 +71,9 @@ impl Nemesis {
     /// A node that is killed or paused during its controlled shutdown would never complete it.
     fn is_stopping(&self, name: &str) -> bool {
         let node = self.id(name);
-        self.stopping.iter().any(|it| it.remaining.contains(&node))
+        self.stopping
+            .iter()
+            .any(|shutdown| shutdown.remaining.contains(&node))
     }
 
     /// Injects a fault, or returns the reason to skip it. A shutdown or election completes later.
@@ -203,7 +205,7 @@ impl Nemesis {
         for stopping in &mut self.stopping {
             stopping.remaining.retain(|remaining| *remaining != node);
         }
-        let is_over = |it: &mut PendingShutdown| it.remaining.is_empty();
+        let is_over = |shutdown: &mut PendingShutdown| shutdown.remaining.is_empty();
         let stopping = self.stopping.extract_if(.., is_over).next()?;
         Some((stopping.id, FaultStep::Installed(verified(stopping.names))))
     }

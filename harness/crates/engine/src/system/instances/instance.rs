@@ -166,7 +166,11 @@ impl Instance {
     /// or stopping already.
     pub fn kill(&self, down_for: Duration) -> bool {
         self.or_fail(|control| {
-            if control.incarnation.as_ref().is_none_or(|it| it.is_stopping) {
+            if control
+                .incarnation
+                .as_ref()
+                .is_none_or(|incarnation| incarnation.is_stopping)
+            {
                 return Ok(false);
             }
             control.expect_down();
@@ -303,8 +307,9 @@ impl Instance {
                 code: exit.code(),
                 signal: exit.signal(),
                 expected: is_stopping,
-                shutdown_ms: terminated_at.and_then(|it| it.elapsed().as_millis().try_into().ok()),
-                log_bytes: log.filter(|_| !is_stopping).map(|it| it.len()),
+                shutdown_ms: terminated_at
+                    .and_then(|time| time.elapsed().as_millis().try_into().ok()),
+                log_bytes: log.filter(|_| !is_stopping).map(|log| log.len()),
                 is_library_crash: false,
             }),
         );

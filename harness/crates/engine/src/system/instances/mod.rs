@@ -137,7 +137,7 @@ impl Instances {
 
     /// Stops all instances but the spare as an orchestrator would, and starts them again.
     pub fn restart(&self) {
-        let regular = self.iter().filter(|it| !it.is_spare());
+        let regular = self.iter().filter(|instance| !instance.is_spare());
         regular.for_each(Instance::stop_and_start);
     }
 

@@ -191,8 +191,10 @@ fn why_forbidden(verdict: &LogVerdict) -> String {
     let permissions = measures
         .lost
         .iter()
-        .map(|it| measures.causes[it.cause].permitted);
-    let forbidden = permissions.filter(|it| *it == Permitted::No).count() as u64;
+        .map(|record| measures.causes[record.cause].permitted);
+    let forbidden = permissions
+        .filter(|permitted| *permitted == Permitted::No)
+        .count() as u64;
     let permits_some_loss = guarantees.permits(Anomaly::LostWrite, Scope::Any).is_some();
     let reason = match (&guarantees.settings, guarantees.strict) {
         (Some(_), true) => "With --strict, every loss is a violation.",

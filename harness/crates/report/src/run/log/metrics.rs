@@ -61,8 +61,8 @@ pub(super) fn metrics(verdict: &LogVerdict) -> Vec<Fact> {
         Fact::new("stale reads", measured(totals.stale_reads)).note(format!("of {reads}")),
     ]);
     if measures.is_from_proxy {
-        facts.retain(|it| {
-            !["write outage", "read outage", "stale reads"].contains(&it.name.as_str())
+        facts.retain(|fact| {
+            !["write outage", "read outage", "stale reads"].contains(&fact.name.as_str())
         });
     }
     facts

@@ -33,9 +33,9 @@ pub(in crate::run) fn next_step(context: &Context<'_>) -> Option<String> {
         let price = text_if(needed.contains(&Recommendation::Flush), FLUSH_PRICE);
         // The user's own producers and topics take settings, and not our options.
         let options = if verdict.measures.is_from_proxy {
-            join(needed.iter().map(|it| it.kafka_setting()), " and ")
+            join(needed.iter().map(|change| change.kafka_setting()), " and ")
         } else {
-            join(needed.iter().map(|it| it.option()), " ")
+            join(needed.iter().map(|change| change.option()), " ")
         };
         return Some(format!("use {options} instead to prevent this loss{price}"));
     }
@@ -144,7 +144,7 @@ mod tests {
         };
         change(&mut settings);
         let needed = recommendations(&Guarantees::resolve(&settings, classes, false), [&cause])?;
-        Some(join(needed.iter().map(|it| it.option()), " "))
+        Some(join(needed.iter().map(|change| change.option()), " "))
     }
 
     #[test]

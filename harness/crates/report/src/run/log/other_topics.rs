@@ -10,7 +10,9 @@ use crate::text::{join, text_if};
 
 fn truncations(verdict: &LogVerdict) -> impl Iterator<Item = &Finding> {
     let findings = verdict.findings.iter();
-    findings.filter(|it| it.anomaly == Anomaly::LogTruncation && it.permitted == Permitted::No)
+    findings.filter(|finding| {
+        finding.anomaly == Anomaly::LogTruncation && finding.permitted == Permitted::No
+    })
 }
 
 /// Returns the headline of a run in which a log was truncated.

@@ -135,8 +135,8 @@ impl Nemesis for Maintenance {
     fn kinds(&self) -> Vec<FaultKind> {
         let kinds = OperationKind::ROWS
             .iter()
-            .map(|it| FaultKind::Operation(*it));
-        kinds.filter(|it| it.needs(Need::Kafka)).collect()
+            .map(|kind| FaultKind::Operation(*kind));
+        kinds.filter(|kind| kind.needs(Need::Kafka)).collect()
     }
 
     fn start(

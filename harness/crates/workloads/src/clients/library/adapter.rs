@@ -159,9 +159,9 @@ impl Adapter {
             ConsumerCall::Subscribe { .. } | ConsumerCall::Unsubscribe => {}
         }
         let offsets = self.call(request).await?.offsets.into_iter();
-        let known = offsets.filter(|it| it.offset >= 0);
+        let known = offsets.filter(|position| position.offset >= 0);
         Ok(known
-            .map(|it| (key(&it.topic, it.partition), it.offset))
+            .map(|position| (key(&position.topic, position.partition), position.offset))
             .collect())
     }
 

@@ -65,7 +65,9 @@ impl ConsumedRecord {
 }
 
 fn to_bytes(text: &str) -> Option<Vec<u8>> {
-    text.chars().map(|it| u8::try_from(it).ok()).collect()
+    text.chars()
+        .map(|character| u8::try_from(character).ok())
+        .collect()
 }
 
 fn to_text(bytes: Vec<u8>) -> String {

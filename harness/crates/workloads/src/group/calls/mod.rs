@@ -98,7 +98,7 @@ impl CallsSubject {
         GroupSettings {
             assignment_limit_ms: settings.assignment_limit_ms + discovery_ms,
             calls: Some(CallSettings {
-                resets_to_end: reset.is_some_and(|it| it == "latest"),
+                resets_to_end: reset.is_some_and(|value| value == "latest"),
             }),
             ..settings
         }

@@ -85,17 +85,24 @@ impl Swarm {
 
     /// Leaves out the steps that an adapter with these features lacks.
     pub fn limited_to(mut self, supports: &[String]) -> Self {
-        (self.0).retain(|(_, needs)| needs.iter().all(|it| it.is_in(supports)));
+        (self.0).retain(|(_, needs)| needs.iter().all(|ability| ability.is_in(supports)));
         self
     }
 
     pub fn has(&self, step: Step) -> bool {
-        self.0.iter().flat_map(|it| it.0).any(|it| it.0 == step)
+        self.0
+            .iter()
+            .flat_map(|family| family.0)
+            .any(|weighted| weighted.0 == step)
     }
 
     pub fn program(&self, may_rebalance: bool, rng: &mut ChaCha8Rng) -> Vec<Step> {
         let length = rng.random_range(3..30);
-        self.steps(length, |it| may_rebalance || !it.changes_membership(), rng)
+        self.steps(
+            length,
+            |step| may_rebalance || !step.changes_membership(),
+            rng,
+        )
     }
 
     /// Returns a few steps for the moment after a rebalance. They do not cause another one.
@@ -107,9 +114,14 @@ impl Swarm {
 
     fn steps(&self, length: usize, keep: impl Fn(Step) -> bool, rng: &mut ChaCha8Rng) -> Vec<Step> {
         let families = self.0.iter().filter(|_| rng.random_bool(PROGRAM_SHARE));
-        let steps = families.flat_map(|it| it.0).chain(&ALWAYS);
-        let steps = Vec::from_iter(steps.filter(|it| keep(it.0)));
-        let draw = |_| steps.choose_weighted(rng, |it| it.1).ok().map(|it| it.0);
+        let steps = families.flat_map(|family| family.0).chain(&ALWAYS);
+        let steps = Vec::from_iter(steps.filter(|weighted| keep(weighted.0)));
+        let draw = |_| {
+            steps
+                .choose_weighted(rng, |weighted| weighted.1)
+                .ok()
+                .map(|weighted| weighted.0)
+        };
         (0..length).filter_map(draw).collect()
     }
 }
@@ -124,7 +136,7 @@ mod tests {
     /// Returns the steps of many programs of one run.
     fn steps(seed: u64, supports: &[&str]) -> Vec<Step> {
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
-        let supports = Vec::from_iter(supports.iter().map(|it| (*it).to_owned()));
+        let supports = Vec::from_iter(supports.iter().map(|name| (*name).to_owned()));
         let swarm = Swarm::new(&mut rng).limited_to(&supports);
         (0..50)
             .flat_map(|_| swarm.program(true, &mut rng))
@@ -134,7 +146,7 @@ mod tests {
     #[test]
     fn every_optional_step_is_in_some_runs_and_not_in_others() {
         let runs = Vec::from_iter((0..40).map(|seed| steps(seed, Ability::VARIANTS)));
-        for (step, _) in FAMILIES.iter().flat_map(|it| it.0) {
+        for (step, _) in FAMILIES.iter().flat_map(|family| family.0) {
             let count = runs.iter().filter(|run| run.contains(step)).count();
             assert!((1..runs.len()).contains(&count), "{step:?}: {count}");
         }

@@ -45,7 +45,11 @@ impl Progress {
 
     /// Notes that the log of `key` has reached `end`.
     pub fn observe_end(&mut self, key: String, end: i64) {
-        if self.written.get(&key).is_none_or(|it| it.1 != end) {
+        if self
+            .written
+            .get(&key)
+            .is_none_or(|written| written.1 != end)
+        {
             self.written.insert(key, (Instant::now(), end));
         }
     }
@@ -57,7 +61,12 @@ impl Progress {
 
     /// Iterates over the partitions that the group should consume, and that have delivered nothing `since`.
     pub fn pending(&self, since: Instant) -> impl Iterator<Item = &String> {
-        let is_wanted = |topic: &str| self.subscriptions.values().flatten().any(|it| it == topic);
+        let is_wanted = |topic: &str| {
+            self.subscriptions
+                .values()
+                .flatten()
+                .any(|name| name == topic)
+        };
         let wanted = self
             .written
             .keys()

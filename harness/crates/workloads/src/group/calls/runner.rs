@@ -74,7 +74,9 @@ impl<'a> Runner<'a> {
         let all = topics::names(self.subject, &self.consumer.member.cx);
         loop {
             // Scenarios and the drain wait for commits in the input.
-            let lacks_input = all.first().is_some_and(|it| !self.topics.contains(it));
+            let lacks_input = all
+                .first()
+                .is_some_and(|topic| !self.topics.contains(topic));
             let must_widen = !self.subject.is_mixed && self.can_resubscribe() && self.topics != all;
             if lacks_input || must_widen && self.is_calling() && self.is_group_moving() {
                 let is_pattern = self.swarm.has(Step::SubscribePattern) && self.rng().random();
@@ -133,7 +135,7 @@ impl<'a> Runner<'a> {
             let paused = Vec::from_iter(
                 self.owned()
                     .into_iter()
-                    .filter(|it| self.paused.contains(it)),
+                    .filter(|key| self.paused.contains(key)),
             );
             if !paused.is_empty() {
                 self.resume(paused).await?;
@@ -168,14 +170,14 @@ impl<'a> Runner<'a> {
         let progress = self.subject.progress.borrow();
         let is_pending = |key: &String| {
             let is_wanted = self.manual.contains(key) || self.is_subscribed(topic_of(key));
-            let last = self.reached.get(key).map(|it| it.0);
+            let last = self.reached.get(key).map(|reached| reached.0);
             is_wanted && progress.is_active(key) && last < Some(since)
         };
         !self.owned().iter().any(is_pending)
     }
 
     fn is_subscribed(&self, topic: &str) -> bool {
-        self.topics.iter().any(|it| it == topic)
+        self.topics.iter().any(|name| name == topic)
     }
 
     /// Returns `false` if the program closes the client.
@@ -275,21 +277,21 @@ impl<'a> Runner<'a> {
 
     fn owned(&self) -> Vec<String> {
         let assigned = self.consumer.member.assignment().into_keys();
-        let assigned = assigned.map(|it| key(&it.topic, it.partition));
+        let assigned = assigned.map(|assigned| key(&assigned.topic, assigned.partition));
         assigned.chain(self.manual.iter().cloned()).collect()
     }
 
     /// Returns one of `keys`, about half of them, or all.
     fn some_of(&mut self, mut keys: Vec<String>) -> Vec<String> {
         let (share, certain) = (self.pick([0.0, 0.5, 1.0]), keys.choose(self.rng()).cloned());
-        keys.retain(|it| Some(it) == certain.as_ref() || self.rng().random_bool(share));
+        keys.retain(|key| Some(key) == certain.as_ref() || self.rng().random_bool(share));
         keys
     }
 
     async fn resume(&mut self, partitions: Vec<String>) -> Result<()> {
         let resumed = partitions.clone();
         if self.call(ConsumerCall::Resume { partitions }).await? {
-            self.paused.retain(|it| !resumed.contains(it));
+            self.paused.retain(|key| !resumed.contains(key));
         }
         Ok(())
     }
@@ -299,7 +301,7 @@ impl<'a> Runner<'a> {
         let ends = self.ends();
         let target = |key: String| {
             let end = ends.get(&key).copied().unwrap_or(0);
-            let near = self.reached.get(&key).map_or(end, |it| it.1);
+            let near = self.reached.get(&key).map_or(end, |reached| reached.1);
             let offset = match step {
                 Step::SeekToEnds => self.pick([BEGINNING, END, END]),
                 Step::SeekOutOfRange => OUT_OF_RANGE,
@@ -321,7 +323,7 @@ impl<'a> Runner<'a> {
         let mut topics = topics::names(self.subject, &self.consumer.member.cx);
         let index = usize::from(!needs_input && self.rng().random());
         let certain = topics.get(index).or(topics.first()).cloned();
-        topics.retain(|it| Some(it) == certain.as_ref() || self.rng().random_bool(share));
+        topics.retain(|topic| Some(topic) == certain.as_ref() || self.rng().random_bool(share));
         let pattern = is_pattern.then(|| format!("^({})$", topics.join("|").replace('.', "[.]")));
         let call = ConsumerCall::Subscribe { topics, pattern };
         self.replace_interest(call).await
@@ -383,7 +385,11 @@ impl<'a> Runner<'a> {
         }
         // Libraries report the results during a poll.
         self.poll(POLL_TIMEOUT, None).await?;
-        let partitions = Vec::from_iter(positions.iter().map(|it| key(&it.topic, it.partition)));
+        let partitions = Vec::from_iter(
+            positions
+                .iter()
+                .map(|position| key(&position.topic, position.partition)),
+        );
         self.call(ConsumerCall::Committed { partitions }).await?;
         Ok(())
     }

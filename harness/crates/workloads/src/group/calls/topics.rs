@@ -53,7 +53,7 @@ const PLANS: [Plan; 3] = [
 pub(super) fn names(subject: &CallsSubject, cx: &PipelineContext) -> Vec<String> {
     let input = &cx.config.input.name;
     let plans = PLANS.iter().filter(|_| subject.rights.can_create);
-    let extra = plans.map(|it| format!("{input}-{}", it.suffix));
+    let extra = plans.map(|plan| format!("{input}-{}", plan.suffix));
     [input.clone()].into_iter().chain(extra).collect()
 }
 
@@ -165,7 +165,7 @@ impl Writer {
     async fn write(&mut self) {
         for partition in 0..self.topic.partitions() {
             let codec = Compression::VARIANTS.choose(&mut self.rng);
-            let codec = codec.and_then(|it| it.parse().ok()).unwrap_or_default();
+            let codec = codec.and_then(|name| name.parse().ok()).unwrap_or_default();
             let count = self.rng.random_range(BATCH_RECORDS);
             if let Some(end) = self.topic.write(partition, count, codec).await {
                 let mut progress = self.subject.progress.borrow_mut();

@@ -376,7 +376,7 @@ fn an_older_broker_is_asked_about_a_few_groups_in_each_round() {
 #[test]
 fn ten_thousand_partitions_cost_six_requests_per_round_and_add_nothing_to_the_history() {
     let mut cluster = orders(&[1, 2, 3]);
-    for topic in (0..100).map(|it| it.to_string()) {
+    for topic in (0..100).map(|number| number.to_string()) {
         let logs = (0..100).map(|index| Log::new(&[index % 3 + 1, (index + 1) % 3 + 1], 10));
         cluster.create(&topic, &topic, logs);
         cluster.commit(&topic, 0);
@@ -387,7 +387,7 @@ fn ten_thousand_partitions_cost_six_requests_per_round_and_add_nothing_to_the_hi
         .cluster
         .logs
         .values_mut()
-        .flat_map(|it| it.values_mut())
+        .flat_map(|logs| logs.values_mut())
     {
         let follower = log.metadata.replicas[1];
         log.elect(follower, &[follower]);

@@ -302,7 +302,9 @@ impl Feeder {
     pub async fn feed_rest(&mut self) {
         let may_overwrite = self.cx.output_reader.properties.may_overwrite;
         let mut reference = self.cx.config.reference.iter();
-        if reference.any(|it| it.needs_all_inputs() || it.limits_inputs() && may_overwrite) {
+        if reference
+            .any(|control| control.needs_all_inputs() || control.limits_inputs() && may_overwrite)
+        {
             self.feed_burst(usize::MAX).await;
         }
         self.flush().await;
@@ -354,7 +356,7 @@ impl Feeder {
             .format
             .keys
             .map_or(id, |keys| record_key(id, keys));
-        let [turn, key] = [id - 1, key].map(|it| usize::try_from(it).unwrap_or(0));
+        let [turn, key] = [id - 1, key].map(|number| usize::try_from(number).unwrap_or(0));
         let turn = turn % self.cx.inputs.len();
         let size = |topic: &Rc<Topic>| topic.partitions.unsigned_abs() as usize;
         self.cx.inputs[..turn].iter().map(size).sum::<usize>() + key % size(&self.cx.inputs[turn])

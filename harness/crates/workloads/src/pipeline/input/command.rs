@@ -50,7 +50,7 @@ impl PipelineInput for CommandInput {
             // A command that fails may have written some of its lines.
             let result = written
                 .await
-                .map_err(|it| (Outcome::Info, format!("{it:#}")));
+                .map_err(|error| (Outcome::Info, format!("{error:#}")));
             result.map(|_| None)
         })
     }

@@ -89,7 +89,8 @@ impl ChangingTopics {
         self.reached(Phase::Faults).await;
         let (first_life, second_life) = tokio::join!(first.run(1), second.run(2));
         let lives = [(&first, first_life), (&second, second_life)];
-        let has_stall = (lives.iter().filter_map(|it| it.1)).any(|it| it.probe == Some(false));
+        let has_stall =
+            (lives.iter().filter_map(|life| life.1)).any(|life| life.probe == Some(false));
         if has_stall && writer.can_send() {
             control.probe().await;
         }
@@ -229,7 +230,7 @@ impl Topic<'_> {
         let (to_ns, mut reads) = (self.writer.now_ns(), Vec::new());
         for partition in (0..self.partitions.get()).rev() {
             let records = self.admin.read(partition).await;
-            reads.extend(records.map(|it| (partition, it)));
+            reads.extend(records.map(|read| (partition, read)));
         }
         if !matches!(reads.last(), Some((0, records)) if records.contains(&life.barrier)) {
             return;

@@ -143,7 +143,7 @@ impl Process {
             signal: status.signal(),
             expected: false,
             shutdown_ms: None,
-            log_bytes: log.as_ref().map(|it| it.len() as u64),
+            log_bytes: log.as_ref().map(|log| log.len() as u64),
             is_library_crash: is_library_crash(status.code(), &stderr),
         };
         exit.is_crash().then(|| {

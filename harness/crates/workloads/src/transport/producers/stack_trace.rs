@@ -24,12 +24,12 @@ fn is_go_library_panic(lines: &[&str]) -> bool {
         return false;
     };
     let rest = lines[start..].iter();
-    let stack = rest.skip_while(|it| !it.starts_with("goroutine "));
-    let frames = Vec::from_iter(stack.take_while(|it| !it.is_empty()));
+    let stack = rest.skip_while(|line| !line.starts_with("goroutine "));
+    let frames = Vec::from_iter(stack.take_while(|line| !line.is_empty()));
     let creator = frames
         .iter()
         .find_map(|frame| frame.strip_prefix("created by "));
-    creator.is_some_and(|name| GO_LIBRARIES.iter().any(|it| name.starts_with(it)))
+    creator.is_some_and(|name| GO_LIBRARIES.iter().any(|library| name.starts_with(library)))
         && !frames.iter().any(|frame| frame.starts_with("main."))
 }
 
@@ -42,9 +42,9 @@ fn is_kafkajs_exception(lines: &[&str]) -> bool {
         return false;
     };
     // The frames of Node.js itself have no file name.
-    let frames = Vec::from_iter(stack.iter().filter(|it| it.contains("js:")));
+    let frames = Vec::from_iter(stack.iter().filter(|line| line.contains("js:")));
     version.starts_with("Node.js v")
-        && JAVASCRIPT_BUGS.iter().any(|it| error.starts_with(it))
+        && JAVASCRIPT_BUGS.iter().any(|bug| error.starts_with(bug))
         && !frames.is_empty()
         && frames
             .iter()

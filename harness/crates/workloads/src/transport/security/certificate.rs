@@ -105,8 +105,8 @@ impl ServerCertVerifier for Verifier {
             .algorithms
             .mapping
             .iter()
-            .filter(|it| it.0 == signature.scheme);
-        if schemes.any(|it| has_signed(&parsed, it.1, message, signature.signature())) {
+            .filter(|scheme| scheme.0 == signature.scheme);
+        if schemes.any(|scheme| has_signed(&parsed, scheme.1, message, signature.signature())) {
             Ok(HandshakeSignatureValid::assertion())
         } else {
             Err(CertificateError::BadSignature.into())
@@ -149,7 +149,7 @@ fn has_signed(
     let key = &signer.public_key().subject_public_key.data;
     algorithms
         .iter()
-        .any(|it| it.verify_signature(key, message, signature).is_ok())
+        .any(|algorithm| algorithm.verify_signature(key, message, signature).is_ok())
 }
 
 fn time(time: UnixTime) -> Option<ASN1Time> {

@@ -33,7 +33,13 @@ pub fn batch_request(
 ) -> io::Result<ProduceRequest> {
     let records = send.records.iter();
     let count = i32::try_from(records.len()).map_err(io::Error::other)?;
-    let fields = records.map(|it| (it.key.as_deref(), it.value.as_deref(), &it.headers[..]));
+    let fields = records.map(|record| {
+        (
+            record.key.as_deref(),
+            record.value.as_deref(),
+            &record.headers[..],
+        )
+    });
     let batch = BatchBuilder::plain(timestamp_ms).build_records(fields);
     let batch = compress(batch, count, send.compression)?;
     Ok(with_batch(topic, send.partition, batch)

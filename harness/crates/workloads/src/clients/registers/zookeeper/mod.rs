@@ -117,7 +117,7 @@ impl Zookeeper {
             }
             (RegisterOp::Cas { .. }, _) => Progress::Response(RegisterResponse::Mismatch),
             (_, found) => {
-                let (value, version) = found.map(|it| (it.text, it.mzxid)).unzip();
+                let (value, version) = found.map(|znode| (znode.text, znode.mzxid)).unzip();
                 Progress::Response(RegisterResponse::read(value, version))
             }
         }
