@@ -21,7 +21,7 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from record import record
 
-# Any mechanism, in a run without a storage fault.
+# Any cause, in a run without a storage fault.
 UNDAMAGED = r"\.(?!power-loss|disk-loss)[^.]+$"
 # The name, the affected options, the signature of the finding, and the options without the bug.
 BUGS = [

@@ -18,7 +18,7 @@ use plimsoll_checkers_core::history::request_log::{Api, Request, RequestLog};
 use plimsoll_checkers_core::history::{FaultEffect, History, Op, OpType};
 use plimsoll_checkers_core::timeline::{FaultWindow, Leaders, PartitionLeaders, Timeline};
 
-const REMEDY: &str = "Send records while the fault lasts. A client on an asyncio event loop cannot \
+const RECOMMENDATION: &str = "Send records while the fault lasts. A client on an asyncio event loop cannot \
                       send during a blocking call, so await the methods of kafka.aio there";
 /// The target of a fault that matters without a replica.
 const CONTROLLER_ROLE: &str = "controller";
@@ -249,7 +249,7 @@ impl Exposure {
         let only_consumes = !self.fetches.is_empty() && !has_checked(&self.sent_since_start);
         if !only_consumes && self.requests(is_checked) == 0 {
             let (topic, recommendation) = if self.requests.is_empty() {
-                ("", REMEDY)
+                ("", RECOMMENDATION)
             } else {
                 (
                     " to a checked topic",

@@ -43,7 +43,7 @@ pub enum Restriction {
 
 impl Restriction {
     /// Returns what the user can do, as an imperative clause.
-    pub fn remedy(self) -> String {
+    pub fn recommendation(self) -> String {
         match self {
             Self::Limit(name) => format!("run `sudo sysctl -w user.{name}=15000` on the host"),
             Self::UnprivilegedClone => {
@@ -158,41 +158,41 @@ mod tests {
         host
     }
 
-    fn remedy(host: Host, errno: Errno, is_clone: bool) -> String {
-        host.explain(errno, is_clone).unwrap().remedy()
+    fn recommendation(host: Host, errno: Errno, is_clone: bool) -> String {
+        host.explain(errno, is_clone).unwrap().recommendation()
     }
 
     #[test]
     fn a_container_gets_the_flags_for_its_user_and_runtime() {
         let mut docker = host(|host| (host.is_container, host.has_seccomp_filter) = (true, true));
-        assert!(remedy(docker, Errno::EPERM, true).contains("seccomp=unconfined"));
+        assert!(recommendation(docker, Errno::EPERM, true).contains("seccomp=unconfined"));
         docker.is_root = true;
-        assert!(remedy(docker, Errno::EPERM, true).contains("--cap-add SYS_ADMIN"));
+        assert!(recommendation(docker, Errno::EPERM, true).contains("--cap-add SYS_ADMIN"));
         docker.is_pod = true;
-        assert!(remedy(docker, Errno::EPERM, false).contains("securityContext"));
+        assert!(recommendation(docker, Errno::EPERM, false).contains("securityContext"));
     }
 
     #[test]
     fn apparmor_is_blamed_only_after_a_user_has_created_the_namespaces() {
         let mut ubuntu = host(|host| host.has_apparmor_restriction = true);
-        assert!(remedy(ubuntu, Errno::EACCES, false).contains("apparmor_restrict"));
+        assert!(recommendation(ubuntu, Errno::EACCES, false).contains("apparmor_restrict"));
         ubuntu.has_seccomp_filter = true;
-        assert!(remedy(ubuntu, Errno::EPERM, true).contains("RestrictNamespaces"));
+        assert!(recommendation(ubuntu, Errno::EPERM, true).contains("RestrictNamespaces"));
         ubuntu.is_root = true;
-        assert!(remedy(ubuntu, Errno::EPERM, false).contains("CAP_NET_ADMIN"));
+        assert!(recommendation(ubuntu, Errno::EPERM, false).contains("CAP_NET_ADMIN"));
     }
 
     #[test]
     fn a_sysctl_is_named_even_in_a_container() {
         let mut docker = host(|host| host.is_container = true);
         docker.zero_limit = Some("max_net_namespaces");
-        assert!(remedy(docker, Errno::ENOSPC, true).contains("user.max_net_namespaces="));
+        assert!(recommendation(docker, Errno::ENOSPC, true).contains("user.max_net_namespaces="));
         docker.forbids_unprivileged_clone = true;
-        assert!(remedy(docker, Errno::EPERM, true).contains("unprivileged_userns_clone=1"));
+        assert!(recommendation(docker, Errno::EPERM, true).contains("unprivileged_userns_clone=1"));
     }
 
     #[test]
-    fn an_error_that_no_restriction_explains_gets_no_remedy() {
+    fn an_error_that_no_restriction_explains_gets_no_recommendation() {
         let docker = host(|host| host.is_container = true);
         assert_eq!(docker.explain(Errno::EMFILE, true), None);
         assert_eq!(Host::default().explain(Errno::EPERM, true), None);

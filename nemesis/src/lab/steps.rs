@@ -142,7 +142,7 @@ fn describe(step: Step, error: &io::Error, restriction: Option<Restriction>) -> 
     let cause = match restriction {
         Some(it) => format!(
             ", because {it} ({failure}). To permit them, {}",
-            it.remedy()
+            it.recommendation()
         ),
         None => format!(" ({failure})"),
     };

@@ -44,12 +44,12 @@ pub(super) fn check(
         Component::Unknown,
         "A rebalance depends on the coordinator and on the library of every member.",
     );
-    Some(finding.through(mechanism(cx.facts, partition.key, poll)))
+    Some(finding.through(cause_kind(cx.facts, partition.key, poll)))
 }
 
 /// Returns what the coordinator's last description before `now` says about a partition that no member
 /// consumes. Returns `None` if there is no description.
-pub(super) fn mechanism(facts: &Facts<'_>, key: &str, now: &Op) -> Option<CauseKind> {
+pub(super) fn cause_kind(facts: &Facts<'_>, key: &str, now: &Op) -> Option<CauseKind> {
     let mut descriptions = facts.group_states.iter();
     let group = descriptions.rfind(|state| state.op.index < now.index)?;
     let members = || group.members.iter();

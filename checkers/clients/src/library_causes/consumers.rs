@@ -246,7 +246,7 @@ fn last_fetch(
         .filter_map(|(position, it)| Some((position, it.received.as_ref()?)))
         .next_back();
     let is_new = |end: i64| Some(end.saturating_sub(1)) > delivered;
-    let mechanism = match last {
+    let cause_kind = match last {
         Some((_, it)) if it.error.is_some() => CauseKind::FetchError,
         Some((_, it)) if it.fields.end_offset.is_some_and(is_new) => CauseKind::FetchedNotDelivered,
         // The member's last event says more than an absence.
@@ -257,7 +257,7 @@ fn last_fetch(
             .unwrap_or(CauseKind::NeverFetched),
     };
     Some(Inference::new(
-        Some((None, mechanism)),
+        Some((None, cause_kind)),
         last.map(|last| last.0),
     ))
 }

@@ -1,4 +1,4 @@
-//! Tells the violations of a run apart by their mechanisms, with the help of the clients' requests.
+//! Tells the violations of a run apart by their causes, with the help of the clients' requests.
 //!
 //! The operations show only what a client library reported. The [`RequestLog`] has what it really sent and
 //! received, which often shows whether the library or the broker is at fault. Nothing here changes
@@ -51,7 +51,7 @@ const DISPLACEMENTS: [Anomaly; 8] = [
     Anomaly::StaleRead,
 ];
 
-/// The first violation with some anomaly, mechanism and responsible component.
+/// The first violation with some anomaly, cause and responsible component.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ExampleFinding {
     /// The violation.

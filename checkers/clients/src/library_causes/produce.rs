@@ -144,7 +144,7 @@ impl<'a> Records<'a> {
         let attempts = || ids().flat_map(|id| self.attempts(id));
         let is_loss = violation.anomaly == Anomaly::LostWrite
             || violation.cause.kind == CauseKind::MissingFromLog;
-        let mechanism = match (violation.anomaly, &violation.values[..]) {
+        let cause_kind = match (violation.anomaly, &violation.values[..]) {
             _ if !self.is_complete => None,
             // The stored batches say more.
             _ if !is_loss && violation.cause.kind.known().is_some() => None,
@@ -158,10 +158,10 @@ impl<'a> Records<'a> {
         };
         let rivals = attempts().filter_map(|attempt| self.rival(attempt));
         let requests = attempts().chain(rivals).map(|attempt| attempt.position);
-        let mut inference = Inference::new(mechanism.map(|kind| (Some(Client), kind)), requests);
+        let mut inference = Inference::new(cause_kind.map(|kind| (Some(Client), kind)), requests);
         let is_appended = attempts()
             .any(|attempt| attempt.request.is_accepted() && self.earlier_uses(attempt).is_empty());
-        if is_loss && self.is_complete && mechanism.is_none() && is_appended {
+        if is_loss && self.is_complete && cause_kind.is_none() && is_appended {
             inference.component = Some(Broker);
         }
         inference
@@ -235,7 +235,7 @@ impl<'a> Records<'a> {
         (!self.reissued.contains(&producer)).then_some(CauseKind::ReusedSequence)
     }
 
-    /// Returns a mechanism if the client sent `later` first. A request without a response may have been
+    /// Returns a cause if the client sent `later` first. A request without a response may have been
     /// delayed instead. The proxy misses attempts on broken connections, so it cannot tell a retry.
     fn reordering(&self, earlier: RecordId<'_>, later: RecordId<'_>) -> Option<CauseKind> {
         let (earlier, later) = (self.attempts(earlier), self.attempts(later));

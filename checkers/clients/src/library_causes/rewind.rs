@@ -49,7 +49,7 @@ pub(super) fn unprompted(
     let is_unprompted = target <= delivered && source < repeat && !all.iter().any(is_prompt);
     is_unprompted.then(|| Inference {
         component: Some(Client),
-        // The last call tells the bugs of a library apart, so it stays the mechanism.
+        // The last call tells the bugs of a library apart, so it stays the cause.
         kind: None,
         evidence: Some(EVIDENCE),
         requests: vec![source, repeat],

@@ -40,7 +40,7 @@ pub(super) fn find(history: &History) -> Option<Finding> {
     let message = format!("The scenario gave up on the consumers: {reason}.");
     let attribution = Component::Unknown
         .because("A library and a coordinator can both stall consumers.")
-        .through(mechanism(history, end));
+        .through(cause_kind(history, end));
     Some(violation(
         Anomaly::StalledConsumers,
         end,
@@ -200,10 +200,10 @@ pub(super) fn find_fatal_error(history: &History, request_log: &RequestLog) -> O
         return None;
     }
     let message = format!("Producer instance \"{instance}\" gave up: {error}.");
-    let mechanism = CauseKind::UnjustifiedFatalError;
+    let cause_kind = CauseKind::UnjustifiedFatalError;
     let attribution = Component::Client
-        .because(mechanism.description())
-        .through(Some(mechanism));
+        .because(cause_kind.description())
+        .through(Some(cause_kind));
     Some(violation(
         Anomaly::StalledProducer,
         op,
@@ -230,8 +230,8 @@ fn violation(anomaly: Anomaly, end: &Op, message: String, cause: Cause) -> Findi
     Finding::from_events(anomaly, message, [end]).with_cause(cause)
 }
 
-/// A single commit, on whichever partition, leaves the mechanism open.
-fn mechanism(history: &History, end: &Op) -> Option<CauseKind> {
+/// A single commit, on whichever partition, leaves the cause open.
+fn cause_kind(history: &History, end: &Op) -> Option<CauseKind> {
     let since_ns = wait_start_ns(history, end);
     let ops = history.ops().iter();
     let ops = ops.filter(|op| op.f == TXN && op.time >= since_ns && op.index < end.index);

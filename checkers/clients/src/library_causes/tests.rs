@@ -208,7 +208,7 @@ fn loss() -> Run {
 fn a_loss_is_due_to_the_broker_only_if_it_acknowledged_a_new_sequence_number() {
     let attribute = |run: &Run| run.attribute(Anomaly::LostWrite, &[2]);
     assert_eq!(attribute(loss().produce(2, 1, Some(0))), (Broker, None));
-    for (run, mechanism) in [
+    for (run, cause_kind) in [
         (&*loss().produce(2, 0, Some(0)), CauseKind::ReusedSequence),
         (
             &*loss().produce(2, 1, Some(TIMED_OUT)),
@@ -216,7 +216,7 @@ fn a_loss_is_due_to_the_broker_only_if_it_acknowledged_a_new_sequence_number() {
         ),
         (&loss(), CauseKind::NeverSent),
     ] {
-        assert_eq!(attribute(run), (Client, Some(mechanism)));
+        assert_eq!(attribute(run), (Client, Some(cause_kind)));
     }
 }
 
@@ -291,7 +291,7 @@ fn an_offset_is_misreported_only_if_the_response_had_another() {
 
 #[test]
 fn a_reordering_is_due_to_the_client_only_if_it_sent_the_later_record_first() {
-    for (requests, mechanism) in [
+    for (requests, cause_kind) in [
         (&[(1, None), (2, Some(0))][..], None),
         (
             &[(2, Some(0)), (1, Some(0))],
@@ -306,17 +306,17 @@ fn a_reordering_is_due_to_the_client_only_if_it_sent_the_later_record_first() {
         for &(value, code) in requests {
             run.produce(value, value as i32, code);
         }
-        let component = mechanism.map_or(Unknown, |_| Client);
+        let component = cause_kind.map_or(Unknown, |_| Client);
         assert_eq!(
             run.attribute(Anomaly::ProducerOrder, &[1, 2]),
-            (component, mechanism)
+            (component, cause_kind)
         );
     }
 }
 
 #[test]
 fn only_an_unanswered_end_with_the_other_outcome_can_tear_the_next_transaction() {
-    for (is_commit, code, mechanism) in [
+    for (is_commit, code, cause_kind) in [
         (false, None, CauseKind::LateEndTxn),
         (true, None, CauseKind::WrongMarker),
         (false, Some(0), CauseKind::WrongMarker),
@@ -331,7 +331,7 @@ fn only_an_unanswered_end_with_the_other_outcome_can_tear_the_next_transaction()
             .report(TXN, 2, OpType::Ok, Some(0));
         assert_eq!(
             run.attribute(Anomaly::TornTransaction, &[2]).1,
-            Some(mechanism)
+            Some(cause_kind)
         );
     }
 }
@@ -367,7 +367,7 @@ fn a_late_commit_explains_a_missing_record_only_if_the_producer_gave_up_before_i
 
 #[test]
 fn a_late_end_outlasts_only_transactions_without_records() {
-    for (between, mechanism) in [(EMPTY_TXN, Some(CauseKind::LateEndTxn)), (TXN, None)] {
+    for (between, cause_kind) in [(EMPTY_TXN, Some(CauseKind::LateEndTxn)), (TXN, None)] {
         let mut run = Run::default();
         run.report(TXN, 1, OpType::Invoke, None);
         run.end_txn(true, None).end_txn(true, Some(0));
@@ -379,13 +379,13 @@ fn a_late_end_outlasts_only_transactions_without_records() {
             .produce(2, 0, Some(0));
         run.end_txn(true, Some(0))
             .report(TXN, 2, OpType::Ok, Some(2));
-        assert_eq!(run.attribute(Anomaly::PrecommittedRead, &[2]).1, mechanism);
+        assert_eq!(run.attribute(Anomaly::PrecommittedRead, &[2]).1, cause_kind);
     }
 }
 
 #[test]
 fn only_an_unanswered_write_can_follow_the_end_of_its_transaction() {
-    for (code, mechanism) in [
+    for (code, cause_kind) in [
         (None, CauseKind::WriteAfterEnd),
         (Some(0), CauseKind::WrongMarker),
     ] {
@@ -395,7 +395,7 @@ fn only_an_unanswered_write_can_follow_the_end_of_its_transaction() {
             .end_txn(false, Some(0));
         assert_eq!(
             run.attribute(Anomaly::HangingTransaction, &[1]).1,
-            Some(mechanism)
+            Some(cause_kind)
         );
     }
 }
@@ -456,13 +456,13 @@ fn a_redelivery_is_explained_by_a_commit_that_follows_the_leave() {
 }
 
 #[test]
-fn the_commits_of_a_rollback_are_examined_although_it_has_a_mechanism() {
+fn the_commits_of_a_rollback_are_examined_although_it_has_a_cause() {
     let mut run = Run::default();
     run.commit(8, 1).commit(4, 1);
     let history = run.history();
     let analysis = Analysis::new(&history, &run.request_log);
-    for mechanism in [CauseKind::UnfencedCommit, CauseKind::StaleCommit] {
-        let found = run.cite(violation(Anomaly::CommitRegression, &[], Some(mechanism)));
+    for cause_kind in [CauseKind::UnfencedCommit, CauseKind::StaleCommit] {
+        let found = run.cite(violation(Anomaly::CommitRegression, &[], Some(cause_kind)));
         let inference = analysis.infer(&found);
         assert_eq!(inference.kind, Some(CauseKind::StaleCommit));
         assert_eq!(inference.requests, [0, 1]);
@@ -484,7 +484,7 @@ fn a_client_may_commit_a_lower_offset_after_the_coordinator_has_lost_the_higher_
 #[test]
 fn a_stall_follows_a_failed_offset_fetch_only_if_the_client_went_no_further() {
     const NOT_COORDINATOR: i16 = 16;
-    for (next, mechanism) in [
+    for (next, cause_kind) in [
         (Api::Heartbeat, CauseKind::OffsetFetchError),
         (Api::OffsetFetch, CauseKind::NeverFetched),
         (Api::Fetch, CauseKind::NeverFetched),
@@ -495,14 +495,14 @@ fn a_stall_follows_a_failed_offset_fetch_only_if_the_client_went_no_further() {
         run.request(next, Fields::default(), Some(0)).read(&[]);
         assert_eq!(
             run.attribute(Anomaly::StuckPartition, &[]).1,
-            Some(mechanism)
+            Some(cause_kind)
         );
     }
 }
 
 #[test]
-fn a_stall_keeps_its_mechanism_unless_a_fetch_response_explains_it() {
-    for (code, mechanism) in [(0, CauseKind::AfterPause), (6, CauseKind::FetchError)] {
+fn a_stall_keeps_its_cause_unless_a_fetch_response_explains_it() {
+    for (code, cause_kind) in [(0, CauseKind::AfterPause), (6, CauseKind::FetchError)] {
         let mut run = Run::default();
         run.request(Api::Fetch, Fields::default(), Some(code))
             .read(&[]);
@@ -513,7 +513,7 @@ fn a_stall_keeps_its_mechanism_unless_a_fetch_response_explains_it() {
             Some(CauseKind::AfterPause),
         ));
         let cause = Analysis::new(&history, &run.request_log).cause_of(&found);
-        assert_eq!(cause.kind.known(), Some(mechanism));
+        assert_eq!(cause.kind.known(), Some(cause_kind));
     }
 }
 
@@ -523,8 +523,8 @@ fn a_fetch_from_before_the_assignment_does_not_explain_a_stall() {
     run.request(Api::Fetch, Fields::default(), Some(6));
     run.event(OpType::Invoke, "assigned", Value::None);
     run.event(OpType::Ok, "assigned", Value::None);
-    let (_, mechanism) = run.read(&[]).attribute(Anomaly::StuckPartition, &[]);
-    assert_eq!(mechanism, Some(CauseKind::NeverFetched));
+    let (_, cause_kind) = run.read(&[]).attribute(Anomaly::StuckPartition, &[]);
+    assert_eq!(cause_kind, Some(CauseKind::NeverFetched));
 }
 
 #[test]
@@ -573,7 +573,7 @@ fn a_producer_ignored_a_new_topic_only_if_it_was_told_another_leader() {
 
 #[test]
 fn an_owner_needs_a_refresh_only_if_its_metadata_was_rejected() {
-    for (code, mechanism) in [
+    for (code, cause_kind) in [
         (UNKNOWN_LEADER_EPOCH, CauseKind::NoMetadataRefresh),
         (0, CauseKind::NeverFetched),
     ] {
@@ -581,7 +581,7 @@ fn an_owner_needs_a_refresh_only_if_its_metadata_was_rejected() {
         run.tell("old", "n1", 3).now_ns += LIMIT_MS * 1_000_000;
         run.request(Api::Fetch, Fields::default(), Some(code));
         let found = run.read(&[]).attribute(Anomaly::StuckPartition, &[]);
-        assert_eq!(found, (Unknown, Some(mechanism)));
+        assert_eq!(found, (Unknown, Some(cause_kind)));
     }
 }
 
@@ -629,14 +629,14 @@ fn an_assignee_stopped_refreshing_only_if_it_still_sends_other_requests() {
 
 #[test]
 fn a_reset_is_explained_only_by_an_offset_out_of_range() {
-    for (code, mechanism) in [(1, Some(CauseKind::OutOfRange)), (6, None)] {
+    for (code, cause_kind) in [(1, Some(CauseKind::OutOfRange)), (6, None)] {
         let mut run = Run::default();
         run.read(&[(5, 6)])
             .request(Api::Fetch, Fields::default(), Some(code));
         run.read(&[(0, 1)]);
         assert_eq!(
             run.attribute(Anomaly::PositionReset, &[]),
-            (Unknown, mechanism)
+            (Unknown, cause_kind)
         );
     }
 }
@@ -658,19 +658,19 @@ fn a_rewind_is_due_to_the_client_only_if_it_fetched_backward_without_a_reason() 
         run.fetch(0, 6).read(&[(5, 6)]);
         run.request(api, Fields::default(), Some(code));
         let history = run.fetch(fetched, 7).read(&[(0, 1)]).history();
-        let mechanism = Some(CauseKind::AfterPause);
-        let found = run.cite(violation(Anomaly::PositionRewind, &[], mechanism));
+        let cause_kind = Some(CauseKind::AfterPause);
+        let found = run.cite(violation(Anomaly::PositionRewind, &[], cause_kind));
         let cause = Analysis::new(&history, &run.request_log).cause_of(&found);
         assert_eq!(
             (cause.component, cause.kind.known()),
-            (component, mechanism)
+            (component, cause_kind)
         );
     }
 }
 
 #[test]
 fn a_stale_seek_is_a_stale_lookup_only_if_a_later_lookup_returned_the_offset() {
-    for (api, [first, second], mechanism) in [
+    for (api, [first, second], cause_kind) in [
         (Api::ListOffsets, [5, 6], CauseKind::StaleLookup),
         (Api::ListOffsets, [1, 5], CauseKind::StaleLookup),
         (Api::ListOffsets, [4, 5], CauseKind::StaleSeek),
@@ -692,7 +692,7 @@ fn a_stale_seek_is_a_stale_lookup_only_if_a_later_lookup_returned_the_offset() {
         let history = run.history();
         let cause = Analysis::new(&history, &run.request_log).cause_of(&found);
         assert_eq!(cause.component, Client);
-        assert_eq!(cause.kind.known(), Some(mechanism));
+        assert_eq!(cause.kind.known(), Some(cause_kind));
     }
 }
 
@@ -940,7 +940,7 @@ fn a_lost_commit_is_due_to_the_client_only_if_no_request_can_have_made_it() {
 
 #[test]
 fn an_eviction_is_explained_only_by_a_leave_or_by_silence_after_a_heartbeat_or_sync() {
-    for (api, silence_ns, mechanism) in [
+    for (api, silence_ns, cause_kind) in [
         (Api::LeaveGroup, 0, Some(CauseKind::LeftGroup)),
         (Api::Heartbeat, 1_000_000, Some(CauseKind::MissedHeartbeats)),
         (Api::Heartbeat, 0, None),
@@ -960,14 +960,14 @@ fn an_eviction_is_explained_only_by_a_leave_or_by_silence_after_a_heartbeat_or_s
             ..violation(Anomaly::SpuriousEviction, &[], None)
         };
         let cause = Analysis::new(&history, &run.request_log).cause_of(&found);
-        assert_eq!(cause.kind.known(), mechanism);
+        assert_eq!(cause.kind.known(), cause_kind);
     }
 }
 
 #[test]
 fn a_storm_is_named_after_what_preceded_the_joins() {
     const REBALANCE_IN_PROGRESS: i16 = 27;
-    for (api, code, mechanism) in [
+    for (api, code, cause_kind) in [
         (Api::LeaveGroup, 0, CauseKind::LeftGroup),
         (Api::Heartbeat, UNKNOWN_MEMBER_ID, CauseKind::FencedMember),
         (Api::Heartbeat, REBALANCE_IN_PROGRESS, CauseKind::Rejoined),
@@ -978,7 +978,7 @@ fn a_storm_is_named_after_what_preceded_the_joins() {
             .read(&[]);
         assert_eq!(
             run.attribute(Anomaly::RebalanceStorm, &[]).1,
-            Some(mechanism)
+            Some(cause_kind)
         );
     }
 }

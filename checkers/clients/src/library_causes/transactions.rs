@@ -75,13 +75,13 @@ impl<'a> Transactions<'a> {
     pub fn blocked(&self, invocation: &Op) -> Option<Inference> {
         let is_it = |operation: &Operation<'_>| operation.invocation.index == invocation.index;
         let span = self.span(self.all.iter().position(is_it)?);
-        let mechanism = match span.own.last()?.1.api {
+        let cause_kind = match span.own.last()?.1.api {
             Api::AddOffsetsToTxn | Api::TxnOffsetCommit => CauseKind::BlockedAtOffsets,
             Api::EndTxn | Api::InitProducerId => CauseKind::BlockedAtEnd,
             _ => CauseKind::BlockedAtRecords,
         };
         let requests = span.own.iter().map(|entry| entry.0);
-        Some(Inference::new(Some((None, mechanism)), requests))
+        Some(Inference::new(Some((None, cause_kind)), requests))
     }
 
     fn span(&self, index: usize) -> Span<'a> {

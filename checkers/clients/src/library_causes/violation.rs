@@ -8,7 +8,7 @@ pub(super) struct Inference {
     /// The responsible component, if the requests single one out.
     pub component: Option<Component>,
     pub kind: Option<CauseKind>,
-    /// What the requests show beyond the mechanism. It replaces the evidence from the history.
+    /// What the requests show beyond the cause. It replaces the evidence from the history.
     pub evidence: Option<&'static str>,
     /// The positions of the requests that took part.
     pub requests: Vec<usize>,

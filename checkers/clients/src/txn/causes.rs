@@ -1,4 +1,4 @@
-//! Gives each finding the mechanism that the final state of its transactions shows.
+//! Gives each finding the cause that the final state of its transactions shows.
 //!
 //! A torn transaction also loses or repeats inputs, and exposes aborted records. Those findings are
 //! marked as consequences, so that one bug does not look like five.

@@ -78,14 +78,14 @@ pub(super) fn check(facts: &Facts<'_>, verdict: &mut PipelineVerdict) -> Result<
 }
 
 fn attributed(finding: Finding, has_diverged: bool) -> Finding {
-    let mechanism = if has_diverged {
+    let cause_kind = if has_diverged {
         CauseKind::SomeReplicas
     } else {
         CauseKind::AllReplicas
     };
     finding
         .caused_by(Component::Broker, EVIDENCE)
-        .through(mechanism)
+        .through(cause_kind)
 }
 
 fn obstacle(facts: &Facts<'_>, reads: &[Read<'_>]) -> Option<String> {

@@ -365,7 +365,7 @@ fn a_transaction_hangs_only_after_a_healthy_cluster_had_time_to_abort_it() {
 #[test]
 fn a_torn_transaction_accounts_for_its_other_findings_and_a_skipped_input_does_not() {
     use plimsoll_checkers_core::cause::CauseKind::{AbortedInLog, Consequence, SkippedAfterAbort};
-    let mechanism = |verdict: &ModelVerdict, kind: Anomaly| {
+    let cause_kind = |verdict: &ModelVerdict, kind: Anomaly| {
         let found = verdict
             .findings
             .iter()
@@ -381,7 +381,7 @@ fn a_torn_transaction_accounts_for_its_other_findings_and_a_skipped_input_does_n
             Anomaly::LostCommit,
             Anomaly::LostInput
         ]
-        .map(|anomaly| mechanism(&torn, anomaly)),
+        .map(|anomaly| cause_kind(&torn, anomaly)),
         [AbortedInLog, Consequence, Consequence].map(Some)
     );
     let skipped = TxnRun::new()
@@ -389,13 +389,13 @@ fn a_torn_transaction_accounts_for_its_other_findings_and_a_skipped_input_does_n
         .txn(Ok, &FIRST[1..])
         .finish(&FIRST[1..], &FIRST[..1]);
     assert_eq!(
-        mechanism(&skipped, Anomaly::LostInput),
+        cause_kind(&skipped, Anomaly::LostInput),
         Some(SkippedAfterAbort)
     );
 }
 
 #[test]
-fn a_read_of_an_aborted_record_has_one_mechanism_whatever_its_producer_learned() {
+fn a_read_of_an_aborted_record_has_one_cause_whatever_its_producer_learned() {
     for (outcome, anomaly) in [(Fail, Anomaly::G1a), (Info, Anomaly::VanishedRead)] {
         let verdict = TxnRun::new()
             .txn(outcome, &FIRST)
@@ -406,9 +406,9 @@ fn a_read_of_an_aborted_record_has_one_mechanism_whatever_its_producer_learned()
             .findings
             .iter()
             .find(|finding| finding.anomaly == anomaly);
-        let mechanism = found.unwrap().cause.kind.known();
+        let cause_kind = found.unwrap().cause.kind.known();
         assert_eq!(
-            mechanism,
+            cause_kind,
             Some(plimsoll_checkers_core::cause::CauseKind::AbortedInLog)
         );
     }

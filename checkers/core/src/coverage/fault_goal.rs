@@ -102,7 +102,7 @@ impl FaultCoverage {
             }
             _ => return None,
         };
-        let advice = if self.longest_fault_ms / 2 < goal.detection_ms {
+        let recommendation = if self.longest_fault_ms / 2 < goal.detection_ms {
             format!("Run with {longer}")
         } else {
             format!(
@@ -111,7 +111,7 @@ impl FaultCoverage {
         };
         let (longest, expected) = (seconds(self.longest_fault_ms), seconds(goal.detection_ms));
         Some(format!(
-            "faults targeted leaders, but no {missing} happened. The longest fault lasted {longest}, and the cluster needs about {expected} to detect one. {advice}"
+            "faults targeted leaders, but no {missing} happened. The longest fault lasted {longest}, and the cluster needs about {expected} to detect one. {recommendation}"
         ))
     }
 }

@@ -25,7 +25,7 @@ pub(super) fn duplicate(copies: &[StoredCopy], follows_failure: bool) -> Option<
     let mut numbered = copies
         .iter()
         .filter_map(|copy| Some((copy.producer()?, copy.sequence())));
-    let (component, mechanism, conclusion) = if numbered.any(|number| !seen.insert(number)) {
+    let (component, cause_kind, conclusion) = if numbered.any(|number| !seen.insert(number)) {
         (
             Broker,
             Some(CauseKind::SameSequence),
@@ -71,12 +71,12 @@ pub(super) fn duplicate(copies: &[StoredCopy], follows_failure: bool) -> Option<
             "The client resent the record with a new sequence number, which a broker cannot deduplicate",
         )
     };
-    Some(citing(component, conclusion, copies).through(mechanism))
+    Some(citing(component, conclusion, copies).through(cause_kind))
 }
 
 /// Attributes an inversion: the producer received `earlier` first, but it has the higher offset.
 pub(super) fn reordering(earlier: StoredCopy, later: StoredCopy) -> Cause {
-    let (component, mechanism, conclusion) = match earlier.producer().zip(later.producer()) {
+    let (component, cause_kind, conclusion) = match earlier.producer().zip(later.producer()) {
         _ if earlier.batch == later.batch => (
             Client,
             Some(CauseKind::SameBatch),
@@ -113,7 +113,7 @@ pub(super) fn reordering(earlier: StoredCopy, later: StoredCopy) -> Cause {
             "The sequence numbers of these batches cannot be compared",
         ),
     };
-    citing(component, conclusion, &[later, earlier]).through(mechanism)
+    citing(component, conclusion, &[later, earlier]).through(cause_kind)
 }
 
 fn citing(component: Component, conclusion: &str, copies: &[StoredCopy]) -> Cause {

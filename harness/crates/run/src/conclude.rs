@@ -151,7 +151,7 @@ pub fn finished(
         system_version: run.cluster.system.version.clone(),
         upgrade_version: upgrade.map(|upgrade| upgrade.version.clone()),
         client: ClientFacts::new(run),
-        explanations: report.verdict().explain(history, request_log.as_ref()),
+        examples: report.verdict().explain(history, request_log.as_ref()),
         facts: ClusterFacts::new(run),
         site_map: site_map(run, history),
         tests_application: applies(run, Key::Expect),

@@ -54,7 +54,7 @@ pub struct Finished {
     /// The client library, if there was one.
     pub client: Option<ClientFacts>,
     /// One example of each distinct violation.
-    pub explanations: Vec<ExampleFinding>,
+    pub examples: Vec<ExampleFinding>,
     /// The settings that were in force.
     pub facts: ClusterFacts,
     /// The nodes and replicas of each site, if the cluster has sites.

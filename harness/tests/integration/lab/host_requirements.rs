@@ -67,7 +67,7 @@ fn run_without_namespaces(sandbox: &Sandbox, line: &str) -> Output {
 }
 
 #[test]
-fn forbidden_namespaces_error_names_the_step_and_the_remedy() {
+fn forbidden_namespaces_error_names_the_step_and_the_recommendation() {
     let sandbox = Sandbox::unprivileged();
     for line in [
         "doctor",
@@ -104,7 +104,7 @@ fn default_options_fall_back_to_local_mode_without_namespaces() {
 }
 
 #[test]
-fn doctor_test_and_up_give_the_same_remedy_under_seccomp() {
+fn doctor_test_and_up_give_the_same_recommendation_under_seccomp() {
     for sandbox in [Sandbox::new(), Sandbox::unprivileged()] {
         let steps = sandbox.path().join("steps");
         std::fs::write(&steps, r#"{"inject":"partition","shape":"isolate-one"}"#).unwrap();

@@ -71,7 +71,7 @@ fn most_common_known(kinds: impl Iterator<Item = CauseKind>) -> Option<CauseKind
     most_common.map(|(kind, _)| kind)
 }
 
-/// Returns the diagnosis of each input of `symptom`, or one without an input if it names none.
+/// Returns the cause for each `affected` input, or one without an input if there is none.
 fn diagnose_each(
     context: Option<&Context<'_>>,
     affected: &Affected,

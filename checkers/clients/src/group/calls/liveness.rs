@@ -96,7 +96,7 @@ fn stall(
     seconds: u64,
     poll: &Op,
 ) -> Finding {
-    let (name, mechanism, problem, proof) = match waiter.owned.get(key) {
+    let (name, cause_kind, problem, proof) = match waiter.owned.get(key) {
         Some(position) => {
             let problem = format!("received nothing from {key} {}", position.since());
             (
@@ -116,7 +116,7 @@ fn stall(
             // With KIP-848 no member assigns partitions, so none has to watch the topics of others.
             let is_mixed = is_mixed && shared.settings.rebalance != RebalanceProtocol::Consumer;
             // The subscriptions matter only if the coordinator gave the partition to nobody.
-            let mechanism = match shared.unowned_mechanism(key, poll) {
+            let cause_kind = match shared.unowned_cause(key, poll) {
                 held @ Some(
                     CauseKind::StaleMember
                     | CauseKind::ReloadedMember
@@ -131,24 +131,24 @@ fn stall(
             };
             (
                 Anomaly::UnownedPartition,
-                mechanism,
+                cause_kind,
                 problem,
                 waiter.interested,
             )
         }
     };
     let is_due_to_group = matches!(
-        mechanism,
+        cause_kind,
         Some(CauseKind::MixedSubscriptions | CauseKind::StaleMember | CauseKind::ReloadedMember)
     );
     let is_recreated = shared.was_deleted(key) && !is_due_to_group;
-    let (mechanism, history) = if is_recreated {
+    let (cause_kind, history) = if is_recreated {
         (
             Some(CauseKind::AfterRecreation),
             ", whose topic had been recreated,",
         )
     } else {
-        (mechanism, "")
+        (cause_kind, "")
     };
     let message = format!(
         "{} {problem}, although it kept polling until {} and the partition{history} accepted records for {seconds} s without a fault.",
@@ -159,7 +159,7 @@ fn stall(
     Finding::from_events(name, message, [proof, poll])
         .with_key(key)
         .caused_by(Component::Unknown, evidence)
-        .through(mechanism)
+        .through(cause_kind)
 }
 
 /// Reports the call that `caller` has been blocked in for too long by `now`.
@@ -177,7 +177,7 @@ pub(super) fn blocked_call(shared: &Shared<'_>, caller: &Member<'_>, now: &Op) -
         "The brokers acknowledged records in that time, and the library's timeouts are shorter.";
     let finding = Finding::from_events(Anomaly::BlockedCall, message, [call, now])
         .caused_by(Component::Client, evidence);
-    Some(finding.through(mechanism_of(call)))
+    Some(finding.through(cause_of(call)))
 }
 
 /// Reports an exit that neither the harness nor the member asked for.
@@ -212,10 +212,10 @@ pub(super) fn crash(
     };
     let finding = Finding::from_events(Anomaly::ClientCrash, message, [victim.last, op])
         .caused_by(component, evidence);
-    Some(finding.through(mechanism_of(victim.last)))
+    Some(finding.through(cause_of(victim.last)))
 }
 
-fn mechanism_of(call: &Op) -> Option<CauseKind> {
+fn cause_of(call: &Op) -> Option<CauseKind> {
     match call.f.as_str() {
         "poll" => Some(CauseKind::InPoll),
         COMMIT => Some(CauseKind::InCommit),

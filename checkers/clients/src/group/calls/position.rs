@@ -134,7 +134,7 @@ impl<'a> Position<'a> {
                 self.since(),
                 hint.unwrap_or_default()
             );
-            let (component, evidence, mechanism) = match stale {
+            let (component, evidence, cause_kind) = match stale {
                 Some(_) => (Component::Client, STALE_EVIDENCE, CauseKind::StaleSeek),
                 None if is_reset => (Component::Client, RESET_EVIDENCE, CauseKind::StaleNoOffset),
                 None => (Component::Unknown, JUMP_EVIDENCE, self.cause),
@@ -146,7 +146,7 @@ impl<'a> Position<'a> {
             };
             Finding::from_events(name, message, stale.into_iter().chain([self.op, poll]))
                 .caused_by(component, evidence)
-                .through(mechanism)
+                .through(cause_kind)
         });
         let is_reached = |start: &Start| shared.allows(key, *start, offset, poll);
         _ = self.last_seek.take_if(|seek| seek.1.iter().any(is_reached));

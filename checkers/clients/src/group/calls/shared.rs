@@ -272,7 +272,7 @@ impl<'a> Shared<'a> {
         let earlier = self
             .reading(key, self.stale(since_ns, read))
             .map(|reading| reading.1);
-        let (expected, evidence, mechanism) = match offset {
+        let (expected, evidence, cause_kind) = match offset {
             None => (format!("it had been {}", earlier?), LOST_EVIDENCE, None),
             Some(_) if offset <= earlier => return None,
             Some(offset) if self.allows_automatic(key, since_ns, offset, read) => return None,
@@ -285,7 +285,7 @@ impl<'a> Shared<'a> {
         let finding = Finding::from_events(Anomaly::WrongCommittedOffset, message, [read])
             .with_key(key)
             .caused_by(Component::Unknown, evidence);
-        Some(finding.through(mechanism))
+        Some(finding.through(cause_kind))
     }
 
     /// Checks what the harness fetched from the coordinator, and returns the first finding of each partition.
@@ -309,8 +309,8 @@ impl<'a> Shared<'a> {
     }
 
     /// Returns what the coordinator said before `now` about a partition that no member consumes.
-    pub fn unowned_mechanism(&self, key: &str, now: &Op) -> Option<CauseKind> {
-        unowned_partition::mechanism(self.facts, key, now)
+    pub fn unowned_cause(&self, key: &str, now: &Op) -> Option<CauseKind> {
+        unowned_partition::cause_kind(self.facts, key, now)
     }
 
     /// Returns whether `op` follows the drain, after which the harness stops the members.

@@ -540,7 +540,7 @@ fn time_with_an_owner_and_time_without_one_do_not_add_up() {
 
 #[test]
 fn the_description_of_the_group_explains_an_unowned_partition() {
-    for (state, owners, mechanism) in [
+    for (state, owners, cause_kind) in [
         ("Stable", &[(A, None)][..], "omitted-from-assignment"),
         ("PreparingRebalance", &[(A, None)], "unstable-group"),
         (
@@ -562,7 +562,7 @@ fn the_description_of_the_group_explains_an_unowned_partition() {
             ..GroupState::default()
         };
         let run = start().event("revoked").push(description.to_op());
-        let expected = format!("unowned-partition {mechanism}");
+        let expected = format!("unowned-partition {cause_kind}");
         run.starve().expect(&[expected.as_str()]);
     }
 }
@@ -591,14 +591,14 @@ fn a_stale_member_was_reloaded_only_if_it_joined_before_its_coordinator_began() 
     };
     let revoked = || start().push(coordinator("n1")).event("revoked");
     let joined = || described(revoked(), Some(7));
-    for (run, mechanism) in [
+    for (run, cause_kind) in [
         (joined().restart("n1"), "reloaded-member"),
         (joined().push(coordinator("n2")), "reloaded-member"),
         (joined().restart("n2"), "stale-member"),
         (described(revoked().restart("n1"), Some(7)), "stale-member"),
         (described(revoked(), None).restart("n1"), "stale-member"),
     ] {
-        let expected = format!("unowned-partition {mechanism}");
+        let expected = format!("unowned-partition {cause_kind}");
         run.starve().expect(&[expected.as_str()]);
     }
 }

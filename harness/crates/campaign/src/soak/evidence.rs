@@ -26,13 +26,13 @@ pub(crate) struct Evidence {
     /// What a conclusive run lost, whether the settings permit that, and how it happened.
     pub decision: String,
     /// By signature.
-    pub explanations: BTreeMap<String, ExampleFinding>,
+    pub examples: BTreeMap<String, ExampleFinding>,
     /// The definition of each anomaly that was violated.
     pub definitions: BTreeMap<Anomaly, String>,
     pub client: Option<ClientFacts>,
-    /// The logs of all clients, for a signature without an explanation.
+    /// The logs of all clients, for a signature without an example.
     pub client_log: Vec<LogLine>,
-    /// By signature, the logs of the clients that its explanation cites.
+    /// By signature, the logs of the clients that its example cites.
     pub cited_logs: BTreeMap<String, Vec<LogLine>>,
     /// By signature, the end of the output of the process whose exit it is about.
     pub last_lines: BTreeMap<String, String>,
@@ -41,7 +41,7 @@ pub(crate) struct Evidence {
 }
 
 impl Evidence {
-    /// `explained` has the position of each signature among the run's explanations.
+    /// `explained` has the position of each signature among the run's examples.
     pub(crate) fn new(
         run: &Finished,
         verdict: &StoredVerdict,
@@ -57,26 +57,25 @@ impl Evidence {
             .iter()
             .map(|anomaly| format!("{}: {}", anomaly.anomaly, anomaly.message));
         let reason = verdict.reason.clone().into_iter();
-        let explanation = |(name, position): (String, usize)| {
-            Some((name, run.explanations.get(position)?.clone()))
-        };
+        let example =
+            |(name, position): (String, usize)| Some((name, run.examples.get(position)?.clone()));
         let violated = verdict.checked_anomalies.iter();
         let violated =
             violated.filter(|summary| summary.violations > 0 && !summary.definition.is_empty());
-        let explanations = BTreeMap::from_iter(explained.into_iter().filter_map(explanation));
+        let examples = BTreeMap::from_iter(explained.into_iter().filter_map(example));
         let dir = run.client.as_ref().map(|client| run.dir.join(&client.logs));
         let logs = ClientLogs::new(dir.as_deref(), options.client_config.secrets());
         let narrative = run.verdict["loss_report"]["narrative"].as_str();
         let decision = join([run.headline.as_str(), narrative.unwrap_or_default()], " ");
         Self {
             decision: text_if(verdict.valid != Validity::Unknown, decision),
-            cited_logs: (explanations.iter())
+            cited_logs: (examples.iter())
                 .map(|(name, it)| (name.clone(), logs.condensed(&it.requests)))
                 .collect(),
-            last_lines: (explanations.iter())
+            last_lines: (examples.iter())
                 .filter_map(|(name, it)| Some((name.clone(), logs.last_lines(it.exit.as_ref()?)?)))
                 .collect(),
-            explanations,
+            examples,
             definitions: violated
                 .map(|summary| (summary.anomaly, summary.definition.to_string()))
                 .collect(),

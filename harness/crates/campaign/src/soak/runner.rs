@@ -115,7 +115,7 @@ impl<'a> Runner<'a> {
                 let explained =
                     SignatureInputs::new(&finished, &verdict, &options).apply_to(&mut record);
                 let steps = explained.iter().filter_map(|(signature, position)| {
-                    let violation = &finished.explanations.get(*position)?.violation;
+                    let violation = &finished.examples.get(*position)?.violation;
                     let steps = locate(violation, finished.scenario.as_ref()?);
                     Some((signature.clone(), steps))
                 });

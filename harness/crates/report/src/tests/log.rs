@@ -68,8 +68,11 @@ fn a_violation_mentions_a_feature_that_the_broker_lacked() {
         ..feature.to_op()
     });
     let lacking = History::new(plain.header().cloned(), ops).unwrap();
-    let advice = "(the CreatePartitions API); use --system kafka.";
-    assert_contains(&unwrapped(&log_report(&lacking)), &["INVALID", advice]);
+    let recommendation = "(the CreatePartitions API); use --system kafka.";
+    assert_contains(
+        &unwrapped(&log_report(&lacking)),
+        &["INVALID", recommendation],
+    );
     assert!(!unwrapped(&log_report(&plain)).contains("broker lacks"));
 }
 

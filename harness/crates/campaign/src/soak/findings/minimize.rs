@@ -34,7 +34,7 @@ impl Effort {
 }
 
 /// Runs scenarios for as long as there is time.
-pub trait Trials {
+pub trait CandidateRuns {
     /// Returns whether a run shows the finding, or `None` if it is inconclusive.
     fn hits(&self, steps: &[Step], seed: u64) -> anyhow::Result<Option<bool>>;
     /// Runs the scenario on other subjects, if a client library may be at fault.
@@ -52,7 +52,7 @@ impl Triage {
         &mut self,
         suspect_step: Option<usize>,
         effort: Effort,
-        runs: &impl Trials,
+        runs: &impl CandidateRuns,
     ) -> anyhow::Result<()> {
         let mut attempts = effort.attempts + 1;
         if let Some(steps) = suspect_step.and_then(|step| episode_alone(&self.steps, step)) {
@@ -72,7 +72,7 @@ impl Triage {
     }
 
     /// Measures the hit rate, and shrinks the scenario if most runs hit.
-    pub fn shrink(&mut self, effort: Effort, runs: &impl Trials) -> anyhow::Result<()> {
+    pub fn shrink(&mut self, effort: Effort, runs: &impl CandidateRuns) -> anyhow::Result<()> {
         let is_reliable = |triage: &Self| effort.is_deterministic || 2 * triage.hits > effort.runs;
         self.measure(effort.runs.saturating_sub(self.runs), runs, is_reliable)?;
         if is_reliable(self) {
@@ -89,7 +89,7 @@ impl Triage {
         &mut self,
         steps: &[Step],
         effort: Effort,
-        runs: &impl Trials,
+        runs: &impl CandidateRuns,
     ) -> anyhow::Result<Self> {
         let mut candidate = Self {
             steps: steps.to_vec(),
@@ -110,7 +110,7 @@ impl Triage {
     fn measure(
         &mut self,
         count: u64,
-        runs: &impl Trials,
+        runs: &impl CandidateRuns,
         is_done: impl Fn(&Self) -> bool,
     ) -> anyhow::Result<()> {
         let first_seed = self.seed.wrapping_add(self.runs);
@@ -147,7 +147,7 @@ mod tests {
         log: RefCell<Vec<String>>,
     }
 
-    impl Trials for Subject {
+    impl CandidateRuns for Subject {
         fn hits(&self, steps: &[Step], seed: u64) -> anyhow::Result<Option<bool>> {
             let numbers = Vec::from_iter(steps.iter().map(|step| step.number.as_str()));
             self.log.borrow_mut().push(numbers.concat());

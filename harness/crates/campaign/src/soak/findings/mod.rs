@@ -75,14 +75,14 @@ impl FindingGroup {
         KnownBug::named(self.first.recognized.get(&self.signature)?)
     }
 
-    fn explanation(&self) -> Option<&ExampleFinding> {
+    fn example(&self) -> Option<&ExampleFinding> {
         let evidence = self.first.evidence.as_ref()?;
-        evidence.explanations.get(&self.signature)
+        evidence.examples.get(&self.signature)
     }
 
     /// A finding without a violation is about the cluster, unless its signature names a library.
     fn component(&self) -> Component {
-        match self.explanation() {
+        match self.example() {
             Some(it) => it.violation.cause.component,
             None if self.suspects_client() => Component::Unknown,
             None => Component::Broker,
@@ -95,7 +95,7 @@ impl FindingGroup {
     }
 
     pub fn sentence(&self) -> String {
-        if let Some(ExampleFinding { violation, .. }) = self.explanation() {
+        if let Some(ExampleFinding { violation, .. }) = self.example() {
             return format!("{}: {}", violation.anomaly, violation.message);
         }
         let mut sentences = self
@@ -342,7 +342,7 @@ mod tests {
     }
 
     #[test]
-    fn each_mechanism_of_a_library_gets_one_finding_even_if_it_never_occurs_alone() {
+    fn each_cause_of_a_library_gets_one_finding_even_if_it_never_occurs_alone() {
         let all = [
             "lost-write.log.reused-sequence.sarama",
             "duplicate.log.reused-sequence.sarama",

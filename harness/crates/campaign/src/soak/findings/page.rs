@@ -104,7 +104,7 @@ impl FindingGroup {
 struct Page<'a> {
     finding: &'a FindingGroup,
     evidence: &'a Evidence,
-    explanation: Option<&'a ExampleFinding>,
+    example: Option<&'a ExampleFinding>,
     scenario: Option<&'a Scenario>,
     manifest: &'a SoakManifest,
     soak_dir: &'a Path,
@@ -148,16 +148,16 @@ impl Page<'_> {
         document
     }
 
-    fn mechanism(&self) -> Option<CauseKind> {
-        self.explanation?.violation.cause.kind.known()
+    fn cause_kind(&self) -> Option<CauseKind> {
+        self.example?.violation.cause.kind.known()
     }
 
     /// Says what happened, and how.
     fn story(&self) -> String {
-        match self.explanation {
+        match self.example {
             Some(it) => {
-                let mechanism = self.mechanism().map_or("", CauseKind::description);
-                join([it.violation.message.as_str(), mechanism], " ")
+                let cause_kind = self.cause_kind().map_or("", CauseKind::description);
+                join([it.violation.message.as_str(), cause_kind], " ")
             }
             None if self.finding.is_permitted_loss() => {
                 join([PERMITTED, self.evidence.decision.as_str()], " ")
@@ -169,8 +169,8 @@ impl Page<'_> {
     fn facts(&self) -> Vec<Fact> {
         let (finding, evidence) = (self.finding, self.evidence);
         let client = evidence.client.as_ref().map_or("", |client| &client.title);
-        let component = self.explanation.map(|explanation| {
-            let cause = &explanation.violation.cause;
+        let component = self.example.map(|example| {
+            let cause = &example.violation.cause;
             let component = cause.component.name();
             if cause.kind.known().map(CauseKind::description) == Some(cause.evidence.as_str()) {
                 format!("{component}, as its requests show.")
@@ -274,9 +274,7 @@ impl Page<'_> {
     }
 
     fn calls(&self) -> Vec<Block> {
-        let cited = self
-            .explanation
-            .map_or(&[][..], |explanation| &explanation.calls);
+        let cited = self.example.map_or(&[][..], |example| &example.calls);
         let note = "The calls in bold took part in the violation. Of the other polls in a row, only the last with records of the partition is shown.";
         vec![
             Block::Note(text_if(!cited.is_empty(), note)),
@@ -285,9 +283,7 @@ impl Page<'_> {
     }
 
     fn requests(&self) -> Vec<Block> {
-        let cited = self
-            .explanation
-            .map_or(&[][..], |explanation| &explanation.requests);
+        let cited = self.example.map_or(&[][..], |example| &example.requests);
         let note = match cited {
             [] => text_if(self.finding.suspects_client(), "No request was recorded near the violation."),
             _ => "As a proxy between the client and the brokers saw them in the first run. Those in bold took part in the violation. A record is named by the number in its value.".to_owned(),
@@ -407,7 +403,7 @@ pub fn write_pages(findings: &FindingGroups, dir: &SoakDir) -> anyhow::Result<()
         let page = Page {
             finding,
             evidence: finding.first.evidence.as_ref().unwrap_or(&none),
-            explanation: finding.explanation(),
+            example: finding.example(),
             scenario: scenario.as_ref(),
             manifest: &dir.manifest,
             soak_dir: dir.path(),
@@ -442,7 +438,7 @@ fn the_page_of_a_crash_names_the_library_and_has_only_its_own_log() {
         "upgrade_version": "", "settings": {}, "sentences": [], "tested": [],
         "client": {"title": "confluent-kafka 2.10.0", "producer": {}, "consumer": {}, "logs": ""},
         "definitions": {"client-crash": "a process exited"},
-        "explanations": {CRASH: {"violation": violation, "requests": [], "calls": calls}},
+        "examples": {CRASH: {"violation": violation, "requests": [], "calls": calls}},
         "decision": "3 records were lost.",
         "client_log": log("unrelated line"),
         "cited_logs": {CRASH: log("own line"), "other": log("unrelated line")},
@@ -458,7 +454,7 @@ fn the_page_of_a_crash_names_the_library_and_has_only_its_own_log() {
     let page = Page {
         finding: &findings.0[0],
         evidence: &evidence,
-        explanation: findings.0[0].explanation(),
+        example: findings.0[0].example(),
         scenario: None,
         manifest: &crate::soak::manifest::tests::manifest(),
         soak_dir: Path::new(""),
@@ -492,7 +488,7 @@ fn a_miss_without_faults_is_reported_only_if_a_run_with_them_hit() {
 
 #[cfg(test)]
 #[test]
-fn the_page_of_a_permitted_loss_has_the_ruling_and_no_violations() {
+fn the_page_of_a_permitted_loss_has_the_decision_and_no_violations() {
     use crate::soak::record::{Record, RunStatus};
 
     let evidence = Evidence {
@@ -509,7 +505,7 @@ fn the_page_of_a_permitted_loss_has_the_ruling_and_no_violations() {
     let page = Page {
         finding: &findings.0[0],
         evidence: &evidence,
-        explanation: None,
+        example: None,
         scenario: None,
         manifest: &crate::soak::manifest::tests::manifest(),
         soak_dir: Path::new(""),

@@ -113,7 +113,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_same_mechanism_is_a_hit_and_only_a_conclusive_run_is_a_miss() {
+    fn only_the_same_cause_is_a_hit_and_only_a_conclusive_run_is_a_miss() {
         assert_eq!(result(&[(Invalid, FOUND)]), ReplayResult::Hit { runs: 1 });
         assert_eq!(
             result(&[(Valid, ""), (Invalid, FOUND)]),

@@ -1,6 +1,6 @@
 //! Names findings, so that one bug has the same name in every run, and another bug has another.
 //!
-//! A signature is `ANOMALY.WORKLOAD.MECHANISM`, as in `duplicate.log.same-sequence`. The name of the
+//! A signature is `ANOMALY.WORKLOAD.CAUSE`, as in `duplicate.log.same-sequence`. The name of the
 //! client library follows unless the library is cleared. So does the worst damage to storage in the run,
 //! unless the client is at fault: most systems have known weaknesses under storage faults, and those
 //! must not hide a bug that needs none.
@@ -12,11 +12,11 @@ use plimsoll_checkers::{Anomaly, CauseKind, Component};
 use plimsoll_engine::usage::UsageError;
 use plimsoll_systems::client_library::Library;
 
-/// Stands in for a mechanism that was not observed.
+/// Stands in for a cause that was not observed.
 const UNCLASSIFIED: &str = "unclassified";
 /// Stands in for a library that has no bundled adapter.
 pub(super) const OTHER_LIBRARY: &str = "exec";
-/// The anomaly, the workload and the mechanism.
+/// The anomaly, the workload and the cause.
 const REQUIRED_PARTS: usize = 3;
 /// The anomalies of a cluster that did not recover. Each can be the cause of those after it.
 pub(super) const NO_RECOVERY: [Anomaly; 5] = [
@@ -41,9 +41,9 @@ pub struct Signature {
 impl fmt::Display for Signature {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let anomaly = self.anomaly.name().replace(['.', ' '], "-");
-        let mechanism = self.cause.map_or(UNCLASSIFIED, CauseKind::name);
-        write!(f, "{anomaly}.{}.{mechanism}", self.workload)?;
-        let damage = self.damage.filter(|damage| *damage != mechanism);
+        let cause_kind = self.cause.map_or(UNCLASSIFIED, CauseKind::name);
+        write!(f, "{anomaly}.{}.{cause_kind}", self.workload)?;
+        let damage = self.damage.filter(|damage| *damage != cause_kind);
         let mut rest = self.library.into_iter().chain(damage);
         rest.try_for_each(|part| write!(f, ".{part}"))
     }
@@ -67,7 +67,7 @@ pub(super) fn is_same_bug(left: &str, right: &str) -> bool {
 }
 
 /// Returns whether `effect` may be a side effect of `cause`, if one run has both. One bug of a cluster
-/// has many anomalies. Those of a library are separate bugs unless they share an observed mechanism.
+/// has many anomalies. Those of a library are separate bugs unless they share an observed cause.
 pub(super) fn may_follow(effect: &str, cause: &str) -> bool {
     let [rest, other] =
         [effect, cause].map(|signature| Vec::from_iter(signature.split('.').skip(1)));
@@ -91,7 +91,7 @@ fn parse_known(text: &str) -> Result<Vec<String>, String> {
         let problem = match line.split('.').count() {
             _ if line.contains(|c: char| c.is_whitespace() || c == '*') => "is not a signature",
             REQUIRED_PARTS.. => return Ok(line.to_owned()),
-            _ => "names no mechanism, so it would accept new bugs too",
+            _ => "names no cause, so it would accept new bugs too",
         };
         Err(format!(
             "line {number} {problem}; copy a signature such as duplicate.log.same-sequence from the finding's page"
@@ -109,15 +109,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_known_line_without_a_mechanism_is_refused() {
+    fn a_known_line_without_a_cause_is_refused() {
         let error = parse_known("# old\nduplicate.log").unwrap_err();
-        assert!(error.starts_with("line 2 names no mechanism"), "{error}");
+        assert!(error.starts_with("line 2 names no cause"), "{error}");
         let line = "duplicate.log.new-epoch.sarama";
         assert_eq!(parse_known(&format!("{line} # reported")).unwrap(), [line]);
     }
 
     #[test]
-    fn less_damage_is_the_same_bug_and_another_mechanism_is_not() {
+    fn less_damage_is_the_same_bug_and_another_cause_is_not() {
         let found = "lost-write.log.leader-change.power-loss";
         assert!(is_same_bug(found, "lost-write.log.leader-change"));
         assert!(!is_same_bug(found, "lost-write.log.never-sent.power-loss"));

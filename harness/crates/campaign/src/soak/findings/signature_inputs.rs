@@ -61,10 +61,7 @@ impl SignatureInputs {
         let library = options.library_version();
         let library = library.map(|(it, version)| (Software::Client(it), version.to_owned()));
         let causes = Deserialize::deserialize(&run.verdict["causes"]).unwrap_or_default();
-        let violations = run
-            .explanations
-            .iter()
-            .map(|example| example.violation.clone());
+        let violations = run.examples.iter().map(|example| example.violation.clone());
         Self {
             unrecovered: run.scenario.as_ref().and_then(|scenario| scenario.stall),
             is_durable: run.facts.acks_all && !run.facts.unclean_elections,
@@ -151,10 +148,10 @@ impl SignatureInputs {
     fn signatures(&self, record: &Record) -> Vec<(Signature, Option<usize>)> {
         let reached = |situation| record.situations.contains(&situation);
         let damage = DAMAGE.into_iter().find(|(it, _)| reached(*it));
-        let signature = |anomaly: Anomaly, mechanism, component| Signature {
+        let signature = |anomaly: Anomaly, cause_kind, component| Signature {
             anomaly,
             workload: record.workload.clone(),
-            cause: mechanism,
+            cause: cause_kind,
             component,
             library: (self.library)
                 .filter(|_| matches!(component, Component::Client | Component::Unknown)),
@@ -163,10 +160,10 @@ impl SignatureInputs {
                 .filter(|_| component != Component::Client),
         };
         let of_cluster =
-            |anomaly, mechanism| vec![(signature(anomaly, mechanism, Component::Broker), None)];
+            |anomaly, cause_kind| vec![(signature(anomaly, cause_kind, Component::Broker), None)];
         let observed = self.violations.iter().enumerate().map(|(position, it)| {
-            let (mechanism, component) = (it.cause.kind.known(), it.cause.component);
-            (signature(it.anomaly, mechanism, component), Some(position))
+            let (cause_kind, component) = (it.cause.kind.known(), it.cause.component);
+            (signature(it.anomaly, cause_kind, component), Some(position))
         });
         let has_permitted_loss = record.status == RunStatus::PermittedLoss
             || self.unrecovered.is_some() && record.lost_acked > Some(0);
@@ -227,10 +224,10 @@ mod tests {
         signatures.iter().map(|(it, _)| it.to_string()).collect()
     }
 
-    fn violation(anomaly: Anomaly, component: Component, mechanism: Option<CauseKind>) -> Finding {
+    fn violation(anomaly: Anomaly, component: Component, cause_kind: Option<CauseKind>) -> Finding {
         Finding::of(anomaly)
             .caused_by(component, "")
-            .through(mechanism)
+            .through(cause_kind)
     }
 
     #[test]
@@ -368,8 +365,8 @@ mod tests {
         };
         let mut inputs = SignatureInputs::from_simulation(&options, Vec::new(), Vec::new());
         assert!(names(&inputs, &record).is_empty());
-        let mechanism = Some(CauseKind::UnjustifiedFatalError);
-        let fatal = violation(Anomaly::StalledProducer, Component::Client, mechanism);
+        let cause_kind = Some(CauseKind::UnjustifiedFatalError);
+        let fatal = violation(Anomaly::StalledProducer, Component::Client, cause_kind);
         inputs.violations.push(fatal);
         let expected = "stalled-producer.log.unjustified-fatal-error.sarama";
         assert_eq!(names(&inputs, &record), [expected]);

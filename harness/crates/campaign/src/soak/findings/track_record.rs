@@ -369,12 +369,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_bug_is_recognized_only_in_its_component_versions_and_mechanism() {
-        let recognize = |component, mechanism, library, version: &str| {
+    fn a_bug_is_recognized_only_in_its_component_versions_and_cause() {
+        let recognize = |component, cause_kind, library, version: &str| {
             let signature = Signature {
                 anomaly: Anomaly::LostWrite,
                 workload: "log".to_owned(),
-                cause: mechanism,
+                cause: cause_kind,
                 component,
                 library: None,
                 damage: None,
@@ -444,7 +444,7 @@ mod tests {
     #[test]
     fn a_stall_on_a_recreated_topic_is_recognized_only_with_its_cause() {
         let known = Some("librdkafka #4898");
-        for (anomaly, workload, mechanism, expected) in [
+        for (anomaly, workload, cause_kind, expected) in [
             (
                 Anomaly::StuckPartition,
                 "group",
@@ -464,7 +464,7 @@ mod tests {
             let signature = Signature {
                 anomaly,
                 workload: workload.to_owned(),
-                cause: mechanism,
+                cause: cause_kind,
                 component: Component::Unknown,
                 library: None,
                 damage: None,
@@ -477,14 +477,14 @@ mod tests {
 
     #[test]
     fn a_loss_that_has_many_causes_is_not_recognized() {
-        for (anomaly, mechanism, damage) in [
+        for (anomaly, cause_kind, damage) in [
             (Anomaly::LostWrite, LeaderChange, None),
             (Anomaly::PermittedLossOneNode, PowerLoss, Some("power-loss")),
         ] {
             let signature = Signature {
                 anomaly,
                 workload: "log".to_owned(),
-                cause: Some(mechanism),
+                cause: Some(cause_kind),
                 component: Component::Broker,
                 library: None,
                 damage,

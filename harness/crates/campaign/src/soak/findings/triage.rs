@@ -11,7 +11,7 @@ use plimsoll_spec::scenario::Scenario;
 use plimsoll_spec::system_before_upgrade;
 
 use super::FindingGroup;
-use super::minimize::{Effort, Trials};
+use super::minimize::{CandidateRuns, Effort};
 use super::replay::replay;
 use super::signature::{NO_RECOVERY, anomaly, is_same_bug};
 use crate::driver::millis;
@@ -210,7 +210,7 @@ impl<'a> TriageJob<'a> {
         } else {
             Effort::REAL
         };
-        let runs = JobTrials { job: self, runner };
+        let runs = JobRuns { job: self, runner };
         match self.stage {
             TriageStage::Examine => triage.examine(self.suspect_step, effort, &runs),
             TriageStage::Shrink => triage.shrink(effort, &runs),
@@ -255,12 +255,12 @@ impl<'a> TriageJob<'a> {
 }
 
 /// Runs the candidates of a job until its deadline.
-struct JobTrials<'a> {
+struct JobRuns<'a> {
     job: &'a TriageJob<'a>,
     runner: &'a Runner<'a>,
 }
 
-impl Trials for JobTrials<'_> {
+impl CandidateRuns for JobRuns<'_> {
     fn hits(&self, steps: &[Step], seed: u64) -> anyhow::Result<Option<bool>> {
         self.job.hits(steps, seed, self.runner)
     }

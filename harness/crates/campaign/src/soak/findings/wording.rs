@@ -116,7 +116,7 @@ fn recurred<'a>(result: &'a ReplayResult, own: &BTreeSet<String>) -> Vec<&'a Str
 /// Like [`replay`], but in a few words.
 pub fn replay_briefly(result: &ReplayResult, own: &BTreeSet<String>) -> String {
     match result {
-        _ if !recurred(result, own).is_empty() => "its other symptoms recurred".to_owned(),
+        _ if !recurred(result, own).is_empty() => "its other signatures recurred".to_owned(),
         ReplayResult::Missed { runs, .. } => {
             format!("not reproduced in {}", counted(*runs, "run"))
         }
@@ -127,10 +127,10 @@ pub fn replay_briefly(result: &ReplayResult, own: &BTreeSet<String>) -> String {
 
 /// Describes the replay of a finding whose runs had the signatures `own`.
 pub fn replay(result: &ReplayResult, own: &BTreeSet<String>) -> String {
-    let symptoms = join(recurred(result, own), ", ");
+    let signatures = join(recurred(result, own), ", ");
     match result {
-        ReplayResult::Missed { runs, .. } if !symptoms.is_empty() => format!(
-            "its other symptoms recurred ({symptoms}), though not this signature, in {}",
+        ReplayResult::Missed { runs, .. } if !signatures.is_empty() => format!(
+            "its other signatures recurred ({signatures}), though not this one, in {}",
             counted(*runs, "run")
         ),
         ReplayResult::FoundThere => "found there".to_owned(),
@@ -324,12 +324,12 @@ fn a_delay_and_a_client_are_described_without_the_terms_of_a_scenario() {
 
 #[cfg(test)]
 #[test]
-fn a_replay_with_other_symptoms_of_the_finding_does_not_read_as_a_fix() {
+fn a_replay_with_other_signatures_of_the_finding_does_not_read_as_a_fix() {
     let own = BTreeSet::from(["position-skip.group.stale-seek.sarama".to_owned()]);
     for (other, opening) in [
         (
             "position-skip.group.stale-seek.sarama",
-            "its other symptoms recurred",
+            "its other signatures recurred",
         ),
         ("duplicate.log.new-epoch.sarama", "not reproduced in 1 run"),
     ] {

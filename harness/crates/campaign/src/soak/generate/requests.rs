@@ -196,7 +196,7 @@ pub(crate) fn disturb(b: &mut Builder<'_>, occasion: Occasion) {
 ///
 /// The label stays the same, so that the search still tries each template as often.
 pub(crate) fn overlap(b: &mut Builder<'_>, occasion: Occasion) {
-    // The diagnosis of an application looks for the one fault that explains a symptom.
+    // The cause of an application's finding is the one fault that explains it.
     let is_own_client = !b.stage.options.workload.properties().has_user_clients;
     if is_own_client && has_requests(b) && b.chance(OVERLAP_SHARE) {
         disturb(b, occasion);

@@ -173,13 +173,13 @@ fn why_permitted(context: &Context<'_>, guarantees: &Guarantees) -> String {
     let names = Vec::from_iter(context.losses.causes.keys().map(name));
     let only_needs_fsync = recommendations(guarantees, context.losses.causes.keys())
         == Some(vec![Recommendation::Flush]);
-    let remedy = match settings.mode {
+    let recommendation = match settings.mode {
         _ if !only_needs_fsync => "",
         Replication::Isr => "; flush.messages=1 prevents it",
         _ => "; syncing every write prevents it",
     };
     let text = format!(
-        "{} permit{} this{remedy}.",
+        "{} permit{} this{recommendation}.",
         and_list(&names),
         text_if(names.len() == 1, "s")
     );

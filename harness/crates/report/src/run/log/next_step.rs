@@ -14,7 +14,7 @@ pub(in crate::run) fn next_step(context: &Context<'_>) -> Option<String> {
     let (meta, setup) = (context.meta, context.meta.setup());
     if let AnyVerdict::KeyValue(verdict) = context.verdict {
         let is_unsynced = verdict.data_loss.as_ref()?.kind == CauseKind::PowerLoss;
-        let advice = if setup.is_built_in_broker {
+        let recommendation = if setup.is_built_in_broker {
             format!("use --flush batch instead to prevent this loss{FLUSH_PRICE}")
         } else {
             "make the store sync every write; docs/reference/systems.md lists the settings"
@@ -23,7 +23,7 @@ pub(in crate::run) fn next_step(context: &Context<'_>) -> Option<String> {
         return (verdict.has_permitted_loss()
             && is_unsynced
             && verdict.guarantees.keeps_acknowledged)
-            .then_some(advice);
+            .then_some(recommendation);
     }
     let (AnyVerdict::Log(verdict), Some(run)) = (context.verdict, &meta.run) else {
         return None;
@@ -47,8 +47,8 @@ pub(in crate::run) fn next_step(context: &Context<'_>) -> Option<String> {
         && log_anomalies().into_iter().any(is_violated);
     let can_simulate = setup.is_built_in_broker && setup.uses_client_library != Some(true);
     let real = text_if(!can_simulate, " --real 3");
-    let advice = format!("`plimsoll shrink {run}{real}` finds a minimal fault schedule");
-    can_shrink.then_some(advice)
+    let recommendation = format!("`plimsoll shrink {run}{real}` finds a minimal fault schedule");
+    can_shrink.then_some(recommendation)
 }
 
 /// A change that prevents a loss.
