@@ -191,9 +191,10 @@ mod tests {
             order in any::<u64>(),
             by_clock in any::<bool>(),
         ) {
-            let rule = match by_clock {
-                true => ConflictResolution::LastWriteWins,
-                false => ConflictResolution::VectorClock,
+            let rule = if by_clock {
+                ConflictResolution::LastWriteWins
+            } else {
+                ConflictResolution::VectorClock
             };
             let mut all: Vec<Version> = Vec::new();
             for ((node, mask), count) in seen.into_iter().zip(1..) {

@@ -235,7 +235,10 @@ impl BrokerArgs {
         if let Some(time) = self.session_timeout {
             timers.session_timeout_ms = millis("--session-timeout", time)?;
         }
-        if let Some(time) = self.initial_rebalance_delay.filter(|it| !it.is_zero()) {
+        if let Some(time) = self
+            .initial_rebalance_delay
+            .filter(|delay| !delay.is_zero())
+        {
             timers.initial_rebalance_delay_ms = millis("--initial-rebalance-delay", time)?;
         }
         timers.heartbeat_interval_ms = (timers.session_timeout_ms / 5).max(1);

@@ -156,7 +156,11 @@ impl<T> Network<T> {
             _ => self.latency.usual.clone(),
         };
         let mut at = now + rng.random_range(latency);
-        for impaired in self.impaired.iter().filter(|it| it.links.contains(&link)) {
+        for impaired in self
+            .impaired
+            .iter()
+            .filter(|impaired| impaired.links.contains(&link))
+        {
             at += impaired
                 .impairment
                 .extra_delay_ns(rng, now, impaired.since, envelope.bytes);

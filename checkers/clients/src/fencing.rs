@@ -78,7 +78,7 @@ fn has_new_epoch(facts: &Facts<'_>, key: &str, since_ns: u64, now_ns: u64) -> bo
     let newest = |time_ns| Some(facts.timeline.leaders.of(key)?.at(time_ns)?.epoch);
     let has_restarted = |node: &String| {
         let mut starts = facts.history.observations::<NodeStart>();
-        starts.any(|(op, it)| it.node == *node && (since_ns..=now_ns).contains(&op.time))
+        starts.any(|(op, start)| start.node == *node && (since_ns..=now_ns).contains(&op.time))
     };
     let nodes = &facts.header.nodes;
     match newest(since_ns) {

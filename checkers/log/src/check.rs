@@ -124,7 +124,11 @@ fn not_tested(facts: &Facts<'_>, measures: &Measures) -> Vec<String> {
     } else if measures.acked == 0 && !read_unacknowledged_record(facts) {
         not_tested.push("nothing was acknowledged, so nothing was tested".to_owned());
     }
-    if let Some((_, settled)) = facts.settled.as_ref().filter(|(_, it)| !it.settled) {
+    if let Some((_, settled)) = facts
+        .settled
+        .as_ref()
+        .filter(|(_, outcome)| !outcome.settled)
+    {
         not_tested.push(format!(
             "not recovered at the settle limit: {}",
             settled.unsettled.join(", ")

@@ -363,7 +363,7 @@ fn topics_of_targets(
 fn deleted_topics(history: &History, since_ns: u64) -> BTreeSet<String> {
     let deletions = history.observations::<TopicDeleted>();
     let later = deletions.filter(|(op, _)| op.time > since_ns);
-    later.map(|(_, it)| it.topic).collect()
+    later.map(|(_, deletion)| deletion.topic).collect()
 }
 
 /// Returns the topics to which a record was sent before `until_ns`.

@@ -66,10 +66,10 @@ fn tag(exit: Exit, has_loss: bool) -> &'static str {
 /// Formats the status, the file name and the first sentence of the report.
 fn line(file: &Path, tag: &str, result: Result<CheckOutput, UsageError>) -> String {
     match result {
-        Ok(it) => format!(
+        Ok(output) => format!(
             "{tag:<8} {}: {}",
             file.display(),
-            printable(&it.output).replace('\n', " ")
+            printable(&output.output).replace('\n', " ")
         ),
         // The error message includes the file name.
         Err(error) => format!("{tag:<8} {error}"),

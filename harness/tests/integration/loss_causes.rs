@@ -49,7 +49,7 @@ impl Inspector for Truth {
             let Some((_, log)) = disk
                 .logs
                 .iter()
-                .find(|(it, _)| it.partition == state.partition)
+                .find(|(name, _)| name.partition == state.partition)
             else {
                 continue;
             };

@@ -44,7 +44,10 @@ impl ClusterView {
 
     /// Iterates over the topic and number of each partition that has no leader.
     pub fn offline_partitions(&self) -> impl Iterator<Item = (&str, i32)> {
-        let offline = self.partitions.iter().filter(|(_, it)| it.leader.is_none());
+        let offline = self
+            .partitions
+            .iter()
+            .filter(|(_, partition)| partition.leader.is_none());
         offline.filter_map(|(name, _)| {
             let (topic, number) = name.rsplit_once('-')?;
             Some((topic, number.parse().ok()?))

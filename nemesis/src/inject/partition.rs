@@ -61,7 +61,9 @@ impl PartitionNemesis {
         view: &ClusterView,
     ) -> Result<Result<Selection, String>, InjectError> {
         let selected = match &planned.fault {
-            fault @ Fault::Partition(it) => self.topology.select(it.shape, fault, view),
+            fault @ Fault::Partition(partition) => {
+                self.topology.select(partition.shape, fault, view)
+            }
             other => Err(wrong_kind(other)),
         };
         if let Ok(selection) = &selected {

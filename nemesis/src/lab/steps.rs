@@ -140,9 +140,9 @@ impl LabError {
 fn describe(step: Step, error: &io::Error, restriction: Option<Restriction>) -> String {
     let failure = format!("could not {step}: {error}");
     let cause = match restriction {
-        Some(it) => format!(
-            ", because {it} ({failure}). To permit them, {}",
-            it.recommendation()
+        Some(restriction) => format!(
+            ", because {restriction} ({failure}). To permit them, {}",
+            restriction.recommendation()
         ),
         None => format!(" ({failure})"),
     };

@@ -290,5 +290,8 @@ fn members_that_join_during_the_initial_delay_share_the_first_generation() {
     let mut fx = Effects::default();
     test.coordinator.tick(500, &mut fx);
     test.apply(fx);
-    assert_eq!(tokens.map(|it| test.join_response(it).generation), [1, 1]);
+    assert_eq!(
+        tokens.map(|token| test.join_response(token).generation),
+        [1, 1]
+    );
 }

@@ -261,7 +261,7 @@ impl Node {
             .writes
             .0
             .iter()
-            .filter(|(_, it)| it.deadline_ms <= now_ms);
+            .filter(|(_, write)| write.deadline_ms <= now_ms);
         let late: Vec<Ticket> = late.map(|(ticket, _)| *ticket).collect();
         for ticket in late {
             if let Some(write) = self.writes.0.remove(&ticket) {

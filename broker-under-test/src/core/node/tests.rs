@@ -548,7 +548,7 @@ fn checkpoint_above_the_recovered_log_is_replaced_at_once() {
         node.recovered_or_new(&log(), topic_id, Mode::Isr, &mut out);
         node.step(node.now, Input::Disconnected { conn: 0 }, &mut out);
         let key = MetaKey::HighWatermarks;
-        let saves = |it: &Output| matches!(it, Output::Io { op: Op::SaveMeta { key: saved, .. }, .. } if *saved == key);
+        let saves = |output: &Output| matches!(output, Output::Io { op: Op::SaveMeta { key: saved, .. }, .. } if *saved == key);
         assert_eq!(out.iter().any(saves), is_replaced);
     }
 }

@@ -115,7 +115,7 @@ impl Replica {
         let outside = |node: &NodeId| !self.partition.isr.contains(node) && *node != ctx.node;
         let keeps_up = |node: &NodeId| {
             let progress = leader_state.followers.get(node);
-            progress.is_some_and(|it| !self.lags_in_time(ctx, it))
+            progress.is_some_and(|follower| !self.lags_in_time(ctx, follower))
         };
         let replicas = self.partition.replicas.iter().copied();
         for node in replicas

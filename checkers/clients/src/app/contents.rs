@@ -315,7 +315,7 @@ fn check_counts(
     let sum = |sign: i64| {
         counts
             .values()
-            .map(|(_, it)| (it * sign).max(0).unsigned_abs())
+            .map(|(_, surplus)| (surplus * sign).max(0).unsigned_abs())
             .sum::<u64>()
     };
     let per_input =
@@ -355,7 +355,7 @@ fn check_counts(
     ] {
         if let Some((example, _)) = counts
             .iter()
-            .find(|(_, (_, it))| count > 0 && it * sign > 0)
+            .find(|(_, (_, surplus))| count > 0 && surplus * sign > 0)
         {
             let message = format!("{} {what}, such as {example:?}.", with_separators(count));
             let finding = Finding::from_events(name, message, events());

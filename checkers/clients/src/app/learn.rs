@@ -445,7 +445,7 @@ fn commit_gaps_ms(facts: &Facts<'_>) -> Option<Vec<u64>> {
         let sum = commit
             .offsets
             .values()
-            .fold(0_i64, |sum, it| sum.saturating_add(*it.max(&0)));
+            .fold(0_i64, |sum, offset| sum.saturating_add(*offset.max(&0)));
         if sum > total {
             times_ns.push(commit.op.time);
         }

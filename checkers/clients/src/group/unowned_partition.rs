@@ -77,9 +77,10 @@ fn was_reloaded(facts: &Facts<'_>, member: &GroupMember, now: &Op) -> bool {
     let is_later =
         |op: &Op| first.is_some_and(|state| state.op.index < op.index && op.index < now.index);
     let mut coordinators = facts.history.observations::<Coordinator>();
-    let current = coordinators.rfind(|(op, it)| !it.transactional && op.index < now.index);
+    let current =
+        coordinators.rfind(|(op, coordinator)| !coordinator.transactional && op.index < now.index);
     current.is_some_and(|(moved, coordinator)| {
         let mut starts = facts.history.observations::<NodeStart>();
-        is_later(moved) || starts.any(|(op, it)| it.node == coordinator.node && is_later(op))
+        is_later(moved) || starts.any(|(op, start)| start.node == coordinator.node && is_later(op))
     })
 }

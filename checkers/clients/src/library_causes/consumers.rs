@@ -45,7 +45,7 @@ fn requests<'a>(
     key: &'a str,
 ) -> impl DoubleEndedIterator<Item = (usize, &'a Request)> {
     let all = request_log.requests.iter().enumerate();
-    all.filter(move |(_, it)| it.api == api && it.is_about(key))
+    all.filter(move |(_, request)| request.api == api && request.is_about(key))
 }
 
 /// Looks for a commit that lowered the offset between the events that show the rollback.
@@ -57,7 +57,9 @@ fn stale_commit(
     let times = || violation.events(history).map(|op| op.time);
     let (from_ns, to_ns) = (times().min()?, times().max()?);
     let commits = requests(request_log, Api::OffsetCommit, &violation.key);
-    let commits = Vec::from_iter(commits.filter(|(_, it)| it.is_accepted() && it.sent_ns <= to_ns));
+    let commits = Vec::from_iter(
+        commits.filter(|(_, request)| request.is_accepted() && request.sent_ns <= to_ns),
+    );
     let is_stale = |newer: &Request, stale: &Request| {
         let answered_ns =
             |request: &Request| request.response.as_ref().map(|response| response.time_ns);
@@ -84,8 +86,8 @@ fn stale_commit(
 fn was_misled(request_log: &RequestLog, newer: &Request, stale: &Request) -> bool {
     let key = stale.partition.as_deref().unwrap_or_default();
     requests(request_log, Api::OffsetFetch, key)
-        .filter(|(_, it)| it.client == stale.client)
-        .filter_map(|(_, it)| it.received.as_ref())
+        .filter(|(_, request)| request.client == stale.client)
+        .filter_map(|(_, request)| request.received.as_ref())
         .filter(|response| (newer.sent_ns..=stale.sent_ns).contains(&response.time_ns))
         .any(|response| response.error.is_none() && response.fields.offset < newer.fields.offset)
 }
@@ -107,8 +109,10 @@ fn missing_commit(
         return None;
     }
     // A library need not repeat an offset that any member has committed.
-    let applied = requests(request_log, Api::OffsetCommit, &violation.key)
-        .filter(|(_, it)| it.sent_ns <= read.time && (it.is_accepted() || it.is_unanswered()));
+    let applied =
+        requests(request_log, Api::OffsetCommit, &violation.key).filter(|(_, request)| {
+            request.sent_ns <= read.time && (request.is_accepted() || request.is_unanswered())
+        });
     let applied = Vec::from_iter(applied);
     let Some(last) = applied
         .iter()
@@ -140,16 +144,18 @@ fn commit_after_leave(
     }
     let (revoked, _) = violation.first_and_last(history)?;
     let all = request_log.requests.iter().enumerate();
-    let own = Vec::from_iter(all.filter(|(_, it)| Some(&it.client) == revoked.client.as_ref()));
-    let assigned = own
-        .iter()
-        .rposition(|(_, it)| it.api == Api::SyncGroup && it.sent_ns <= revoked.time)?;
+    let own =
+        Vec::from_iter(all.filter(|(_, request)| Some(&request.client) == revoked.client.as_ref()));
+    let assigned = own.iter().rposition(|(_, request)| {
+        request.api == Api::SyncGroup && request.sent_ns <= revoked.time
+    })?;
     let mut generation = own[assigned..]
         .iter()
-        .take_while(|(_, it)| it.api != Api::JoinGroup);
-    let leave = generation.find(|(_, it)| it.api == Api::LeaveGroup)?;
-    let commit =
-        generation.find(|(_, it)| it.api == Api::OffsetCommit && it.is_about(&violation.key))?;
+        .take_while(|(_, request)| request.api != Api::JoinGroup);
+    let leave = generation.find(|(_, request)| request.api == Api::LeaveGroup)?;
+    let commit = generation.find(|(_, request)| {
+        request.api == Api::OffsetCommit && request.is_about(&violation.key)
+    })?;
     let conclusion = Some((Some(Client), CauseKind::CommitAfterLeave));
     let is_rejected = commit.1.response.as_ref()?.error.is_some();
     is_rejected.then(|| Inference::new(conclusion, [leave.0, commit.0]))
@@ -169,9 +175,9 @@ fn stale_lookup(
         runs.any(|run| run.first().map(|first| first.0) == response.fields.offset)
     };
     let (position, _) = requests(request_log, Api::ListOffsets, &violation.key)
-        .filter(|(_, it)| Some(&it.client) == poll.client.as_ref())
-        .filter(|(_, it)| (seek.time..=poll.time).contains(&it.sent_ns))
-        .rfind(|(_, it)| it.received.as_ref().is_some_and(is_target))?;
+        .filter(|(_, request)| Some(&request.client) == poll.client.as_ref())
+        .filter(|(_, request)| (seek.time..=poll.time).contains(&request.sent_ns))
+        .rfind(|(_, request)| request.received.as_ref().is_some_and(is_target))?;
     let conclusion = Some((None, CauseKind::StaleLookup));
     Some(Inference::new(conclusion, [position]))
 }
@@ -188,8 +194,8 @@ fn out_of_range(
             && response.error == Some(OFFSET_OUT_OF_RANGE)
     };
     let (position, _) = requests(request_log, Api::Fetch, &violation.key)
-        .filter(|(_, it)| Some(&it.client) == poll.client.as_ref())
-        .rfind(|(_, it)| it.received.as_ref().is_some_and(is_cause))?;
+        .filter(|(_, request)| Some(&request.client) == poll.client.as_ref())
+        .rfind(|(_, request)| request.received.as_ref().is_some_and(is_cause))?;
     Some(Inference::new(
         Some((None, CauseKind::OutOfRange)),
         [position],
@@ -242,13 +248,17 @@ fn last_fetch(
     // A library may discard what it fetched before a rebalance, a pause or a seek.
     let from_ns = if first.f == poll.f { 0 } else { first.time };
     let last = requests(request_log, Api::Fetch, &violation.key)
-        .filter(|(_, it)| is_owner(it) && (from_ns..=poll.time).contains(&it.sent_ns))
-        .filter_map(|(position, it)| Some((position, it.received.as_ref()?)))
+        .filter(|(_, request)| {
+            is_owner(request) && (from_ns..=poll.time).contains(&request.sent_ns)
+        })
+        .filter_map(|(position, request)| Some((position, request.received.as_ref()?)))
         .next_back();
     let is_new = |end: i64| Some(end.saturating_sub(1)) > delivered;
     let cause_kind = match last {
-        Some((_, it)) if it.error.is_some() => CauseKind::FetchError,
-        Some((_, it)) if it.fields.end_offset.is_some_and(is_new) => CauseKind::FetchedNotDelivered,
+        Some((_, response)) if response.error.is_some() => CauseKind::FetchError,
+        Some((_, response)) if response.fields.end_offset.is_some_and(is_new) => {
+            CauseKind::FetchedNotDelivered
+        }
         // The member's last event says more than an absence.
         _ => violation
             .cause

@@ -25,15 +25,15 @@ pub(super) fn eviction(request_log: &RequestLog, events: &[&Op]) -> Option<Infer
         return None;
     };
     let mut own = requests(request_log, connect.time..=after.time);
-    own.retain(|(_, it)| Some(&it.client) == connect.client.as_ref());
+    own.retain(|(_, request)| Some(&request.client) == connect.client.as_ref());
     let has_left = |request: &Request| request.sent_ns >= before.time && is_leave(request);
     find(&own, CauseKind::LeftGroup, has_left).or_else(|| {
         let connected = Connected::deserialize(connect.value.to_json().as_ref()).ok()?;
         let patience_ns = connected.patience_ms?.saturating_mul(1_000_000);
-        let next_times = own.iter().skip(1).map(|(_, it)| it.sent_ns);
+        let next_times = own.iter().skip(1).map(|(_, request)| request.sent_ns);
         let mut gaps = own.iter().zip(next_times.chain([after.time]));
-        let ((position, _), _) = gaps.find(|((_, it), next_ns)| {
-            let silence_ns = session_start_ns(it).map(|ns| next_ns.saturating_sub(ns));
+        let ((position, _), _) = gaps.find(|((_, request), next_ns)| {
+            let silence_ns = session_start_ns(request).map(|ns| next_ns.saturating_sub(ns));
             *next_ns >= before.time && silence_ns.is_some_and(|ns| ns >= patience_ns)
         })?;
         let conclusion = Some((None, CauseKind::MissedHeartbeats));
@@ -71,8 +71,8 @@ pub(super) fn storm(request_log: &RequestLog, events: &[&Op]) -> Option<Inferenc
 /// Returns the requests about membership that were sent in a period, with their positions.
 fn requests(request_log: &RequestLog, period_ns: RangeInclusive<u64>) -> Vec<(usize, &Request)> {
     let all = request_log.requests.iter().enumerate();
-    all.filter(|(_, it)| HEARTBEATS.contains(&it.api) || CHANGES.contains(&it.api))
-        .filter(|(_, it)| period_ns.contains(&it.sent_ns))
+    all.filter(|(_, request)| HEARTBEATS.contains(&request.api) || CHANGES.contains(&request.api))
+        .filter(|(_, request)| period_ns.contains(&request.sent_ns))
         .collect()
 }
 
@@ -82,7 +82,7 @@ fn find(
     kind: CauseKind,
     shows: impl Fn(&Request) -> bool,
 ) -> Option<Inference> {
-    let found = requests.iter().filter(|(_, it)| shows(it));
+    let found = requests.iter().filter(|(_, request)| shows(request));
     let inference = Inference::new(Some((None, kind)), found.map(|found| found.0));
     (!inference.requests.is_empty()).then_some(inference)
 }

@@ -41,7 +41,8 @@ pub(super) fn infer(
         _ => None,
     }?;
     let all = request_log.requests.iter().enumerate();
-    let own = all.filter(|(_, it)| it.client == stall.client && it.sent_ns <= stall.end_ns);
+    let own = all
+        .filter(|(_, request)| request.client == stall.client && request.sent_ns <= stall.end_ns);
     let own = Vec::from_iter(own);
     stall
         .ignored_response(&own)
@@ -124,16 +125,20 @@ impl<'a> Stall<'a> {
                 && request.response.is_some()
         };
         let all = own.iter().copied();
-        all.filter(|(_, it)| is_attempt(it) && self.is_late(it))
+        all.filter(|(_, request)| is_attempt(request) && self.is_late(request))
             .collect()
     }
 
     /// Returns what Metadata told the client about the partition, in the order of arrival.
     fn descriptions<'r>(&self, own: &Requests<'r>) -> Vec<(usize, &'r Response)> {
-        let all = own.iter().copied().filter(|(_, it)| it.describes(self.key));
-        let received = all.filter_map(|(position, it)| Some((position, it.received.as_ref()?)));
+        let all = own
+            .iter()
+            .copied()
+            .filter(|(_, request)| request.describes(self.key));
+        let received =
+            all.filter_map(|(position, request)| Some((position, request.received.as_ref()?)));
         let mut received = Vec::from_iter(received);
-        received.sort_by_key(|(_, it)| it.time_ns);
+        received.sort_by_key(|(_, response)| response.time_ns);
         received
     }
 
@@ -181,7 +186,9 @@ impl<'a> Stall<'a> {
     /// Looks for a running client that has a reason to refresh its metadata, and does not. Nobody is
     /// blamed, because the proxy misses attempts on broken connections.
     fn missing_refresh(&self, own: &Requests<'_>) -> Option<Inference> {
-        let &(position, refresh) = own.iter().rfind(|(_, it)| it.api == Api::Metadata)?;
+        let &(position, refresh) = own
+            .iter()
+            .rfind(|(_, request)| request.api == Api::Metadata)?;
         let is_running = own.last().is_some_and(|last| self.is_late(last.1));
         let has_reason = self.is_unclaimed
             || self

@@ -82,7 +82,7 @@ impl<'a> Records<'a> {
     pub fn new(history: &'a History, request_log: &'a RequestLog) -> Self {
         let mut records = Self::default();
         let requests = request_log.requests.iter().enumerate();
-        for (position, request) in requests.filter(|(_, it)| it.api == Api::Produce) {
+        for (position, request) in requests.filter(|(_, request)| request.api == Api::Produce) {
             records.add(position, request);
         }
         let reads = history.observations::<TopicRead>();

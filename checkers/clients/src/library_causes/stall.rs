@@ -221,7 +221,7 @@ pub fn scenario_stall(history: &History) -> Option<(&Op, Stall)> {
 
 /// Returns the end of the scenario and its reason, if `stall` ended it.
 fn ended_by(history: &History, stall: Stall) -> Option<(&Op, String)> {
-    let (op, _) = scenario_stall(history).filter(|(_, it)| *it == stall)?;
+    let (op, _) = scenario_stall(history).filter(|(_, found)| *found == stall)?;
     Some((op, ScenarioIncomplete::from_op(op)?.reason))
 }
 

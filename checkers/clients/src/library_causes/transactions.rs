@@ -101,7 +101,7 @@ impl<'a> Transactions<'a> {
         let next_ns = self.all[index + 1..].iter().find_map(start_ns);
         let member = invocation.client.as_deref().unwrap_or_default();
         let mut abandoned = self.sent(member, previous_ns.unwrap_or(0), invocation.time);
-        abandoned.retain(|(_, it)| it.api == Api::EndTxn && it.is_unanswered());
+        abandoned.retain(|(_, request)| request.api == Api::EndTxn && request.is_unanswered());
         Span {
             own: self.sent(member, invocation.time, next_ns.unwrap_or(u64::MAX)),
             abandoned,
@@ -114,8 +114,8 @@ impl<'a> Transactions<'a> {
         let first = all.partition_point(|request| request.sent_ns < from_ns);
         (first..)
             .zip(&all[first..])
-            .take_while(|(_, it)| it.sent_ns < to_ns)
-            .filter(|(_, it)| it.client == member && TRANSACTIONAL.contains(&it.api))
+            .take_while(|(_, request)| request.sent_ns < to_ns)
+            .filter(|(_, request)| request.client == member && TRANSACTIONAL.contains(&request.api))
             .collect()
     }
 }

@@ -151,16 +151,16 @@ fn anomaly(writes: &[&Write<'_>], found: Option<u32>) -> Option<(Anomaly, String
     }
     let aborted = with(Outcome::Fail).find(|write| Some(write.id) == found);
     Some(match (aborted, last) {
-        (Some(it), _) => (
+        (Some(write), _) => (
             Anomaly::AbortedValue,
-            format!(", but write {} was aborted", it.id),
+            format!(", but write {} was aborted", write.id),
         ),
-        (_, Some(it)) if it.is_tombstone => {
+        (_, Some(write)) if write.is_tombstone => {
             (Anomaly::ResurrectedKey, ", but it was deleted".to_owned())
         }
-        (_, Some(it)) => (
+        (_, Some(write)) => (
             Anomaly::StaleValue,
-            format!(", but {} was committed last", it.id),
+            format!(", but {} was committed last", write.id),
         ),
         (None, None) => (
             Anomaly::StaleValue,

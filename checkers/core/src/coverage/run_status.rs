@@ -70,7 +70,7 @@ pub fn failed_fault_kinds(history: &History) -> Option<String> {
 /// Explains what clients asked the built-in broker for in vain, if they did.
 pub fn missing_features(history: &History) -> Option<String> {
     let features = history.observations::<MissingFeature>();
-    MissingFeature::explain(&features.map(|(_, it)| it).collect())
+    MissingFeature::explain(&features.map(|(_, feature)| feature).collect())
 }
 
 /// Returns the reason of the first `T`. The event counts even if its value is malformed.

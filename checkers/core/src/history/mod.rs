@@ -203,7 +203,9 @@ impl History {
     /// Returns the event with which the run entered `phase`, if it did.
     pub fn phase_start(&self, phase: events::Phase) -> Option<&Op> {
         let mut starts = self.observations::<events::PhaseStart>();
-        starts.find(|(_, it)| it.name == phase).map(|(op, _)| op)
+        starts
+            .find(|(_, start)| start.name == phase)
+            .map(|(op, _)| op)
     }
 
     /// Returns each client invocation with its completion, in invocation order.

@@ -37,9 +37,10 @@ pub(super) fn find(indexed: &HistoryIndex<'_>, set: &Set, findings: &mut Finding
             && !reports.any(|report| report.texts(key).iter().any(is_named));
         let overtaken_ns = || {
             let mut later = set.elements.iter().zip(&is_stored).skip(element as usize);
-            let survivor =
-                later.find(|(it, is_stored)| **is_stored && it.inv > add.ret && it.ret != NEVER);
-            survivor.map(|(it, _)| indexed.op(it.ret).time)
+            let survivor = later.find(|(other, is_stored)| {
+                **is_stored && other.inv > add.ret && other.ret != NEVER
+            });
+            survivor.map(|(other, _)| indexed.op(other.ret).time)
         };
         findings.add_loss(Anomaly::LostUpdate, verified, overtaken_ns, || {
             let message = format!(

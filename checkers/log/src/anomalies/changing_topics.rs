@@ -48,7 +48,7 @@ type Writes<'h> = BTreeMap<i64, (&'h Op, TopicWrite)>;
 /// Adds the findings to `sink`. Returns why the run cannot pass, or `None` if it had no such topics.
 pub(crate) fn check(history: &History, sink: &mut FindingSink) -> Option<Vec<String>> {
     let writes = history.observations::<TopicWrite>();
-    let writes = Writes::from_iter(writes.map(|(op, it)| (it.value, (op, it))));
+    let writes = Writes::from_iter(writes.map(|(op, write)| (write.value, (op, write))));
     let header = history.header().filter(|_| !writes.is_empty())?;
     let (guarantees, mut topics) = (&header.guarantees, header.topics.values());
     let producer_expiration_ms = topics.find_map(|topic| topic.cleanup?.producer_expiration_ms);
@@ -79,7 +79,8 @@ pub(crate) fn check(history: &History, sink: &mut FindingSink) -> Option<Vec<Str
 /// Returns whether a producer crashed or reported a fatal error. Other checks report both.
 fn has_lost_producer(history: &History) -> bool {
     let mut exits = history.observations::<InstanceExit>();
-    exits.any(|(_, it)| it.is_crash()) || history.observations::<ProducerFailed>().next().is_some()
+    exits.any(|(_, exit)| exit.is_crash())
+        || history.observations::<ProducerFailed>().next().is_some()
 }
 
 struct ReadCheck<'a> {
@@ -106,7 +107,7 @@ impl<'a> ReadCheck<'a> {
 
     /// Iterates over the sends to the partition that began once every broker had its topic.
     fn sends(&self) -> impl Iterator<Item = &'a TopicWrite> + use<'a> {
-        let (read, writes) = (self.read, self.writes.values().map(|(_, it)| it));
+        let (read, writes) = (self.read, self.writes.values().map(|(_, write)| write));
         writes.filter(move |write| write.key == read.key && write.from_ns >= read.from_ns)
     }
 
@@ -129,8 +130,12 @@ impl<'a> ReadCheck<'a> {
         for &(offset, value) in &read.records {
             let problem = match self.writes.get(&value) {
                 None => Some("was never sent".to_owned()),
-                Some((_, it)) if it.key != read.key => Some(format!("was sent to {}", it.key)),
-                Some((_, it)) => (it.outcome == Outcome::Fail).then(|| "was refused".to_owned()),
+                Some((_, write)) if write.key != read.key => {
+                    Some(format!("was sent to {}", write.key))
+                }
+                Some((_, write)) => {
+                    (write.outcome == Outcome::Fail).then(|| "was refused".to_owned())
+                }
             };
             let (key, record) = (&read.key, display(value));
             if let Some(problem) = problem {
@@ -220,7 +225,7 @@ impl<'a> ReadCheck<'a> {
             &self.read.key,
             self.read.from_ns.saturating_add(FOLLOW_LIMIT_NS),
         );
-        let mut writes = self.writes.values().map(|(_, it)| it);
+        let mut writes = self.writes.values().map(|(_, write)| write);
         let control = writes.find(|write| {
             write.outcome == Outcome::Ok
                 && write.from_ns >= limit_ns

@@ -19,7 +19,7 @@ pub(super) const CHECK: AnomalyCheck = AnomalyCheck {
 
 fn find(facts: &Facts<'_>, sink: &mut FindingSink) {
     let exits = facts.history.observations::<InstanceExit>();
-    for (op, exit) in exits.filter(|(_, it)| it.is_crash()) {
+    for (op, exit) in exits.filter(|(_, exit)| exit.is_crash()) {
         let message = format!(
             "Producer instance \"{}\" crashed ({}).",
             exit.instance, exit.status

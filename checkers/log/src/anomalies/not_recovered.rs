@@ -15,7 +15,11 @@ pub(super) const CHECK: AnomalyCheck = AnomalyCheck {
 };
 
 fn find(facts: &Facts<'_>, sink: &mut FindingSink) {
-    let Some((op, settled)) = facts.settled.as_ref().filter(|(_, it)| !it.settled) else {
+    let Some((op, settled)) = facts
+        .settled
+        .as_ref()
+        .filter(|(_, outcome)| !outcome.settled)
+    else {
         return;
     };
     for key in &settled.unsettled {

@@ -51,7 +51,10 @@ pub(crate) fn measure(facts: &Facts<'_>, findings: &[Finding]) -> Consistency {
         .iter()
         .any(|finding| STRUCTURAL.contains(&finding.anomaly));
     let session_guarantees = check_sessions(facts);
-    let settled = facts.settled.as_ref().filter(|(_, it)| it.settled);
+    let settled = facts
+        .settled
+        .as_ref()
+        .filter(|(_, outcome)| outcome.settled);
     let settled_ns = settled.map(|(op, _)| op.time);
     let convergence_ms = convergence_ms(&facts.timeline.faults, settled_ns);
     let level = if refutable_reads == 0 {

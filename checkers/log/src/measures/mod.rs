@@ -131,7 +131,7 @@ pub(crate) fn measure(facts: &Facts<'_>) -> Measures {
     measures.isr_shrinks = leaders.isr_shrinks;
     measures.changes_under_load = leaders.changes_under_load;
     measures.faults = facts.timeline.faults.len() as u64;
-    measures.settled = facts.settled.as_ref().map(|(_, it)| it.settled);
+    measures.settled = facts.settled.as_ref().map(|(_, outcome)| outcome.settled);
     measures.worst_realtime_lag = realtime_lag::worst(facts.history);
     // A proxy sees neither the wait in a client's buffer, nor the times of an earlier run's records.
     if !measures.is_from_proxy {

@@ -90,10 +90,12 @@ impl<'h> Facts<'h> {
         let mut facts = Self {
             history,
             faults: Timeline::new(history).faults,
-            found: all::<MirrorFound>(history)?.pop().map(|(_, it)| it),
+            found: all::<MirrorFound>(history)?.pop().map(|(_, found)| found),
             records: BTreeMap::new(),
             copied: BTreeMap::new(),
-            changed_keys: changed_keys.flat_map(|(_, it)| it.values).collect(),
+            changed_keys: changed_keys
+                .flat_map(|(_, changed)| changed.values)
+                .collect(),
             backup: BTreeMap::new(),
             read: all::<BackupRead>(history)?.first().map(|(op, _)| *op),
             read_sources: BTreeSet::new(),
@@ -111,7 +113,9 @@ impl<'h> Facts<'h> {
 
     fn generation_at(&self, op: &Op) -> usize {
         let recreations = self.recreations.iter();
-        recreations.filter(|(it, _)| it.index < op.index).count()
+        recreations
+            .filter(|(recreation, _)| recreation.index < op.index)
+            .count()
     }
 
     fn add_sends(&mut self) {
@@ -165,7 +169,7 @@ impl<'h> Facts<'h> {
     }
 
     fn add_processed(&mut self, batches: Vec<(&Op, GroupProcessed)>) {
-        for (offset, value) in batches.into_iter().flat_map(|(_, it)| it.records) {
+        for (offset, value) in batches.into_iter().flat_map(|(_, batch)| batch.records) {
             if let Some(record) = self.records.get_mut(&value) {
                 record.is_processed = true;
                 record.source_offsets.insert(offset);

@@ -88,7 +88,7 @@ fn count_skipped(facts: &Facts<'_>, key: &str, offset: i64, ahead: &BTreeSet<i64
     let before = before.flat_map(|records| records.range(..offset).map(|(_, value)| *value));
     let mirrored = before.filter(|value| !is_processed(facts, *value) && !ahead.contains(value));
     let written = facts.writes.iter();
-    let written = written.filter(|(_, it)| it.key == key && it.offset < offset);
+    let written = written.filter(|(_, write)| write.key == key && write.offset < offset);
     (BTreeSet::from_iter(mirrored).len() + written.count()) as u64
 }
 
@@ -97,8 +97,8 @@ fn finding(facts: &Facts<'_>, moved: &Op, key: &str, offset: i64, count: u64) ->
         "The group continues at offset {offset} of {key}, after {} that it never processed.",
         records(count)
     );
-    let write = facts.writes.iter().find(|(_, it)| it.key == key);
-    if let Some((_, write)) = write.filter(|(_, it)| it.offset < offset) {
+    let write = facts.writes.iter().find(|(_, write)| write.key == key);
+    if let Some((_, write)) = write.filter(|(_, write)| write.offset < offset) {
         message += &format!(
             " At the failover, the partition ended at offset {}. A consumer skips what is written up to its offset, or else applies auto.offset.reset.",
             write.offset

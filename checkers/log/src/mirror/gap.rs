@@ -53,7 +53,7 @@ fn gap_offsets(facts: &Facts<'_>) -> Vec<i64> {
             .rfind(|offset| facts.was_deleted(key, **offset))?;
         Some(*offset)
     });
-    let trims = facts.trims.iter().map(|(_, it)| it);
+    let trims = facts.trims.iter().map(|(_, trim)| trim);
     let last_deleted = trims
         .filter(|trim| facts.copied.contains_key(trim.key.as_str()))
         .map(|trim| trim.offset.saturating_sub(1));

@@ -25,7 +25,9 @@ pub(crate) fn not_tested(history: &History, measures: &Measures) -> Vec<NotTeste
 /// An unread replica on a running broker does not count, because some clusters let only leaders serve reads.
 fn offline_replicas(history: &History) -> Option<NotTested> {
     let members = history.observations::<Membership>();
-    let last: BTreeMap<_, _> = members.map(|(_, it)| (it.node, it.change)).collect();
+    let last: BTreeMap<_, _> = members
+        .map(|(_, membership)| (membership.node, membership.change))
+        .collect();
     let is_offline = |node: &String| {
         matches!(
             last.get(node),
@@ -33,7 +35,7 @@ fn offline_replicas(history: &History) -> Option<NotTested> {
         )
     };
     let unread = history.observations::<ReplicaUnread>();
-    let nodes = BTreeSet::from_iter(unread.map(|(_, it)| it.node).filter(is_offline));
+    let nodes = BTreeSet::from_iter(unread.map(|(_, replica)| replica.node).filter(is_offline));
     (!nodes.is_empty()).then(|| {
         let nodes = and_list(&Vec::from_iter(nodes));
         NotTested::new(

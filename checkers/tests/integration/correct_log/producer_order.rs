@@ -234,10 +234,7 @@ proptest! {
             run.consume(&log[..consumed]);
         }
         for at in reported {
-            match timed_out[at] && at > 0 {
-                true => run.send(OpType::Info, None, log[at].1),
-                false => run.ack(&[log[at]]),
-            };
+            if timed_out[at] && at > 0 { run.send(OpType::Info, None, log[at].1); } else { run.ack(&[log[at]]); }
         }
         let overtaken = log.iter().filter(|a| {
             log.iter().any(|b| producer(a.1) == producer(b.1) && a.1 < b.1 && a.0 > b.0)

@@ -72,19 +72,23 @@ fn with_settings(mut header: Header) -> Header {
         }
     };
     let on_off = |enabled: bool| if enabled { "on" } else { "off" };
-    if let Some(it) = &header.guarantees.settings {
-        add("acks", &it.acks, true);
-        add("min.insync.replicas", &it.min_insync, true);
-        add("unclean elections", &on_off(it.unclean_elections), true);
-        add("replication factor", &it.replication_factor, true);
+    if let Some(settings) = &header.guarantees.settings {
+        add("acks", &settings.acks, true);
+        add("min.insync.replicas", &settings.min_insync, true);
+        add(
+            "unclean elections",
+            &on_off(settings.unclean_elections),
+            true,
+        );
+        add("replication factor", &settings.replication_factor, true);
         add(
             "flush every batch",
-            &on_off(it.flush == Flush::Batch),
+            &on_off(settings.flush == Flush::Batch),
             false,
         );
-        add("idempotence", &on_off(it.idempotent), false);
-        add("retries", &it.retries, false);
-        add("ELR", &on_off(it.elr), false);
+        add("idempotence", &on_off(settings.idempotent), false);
+        add("retries", &settings.retries, false);
+        add("ELR", &on_off(settings.elr), false);
     }
     if !header.topics.is_empty() {
         add("partitions", &header.topics.len(), false);

@@ -82,9 +82,9 @@ pub fn any_known() -> bool {
 /// Replaces the remembered secrets in the output of a process.
 pub fn hide_known(output: &str) -> String {
     let known = KNOWN.read().unwrap_or_else(PoisonError::into_inner);
-    known
-        .iter()
-        .fold(output.to_owned(), |text, it| text.replace(it, HIDDEN))
+    known.iter().fold(output.to_owned(), |text, secret| {
+        text.replace(secret, HIDDEN)
+    })
 }
 
 fn is_in_name(c: char) -> bool {

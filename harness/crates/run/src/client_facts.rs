@@ -63,7 +63,8 @@ fn producer(run: Run<'_>) -> BTreeMap<String, String> {
         (MAX_IN_FLIGHT, run.effective.library_max_in_flight),
     ];
     let reported = reported.into_iter();
-    settings.extend(reported.filter_map(|(name, it)| Some((name.to_owned(), it?.to_string()))));
+    settings
+        .extend(reported.filter_map(|(name, value)| Some((name.to_owned(), value?.to_string()))));
     settings
 }
 

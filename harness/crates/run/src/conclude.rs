@@ -158,7 +158,7 @@ pub fn finished(
         tests_producer: applies(run, Key::Idempotent),
         settings: settings(run).into_iter().collect(),
         services: run.cluster.services.clone(),
-        missing_features: history.observations().map(|(_, it)| it).collect(),
+        missing_features: history.observations().map(|(_, feature)| feature).collect(),
         situations: crate::situation::reached(history),
         fault_kinds: fault_kinds(history),
         scenario: has_steps.then(|| ScenarioMeasures::new(history)),

@@ -54,9 +54,9 @@ impl ScenarioMeasures {
             is_wipe_fatal: is_wipe_fatal(history),
             step_ends: history
                 .observations::<StepDone>()
-                .filter_map(|(op, it)| Some((it.step.parse().ok()?, (op.time, op.index))))
+                .filter_map(|(op, done)| Some((done.step.parse().ok()?, (op.time, op.index))))
                 .collect(),
-            stall: scenario_stall(history).map(|(_, it)| it),
+            stall: scenario_stall(history).map(|(_, stall)| stall),
         }
     }
 

@@ -104,7 +104,7 @@ pub fn settings_changed(run: Run<'_>) -> Vec<String> {
 
 /// Returns the label under which a report lists the option `key`.
 pub fn setting_label(key: Key) -> &'static str {
-    let row = ROWS.iter().find(|(_, it)| *it == key);
+    let row = ROWS.iter().find(|(_, known)| *known == key);
     row.map_or(key.name(), |(label, _)| label)
 }
 

@@ -69,7 +69,10 @@ fn remote_replicas(run: Run<'_>, history: &History) -> Replicas {
         let source = key(&run.options.topic, replica.partition);
         ((replica.node, source), replica.is_leader)
     };
-    found.flat_map(|(_, it)| it.replicas).map(entry).collect()
+    found
+        .flat_map(|(_, mirror)| mirror.replicas)
+        .map(entry)
+        .collect()
 }
 
 /// A node reports only the partitions of which it has a replica.

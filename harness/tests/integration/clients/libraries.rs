@@ -117,5 +117,5 @@ fn nightly_franz_go_follows_a_recreated_topic() {
     assert_exit_code(&run(dir.path(), "franz-go", line), 0);
     let history = read_history(&dir.path().join("results/latest/history.jsonl.zst")).unwrap();
     let mut reads = history.observations::<TopicRead>();
-    assert!(reads.any(|(_, it)| it.is_recreated && !it.records.is_empty()));
+    assert!(reads.any(|(_, read)| read.is_recreated && !read.records.is_empty()));
 }

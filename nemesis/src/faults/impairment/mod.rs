@@ -71,13 +71,13 @@ pub enum Impairment {
 impl Impairment {
     fn parts(&self) -> (FaultKind, &dyn Behavior) {
         match self {
-            Self::Delay(it) => (FaultKind::Delay, it),
-            Self::Loss(it) => (FaultKind::Loss, it),
-            Self::Reorder(it) => (FaultKind::Reorder, it),
-            Self::Duplicate(it) => (FaultKind::Duplicate, it),
-            Self::Corrupt(it) => (FaultKind::Corrupt, it),
-            Self::Bandwidth(it) => (FaultKind::Bandwidth, it),
-            Self::Flapping(it) => (FaultKind::Flapping, it),
+            Self::Delay(behavior) => (FaultKind::Delay, behavior),
+            Self::Loss(behavior) => (FaultKind::Loss, behavior),
+            Self::Reorder(behavior) => (FaultKind::Reorder, behavior),
+            Self::Duplicate(behavior) => (FaultKind::Duplicate, behavior),
+            Self::Corrupt(behavior) => (FaultKind::Corrupt, behavior),
+            Self::Bandwidth(behavior) => (FaultKind::Bandwidth, behavior),
+            Self::Flapping(behavior) => (FaultKind::Flapping, behavior),
         }
     }
 

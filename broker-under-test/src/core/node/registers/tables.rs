@@ -258,8 +258,8 @@ impl Node {
         out: &mut Vec<Output>,
     ) {
         let known = self.replicas.get(&replica_id.tp);
-        let is_same = known.is_some_and(|it| {
-            it.topic_id() == replica_id.topic_id && it.generation() == generation
+        let is_same = known.is_some_and(|replica| {
+            replica.topic_id() == replica_id.topic_id && replica.generation() == generation
         });
         let is_closed = self.tables.is_closed(&replica_id.tp, self.now.mono_ms);
         let Some(table) = self.tables.0.get_mut(&replica_id.tp) else {

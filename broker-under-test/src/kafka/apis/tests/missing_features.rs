@@ -30,7 +30,7 @@ fn missing(request: Bytes) -> String {
     };
     let each = features
         .iter()
-        .map(|it| format!("{:?} {}", it.kind, it.name));
+        .map(|feature| format!("{:?} {}", feature.kind, feature.name));
     Vec::from_iter(each).join(", ")
 }
 
@@ -62,7 +62,8 @@ fn apis_and_versions_count_unless_they_are_negotiated_or_optional() {
 
 #[test]
 fn apis_that_clients_can_do_without_are_not_advertised() {
-    let is_advertised = |key: ApiKey| Api::advertised().any(|(it, _, _)| it == key as i16);
+    let is_advertised =
+        |key: ApiKey| Api::advertised().any(|(advertised, _, _)| advertised == key as i16);
     assert!(is_advertised(ApiKey::OffsetDelete));
     for key in [
         ApiKey::ConsumerGroupDescribe,

@@ -79,7 +79,7 @@ impl<'a> Commits<'a> {
     /// Returns whether the member of `last` still had a commit of `offset` in flight when it issued `last`.
     pub fn overlaps(&self, key: &str, offset: i64, last: &Commit<'_>) -> bool {
         self.with_offset(key, offset, last.invocation)
-            .any(|(it, _)| it.has_same_member(last) && !it.precedes(last))
+            .any(|(commit, _)| commit.has_same_member(last) && !commit.precedes(last))
     }
 
     fn of(&self, key: &str) -> &[Commit<'a>] {

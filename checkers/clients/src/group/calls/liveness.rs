@@ -29,8 +29,8 @@ pub(super) fn stalls<'a>(
     let name = member(poll);
     let partitions = shared.sends.partitions();
     let due = Vec::from_iter(partitions.filter(|key| is_due(members, name, key)));
-    let lacks = |key: &str, it: &Member<'_>| {
-        matches!(it.interest, Interest::Topics { .. }) && !it.wants(key)
+    let lacks = |key: &str, other: &Member<'_>| {
+        matches!(other.interest, Interest::Topics { .. }) && !other.wants(key)
     };
     let mut mixed = due.clone();
     mixed.retain(|key| members.values().any(|member| lacks(key, member)));

@@ -289,7 +289,7 @@ impl<'a> Member<'a> {
             ConsumerCall::Assign { offsets } => {
                 offsets
                     .iter()
-                    .for_each(|(key, it)| shared.reach(key, *it, op, true));
+                    .for_each(|(key, offset)| shared.reach(key, *offset, op, true));
             }
             ConsumerCall::Seek { offsets } => {
                 for (key, offset) in offsets {

@@ -159,7 +159,7 @@ fn report_coverage(facts: &Facts<'_>, verdict: &mut PipelineVerdict) {
         verdict.add_not_tested("no member received a record");
     }
     let ended = history.observations::<ProgramsEnded>().next();
-    if let Some((_, ended)) = ended.filter(|(_, it)| !it.pending.is_empty()) {
+    if let Some((_, ended)) = ended.filter(|(_, ended)| !ended.pending.is_empty()) {
         let pending = ended.pending.join(", ");
         verdict.add_not_tested(format!("the run ended without progress from {pending}"));
     }

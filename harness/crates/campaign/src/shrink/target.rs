@@ -78,7 +78,7 @@ mod tests {
 
     #[test]
     fn an_undecided_anomaly_can_be_shrunk() {
-        let mut verdict: StoredVerdict = Verdict::new(Default::default());
+        let mut verdict = Verdict::new(());
         verdict.checked(Anomaly::LostWrite, "an acknowledged record is missing");
         verdict.count_findings(Anomaly::LostWrite, Permitted::Undecided, 1);
         let target = Target::choose(&verdict, None).unwrap();

@@ -70,10 +70,12 @@ impl Evidence {
         Self {
             decision: text_if(verdict.valid != Validity::Unknown, decision),
             cited_logs: (examples.iter())
-                .map(|(name, it)| (name.clone(), logs.condensed(&it.requests)))
+                .map(|(name, example)| (name.clone(), logs.condensed(&example.requests)))
                 .collect(),
             last_lines: (examples.iter())
-                .filter_map(|(name, it)| Some((name.clone(), logs.last_lines(it.exit.as_ref()?)?)))
+                .filter_map(|(name, example)| {
+                    Some((name.clone(), logs.last_lines(example.exit.as_ref()?)?))
+                })
                 .collect(),
             examples,
             definitions: violated

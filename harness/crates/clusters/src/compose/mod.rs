@@ -364,7 +364,8 @@ impl ComposeCluster {
             .map(attached)
             .collect::<Option<_>>()
             .context("a node has exited")?;
-        let mut ports = Vec::from_iter(self.topology.all_nodes().map(|(_, it)| it.planes()));
+        let mut ports =
+            Vec::from_iter(self.topology.all_nodes().map(|(_, member)| member.planes()));
         for instance in &self.instances {
             nodes.push((instance.name().to_owned(), Attachment::default()));
             // An instance listens on no known port, but probes toward it need one.
@@ -526,7 +527,7 @@ fn take_instances(
     });
     let numbered = containers.iter().zip(1..);
     Ok(numbered
-        .map(|(it, number)| Container::new(&instance_name(number), it, &supervision))
+        .map(|(container, number)| Container::new(&instance_name(number), container, &supervision))
         .collect())
 }
 

@@ -67,9 +67,11 @@ fn infer(live: &LiveCluster) -> Option<(String, String)> {
         let protocol = live.values(PROTOCOL_VERSION).min()?;
         let (major, minor) = minor_version(protocol)?;
         let series = format!("{major}.{minor}.");
-        let known = RELEASES.iter().find(|(_, it)| it.starts_with(&series));
+        let known = RELEASES
+            .iter()
+            .find(|(_, release)| release.starts_with(&series));
         // Every series from 1.1 to 3.2 has a first patch release.
-        let release = known.map_or(series + "1", |(_, it)| (*it).to_owned());
+        let release = known.map_or(series + "1", |(_, release)| (*release).to_owned());
         let evidence = format!("{PROTOCOL_VERSION}={protocol}");
         return Some((format!("kafka-zookeeper:{release}"), evidence));
     }

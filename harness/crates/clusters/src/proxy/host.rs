@@ -130,7 +130,7 @@ impl HostProxy {
         );
         let addresses = brokers
             .iter()
-            .map(|(node, it)| Ok((node.id, it.local_addr()?)));
+            .map(|(node, listener)| Ok((node.id, listener.local_addr()?)));
         let addresses = addresses.collect::<io::Result<BTreeMap<_, _>>>()?;
         let endpoints = Endpoints::recorded(addresses.clone()).advertised_as(layout, port);
         let (rules, recorder) = (Rules::default(), Recorder::default());

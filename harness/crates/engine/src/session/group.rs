@@ -190,7 +190,7 @@ impl GroupTracker {
     /// Returns a partition whose committed offset has advanced since `since_ns`.
     pub fn committed_since(&self, since_ns: u64) -> Option<&str> {
         let mut partitions = self.commits.iter();
-        let (partition, _) = partitions.find(|(_, it)| it.advanced_ns >= Some(since_ns))?;
+        let (partition, _) = partitions.find(|(_, commit)| commit.advanced_ns >= Some(since_ns))?;
         Some(partition)
     }
 

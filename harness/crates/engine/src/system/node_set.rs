@@ -162,7 +162,7 @@ impl NodeSet {
     /// Returns each node's name and how many times it has been started.
     pub fn incarnations(&self) -> Vec<(String, u64)> {
         self.supervisors()
-            .map(|(name, it)| (name.to_owned(), it.incarnation()))
+            .map(|(name, supervisor)| (name.to_owned(), supervisor.incarnation()))
             .collect()
     }
 
@@ -176,16 +176,19 @@ impl NodeSet {
     /// Returns the exits of damaged nodes since the last call.
     pub(crate) fn take_exits(&self) -> Vec<NodeExit> {
         self.supervisors()
-            .flat_map(|(_, it)| it.take_exits())
+            .flat_map(|(_, supervisor)| supervisor.take_exits())
             .collect()
     }
 
     /// Describes the first node that exited without a fault, including the end of its log.
     pub fn unexpected_exit(&self) -> Option<String> {
         // Damage spreads: an intact follower may exit rather than follow a leader that has lost data.
-        if self.supervisors().any(|(_, it)| it.is_damaged()) {
+        if self
+            .supervisors()
+            .any(|(_, supervisor)| supervisor.is_damaged())
+        {
             self.supervisors()
-                .for_each(|(_, it)| it.mark_peer_damaged());
+                .for_each(|(_, supervisor)| supervisor.mark_peer_damaged());
         }
         match &self.attached_exit {
             Some(exit) => exit.get().cloned(),

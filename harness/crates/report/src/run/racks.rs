@@ -37,7 +37,7 @@ fn missed<'p>(placement: &'p BTreeMap<String, String>, hit: &BTreeSet<&str>) -> 
 /// Builds the section that says which replicas served the consumers with `client.rack`.
 pub(super) fn follower_reads(context: &Context<'_>) -> Section {
     let all = context.events.all::<FollowerReads>();
-    let blocks = all.map(|(_, it)| Block::Paragraph(describe(it, context.is_pipeline())));
+    let blocks = all.map(|(_, reads)| Block::Paragraph(describe(reads, context.is_pipeline())));
     Section::new("Follower reads", blocks.collect())
 }
 

@@ -59,7 +59,7 @@ impl SiteMap {
         html! {
             div.site {
                 p.site-name { b { (site.name) } " " span { (tag) } }
-                @for it in &site.nodes { (node(it, partitions)) }
+                @for mapped in &site.nodes { (node(mapped, partitions)) }
             }
         }
     }

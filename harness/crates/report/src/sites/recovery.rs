@@ -36,14 +36,14 @@ impl<'a> SiteRecovery<'a> {
             writes,
         };
         let mut all = Vec::new();
-        for it in &measures.down_sites {
-            all.push(new(&it.site, Fault::Down, it.writes));
+        for down in &measures.down_sites {
+            all.push(new(&down.site, Fault::Down, down.writes));
         }
-        for it in &measures.sides {
-            all.push(new(&it.cut_site, Fault::CutOff(&it.sites), it.writes));
+        for side in &measures.sides {
+            all.push(new(&side.cut_site, Fault::CutOff(&side.sites), side.writes));
         }
-        for it in &measures.destroyed_sites {
-            all.push(new(&it.site, Fault::Destroyed, it.writes));
+        for destroyed in &measures.destroyed_sites {
+            all.push(new(&destroyed.site, Fault::Destroyed, destroyed.writes));
         }
         all
     }
@@ -126,16 +126,21 @@ pub(crate) fn section(measures: &SiteMeasures, rows_max: usize) -> Section {
     let mut table =
         Table::new(&["fault", "clients", "writes resume", "acknowledged"]).align_right(3..);
     table.key_columns = 2;
-    for it in SiteRecovery::all(measures).iter().take(rows_max) {
-        let clients = match it.fault {
+    for recovery in SiteRecovery::all(measures).iter().take(rows_max) {
+        let clients = match recovery.fault {
             Fault::CutOff(sites) => format!("in {}", and_list(sites)),
             Fault::Down | Fault::Destroyed => "all".to_owned(),
         };
-        let acked = it
+        let acked = recovery
             .writes
             .map(|writes| share(writes.acked, writes.attempted));
         let acked = acked.as_deref().unwrap_or(NOT_MEASURED);
-        table.push(row![it.fault_name(), clients, it.outcome(), acked]);
+        table.push(row![
+            recovery.fault_name(),
+            clients,
+            recovery.outcome(),
+            acked
+        ]);
     }
     Section::new("Writes during site faults", vec![table.into()])
 }

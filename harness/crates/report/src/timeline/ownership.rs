@@ -27,8 +27,8 @@ pub(super) fn lanes(header: &Header, info: &PipelineInfo, events: &RunEvents<'_>
     let axis = TimeAxis(events.end_ns);
     let coordinators = events
         .all::<Coordinator>()
-        .filter(|(_, it)| !it.transactional);
-    let coordinators = coordinators.map(|(ns, it)| (ns, (OWNED, it.node)));
+        .filter(|(_, coordinator)| !coordinator.transactional);
+    let coordinators = coordinators.map(|(ns, coordinator)| (ns, (OWNED, coordinator.node)));
     let mut lanes = vec![lane(
         "Group coordinator".to_owned(),
         coordinators.collect(),

@@ -65,7 +65,7 @@ impl Tracker {
     fn client(&mut self, op: &Op) {
         self.reach(
             RecordsExpired,
-            op.reads.iter().any(|(_, it)| it.log_start > 0),
+            op.reads.iter().any(|(_, read)| read.log_start > 0),
         );
         self.reached.extend(match (op.f.as_str(), op.kind) {
             (_, OpType::Invoke) => None,

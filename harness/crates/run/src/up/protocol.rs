@@ -144,7 +144,7 @@ impl TopicRequest {
             || self
                 .replication_factor
                 .zip(replicas)
-                .is_some_and(|(it, count)| usize::from(it.get()) != count)
+                .is_some_and(|(factor, count)| usize::from(factor.get()) != count)
         {
             return Err(format!(
                 "{} exists with another number of partitions or replicas; choose another name",
@@ -163,8 +163,8 @@ impl TopicRequest {
 
 /// Refuses a step whose partition does not exist, or whose target `up` does not track.
 pub fn check_targets(action: &Action, view: &ClusterView) -> Result<(), String> {
-    for it in plimsoll_spec::scenario::selectors(action) {
-        if let Some(name) = it
+    for selector in plimsoll_spec::scenario::selectors(action) {
+        if let Some(name) = selector
             .partition
             .filter(|name| !view.partitions.contains_key(name))
         {
@@ -172,10 +172,10 @@ pub fn check_targets(action: &Action, view: &ClusterView) -> Result<(), String> 
                 "no partition is named {name}; create its topic first, and write it as TOPIC-0"
             ));
         }
-        if matches!(it.role, TargetRole::App | TargetRole::Coordinator) {
+        if matches!(selector.role, TargetRole::App | TargetRole::Coordinator) {
             return Err(format!(
                 "this step cannot target {}; name a broker, as in n1",
-                it.role
+                selector.role
             ));
         }
     }
@@ -221,27 +221,33 @@ pub fn timeline(faults: &[Exposure], is_checked: &dyn Fn(&str) -> bool) -> Vec<S
         )
     };
     let lines = faults.iter().map(|fault| {
-        let it = &fault.window;
+        let window = &fault.window;
         let (from, to) = (
-            seconds(it.from_ns),
-            it.to_ns.map_or(" the end".to_owned(), seconds),
+            seconds(window.from_ns),
+            window.to_ns.map_or(" the end".to_owned(), seconds),
         );
-        let detail = match (it.injection.strength.as_str(), it.injection.scope.as_str()) {
+        let detail = match (
+            window.injection.strength.as_str(),
+            window.injection.scope.as_str(),
+        ) {
             (_, "") => String::new(),
             ("", scope) => format!(" ({scope})"),
             (strength, scope) => format!(" ({strength}, {scope})"),
         };
         let produced = fault.requests(is_checked);
         // A request fault begins only after it has hit its first request.
-        let requests = match (it.description.effect, fault.fetches.values().sum::<u64>()) {
+        let requests = match (
+            window.description.effect,
+            fault.fetches.values().sum::<u64>(),
+        ) {
             (FaultEffect::Other, _) => String::new(),
             (_, 0) => format!("; Produce requests: {produced}"),
             (_, fetched) => format!("; Produce requests: {produced}, Fetch requests: {fetched}"),
         };
         format!(
             "{from} to {to}  {} {}{detail}{requests}",
-            it.fault,
-            it.targets.join(", "),
+            window.fault,
+            window.targets.join(", "),
         )
     });
     lines.collect()

@@ -87,7 +87,9 @@ pub fn step_table(step: &Step) -> Table {
             .with_span("timeout", wait.timeout)
             .with_flag("optional", wait.is_optional),
         Action::Assign(names) => {
-            let roles = names.iter().map(|(name, it)| (name, it.role.to_string()));
+            let roles = names
+                .iter()
+                .map(|(name, selector)| (name, selector.role.to_string()));
             let partition = names.values().find_map(|name| name.partition.as_ref());
             empty
                 .with("assign", BTreeMap::from_iter(roles))

@@ -61,7 +61,7 @@ impl Record {
     /// Returns the copies that the brokers can have appended at offsets that no client learned.
     fn unplaced_copies(&self) -> Vec<Fingerprint> {
         let attempts = self.attempts.iter().zip(&self.sent);
-        let appended = attempts.filter(|(it, _)| it.outcome != Outcome::Fail);
+        let appended = attempts.filter(|(attempt, _)| attempt.outcome != Outcome::Fail);
         let mut copies = Vec::from_iter(appended.map(|(_, copy)| *copy));
         let acknowledged = copies.iter().position(|copy| *copy == self.fingerprint);
         if let (Some(index), Some(_)) = (acknowledged, self.offset) {
@@ -167,8 +167,9 @@ impl Ledger {
     /// Forgets the records of a deleted topic. A later retry of one of them is a new record.
     fn forget_topic(&mut self, topic: &str) {
         let count = self.records.len();
-        self.records.retain(|_, it| it.partition.0 != topic);
-        self.retriable.retain(|(it, ..), _| it.0 != topic);
+        self.records.retain(|_, record| record.partition.0 != topic);
+        self.retriable
+            .retain(|(partition, ..), _| partition.0 != topic);
         if self.records.len() < count {
             self.deleted = Some(topic.to_owned());
         }
@@ -267,18 +268,20 @@ impl Ledger {
         let records = self.records.iter();
         let invoked = records
             .clone()
-            .map(|(number, it)| it.op(*number, OpType::Invoke));
-        let done = records.filter(|(_, it)| it.is_done).map(|(number, it)| Op {
-            // That broker may no longer lead.
-            node: None,
-            ..it.op(*number, OpType::Ok)
-        });
+            .map(|(number, record)| record.op(*number, OpType::Invoke));
+        let done = records
+            .filter(|(_, record)| record.is_done)
+            .map(|(number, record)| Op {
+                // That broker may no longer lead.
+                node: None,
+                ..record.op(*number, OpType::Ok)
+            });
         invoked.chain(done).collect()
     }
 
     /// Returns the completions of the sends that are still open.
     pub fn end_run(&self) -> Vec<Op> {
-        let open = self.records.iter().filter(|(_, it)| !it.is_done);
+        let open = self.records.iter().filter(|(_, record)| !record.is_done);
         let complete = |(number, record): (&i64, &Record)| match record.unplaced_copies().len() {
             0 => record.op(*number, OpType::Fail),
             _ => record.op(*number, OpType::Info),
@@ -357,16 +360,16 @@ impl Ledger {
             }));
         }
         let found = BTreeSet::from_iter(written.iter().map(|write| write.number));
-        let done = self.records.iter().filter(|(number, it)| {
-            it.is_done
-                && it.partition == *partition
-                && (it.offset.is_some() || !found.contains(number))
+        let done = self.records.iter().filter(|(number, record)| {
+            record.is_done
+                && record.partition == *partition
+                && (record.offset.is_some() || !found.contains(number))
         });
-        written.extend(done.map(|(number, it)| Written {
+        written.extend(done.map(|(number, record)| Written {
             number: *number,
-            offset: it.offset,
-            fingerprint: it.fingerprint,
-            is_replicated: it.acks < 0,
+            offset: record.offset,
+            fingerprint: record.fingerprint,
+            is_replicated: record.acks < 0,
         }));
         written
     }
@@ -385,7 +388,7 @@ impl Ledger {
         for (number, record) in self
             .records
             .iter()
-            .filter(|(_, it)| it.partition == *partition)
+            .filter(|(_, record)| record.partition == *partition)
         {
             acknowledged.extend(
                 record

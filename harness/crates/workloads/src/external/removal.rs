@@ -51,9 +51,11 @@ impl FinalLogs<'_> {
             *last = offset.max(*last);
         }
         let mut last_sent = HashMap::new();
-        for it in written {
-            let last = last_sent.entry(it.fingerprint.key).or_insert(it.number);
-            *last = it.number.max(*last);
+        for record in written {
+            let last = last_sent
+                .entry(record.fingerprint.key)
+                .or_insert(record.number);
+            *last = record.number.max(*last);
         }
         let kept = written
             .iter()
@@ -91,13 +93,16 @@ impl FinalLogs<'_> {
             key,
             ..RecordsRemoved::default()
         };
-        for it in written {
-            if it.offset.is_some_and(|at| owners[&at] != it.fingerprint) {
-                removed.overwritten.insert(it.number);
-            } else if is_deleted(it) {
-                removed.deleted.insert(it.number);
-            } else if is_compacted(it) {
-                removed.compacted.insert(it.number);
+        for record in written {
+            if record
+                .offset
+                .is_some_and(|at| owners[&at] != record.fingerprint)
+            {
+                removed.overwritten.insert(record.number);
+            } else if is_deleted(record) {
+                removed.deleted.insert(record.number);
+            } else if is_compacted(record) {
+                removed.compacted.insert(record.number);
             }
         }
         removed
@@ -128,10 +133,10 @@ mod tests {
 
     /// Numbers the records from 0. An offset of -1 is unknown.
     fn written(acknowledged: &[(i64, Fingerprint)]) -> Vec<Written> {
-        let written = acknowledged.iter().zip(0..).map(|(it, number)| Written {
+        let written = acknowledged.iter().zip(0..).map(|(ack, number)| Written {
             number,
-            offset: Some(it.0).filter(|at| *at >= 0),
-            fingerprint: it.1,
+            offset: Some(ack.0).filter(|at| *at >= 0),
+            fingerprint: ack.1,
             is_replicated: false,
         });
         written.collect()

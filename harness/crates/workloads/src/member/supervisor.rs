@@ -174,7 +174,10 @@ impl Supervisor {
             (&mut hello.config, &self.config.producer),
             (&mut hello.consumer, &self.config.consumer),
         ];
-        for (settings, given) in clients.into_iter().filter(|(it, _)| !it.is_empty()) {
+        for (settings, given) in clients
+            .into_iter()
+            .filter(|(settings, _)| !settings.is_empty())
+        {
             settings.insert("client.id".to_owned(), instance.to_owned());
             settings.extend(given.clone());
             settings.insert("bootstrap.servers".to_owned(), cx.config.bootstrap.clone());

@@ -209,16 +209,18 @@ impl Backup {
     fn call(&mut self, step: &Step) -> Option<Call> {
         match step {
             Step::Metadata => Some(self.call_any(Request::Cluster { topics: true })),
-            Step::Fetch(it) => {
-                let cursor = self.cursors.entry(it.clone()).or_default();
-                let request = Request::FetchLog(fetch(it.1, cursor.offset));
-                let call = self.call_leader(&it.0, it.1, request);
+            Step::Fetch(partition) => {
+                let cursor = self.cursors.entry(partition.clone()).or_default();
+                let request = Request::FetchLog(fetch(partition.1, cursor.offset));
+                let call = self.call_leader(&partition.0, partition.1, request);
                 if call.is_none() {
-                    self.mark_unavailable(it);
+                    self.mark_unavailable(partition);
                 }
                 call
             }
-            Step::FindStart(it) => self.call_leader(&it.0, it.1, Request::LogStart(it.1)),
+            Step::FindStart(partition) => {
+                self.call_leader(&partition.0, partition.1, Request::LogStart(partition.1))
+            }
         }
     }
 
@@ -232,8 +234,10 @@ impl Backup {
     pub fn reply(&mut self, reply: Reply, arrivals: &mut Arrivals, cx: &mut Cx) -> bool {
         match (self.in_flight.take(), reply) {
             // A broker that lists no brokers has no metadata yet.
-            (Some(Step::Metadata), Ok(Response::Cluster(it))) if !it.brokers.is_empty() => {
-                self.topics = it.topics;
+            (Some(Step::Metadata), Ok(Response::Cluster(metadata)))
+                if !metadata.brokers.is_empty() =>
+            {
+                self.topics = metadata.topics;
                 self.round = self.followed().map(Step::Fetch).collect();
             }
             (Some(Step::Metadata), _) => {
@@ -243,10 +247,10 @@ impl Backup {
             (Some(Step::Fetch(it)), Ok(Response::Log(slice))) if slice.code == 0 => {
                 self.read(it, slice, arrivals, cx);
             }
-            (Some(Step::Fetch(it)), reply) => {
-                self.mark_unavailable(&it);
+            (Some(Step::Fetch(partition)), reply) => {
+                self.mark_unavailable(&partition);
                 if matches!(reply, Ok(Response::Log(slice)) if slice.code == OFFSET_OUT_OF_RANGE) {
-                    self.round.push_front(Step::FindStart(it));
+                    self.round.push_front(Step::FindStart(partition));
                 }
             }
             (Some(Step::FindStart(it)), Ok(Response::Offsets(starts))) => {

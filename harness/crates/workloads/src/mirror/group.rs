@@ -110,8 +110,11 @@ impl Group {
             (Some(Step::Fetch(partition)), Ok(Response::Fetched { code: 0, fetched })) => {
                 self.process(partition, fetched, cx);
             }
-            (Some(Step::FindCoordinator), Ok(Response::Group(GroupResponse::Coordinator(it)))) => {
-                self.coordinator = cx.cluster.node_index(it.id);
+            (
+                Some(Step::FindCoordinator),
+                Ok(Response::Group(GroupResponse::Coordinator(coordinator))),
+            ) => {
+                self.coordinator = cx.cluster.node_index(coordinator.id);
                 return self.coordinator.is_some();
             }
             (Some(Step::Commit(offsets)), Ok(Response::Group(GroupResponse::Committed))) => {

@@ -106,17 +106,21 @@ impl Node {
                 code: 0,
                 message: String::new(),
             },
-            Request::Produce(it) => self.append(it.partition, vec![it.value]),
-            Request::ProduceBatch(it) => self.append(it.partition, vec![0; it.records.len()]),
+            Request::Produce(produce) => self.append(produce.partition, vec![produce.value]),
+            Request::ProduceBatch(produce) => {
+                self.append(produce.partition, vec![0; produce.records.len()])
+            }
             Request::DeleteRecords(partition, offset) => {
                 let log = self.log(partition);
                 log.start = if offset < 0 { log.end() } else { offset };
                 let log_start = log.start;
                 Response::RecordsDeleted { code: 0, log_start }
             }
-            Request::LogStart(it) => Response::Offsets(vec![(it, self.log(it).start)]),
-            Request::Fetch(it) => self.fetch(&it),
-            Request::FetchLog(it) => self.fetch_log(&it),
+            Request::LogStart(partition) => {
+                Response::Offsets(vec![(partition, self.log(partition).start)])
+            }
+            Request::Fetch(fetch) => self.fetch(&fetch),
+            Request::FetchLog(fetch) => self.fetch_log(&fetch),
             Request::Group(request) => Response::Group(self.coordinate(request)),
             other => panic!("{other:?}"),
         }

@@ -91,10 +91,12 @@ pub(super) async fn missing_output(
     let delivered = BTreeSet::from_iter(outputs.iter().filter_map(|output| output.id));
     let diverted = other_topics::read(cx).await?;
     let is_complete = match &cx.config.reference {
-        Some(it) if matches!(it.shape, Shape::Anonymous | Shape::Latest) => {
-            is_reproduced(it, &outputs)
+        Some(control) if matches!(control.shape, Shape::Anonymous | Shape::Latest) => {
+            is_reproduced(control, &outputs)
         }
-        Some(it) if it.shape == Shape::Unknown => is_recorded(it, &outputs, &diverted, feeder),
+        Some(control) if control.shape == Shape::Unknown => {
+            is_recorded(control, &outputs, &diverted, feeder)
+        }
         reference => {
             let known = (reference.clone(), cx.config.declared.outputs_per_input);
             let expected = Expected::new(known, diverted, feeder.malformed(), &delivered);

@@ -79,8 +79,9 @@ async fn await_rest(cx: &PipelineContext, before: &[u64]) -> Result<()> {
             .iter()
             .all(|member| old_members.iter().all(|old| old.id != member.id));
         let has_joined = is_new && !is_rebalancing(&state) && owned(&state).next().is_some();
-        instances.all(|(it, before)| it.is_spare() || it.status().incarnation > *before)
-            && (has_joined || !has_group)
+        instances.all(|(instance, before)| {
+            instance.is_spare() || instance.status().incarnation > *before
+        }) && (has_joined || !has_group)
     };
     // Without a group, only the reference shows how long a start takes.
     let start_ms = cx

@@ -83,7 +83,7 @@ impl FindingGroup {
     /// A finding without a violation is about the cluster, unless its signature names a library.
     fn component(&self) -> Component {
         match self.example() {
-            Some(it) => it.violation.cause.component,
+            Some(example) => example.violation.cause.component,
             None if self.suspects_client() => Component::Unknown,
             None => Component::Broker,
         }

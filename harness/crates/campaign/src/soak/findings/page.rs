@@ -155,9 +155,9 @@ impl Page<'_> {
     /// Says what happened, and how.
     fn story(&self) -> String {
         match self.example {
-            Some(it) => {
+            Some(example) => {
                 let cause_kind = self.cause_kind().map_or("", CauseKind::description);
-                join([it.violation.message.as_str(), cause_kind], " ")
+                join([example.violation.message.as_str(), cause_kind], " ")
             }
             None if self.finding.is_permitted_loss() => {
                 join([PERMITTED, self.evidence.decision.as_str()], " ")
@@ -231,12 +231,14 @@ impl Page<'_> {
             let replays = finding.triage.iter().flat_map(|triage| &triage.replays);
             let mut replays = replays.chain(&self.evidence.tested);
             let text = match replays.find(|replay| replay.target == target) {
-                Some(it) if is_rare && matches!(it.result, ReplayResult::Missed { .. }) => format!(
-                    "{} ({}), but the finding did not recur where it was found either",
-                    describe(&it.result),
-                    it.subject
-                ),
-                Some(it) => format!("{} ({})", describe(&it.result), it.subject),
+                Some(replay) if is_rare && matches!(replay.result, ReplayResult::Missed { .. }) => {
+                    format!(
+                        "{} ({}), but the finding did not recur where it was found either",
+                        describe(&replay.result),
+                        replay.subject
+                    )
+                }
+                Some(replay) => format!("{} ({})", describe(&replay.result), replay.subject),
                 None => describe(&ReplayResult::NotTried(reason.to_owned())),
             };
             Fact::new(label, text)
@@ -304,7 +306,9 @@ impl Page<'_> {
             ("Producer", &client.producer),
             ("Consumer", &client.consumer),
         ];
-        let sections = sections.into_iter().filter(|(_, it)| !it.is_empty());
+        let sections = sections
+            .into_iter()
+            .filter(|(_, settings)| !settings.is_empty());
         let listings = sections.map(|(title, settings)| {
             let lines = settings
                 .iter()

@@ -59,7 +59,8 @@ impl SignatureInputs {
         let versions = std::iter::once(&run.system_version).chain(&run.upgrade_version);
         let systems = versions.filter_map(|version| Some((system?, version.clone())));
         let library = options.library_version();
-        let library = library.map(|(it, version)| (Software::Client(it), version.to_owned()));
+        let library =
+            library.map(|(client, version)| (Software::Client(client), version.to_owned()));
         let causes = Deserialize::deserialize(&run.verdict["causes"]).unwrap_or_default();
         let violations = run.examples.iter().map(|example| example.violation.clone());
         Self {
@@ -136,7 +137,7 @@ impl SignatureInputs {
                 .map(|cause| cause.kind);
             return kinds.max();
         }
-        match DAMAGE.iter().find(|(it, _)| reached(*it))?.0 {
+        match DAMAGE.iter().find(|(situation, _)| reached(*situation))?.0 {
             _ if reached(Situation::ForcedElection) => None,
             Situation::PowerLoss => Some(CauseKind::PowerLoss),
             _ => Some(CauseKind::DiskLoss),
@@ -147,7 +148,9 @@ impl SignatureInputs {
     /// its violation.
     fn signatures(&self, record: &Record) -> Vec<(Signature, Option<usize>)> {
         let reached = |situation| record.situations.contains(&situation);
-        let damage = DAMAGE.into_iter().find(|(it, _)| reached(*it));
+        let damage = DAMAGE
+            .into_iter()
+            .find(|(situation, _)| reached(*situation));
         let signature = |anomaly: Anomaly, cause_kind, component| Signature {
             anomaly,
             workload: record.workload.clone(),
@@ -161,10 +164,18 @@ impl SignatureInputs {
         };
         let of_cluster =
             |anomaly, cause_kind| vec![(signature(anomaly, cause_kind, Component::Broker), None)];
-        let observed = self.violations.iter().enumerate().map(|(position, it)| {
-            let (cause_kind, component) = (it.cause.kind.known(), it.cause.component);
-            (signature(it.anomaly, cause_kind, component), Some(position))
-        });
+        let observed = self
+            .violations
+            .iter()
+            .enumerate()
+            .map(|(position, violation)| {
+                let (cause_kind, component) =
+                    (violation.cause.kind.known(), violation.cause.component);
+                (
+                    signature(violation.anomaly, cause_kind, component),
+                    Some(position),
+                )
+            });
         let has_permitted_loss = record.status == RunStatus::PermittedLoss
             || self.unrecovered.is_some() && record.lost_acked > Some(0);
         let loss = self
@@ -191,8 +202,8 @@ impl SignatureInputs {
                 } else {
                     of_cluster(Anomaly::NotRecovered, None)
                 };
-                for (it, _) in stalls.iter_mut().filter(|_| record.faults == Some(0)) {
-                    it.anomaly = Anomaly::NoProgress;
+                for (signature, _) in stalls.iter_mut().filter(|_| record.faults == Some(0)) {
+                    signature.anomaly = Anomaly::NoProgress;
                 }
                 stalls
             }
@@ -200,13 +211,13 @@ impl SignatureInputs {
             (RunStatus::Unknown, None) if has(Anomaly::StalledProducer) => observed.collect(),
             _ => Vec::new(),
         };
-        signatures.sort_by_cached_key(|(it, _)| {
-            let rank = CAUSES.iter().position(|name| *name == it.anomaly);
+        signatures.sort_by_cached_key(|(signature, _)| {
+            let rank = CAUSES.iter().position(|name| *name == signature.anomaly);
             (
                 rank.unwrap_or(CAUSES.len()),
-                it.anomaly,
-                it.cause.is_none(),
-                it.cause,
+                signature.anomaly,
+                signature.cause.is_none(),
+                signature.cause,
             )
         });
         signatures
@@ -221,7 +232,10 @@ mod tests {
 
     fn names(inputs: &SignatureInputs, record: &Record) -> Vec<String> {
         let signatures = inputs.signatures(record);
-        signatures.iter().map(|(it, _)| it.to_string()).collect()
+        signatures
+            .iter()
+            .map(|(signature, _)| signature.to_string())
+            .collect()
     }
 
     fn violation(anomaly: Anomaly, component: Component, cause_kind: Option<CauseKind>) -> Finding {

@@ -70,9 +70,9 @@ pub fn faults(steps: &[Step]) -> Vec<String> {
 fn fault(fault: &Fault) -> String {
     let spec = fault.spec();
     let opening = match (fault, &fault.selector().role) {
-        (Fault::Request(it), _) => {
-            let requests = join([it.api_list().as_str(), "requests"], " ");
-            let error = it.error.map(|error| format!(" ({error})"));
+        (Fault::Request(request), _) => {
+            let requests = join([request.api_list().as_str(), "requests"], " ");
+            let error = request.error.map(|error| format!(" ({error})"));
             requests + &error.unwrap_or_default()
         }
         (_, role) => {
@@ -95,8 +95,8 @@ fn fault(fault: &Fault) -> String {
 fn effect(fault: &Fault) -> String {
     match fault {
         // Its summary refers to a field of the scenario.
-        Fault::Request(it) if it.action == RequestAction::DelayResponse => {
-            let delay = it.delay_ms.map(|ms| format!("by up to {ms} ms"));
+        Fault::Request(request) if request.action == RequestAction::DelayResponse => {
+            let delay = request.delay_ms.map(|ms| format!("by up to {ms} ms"));
             let delay = delay.unwrap_or("until the fault ends".to_owned());
             format!("The response, and those behind it, are delayed {delay}")
         }
@@ -227,7 +227,7 @@ fn responses(request: &Request) -> (String, String) {
         ),
     };
     let response = match (&request.response, request.released_ns) {
-        (Some(it), _) => describe(it),
+        (Some(response), _) => describe(response),
         (None, Some(ns)) => format!("not recorded; the request was delayed until {}", time(ns)),
         (None, None) if request.is_forwarded => "none seen".to_owned(),
         (None, None) => "it did not get the request".to_owned(),

@@ -131,7 +131,7 @@ impl Inventory {
         mut containers: Vec<(ContainerInfo, Snapshot)>,
         security: &Security,
     ) -> anyhow::Result<Inventory> {
-        containers.retain(|(it, _)| it.label("ignore") != Some("true"));
+        containers.retain(|(container, _)| container.label("ignore") != Some("true"));
         let member = |container: &ContainerInfo, snapshot: &Snapshot, server| Member {
             container: container.clone(),
             server,
@@ -148,7 +148,7 @@ impl Inventory {
         }
         let starting: Vec<ContainerInfo> = others
             .iter()
-            .map(|(it, _)| *it)
+            .map(|(container, _)| *container)
             .filter(|container| is_awaited(container, &members))
             .cloned()
             .collect();
@@ -161,11 +161,9 @@ impl Inventory {
                         .iter()
                         .any(|socket| socket.port() == KAFKA_PORT)
             });
-            members.extend(
-                others
-                    .iter()
-                    .map(|(it, snapshot)| member(it, snapshot, Server::unknown_broker())),
-            );
+            members.extend(others.iter().map(|(container, snapshot)| {
+                member(container, snapshot, Server::unknown_broker())
+            }));
         }
         Ok(Inventory { members, starting })
     }

@@ -223,7 +223,7 @@ fn generated_ids_are_matched_by_host_name_or_published_port() {
     let nodes = topology
         .nodes
         .iter()
-        .map(|(spec, it)| (spec.name.as_str(), spec.id, it.container.name.as_str()));
+        .map(|(spec, member)| (spec.name.as_str(), spec.id, member.container.name.as_str()));
     assert_eq!(
         Vec::from_iter(nodes),
         [("n1", 1, "b"), ("n2", 2, "a"), ("z1", 3, "zk")]

@@ -77,7 +77,9 @@ impl Member {
         }
         let port = *self.server.controller_ports.first()?;
         match self.server.listeners.get(&port) {
-            Some(it) if it.protocol == "PLAINTEXT" => self.route(port, &Security::default()),
+            Some(listener) if listener.protocol == "PLAINTEXT" => {
+                self.route(port, &Security::default())
+            }
             _ if self.can_use(port) => self.route(port, &self.security),
             _ => None,
         }

@@ -152,7 +152,7 @@ mod tests {
     fn names(topology: &Topology) -> Vec<String> {
         let nodes = topology.all_nodes();
         nodes
-            .map(|(spec, it)| format!("{}={}", spec.name, it.container.name))
+            .map(|(spec, member)| format!("{}={}", spec.name, member.container.name))
             .collect()
     }
 

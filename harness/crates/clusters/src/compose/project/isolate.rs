@@ -40,7 +40,7 @@ pub fn isolate(
         release_name(service, taken_names);
     }
     // On a shared network, `kafka` or `zookeeper` could resolve to a node of another cluster.
-    for network in section(model, "networks").filter_map(|(_, it)| it.as_object_mut()) {
+    for network in section(model, "networks").filter_map(|(_, network)| network.as_object_mut()) {
         network.retain(|key, _| key != "name" && key != "external");
     }
     replace_volumes(model);
@@ -284,7 +284,7 @@ pub(crate) fn use_host_paths(model: &mut Value, own: &OwnMounts) -> anyhow::Resu
     }
     // Compose turns these files into read-only bind mounts.
     for name in ["configs", "secrets"] {
-        for file in section(model, name).filter_map(|(_, it)| it.get_mut("file")) {
+        for file in section(model, name).filter_map(|(_, entry)| entry.get_mut("file")) {
             let local = file.as_str().unwrap_or_default().replace("$$", "$");
             if let Some(path) = own.to_host(local.as_ref()) {
                 *file = json!(path.to_string_lossy().replace('$', "$$"));

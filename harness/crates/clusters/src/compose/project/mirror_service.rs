@@ -52,11 +52,13 @@ impl MirrorService {
     /// Returns whether the model has two clusters that are not ignored. Either two brokers have no
     /// controller in common, or the mirror's source and target are both services.
     pub(crate) fn has_two_clusters(&self, model: &Value) -> bool {
-        let nodes = || services(model).filter(|(_, it)| it["labels"]["plimsoll.ignore"] != "true");
-        let quorums = Vec::from_iter(nodes().filter_map(|(name, it)| quorum(name, it)));
+        let nodes = || {
+            services(model).filter(|(_, service)| service["labels"]["plimsoll.ignore"] != "true")
+        };
+        let quorums = Vec::from_iter(nodes().filter_map(|(name, service)| quorum(name, service)));
         let is_service = |host: &String| {
-            nodes().any(|(name, it)| {
-                name == host || it["hostname"] == *host || it["container_name"] == *host
+            nodes().any(|(name, service)| {
+                name == host || service["hostname"] == *host || service["container_name"] == *host
             })
         };
         quorums
@@ -85,7 +87,7 @@ fn quorum(name: &str, service: &Value) -> Option<BTreeSet<String>> {
     let setting = |ending: &str| {
         let mut named = variables
             .iter()
-            .filter(|(it, _)| it.starts_with("KAFKA_") && it.ends_with(ending));
+            .filter(|(variable, _)| variable.starts_with("KAFKA_") && variable.ends_with(ending));
         named.find_map(|(_, value)| value.as_str().filter(|text| text.contains(':')))
     };
     // Tools also connect to ZooKeeper, but they have no listeners.
@@ -95,7 +97,7 @@ fn quorum(name: &str, service: &Value) -> Option<BTreeSet<String>> {
     let own = ["localhost", "127.0.0.1", "0.0.0.0"];
     let qualify = |address: &str| {
         own.iter()
-            .fold(address.to_owned(), |it, host| it.replace(host, name))
+            .fold(address.to_owned(), |text, host| text.replace(host, name))
     };
     Some(addresses.map(qualify).collect())
 }
@@ -146,7 +148,7 @@ fn flow(text: &str) -> Option<[Vec<String>; 2]> {
 
 fn hosts(entries: &[(String, String)], alias: &str) -> Vec<String> {
     let name = format!("{alias}.bootstrap.servers");
-    let servers = entries.iter().rfind(|(it, _)| *it == name);
+    let servers = entries.iter().rfind(|(key, _)| *key == name);
     let servers = servers.into_iter().flat_map(|(_, list)| list.split(','));
     let hosts = servers.filter_map(|server| server.trim().rsplit('/').next()?.split(':').next());
     hosts.map(str::to_owned).collect()

@@ -52,11 +52,16 @@ fn metadata_problems(
     let topics = metadata.topics.iter();
     let partitions =
         topics.flat_map(|(topic, all)| all.iter().map(move |partition| (topic, partition)));
-    let replicas = partitions.clone().flat_map(|(_, it)| &it.replicas).copied();
+    let replicas = partitions
+        .clone()
+        .flat_map(|(_, partition)| &partition.replicas)
+        .copied();
     let mut missing = BTreeSet::from_iter(expected.chain(replicas));
     missing.retain(|id| metadata.brokers.iter().all(|broker| broker.id != *id));
     let describe = |noun, is_affected: fn(&PartitionMetadata) -> bool| {
-        let mut affected = partitions.clone().filter(|(_, it)| is_affected(it));
+        let mut affected = partitions
+            .clone()
+            .filter(|(_, partition)| is_affected(partition));
         let (topic, first) = affected.next()?;
         let count = counted(1 + affected.count() as u64, noun);
         Some(format!("{count}, such as {}", key(topic, first.partition)))

@@ -141,38 +141,42 @@ fn other_request_parts(
         Api::DeleteTopics => {}
         Api::Fetch => {
             for topic in request.body::<FetchRequest>(frame)?.topics {
-                for it in &topic.partitions {
-                    let name =
-                        names.partition(&topic.topic, topic.topic_id.as_bytes(), it.partition)?;
-                    let mut part = Part::in_epoch(name, it.current_leader_epoch);
-                    part.fields.offset = (it.fetch_offset >= 0).then_some(it.fetch_offset);
+                for partition in &topic.partitions {
+                    let name = names.partition(
+                        &topic.topic,
+                        topic.topic_id.as_bytes(),
+                        partition.partition,
+                    )?;
+                    let mut part = Part::in_epoch(name, partition.current_leader_epoch);
+                    part.fields.offset =
+                        (partition.fetch_offset >= 0).then_some(partition.fetch_offset);
                     parts.push(part);
                 }
             }
         }
         Api::ListOffsets => {
             for topic in request.body::<ListOffsetsRequest>(frame)?.topics {
-                for it in &topic.partitions {
-                    let name = key(&topic.name, it.partition_index);
-                    parts.push(Part::in_epoch(name, it.current_leader_epoch));
+                for partition in &topic.partitions {
+                    let name = key(&topic.name, partition.partition_index);
+                    parts.push(Part::in_epoch(name, partition.current_leader_epoch));
                 }
             }
         }
         Api::OffsetForLeaderEpoch => {
             for topic in request.body::<OffsetForLeaderEpochRequest>(frame)?.topics {
-                for it in &topic.partitions {
-                    let name = key(&topic.topic, it.partition);
-                    parts.push(Part::in_epoch(name, it.current_leader_epoch));
+                for partition in &topic.partitions {
+                    let name = key(&topic.topic, partition.partition);
+                    parts.push(Part::in_epoch(name, partition.current_leader_epoch));
                 }
             }
         }
         Api::OffsetCommit => {
             let body = request.body::<OffsetCommitRequest>(frame)?;
             for topic in &body.topics {
-                for it in &topic.partitions {
+                for partition in &topic.partitions {
                     let id = topic.topic_id.as_bytes();
-                    let name = names.partition(&topic.name, id, it.partition_index)?;
-                    let mut part = Part::at(name, 0, it.committed_offset);
+                    let name = names.partition(&topic.name, id, partition.partition_index)?;
+                    let mut part = Part::at(name, 0, partition.committed_offset);
                     part.fields.generation = Some(body.generation_id_or_member_epoch);
                     parts.push(part);
                 }
@@ -181,9 +185,9 @@ fn other_request_parts(
         Api::TxnOffsetCommit => {
             let body = request.body::<TxnOffsetCommitRequest>(frame)?;
             for topic in &body.topics {
-                for it in &topic.partitions {
-                    let name = key(&topic.name, it.partition_index);
-                    let mut part = Part::at(name, 0, it.committed_offset);
+                for partition in &topic.partitions {
+                    let name = key(&topic.name, partition.partition_index);
+                    let mut part = Part::at(name, 0, partition.committed_offset);
                     part.fields.producer = Some((body.producer_id.0, body.producer_epoch));
                     part.fields.generation = Some(body.generation_id_or_member_epoch);
                     parts.push(part);
@@ -291,9 +295,10 @@ pub fn response_parts(
     match api {
         Api::Produce => {
             for topic in decode::<ProduceResponse>(frame, version)?.responses {
-                for it in &topic.partition_responses {
-                    let name = names.partition(&topic.name, topic.topic_id.as_bytes(), it.index)?;
-                    parts.push(Part::at(name, it.error_code, it.base_offset));
+                for partition in &topic.partition_responses {
+                    let name =
+                        names.partition(&topic.name, topic.topic_id.as_bytes(), partition.index)?;
+                    parts.push(Part::at(name, partition.error_code, partition.base_offset));
                 }
             }
         }
@@ -301,17 +306,17 @@ pub fn response_parts(
         Api::OffsetFetch => return committed(&decode(frame, version)?, names),
         Api::ListOffsets => {
             for topic in decode::<ListOffsetsResponse>(frame, version)?.topics {
-                for it in &topic.partitions {
-                    let name = key(&topic.name, it.partition_index);
-                    parts.push(Part::at(name, it.error_code, it.offset));
+                for partition in &topic.partitions {
+                    let name = key(&topic.name, partition.partition_index);
+                    parts.push(Part::at(name, partition.error_code, partition.offset));
                 }
             }
         }
         Api::OffsetForLeaderEpoch => {
             for topic in decode::<OffsetForLeaderEpochResponse>(frame, version)?.topics {
-                for it in &topic.partitions {
-                    let name = key(&topic.topic, it.partition);
-                    parts.push(Part::at(name, it.error_code, it.end_offset));
+                for partition in &topic.partitions {
+                    let name = key(&topic.topic, partition.partition);
+                    parts.push(Part::at(name, partition.error_code, partition.end_offset));
                 }
             }
         }
@@ -397,18 +402,26 @@ fn fetched(response: FetchResponse, names: &TopicNames) -> Option<Vec<Part>> {
 fn committed(response: &OffsetFetchResponse, names: &TopicNames) -> Option<Vec<Part>> {
     let mut parts = Vec::from_iter(failure(response.error_code));
     for topic in &response.topics {
-        for it in &topic.partitions {
-            let name = key(&topic.name, it.partition_index);
-            parts.push(Part::at(name, it.error_code, it.committed_offset));
+        for partition in &topic.partitions {
+            let name = key(&topic.name, partition.partition_index);
+            parts.push(Part::at(
+                name,
+                partition.error_code,
+                partition.committed_offset,
+            ));
         }
     }
     for group in &response.groups {
         parts.extend(failure(group.error_code));
         for topic in &group.topics {
-            for it in &topic.partitions {
+            for partition in &topic.partitions {
                 let id = topic.topic_id.as_bytes();
-                let name = names.partition(&topic.name, id, it.partition_index)?;
-                parts.push(Part::at(name, it.error_code, it.committed_offset));
+                let name = names.partition(&topic.name, id, partition.partition_index)?;
+                parts.push(Part::at(
+                    name,
+                    partition.error_code,
+                    partition.committed_offset,
+                ));
             }
         }
     }

@@ -87,10 +87,11 @@ impl MetadataFilter {
             }];
         }
         let mut parts = Vec::new();
-        for it in &topic.partitions {
-            let mut part = Part::in_epoch(key(name, it.partition_index), it.leader_epoch);
-            part.code = it.error_code;
-            part.fields.leader = self.node(response, it.leader_id);
+        for partition in &topic.partitions {
+            let mut part =
+                Part::in_epoch(key(name, partition.partition_index), partition.leader_epoch);
+            part.code = partition.error_code;
+            part.fields.leader = self.node(response, partition.leader_id);
             part.fields.topic_id = (!topic.topic_id.is_nil()).then(|| topic.topic_id.to_string());
             parts.push(part);
         }

@@ -34,12 +34,12 @@ pub fn reject_read(
     let (version, code) = (request.version, error as i16);
     // Runs `$fail` on each selected partition that succeeded, and returns whether there was one.
     macro_rules! fail {
-        ($topics:expr, $index:ident, |$it:ident| $fail:expr) => {{
+        ($topics:expr, $index:ident, |$partition:ident| $fail:expr) => {{
             let mut has_failed = false;
-            for $it in $topics.flat_map(|topic| &mut topic.partitions) {
-                if $it.error_code == 0 && fault.selects_partition($it.$index) {
+            for $partition in $topics.flat_map(|topic| &mut topic.partitions) {
+                if $partition.error_code == 0 && fault.selects_partition($partition.$index) {
                     $fail;
-                    ($it.error_code, has_failed) = (code, true);
+                    ($partition.error_code, has_failed) = (code, true);
                 }
             }
             has_failed
@@ -99,13 +99,13 @@ pub fn reject_read(
 /// Returns whether the request's version and fields allow for `error`, unless it cannot be decoded.
 fn is_possible(request: &Request, frame: &Bytes, error: ErrorCode) -> Option<bool> {
     macro_rules! all_partitions {
-        ($type:ty, |$it:ident| $holds:expr) => {{
+        ($type:ty, |$partition:ident| $holds:expr) => {{
             let topics = request.body::<$type>(frame)?.topics;
             let mut partitions = topics
                 .iter()
                 .flat_map(|partition| &partition.partitions)
                 .peekable();
-            partitions.peek().is_some() && partitions.all(|$it| $holds)
+            partitions.peek().is_some() && partitions.all(|$partition| $holds)
         }};
     }
     Some(match (request.fault_api()?, error) {
@@ -179,11 +179,21 @@ fn fail_groups(response: &mut OffsetFetchResponse, code: i16) -> bool {
 fn fail_lookups(response: &mut FindCoordinatorResponse, code: i16) -> bool {
     let nobody = || (code, NO_BROKER, StrBytes::default(), -1);
     if response.coordinators.is_empty() {
-        let it = &mut *response;
-        (it.error_code, it.node_id, it.host, it.port) = nobody();
+        let coordinator = &mut *response;
+        (
+            coordinator.error_code,
+            coordinator.node_id,
+            coordinator.host,
+            coordinator.port,
+        ) = nobody();
     }
-    for it in &mut response.coordinators {
-        (it.error_code, it.node_id, it.host, it.port) = nobody();
+    for coordinator in &mut response.coordinators {
+        (
+            coordinator.error_code,
+            coordinator.node_id,
+            coordinator.host,
+            coordinator.port,
+        ) = nobody();
     }
     true
 }

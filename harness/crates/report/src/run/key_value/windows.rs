@@ -49,9 +49,15 @@ pub(super) fn section(context: &Context<'_>, verdict: &StoreVerdict) -> Section 
     table.rows.truncate(context.max_rows(18));
     let table = table.select(&|column| context.is_page() || COLUMNS[column].1);
     rows.truncate(table.rows.len());
-    let has_external = rows.iter().any(|(_, it)| it.side == Side::Everywhere);
-    let has_restart = rows.iter().any(|(it, _)| it.when == WindowKind::Recovering);
-    let mut services = rows.iter().flat_map(|(_, it)| [&it.reads, &it.writes]);
+    let has_external = rows
+        .iter()
+        .any(|(_, service)| service.side == Side::Everywhere);
+    let has_restart = rows
+        .iter()
+        .any(|(window, _)| window.when == WindowKind::Recovering);
+    let mut services = rows
+        .iter()
+        .flat_map(|(_, service)| [&service.reads, &service.writes]);
     let has_gap =
         services.any(|service| lacks_yield(service) || context.is_page() && lacks_uptime(service));
     let define = |is_used: bool, term: &str, meaning: &str| {

@@ -37,7 +37,9 @@ pub(super) fn section(context: &Context<'_>) -> Section {
 /// Names the topics that clients deleted before the final read, if there are any.
 pub(super) fn deleted_topics(context: &Context<'_>) -> String {
     let deleted = context.events.all::<TopicDeleted>();
-    let names = Vec::from_iter(BTreeSet::from_iter(deleted.map(|(_, it)| it.topic)));
+    let names = Vec::from_iter(BTreeSet::from_iter(
+        deleted.map(|(_, deletion)| deletion.topic),
+    ));
     let text = format!(
         "A client deleted {}, so the records before that were not checked.",
         and_list(&names)

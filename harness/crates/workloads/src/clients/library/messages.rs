@@ -112,7 +112,9 @@ impl NewRecord {
             key: record.key.map(to_text),
             tombstone: record.value.is_none(),
             payload: record.value.filter(|_| format.size.is_some()).map(to_text),
-            headers: headers.map(|(name, it)| (name, to_text(it))).collect(),
+            headers: headers
+                .map(|(name, value)| (name, to_text(value)))
+                .collect(),
             ..Self::default()
         }
     }

@@ -40,7 +40,9 @@ impl Progress {
 
     pub fn ends(&self) -> Offsets {
         let written = self.written.iter();
-        written.map(|(key, it)| (key.clone(), it.1)).collect()
+        written
+            .map(|(key, written)| (key.clone(), written.1))
+            .collect()
     }
 
     /// Notes that the log of `key` has reached `end`.

@@ -86,7 +86,11 @@ impl TopicAdmin {
 
     async fn metadata(&self, node: NodeIndex) -> Option<Metadata> {
         match self.call(node, Request::Metadata).await? {
-            Response::Metadata(it) if it.code == 0 && !it.partitions.is_empty() => Some(it),
+            Response::Metadata(metadata)
+                if metadata.code == 0 && !metadata.partitions.is_empty() =>
+            {
+                Some(metadata)
+            }
             _ => None,
         }
     }
