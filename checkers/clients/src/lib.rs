@@ -27,7 +27,8 @@ mod txn;
 mod verdict;
 
 pub use app::{
-    Expected, MALFORMED_COUNT, MISSED_COUNT, describe_reference, is_reproduced, learn_reference,
+    Expected, MALFORMED_COUNT, MISSED_COUNT, describe_control_runs, is_reproduced,
+    learn_control_runs,
 };
 
 pub(crate) use end_to_end::Expectation;

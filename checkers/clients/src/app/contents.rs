@@ -1,7 +1,7 @@
 //! `wrong-output`: an output differs from the one that the same inputs have without faults.
 //!
 //! An output can depend on every earlier input, so only those are compared whose earlier inputs are
-//! the same as in the reference. Redelivery can raise a total and loss can lower one, so the
+//! the same as in the control runs. Redelivery can raise a total and loss can lower one, so the
 //! delivery guarantee that permits either also permits that difference.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use plimsoll_checkers_core::cause::Component;
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
 use plimsoll_checkers_core::guarantees::Delivery;
-use plimsoll_checkers_core::history::pipeline::{Output, Outputs, Reference, Shape};
+use plimsoll_checkers_core::history::pipeline::{ControlRuns, Output, Outputs, Shape};
 use plimsoll_checkers_core::history::{History, HistoryError, record_key};
 use plimsoll_checkers_core::statistics::with_separators;
 use plimsoll_checkers_core::verdict::Unit;
@@ -27,7 +27,7 @@ pub(super) const NULL: &str = "null";
 pub(super) fn recorded_outputs(history: &History) -> Result<Vec<Output>, HistoryError> {
     let chunks = Observed::<Outputs>::all(history)?
         .into_iter()
-        .filter(|chunk| !chunk.is_reference);
+        .filter(|chunk| !chunk.is_control_run);
     Ok(chunks.flat_map(|chunk| chunk.value.records).collect())
 }
 
@@ -38,12 +38,12 @@ pub(super) fn last_by_key(outputs: &[Output]) -> BTreeMap<&str, &Output> {
     keyed.collect()
 }
 
-fn stable<'o>(reference: &Reference, output: &'o Output) -> Fields<'o> {
+fn stable<'o>(control_runs: &ControlRuns, output: &'o Output) -> Fields<'o> {
     let fields = output.fields.iter().filter_map(|(name, value)| {
-        let value = match reference.never_null.contains(name) {
+        let value = match control_runs.never_null.contains(name) {
             true if value == NULL => NULL,
             true => "set",
-            false if reference.ignored.contains(name) => return None,
+            false if control_runs.ignored.contains(name) => return None,
             false => value,
         };
         Some((name.as_str(), value))
@@ -51,20 +51,20 @@ fn stable<'o>(reference: &Reference, output: &'o Output) -> Fields<'o> {
     fields.collect()
 }
 
-/// Returns whether `outputs` have everything that a reference without usable ids has.
-pub fn is_reproduced(reference: &Reference, outputs: &[Output]) -> bool {
-    match reference.shape {
+/// Returns whether `outputs` have everything that control runs without usable ids have.
+pub fn is_reproduced(control_runs: &ControlRuns, outputs: &[Output]) -> bool {
+    match control_runs.shape {
         Shape::Latest => {
-            last_differences(reference, last_by_key(&reference.outputs), outputs).is_empty()
+            last_differences(control_runs, last_by_key(&control_runs.outputs), outputs).is_empty()
         }
-        _ => surplus(reference, outputs)
+        _ => surplus(control_runs, outputs)
             .values()
             .all(|(_, surplus)| *surplus >= 0),
     }
 }
 
-/// Returns the ids of the reference that this run's input does not have exactly once.
-fn changed_inputs(facts: &Facts<'_>, reference: &Reference) -> Vec<i64> {
+/// Returns the ids of the control runs that this run's input does not have exactly once.
+fn changed_inputs(facts: &Facts<'_>, control_runs: &ControlRuns) -> Vec<i64> {
     let stored = facts.copies_in(&facts.input_log);
     let is_same = |id: &i64| {
         facts
@@ -73,7 +73,7 @@ fn changed_inputs(facts: &Facts<'_>, reference: &Reference) -> Vec<i64> {
             && !facts.expected.malformed.contains(id)
     };
     // A history cannot be trusted to have a plausible count.
-    let last_id = reference.inputs.min(i64::from(i32::MAX >> 8));
+    let last_id = control_runs.inputs.min(i64::from(i32::MAX >> 8));
     (1..=last_id).filter(|id| !is_same(id)).collect()
 }
 
@@ -83,21 +83,21 @@ pub(super) fn check_each(
     delivery: Delivery,
     verdict: &mut PipelineVerdict,
 ) -> Result<(), HistoryError> {
-    let reference = facts.expected.reference.as_ref();
-    let Some(reference) =
-        reference.filter(|reference| matches!(reference.shape, Shape::Each(_) | Shape::Varying))
+    let control_runs = facts.expected.control_runs.as_ref();
+    let Some(control_runs) = control_runs
+        .filter(|control_runs| matches!(control_runs.shape, Shape::Each(_) | Shape::Varying))
     else {
         return Ok(());
     };
     let outputs = recorded_outputs(facts.history)?;
     idempotency::check(facts, &outputs, verdict);
-    let end = changed_inputs(facts, reference)
+    let end = changed_inputs(facts, control_runs)
         .first()
         .copied()
         .unwrap_or(i64::MAX);
     // The inputs that precede a start can be treated differently, such as in a snapshot of a table.
-    let start = reference.first_id.max(facts.first_id.unwrap_or(0));
-    let [expected, found] = [&reference.outputs, &outputs].map(|outputs| {
+    let start = control_runs.first_id.max(facts.first_id.unwrap_or(0));
+    let [expected, found] = [&control_runs.outputs, &outputs].map(|outputs| {
         let mut by_id: BTreeMap<i64, BTreeSet<Fields<'_>>> = BTreeMap::new();
         // An output of several inputs has no fields, because its contents depend on the batching.
         for output in outputs.iter().filter(|output| !output.fields.is_empty()) {
@@ -105,14 +105,14 @@ pub(super) fn check_each(
                 by_id
                     .entry(id)
                     .or_default()
-                    .insert(stable(reference, output));
+                    .insert(stable(control_runs, output));
             }
         }
         by_id
     });
     let differences = found.iter().filter_map(|(id, found)| {
         let subject = format!("input {id}");
-        if reference.filtered.contains(id) {
+        if control_runs.filtered.contains(id) {
             return Some(Difference {
                 subject,
                 id: Some(*id),
@@ -151,8 +151,8 @@ pub(super) fn check_all(
     expectation: &Expectation,
     verdict: &mut PipelineVerdict,
 ) -> Result<(), HistoryError> {
-    let reference = facts.expected.reference.as_ref();
-    let Some(reference) = reference.filter(|_| facts.incomplete_reason().is_none()) else {
+    let control_runs = facts.expected.control_runs.as_ref();
+    let Some(control_runs) = control_runs.filter(|_| facts.incomplete_reason().is_none()) else {
         return Ok(());
     };
     if expectation.ordered {
@@ -160,21 +160,21 @@ pub(super) fn check_all(
     }
     let (outputs, changed) = (
         recorded_outputs(facts.history)?,
-        changed_inputs(facts, reference),
+        changed_inputs(facts, control_runs),
     );
     verdict.metric("outputs", Some(outputs.len() as u64), Unit::Count);
     verdict.totals.loss_permitted = Some(expectation.delivery.permits_loss().is_some());
-    match reference.shape {
+    match control_runs.shape {
         Shape::Latest => check_last(
             facts,
-            (reference, &outputs),
+            (control_runs, &outputs),
             &changed,
             expectation.delivery,
             verdict,
         ),
         _ => check_counts(
             facts,
-            (reference, &outputs),
+            (control_runs, &outputs),
             changed.len(),
             expectation.delivery,
             verdict,
@@ -184,7 +184,7 @@ pub(super) fn check_all(
 }
 
 fn last_differences<'o>(
-    reference: &Reference,
+    control_runs: &ControlRuns,
     expected: BTreeMap<&str, &'o Output>,
     outputs: &'o [Output],
 ) -> Vec<Difference<'o>> {
@@ -194,11 +194,11 @@ fn last_differences<'o>(
         id: found
             .get(key)
             .and_then(|output| output.id)
-            .filter(|_| reference.has_ids),
-        expected: stable(reference, expected),
+            .filter(|_| control_runs.has_ids),
+        expected: stable(control_runs, expected),
         found: found
             .get(key)
-            .map(|output| stable(reference, output))
+            .map(|output| stable(control_runs, output))
             .unwrap_or_default(),
     });
     each.filter(|difference| difference.expected != difference.found)
@@ -207,14 +207,14 @@ fn last_differences<'o>(
 
 fn check_last(
     facts: &Facts<'_>,
-    (reference, outputs): (&Reference, &[Output]),
+    (control_runs, outputs): (&ControlRuns, &[Output]),
     changed: &[i64],
     delivery: Delivery,
     verdict: &mut PipelineVerdict,
 ) {
     let key_of = |id: i64| facts.info.keys.map(|keys| record_key(id, keys));
     let changed_keys = BTreeSet::from_iter(changed.iter().map(|id| key_of(*id)));
-    let mut expected = last_by_key(&reference.outputs);
+    let mut expected = last_by_key(&control_runs.outputs);
     expected.retain(|_, output| {
         output
             .id
@@ -222,12 +222,12 @@ fn check_last(
     });
     let (keys, differences) = (
         expected.len(),
-        last_differences(reference, expected, outputs),
+        last_differences(control_runs, expected, outputs),
     );
     // If the application changes the keys, each input that this run lacks can still affect one.
     if keys == 0 || (1..=changed.len()).contains(&differences.len()) {
         return verdict.add_not_tested(format!(
-            "{} inputs of the reference were not stored, so the last outputs cannot be compared",
+            "{} inputs of the control runs were not stored, so the last outputs cannot be compared",
             changed.len()
         ));
     }
@@ -244,17 +244,17 @@ fn check_last(
     );
 }
 
-/// Returns each distinct output of either run, with its count in the reference and the surplus.
+/// Returns each distinct output of either run, with its count in the control runs and the surplus.
 fn surplus<'o>(
-    reference: &'o Reference,
+    control_runs: &'o ControlRuns,
     outputs: &'o [Output],
 ) -> BTreeMap<Fields<'o>, (i64, i64)> {
     let mut counts = BTreeMap::new();
-    for (outputs, is_reference) in [(&reference.outputs[..], true), (outputs, false)] {
+    for (outputs, is_control_run) in [(&control_runs.outputs[..], true), (outputs, false)] {
         for output in outputs {
-            let (count, surplus) = counts.entry(stable(reference, output)).or_insert((0, 0));
-            *count += i64::from(is_reference);
-            *surplus += if is_reference { -1 } else { 1 };
+            let (count, surplus) = counts.entry(stable(control_runs, output)).or_insert((0, 0));
+            *count += i64::from(is_control_run);
+            *surplus += if is_control_run { -1 } else { 1 };
         }
     }
     counts
@@ -263,10 +263,10 @@ fn surplus<'o>(
 /// Pairs missing outputs with new ones of the same key. Such an output is wrong, and neither lost nor
 /// duplicated. A total that includes a redelivered input is preferred, because it may be permitted.
 fn replacements<'o>(
-    reference: &Reference,
+    control_runs: &ControlRuns,
     counts: &BTreeMap<Fields<'o>, (i64, i64)>,
 ) -> Vec<Difference<'o>> {
-    let trends = trends(reference);
+    let trends = trends(control_runs);
     let mut new: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for (fields, (_, surplus)) in counts.iter().filter(|(_, (expected, _))| *expected == 0) {
         let copies = std::iter::repeat_n(fields, usize::try_from(*surplus).unwrap_or(0));
@@ -296,7 +296,7 @@ fn replacements<'o>(
 
 fn check_counts(
     facts: &Facts<'_>,
-    (reference, outputs): (&Reference, &[Output]),
+    (control_runs, outputs): (&ControlRuns, &[Output]),
     changed: usize,
     delivery: Delivery,
     verdict: &mut PipelineVerdict,
@@ -309,8 +309,8 @@ fn check_counts(
         Anomaly::DuplicateOutput,
         "an output occurs more often than without faults",
     );
-    let counts = surplus(reference, outputs);
-    let replacements = replacements(reference, &counts);
+    let counts = surplus(control_runs, outputs);
+    let replacements = replacements(control_runs, &counts);
     let wrong = replacements.len() as u64;
     let sum = |sign: i64| {
         counts
@@ -319,11 +319,11 @@ fn check_counts(
             .sum::<u64>()
     };
     let per_input =
-        (reference.outputs.len() as u64).div_ceil(reference.inputs.unsigned_abs().max(1));
+        (control_runs.outputs.len() as u64).div_ceil(control_runs.inputs.unsigned_abs().max(1));
     let diverted = facts
         .expected
         .diverted_count()
-        .saturating_sub(reference.diverted);
+        .saturating_sub(control_runs.diverted);
     let excused = (changed as u64 + diverted) * per_input + wrong;
     let (lost, extra) = (sum(-1).saturating_sub(excused), sum(1) - wrong);
     if let Some(doubt) = facts.expected.doubt(lost) {
@@ -368,7 +368,8 @@ fn check_counts(
         }
     }
     (verdict.totals.lost_acked, verdict.totals.duplicates) = (Some(lost), Some(extra));
-    let [lost, total, extra] = [lost, reference.outputs.len() as u64, extra].map(with_separators);
+    let [lost, total, extra] =
+        [lost, control_runs.outputs.len() as u64, extra].map(with_separators);
     verdict.set_summary(format!(
         "Expected {delivery}: {lost} of {total} outputs lost, {extra} duplicated."
     ));
@@ -384,7 +385,7 @@ fn report(
     verdict.checked(Anomaly::WrongOutput, DEFINITION);
     let trends = facts
         .expected
-        .reference
+        .control_runs
         .as_ref()
         .map(trends)
         .unwrap_or_default();

@@ -1,10 +1,10 @@
-//! Describes how an output differs from the reference, and decides whether redelivery explains that.
+//! Describes how an output differs from the control runs, and decides whether redelivery explains that.
 
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 
 use plimsoll_checkers_core::guarantees::Delivery;
-use plimsoll_checkers_core::history::pipeline::{Output, Reference, Shape};
+use plimsoll_checkers_core::history::pipeline::{ControlRuns, Output, Shape};
 
 /// The fields of an output that are equal in every run without faults.
 pub type Fields<'o> = BTreeMap<&'o str, &'o str>;
@@ -12,22 +12,24 @@ pub type Fields<'o> = BTreeMap<&'o str, &'o str>;
 /// not a total.
 pub type Trends<'o> = BTreeMap<&'o str, Ordering>;
 
-pub fn trends(reference: &Reference) -> Trends<'_> {
+pub fn trends(control_runs: &ControlRuns) -> Trends<'_> {
     let names = BTreeSet::from_iter(
-        reference
+        control_runs
             .outputs
             .iter()
             .flat_map(|output| output.fields.keys()),
     );
     let trend = |name: &str| {
-        let steps = steps(&reference.outputs, name, true).into_iter().flatten();
+        let steps = steps(&control_runs.outputs, name, true)
+            .into_iter()
+            .flatten();
         let steps = BTreeSet::from_iter(steps);
         match (steps.first(), steps.last()) {
             (Some(Ordering::Less), Some(Ordering::Greater)) => Ordering::Equal,
             (_, Some(Ordering::Greater)) => Ordering::Greater,
             (Some(lowest), _) => *lowest,
             // A cache can hide every step of a total.
-            _ if reference.shape == Shape::Latest => Ordering::Greater,
+            _ if control_runs.shape == Shape::Latest => Ordering::Greater,
             _ => Ordering::Equal,
         }
     };
@@ -61,7 +63,7 @@ fn compare(a: &str, b: &str) -> Option<Ordering> {
     a.parse::<f64>().ok()?.partial_cmp(&b.parse().ok()?)
 }
 
-/// An output that differs from the reference.
+/// An output that differs from the control runs.
 pub struct Difference<'o> {
     /// Such as `input 7` or `key 3`.
     pub subject: String,

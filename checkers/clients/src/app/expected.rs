@@ -1,9 +1,9 @@
-//! Decides which inputs need an output, from the reference and from the application's other topics.
+//! Decides which inputs need an output, from the control runs and from the application's other topics.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use plimsoll_checkers_core::history::pipeline::{
-    Diverted, Malformed, Outputs, Reference, Shape, SideRole,
+    ControlRuns, Diverted, Malformed, Outputs, Shape, SideRole,
 };
 use plimsoll_checkers_core::history::{History, HistoryError};
 
@@ -12,10 +12,10 @@ use crate::Observed;
 /// The outputs that each input must have. The default is one.
 #[derive(Debug, Default)]
 pub struct Expected {
-    pub(super) reference: Option<Reference>,
+    pub(super) control_runs: Option<ControlRuns>,
     /// The number of outputs of every input, if the user declared it.
     declared: Option<u32>,
-    /// The number of outputs of each input in the reference.
+    /// The number of outputs of each input in the control runs.
     counts: BTreeMap<i64, u32>,
     /// The inputs that have no output, by the other topic that has them.
     pub(super) diverted: BTreeMap<String, BTreeSet<i64>>,
@@ -36,14 +36,14 @@ impl Expected {
     /// Combines what is known. `declared` is the number of outputs per input, and `delivered` are the ids
     /// in the output.
     pub fn new(
-        (reference, declared): (Option<Reference>, Option<u32>),
+        (control_runs, declared): (Option<ControlRuns>, Option<u32>),
         other_topics: impl IntoIterator<Item = Diverted>,
         malformed: BTreeSet<i64>,
         delivered: &BTreeSet<i64>,
     ) -> Self {
         let mut expected = Self {
-            counts: reference.as_ref().map(count_outputs).unwrap_or_default(),
-            reference,
+            counts: control_runs.as_ref().map(count_outputs).unwrap_or_default(),
+            control_runs,
             declared,
             malformed,
             ..Self::default()
@@ -62,8 +62,9 @@ impl Expected {
             self.passed_topics.insert(name.clone());
         }
         // An audit log or an earlier stage would hide every loss of the inputs that pass through it.
-        let reference = self.reference.as_ref();
-        let was_passed = reference.map(|reference| reference.passed_topics.contains(&name));
+        let control_runs = self.control_runs.as_ref();
+        let was_passed =
+            control_runs.map(|control_runs| control_runs.passed_topics.contains(&name));
         let is_passed = is_stage || was_passed == Some(true);
         let mut excused = BTreeSet::new();
         for (role, ids) in &topic.ids {
@@ -82,7 +83,8 @@ impl Expected {
         self.reached.extend(excused);
         // Records that are also written without faults, such as metrics, are no dead letters.
         let role = topic.ids.keys().last().copied().unwrap_or_default();
-        let is_usual = reference.is_some_and(|reference| reference.side_topics.contains_key(&name));
+        let is_usual =
+            control_runs.is_some_and(|control_runs| control_runs.side_topics.contains_key(&name));
         if role == SideRole::DeadLetter || !is_usual {
             self.unrecognized.insert(name.clone(), topic.unrecognized);
         }
@@ -96,7 +98,7 @@ impl Expected {
     }
 
     pub(crate) fn read(history: &History, delivered: &BTreeSet<i64>) -> Result<Self, HistoryError> {
-        let reference = read_reference(history)?;
+        let control_runs = read_control_runs(history)?;
         let others = Observed::<Diverted>::all(history)?;
         let others = others.into_iter().map(|observed| observed.value);
         let malformed = Observed::<Malformed>::all(history)?;
@@ -104,7 +106,7 @@ impl Expected {
         let settings = history.header().and_then(|header| header.app.as_ref());
         let declared = settings.and_then(|app| app.outputs_per_input?.count());
         Ok(Self::new(
-            (reference, declared),
+            (control_runs, declared),
             others,
             malformed,
             delivered,
@@ -112,21 +114,23 @@ impl Expected {
     }
 
     pub(crate) fn shape(&self) -> Option<&Shape> {
-        self.reference.as_ref().map(|reference| &reference.shape)
+        self.control_runs
+            .as_ref()
+            .map(|control_runs| &control_runs.shape)
     }
 
-    /// Returns whether a reference has shown that the outputs' ids are those of their inputs.
+    /// Returns whether the control runs have shown that the outputs' ids are those of their inputs.
     pub(crate) fn has_ids(&self) -> bool {
-        self.reference
+        self.control_runs
             .as_ref()
-            .is_some_and(|reference| reference.has_ids)
+            .is_some_and(|control_runs| control_runs.has_ids)
     }
 
-    /// Like [`Self::has_ids`], but assumes it without a reference.
+    /// Like [`Self::has_ids`], but assumes it without control runs.
     pub(super) fn may_have_ids(&self) -> bool {
-        self.reference
+        self.control_runs
             .as_ref()
-            .is_none_or(|reference| reference.has_ids)
+            .is_none_or(|control_runs| control_runs.has_ids)
     }
 
     /// Returns the number of outputs that the input `id` must have.
@@ -160,9 +164,9 @@ impl Expected {
     pub(crate) fn doubt(&self, missing: u64) -> Option<String> {
         if missing > 0
             && self
-                .reference
+                .control_runs
                 .as_ref()
-                .is_some_and(|reference| reference.may_be_cached)
+                .is_some_and(|control_runs| control_runs.may_be_cached)
         {
             return Some(format!(
                 "{missing} outputs are missing, but the runs without faults were too slow to show whether a cache merges totals; repeat the test on a less busy machine"
@@ -204,22 +208,22 @@ fn by_topic(entries: impl IntoIterator<Item = Diverted>) -> BTreeMap<String, Oth
 }
 
 /// Returns the number of outputs of each input.
-fn count_outputs(reference: &Reference) -> BTreeMap<i64, u32> {
+fn count_outputs(control_runs: &ControlRuns) -> BTreeMap<i64, u32> {
     let mut counts = BTreeMap::new();
-    for id in reference.outputs.iter().filter_map(|output| output.id) {
+    for id in control_runs.outputs.iter().filter_map(|output| output.id) {
         *counts.entry(id).or_insert(0) += 1;
     }
     counts
 }
 
-/// Returns the reference with its outputs, which the history has in separate entries.
-fn read_reference(history: &History) -> Result<Option<Reference>, HistoryError> {
-    let Some(observed) = Observed::<Reference>::all(history)?.pop() else {
+/// Returns the control runs with their outputs, which the history has in separate entries.
+fn read_control_runs(history: &History) -> Result<Option<ControlRuns>, HistoryError> {
+    let Some(observed) = Observed::<ControlRuns>::all(history)?.pop() else {
         return Ok(None);
     };
     let entries = Observed::<Outputs>::all(history)?.into_iter();
-    let entries = entries.filter(|entry| entry.is_reference);
-    Ok(Some(Reference {
+    let entries = entries.filter(|entry| entry.is_control_run);
+    Ok(Some(ControlRuns {
         outputs: entries.flat_map(|entry| entry.value.records).collect(),
         ..observed.value
     }))

@@ -1,6 +1,6 @@
 //! `wrong-output`: a repeated output has a new idempotency key, so its receiver applies it again.
 //!
-//! The reference cannot show this, because a random key is one of the fields that vary.
+//! The control runs cannot show this, because a random key is one of the fields that vary.
 
 use std::collections::{BTreeMap, BTreeSet};
 

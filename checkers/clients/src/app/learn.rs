@@ -1,4 +1,4 @@
-//! Derives an application's [`Reference`] from runs without faults.
+//! Derives [`ControlRuns`] from the histories of an application's runs without faults.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,7 +6,7 @@ use plimsoll_checkers_core::cause::CauseSummary;
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
 use plimsoll_checkers_core::history::events::{InstanceStart, topic_of};
 use plimsoll_checkers_core::history::pipeline::{
-    Consuming, Output, OutputsPerInput, Reference, Shape,
+    Consuming, ControlRuns, Output, OutputsPerInput, Shape,
 };
 use plimsoll_checkers_core::history::{History, HistoryError, Outcome};
 use plimsoll_checkers_core::statistics::{and_list, seconds};
@@ -35,18 +35,18 @@ struct Sample<'h> {
     outputs: Vec<Output>,
 }
 
-/// Returns the reference that the runs show. With only the `first`, its shape is still unknown.
+/// Returns what the control runs show. With only the `first`, the shape is still unknown.
 ///
 /// # Errors
 /// If a history is not from the `app` workload.
-pub fn learn_reference(
+pub fn learn_control_runs(
     first: &History,
     second: Option<&History>,
-) -> Result<Reference, HistoryError> {
+) -> Result<ControlRuns, HistoryError> {
     let mut first = Sample::new(first)?;
     let inputs = first.facts.inputs.last().map_or(0, |input| input.id);
     let gaps_ms = commit_gaps_ms(&first.facts).unwrap_or_default();
-    let mut reference = Reference {
+    let mut control_runs = ControlRuns {
         inputs,
         first_id: first.facts.first_id.unwrap_or(0),
         has_ids: has_ids(&first.outputs, inputs),
@@ -60,69 +60,70 @@ pub fn learn_reference(
         writes_other_topics: first.writes_other_topics(),
         ignores_responses: first.ignores_responses(),
         diverted: first.facts.expected.diverted_count(),
-        ..Reference::default()
+        ..ControlRuns::default()
     };
-    if reference.has_ids {
-        reference
+    if control_runs.has_ids {
+        control_runs
             .passed_topics
             .clone_from(&first.facts.expected.passed_topics);
     }
     let mut second = second.map(Sample::new).transpose()?;
     for sample in std::iter::once(&mut first).chain(&mut second) {
         for output in &mut sample.outputs {
-            output.id.take_if(|_| !reference.has_ids);
+            output.id.take_if(|_| !control_runs.has_ids);
         }
     }
     if let Some(problem) = first.problem() {
-        reference.shape = Shape::Unreliable(problem);
+        control_runs.shape = Shape::Unreliable(problem);
     } else if let Some(second) = &second {
-        (reference.shape, reference.ignored) = compare(&first, second, &reference);
-        reference.may_be_cached =
-            reference.shape == Shape::Each(1) && first.may_hide_cache(&reference.ignored);
+        (control_runs.shape, control_runs.ignored) = compare(&first, second, &control_runs);
+        control_runs.may_be_cached =
+            control_runs.shape == Shape::Each(1) && first.may_hide_cache(&control_runs.ignored);
         let outputs = || first.outputs.iter().chain(&second.outputs);
-        reference.never_null.clone_from(&reference.ignored);
-        reference.never_null.retain(|name| {
+        control_runs.never_null.clone_from(&control_runs.ignored);
+        control_runs.never_null.retain(|name| {
             outputs().all(|output| output.fields.get(name).is_some_and(|value| value != NULL))
         });
-        if matches!(reference.shape, Shape::Each(_) | Shape::Varying) {
+        if matches!(control_runs.shape, Shape::Each(_) | Shape::Varying) {
             let needed = first.needed(second);
-            reference.losses = first.losses(second, &needed)?;
-            reference.losses.extend(second.losses(&first, &needed)?);
+            control_runs.losses = first.losses(second, &needed)?;
+            control_runs.losses.extend(second.losses(&first, &needed)?);
             // An application that loses inputs at random can lose the same one twice.
-            if reference.shape == Shape::Varying && reference.losses.is_empty() {
-                (reference.filtered, reference.silent_topics) = first.filtered(second);
+            if control_runs.shape == Shape::Varying && control_runs.losses.is_empty() {
+                (control_runs.filtered, control_runs.silent_topics) = first.filtered(second);
             }
             first.borrow_outputs(second);
         }
     }
-    reference.outputs = first.outputs;
-    Ok(reference)
+    control_runs.outputs = first.outputs;
+    Ok(control_runs)
 }
 
-/// Describes `reference` in a sentence without its final period.
-pub fn describe_reference(reference: &Reference) -> String {
-    let ids = BTreeSet::from_iter(reference.outputs.iter().filter_map(|output| output.id)).len();
-    let shape = match &reference.shape {
+/// Describes `control_runs` in a sentence without its final period.
+pub fn describe_control_runs(control_runs: &ControlRuns) -> String {
+    let ids = BTreeSet::from_iter(control_runs.outputs.iter().filter_map(|output| output.id)).len();
+    let shape = match &control_runs.shape {
         Shape::Unknown => return "the runs without faults did not finish".to_owned(),
         Shape::Unreliable(reason) => {
             return format!(
-                "there is no reliable reference, so a missing output does not prove a loss: {reason}"
+                "the control runs are not reliable, so a missing output does not prove a loss: {reason}"
             );
         }
         Shape::Each(1) => "each input has one output".to_owned(),
         Shape::Each(count) => format!("each input has {count} outputs"),
-        Shape::Varying => format!("{ids} of {} inputs have outputs", reference.inputs),
+        Shape::Varying => format!("{ids} of {} inputs have outputs", control_runs.inputs),
         Shape::Anonymous => "the outputs have no id and are compared by their contents".to_owned(),
         Shape::Latest => "only the last output of each key is determined".to_owned(),
     };
     let timing = |what, ms: Option<u64>| Some(format!("it {what} {}", seconds(ms? * MS)));
-    let [ignored, silent] = [&reference.ignored, &reference.silent_topics].map(Vec::from_iter);
+    let [ignored, silent] =
+        [&control_runs.ignored, &control_runs.silent_topics].map(Vec::from_iter);
     let parts = [
         Some(shape),
-        (!reference.losses.is_empty()).then(|| "some were lost nevertheless".to_owned()),
+        (!control_runs.losses.is_empty()).then(|| "some were lost nevertheless".to_owned()),
         (!silent.is_empty()).then(|| format!("no input of {} has an output", and_list(&silent))),
-        timing("starts in", reference.start_ms),
-        timing("commits every", reference.commit_interval_ms),
+        timing("starts in", control_runs.start_ms),
+        timing("commits every", control_runs.commit_interval_ms),
         (!ignored.is_empty()).then(|| format!("these fields vary: {}", and_list(&ignored))),
     ];
     format!(
@@ -303,7 +304,7 @@ impl<'h> Sample<'h> {
 fn compare(
     first: &Sample<'_>,
     second: &Sample<'_>,
-    reference: &Reference,
+    control_runs: &ControlRuns,
 ) -> (Shape, BTreeSet<String>) {
     let unreliable = |reason: &str| (Shape::Unreliable(reason.to_owned()), BTreeSet::new());
     if let Some(problem) = second.problem() {
@@ -316,7 +317,7 @@ fn compare(
             .iter()
             .all(|by_id| by_id.get(id) > Some(&0))
     };
-    let agree = if reference.has_ids {
+    let agree = if control_runs.has_ids {
         (counts.iter()).all(|(id, count)| !is_in_both(id) || other_counts[id] == *count)
     } else {
         first.outputs.len() == second.outputs.len()
@@ -329,7 +330,7 @@ fn compare(
     };
     let [all, other] = outputs_of(&is_in_both);
     let varying = varying_fields(&all, &other, |output| output.id);
-    let declaration = first.declaration().filter(|_| reference.has_ids);
+    let declaration = first.declaration().filter(|_| control_runs.has_ids);
     if let Some(OutputsPerInput::Each(count)) = declaration {
         return (Shape::Each(count), varying);
     }
@@ -338,7 +339,7 @@ fn compare(
     let unequal = varying_fields(&all, &other, |output| output.id);
     // A cache omits many outputs, or else shows in a total. Any other output that comes and goes is lost.
     let has_total = || first.has_total(&varying, 0);
-    if (!reference.has_ids || is_sparse || (counts != other_counts && has_total()))
+    if (!control_runs.has_ids || is_sparse || (counts != other_counts && has_total()))
         && let Some(ignored) = latest_value(first, second, &unequal, is_sparse)
     {
         return (Shape::Latest, ignored);
@@ -354,12 +355,12 @@ fn compare(
         _ if !agree || (is_sparse && counts != other_counts) => {
             return unreliable("two runs without faults had different outputs");
         }
-        _ if !reference.has_ids && !all.iter().all(is_stable) => {
+        _ if !control_runs.has_ids && !all.iter().all(is_stable) => {
             return unreliable(
                 "the outputs have no id, and no field that is equal in two runs; use --output-id",
             );
         }
-        _ if !reference.has_ids => Shape::Anonymous,
+        _ if !control_runs.has_ids => Shape::Anonymous,
         [count] if count > 0 => Shape::Each(count),
         _ => Shape::Varying,
     };

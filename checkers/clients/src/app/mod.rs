@@ -20,7 +20,7 @@ use plimsoll_checkers_core::statistics::with_separators;
 
 pub use self::contents::is_reproduced;
 pub use self::expected::Expected;
-pub use self::learn::{describe_reference, learn_reference};
+pub use self::learn::{describe_control_runs, learn_control_runs};
 use self::log::Logs;
 pub use self::untested::MISSED_COUNT;
 use plimsoll_checkers_core::cause::Component;
@@ -45,8 +45,9 @@ pub(super) fn check(facts: &Facts<'_>, verdict: &mut PipelineVerdict) -> Result<
     };
     let (logs, requests) = (Logs::read(facts.history)?, Requests::read(facts)?);
     match facts.expected.shape() {
-        Some(Shape::Unknown) => verdict
-            .add_not_tested("this run only recorded a reference, so its outputs were not checked"),
+        Some(Shape::Unknown) => {
+            verdict.add_not_tested("this is a control run, so its outputs were not checked")
+        }
         Some(Shape::Anonymous | Shape::Latest) => {
             contents::check_all(facts, &expectation, verdict)?
         }
@@ -96,10 +97,10 @@ fn report_expected(facts: &Facts<'_>, verdict: &mut PipelineVerdict) {
             ));
         }
     }
-    if let Some(reference) = &expected.reference
-        && reference.shape != Shape::Unknown
+    if let Some(control_runs) = &expected.control_runs
+        && control_runs.shape != Shape::Unknown
     {
-        verdict.note(describe_reference(reference));
+        verdict.note(describe_control_runs(control_runs));
     }
 }
 

@@ -32,15 +32,15 @@ pub(super) fn check(facts: &Facts<'_>, verdict: &mut PipelineVerdict) -> Result<
         "until the application was restarted at {}",
         seconds(restart.op.time)
     );
-    let problem = match (first, &facts.expected.reference) {
+    let problem = match (first, &facts.expected.control_runs) {
         (Some(first), _) => format!(
             "{} inputs had no output {until} (first id {})",
             ids.len(),
             first.id
         ),
-        (None, Some(reference))
+        (None, Some(control_runs))
             if restart.missing.is_empty()
-                && is_reproduced(reference, &recorded_outputs(facts.history)?) =>
+                && is_reproduced(control_runs, &recorded_outputs(facts.history)?) =>
         {
             format!("some outputs were missing {until}")
         }

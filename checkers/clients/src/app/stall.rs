@@ -3,7 +3,7 @@
 //!
 //! A slow application is not stuck. Some of the backlog must have got no output in that time, and
 //! none of it may have got one. Other partitions must have been drained meanwhile, unless a
-//! reference shows that the application is faster than that. A partition that moves on by itself was
+//! control runs show that the application is faster than that. A partition that moves on by itself was
 //! only slow, and gets a note.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -201,9 +201,9 @@ fn starts(facts: &Facts<'_>) -> Vec<Disturbance> {
     // Without a group to join, an instance may take as long to start as it did at first.
     let start_ms = facts
         .expected
-        .reference
+        .control_runs
         .as_ref()
-        .and_then(|reference| reference.start_ms);
+        .and_then(|control_runs| control_runs.start_ms);
     let start_ns = start_ms.map_or(STUCK_NS, |ms| ms.saturating_mul(1_000_000));
     let disturbance = |(op, start): (&Op, InstanceStart)| {
         if !has_members {
@@ -253,7 +253,12 @@ impl<'f, 'h> Search<'f, 'h> {
     }
 
     fn commit_interval_ns(&self) -> Option<u64> {
-        let interval_ms = self.facts.expected.reference.as_ref()?.commit_interval_ms?;
+        let interval_ms = self
+            .facts
+            .expected
+            .control_runs
+            .as_ref()?
+            .commit_interval_ms?;
         Some(interval_ms.saturating_mul(1_000_000))
     }
 
@@ -354,7 +359,7 @@ impl<'f, 'h> Search<'f, 'h> {
             && facts.output_log.complete
             && facts.expected.may_have_ids();
         if !shows_times {
-            // Then only the reference shows that processing would have led to a commit.
+            // Then only the control runs show that processing would have led to a commit.
             return self.commit_interval_ns().and(old.next());
         }
         let [before, by_end] =

@@ -2,8 +2,9 @@
 
 use plimsoll_checkers_core::cause::CauseKind;
 use plimsoll_checkers_core::history::pipeline::{
-    CommittedOffsets, Consuming, Diverted, Drain, GroupMember, GroupState, InstanceLog, Malformed,
-    Observation, Offsets, Output, Outputs, OutputsPerInput, Reference, Restart, SideRole,
+    CommittedOffsets, Consuming, ControlRuns, Diverted, Drain, GroupMember, GroupState,
+    InstanceLog, Malformed, Observation, Offsets, Output, Outputs, OutputsPerInput, Restart,
+    SideRole,
 };
 use plimsoll_checkers_core::history::{History, OpType, Process, SendMop, Value};
 use plimsoll_checkers_core::verdict::Validity::{self, Invalid, Unknown, Valid};
@@ -28,7 +29,7 @@ fn copies() -> Records {
     each(|id| Some(id.to_string()))
 }
 
-fn run(expect: &str, reference: &Reference, records: &Records) -> TestRun {
+fn run(expect: &str, control_runs: &ControlRuns, records: &Records) -> TestRun {
     let mut run = TestRun::new("app", json!({"expect": expect, "ordered": false}));
     let output = |(id, value): &(Option<i64>, String)| {
         Output::new(
@@ -38,16 +39,16 @@ fn run(expect: &str, reference: &Reference, records: &Records) -> TestRun {
         )
     };
     run.push(
-        Reference {
+        ControlRuns {
             outputs: Vec::new(),
-            ..reference.clone()
+            ..control_runs.clone()
         }
         .to_op(),
     )
     .push(
         Outputs {
-            is_reference: true,
-            records: reference.outputs.clone(),
+            is_control_run: true,
+            records: control_runs.outputs.clone(),
         }
         .to_op(),
     )
@@ -58,7 +59,7 @@ fn run(expect: &str, reference: &Reference, records: &Records) -> TestRun {
     )
     .push(
         Outputs {
-            is_reference: false,
+            is_control_run: false,
             records: records.iter().map(output).collect(),
         }
         .to_op(),
@@ -75,18 +76,18 @@ fn other_topic(ids: &[i64]) -> Op {
     .to_op()
 }
 
-fn learn(first: &Records, second: &Records) -> Reference {
+fn learn(first: &Records, second: &Records) -> ControlRuns {
     learn_with(first, second, &[])
 }
 
 /// In both runs, another topic has the inputs `elsewhere`.
-fn learn_with(first: &Records, second: &Records, elsewhere: &[i64]) -> Reference {
+fn learn_with(first: &Records, second: &Records, elsewhere: &[i64]) -> ControlRuns {
     let [first, second] = [first, second].map(|records| {
-        let mut run = run("at-least-once", &Reference::default(), records);
+        let mut run = run("at-least-once", &ControlRuns::default(), records);
         run.push(other_topic(elsewhere));
         History::new(Some(run.header), run.ops).unwrap()
     });
-    learn_reference(&first, Some(&second)).unwrap()
+    learn_control_runs(&first, Some(&second)).unwrap()
 }
 
 fn without(records: &Records, index: usize) -> Records {
@@ -108,13 +109,13 @@ fn assert_verdict(run: &TestRun, valid: Validity, violations: &[Anomaly]) {
 fn an_application_that_asked_for_a_missing_feature_neither_passes_nor_fails() {
     use plimsoll_checkers_core::history::events::{FeatureKind, MissingFeature};
 
-    let reference = learn(&copies(), &copies());
+    let control_runs = learn(&copies(), &copies());
     let feature = MissingFeature {
         kind: FeatureKind::RemovedVersion,
         name: "Fetch version 3".to_owned(),
     };
     for (records, otherwise) in [(copies(), Valid), (without(&copies(), 4), Invalid)] {
-        let mut run = run("at-least-once", &reference, &records);
+        let mut run = run("at-least-once", &control_runs, &records);
         assert_eq!(run.check().valid, otherwise);
         run.push(feature.to_op());
         assert_verdict(&run, Unknown, &[]);
@@ -125,7 +126,7 @@ fn an_application_that_asked_for_a_missing_feature_neither_passes_nor_fails() {
 }
 
 #[test]
-fn a_loss_is_found_in_every_shape_and_the_reference_itself_passes() {
+fn a_loss_is_found_in_every_shape_and_the_control_runs_themselves_pass() {
     let filtered = each(|id| (id % 3 > 0).then(|| id.to_string()));
     let doubled = [copies(), each(|id| Some(format!("{id} again")))].concat();
     let anonymous = Vec::from_iter(copies().into_iter().map(|(_, value)| (None, value)));
@@ -135,10 +136,10 @@ fn a_loss_is_found_in_every_shape_and_the_reference_itself_passes() {
         (filtered, Shape::Varying),
         (anonymous, Shape::Anonymous),
     ] {
-        let reference = learn(&records, &records);
-        assert_eq!(reference.shape, shape);
-        assert_verdict(&run("exactly-once", &reference, &records), Valid, &[]);
-        let verdict = run("at-least-once", &reference, &without(&records, 3)).check();
+        let control_runs = learn(&records, &records);
+        assert_eq!(control_runs.shape, shape);
+        assert_verdict(&run("exactly-once", &control_runs, &records), Valid, &[]);
+        let verdict = run("at-least-once", &control_runs, &without(&records, 3)).check();
         assert_eq!(
             (verdict.valid, verdict.totals.lost_acked),
             (Invalid, Some(1)),
@@ -152,16 +153,16 @@ fn a_payload_is_compared_without_the_fields_that_vary() {
     let invoices = |at: u8, price: fn(i64) -> i64| {
         each(|id| Some(json!({"at": at, "price": price(id)}).to_string()))
     };
-    let reference = learn(&invoices(1, |_| 5), &invoices(2, |_| 5));
-    assert_eq!(Vec::from_iter(&reference.ignored), ["/at"]);
+    let control_runs = learn(&invoices(1, |_| 5), &invoices(2, |_| 5));
+    assert_eq!(Vec::from_iter(&control_runs.ignored), ["/at"]);
     assert_verdict(
-        &run("at-least-once", &reference, &invoices(3, |_| 5)),
+        &run("at-least-once", &control_runs, &invoices(3, |_| 5)),
         Valid,
         &[],
     );
     let fallback = invoices(3, |id| if id == 4 { 0 } else { 5 });
     assert_verdict(
-        &run("at-least-once", &reference, &fallback),
+        &run("at-least-once", &control_runs, &fallback),
         Invalid,
         &[Anomaly::WrongOutput],
     );
@@ -174,11 +175,15 @@ fn a_cached_count_is_compared_by_the_last_value_of_each_key() {
             (id == flushed || id > 8).then(|| json!({"count": (id + 1) / 2 + error}).to_string())
         })
     };
-    let reference = learn(&counts(2, 0), &counts(5, 0));
-    assert_eq!(reference.shape, Shape::Latest);
-    assert_verdict(&run("exactly-once", &reference, &counts(7, 0)), Valid, &[]);
+    let control_runs = learn(&counts(2, 0), &counts(5, 0));
+    assert_eq!(control_runs.shape, Shape::Latest);
     assert_verdict(
-        &run("exactly-once", &reference, &counts(7, 1)),
+        &run("exactly-once", &control_runs, &counts(7, 0)),
+        Valid,
+        &[],
+    );
+    assert_verdict(
+        &run("exactly-once", &control_runs, &counts(7, 1)),
         Invalid,
         &[Anomaly::WrongOutput],
     );
@@ -186,13 +191,17 @@ fn a_cached_count_is_compared_by_the_last_value_of_each_key() {
         ("", CauseKind::Unknown),
         ("fetch 1 10", CauseKind::Redelivered),
     ] {
-        let mut run = run("exactly-once", &reference, &counts(7, 1));
+        let mut run = run("exactly-once", &control_runs, &counts(7, 1));
         let verdict = run.play("start; fetch 1 10").play(again).check();
         assert_eq!(verdict.input_causes[0].kind, expected);
     }
-    assert_verdict(&run("at-least-once", &reference, &counts(7, 1)), Valid, &[]);
     assert_verdict(
-        &run("at-least-once", &reference, &counts(7, -1)),
+        &run("at-least-once", &control_runs, &counts(7, 1)),
+        Valid,
+        &[],
+    );
+    assert_verdict(
+        &run("at-least-once", &control_runs, &counts(7, -1)),
         Invalid,
         &[Anomaly::WrongOutput],
     );
@@ -201,14 +210,14 @@ fn a_cached_count_is_compared_by_the_last_value_of_each_key() {
 #[test]
 fn an_update_that_only_a_later_input_replaced_is_in_doubt() {
     let records = each(|id| (id > 8).then(|| id.to_string()));
-    let reference = learn(&records, &records);
+    let control_runs = learn(&records, &records);
     for (script, valid) in [
         ("fetch 1 8; commit 8; fetch 9 10", Valid),
         ("fetch 1 8; kill; start; fetch 1 10", Valid),
         ("fetch 1 8; commit 8; kill; start; fetch 9 10", Unknown),
         ("fetch 1 8; reject 8; commit 8; fetch 9 10", Unknown),
     ] {
-        let mut run = run("at-least-once", &reference, &records);
+        let mut run = run("at-least-once", &control_runs, &records);
         run.play("start").play(script).play("send 9 10; commit 10");
         assert_eq!(run.check().valid, valid, "{script}");
     }
@@ -223,27 +232,27 @@ fn a_missing_total_is_unknown_if_the_runs_without_faults_were_too_slow_to_show_a
         (&counts, 1, Invalid, &[Anomaly::LostInput]),
         (&orders, 5, Invalid, &[Anomaly::LostInput]),
     ] {
-        let mut calm = run("exactly-once", &Reference::default(), records);
+        let mut calm = run("exactly-once", &ControlRuns::default(), records);
         calm.ops[0] = Consuming { first_id }.to_op();
         let history = History::new(Some(calm.header), calm.ops).unwrap();
-        let reference = learn_reference(&history, Some(&history)).unwrap();
-        let run = |records: &Records| run("exactly-once", &reference, records);
+        let control_runs = learn_control_runs(&history, Some(&history)).unwrap();
+        let run = |records: &Records| run("exactly-once", &control_runs, records);
         assert_verdict(&run(records), Valid, &[]);
         assert_verdict(&run(&without(records, 5)), valid, violations);
     }
 }
 
 #[test]
-fn without_a_reliable_reference_a_missing_output_is_unknown() {
+fn without_reliable_control_runs_a_missing_output_is_unknown() {
     let repeated = [copies(), copies()[9..].to_vec()].concat();
-    let reference = learn(&copies(), &repeated);
+    let control_runs = learn(&copies(), &repeated);
     assert!(
-        matches!(reference.shape, Shape::Unreliable(_)),
-        "{reference:?}"
+        matches!(control_runs.shape, Shape::Unreliable(_)),
+        "{control_runs:?}"
     );
-    assert_verdict(&run("at-least-once", &reference, &copies()), Valid, &[]);
+    assert_verdict(&run("at-least-once", &control_runs, &copies()), Valid, &[]);
     assert_verdict(
-        &run("at-least-once", &reference, &without(&copies(), 4)),
+        &run("at-least-once", &control_runs, &without(&copies(), 4)),
         Unknown,
         &[],
     );
@@ -251,13 +260,13 @@ fn without_a_reliable_reference_a_missing_output_is_unknown() {
 
 #[test]
 fn a_dead_letter_or_a_waiting_retry_is_not_lost_but_an_audit_log_excuses_nothing() {
-    let reference = learn(&copies(), &copies());
+    let control_runs = learn(&copies(), &copies());
     for (ids, is_waiting, valid, violations) in [
         (vec![4], false, Valid, &[][..]),
         (INPUTS.into(), true, Valid, &[]),
         (INPUTS.into(), false, Invalid, &[Anomaly::LostInput]),
     ] {
-        let mut run = run("at-least-once", &reference, &without(&copies(), 3));
+        let mut run = run("at-least-once", &control_runs, &without(&copies(), 3));
         run.push(
             Diverted {
                 topic: "other".into(),
@@ -276,10 +285,10 @@ fn a_dead_letter_or_a_waiting_retry_is_not_lost_but_an_audit_log_excuses_nothing
 }
 
 #[test]
-fn a_reference_that_is_still_being_recorded_proves_nothing() {
+fn a_control_run_that_is_still_being_recorded_proves_nothing() {
     let run = run(
         "at-least-once",
-        &Reference::default(),
+        &ControlRuns::default(),
         &without(&copies(), 3),
     );
     assert_verdict(&run, Unknown, &[]);
@@ -295,10 +304,10 @@ fn a_repeated_output_must_keep_its_idempotency_key() {
         ("sent_at", 400, Valid, &[]),
         ("idempotent_replays", 400, Valid, &[]),
     ] {
-        let reference = learn(&charges(name, 100), &charges(name, 200));
+        let control_runs = learn(&charges(name, 100), &charges(name, 200));
         let repeated = [&charges(name, 300)[..], &charges(name, nonce)[..2]].concat();
         assert_verdict(
-            &run("at-least-once", &reference, &repeated),
+            &run("at-least-once", &control_runs, &repeated),
             valid,
             violations,
         );
@@ -309,9 +318,9 @@ fn a_repeated_output_must_keep_its_idempotency_key() {
 fn a_topic_that_has_an_input_without_faults_too_does_not_excuse_its_loss() {
     let anonymous = Vec::from_iter(copies().into_iter().map(|(_, value)| (None, value)));
     for (records, elsewhere) in [(copies(), &[4, 8][..]), (anonymous, &INPUTS)] {
-        let reference = learn_with(&records, &records, elsewhere);
+        let control_runs = learn_with(&records, &records, elsewhere);
         let run = |records| {
-            let mut run = run("at-least-once", &reference, records);
+            let mut run = run("at-least-once", &control_runs, records);
             run.push(other_topic(elsewhere));
             run
         };
@@ -384,11 +393,11 @@ fn a_stage_before_a_strict_filter_does_not_excuse_the_inputs_that_wait_in_it() {
         role,
         unrecognized: 0,
     };
-    let mut calm = run("at-least-once", &Reference::default(), &alerts);
+    let mut calm = run("at-least-once", &ControlRuns::default(), &alerts);
     calm.push(stage(SideRole::Consumed).to_op());
     let calm = History::new(Some(calm.header), calm.ops).unwrap();
-    let reference = learn_reference(&calm, Some(&calm)).unwrap();
-    let mut run = run("at-least-once", &reference, &without(&alerts, 2));
+    let control_runs = learn_control_runs(&calm, Some(&calm)).unwrap();
+    let mut run = run("at-least-once", &control_runs, &without(&alerts, 2));
     run.push(stage(SideRole::Waiting).to_op());
     assert_verdict(&run, Invalid, &[Anomaly::LostInput]);
 }
@@ -398,7 +407,7 @@ fn a_filter_may_follow_a_side_topic_whose_other_inputs_have_outputs() {
     for (ids, is_lost) in [(vec![3, 6, 9], false), (vec![9], true)] {
         let mut run = run(
             "at-least-once",
-            &Reference::default(),
+            &ControlRuns::default(),
             &without(&copies(), 8),
         );
         let lane = Diverted {
@@ -409,8 +418,8 @@ fn a_filter_may_follow_a_side_topic_whose_other_inputs_have_outputs() {
         };
         run.push(lane.to_op());
         let history = History::new(Some(run.header), run.ops).unwrap();
-        let reference = learn_reference(&history, Some(&history)).unwrap();
-        assert_eq!(!reference.losses.is_empty(), is_lost);
+        let control_runs = learn_control_runs(&history, Some(&history)).unwrap();
+        assert_eq!(!control_runs.losses.is_empty(), is_lost);
     }
 }
 
@@ -438,8 +447,8 @@ fn outputs_without_ids_that_needed_a_restart_do_not_pass() {
 fn a_total_without_ids_may_skip_a_value_but_not_fall_short() {
     let totals =
         |values: &[i64]| Vec::from_iter(values.iter().map(|value| (None, value.to_string())));
-    let reference = learn(&totals(&INPUTS), &totals(&INPUTS));
-    let run = |values| run("at-least-once", &reference, &totals(values));
+    let control_runs = learn(&totals(&INPUTS), &totals(&INPUTS));
+    let run = |values| run("at-least-once", &control_runs, &totals(values));
     assert_verdict(&run(&[1, 2, 4, 5, 6, 7, 8, 9, 10, 11]), Valid, &[]);
     assert_verdict(&run(&INPUTS[..9]), Invalid, &[Anomaly::LostInput]);
 }
@@ -448,14 +457,14 @@ fn a_total_without_ids_may_skip_a_value_but_not_fall_short() {
 fn a_field_that_varies_must_not_become_null() {
     let receipts =
         |payment: Json| each(|id| Some(json!({"id": id, "payment": payment}).to_string()));
-    let reference = learn(&receipts(json!("a")), &receipts(json!("b")));
+    let control_runs = learn(&receipts(json!("a")), &receipts(json!("b")));
     assert_verdict(
-        &run("at-least-once", &reference, &receipts(json!("c"))),
+        &run("at-least-once", &control_runs, &receipts(json!("c"))),
         Valid,
         &[],
     );
     assert_verdict(
-        &run("at-least-once", &reference, &receipts(Json::Null)),
+        &run("at-least-once", &control_runs, &receipts(Json::Null)),
         Invalid,
         &[Anomaly::WrongOutput],
     );
@@ -463,9 +472,9 @@ fn a_field_that_varies_must_not_become_null() {
 
 #[test]
 fn only_the_malformed_input_may_be_skipped() {
-    let reference = learn(&copies(), &copies());
+    let control_runs = learn(&copies(), &copies());
     for (id, valid, violations) in [(4, Valid, &[][..]), (3, Invalid, &[Anomaly::LostInput])] {
-        let mut run = run("at-least-once", &reference, &without(&copies(), 3));
+        let mut run = run("at-least-once", &control_runs, &without(&copies(), 3));
         assert_verdict(run.push(Malformed { id }.to_op()), valid, violations);
     }
 }
@@ -667,14 +676,14 @@ fn repeated_exits_at_one_offset_are_a_crash_loop() {
 #[test]
 fn a_crash_misses_if_a_filter_drops_every_input_that_was_at_stake() {
     let sparse = each(|id| (id == 5).then(|| id.to_string()));
-    let reference = learn(&sparse, &sparse);
+    let control_runs = learn(&sparse, &sparse);
     for (script, is_missed) in [
         ("fetch 1 10; commit 2; commit-withheld 4", true),
         ("fetch 1 10; commit 4; commit-withheld 5", false),
         ("fetch 1 10; send 5; commit 5", true),
         ("fetch 1 10; commit 4", false),
     ] {
-        let mut run = run("at-least-once", &reference, &sparse);
+        let mut run = run("at-least-once", &control_runs, &sparse);
         run.play("start").play(script).play("kill");
         let has_count = run.check().counts.contains_key(MISSED_COUNT);
         assert_eq!(has_count, is_missed, "{script}");
@@ -683,14 +692,14 @@ fn a_crash_misses_if_a_filter_drops_every_input_that_was_at_stake() {
 
 #[test]
 fn inputs_that_only_one_run_without_faults_lost_are_a_finding_and_keep_the_check_on() {
-    let reference = learn(&without(&copies(), 2), &without(&copies(), 6));
+    let control_runs = learn(&without(&copies(), 2), &without(&copies(), 6));
     assert_eq!(
-        (&reference.shape, reference.losses.len()),
+        (&control_runs.shape, control_runs.losses.len()),
         (&Shape::Each(1), 2)
     );
-    assert!(reference.ignored.is_empty() && learn(&copies(), &copies()).losses.is_empty());
-    assert_verdict(&run("at-least-once", &reference, &copies()), Valid, &[]);
-    let lossy = run("at-least-once", &reference, &without(&copies(), 2));
+    assert!(control_runs.ignored.is_empty() && learn(&copies(), &copies()).losses.is_empty());
+    assert_verdict(&run("at-least-once", &control_runs, &copies()), Valid, &[]);
+    let lossy = run("at-least-once", &control_runs, &without(&copies(), 2));
     assert_verdict(&lossy, Invalid, &[Anomaly::LostInput]);
 }
 
@@ -699,22 +708,22 @@ fn a_declared_number_of_outputs_turns_a_filter_into_a_loss() {
     for (declared, losses) in [(None, 0), (Some(OutputsPerInput::Each(1)), 2)] {
         let mut run = run(
             "at-least-once",
-            &Reference::default(),
+            &ControlRuns::default(),
             &without(&copies(), 2),
         );
         run.header.app.as_mut().unwrap().outputs_per_input = declared;
         let history = History::new(Some(run.header), run.ops).unwrap();
-        let reference = learn_reference(&history, Some(&history)).unwrap();
-        assert_eq!(reference.losses.len(), losses);
+        let control_runs = learn_control_runs(&history, Some(&history)).unwrap();
+        assert_eq!(control_runs.losses.len(), losses);
     }
 }
 
 #[test]
 fn an_input_that_both_lossy_runs_lack_may_have_an_output() {
     let lossy = without(&copies(), 2);
-    let reference = learn(&lossy, &without(&lossy, 4));
-    assert!(!reference.losses.is_empty());
-    assert_verdict(&run("at-least-once", &reference, &copies()), Valid, &[]);
+    let control_runs = learn(&lossy, &without(&lossy, 4));
+    assert!(!control_runs.losses.is_empty());
+    assert_verdict(&run("at-least-once", &control_runs, &copies()), Valid, &[]);
 }
 
 #[test]
@@ -722,19 +731,19 @@ fn a_cache_that_merges_few_outputs_loses_none_if_it_is_declared() {
     let learn = |declared| {
         let [first, second] = [3, 4].map(|merged| {
             let records = without(&copies(), merged);
-            let mut run = run("at-least-once", &Reference::default(), &records);
+            let mut run = run("at-least-once", &ControlRuns::default(), &records);
             run.header.app.as_mut().unwrap().outputs_per_input = declared;
             History::new(Some(run.header), run.ops).unwrap()
         });
-        learn_reference(&first, Some(&second)).unwrap()
+        learn_control_runs(&first, Some(&second)).unwrap()
     };
     assert!(!learn(None).losses.is_empty());
-    let reference = learn(Some(OutputsPerInput::Latest));
+    let control_runs = learn(Some(OutputsPerInput::Latest));
     assert_eq!(
-        (&reference.shape, reference.losses.len()),
+        (&control_runs.shape, control_runs.losses.len()),
         (&Shape::Latest, 0)
     );
-    let run = |index| run("at-least-once", &reference, &without(&copies(), index));
+    let run = |index| run("at-least-once", &control_runs, &without(&copies(), index));
     assert_verdict(&run(5), Valid, &[]);
     assert_verdict(&run(9), Invalid, &[Anomaly::WrongOutput]);
 }
@@ -743,8 +752,8 @@ fn a_cache_that_merges_few_outputs_loses_none_if_it_is_declared() {
 fn an_output_without_an_id_that_is_wrong_is_neither_lost_nor_duplicated() {
     let records =
         |price: &str| Vec::from_iter(INPUTS.map(|id| (None, format!("order{id} {price}"))));
-    let reference = learn(&records("ten"), &records("ten"));
-    let run = run("at-least-once", &reference, &records("none"));
+    let control_runs = learn(&records("ten"), &records("ten"));
+    let run = run("at-least-once", &control_runs, &records("none"));
     assert_verdict(&run, Invalid, &[Anomaly::WrongOutput]);
     let totals = run.check().totals;
     assert_eq!((totals.lost_acked, totals.duplicates), (Some(0), Some(0)));
@@ -754,7 +763,7 @@ fn an_output_without_an_id_that_is_wrong_is_neither_lost_nor_duplicated() {
 fn a_wrong_output_is_blamed_on_a_takeover_only_if_it_came_after_one() {
     let priced =
         |wrong: i64| each(|id| Some(format!("{id} {}", if id == wrong { "none" } else { "ten" })));
-    let reference = learn(&priced(0), &priced(0));
+    let control_runs = learn(&priced(0), &priced(0));
     for (between, wrong, expected) in [
         ("kill; start", 7, CauseKind::WrongAfterTakeover),
         ("kill; start", 2, CauseKind::Unknown),
@@ -764,7 +773,7 @@ fn a_wrong_output_is_blamed_on_a_takeover_only_if_it_came_after_one() {
         ("join", 7, CauseKind::Unknown),
         ("", 7, CauseKind::Unknown),
     ] {
-        let mut run = run("at-least-once", &reference, &priced(wrong));
+        let mut run = run("at-least-once", &control_runs, &priced(wrong));
         run.play("start; join; fetch 1 5; send 2; commit 5");
         run.play(between).play("fetch 6 10; send 7");
         assert_eq!(run.check().input_causes[0].kind, expected);
@@ -774,17 +783,17 @@ fn a_wrong_output_is_blamed_on_a_takeover_only_if_it_came_after_one() {
 #[test]
 fn a_few_outputs_that_depend_on_timing_are_no_loss_without_faults() {
     let summaries = |last: i64| each(|id| (id == 3 || id == last).then(|| id.to_string()));
-    let reference = learn(&summaries(5), &summaries(7));
+    let control_runs = learn(&summaries(5), &summaries(7));
     assert!(
-        matches!(reference.shape, Shape::Unreliable(_)),
-        "{reference:?}"
+        matches!(control_runs.shape, Shape::Unreliable(_)),
+        "{control_runs:?}"
     );
-    assert!(reference.losses.is_empty());
+    assert!(control_runs.losses.is_empty());
 }
 
 #[test]
 fn an_input_that_waits_in_an_earlier_stage_is_not_excused_unless_that_holds_retries() {
-    let reference = learn_with(&copies(), &copies(), &INPUTS);
+    let control_runs = learn_with(&copies(), &copies(), &INPUTS);
     for (role, valid) in [(SideRole::Waiting, Invalid), (SideRole::Retry, Valid)] {
         let stage = Diverted {
             topic: "other".into(),
@@ -792,7 +801,7 @@ fn an_input_that_waits_in_an_earlier_stage_is_not_excused_unless_that_holds_retr
             role,
             unrecognized: 0,
         };
-        let mut run = run("at-least-once", &reference, &without(&copies(), 4));
+        let mut run = run("at-least-once", &control_runs, &without(&copies(), 4));
         assert_eq!(run.push(stage.to_op()).check().valid, valid, "{role:?}");
     }
 }
@@ -800,9 +809,9 @@ fn an_input_that_waits_in_an_earlier_stage_is_not_excused_unless_that_holds_retr
 #[test]
 fn the_outputs_of_inputs_that_preceded_the_start_may_differ() {
     let phases = |first_id| each(|id| Some(format!("{id} snapshot={}", id < first_id)));
-    let reference = learn(&phases(1), &phases(1));
+    let control_runs = learn(&phases(1), &phases(1));
     for (first_id, valid) in [(4, Valid), (3, Invalid)] {
-        let mut run = run("at-least-once", &reference, &phases(4));
+        let mut run = run("at-least-once", &control_runs, &phases(4));
         run.ops[0] = Consuming { first_id }.to_op();
         assert_eq!(run.check().valid, valid);
     }

@@ -46,9 +46,9 @@ pub(super) fn report_hidden_losses(
     verdict: &mut PipelineVerdict,
 ) {
     // An application with a changelog or several stages may hold the update there.
-    let reference = facts.expected.reference.as_ref();
-    let is_plain =
-        reference.is_some_and(|reference| reference.has_ids && !reference.writes_other_topics);
+    let control_runs = facts.expected.control_runs.as_ref();
+    let is_plain = control_runs
+        .is_some_and(|control_runs| control_runs.has_ids && !control_runs.writes_other_topics);
     let Some(keys) = facts.info.keys.filter(|_| is_plain) else {
         return;
     };

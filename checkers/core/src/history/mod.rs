@@ -10,6 +10,7 @@ use std::borrow::Cow;
 
 pub mod calls;
 mod cleanup;
+mod control_runs;
 mod error;
 pub mod error_code;
 pub mod events;
@@ -28,7 +29,6 @@ pub mod pipeline;
 mod process;
 mod read_info;
 mod reader;
-mod reference;
 pub mod request_log;
 mod side_topic;
 mod stored_batch;

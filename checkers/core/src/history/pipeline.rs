@@ -11,8 +11,8 @@ use serde::{Deserialize, Serialize};
 
 pub use super::Observation;
 use super::Outcome;
+pub use super::control_runs::{ControlRuns, Output, OutputsPerInput, Shape};
 pub use super::input_description::InputDescription;
-pub use super::reference::{Output, OutputsPerInput, Reference, Shape};
 pub use super::side_topic::SideRole;
 use crate::guarantees::Delivery;
 
@@ -213,7 +213,7 @@ pub struct Diverted {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Outputs {
     /// Whether they are from the run without faults, instead of this run.
-    pub is_reference: bool,
+    pub is_control_run: bool,
     /// The outputs.
     pub records: Vec<Output>,
 }
@@ -305,7 +305,7 @@ super::observation::observations! {
     Invariant = "invariant",
     InstanceLog = "instance-log",
     Restart = "restart",
-    Reference = "reference",
+    ControlRuns = "control-runs",
     TableWrite = "table-write",
     TableRead = "table-read",
 }

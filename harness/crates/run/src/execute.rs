@@ -17,10 +17,10 @@ use plimsoll_spec::options::Key;
 use plimsoll_systems::{Description, Protocol};
 
 use crate::components::Components;
+use crate::control_runs::job_with_control_runs;
 use crate::executor::Executor;
 use crate::failure::panic_message;
 use crate::job::{JOB_COMMAND, Job};
-use crate::reference::job_with_reference;
 use crate::result::RunResult;
 use crate::up;
 use crate::workloads::library;
@@ -31,7 +31,7 @@ use crate::workloads::library;
 /// A usage error if the cluster contradicts an option. Any other error is a harness failure or an
 /// interruption.
 pub fn run(spec: &RunSpec, components: Components) -> anyhow::Result<Exit> {
-    let job = job_with_reference(spec)?;
+    let job = job_with_control_runs(spec)?;
     let is_external = spec.options().workload.is_external();
     if is_external {
         up::exit_with_parent()?;

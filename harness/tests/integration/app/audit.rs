@@ -12,12 +12,12 @@ use crate::sandbox::Sandbox;
 #[ignore = "requires confluent-kafka"]
 fn finds_a_commit_ahead_of_the_work_and_passes_the_fix() {
     let sandbox = Sandbox::new();
-    // The first audit records the reference, and the second reuses it.
+    // The first audit records the control runs, and the second reuses them.
     for (mode, options, code, status) in [
         ("commit-first", "--out first", 1, "failed"),
         (
             "commit-last",
-            "--set reference=first/reference/reference.json",
+            "--set control-runs=first/control-runs/control-runs.json",
             0,
             "survived",
         ),
@@ -31,7 +31,7 @@ fn finds_a_commit_ahead_of_the_work_and_passes_the_fix() {
         let diagnosis = &audit["findings"][0]["example"]["kind"];
         assert_eq!(diagnosis == "committed-before-work", code == 1, "{audit}");
         assert!(
-            audit["reference"]
+            audit["control_runs"]
                 .as_str()
                 .unwrap()
                 .contains("each input has one output"),
@@ -81,7 +81,7 @@ fn finds_a_request_that_was_accepted_before_its_write() {
         "{:?} -B {script:?} buggy",
         require_python("confluent_kafka")
     );
-    let line = "audit --nodes 1 --replication-factor 1 --input http://localhost:8080/orders --incident rejected-output --set reference=none --format json";
+    let line = "audit --nodes 1 --replication-factor 1 --input http://localhost:8080/orders --incident rejected-output --set control-runs=none --format json";
     let audit = verdict(Sandbox::new().command(line).args(["--app", &app]), 1);
     let failures = audit["incidents"][0]["failures"].to_string();
     assert!(failures.contains("lost-input: Request"), "{audit}");

@@ -54,11 +54,14 @@ fn an_application_that_never_consumes_is_reported_with_its_log() {
 #[test]
 fn an_application_gets_the_time_that_it_took_to_start_without_faults() {
     let sandbox = Sandbox::new();
-    let reference = r#"{"inputs":100,"shape":{"each":1},"has_ids":true,"start_ms":5000}"#;
-    std::fs::write(sandbox.path().join("reference.json"), reference).unwrap();
+    let control_runs = r#"{"inputs":100,"shape":{"each":1},"has_ids":true,"start_ms":5000}"#;
+    std::fs::write(sandbox.path().join("control-runs.json"), control_runs).unwrap();
     // It is silent for longer than the idle limit of 25 s and the settle limit.
     let app = "sleep 27; echo started $((6 * 7)); sleep 600";
-    let args = ["--set=settle-limit=20", "--set=reference=reference.json"];
+    let args = [
+        "--set=settle-limit=20",
+        "--set=control-runs=control-runs.json",
+    ];
     assert_error(&sandbox, app, &args, 3, &["did not consume", "started 42"]);
 }
 
@@ -122,7 +125,7 @@ fn nightly_a_slow_application_is_unknown() {
     let seconds = "600 if int(records[-1].value()) > 200 else 0";
     let app = example(&sandbox, "consumer-app.py", "commit-first", seconds);
     let options = format!(
-        "{SMALL} --partitions 1 --faults none --time-limit 15 --set settle-limit=20 --set reference=none"
+        "{SMALL} --partitions 1 --faults none --time-limit 15 --set settle-limit=20 --set control-runs=none"
     );
     let found = verdict(&mut test_app(&sandbox, &app, &options), 2);
     assert!(found["lost_acked"].is_null());

@@ -44,7 +44,7 @@ fn explains_the_loss_of_records_that_were_committed_before_a_crash() {
     // Crashing at a fixed record makes the loss independent of timing.
     let crash = "os._exit(9) if any(r.value() == b'300' for r in records) else 0";
     let app = example(&sandbox, "consumer-app.py", "commit-first", crash);
-    let options = "--nodes 1 --replication-factor 1 --partitions 1 --rate 400 --faults none --time-limit 5 --set reference=none";
+    let options = "--nodes 1 --replication-factor 1 --partitions 1 --rate 400 --faults none --time-limit 5 --set control-runs=none";
     let found = verdict(&mut test_app(&sandbox, &app, options), 1);
     let loss = &found["findings"][0];
     assert_eq!(loss["cause"]["component"], "application");
@@ -78,7 +78,7 @@ fn nightly_commit_order_decides_between_loss_and_duplicates() {
         let mut command = test_app(
             &sandbox,
             &app,
-            &format!("--expect {expect} --set reference=none"),
+            &format!("--expect {expect} --set control-runs=none"),
         );
         let found = verdict(&mut command, i32::from(!violations.is_empty()));
         assert_eq!(found["violations"], Value::from(violations));
@@ -122,7 +122,7 @@ fn reads_several_topics_and_excuses_only_the_retries_that_still_wait() {
         ("drop", "--set dead-letter-topics=shop-dlt", 0),
     ] {
         let options = format!(
-            "{SMALL} --input orders,refunds --app-instances 1 --faults none --time-limit 3 --set reference=none {declared}"
+            "{SMALL} --input orders,refunds --app-instances 1 --faults none --time-limit 3 --set control-runs=none {declared}"
         );
         let app = format!("{python:?} {script:?} {mode}");
         let verdict = verdict(&mut test_app(&Sandbox::new(), &app, &options), code);
@@ -146,7 +146,7 @@ fn a_shipper_of_a_file_that_resumes_after_a_restart_has_stalled_and_lost_nothing
     for (mode, code) in [("steady", 0), ("stall", 1)] {
         let sandbox = Sandbox::new();
         let options = format!(
-            "{SMALL} --app-instances 1 --faults none --time-limit 3 --set reference=none --set settle-limit=18s"
+            "{SMALL} --app-instances 1 --faults none --time-limit 3 --set control-runs=none --set settle-limit=18s"
         );
         let mut command = test_app(&sandbox, &format!("{python:?} {script:?} {mode}"), &options);
         let found = verdict(command.args(["--input-command", "cat >> app.log"]), code);

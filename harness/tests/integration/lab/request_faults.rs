@@ -64,7 +64,7 @@ fn a_kill_after_the_commit_loses_records_that_were_committed_first() {
     let python = require_python("confluent_kafka");
     let script = fixture_path("../../examples/consumer-app.py");
     let sandbox = Sandbox::new();
-    let mut command = sandbox.command(&format!("scenario kill-after-commit {ONE_BROKER} --rate 50 --set reference=none --input input --output output --format json --app"));
+    let mut command = sandbox.command(&format!("scenario kill-after-commit {ONE_BROKER} --rate 50 --set control-runs=none --input input --output output --format json --app"));
     let app = format!("{} {} commit-first", python.display(), script.display());
     let verdict = stdout_json(&command.arg(app).output().unwrap());
     assert_eq!(verdict["valid"], false, "{verdict:#}");

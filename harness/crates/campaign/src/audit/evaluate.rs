@@ -1,8 +1,8 @@
 //! Derives an audit's result, and the runs that it still lacks, from the runs so far.
 
 use plimsoll_checkers::Conclusion;
-use plimsoll_checkers::clients::describe_reference;
-use plimsoll_checkers::history::pipeline::Reference;
+use plimsoll_checkers::clients::describe_control_runs;
+use plimsoll_checkers::history::pipeline::ControlRuns;
 use plimsoll_report::ChangedTimers;
 use plimsoll_spec::options::Overrides;
 
@@ -17,10 +17,10 @@ use super::summary::Status;
 use super::{baseline, findings, reruns};
 use crate::driver::record::Measurements;
 
-/// Returns the result so far. `reference` is what an application does without faults.
+/// Returns the result so far. `control_runs` is what an application does without faults.
 pub(crate) fn evaluate(
     manifest: &AuditManifest,
-    reference: Option<&Reference>,
+    control_runs: Option<&ControlRuns>,
     records: &[AuditRecord],
 ) -> AuditResult {
     let options = manifest.overrides.options();
@@ -55,7 +55,7 @@ pub(crate) fn evaluate(
         first_round
     };
 
-    let losses = reference.map_or(&[][..], |reference| &reference.losses);
+    let losses = control_runs.map_or(&[][..], |control_runs| &control_runs.losses);
     let has_failure = !losses.is_empty() || incidents.iter().any(|incident| incident.fails_audit);
     let parts = incidents
         .iter()
@@ -73,8 +73,8 @@ pub(crate) fn evaluate(
         costly_changes: change::combine(&costly),
         new_cluster,
         existing_cluster: None,
-        reference: reference.map(describe_reference),
-        filtered_inputs: reference.map_or(0, |reference| reference.filtered.len() as u64),
+        control_runs: control_runs.map(describe_control_runs),
+        filtered_inputs: control_runs.map_or(0, |control_runs| control_runs.filtered.len() as u64),
         wall_ms: planned().map(|record| record.wall_ms).sum(),
         incident_ms: measured().map(|run| run.incident_ms).sum(),
         changed_timers: ChangedTimers::union(measured().map(|run| &run.facts.changed_timers)),

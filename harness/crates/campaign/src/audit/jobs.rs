@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use plimsoll_checkers::history::pipeline::Reference;
+use plimsoll_checkers::history::pipeline::ControlRuns;
 use plimsoll_clusters::capabilities;
 use plimsoll_spec::options::Options;
 use procfs_core::{FromRead, Uptime};
@@ -14,10 +14,11 @@ const JOBS_MAX: usize = 6;
 const SAMPLE_TIME: Duration = Duration::from_millis(300);
 
 /// Returns the number of runs that fit into the idle CPU time, if the runs share no state.
-pub(crate) fn for_audit(options: &Options, reference: Option<&Reference>) -> usize {
+pub(crate) fn for_audit(options: &Options, control_runs: Option<&ControlRuns>) -> usize {
     let is_separate = options.is_self_contained() && !capabilities(options).is_discovered;
-    let reference = reference.filter(|reference| is_separate && reference.has_namespaces);
-    let run_percent = reference.and_then(|reference| reference.cpu_percent);
+    let control_runs =
+        control_runs.filter(|control_runs| is_separate && control_runs.has_namespaces);
+    let run_percent = control_runs.and_then(|control_runs| control_runs.cpu_percent);
     let jobs = run_percent.and_then(|percent| Some(fitting(percent, idle_percent()?)));
     jobs.unwrap_or(1)
 }
@@ -58,10 +59,10 @@ mod tests {
 
     #[test]
     fn runs_that_may_share_state_never_overlap() {
-        let reference = Reference {
+        let control_runs = ControlRuns {
             cpu_percent: Some(0),
             has_namespaces: true,
-            ..Reference::default()
+            ..ControlRuns::default()
         };
         for shared in [
             "setup-command=y",
@@ -71,7 +72,7 @@ mod tests {
         ] {
             let setup: Overrides = format!("app=x {shared}").parse().unwrap();
             assert!(!setup.options().is_self_contained(), "{shared}");
-            assert_eq!(for_audit(&setup.options(), Some(&reference)), 1);
+            assert_eq!(for_audit(&setup.options(), Some(&control_runs)), 1);
         }
     }
 }

@@ -51,7 +51,7 @@ use plimsoll_checkers::guarantees::Delivery;
 use plimsoll_clusters::random_seed;
 use plimsoll_engine::exit::Exit;
 use plimsoll_engine::usage::{UsageError, usage_error};
-use plimsoll_run::{read_reference, record_reference};
+use plimsoll_run::{read_control_runs, record_control_runs};
 use plimsoll_spec::options::{Format, Key, Overrides};
 
 use self::catalog::Catalog;
@@ -155,13 +155,13 @@ fn complete(dir: AuditDir, format: Format) -> anyhow::Result<Exit> {
     let (dir, interrupted) = (&campaign.dir, &campaign.interrupted);
     let mut setup = dir.manifest.overrides.clone();
     let options = setup.options();
-    if Catalog::of(&options).tests_application && options.reference.is_none() {
-        setup = record_reference(&setup, &dir.path().join("reference"), interrupted)?;
+    if Catalog::of(&options).tests_application && options.control_runs.is_none() {
+        setup = record_control_runs(&setup, &dir.path().join("control-runs"), interrupted)?;
     }
-    let reference = read_reference(&setup.options())?;
-    let pace = Pace::unlimited(jobs::for_audit(&options, reference.as_ref()));
+    let control_runs = read_control_runs(&setup.options())?;
+    let pace = Pace::unlimited(jobs::for_audit(&options, control_runs.as_ref()));
     let records = campaign.execute(&AuditPlan { dir, setup }, pace)?;
-    let mut result = evaluate(&dir.manifest, reference.as_ref(), &records);
+    let mut result = evaluate(&dir.manifest, control_runs.as_ref(), &records);
     if result.is_complete
         && let Some(script) = RecommendedScript::of(&result, &dir.manifest.overrides)
         && let Some(text) = script.text()
@@ -171,7 +171,7 @@ fn complete(dir: AuditDir, format: Format) -> anyhow::Result<Exit> {
         result.is_complete = !campaign.is_interrupted();
     }
     campaign.finish(result.is_complete)?;
-    output::publish(&campaign.dir, &result, reference.as_ref(), format)?;
+    output::publish(&campaign.dir, &result, control_runs.as_ref(), format)?;
     campaign.print_resume_command();
     Ok(Exit::from_validity(result.valid))
 }

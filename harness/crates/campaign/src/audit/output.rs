@@ -4,7 +4,7 @@ use std::fs;
 use std::os::unix::fs::symlink;
 use std::path::Path;
 
-use plimsoll_checkers::history::pipeline::Reference;
+use plimsoll_checkers::history::pipeline::ControlRuns;
 use plimsoll_report::render;
 use plimsoll_spec::options::Format;
 use serde_json::json;
@@ -19,7 +19,7 @@ use crate::driver;
 pub(crate) fn publish(
     dir: &AuditDir,
     result: &AuditResult,
-    reference: Option<&Reference>,
+    control_runs: Option<&ControlRuns>,
     format: Format,
 ) -> anyhow::Result<()> {
     let manifest = &dir.manifest;
@@ -27,7 +27,7 @@ pub(crate) fn publish(
     let report = Report {
         manifest,
         result,
-        reference,
+        control_runs,
         options,
         names_kafka_settings: setup::speaks_kafka(options),
         dir: dir.path(),

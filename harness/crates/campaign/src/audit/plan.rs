@@ -21,7 +21,7 @@ use crate::driver::record::{Measurements, Outcome};
 /// An audit in progress.
 pub(crate) struct AuditPlan<'a> {
     pub dir: &'a AuditDir,
-    /// The manifest's options, and an application's reference.
+    /// The manifest's options, and an application's control runs.
     pub setup: Overrides,
 }
 

@@ -46,7 +46,7 @@ pub(crate) struct AuditResult {
     /// The non-default timers of those runs.
     pub changed_timers: ChangedTimers,
     /// What an application does without faults.
-    pub reference: Option<String>,
+    pub control_runs: Option<String>,
     /// The number of inputs that had no output in those runs, and so need none.
     #[serde(skip)]
     pub filtered_inputs: u64,

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use plimsoll_checkers::cause::{CauseKind, CauseSummary};
-use plimsoll_checkers::history::pipeline::Reference;
+use plimsoll_checkers::history::pipeline::ControlRuns;
 use plimsoll_checkers::mirror::{Alarm, GapFigures, MirrorFigures};
 use plimsoll_checkers::{Anomaly, LostSite, Totals, Validity};
 use plimsoll_clusters::resolve;
@@ -155,17 +155,17 @@ fn an_application_without_commits_gets_a_crash_whatever_its_input_and_output() {
 }
 
 #[test]
-fn an_incident_does_not_apply_if_the_reference_lacks_what_it_acts_on() {
+fn an_incident_does_not_apply_if_the_control_runs_lack_what_it_acts_on() {
     let file = tempfile::NamedTempFile::new().unwrap();
-    let setup = overrides(&format!("app=x reference={}", file.path().display()));
+    let setup = overrides(&format!("app=x control-runs={}", file.path().display()));
     for (incident, observed, applies) in [
         ("first-commit", r#""commit_interval_ms":100"#, true),
         ("first-commit", r#""commit_interval_ms":null"#, false),
         ("rejected-output", r#""ignores_responses":false"#, true),
         ("rejected-output", r#""ignores_responses":true"#, false),
     ] {
-        let reference = format!(r#"{{"has_members":true,{observed}}}"#);
-        std::fs::write(&file, reference).unwrap();
+        let control_runs = format!(r#"{{"has_members":true,{observed}}}"#);
+        std::fs::write(&file, control_runs).unwrap();
         let incident = application::find(incident).unwrap();
         let error = incident.adapt(setup.clone()).err();
         let found = error.map(|error| error.is::<NotApplicable>());
@@ -737,14 +737,14 @@ fn a_loss_without_faults_fails_an_audit_whose_incidents_were_all_survived() {
             wall_ms: 0,
             outcome: losing(0),
         };
-        let reference = Reference {
+        let control_runs = ControlRuns {
             losses,
-            ..Reference::default()
+            ..ControlRuns::default()
         };
-        let result = evaluate(&manifest, Some(&reference), &[record]);
+        let result = evaluate(&manifest, Some(&control_runs), &[record]);
         assert_eq!(
             (result.valid, result.findings.len()),
-            (valid, reference.losses.len())
+            (valid, control_runs.losses.len())
         );
     }
 }

@@ -6,7 +6,8 @@ use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use plimsoll_run::{
-    APP_RATE_MAX, consumer_features, needs_reference, pace, read_reference, record_reference,
+    APP_RATE_MAX, consumer_features, needs_control_runs, pace, read_control_runs,
+    record_control_runs,
 };
 use plimsoll_spec::options::{Key, Overrides, Setting};
 
@@ -42,18 +43,20 @@ pub(crate) fn corpus_file(dir: &SoakDir) -> PathBuf {
     dir.path().with_file_name(CORPUS_FILE)
 }
 
-/// Returns the options of every run. For an application, this first records its reference.
+/// Returns the options of every run. For an application, this first records its control runs.
 pub(crate) fn run_options(dir: &SoakDir, interrupted: &AtomicBool) -> anyhow::Result<Overrides> {
     let mut given = dir.manifest.options.clone();
-    if needs_reference(plimsoll_clusters::resolve(&given)?.options()) {
+    if needs_control_runs(plimsoll_clusters::resolve(&given)?.options()) {
         let seeded = given.with(Setting::Seed(dir.manifest.seed));
-        given = record_reference(&seeded, &dir.path().join("reference"), interrupted)?
+        given = record_control_runs(&seeded, &dir.path().join("control-runs"), interrupted)?
             .without(&[Key::Seed]);
     }
-    if let Some(reference) = read_reference(&given.options())?
+    if let Some(control_runs) = read_control_runs(&given.options())?
         && !given.contains(Key::Rate)
     {
-        given.set(Setting::Rate(pace(&reference, Some(90)).min(APP_RATE_MAX)));
+        given.set(Setting::Rate(
+            pace(&control_runs, Some(90)).min(APP_RATE_MAX),
+        ));
     }
     Ok(given)
 }

@@ -14,7 +14,7 @@ use plimsoll_workloads::txn::{TxnConfig, TxnSubject};
 use super::binding::{bind_async, session_settings};
 use super::library::{group_config, library_plan};
 use crate::context::Run;
-use crate::reference_file::final_reference;
+use crate::control_runs_file::final_control_runs;
 
 /// Setup has its own limits with specific errors, so the session's limit is only a backstop.
 const SETUP_MARGIN_MS: u64 = 600_000;
@@ -31,7 +31,7 @@ pub fn workload(run: Run<'_>, kind: PipelineKind) -> anyhow::Result<BoundWorkloa
         start_limit_ms: settings.setup_limit_ms,
         input_choice: run.options.input_choice(),
         output_choice: run.options.output_choice(),
-        reference: final_reference(run.options)?,
+        control_runs: final_control_runs(run.options)?,
         declared: run.options.declared(),
         warms_up: run.options.warm_up,
     };

@@ -193,9 +193,9 @@ declare_options! {
         SetupCommand setup_command: String => "setup-command", parse::command, value("COMMAND").text();
         /// Shell command that checks an invariant once all input is processed, and exits with 0 if it holds
         CheckCommand check_command: String => "check-command", parse::command, value("COMMAND").text();
-        /// The `reference.json` of an earlier run, or none to assume one output per input. By default,
+        /// The `control-runs.json` of an earlier run, or none to assume one output per input. By default,
         /// two runs without faults come first
-        Reference reference: PathBuf => "reference", parse::path, value("FILE").tuning();
+        ControlRuns control_runs: PathBuf => "control-runs", parse::path, value("FILE").tuning();
         /// Fields of the output that may differ from the runs without faults, such as /cache_hit
         IgnoreFields ignore_fields: String => "ignore-fields", parse::fields, value("FIELD,...").list().tuning();
         /// Number of outputs that each input must have, or `latest` for the last one of each key. By default, it is learned

@@ -32,7 +32,7 @@ const APPLIES_TO: [(&[Key], &[PipelineKind]); 5] = [
             Key::InputFile,
             Key::SetupCommand,
             Key::CheckCommand,
-            Key::Reference,
+            Key::ControlRuns,
             Key::IgnoreFields,
             Key::InputCommand,
             Key::OutputsPerInput,

@@ -97,8 +97,10 @@ impl PipelineContext {
     /// Returns whether the subject fetches its input and keeps its offsets elsewhere.
     pub(super) fn keeps_own_offsets(&self) -> bool {
         let observed = self.observed.borrow();
-        let will_commit = match &self.config.reference {
-            Some(reference) if reference.inputs > 0 => reference.commit_interval_ms.is_some(),
+        let will_commit = match &self.config.control_runs {
+            Some(control_runs) if control_runs.inputs > 0 => {
+                control_runs.commit_interval_ms.is_some()
+            }
             _ => observed.state.iter().any(|state| !state.members.is_empty()),
         };
         !will_commit && observed.committed.values().all(|offset| *offset <= 0) && self.has_fetched()
@@ -150,12 +152,12 @@ impl PipelineContext {
             .collect()
     }
 
-    /// Returns whether this is one of the runs without faults that make up a reference.
+    /// Returns whether this is a control run.
     pub(crate) fn is_recording(&self) -> bool {
         self.config
-            .reference
+            .control_runs
             .as_ref()
-            .is_some_and(|reference| reference.shape == Shape::Unknown)
+            .is_some_and(|control_runs| control_runs.shape == Shape::Unknown)
     }
 
     /// Returns the last observed size of the output topic.

@@ -15,7 +15,7 @@ use tokio::time::{Instant, sleep, timeout};
 use super::feeder::{Feeder, Missing};
 use super::group_observer::{is_rebalancing, owned};
 use super::pacing::{QUIET, SLOW_INTERVAL};
-use super::{PipelineContext, reference, restart, supervision};
+use super::{PipelineContext, control_runs, restart, supervision};
 use crate::PipelineKind;
 
 /// The shortest quiet period if an output is missing. librdkafka waits up to 10 s before it reconnects.
@@ -136,9 +136,9 @@ async fn await_subject(cx: &PipelineContext, feeder: &mut Feeder) -> Result<Resu
             has_later_stages: state.iter().flat_map(owned).any(|key| !cx.is_input(key))
                 || cx
                     .config
-                    .reference
+                    .control_runs
                     .iter()
-                    .any(|control| !control.passed_topics.is_empty()),
+                    .any(|control_runs| !control_runs.passed_topics.is_empty()),
             // Without faults there is no backoff to wait for, and the shutdown flushes any buffer.
             may_be_buffering: missing.iter().flatten().any(|missing| missing.has_newest)
                 && !cx.is_recording(),
@@ -153,7 +153,7 @@ async fn await_subject(cx: &PipelineContext, feeder: &mut Feeder) -> Result<Resu
             _ = timeout(cx.settle_limit(), feeder.feed_each_partition()).await;
         } else if missing.is_none() && status.quiet >= QUIET {
             missing = Some(match cx.config.kind {
-                PipelineKind::App => reference::missing_output(cx, feeder).await?,
+                PipelineKind::App => control_runs::missing_output(cx, feeder).await?,
                 // The harness drives these subjects, and they hold no output after a commit.
                 PipelineKind::Group | PipelineKind::Txn => None,
             });

@@ -7,7 +7,7 @@ use plimsoll_checkers::history::{Outcome, ReadInfo, Value};
 use super::feeder::Feeder;
 use super::pacing::IDS_PER_ENTRY;
 use super::visibility::PartitionLog;
-use super::{PipelineContext, Record, other_topics, reference};
+use super::{PipelineContext, Record, control_runs, other_topics};
 
 pub(super) async fn run(cx: &PipelineContext, feeder: &Feeder) -> Result<()> {
     let ids = |record: &Record| Vec::from_iter(feeder.id_of(record));
@@ -21,19 +21,19 @@ pub(super) async fn run(cx: &PipelineContext, feeder: &Feeder) -> Result<()> {
         require_ids(cx, &output)?;
     }
     let outputs = Vec::from_iter(output.into_iter().flat_map(|log| log.contents));
-    reference::record_outputs(cx, outputs);
+    control_runs::record_outputs(cx, outputs);
     diverted
         .iter()
         .for_each(|diverted| cx.tasks.record(diverted.to_op()));
     Ok(())
 }
 
-/// Fails if the output has committed records but none of them has an id, unless a reference replaces
+/// Fails if the output has committed records but none of them has an id, unless control runs replace
 /// the ids.
 pub(super) fn require_ids(cx: &PipelineContext, output: &[PartitionLog]) -> Result<()> {
     let sample = output.iter().find_map(|log| log.summary.sample.as_ref());
     let has_ids = |log: &PartitionLog| !log.visible.is_empty() || !log.summary.blocked.is_empty();
-    let is_required = cx.config.reference.is_none() || cx.subject.requires_ids();
+    let is_required = cx.config.control_runs.is_none() || cx.subject.requires_ids();
     match sample.filter(|_| is_required && !output.iter().any(has_ids)) {
         Some(sample) => bail!(
             "the output has no recognizable ids; one record's value is {sample:?}; --output-id does not select an id in it; {}",

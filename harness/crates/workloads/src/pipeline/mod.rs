@@ -6,6 +6,7 @@
 
 mod compacted;
 mod context;
+mod control_runs;
 mod drain;
 mod extra_topic;
 mod feeder;
@@ -16,7 +17,6 @@ mod input;
 mod other_topics;
 mod output;
 mod pacing;
-mod reference;
 mod requests;
 mod restart;
 mod routing;
@@ -32,7 +32,7 @@ use std::cell::RefCell;
 use std::rc::Rc;
 
 use plimsoll_checkers::history::Header;
-use plimsoll_checkers::history::pipeline::{Consuming, Observation, PipelineInfo, Reference};
+use plimsoll_checkers::history::pipeline::{Consuming, ControlRuns, Observation, PipelineInfo};
 use plimsoll_checkers::models::Model;
 use plimsoll_checkers::{Checker, PipelineChecker};
 use plimsoll_engine::session::{Phase, key};
@@ -100,7 +100,7 @@ pub struct PipelineConfig {
     /// Where the subject writes its results.
     pub output_choice: OutputChoice,
     /// What an application does without faults, if that is known or being recorded.
-    pub reference: Option<Reference>,
+    pub control_runs: Option<ControlRuns>,
     /// What the user has declared about an application.
     pub declared: Declared,
     /// Whether the faults wait for the subject's first output, and not only for its group.
@@ -142,7 +142,7 @@ impl PipelineWorkload {
         if self.config.kind == PipelineKind::App {
             supervision::spawn(cx);
             requests::spawn(cx);
-            reference::record(cx);
+            control_runs::record(cx);
             other_topics::exclude_existing(cx).await?;
         } else {
             fetches = followers::spawn(cx);
@@ -157,11 +157,11 @@ impl PipelineWorkload {
         if cx.is_recording()
             && self
                 .config
-                .reference
+                .control_runs
                 .as_ref()
-                .is_some_and(|reference| reference.inputs == 0)
+                .is_some_and(|control_runs| control_runs.inputs == 0)
         {
-            reference::calibrate(cx, &mut feeder).await?;
+            control_runs::calibrate(cx, &mut feeder).await?;
         }
         cx.tasks.ready();
         tokio::select! {

@@ -9,7 +9,7 @@ use tokio::time::{Instant, sleep, timeout};
 use super::feeder::{Feeder, Missing};
 use super::group_observer::{is_rebalancing, owned};
 use super::pacing::{QUIET, SLOW_INTERVAL};
-use super::{PipelineContext, reference};
+use super::{PipelineContext, control_runs};
 
 /// Restarts the application once. The inner error is the reason that it did not come to rest again.
 pub(super) async fn run(
@@ -24,7 +24,7 @@ pub(super) async fn run(
             let reason = "the application may still hold output, and did not shut down";
             return Ok(Err(reason.to_owned()));
         }
-        match reference::missing_output(cx, feeder).await? {
+        match control_runs::missing_output(cx, feeder).await? {
             // The first run without faults does not know yet which inputs need an output.
             Some(still) if !cx.is_recording() => missing = still,
             _ => return Ok(Ok(())),
@@ -68,9 +68,9 @@ async fn await_rest(cx: &PipelineContext, before: &[u64]) -> Result<()> {
     let has_group = !old_members.is_empty()
         || cx
             .config
-            .reference
+            .control_runs
             .iter()
-            .any(|control| control.has_members);
+            .any(|control_runs| control_runs.has_members);
     let has_started = || {
         let mut instances = cx.instances.iter().zip(before);
         let state = cx.group_state().unwrap_or_default();
@@ -83,12 +83,12 @@ async fn await_rest(cx: &PipelineContext, before: &[u64]) -> Result<()> {
             instance.is_spare() || instance.status().incarnation > *before
         }) && (has_joined || !has_group)
     };
-    // Without a group, only the reference shows how long a start takes.
+    // Without a group, only the control runs show how long a start takes.
     let start_ms = cx
         .config
-        .reference
+        .control_runs
         .as_ref()
-        .and_then(|reference| reference.start_ms);
+        .and_then(|control_runs| control_runs.start_ms);
     let quiet = if has_group {
         QUIET
     } else {

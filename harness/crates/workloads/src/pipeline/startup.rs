@@ -124,11 +124,11 @@ pub(super) async fn await_subject(cx: &PipelineContext, feeder: &mut Feeder) -> 
     Ok(())
 }
 
-/// Holds back the input of a reference until all instances have joined. A rebalance would lose state
+/// Holds back the input of a control run until all instances have joined. A rebalance would lose state
 /// that is kept in memory, and the wrong values would then be ignored as varying.
 async fn await_members(cx: &PipelineContext) -> Result<()> {
-    let reference = cx.config.reference.as_ref();
-    if !cx.is_recording() || !reference.is_some_and(|reference| reference.has_members) {
+    let control_runs = cx.config.control_runs.as_ref();
+    if !cx.is_recording() || !control_runs.is_some_and(|control_runs| control_runs.has_members) {
         return Ok(());
     }
     let deadline = Instant::now() + JOIN_GRACE + start_allowance(cx);
@@ -143,9 +143,9 @@ async fn await_members(cx: &PipelineContext) -> Result<()> {
 fn start_allowance(cx: &PipelineContext) -> Duration {
     let start_ms = cx
         .config
-        .reference
+        .control_runs
         .as_ref()
-        .and_then(|reference| reference.start_ms);
+        .and_then(|control_runs| control_runs.start_ms);
     2 * Duration::from_millis(start_ms.unwrap_or(0))
 }
 

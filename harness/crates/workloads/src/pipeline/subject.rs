@@ -57,7 +57,7 @@ pub trait Subject: 'static {
         self.output_ids(record)
     }
 
-    /// Returns whether outputs without an id are an error even if a reference could replace the ids.
+    /// Returns whether outputs without an id are an error even if control runs could replace the ids.
     fn requires_ids(&self) -> bool {
         true
     }

@@ -19,14 +19,15 @@ const INTERVAL: Duration = Duration::from_millis(25);
 
 pub(super) fn spawn(cx: &PipelineContext) {
     cx.repeat(INTERVAL, async move |cx| {
-        let reference = cx.config.reference.as_ref();
+        let control_runs = cx.config.control_runs.as_ref();
         let report = ApplicationReport {
             ends: cx.input_ends(),
             outputs: progress(cx),
-            commit_interval_ms: reference.and_then(|reference| reference.commit_interval_ms),
-            slowest_commit_ms: reference.and_then(|reference| reference.slowest_commit_ms),
+            commit_interval_ms: control_runs
+                .and_then(|control_runs| control_runs.commit_interval_ms),
+            slowest_commit_ms: control_runs.and_then(|control_runs| control_runs.slowest_commit_ms),
             awaits_backlog: cx.awaits_backlog(),
-            start_ms: reference.and_then(|reference| reference.start_ms),
+            start_ms: control_runs.and_then(|control_runs| control_runs.start_ms),
         };
         let orders = cx
             .tasks

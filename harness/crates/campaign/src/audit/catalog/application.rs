@@ -1,8 +1,8 @@
 //! The incidents that an audit aims at an application. Each is a scenario for one class of bug.
 
-use plimsoll_checkers::history::pipeline::{Reference, Shape};
+use plimsoll_checkers::history::pipeline::{ControlRuns, Shape};
 use plimsoll_engine::usage::not_applicable;
-use plimsoll_run::{APP_RATE_MAX, pace, read_reference};
+use plimsoll_run::{APP_RATE_MAX, pace, read_control_runs};
 use plimsoll_spec::options::{Key, Options, Overrides, Setting};
 
 /// The incident that outlasts the client libraries' delivery timeouts.
@@ -108,50 +108,55 @@ impl Incident {
         }
     }
 
-    /// Adapts the options of the incident's `test` to the application's reference.
+    /// Adapts the options of the incident's `test` to the application's control runs.
     ///
     /// # Errors
     /// [`NotApplicable`](plimsoll_engine::usage::NotApplicable) if the incident does not apply.
     pub(crate) fn adapt(&self, mut test: Overrides) -> anyhow::Result<Overrides> {
         let options = test.options();
-        let reference = read_reference(&options)?;
-        let lacks = |has: fn(&Reference) -> bool| {
+        let control_runs = read_control_runs(&options)?;
+        let lacks = |has: fn(&ControlRuns) -> bool| {
             !self.is_relevant(&options)
-                || reference.as_ref().is_some_and(|reference| !has(reference))
+                || control_runs
+                    .as_ref()
+                    .is_some_and(|control_runs| !has(control_runs))
         };
         let reason = match self.needs {
             _ if !is_named(&options) => "it requires --app",
             Needs::Commits | Needs::CommittingMembers
-                if lacks(|reference| {
-                    reference.commit_interval_ms.is_some()
-                        || matches!(reference.shape, Shape::Unreliable(_))
+                if lacks(|control_runs| {
+                    control_runs.commit_interval_ms.is_some()
+                        || matches!(control_runs.shape, Shape::Unreliable(_))
                 }) =>
             {
                 "the application does not commit its offsets"
             }
             Needs::OwnProgress | Needs::OwnOffsets
-                if lacks(|reference| reference.commit_interval_ms.is_none()) =>
+                if lacks(|control_runs| control_runs.commit_interval_ms.is_none()) =>
             {
                 "the application commits its offsets, so pre-commit-crash and post-commit-crash take its place"
             }
             Needs::Members | Needs::CommittingMembers
-                if lacks(|reference| reference.has_members) =>
+                if lacks(|control_runs| control_runs.has_members) =>
             {
                 "the application is not in a consumer group"
             }
             Needs::State
-                if lacks(|reference| reference.has_members && reference.writes_other_topics) =>
+                if lacks(|control_runs| {
+                    control_runs.has_members && control_runs.writes_other_topics
+                }) =>
             {
                 "the application keeps no state in a topic"
             }
             Needs::OutputTopic | Needs::Responses if lacks(|_| true) => "the output is not a topic",
-            Needs::Responses if lacks(|reference| !reference.ignores_responses) => {
+            Needs::Responses if lacks(|control_runs| !control_runs.ignores_responses) => {
                 "the application produces with acks=0, so no error can reach it"
             }
             Needs::Dependency if lacks(|_| true) => "it requires --app-forward or --app-service",
             _ => {
                 if !test.contains(Key::Rate) && self.name != LONG_OUTAGE {
-                    let rate = reference.map_or(APP_RATE_MAX, |reference| pace(&reference, None));
+                    let rate =
+                        control_runs.map_or(APP_RATE_MAX, |control_runs| pace(&control_runs, None));
                     test.set(Setting::Rate(rate.min(APP_RATE_MAX)));
                 }
                 return Ok(test);

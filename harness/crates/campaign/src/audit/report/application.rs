@@ -1,7 +1,7 @@
 //! The parts of a report that are for the author of an application: its name, its bugs and its shape.
 
 use plimsoll_checkers::cause::CauseKind;
-use plimsoll_checkers::history::pipeline::{Reference, Shape, SideRole};
+use plimsoll_checkers::history::pipeline::{ControlRuns, Shape, SideRole};
 use plimsoll_report::document::{Block, Cell, Fact, Item, Status};
 use plimsoll_report::input_cause::evidence;
 use plimsoll_report::numbers::counted;
@@ -66,7 +66,7 @@ impl Report<'_> {
 
     /// Proposes the shape of the runs without faults as declarations.
     pub(super) fn shape(&self) -> Vec<Block> {
-        let lines = self.reference.map(declarations).unwrap_or_default();
+        let lines = self.control_runs.map(declarations).unwrap_or_default();
         let caption = "If this is wrong, correct it in ./plimsoll.toml";
         vec![Block::Listing(caption.to_owned(), lines.join("\n"))]
     }
@@ -115,15 +115,15 @@ fn describe(finding: &ApplicationBug) -> String {
     )
 }
 
-fn declarations(reference: &Reference) -> Vec<String> {
+fn declarations(control_runs: &ControlRuns) -> Vec<String> {
     let (outputs, name) = (Key::OutputsPerInput.name(), Key::IgnoreFields.name());
-    let outputs = match reference.shape {
-        Shape::Each(1) if !reference.losses.is_empty() => {
+    let outputs = match control_runs.shape {
+        Shape::Each(1) if !control_runs.losses.is_empty() => {
             format!("{outputs} = 1  # or \"latest\", if a cache may merge the outputs of a key")
         }
         Shape::Each(count) => format!("{outputs} = {count}"),
-        Shape::Latest if reference.has_ids => format!("{outputs} = \"latest\""),
-        _ if reference.has_ids => {
+        Shape::Latest if control_runs.has_ids => format!("{outputs} = \"latest\""),
+        _ if control_runs.has_ids => {
             format!("# {outputs} = 1  # they varied, as in a filter")
         }
         _ => format!("# {outputs} = 1  # needs --output-id"),
@@ -134,10 +134,10 @@ fn declarations(reference: &Reference) -> Vec<String> {
         format!("{comment}{name} = {}", toml::Value::from(values))
     };
     let topics = |key: Key, roles: &[SideRole]| {
-        let topics = reference.side_topics.iter();
+        let topics = control_runs.side_topics.iter();
         let topics = topics.filter(|(name, role)| {
             let is_declared = matches!(role, SideRole::Retry | SideRole::DeadLetter);
-            roles.contains(role) && (is_declared || !reference.passed_topics.contains(*name))
+            roles.contains(role) && (is_declared || !control_runs.passed_topics.contains(*name))
         });
         list(key.name(), topics.map(|(name, _)| name).collect())
     };
@@ -154,7 +154,7 @@ fn declarations(reference: &Reference) -> Vec<String> {
         ),
         list(
             name,
-            reference
+            control_runs
                 .ignored
                 .iter()
                 .filter(|field| !field.is_empty())
@@ -177,12 +177,12 @@ mod tests {
     #[test]
     fn the_learned_shape_is_valid_toml() {
         let topics = [("dlt", SideRole::Unread), ("later", SideRole::Waiting)];
-        let reference = Reference {
+        let control_runs = ControlRuns {
             shape: Shape::Each(2),
             side_topics: topics.map(|(name, role)| (name.to_owned(), role)).into(),
-            ..Reference::default()
+            ..ControlRuns::default()
         };
-        let table: toml::Table = declarations(&reference).join("\n").parse().unwrap();
+        let table: toml::Table = declarations(&control_runs).join("\n").parse().unwrap();
         let table = &table["audit"];
         assert_eq!(table.get("ignore-fields"), None);
         assert_eq!(table["outputs-per-input"].as_integer(), Some(2));

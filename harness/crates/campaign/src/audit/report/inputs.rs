@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use plimsoll_checkers::history::pipeline::Reference;
+use plimsoll_checkers::history::pipeline::ControlRuns;
 use plimsoll_spec::options::{Options, Setting, shell_quote};
 
 use crate::audit::catalog::{self, Catalog};
@@ -14,7 +14,7 @@ pub(crate) struct Report<'a> {
     pub manifest: &'a AuditManifest,
     pub result: &'a AuditResult,
     /// What an application does without faults.
-    pub reference: Option<&'a Reference>,
+    pub control_runs: Option<&'a ControlRuns>,
     pub options: &'a Options,
     /// Whether a change is given as a Kafka setting, instead of an option.
     pub names_kafka_settings: bool,

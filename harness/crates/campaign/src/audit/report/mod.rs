@@ -67,8 +67,8 @@ impl Report<'_> {
 
     fn notes(&self) -> Vec<Item> {
         let mut notes = Vec::new();
-        if let Some(reference) = &self.result.reference {
-            notes.extend([capitalize(reference) + ".", EVICTION_NOTE.to_owned()]);
+        if let Some(control_runs) = &self.result.control_runs {
+            notes.extend([capitalize(control_runs) + ".", EVICTION_NOTE.to_owned()]);
         }
         let has_output_topic = self.options.output_choice().properties().is_in_cluster;
         let has_run = self

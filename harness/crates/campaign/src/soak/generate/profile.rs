@@ -537,7 +537,7 @@ pub(crate) static PROFILES: [Profile; 16] = [
             clients::stalled_output,
             clients::dependency_fails,
         ],
-        // Its input may be limited to that of the reference.
+        // Its input may be limited to that of the control runs.
         part_counts: PartCounts {
             quick_start: 2,
             slow_start: 2,

@@ -8,7 +8,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use plimsoll_checkers::history::pipeline::{
-    Malformed, Observation, Offsets, PartitionRead, Reference,
+    ControlRuns, Malformed, Observation, Offsets, PartitionRead,
 };
 use plimsoll_checkers::history::record_key;
 use plimsoll_nemesis::schedule::script::Feed;
@@ -32,11 +32,11 @@ const QUEUE_MAX: usize = 256;
 const CATCH_UP_NS: u64 = 250_000_000;
 /// How soon the feeder notices that a scenario has asked for a backlog.
 const ORDER_INTERVAL_NS: u64 = 10_000_000;
-/// The size of a backlog without a reference.
+/// The size of a backlog without control runs.
 const DEFAULT_BACKLOG: usize = 500;
-/// A backlog is this part of the reference's inputs, which took the application 5 to 15 s. It is half
+/// A backlog is this part of the control runs' inputs, which took the application 5 to 15 s. It is half
 /// of that if the inputs are limited.
-const BACKLOGS_PER_REFERENCE: usize = 8;
+const BACKLOGS_PER_CONTROL_RUN: usize = 8;
 
 /// The inputs that have no output.
 #[derive(Clone, PartialEq, Eq)]
@@ -221,7 +221,7 @@ impl Feeder {
         let size = self.backlog_size();
         match feed {
             Feed::Backlog => self.feed_backlog(size).await,
-            Feed::DeepBacklog => self.feed_backlog(size * BACKLOGS_PER_REFERENCE).await,
+            Feed::DeepBacklog => self.feed_backlog(size * BACKLOGS_PER_CONTROL_RUN).await,
             Feed::Malformed => {
                 let id = self.next_id + i64::from(self.cx.input.partitions);
                 self.ledger.borrow_mut().malformed.insert(id);
@@ -233,15 +233,15 @@ impl Feeder {
     }
 
     fn backlog_size(&self) -> usize {
-        let size = |reference: &Reference| {
-            let size = usize::try_from(reference.inputs).ok()? / BACKLOGS_PER_REFERENCE;
-            Some(if reference.limits_inputs() {
+        let size = |control_runs: &ControlRuns| {
+            let size = usize::try_from(control_runs.inputs).ok()? / BACKLOGS_PER_CONTROL_RUN;
+            Some(if control_runs.limits_inputs() {
                 size / 2
             } else {
                 size
             })
         };
-        let size = self.cx.config.reference.as_ref().and_then(size);
+        let size = self.cx.config.control_runs.as_ref().and_then(size);
         // Records of the same partition must follow a malformed one.
         size.unwrap_or(DEFAULT_BACKLOG).max(4 * self.queues.len())
     }
@@ -266,11 +266,11 @@ impl Feeder {
         let interval_ms = self
             .cx
             .config
-            .reference
+            .control_runs
             .as_ref()
-            .and_then(|reference| reference.commit_interval_ms);
+            .and_then(|control_runs| control_runs.commit_interval_ms);
         let pause = QUIET + interval_ms.map_or(2 * QUIET, Duration::from_millis);
-        let (mut size, size_max) = (1, self.backlog_size() * BACKLOGS_PER_REFERENCE);
+        let (mut size, size_max) = (1, self.backlog_size() * BACKLOGS_PER_CONTROL_RUN);
         sleep(pause).await;
         loop {
             let outputs = self.cx.output_count();
@@ -297,23 +297,24 @@ impl Feeder {
         }
     }
 
-    /// Feeds the remaining inputs of a reference that can be compared only as a whole. That includes a
+    /// Feeds the remaining inputs of control runs that can be compared only as a whole. That includes a
     /// sink that looks like a filter, because later inputs may overwrite its rows.
     pub async fn feed_rest(&mut self) {
         let may_overwrite = self.cx.output_reader.properties.may_overwrite;
-        let mut reference = self.cx.config.reference.iter();
-        if reference
-            .any(|control| control.needs_all_inputs() || control.limits_inputs() && may_overwrite)
-        {
+        let mut control_runs = self.cx.config.control_runs.iter();
+        if control_runs.any(|control_runs| {
+            control_runs.needs_all_inputs() || control_runs.limits_inputs() && may_overwrite
+        }) {
             self.feed_burst(usize::MAX).await;
         }
         self.flush().await;
     }
 
     fn is_exhausted(&self) -> bool {
-        let reference = self.cx.config.reference.as_ref();
-        reference
-            .is_some_and(|reference| reference.limits_inputs() && self.next_id > reference.inputs)
+        let control_runs = self.cx.config.control_runs.as_ref();
+        control_runs.is_some_and(|control_runs| {
+            control_runs.limits_inputs() && self.next_id > control_runs.inputs
+        })
     }
 
     async fn flush(&self) {
@@ -344,8 +345,8 @@ impl Feeder {
         }
         let is_queued = self.queues[self.queue_of(id)].try_send(id).is_ok();
         self.ledger.borrow_mut().pending += usize::from(is_queued);
-        // A gap would make the input differ from that of the reference.
-        self.next_id += i64::from(is_queued || self.cx.config.reference.is_none());
+        // A gap would make the input differ from that of the control runs.
+        self.next_id += i64::from(is_queued || self.cx.config.control_runs.is_none());
     }
 
     /// The topics take turns, as the lines of `--input-file` do. The key selects the partition.

@@ -1,4 +1,4 @@
-//! The part of a pipeline that records a reference, or compares an application with one.
+//! The part of a pipeline that records control runs, or compares an application with them.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -6,7 +6,7 @@ use std::time::Duration;
 use anyhow::Result;
 use plimsoll_checkers::clients::{Expected, is_reproduced};
 use plimsoll_checkers::history::pipeline::{
-    Diverted, Observation, Output, Outputs, Reference, Shape, SideRole,
+    ControlRuns, Diverted, Observation, Output, Outputs, Shape, SideRole,
 };
 use tokio::time::{Instant, sleep};
 
@@ -20,35 +20,35 @@ const BURSTS_TIME: Duration = Duration::from_secs(7);
 /// A burst has been processed once the output has been quiet for this long.
 const QUIET: Duration = Duration::from_millis(1_500);
 
-/// Records the reference, so that the history can be checked on its own.
+/// Records what the control runs showed, so that the history can be checked on its own.
 pub(super) fn record(cx: &PipelineContext) {
-    if let Some(reference) = &cx.config.reference {
+    if let Some(control_runs) = &cx.config.control_runs {
         cx.tasks.record(
-            Reference {
+            ControlRuns {
                 outputs: Vec::new(),
-                ..reference.clone()
+                ..control_runs.clone()
             }
             .to_op(),
         );
-        record_chunks(cx, &reference.outputs, true);
+        record_chunks(cx, &control_runs.outputs, true);
     }
 }
 
-/// Records the outputs of this run that can be compared with the reference.
+/// Records the outputs of this run that can be compared with the control runs.
 pub(super) fn record_outputs(cx: &PipelineContext, mut outputs: Vec<Output>) {
-    if let Some(reference) = &cx.config.reference {
-        if let Shape::Each(_) = reference.shape {
-            outputs.retain(|output| output.id <= Some(reference.inputs));
+    if let Some(control_runs) = &cx.config.control_runs {
+        if let Shape::Each(_) = control_runs.shape {
+            outputs.retain(|output| output.id <= Some(control_runs.inputs));
         }
         record_chunks(cx, &outputs, false);
     }
 }
 
-fn record_chunks(cx: &PipelineContext, outputs: &[Output], is_reference: bool) {
+fn record_chunks(cx: &PipelineContext, outputs: &[Output], is_control_run: bool) {
     for records in outputs.chunks(ITEMS_PER_ENTRY).map(Vec::from) {
         cx.tasks.record(
             Outputs {
-                is_reference,
+                is_control_run,
                 records,
             }
             .to_op(),
@@ -90,15 +90,15 @@ pub(super) async fn missing_output(
     let outputs = Vec::from_iter(logs.into_iter().flat_map(|log| log.contents));
     let delivered = BTreeSet::from_iter(outputs.iter().filter_map(|output| output.id));
     let diverted = other_topics::read(cx).await?;
-    let is_complete = match &cx.config.reference {
-        Some(control) if matches!(control.shape, Shape::Anonymous | Shape::Latest) => {
-            is_reproduced(control, &outputs)
+    let is_complete = match &cx.config.control_runs {
+        Some(control_runs) if matches!(control_runs.shape, Shape::Anonymous | Shape::Latest) => {
+            is_reproduced(control_runs, &outputs)
         }
-        Some(control) if control.shape == Shape::Unknown => {
-            is_recorded(control, &outputs, &diverted, feeder)
+        Some(control_runs) if control_runs.shape == Shape::Unknown => {
+            is_recorded(control_runs, &outputs, &diverted, feeder)
         }
-        reference => {
-            let known = (reference.clone(), cx.config.declared.outputs_per_input);
+        control_runs => {
+            let known = (control_runs.clone(), cx.config.declared.outputs_per_input);
             let expected = Expected::new(known, diverted, feeder.malformed(), &delivered);
             return Ok(feeder.missing_from(&|id| expected.count(id) > 0, &delivered));
         }
@@ -112,7 +112,7 @@ pub(super) async fn missing_output(
 
 /// Returns whether a run without faults has as many outputs as the first one, or else as inputs.
 fn is_recorded(
-    first: &Reference,
+    first: &ControlRuns,
     outputs: &[Output],
     diverted: &[Diverted],
     feeder: &Feeder,

@@ -55,7 +55,7 @@ impl OutputsPerInput {
 /// The behavior of an application in two runs without faults on the same inputs.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub struct Reference {
+pub struct ControlRuns {
     /// The runs had the inputs from 1 to this id. It is 0 during the first of them.
     pub inputs: i64,
     /// The inputs below this id were sent while the application started.
@@ -102,7 +102,7 @@ pub struct Reference {
     pub outputs: Vec<Output>,
 }
 
-impl Reference {
+impl ControlRuns {
     /// Returns whether a run must not have more inputs, because their outputs could not be predicted.
     pub fn limits_inputs(&self) -> bool {
         self.shape == Shape::Varying || self.needs_all_inputs()

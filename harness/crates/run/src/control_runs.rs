@@ -9,9 +9,9 @@ use anyhow::{Context, anyhow, bail};
 use nix::sys::resource::{UsageWho, getrusage};
 use nix::sys::time::TimeValLike;
 use plimsoll_checkers::Anomaly;
-use plimsoll_checkers::clients::{describe_reference, learn_reference};
+use plimsoll_checkers::clients::{describe_control_runs, learn_control_runs};
 use plimsoll_checkers::history::History;
-use plimsoll_checkers::history::pipeline::Reference;
+use plimsoll_checkers::history::pipeline::ControlRuns;
 use plimsoll_clusters::{capabilities, random_seed, resolve};
 use plimsoll_engine::duration::Duration;
 use plimsoll_engine::journal::read_history;
@@ -21,11 +21,11 @@ use plimsoll_spec::RunSpec;
 use plimsoll_spec::options::{Key, Options, Overrides, Setting};
 
 use crate::child::{Child, child_spec};
+use crate::control_runs_file::{read_control_runs, write_control_runs};
 use crate::job::Job;
-use crate::reference_file::{read_reference, write_reference};
 use crate::result::RunResult;
 
-const FILE: &str = "reference.json";
+const FILE: &str = "control-runs.json";
 /// The options that have no meaning without faults.
 #[rustfmt::skip]
 const UNUSED: [Key; 11] = [
@@ -34,16 +34,16 @@ const UNUSED: [Key; 11] = [
 ];
 /// The most inputs per second in a campaign. More would only lengthen each recovery.
 pub const APP_RATE_MAX: f64 = 100.0;
-/// The reference's inputs took the application 5 to 15 s. Spreading them over this many seconds lets
+/// The control runs' inputs took the application 5 to 15 s. Spreading them over this many seconds lets
 /// it catch up after a fault.
-const SECONDS_PER_REFERENCE: f64 = 40.0;
+const SECONDS_PER_CONTROL_RUN: f64 = 40.0;
 /// The share of a limited input that is sent at a steady rate. The rest is for probes and backlogs.
 const STEADY_SHARE: f64 = 0.55;
 
-/// Returns whether a reference must be recorded for a test. Says so if an application cannot have one.
-pub fn needs_reference(options: &Options) -> bool {
+/// Returns whether control runs must be recorded for a test. Says so if an application cannot have them.
+pub fn needs_control_runs(options: &Options) -> bool {
     // A shared cluster would keep the topics and offsets of the runs without faults.
-    if !options.is_app() || options.reference.is_some() || capabilities(options).is_shared {
+    if !options.is_app() || options.control_runs.is_some() || capabilities(options).is_shared {
         return false;
     }
     let can_start_afresh = options.can_start_afresh();
@@ -55,24 +55,28 @@ pub fn needs_reference(options: &Options) -> bool {
     can_start_afresh
 }
 
-/// Returns the job that runs `spec`, after recording a reference if it is an application's.
-pub(crate) fn job_with_reference(spec: &RunSpec) -> anyhow::Result<Job> {
+/// Returns the job that runs `spec`, after recording control runs if it is an application's.
+pub(crate) fn job_with_control_runs(spec: &RunSpec) -> anyhow::Result<Job> {
     let options = spec.options();
-    if !needs_reference(options) {
+    if !needs_control_runs(options) {
         return Ok(Job::new(vec![spec.clone()]));
     }
     let seed = options.seed.unwrap_or_else(random_seed);
-    let (dir, _) = RunDir::create_without_latest(&options.out, "reference", seed)
+    let (dir, _) = RunDir::create_without_latest(&options.out, "control-runs", seed)
         .with_context(|| format!("creating a directory in {}", options.out.display()))?;
     let given = spec.given().clone().with(Setting::Seed(seed));
-    let mut given = record_reference(&given, dir.path(), &AtomicBool::new(false))?;
-    if let Some(reference) = read_reference(&given.options())?.filter(|_| !spec.is_set(Key::Rate)) {
+    let mut given = record_control_runs(&given, dir.path(), &AtomicBool::new(false))?;
+    if let Some(control_runs) =
+        read_control_runs(&given.options())?.filter(|_| !spec.is_set(Key::Rate))
+    {
         // A scenario ends long before its time limit.
         let seconds = spec
             .scenario()
             .is_none()
             .then_some(options.time_limit.ms / 1000);
-        given.set(Setting::Rate(pace(&reference, seconds).min(options.rate)));
+        given.set(Setting::Rate(
+            pace(&control_runs, seconds).min(options.rate),
+        ));
     }
     let mut job = Job::new(vec![resolve(&given)?]);
     job.replay = Some(spec.given().replay_command(seed));
@@ -80,24 +84,24 @@ pub(crate) fn job_with_reference(spec: &RunSpec) -> anyhow::Result<Job> {
 }
 
 /// Returns the inputs per second that the application keeps up with. If it must not get more inputs
-/// than its `reference` had, they last for `seconds`, or else for a scenario.
-pub fn pace(reference: &Reference, seconds: Option<u64>) -> f64 {
-    let scenario_seconds = 30 + 5 * reference.commit_interval_ms.unwrap_or(0) / 1000;
+/// than its `control_runs` had, they last for `seconds`, or else for a scenario.
+pub fn pace(control_runs: &ControlRuns, seconds: Option<u64>) -> f64 {
+    let scenario_seconds = 30 + 5 * control_runs.commit_interval_ms.unwrap_or(0) / 1000;
     let limited_seconds = seconds.unwrap_or(scenario_seconds) as f64 / STEADY_SHARE;
-    let seconds = if reference.limits_inputs() {
-        limited_seconds.max(SECONDS_PER_REFERENCE)
+    let seconds = if control_runs.limits_inputs() {
+        limited_seconds.max(SECONDS_PER_CONTROL_RUN)
     } else {
-        SECONDS_PER_REFERENCE
+        SECONDS_PER_CONTROL_RUN
     };
-    (reference.inputs as f64 / seconds).floor().max(1.0)
+    (control_runs.inputs as f64 / seconds).floor().max(1.0)
 }
 
-/// Records the reference of the application in `given` in `dir`, unless that has one. Returns the
+/// Records the control runs of the application in `given` in `dir`, unless that has them. Returns the
 /// options that use it.
 ///
 /// # Errors
 /// If the application cannot be tested, or its invariant does not hold even without faults.
-pub fn record_reference(
+pub fn record_control_runs(
     given: &Overrides,
     dir: &Path,
     interrupted: &AtomicBool,
@@ -111,9 +115,9 @@ pub fn record_reference(
             .with(Key::Faults.parse("none").map_err(UsageError)?)
             .with(Setting::Workload(resolve(given)?.options().workload))
             .with(Setting::TimeLimit(Duration { ms: 1_000 }))
-            .with(Setting::Reference(draft.clone()));
+            .with(Setting::ControlRuns(draft.clone()));
         fs::create_dir_all(dir)?;
-        write_reference(&draft, &Reference::default())?;
+        write_control_runs(&draft, &ControlRuns::default())?;
         let (start, cpu_at_start) = (Instant::now(), cpu_of_children());
         // Fields that name the instance differ between one instance and several.
         let first = run(
@@ -121,22 +125,22 @@ pub fn record_reference(
             dir,
             interrupted,
         )?;
-        let mut reference = learn_reference(&first, None)?;
-        if reference.needs_all_inputs() {
-            write_reference(&draft, &reference)?;
-            reference = learn_reference(&first, Some(&run(&calm, dir, interrupted)?))?;
+        let mut control_runs = learn_control_runs(&first, None)?;
+        if control_runs.needs_all_inputs() {
+            write_control_runs(&draft, &control_runs)?;
+            control_runs = learn_control_runs(&first, Some(&run(&calm, dir, interrupted)?))?;
         }
         let cpu = cpu_of_children().zip(cpu_at_start);
         let percent = |(end, start_cpu): (u64, u64)| {
             let wall_ms = u64::try_from(start.elapsed().as_millis()).ok()?;
             (100 * end.saturating_sub(start_cpu)).checked_div(wall_ms)
         };
-        reference.cpu_percent = cpu.and_then(percent);
-        write_reference(&draft, &reference)?;
+        control_runs.cpu_percent = cpu.and_then(percent);
+        write_control_runs(&draft, &control_runs)?;
         fs::rename(&draft, &file)?;
-        say!("plimsoll: {}", describe_reference(&reference));
+        say!("plimsoll: {}", describe_control_runs(&control_runs));
     }
-    Ok(given.clone().with(Setting::Reference(file)))
+    Ok(given.clone().with(Setting::ControlRuns(file)))
 }
 
 /// Returns the CPU time of the child processes that have ended, in milliseconds.
