@@ -272,13 +272,11 @@ fn segments_are_deleted_by_size(fixture: &mut Fixture) {
     let rejected = fixture.call(json!(["read", "bounded", 0]));
     // By default, the client resets an out-of-range offset to the end of the log.
     assert_eq!(rejected, json!([]));
-    for node in 1..=3 {
-        fixture
-            .cluster
-            .wait_for("the log start offset to replicate", || {
-                fixture.cluster.replica(node, "bounded")["log_start"] == read[0]
-            });
-    }
+    // If retention ran between two appends, it deletes another segment after the read.
+    fixture.until("the log start offset to replicate", |fixture| {
+        let log_start = fixture.log_start("bounded");
+        (1..=3).all(|node| fixture.cluster.replica(node, "bounded")["log_start"] == log_start)
+    });
 }
 
 fn segments_are_deleted_by_age(fixture: &mut Fixture) {
