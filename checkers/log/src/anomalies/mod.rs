@@ -1,6 +1,6 @@
 //! The anomaly checks of the log workload. Each module starts with the definition of its anomaly.
 //!
-//! A check searches the tables in [`Facts`]. It then verifies each finding against the recorded
+//! A check searches the tables in `Facts`. It then verifies each finding against the recorded
 //! operations, using predicates that share no code with the search.
 
 mod aborted_read;
