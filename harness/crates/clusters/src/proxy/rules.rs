@@ -12,7 +12,8 @@ use tokio::sync::{oneshot, watch};
 
 use super::request::Request;
 
-/// The name of all clients outside a lab, where they cannot be told apart.
+/// The name shared by all clients that run outside the lab's network namespaces. They have no
+/// address of their own, so the proxy cannot identify them.
 pub const LOCAL_CLIENTS: &str = "local";
 /// The most hits of one fault that the history describes.
 const EVIDENCE_MAX: usize = 100;

@@ -11,8 +11,8 @@
 //!   implement it, and `mod.rs` calls them. That is how Rust splits a large type, so it is no cycle.
 //!   The other direction does count: a parent depends on each child whose items it uses. So siblings
 //!   must not use each other in a circle, and neither may a directory and a file outside it.
-//! - **`mod` and `pub use` only hand names on.** Whoever uses a re-exported name depends on the file
-//!   that defines it, and not on the files that re-export it.
+//! - **`mod` and `pub use` are not dependencies.** A file that uses a re-exported name depends on
+//!   the file that defines it, and not on the files that re-export it.
 //! - **Test code is left out:** items under `#[cfg(test)]`, and test and benchmark targets.
 //!
 //! The check reads syntax and knows no types, so it does not see which file implements a method.
