@@ -126,7 +126,12 @@ impl Api {
     /// Returns whether `version` uses compact lengths and tagged fields (KIP-482).
     #[must_use]
     pub fn is_flexible(self, version: i16) -> bool {
-        // Exactly the flexible requests have header version 2.
-        ApiKey::try_from(self as i16).is_ok_and(|key| key.request_header_version(version) == 2)
+        self.header_version(version) == 2
+    }
+
+    /// Returns the version of a request's header.
+    #[must_use]
+    pub fn header_version(self, version: i16) -> i16 {
+        ApiKey::try_from(self as i16).map_or(1, |key| key.request_header_version(version))
     }
 }

@@ -1,8 +1,6 @@
-//! Decoding of Kafka requests, following the Kafka protocol guide.
-//!
-//! The decoders are hand-written because `kafka-protocol` sizes allocations by untrusted counts.
+//! Decodes Kafka requests with `kafka-protocol`, and converts them to the core's messages.
 
-use bytes::Bytes;
+use bytes::{Buf, Bytes, TryGetError};
 use thiserror::Error;
 
 use super::api::Api;
@@ -13,7 +11,7 @@ use super::apis::{
     join_group, leave_group, list_groups, list_offsets, metadata, offset_commit, offset_fetch,
     offset_for_leader_epoch, produce, refused_admin, sync_group,
 };
-use super::reader::{Reader, WireError};
+use super::body::{Body, WireError};
 use super::unsupported::Unsupported;
 use crate::core::messages::ClientRequest;
 
@@ -70,8 +68,8 @@ pub enum DecodeError {
         source: WireError,
     },
     /// The request header is truncated.
-    #[error("invalid request header: {0}")]
-    Header(WireError),
+    #[error("the request header is truncated")]
+    Header,
 }
 
 /// Decodes one request. `frame` excludes the length prefix.
@@ -82,8 +80,7 @@ pub fn request(
     frame: Bytes,
     name_of: TopicNameLookup<'_>,
 ) -> Result<(Header, Decoded), DecodeError> {
-    let mut reader = Reader::new(frame, false);
-    let (key, version, correlation_id) = header_start(&mut reader).map_err(DecodeError::Header)?;
+    let (key, version, correlation_id) = header_start(&frame).map_err(|_| DecodeError::Header)?;
     let api = Api::from_key(key).ok_or(DecodeError::UnknownApi(key))?;
     if !api.supports(version) {
         return Err(DecodeError::UnknownVersion {
@@ -97,90 +94,80 @@ pub fn request(
         version,
         correlation_id,
     };
-    let body = decode_body(&mut reader, api, version, name_of).map_err(|source| {
-        DecodeError::Malformed {
+    let decoded = Body::new(&frame, api.header_version(version))
+        .and_then(|mut body| decode_body(&mut body, api, name_of))
+        .map_err(|source| DecodeError::Malformed {
             api,
             version,
             source,
-        }
-    })?;
-    Ok((header, body))
+        })?;
+    Ok((header, decoded))
 }
 
-fn header_start(reader: &mut Reader) -> Result<(i16, i16, i32), WireError> {
-    let key = reader.i16("api_key")?;
-    let version = reader.i16("api_version")?;
-    Ok((key, version, reader.i32("correlation_id")?))
+/// Returns the API key, the version and the correlation id, which every version of the header starts with.
+fn header_start(mut frame: &[u8]) -> Result<(i16, i16, i32), TryGetError> {
+    Ok((frame.try_get_i16()?, frame.try_get_i16()?, frame.try_get_i32()?))
 }
 
-fn decode_body(
-    reader: &mut Reader,
-    api: Api,
-    version: i16,
-    name_of: TopicNameLookup<'_>,
-) -> Result<Decoded, WireError> {
-    // The client ID is never a compact string, even in a flexible header (KIP-482).
-    let client_id = reader.nullable_string("client_id")?.unwrap_or_default();
-    reader.set_flexible(api.is_flexible(version));
-    reader.tags()?;
+fn decode_body(body: &mut Body, api: Api, name_of: TopicNameLookup<'_>) -> Result<Decoded, WireError> {
     let group = |request| ClientRequest::ConsumerGroup(Box::new(request));
     let refuse = |request| Ok(Decoded::Unsupported(request));
     let request = match api {
         // The body is ignored in every version.
         Api::ApiVersions => return Ok(Decoded::ApiVersions),
-        Api::FindCoordinator => match find_coordinator::decode(reader, version)? {
+        Api::FindCoordinator => match find_coordinator::decode(body)? {
             (find_coordinator::GROUP, keys) => ClientRequest::FindCoordinator(keys),
             (_, keys) => return refuse(Unsupported::TransactionCoordinator(keys)),
         },
         Api::ConsumerGroupHeartbeat => return refuse(Unsupported::ConsumerProtocol),
         Api::DeleteRecords => {
-            let partitions = refused_admin::decode_delete_records(reader)?;
+            let partitions = refused_admin::decode_delete_records(body)?;
             return refuse(Unsupported::DeleteRecords(partitions));
         }
         Api::AlterConfigs => {
-            let resources = refused_admin::decode_alter_configs(reader)?;
+            let resources = refused_admin::decode_alter_configs(body)?;
             return refuse(Unsupported::AlterConfigs(resources));
         }
         Api::CreatePartitions => {
-            let topics = refused_admin::decode_create_partitions(reader)?;
+            let topics = refused_admin::decode_create_partitions(body)?;
             return refuse(Unsupported::CreatePartitions(topics));
         }
         Api::DeleteGroups => {
-            let groups = refused_admin::decode_delete_groups(reader)?;
+            let groups = refused_admin::decode_delete_groups(body)?;
             return refuse(Unsupported::DeleteGroups(groups));
         }
-        Api::OffsetCommit => group(offset_commit::decode(reader, version)?),
-        Api::OffsetFetch => group(offset_fetch::decode(reader)?),
-        Api::JoinGroup => group(join_group::decode(reader, version, client_id)?),
-        Api::Heartbeat => group(heartbeat::decode(reader, version)?),
-        Api::LeaveGroup => group(leave_group::decode(reader, version)?),
-        Api::SyncGroup => group(sync_group::decode(reader, version)?),
-        Api::DescribeGroups => group(describe_groups::decode(reader)?),
-        Api::ListGroups => group(list_groups::decode(reader, version)?),
-        Api::Produce if version < 3 => return Ok(Decoded::LegacyProduce),
-        Api::Produce => ClientRequest::Produce(produce::decode(reader)?),
-        Api::Fetch => match fetch::decode(reader, version, name_of)? {
+        Api::OffsetCommit => group(offset_commit::decode(body)?),
+        Api::OffsetFetch => group(offset_fetch::decode(body)?),
+        Api::JoinGroup => group(join_group::decode(body)?),
+        Api::Heartbeat => group(heartbeat::decode(body)?),
+        Api::LeaveGroup => group(leave_group::decode(body)?),
+        Api::SyncGroup => group(sync_group::decode(body)?),
+        Api::DescribeGroups => group(describe_groups::decode(body)?),
+        Api::ListGroups => group(list_groups::decode(body)?),
+        Api::Produce if body.version < 3 => return Ok(Decoded::LegacyProduce),
+        Api::Produce => ClientRequest::Produce(produce::decode(body)?),
+        Api::Fetch => match fetch::decode(body, name_of)? {
             Some(request) => ClientRequest::Fetch(request),
             None => return Ok(Decoded::UnknownFetchSession),
         },
-        Api::ListOffsets => ClientRequest::ListOffsets(list_offsets::decode(reader, version)?),
-        Api::Metadata => ClientRequest::Metadata(metadata::decode(reader, version)?),
-        Api::CreateTopics => ClientRequest::CreateTopics(create_topics::decode(reader)?),
-        Api::InitProducerId => match init_producer_id::decode(reader)? {
+        Api::ListOffsets => ClientRequest::ListOffsets(list_offsets::decode(body)?),
+        Api::Metadata => ClientRequest::Metadata(metadata::decode(body)?),
+        Api::CreateTopics => ClientRequest::CreateTopics(create_topics::decode(body)?),
+        Api::InitProducerId => match init_producer_id::decode(body)? {
             Some(_) => return refuse(Unsupported::TransactionalProducer),
             None => ClientRequest::InitProducerId,
         },
         Api::OffsetForLeaderEpoch => {
-            ClientRequest::OffsetForLeaderEpoch(offset_for_leader_epoch::decode(reader, version)?)
+            ClientRequest::OffsetForLeaderEpoch(offset_for_leader_epoch::decode(body)?)
         }
-        Api::DeleteTopics => ClientRequest::DeleteTopics(delete_topics::decode(reader, version)?),
+        Api::DeleteTopics => ClientRequest::DeleteTopics(delete_topics::decode(body)?),
         Api::DescribeConfigs => {
-            ClientRequest::DescribeConfigs(describe_configs::decode(reader, version)?)
+            ClientRequest::DescribeConfigs(describe_configs::decode(body)?)
         }
-        Api::DescribeLogDirs => ClientRequest::DescribeLogDirs(describe_log_dirs::decode(reader)?),
-        Api::ElectLeaders => ClientRequest::ElectLeaders(elect_leaders::decode(reader, version)?),
+        Api::DescribeLogDirs => ClientRequest::DescribeLogDirs(describe_log_dirs::decode(body)?),
+        Api::ElectLeaders => ClientRequest::ElectLeaders(elect_leaders::decode(body)?),
         Api::IncrementalAlterConfigs => {
-            ClientRequest::AlterConfigs(incremental_alter_configs::decode(reader)?)
+            ClientRequest::AlterConfigs(incremental_alter_configs::decode(body)?)
         }
     };
     Ok(Decoded::Core(request))

@@ -78,7 +78,7 @@ impl MissingFeature {
                 version: number,
                 ..
             } => (*api != Api::ApiVersions).then(|| version(*api, *number)),
-            DecodeError::Malformed { .. } | DecodeError::Header(_) => None,
+            DecodeError::Malformed { .. } | DecodeError::Header => None,
         }
     }
 }

@@ -2,13 +2,15 @@
 
 pub mod api;
 pub(crate) mod apis;
+mod body;
 pub mod decode;
 pub mod encode;
 mod missing_feature;
-mod reader;
 mod unsupported;
+mod untrusted;
 
 pub use apis::fetch::TopicNameLookup;
 pub use missing_feature::{FeatureKind, MissingFeature};
-pub use reader::WireError;
+pub use body::WireError;
 pub use unsupported::Unsupported;
+pub use untrusted::Untrusted;

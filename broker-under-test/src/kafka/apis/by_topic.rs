@@ -11,67 +11,53 @@ use kafka_protocol::protocol::StrBytes;
 
 use crate::core::controller::topics::PARTITIONS_MAX;
 use crate::core::ids::{TopicId, TopicPartition};
-use crate::kafka::reader::{Reader, WireError};
-
-/// Reads a `topic -> [partition]` array into a flat list.
-pub(super) fn by_partition<T>(
-    reader: &mut Reader,
-    mut partition: impl FnMut(&mut Reader, TopicPartition) -> Result<T, WireError>,
-) -> Result<Vec<T>, WireError> {
-    let mut found = Vec::new();
-    let mut seen = PartitionSet::default();
-    reader.for_each("topics", |reader| {
-        let topic: Arc<str> = reader.string("topic_name")?.into();
-        reader.for_each("partitions", |reader| {
-            let tp = TopicPartition {
-                topic: Arc::clone(&topic),
-                partition: reader.i32("partition")?,
-            };
-            seen.check(&tp, 0)?;
-            found.push(partition(reader, tp)?);
-            Ok(())
-        })?;
-        reader.tags()
-    })?;
-    Ok(found)
-}
+use crate::kafka::body::WireError;
 
 /// The partitions listed so far in a request.
 #[derive(Default)]
 pub(super) struct PartitionSet(BTreeSet<(TopicPartition, TopicId)>);
 
 impl PartitionSet {
-    /// Adds a partition. Fails if it is a duplicate or exceeds the partition limit.
-    pub(super) fn check(&mut self, tp: &TopicPartition, id: TopicId) -> Result<(), WireError> {
+    /// Adds a partition of a topic that the request names, and returns it.
+    pub(super) fn add(&mut self, topic: &Arc<str>, partition: i32) -> Result<TopicPartition, WireError> {
+        self.add_with_id(topic, 0, partition)
+    }
+
+    /// Adds a partition, and returns it. Fails if it is a duplicate or exceeds the partition limit.
+    pub(super) fn add_with_id(&mut self, topic: &Arc<str>, id: TopicId, partition: i32) -> Result<TopicPartition, WireError> {
+        let tp = TopicPartition {
+            topic: Arc::clone(topic),
+            partition,
+        };
         if !self.0.insert((tp.clone(), id)) {
-            return Err(WireError::Duplicate("partition", i64::from(tp.partition)));
+            return Err(WireError::Duplicate("partition", i64::from(partition)));
         }
         if self.0.len() > PARTITIONS_MAX as usize {
             return Err(WireError::TooMany("partitions", PARTITIONS_MAX as usize));
         }
-        Ok(())
+        Ok(tp)
     }
 }
 
-/// Reads a nullable `topic -> [partition index]` array. `None` means all partitions.
-pub(super) fn partitions_or_all(
-    reader: &mut Reader,
+/// Flattens a nullable array of topics. `None` means all partitions.
+///
+/// `split` returns the name and the partition indexes of a topic.
+pub(super) fn partitions_or_all<T>(
+    topics: Option<Vec<T>>,
+    split: impl Fn(T) -> (TopicName, Vec<i32>),
 ) -> Result<Option<Vec<TopicPartition>>, WireError> {
+    let Some(topics) = topics else {
+        return Ok(None);
+    };
     let mut seen = PartitionSet::default();
-    let topics = reader.nullable_array("topics", |reader| {
-        let topic: Arc<str> = reader.string("topic_name")?.into();
-        let partitions = reader.array("partitions", |reader| {
-            let tp = TopicPartition {
-                topic: Arc::clone(&topic),
-                partition: reader.i32("partition")?,
-            };
-            seen.check(&tp, 0)?;
-            Ok(tp)
-        })?;
-        reader.tags()?;
-        Ok(partitions)
-    })?;
-    Ok(topics.map(|topics| topics.into_iter().flatten().collect()))
+    let mut partitions = Vec::new();
+    for (name, indexes) in topics.into_iter().map(split) {
+        let name = Arc::from(name.as_str());
+        for index in indexes {
+            partitions.push(seen.add(&name, index)?);
+        }
+    }
+    Ok(Some(partitions))
 }
 
 /// Groups results by topic. Topics are sorted by name, and partitions keep their order.

@@ -1,42 +1,36 @@
 //! CreateTopics (key 19, KIP-4).
 
-use kafka_protocol::messages::{CreateTopicsResponse, create_topics_response};
+use kafka_protocol::messages::create_topics_request::CreatableTopic;
+use kafka_protocol::messages::{self, BrokerId, CreateTopicsResponse, create_topics_response};
 use kafka_protocol::protocol::StrBytes;
 use uuid::Uuid;
 
 use super::by_topic::topic_name;
 use crate::core::messages::client::{CreateTopicResult, CreateTopicsRequest, NewTopic};
-use crate::kafka::reader::{Reader, WireError};
+use crate::kafka::body::{Body, WireError, millis, text};
 
-pub(in crate::kafka) fn decode(reader: &mut Reader) -> Result<CreateTopicsRequest, WireError> {
-    let topics = reader.array("topics", |reader| {
-        let topic = NewTopic {
-            name: reader.string("topic_name")?,
-            partitions: reader.i32("num_partitions")?,
-            replication_factor: reader.i16("replication_factor")?,
-            assignments: reader.array("assignments", |reader| {
-                let index = reader.i32("partition")?;
-                let nodes = reader.array("brokers", |reader| reader.i32("broker"))?;
-                reader.tags()?;
-                Ok((index, nodes))
-            })?,
-            configs: reader.array("configs", |reader| {
-                let name = reader.string("config_name")?;
-                let value = reader.nullable_string("config_value")?;
-                reader.tags()?;
-                Ok((name, value))
-            })?,
-        };
-        reader.tags()?;
-        Ok(topic)
-    })?;
-    let timeout_ms = reader.millis("timeout_ms")?;
-    let validate_only = reader.bool("validate_only")?;
-    Ok(CreateTopicsRequest {
-        topics,
-        validate_only,
-        timeout_ms,
-    })
+pub(in crate::kafka) fn decode(body: &mut Body) -> Result<CreateTopicsRequest, WireError> {
+    let request: messages::CreateTopicsRequest = body.decode()?;
+Ok(CreateTopicsRequest {
+topics: request.topics.iter().map(new_topic).collect(),
+validate_only: request.validate_only,
+timeout_ms: millis(request.timeout_ms),
+})
+}
+
+fn new_topic(topic: &CreatableTopic) -> NewTopic {
+let assignments = topic.assignments.iter().map(|assignment| {
+let nodes = assignment.broker_ids.iter().map(|&BrokerId(node)| node);
+(assignment.partition_index, nodes.collect())
+});
+let configs = topic.configs.iter();
+NewTopic {
+name: text(&topic.name),
+partitions: topic.num_partitions,
+replication_factor: topic.replication_factor,
+assignments: assignments.collect(),
+configs: configs.map(|config| (text(&config.name), config.value.as_ref().map(text))).collect(),
+}
 }
 
 pub(in crate::kafka) fn encode(results: Vec<CreateTopicResult>) -> CreateTopicsResponse {

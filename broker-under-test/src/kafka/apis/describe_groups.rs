@@ -1,16 +1,17 @@
 //! DescribeGroups (key 15).
 
+use kafka_protocol::messages::{DescribeGroupsRequest, DescribeGroupsResponse, GroupId};
 use kafka_protocol::messages::describe_groups_response::{DescribedGroup, DescribedGroupMember};
-use kafka_protocol::messages::{DescribeGroupsResponse, GroupId};
 
 use crate::core::errors::ErrorCode;
 use crate::core::messages::consumer_groups::GroupRequest;
 use crate::core::metadata::consumer_groups::{GroupMetadata, GroupState};
-use crate::kafka::reader::{Reader, WireError};
+use crate::kafka::body::{Body, WireError, text};
 
-pub(in crate::kafka) fn decode(reader: &mut Reader) -> Result<GroupRequest, WireError> {
-    let ids = reader.array("groups", |reader| reader.string("group_id"))?;
-    Ok(GroupRequest::Describe(ids.into_iter().collect()))
+pub(in crate::kafka) fn decode(body: &mut Body) -> Result<GroupRequest, WireError> {
+    let request: DescribeGroupsRequest = body.decode()?;
+let ids = request.groups.iter().map(|id| text(id));
+Ok(GroupRequest::Describe(ids.collect()))
 }
 
 pub(in crate::kafka) fn encode(

@@ -1,20 +1,17 @@
 //! DescribeLogDirs (key 35, KIP-113).
 
-use kafka_protocol::messages::DescribeLogDirsResponse;
-use kafka_protocol::messages::describe_log_dirs_response::{
-    DescribeLogDirsPartition, DescribeLogDirsResult, DescribeLogDirsTopic,
-};
+use kafka_protocol::messages::{self, DescribeLogDirsResponse};
+use kafka_protocol::messages::describe_log_dirs_response::{DescribeLogDirsPartition, DescribeLogDirsResult, DescribeLogDirsTopic};
 use kafka_protocol::protocol::StrBytes;
 
 use super::by_topic::{by_topic, partitions_or_all, topic_name};
 use crate::core::messages::describe::{DescribeLogDirsRequest, LogDirDescription};
-use crate::kafka::reader::{Reader, WireError};
+use crate::kafka::body::{Body, WireError};
 
-pub(in crate::kafka) fn decode(reader: &mut Reader) -> Result<DescribeLogDirsRequest, WireError> {
-    let partitions = partitions_or_all(reader)?;
-    Ok(DescribeLogDirsRequest {
-        partitions: partitions.map(|partitions| partitions.into_iter().collect()),
-    })
+pub(in crate::kafka) fn decode(body: &mut Body) -> Result<DescribeLogDirsRequest, WireError> {
+    let request: messages::DescribeLogDirsRequest = body.decode()?;
+let partitions = partitions_or_all(request.topics, |topic| (topic.topic, topic.partitions))?;
+Ok(DescribeLogDirsRequest { partitions: partitions.map(|partitions| partitions.into_iter().collect()) })
 }
 
 /// Builds the response. The volume sizes of version 4 (KIP-827) are reported as -1 (unknown).

@@ -6,27 +6,17 @@ use kafka_protocol::protocol::StrBytes;
 
 use super::by_topic::{by_topic, partitions_or_all, topic_name};
 use crate::core::messages::elect_leaders::{ElectLeadersRequest, ElectLeadersResponse, Election};
-use crate::kafka::reader::{Reader, WireError};
+use crate::kafka::body::{Body, WireError, millis};
 
 /// Decodes the request. Version 0 supports only preferred leader elections.
-pub(in crate::kafka) fn decode(
-    reader: &mut Reader,
-    version: i16,
-) -> Result<ElectLeadersRequest, WireError> {
-    let kind = match version {
-        1.. => reader.i8("election_type")?,
-        _ => 0,
-    };
-    let election = match kind {
-        0 => Election::Preferred,
-        1 => Election::Unclean,
-        other => Election::Unknown(other),
-    };
-    Ok(ElectLeadersRequest {
-        election,
-        partitions: partitions_or_all(reader)?,
-        timeout_ms: reader.millis("timeout_ms")?,
-    })
+pub(in crate::kafka) fn decode(body: &mut Body) -> Result<ElectLeadersRequest, WireError> {
+    let request: messages::ElectLeadersRequest = body.decode()?;
+let election = match request.election_type {
+0 => Election::Preferred,
+1 => Election::Unclean,
+other => Election::Unknown(other),
+};
+Ok(ElectLeadersRequest { election, partitions: partitions_or_all(request.topic_partitions, |topic| (topic.topic, topic.partitions))?, timeout_ms: millis(request.timeout_ms) })
 }
 
 pub(in crate::kafka) fn encode(

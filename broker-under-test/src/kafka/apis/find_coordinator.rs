@@ -1,33 +1,21 @@
 //! FindCoordinator (key 10). All groups have the same coordinator.
 
+use kafka_protocol::messages::{FindCoordinatorRequest, BrokerId, FindCoordinatorResponse};
 use kafka_protocol::messages::find_coordinator_response::Coordinator;
-use kafka_protocol::messages::{BrokerId, FindCoordinatorResponse};
 
 use super::metadata::host_and_port;
 use crate::core::errors::ErrorCode;
 use crate::core::ids::{Addr, NodeId};
-use crate::kafka::reader::{Reader, WireError};
+use crate::kafka::body::{Body, WireError, text};
 
 /// The key type of a group ID.
 pub(in crate::kafka) const GROUP: i8 = 0;
 
 /// Returns the key type and the keys. Version 4 allows several keys per request (KIP-699).
-pub(in crate::kafka) fn decode(
-    reader: &mut Reader,
-    version: i16,
-) -> Result<(i8, Vec<String>), WireError> {
-    if version >= 4 {
-        let key_type = reader.i8("key_type")?;
-        return Ok((
-            key_type,
-            reader.array("keys", |reader| reader.string("key"))?,
-        ));
-    }
-    let keys = vec![reader.string("key")?];
-    match version {
-        0 => Ok((GROUP, keys)),
-        _ => Ok((reader.i8("key_type")?, keys)),
-    }
+pub(in crate::kafka) fn decode(body: &mut Body) -> Result<(i8, Vec<String>), WireError> {
+    let request: FindCoordinatorRequest = body.decode()?;
+let keys = if body.version >= 4 { request.coordinator_keys.iter().map(text).collect() } else { vec![text(&request.key)] };
+Ok((request.key_type, keys))
 }
 
 /// Builds a response with the same coordinator, or the same error and message, for every key.

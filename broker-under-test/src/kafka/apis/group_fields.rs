@@ -1,37 +1,20 @@
 //! Fields that several consumer group requests share.
 
 use bytes::Bytes;
+use kafka_protocol::protocol::StrBytes;
 
-use crate::core::messages::consumer_groups::{MemberIdentity, Sender};
-use crate::kafka::reader::{Reader, WireError};
+use crate::core::messages::consumer_groups::MemberIdentity;
+use crate::kafka::body::text;
 
-pub(super) fn sender(reader: &mut Reader, has_instance_id: bool) -> Result<Sender, WireError> {
-    Ok(Sender {
-        group: reader.string("group_id")?,
-        generation: reader.i32("generation_id")?,
-        member: identity(reader, has_instance_id)?,
-    })
+pub(super) fn identity(id: &StrBytes, instance_id: Option<&StrBytes>) -> MemberIdentity {
+    MemberIdentity {
+        id: text(id),
+        instance_id: instance_id.map(text),
+    }
 }
 
-pub(super) fn identity(
-    reader: &mut Reader,
-    has_instance_id: bool,
-) -> Result<MemberIdentity, WireError> {
-    Ok(MemberIdentity {
-        id: reader.string("member_id")?,
-        instance_id: if has_instance_id {
-            reader.nullable_string("group_instance_id")?
-        } else {
-            None
-        },
-    })
-}
-
-/// Reads a subscription or an assignment. It is copied because the group outlives the request
-/// buffer and its memory reservation.
-pub(super) fn named_bytes(reader: &mut Reader) -> Result<(String, Bytes), WireError> {
-    let name = reader.string("name")?;
-    let bytes = reader.nullable_bytes("data")?.unwrap_or_default();
-    reader.tags()?;
-    Ok((name, Bytes::copy_from_slice(&bytes)))
+/// Copies a subscription or an assignment, because the group outlives the request buffer and its
+/// memory reservation.
+pub(super) fn named_bytes(name: &StrBytes, bytes: &Bytes) -> (String, Bytes) {
+    (text(name), Bytes::copy_from_slice(bytes))
 }

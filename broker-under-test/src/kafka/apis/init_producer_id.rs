@@ -1,13 +1,14 @@
 //! InitProducerId (key 22, KIP-98).
 
-use kafka_protocol::messages::{InitProducerIdResponse, ProducerId};
+use kafka_protocol::messages::{InitProducerIdRequest, InitProducerIdResponse, ProducerId};
 
 use crate::core::errors::ErrorCode;
-use crate::kafka::reader::{Reader, WireError};
+use crate::kafka::body::{Body, WireError, text};
 
 /// Returns the producer's transactional ID, if it has one.
-pub(in crate::kafka) fn decode(reader: &mut Reader) -> Result<Option<String>, WireError> {
-    reader.nullable_string("transactional_id")
+pub(in crate::kafka) fn decode(body: &mut Body) -> Result<Option<String>, WireError> {
+    let request: InitProducerIdRequest = body.decode()?;
+Ok(request.transactional_id.as_deref().map(text))
 }
 
 pub(in crate::kafka) fn encode(error: ErrorCode, id: i64, epoch: i16) -> InitProducerIdResponse {

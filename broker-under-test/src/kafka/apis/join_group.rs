@@ -1,40 +1,32 @@
 //! JoinGroup (key 11).
 
-use kafka_protocol::messages::JoinGroupResponse;
+use kafka_protocol::messages::{JoinGroupRequest, JoinGroupResponse};
 use kafka_protocol::messages::join_group_response::JoinGroupResponseMember;
 
-use super::group_fields::{identity, named_bytes};
+use super::group_fields::named_bytes;
 use crate::core::messages::consumer_groups::{GroupRequest, JoinRequest, JoinResponse};
 use crate::core::metadata::consumer_groups::Member;
-use crate::kafka::reader::{Reader, WireError};
+use crate::kafka::body::{Body, WireError, millis, text};
 
 /// Decodes the request. The server adds the client's host.
-pub(in crate::kafka) fn decode(
-    reader: &mut Reader,
-    version: i16,
-    client_id: String,
-) -> Result<GroupRequest, WireError> {
-    let group = reader.string("group_id")?;
-    let session_timeout_ms = reader.millis("session_timeout_ms")?;
-    let rebalance_timeout_ms = match version {
-        0 => session_timeout_ms,
-        _ => reader.millis("rebalance_timeout_ms")?,
-    };
-    let identity = identity(reader, version >= 5)?;
-    Ok(GroupRequest::Join(JoinRequest {
-        group,
-        member_id: identity.id,
-        requires_member_id: version >= 4,
-        protocol_type: reader.string("protocol_type")?,
-        member: Member {
-            instance_id: identity.instance_id,
-            client_id,
-            session_timeout_ms,
-            rebalance_timeout_ms,
-            protocols: reader.array("protocols", named_bytes)?,
-            ..Member::default()
-        },
-    }))
+pub(in crate::kafka) fn decode(body: &mut Body) -> Result<GroupRequest, WireError> {
+    let request: JoinGroupRequest = body.decode()?;
+let rebalance_timeout_ms = match body.version { 0 => request.session_timeout_ms, _ => request.rebalance_timeout_ms };
+let protocols = request.protocols.iter();
+Ok(GroupRequest::Join(JoinRequest {
+group: text(&request.group_id),
+member_id: text(&request.member_id),
+requires_member_id: body.version >= 4,
+protocol_type: text(&request.protocol_type),
+member: Member {
+instance_id: request.group_instance_id.as_ref().map(text),
+client_id: text(&body.client_id),
+session_timeout_ms: millis(request.session_timeout_ms),
+rebalance_timeout_ms: millis(rebalance_timeout_ms),
+protocols: protocols.map(|protocol| named_bytes(&protocol.name, &protocol.metadata)).collect(),
+..Member::default()
+},
+}))
 }
 
 pub(in crate::kafka) fn encode(response: JoinResponse) -> JoinGroupResponse {

@@ -1,36 +1,27 @@
 //! LeaveGroup (key 13). Version 3 allows several members per request (KIP-345).
 
-use kafka_protocol::messages::LeaveGroupResponse;
+use kafka_protocol::messages::{LeaveGroupRequest, LeaveGroupResponse};
 use kafka_protocol::messages::leave_group_response::MemberResponse;
 
 use super::group_fields::identity;
 use crate::core::errors::ErrorCode;
 use crate::core::messages::consumer_groups::{GroupRequest, MemberIdentity};
-use crate::kafka::reader::{Reader, WireError};
+use crate::kafka::body::{Body, WireError, text};
 
 /// The maximum number of members per request. Each may require a scan of the group.
 const MEMBERS_MAX: usize = 1_000;
 
-pub(in crate::kafka) fn decode(
-    reader: &mut Reader,
-    version: i16,
-) -> Result<GroupRequest, WireError> {
-    let group = reader.string("group_id")?;
-    if version < 3 {
-        return Ok(GroupRequest::Leave(group, vec![identity(reader, false)?]));
-    }
-    let members = reader.array("members", |reader| {
-        let member = identity(reader, true)?;
-        if version >= 5 {
-            reader.nullable_string("reason")?;
-        }
-        reader.tags()?;
-        Ok(member)
-    })?;
-    if members.len() > MEMBERS_MAX {
-        return Err(WireError::TooMany("members", MEMBERS_MAX));
-    }
-    Ok(GroupRequest::Leave(group, members))
+pub(in crate::kafka) fn decode(body: &mut Body) -> Result<GroupRequest, WireError> {
+    let request: LeaveGroupRequest = body.decode()?;
+let group = text(&request.group_id);
+if body.version < 3 {
+return Ok(GroupRequest::Leave(group, vec![identity(&request.member_id, None)]));
+}
+if request.members.len() > MEMBERS_MAX {
+return Err(WireError::TooMany("members", MEMBERS_MAX));
+}
+let members = request.members.iter().map(|member| identity(&member.member_id, member.group_instance_id.as_ref()));
+Ok(GroupRequest::Leave(group, members.collect()))
 }
 
 pub(in crate::kafka) fn encode(

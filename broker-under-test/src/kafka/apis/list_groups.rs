@@ -1,23 +1,17 @@
 //! ListGroups (key 16).
 
+use kafka_protocol::messages::{ListGroupsRequest, GroupId, ListGroupsResponse};
 use kafka_protocol::messages::list_groups_response::ListedGroup;
-use kafka_protocol::messages::{GroupId, ListGroupsResponse};
 
 use crate::core::errors::ErrorCode;
 use crate::core::messages::consumer_groups::GroupRequest;
 use crate::core::metadata::consumer_groups::GroupState;
-use crate::kafka::reader::{Reader, WireError};
+use crate::kafka::body::{Body, WireError};
 
-pub(in crate::kafka) fn decode(
-    reader: &mut Reader,
-    version: i16,
-) -> Result<GroupRequest, WireError> {
-    let states = match version {
-        4.. => reader.array("states_filter", |reader| reader.string("state"))?,
-        _ => Vec::new(),
-    };
-    let states = states.iter().map(|state| state.to_lowercase());
-    Ok(GroupRequest::List(states.collect()))
+pub(in crate::kafka) fn decode(body: &mut Body) -> Result<GroupRequest, WireError> {
+    let request: ListGroupsRequest = body.decode()?;
+let states = request.states_filter.iter().map(|state| state.to_lowercase());
+Ok(GroupRequest::List(states.collect()))
 }
 
 pub(in crate::kafka) fn encode(

@@ -1,32 +1,23 @@
 //! ListOffsets (key 2).
 
-use kafka_protocol::messages::{ListOffsetsResponse, list_offsets_response};
+use kafka_protocol::messages::{ListOffsetsRequest, ListOffsetsResponse, list_offsets_response};
 
-use super::by_topic::{by_partition, by_topic, topic_name};
+use super::by_topic::{PartitionSet, by_topic, topic_name};
 use crate::core::messages::client::{ListOffset, ListOffsetResult};
-use crate::kafka::reader::{Reader, WireError};
+use crate::kafka::body::{Body, WireError};
 
-pub(in crate::kafka) fn decode(
-    reader: &mut Reader,
-    version: i16,
-) -> Result<Vec<ListOffset>, WireError> {
-    reader.i32("replica_id")?;
-    if version >= 2 {
-        reader.i8("isolation_level")?;
-    }
-    by_partition(reader, |reader, tp| {
-        let current_leader_epoch = match version {
-            4.. => reader.i32("current_leader_epoch")?,
-            _ => -1,
-        };
-        let timestamp = reader.i64("timestamp")?;
-        reader.tags()?;
-        Ok(ListOffset {
-            tp,
-            current_leader_epoch,
-            timestamp,
-        })
-    })
+pub(in crate::kafka) fn decode(body: &mut Body) -> Result<Vec<ListOffset>, WireError> {
+    let request: ListOffsetsRequest = body.decode()?;
+let mut seen = PartitionSet::default();
+let mut partitions = Vec::new();
+for topic in request.topics {
+let name = topic.name.as_str().into();
+for partition in topic.partitions {
+let tp = seen.add(&name, partition.partition_index)?;
+partitions.push(ListOffset { tp, current_leader_epoch: partition.current_leader_epoch, timestamp: partition.timestamp });
+}
+}
+Ok(partitions)
 }
 
 pub(in crate::kafka) fn encode(

@@ -1,41 +1,25 @@
 //! Metadata (key 3).
 
+use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
+use kafka_protocol::messages::{self, BrokerId, MetadataResponse, TopicName, metadata_response};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use kafka_protocol::messages::{BrokerId, MetadataResponse, TopicName, metadata_response};
 use kafka_protocol::protocol::StrBytes;
 use uuid::Uuid;
 
 use super::by_topic::topic_name;
 use crate::core::messages::client::{self, MetadataRequest, TopicMetadata, TopicRef};
-use crate::kafka::reader::{Reader, WireError};
+use crate::kafka::body::{Body, WireError, text};
 
-pub(in crate::kafka) fn decode(
-    reader: &mut Reader,
-    version: i16,
-) -> Result<MetadataRequest, WireError> {
-    let topics = reader.nullable_array("topics", |reader| {
-        let id = match version {
-            10.. => reader.u128("topic_id")?,
-            _ => 0,
-        };
-        let name = reader.nullable_string("topic_name")?;
-        reader.tags()?;
-        Ok(match name {
-            Some(name) => TopicRef::Name(name),
-            None => TopicRef::Id(id),
-        })
-    })?;
-    // An empty list means all topics in version 0. Later versions use null for that.
-    let topics = topics.filter(|topics| version > 0 || !topics.is_empty());
-    let allow_auto_create = match version {
-        4.. => reader.bool("allow_auto_topic_creation")?,
-        _ => true,
-    };
-    Ok(MetadataRequest {
-        topics,
-        allow_auto_create,
-    })
+pub(in crate::kafka) fn decode(body: &mut Body) -> Result<MetadataRequest, WireError> {
+    let request: messages::MetadataRequest = body.decode()?;
+let topic_ref = |topic: &MetadataRequestTopic| match &topic.name {
+Some(name) => TopicRef::Name(text(name)),
+None => TopicRef::Id(topic.topic_id.as_u128()),
+};
+// An empty list means all topics in version 0. Later versions use null for that.
+let topics = request.topics.filter(|topics| body.version > 0 || !topics.is_empty());
+Ok(MetadataRequest { topics: topics.map(|topics| topics.iter().map(topic_ref).collect()), allow_auto_create: request.allow_auto_topic_creation })
 }
 
 pub(in crate::kafka) fn encode(

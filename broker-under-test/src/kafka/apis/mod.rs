@@ -1,4 +1,4 @@
-//! One module per API, with its request decoder and response builder.
+//! One module per API, which converts its request to the core's message, and builds its response.
 
 pub mod api_versions;
 mod by_topic;

@@ -1,20 +1,19 @@
 //! OffsetFetch (key 9), in the versions with one group per request.
 
-use kafka_protocol::messages::OffsetFetchResponse;
-use kafka_protocol::messages::offset_fetch_response::{
-    OffsetFetchResponsePartition, OffsetFetchResponseTopic,
-};
+use kafka_protocol::messages::{OffsetFetchRequest, OffsetFetchResponse};
+use kafka_protocol::messages::offset_fetch_response::{OffsetFetchResponsePartition, OffsetFetchResponseTopic};
 
 use super::by_topic::{by_topic, partitions_or_all, topic_name};
 use crate::core::errors::ErrorCode;
 use crate::core::ids::TopicPartition;
 use crate::core::messages::consumer_groups::GroupRequest;
 use crate::core::metadata::consumer_groups::CommittedOffset;
-use crate::kafka::reader::{Reader, WireError};
+use crate::kafka::body::{Body, WireError, text};
 
-pub(in crate::kafka) fn decode(reader: &mut Reader) -> Result<GroupRequest, WireError> {
-    let group = reader.string("group_id")?;
-    partitions_or_all(reader).map(|partitions| GroupRequest::FetchOffsets(group, partitions))
+pub(in crate::kafka) fn decode(body: &mut Body) -> Result<GroupRequest, WireError> {
+    let request: OffsetFetchRequest = body.decode()?;
+let partitions = partitions_or_all(request.topics, |topic| (topic.name, topic.partition_indexes))?;
+Ok(GroupRequest::FetchOffsets(text(&request.group_id), partitions))
 }
 
 /// Builds the response. Each partition repeats `error`, because version 1 has no top-level error.

@@ -3,32 +3,31 @@
 //! The broker refuses them. A client expects one error for each item of its request, so the items
 //! are decoded.
 
+use kafka_protocol::messages::{DeleteGroupsRequest, CreatePartitionsRequest, AlterConfigsRequest, DeleteRecordsRequest, AlterConfigsResponse, CreatePartitionsResponse, DeleteGroupsResponse, DeleteRecordsResponse, GroupId};
 use kafka_protocol::messages::alter_configs_response::AlterConfigsResourceResponse;
 use kafka_protocol::messages::create_partitions_response::CreatePartitionsTopicResult;
 use kafka_protocol::messages::delete_groups_response::DeletableGroupResult;
-use kafka_protocol::messages::delete_records_response::{
-    DeleteRecordsPartitionResult, DeleteRecordsTopicResult,
-};
-use kafka_protocol::messages::{
-    AlterConfigsResponse, CreatePartitionsResponse, DeleteGroupsResponse, DeleteRecordsResponse,
-    GroupId,
-};
+use kafka_protocol::messages::delete_records_response::{DeleteRecordsPartitionResult, DeleteRecordsTopicResult};
 use kafka_protocol::protocol::StrBytes;
 
-use super::by_topic::{by_partition, by_topic, topic_name};
+use super::by_topic::{PartitionSet, by_topic, topic_name};
 use crate::core::errors::ErrorCode;
 use crate::core::ids::TopicPartition;
 use crate::core::messages::configs::Resource;
-use crate::kafka::reader::{Reader, WireError};
+use crate::kafka::body::{Body, WireError, text};
 
-pub(in crate::kafka) fn decode_delete_records(
-    reader: &mut Reader,
-) -> Result<Vec<TopicPartition>, WireError> {
-    by_partition(reader, |reader, tp| {
-        reader.i64("offset")?;
-        reader.tags()?;
-        Ok(tp)
-    })
+pub(in crate::kafka) fn decode_delete_records(body: &mut Body) -> Result<Vec<TopicPartition>, WireError> {
+    let request: DeleteRecordsRequest = body.decode()?;
+let mut seen = PartitionSet::default();
+let mut partitions = Vec::new();
+for topic in request.topics {
+let name = topic.name.as_str().into();
+for partition in topic.partitions {
+let tp = seen.add(&name, partition.partition_index)?;
+partitions.push(tp);
+}
+}
+Ok(partitions)
 }
 
 pub(in crate::kafka) fn encode_delete_records(
@@ -53,22 +52,10 @@ pub(in crate::kafka) fn encode_delete_records(
     DeleteRecordsResponse::default().with_topics(topics.collect())
 }
 
-pub(in crate::kafka) fn decode_alter_configs(
-    reader: &mut Reader,
-) -> Result<Vec<Resource>, WireError> {
-    reader.array("resources", |reader| {
-        let resource = Resource {
-            kind: reader.i8("resource_type")?,
-            name: reader.string("resource_name")?,
-        };
-        reader.for_each("configs", |reader| {
-            reader.string("config_name")?;
-            reader.nullable_string("config_value")?;
-            reader.tags()
-        })?;
-        reader.tags()?;
-        Ok(resource)
-    })
+pub(in crate::kafka) fn decode_alter_configs(body: &mut Body) -> Result<Vec<Resource>, WireError> {
+    let request: AlterConfigsRequest = body.decode()?;
+let resources = request.resources.iter().map(|resource| Resource { kind: resource.resource_type, name: text(&resource.resource_name) });
+Ok(resources.collect())
 }
 
 pub(in crate::kafka) fn encode_alter_configs(
@@ -87,19 +74,9 @@ pub(in crate::kafka) fn encode_alter_configs(
 }
 
 /// Returns the names of the topics.
-pub(in crate::kafka) fn decode_create_partitions(
-    reader: &mut Reader,
-) -> Result<Vec<String>, WireError> {
-    reader.array("topics", |reader| {
-        let name = reader.string("topic_name")?;
-        reader.i32("count")?;
-        reader.nullable_array("assignments", |reader| {
-            reader.array("brokers", |reader| reader.i32("broker"))?;
-            reader.tags()
-        })?;
-        reader.tags()?;
-        Ok(name)
-    })
+pub(in crate::kafka) fn decode_create_partitions(body: &mut Body) -> Result<Vec<String>, WireError> {
+    let request: CreatePartitionsRequest = body.decode()?;
+Ok(request.topics.iter().map(|topic| text(&topic.name)).collect())
 }
 
 pub(in crate::kafka) fn encode_create_partitions(
@@ -116,10 +93,9 @@ pub(in crate::kafka) fn encode_create_partitions(
     CreatePartitionsResponse::default().with_results(results.collect())
 }
 
-pub(in crate::kafka) fn decode_delete_groups(
-    reader: &mut Reader,
-) -> Result<Vec<String>, WireError> {
-    reader.array("groups", |reader| reader.string("group_id"))
+pub(in crate::kafka) fn decode_delete_groups(body: &mut Body) -> Result<Vec<String>, WireError> {
+    let request: DeleteGroupsRequest = body.decode()?;
+Ok(request.groups_names.iter().map(|id| text(id)).collect())
 }
 
 pub(in crate::kafka) fn encode_delete_groups(

@@ -1,24 +1,18 @@
 //! SyncGroup (key 14).
 
+use kafka_protocol::messages::{SyncGroupRequest, SyncGroupResponse};
 use bytes::Bytes;
-use kafka_protocol::messages::SyncGroupResponse;
 
-use super::group_fields::{named_bytes, sender};
+use super::group_fields::{identity, named_bytes};
 use crate::core::errors::ErrorCode;
-use crate::core::messages::consumer_groups::GroupRequest;
-use crate::kafka::reader::{Reader, WireError};
+use crate::core::messages::consumer_groups::{GroupRequest, Sender};
+use crate::kafka::body::{Body, WireError, text};
 
-pub(in crate::kafka) fn decode(
-    reader: &mut Reader,
-    version: i16,
-) -> Result<GroupRequest, WireError> {
-    let sender = sender(reader, version >= 3)?;
-    if version >= 5 {
-        reader.nullable_string("protocol_type")?;
-        reader.nullable_string("protocol_name")?;
-    }
-    let assignments = reader.array("assignments", named_bytes)?.into_iter();
-    Ok(GroupRequest::Sync(sender, assignments.collect()))
+pub(in crate::kafka) fn decode(body: &mut Body) -> Result<GroupRequest, WireError> {
+    let request: SyncGroupRequest = body.decode()?;
+let sender = Sender { group: text(&request.group_id), generation: request.generation_id, member: identity(&request.member_id, request.group_instance_id.as_ref()) };
+let assignments = request.assignments.iter().map(|member| named_bytes(&member.member_id, &member.assignment));
+Ok(GroupRequest::Sync(sender, assignments.collect()))
 }
 
 pub(in crate::kafka) fn encode(error: ErrorCode, assignment: Bytes) -> SyncGroupResponse {

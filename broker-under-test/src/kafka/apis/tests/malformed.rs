@@ -5,7 +5,7 @@ use proptest::prelude::*;
 
 use crate::kafka::api::Api;
 use crate::kafka::decode::{DecodeError, request};
-use crate::kafka::reader::WireError;
+use crate::kafka::body::WireError;
 
 #[test]
 fn rejects_oversized_array_lengths_in_admin_requests() {
@@ -36,12 +36,8 @@ fn rejects_oversized_array_lengths_in_admin_requests() {
                 }
                 bytes.extend_from_slice(&body);
                 let decoded = request(Bytes::from(bytes), &|_| None);
-                let rejected = matches!(
-                    decoded,
-                    Err(DecodeError::Malformed {
-                        source: WireError::Length { .. },
-                        ..
-                    })
+                let rejected = matches!(&decoded,
+                    Err(DecodeError::Malformed { source: WireError::Invalid(reason), .. }) if reason.contains("exceeds the remaining frame size")
                 );
                 assert!(rejected, "{api:?} version {version} {body:?}: {decoded:?}");
             }
@@ -79,10 +75,8 @@ fn rejects_duplicate_partitions_and_too_many_partitions() {
     assert_eq!(produce_to(0..10_001), Err(too_many));
     let twice = [7, 8, 7].into_iter();
     assert_eq!(produce_to(twice), Err(WireError::Duplicate("partition", 7)));
-    assert!(matches!(
-        produce_to(0..5_000_000),
-        Err(WireError::TooMany(..))
-    ));
+    let error = produce_to(0..5_000_000).unwrap_err().to_string();
+    assert!(error.ends_with("at most 150000 fields"), "{error}");
 }
 
 proptest! {

@@ -1,30 +1,12 @@
-//! Decodes messages from a faulty peer with `kafka-protocol`, in bounded memory.
+//! A buffer from which `kafka-protocol` can decode the message of a faulty peer in bounded memory.
 
 use std::ops::Range;
 
-use bytes::{Buf, Bytes, TryGetError};
-use kafka_protocol::messages::ResponseHeader;
+use bytes::{Buf, Bytes};
 use kafka_protocol::protocol::buf::{ByteBuf, NotEnoughBytesError};
-use kafka_protocol::protocol::{Decodable, HeaderVersion};
-
-use super::reader::Malformed;
 
 /// Far more topics or partitions than any message has.
 const ARRAY_LENGTH_MAX: usize = 1 << 20;
-
-/// Decodes a response. `frame` begins with its header.
-pub(super) fn message<R: Decodable + HeaderVersion>(
-    frame: &[u8],
-    version: i16,
-) -> Result<R, Malformed> {
-    let mut rest = Untrusted::new(&Bytes::copy_from_slice(frame));
-    ResponseHeader::decode(&mut rest, R::header_version(version))
-        .and_then(|_| R::decode(&mut rest, version))
-        .map_err(|error| match error.downcast_ref::<TryGetError>() {
-            Some(short) => Malformed::truncated(short.requested, short.available),
-            None => Malformed(error.to_string().trim_end().to_owned()),
-        })
-}
 
 /// A message that is being decoded, and whose array lengths may be false.
 ///
@@ -34,13 +16,21 @@ pub(super) fn message<R: Decodable + HeaderVersion>(
 /// remaining bytes, although a longer field can still be taken from it.
 pub struct Untrusted {
     rest: Bytes,
+    fields_left: usize,
 }
 
 impl Untrusted {
     /// Starts to read `frame`.
     pub fn new(frame: &Bytes) -> Self {
+        Self::with_field_limit(frame, usize::MAX)
+    }
+
+    /// Starts to read `frame`, which appears to end after about `fields_max` numbers and lengths. That
+    /// bounds the memory of all its arrays together.
+    pub fn with_field_limit(frame: &Bytes, fields_max: usize) -> Self {
         Self {
             rest: frame.clone(),
+            fields_left: fields_max,
         }
     }
 
@@ -52,7 +42,7 @@ impl Untrusted {
 
 impl Buf for Untrusted {
     fn remaining(&self) -> usize {
-        self.rest.len().min(ARRAY_LENGTH_MAX)
+        self.rest.len().min(ARRAY_LENGTH_MAX).min(self.fields_left)
     }
 
     fn chunk(&self) -> &[u8] {
@@ -61,6 +51,7 @@ impl Buf for Untrusted {
 
     fn advance(&mut self, count: usize) {
         self.rest.advance(count);
+        self.fields_left = self.fields_left.saturating_sub(1);
     }
 }
 
@@ -105,5 +96,19 @@ mod tests {
         response.encode(&mut frame, 12).unwrap();
         let decoded = FetchResponse::decode(&mut Untrusted::new(&frame.freeze()), 12);
         assert!(decoded.unwrap() == response);
+    }
+
+    #[test]
+    fn the_field_limit_covers_all_arrays_together() {
+        let topic = FetchableTopicResponse::default().with_partitions(vec![Default::default(); 10]);
+        let response = FetchResponse::default().with_responses(vec![topic; 10]);
+        let mut frame = bytes::BytesMut::new();
+        response.encode(&mut frame, 4).unwrap();
+        let frame = frame.freeze();
+        let decode = |fields_max| {
+            FetchResponse::decode(&mut Untrusted::with_field_limit(&frame, fields_max), 4)
+        };
+        assert!(decode(100).is_err());
+        assert!(decode(1000).is_ok());
     }
 }
