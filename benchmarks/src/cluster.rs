@@ -2,15 +2,15 @@
 
 use std::iter::Sum;
 use std::path::Path;
-
 use std::time::Duration;
 
 use anyhow::Context;
 use nix::time::ClockId;
 use nix::unistd::Pid;
-use plimsoll_clusters::{Proxy, ResolvedSystem};
+use plimsoll_clusters::ResolvedSystem;
 use plimsoll_engine::system::{Layout, MachineSetup, NodeSet};
 use plimsoll_nemesis::disk::DiskConfig;
+use plimsoll_proxy::Proxy;
 use plimsoll_spec::options::Options;
 use plimsoll_systems::{ClusterSettings, Template};
 use procfs_core::FromRead;

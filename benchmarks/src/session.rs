@@ -8,11 +8,13 @@ use plimsoll_engine::journal::Recorder;
 use plimsoll_engine::runner::real::{self, ClientNetwork, Run, Watcher};
 use plimsoll_engine::session::{ClientPlan, Driver, Session, SessionSettings, Stats};
 use plimsoll_engine::system::{Layout, NodeSet};
+use plimsoll_kafka_client::KafkaClient;
+use plimsoll_kafka_client::messages::{NewTopic, RecordFormat};
+use plimsoll_kafka_client::monitor::kafka_monitor;
 use plimsoll_nemesis::inject::CompositeNemesis;
 use plimsoll_nemesis::schedule::Script;
-use plimsoll_workloads::clients::{NewTopic, RecordFormat};
 use plimsoll_workloads::log::{LogConfig, LogWorkload, SendMode, SendPolicy};
-use plimsoll_workloads::transport::{KafkaClient, LogTransport, kafka_monitor};
+use plimsoll_workloads::transport::LogTransport;
 
 const SEED: u64 = 1;
 const SETUP_LIMIT_MS: u64 = 150_000;
@@ -43,7 +45,7 @@ impl BenchSession<'_> {
             nodes: &NodeSet::default(),
             nemesis: Box::<CompositeNemesis>::default(),
             monitor: if self.wait_for_replicas {
-                kafka_monitor(client.clone(), false)
+                kafka_monitor(client.clone(), None, false)
             } else {
                 Box::new(|_| {})
             },

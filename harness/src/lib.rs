@@ -52,9 +52,9 @@ pub use crate::cli::report_error;
 /// The requests and responses of the log workload, for [`Test::log_client`].
 pub mod log {
     pub use plimsoll_checkers::history::error_code::TOPIC_ALREADY_EXISTS;
-    pub use plimsoll_run::LogTarget;
-    pub use plimsoll_workloads::clients::kafka::number;
-    pub use plimsoll_workloads::clients::{
+    pub use plimsoll_kafka_client::codec::number;
+    pub use plimsoll_kafka_client::messages::{
         Fetch, Fetched, Metadata, NewTopic, PartitionMetadata, Produce, Request, Response,
     };
+    pub use plimsoll_run::LogTarget;
 }

@@ -8,8 +8,8 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail};
 use clap::Args;
-use plimsoll_clusters::Proxy;
 use plimsoll_engine::exit::Exit;
+use plimsoll_proxy::Proxy;
 use plimsoll_systems::Kafka;
 use serde::Deserialize;
 use serde_json::{Value, json};

@@ -106,10 +106,18 @@ pub fn request(
 
 /// Returns the API key, the version and the correlation id, which every version of the header starts with.
 fn header_start(mut frame: &[u8]) -> Result<(i16, i16, i32), TryGetError> {
-    Ok((frame.try_get_i16()?, frame.try_get_i16()?, frame.try_get_i32()?))
+    Ok((
+        frame.try_get_i16()?,
+        frame.try_get_i16()?,
+        frame.try_get_i32()?,
+    ))
 }
 
-fn decode_body(body: &mut Body, api: Api, name_of: TopicNameLookup<'_>) -> Result<Decoded, WireError> {
+fn decode_body(
+    body: &mut Body,
+    api: Api,
+    name_of: TopicNameLookup<'_>,
+) -> Result<Decoded, WireError> {
     let group = |request| ClientRequest::ConsumerGroup(Box::new(request));
     let refuse = |request| Ok(Decoded::Unsupported(request));
     let request = match api {
@@ -161,9 +169,7 @@ fn decode_body(body: &mut Body, api: Api, name_of: TopicNameLookup<'_>) -> Resul
             ClientRequest::OffsetForLeaderEpoch(offset_for_leader_epoch::decode(body)?)
         }
         Api::DeleteTopics => ClientRequest::DeleteTopics(delete_topics::decode(body)?),
-        Api::DescribeConfigs => {
-            ClientRequest::DescribeConfigs(describe_configs::decode(body)?)
-        }
+        Api::DescribeConfigs => ClientRequest::DescribeConfigs(describe_configs::decode(body)?),
         Api::DescribeLogDirs => ClientRequest::DescribeLogDirs(describe_log_dirs::decode(body)?),
         Api::ElectLeaders => ClientRequest::ElectLeaders(elect_leaders::decode(body)?),
         Api::IncrementalAlterConfigs => {

@@ -10,7 +10,7 @@ mod unsupported;
 mod untrusted;
 
 pub use apis::fetch::TopicNameLookup;
-pub use missing_feature::{FeatureKind, MissingFeature};
 pub use body::WireError;
+pub use missing_feature::{FeatureKind, MissingFeature};
 pub use unsupported::Unsupported;
 pub use untrusted::Untrusted;

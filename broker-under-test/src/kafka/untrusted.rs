@@ -73,7 +73,7 @@ impl ByteBuf for Untrusted {
 mod tests {
     use kafka_protocol::messages::FetchResponse;
     use kafka_protocol::messages::fetch_response::{FetchableTopicResponse, PartitionData};
-    use kafka_protocol::protocol::Encodable;
+    use kafka_protocol::protocol::{Decodable, Encodable};
 
     use super::*;
 

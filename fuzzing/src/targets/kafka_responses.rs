@@ -25,12 +25,11 @@ use kafka_protocol::messages::{
     MetadataResponse, ProduceResponse, TopicName, describe_quorum_response,
 };
 use kafka_protocol::protocol::{Encodable, StrBytes};
-
 use plimsoll_broker::record::batch::BatchBuilder;
-use plimsoll_workloads::clients::bulk::{BulkRequest, ByPartition};
-use plimsoll_workloads::clients::groups::{CoordinatorKey, GroupRequest};
-use plimsoll_workloads::clients::kafka::{self, Api, api_versions};
-use plimsoll_workloads::clients::{
+use plimsoll_kafka_client::codec::{self, Api, api_versions};
+use plimsoll_kafka_client::messages::bulk::{BulkRequest, ByPartition};
+use plimsoll_kafka_client::messages::groups::{CoordinatorKey, GroupRequest};
+use plimsoll_kafka_client::messages::{
     ConfigResource, Fetch, NewTopic, Produce, RecordFormat, Request,
 };
 
@@ -137,7 +136,7 @@ fn decode_kafka_response(input: &[u8]) {
     let version = (min + i16::from(*offset)).min(max);
     let correlation = 7_i32;
     let frame = [&correlation.to_be_bytes(), body].concat();
-    let _read = kafka::decode(request, version, TOPIC, correlation, &frame);
+    let _read = codec::decode(request, version, TOPIC, correlation, &frame);
     let _offer = api_versions::decode(correlation, &frame);
 }
 

@@ -8,7 +8,7 @@ use bytes::BytesMut;
 use kafka_protocol::messages::*;
 use kafka_protocol::protocol::{Encodable, HeaderVersion, Request, StrBytes};
 use plimsoll_broker::record::batch::BatchBuilder;
-use plimsoll_clusters::proxy_fuzzing::relay;
+use plimsoll_proxy::fuzzing::relay;
 
 use super::batches::DECOMPRESSION_LIMIT;
 use crate::{HeapLimit, Target};

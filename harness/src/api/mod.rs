@@ -13,11 +13,11 @@ use plimsoll_engine::system::NodeSpec;
 use plimsoll_engine::tasks::AsyncWorkload;
 use plimsoll_engine::usage::{UsageError, usage_error};
 use plimsoll_engine::{Client, System, Workload};
+use plimsoll_kafka_client::messages::{Request, Response};
 use plimsoll_nemesis::inject::Nemesis;
 use plimsoll_nemesis::registry;
 use plimsoll_run::{Components, LogTarget};
 use plimsoll_spec::options::{Key, Setting};
-use plimsoll_workloads::clients::{Request, Response};
 
 use crate::cli::{self, Program};
 

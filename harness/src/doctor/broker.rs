@@ -7,9 +7,10 @@ use std::time::Duration;
 
 use anyhow::bail;
 use plimsoll_engine::exit::Exit;
-use plimsoll_workloads::clients::kafka::{Api, NodeApiVersions, Requirement};
-use plimsoll_workloads::clients::{BrokerMetadata, Metadata, Request, Response};
-use plimsoll_workloads::transport::{Connection, ConnectionContext, KnownNodes, TransportError};
+use plimsoll_engine::net::error::TransportError;
+use plimsoll_kafka_client::codec::{Api, NodeApiVersions, Requirement};
+use plimsoll_kafka_client::messages::{BrokerMetadata, Metadata, Request, Response};
+use plimsoll_kafka_client::{Connection, ConnectionContext, KnownNodes};
 use tabled::builder::Builder;
 use tabled::settings::Style;
 

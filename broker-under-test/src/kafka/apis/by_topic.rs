@@ -19,12 +19,21 @@ pub(super) struct PartitionSet(BTreeSet<(TopicPartition, TopicId)>);
 
 impl PartitionSet {
     /// Adds a partition of a topic that the request names, and returns it.
-    pub(super) fn add(&mut self, topic: &Arc<str>, partition: i32) -> Result<TopicPartition, WireError> {
+    pub(super) fn add(
+        &mut self,
+        topic: &Arc<str>,
+        partition: i32,
+    ) -> Result<TopicPartition, WireError> {
         self.add_with_id(topic, 0, partition)
     }
 
     /// Adds a partition, and returns it. Fails if it is a duplicate or exceeds the partition limit.
-    pub(super) fn add_with_id(&mut self, topic: &Arc<str>, id: TopicId, partition: i32) -> Result<TopicPartition, WireError> {
+    pub(super) fn add_with_id(
+        &mut self,
+        topic: &Arc<str>,
+        id: TopicId,
+        partition: i32,
+    ) -> Result<TopicPartition, WireError> {
         let tp = TopicPartition {
             topic: Arc::clone(topic),
             partition,

@@ -11,26 +11,28 @@ use crate::kafka::body::{Body, WireError, millis, text};
 
 pub(in crate::kafka) fn decode(body: &mut Body) -> Result<CreateTopicsRequest, WireError> {
     let request: messages::CreateTopicsRequest = body.decode()?;
-Ok(CreateTopicsRequest {
-topics: request.topics.iter().map(new_topic).collect(),
-validate_only: request.validate_only,
-timeout_ms: millis(request.timeout_ms),
-})
+    Ok(CreateTopicsRequest {
+        topics: request.topics.iter().map(new_topic).collect(),
+        validate_only: request.validate_only,
+        timeout_ms: millis(request.timeout_ms),
+    })
 }
 
 fn new_topic(topic: &CreatableTopic) -> NewTopic {
-let assignments = topic.assignments.iter().map(|assignment| {
-let nodes = assignment.broker_ids.iter().map(|&BrokerId(node)| node);
-(assignment.partition_index, nodes.collect())
-});
-let configs = topic.configs.iter();
-NewTopic {
-name: text(&topic.name),
-partitions: topic.num_partitions,
-replication_factor: topic.replication_factor,
-assignments: assignments.collect(),
-configs: configs.map(|config| (text(&config.name), config.value.as_ref().map(text))).collect(),
-}
+    let assignments = topic.assignments.iter().map(|assignment| {
+        let nodes = assignment.broker_ids.iter().map(|&BrokerId(node)| node);
+        (assignment.partition_index, nodes.collect())
+    });
+    let configs = topic.configs.iter();
+    NewTopic {
+        name: text(&topic.name),
+        partitions: topic.num_partitions,
+        replication_factor: topic.replication_factor,
+        assignments: assignments.collect(),
+        configs: configs
+            .map(|config| (text(&config.name), config.value.as_ref().map(text)))
+            .collect(),
+    }
 }
 
 pub(in crate::kafka) fn encode(results: Vec<CreateTopicResult>) -> CreateTopicsResponse {

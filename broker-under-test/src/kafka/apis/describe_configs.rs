@@ -1,20 +1,34 @@
 //! DescribeConfigs (key 32, KIP-133).
 
+use kafka_protocol::messages::describe_configs_response::{
+    DescribeConfigsResourceResult, DescribeConfigsResult, DescribeConfigsSynonym,
+};
 use kafka_protocol::messages::{self, DescribeConfigsResponse};
-use kafka_protocol::messages::describe_configs_response::{DescribeConfigsResourceResult, DescribeConfigsResult, DescribeConfigsSynonym};
 use kafka_protocol::protocol::StrBytes;
 
-use crate::core::messages::configs::{DescribeConfigsRequest, DescribedConfig, DescribedResource, Resource};
+use crate::core::messages::configs::{
+    DescribeConfigsRequest, DescribedConfig, DescribedResource, Resource,
+};
 use crate::kafka::body::{Body, WireError, text};
 
 pub(in crate::kafka) fn decode(body: &mut Body) -> Result<DescribeConfigsRequest, WireError> {
     let request: messages::DescribeConfigsRequest = body.decode()?;
-let resources = request.resources.into_iter().map(|requested| {
-let resource = Resource { kind: requested.resource_type, name: text(&requested.resource_name) };
-let names = requested.configuration_keys;
-(resource, names.map(|names| names.iter().map(text).collect()))
-});
-Ok(DescribeConfigsRequest { resources: resources.collect(), include_synonyms: request.include_synonyms, include_documentation: request.include_documentation })
+    let resources = request.resources.into_iter().map(|requested| {
+        let resource = Resource {
+            kind: requested.resource_type,
+            name: text(&requested.resource_name),
+        };
+        let names = requested.configuration_keys;
+        (
+            resource,
+            names.map(|names| names.iter().map(text).collect()),
+        )
+    });
+    Ok(DescribeConfigsRequest {
+        resources: resources.collect(),
+        include_synonyms: request.include_synonyms,
+        include_documentation: request.include_documentation,
+    })
 }
 
 pub(in crate::kafka) fn encode(results: Vec<DescribedResource>) -> DescribeConfigsResponse {

@@ -1,7 +1,7 @@
 //! DescribeGroups (key 15).
 
-use kafka_protocol::messages::{DescribeGroupsRequest, DescribeGroupsResponse, GroupId};
 use kafka_protocol::messages::describe_groups_response::{DescribedGroup, DescribedGroupMember};
+use kafka_protocol::messages::{DescribeGroupsRequest, DescribeGroupsResponse, GroupId};
 
 use crate::core::errors::ErrorCode;
 use crate::core::messages::consumer_groups::GroupRequest;
@@ -10,8 +10,8 @@ use crate::kafka::body::{Body, WireError, text};
 
 pub(in crate::kafka) fn decode(body: &mut Body) -> Result<GroupRequest, WireError> {
     let request: DescribeGroupsRequest = body.decode()?;
-let ids = request.groups.iter().map(|id| text(id));
-Ok(GroupRequest::Describe(ids.collect()))
+    let ids = request.groups.iter().map(|id| text(id));
+    Ok(GroupRequest::Describe(ids.collect()))
 }
 
 pub(in crate::kafka) fn encode(

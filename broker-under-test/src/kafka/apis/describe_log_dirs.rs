@@ -1,7 +1,9 @@
 //! DescribeLogDirs (key 35, KIP-113).
 
+use kafka_protocol::messages::describe_log_dirs_response::{
+    DescribeLogDirsPartition, DescribeLogDirsResult, DescribeLogDirsTopic,
+};
 use kafka_protocol::messages::{self, DescribeLogDirsResponse};
-use kafka_protocol::messages::describe_log_dirs_response::{DescribeLogDirsPartition, DescribeLogDirsResult, DescribeLogDirsTopic};
 use kafka_protocol::protocol::StrBytes;
 
 use super::by_topic::{by_topic, partitions_or_all, topic_name};
@@ -10,8 +12,10 @@ use crate::kafka::body::{Body, WireError};
 
 pub(in crate::kafka) fn decode(body: &mut Body) -> Result<DescribeLogDirsRequest, WireError> {
     let request: messages::DescribeLogDirsRequest = body.decode()?;
-let partitions = partitions_or_all(request.topics, |topic| (topic.topic, topic.partitions))?;
-Ok(DescribeLogDirsRequest { partitions: partitions.map(|partitions| partitions.into_iter().collect()) })
+    let partitions = partitions_or_all(request.topics, |topic| (topic.topic, topic.partitions))?;
+    Ok(DescribeLogDirsRequest {
+        partitions: partitions.map(|partitions| partitions.into_iter().collect()),
+    })
 }
 
 /// Builds the response. The volume sizes of version 4 (KIP-827) are reported as -1 (unknown).

@@ -11,12 +11,18 @@ use crate::kafka::body::{Body, WireError, millis};
 /// Decodes the request. Version 0 supports only preferred leader elections.
 pub(in crate::kafka) fn decode(body: &mut Body) -> Result<ElectLeadersRequest, WireError> {
     let request: messages::ElectLeadersRequest = body.decode()?;
-let election = match request.election_type {
-0 => Election::Preferred,
-1 => Election::Unclean,
-other => Election::Unknown(other),
-};
-Ok(ElectLeadersRequest { election, partitions: partitions_or_all(request.topic_partitions, |topic| (topic.topic, topic.partitions))?, timeout_ms: millis(request.timeout_ms) })
+    let election = match request.election_type {
+        0 => Election::Preferred,
+        1 => Election::Unclean,
+        other => Election::Unknown(other),
+    };
+    Ok(ElectLeadersRequest {
+        election,
+        partitions: partitions_or_all(request.topic_partitions, |topic| {
+            (topic.topic, topic.partitions)
+        })?,
+        timeout_ms: millis(request.timeout_ms),
+    })
 }
 
 pub(in crate::kafka) fn encode(

@@ -1,7 +1,7 @@
 //! FindCoordinator (key 10). All groups have the same coordinator.
 
-use kafka_protocol::messages::{FindCoordinatorRequest, BrokerId, FindCoordinatorResponse};
 use kafka_protocol::messages::find_coordinator_response::Coordinator;
+use kafka_protocol::messages::{BrokerId, FindCoordinatorRequest, FindCoordinatorResponse};
 
 use super::metadata::host_and_port;
 use crate::core::errors::ErrorCode;
@@ -14,8 +14,12 @@ pub(in crate::kafka) const GROUP: i8 = 0;
 /// Returns the key type and the keys. Version 4 allows several keys per request (KIP-699).
 pub(in crate::kafka) fn decode(body: &mut Body) -> Result<(i8, Vec<String>), WireError> {
     let request: FindCoordinatorRequest = body.decode()?;
-let keys = if body.version >= 4 { request.coordinator_keys.iter().map(text).collect() } else { vec![text(&request.key)] };
-Ok((request.key_type, keys))
+    let keys = if body.version >= 4 {
+        request.coordinator_keys.iter().map(text).collect()
+    } else {
+        vec![text(&request.key)]
+    };
+    Ok((request.key_type, keys))
 }
 
 /// Builds a response with the same coordinator, or the same error and message, for every key.

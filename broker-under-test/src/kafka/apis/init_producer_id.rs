@@ -8,7 +8,7 @@ use crate::kafka::body::{Body, WireError, text};
 /// Returns the producer's transactional ID, if it has one.
 pub(in crate::kafka) fn decode(body: &mut Body) -> Result<Option<String>, WireError> {
     let request: InitProducerIdRequest = body.decode()?;
-Ok(request.transactional_id.as_deref().map(text))
+    Ok(request.transactional_id.as_deref().map(text))
 }
 
 pub(in crate::kafka) fn encode(error: ErrorCode, id: i64, epoch: i16) -> InitProducerIdResponse {

@@ -1,7 +1,7 @@
 //! LeaveGroup (key 13). Version 3 allows several members per request (KIP-345).
 
-use kafka_protocol::messages::{LeaveGroupRequest, LeaveGroupResponse};
 use kafka_protocol::messages::leave_group_response::MemberResponse;
+use kafka_protocol::messages::{LeaveGroupRequest, LeaveGroupResponse};
 
 use super::group_fields::identity;
 use crate::core::errors::ErrorCode;
@@ -13,15 +13,21 @@ const MEMBERS_MAX: usize = 1_000;
 
 pub(in crate::kafka) fn decode(body: &mut Body) -> Result<GroupRequest, WireError> {
     let request: LeaveGroupRequest = body.decode()?;
-let group = text(&request.group_id);
-if body.version < 3 {
-return Ok(GroupRequest::Leave(group, vec![identity(&request.member_id, None)]));
-}
-if request.members.len() > MEMBERS_MAX {
-return Err(WireError::TooMany("members", MEMBERS_MAX));
-}
-let members = request.members.iter().map(|member| identity(&member.member_id, member.group_instance_id.as_ref()));
-Ok(GroupRequest::Leave(group, members.collect()))
+    let group = text(&request.group_id);
+    if body.version < 3 {
+        return Ok(GroupRequest::Leave(
+            group,
+            vec![identity(&request.member_id, None)],
+        ));
+    }
+    if request.members.len() > MEMBERS_MAX {
+        return Err(WireError::TooMany("members", MEMBERS_MAX));
+    }
+    let members = request
+        .members
+        .iter()
+        .map(|member| identity(&member.member_id, member.group_instance_id.as_ref()));
+    Ok(GroupRequest::Leave(group, members.collect()))
 }
 
 pub(in crate::kafka) fn encode(

@@ -1,7 +1,7 @@
 //! ListGroups (key 16).
 
-use kafka_protocol::messages::{ListGroupsRequest, GroupId, ListGroupsResponse};
 use kafka_protocol::messages::list_groups_response::ListedGroup;
+use kafka_protocol::messages::{GroupId, ListGroupsRequest, ListGroupsResponse};
 
 use crate::core::errors::ErrorCode;
 use crate::core::messages::consumer_groups::GroupRequest;
@@ -10,8 +10,11 @@ use crate::kafka::body::{Body, WireError};
 
 pub(in crate::kafka) fn decode(body: &mut Body) -> Result<GroupRequest, WireError> {
     let request: ListGroupsRequest = body.decode()?;
-let states = request.states_filter.iter().map(|state| state.to_lowercase());
-Ok(GroupRequest::List(states.collect()))
+    let states = request
+        .states_filter
+        .iter()
+        .map(|state| state.to_lowercase());
+    Ok(GroupRequest::List(states.collect()))
 }
 
 pub(in crate::kafka) fn encode(

@@ -8,16 +8,20 @@ use crate::kafka::body::{Body, WireError};
 
 pub(in crate::kafka) fn decode(body: &mut Body) -> Result<Vec<ListOffset>, WireError> {
     let request: ListOffsetsRequest = body.decode()?;
-let mut seen = PartitionSet::default();
-let mut partitions = Vec::new();
-for topic in request.topics {
-let name = topic.name.as_str().into();
-for partition in topic.partitions {
-let tp = seen.add(&name, partition.partition_index)?;
-partitions.push(ListOffset { tp, current_leader_epoch: partition.current_leader_epoch, timestamp: partition.timestamp });
-}
-}
-Ok(partitions)
+    let mut seen = PartitionSet::default();
+    let mut partitions = Vec::new();
+    for topic in request.topics {
+        let name = topic.name.as_str().into();
+        for partition in topic.partitions {
+            let tp = seen.add(&name, partition.partition_index)?;
+            partitions.push(ListOffset {
+                tp,
+                current_leader_epoch: partition.current_leader_epoch,
+                timestamp: partition.timestamp,
+            });
+        }
+    }
+    Ok(partitions)
 }
 
 pub(in crate::kafka) fn encode(

@@ -1,9 +1,9 @@
 //! Metadata (key 3).
 
-use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
-use kafka_protocol::messages::{self, BrokerId, MetadataResponse, TopicName, metadata_response};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
+use kafka_protocol::messages::{self, BrokerId, MetadataResponse, TopicName, metadata_response};
 use kafka_protocol::protocol::StrBytes;
 use uuid::Uuid;
 
@@ -13,13 +13,18 @@ use crate::kafka::body::{Body, WireError, text};
 
 pub(in crate::kafka) fn decode(body: &mut Body) -> Result<MetadataRequest, WireError> {
     let request: messages::MetadataRequest = body.decode()?;
-let topic_ref = |topic: &MetadataRequestTopic| match &topic.name {
-Some(name) => TopicRef::Name(text(name)),
-None => TopicRef::Id(topic.topic_id.as_u128()),
-};
-// An empty list means all topics in version 0. Later versions use null for that.
-let topics = request.topics.filter(|topics| body.version > 0 || !topics.is_empty());
-Ok(MetadataRequest { topics: topics.map(|topics| topics.iter().map(topic_ref).collect()), allow_auto_create: request.allow_auto_topic_creation })
+    let topic_ref = |topic: &MetadataRequestTopic| match &topic.name {
+        Some(name) => TopicRef::Name(text(name)),
+        None => TopicRef::Id(topic.topic_id.as_u128()),
+    };
+    // An empty list means all topics in version 0. Later versions use null for that.
+    let topics = request
+        .topics
+        .filter(|topics| body.version > 0 || !topics.is_empty());
+    Ok(MetadataRequest {
+        topics: topics.map(|topics| topics.iter().map(topic_ref).collect()),
+        allow_auto_create: request.allow_auto_topic_creation,
+    })
 }
 
 pub(in crate::kafka) fn encode(

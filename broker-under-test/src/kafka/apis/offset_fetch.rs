@@ -1,7 +1,9 @@
 //! OffsetFetch (key 9), in the versions with one group per request.
 
+use kafka_protocol::messages::offset_fetch_response::{
+    OffsetFetchResponsePartition, OffsetFetchResponseTopic,
+};
 use kafka_protocol::messages::{OffsetFetchRequest, OffsetFetchResponse};
-use kafka_protocol::messages::offset_fetch_response::{OffsetFetchResponsePartition, OffsetFetchResponseTopic};
 
 use super::by_topic::{by_topic, partitions_or_all, topic_name};
 use crate::core::errors::ErrorCode;
@@ -12,8 +14,13 @@ use crate::kafka::body::{Body, WireError, text};
 
 pub(in crate::kafka) fn decode(body: &mut Body) -> Result<GroupRequest, WireError> {
     let request: OffsetFetchRequest = body.decode()?;
-let partitions = partitions_or_all(request.topics, |topic| (topic.name, topic.partition_indexes))?;
-Ok(GroupRequest::FetchOffsets(text(&request.group_id), partitions))
+    let partitions = partitions_or_all(request.topics, |topic| {
+        (topic.name, topic.partition_indexes)
+    })?;
+    Ok(GroupRequest::FetchOffsets(
+        text(&request.group_id),
+        partitions,
+    ))
 }
 
 /// Builds the response. Each partition repeats `error`, because version 1 has no top-level error.

@@ -1,7 +1,7 @@
 //! Produce (key 0).
 
-use kafka_protocol::messages::{self, ProduceResponse, produce_response};
 use bytes::{BufMut, Bytes, BytesMut};
+use kafka_protocol::messages::{self, ProduceResponse, produce_response};
 use kafka_protocol::protocol::StrBytes;
 
 use super::by_topic::{PartitionSet, by_topic, topic_name};
@@ -10,16 +10,20 @@ use crate::kafka::body::{Body, WireError, millis};
 
 pub(in crate::kafka) fn decode(body: &mut Body) -> Result<ProduceRequest, WireError> {
     let request: messages::ProduceRequest = body.decode()?;
-let mut seen = PartitionSet::default();
-let mut partitions = Vec::new();
-for topic in request.topic_data {
-let name = topic.name.as_str().into();
-for partition in topic.partition_data {
-let tp = seen.add(&name, partition.index)?;
-partitions.push((tp, partition.records.unwrap_or_default()));
-}
-}
-Ok(ProduceRequest { acks: request.acks, timeout_ms: millis(request.timeout_ms), partitions })
+    let mut seen = PartitionSet::default();
+    let mut partitions = Vec::new();
+    for topic in request.topic_data {
+        let name = topic.name.as_str().into();
+        for partition in topic.partition_data {
+            let tp = seen.add(&name, partition.index)?;
+            partitions.push((tp, partition.records.unwrap_or_default()));
+        }
+    }
+    Ok(ProduceRequest {
+        acks: request.acks,
+        timeout_ms: millis(request.timeout_ms),
+        partitions,
+    })
 }
 
 pub(in crate::kafka) fn encode(results: Vec<ProduceResult>) -> ProduceResponse {

@@ -3,11 +3,17 @@
 //! The broker refuses them. A client expects one error for each item of its request, so the items
 //! are decoded.
 
-use kafka_protocol::messages::{DeleteGroupsRequest, CreatePartitionsRequest, AlterConfigsRequest, DeleteRecordsRequest, AlterConfigsResponse, CreatePartitionsResponse, DeleteGroupsResponse, DeleteRecordsResponse, GroupId};
 use kafka_protocol::messages::alter_configs_response::AlterConfigsResourceResponse;
 use kafka_protocol::messages::create_partitions_response::CreatePartitionsTopicResult;
 use kafka_protocol::messages::delete_groups_response::DeletableGroupResult;
-use kafka_protocol::messages::delete_records_response::{DeleteRecordsPartitionResult, DeleteRecordsTopicResult};
+use kafka_protocol::messages::delete_records_response::{
+    DeleteRecordsPartitionResult, DeleteRecordsTopicResult,
+};
+use kafka_protocol::messages::{
+    AlterConfigsRequest, AlterConfigsResponse, CreatePartitionsRequest, CreatePartitionsResponse,
+    DeleteGroupsRequest, DeleteGroupsResponse, DeleteRecordsRequest, DeleteRecordsResponse,
+    GroupId,
+};
 use kafka_protocol::protocol::StrBytes;
 
 use super::by_topic::{PartitionSet, by_topic, topic_name};
@@ -16,18 +22,20 @@ use crate::core::ids::TopicPartition;
 use crate::core::messages::configs::Resource;
 use crate::kafka::body::{Body, WireError, text};
 
-pub(in crate::kafka) fn decode_delete_records(body: &mut Body) -> Result<Vec<TopicPartition>, WireError> {
+pub(in crate::kafka) fn decode_delete_records(
+    body: &mut Body,
+) -> Result<Vec<TopicPartition>, WireError> {
     let request: DeleteRecordsRequest = body.decode()?;
-let mut seen = PartitionSet::default();
-let mut partitions = Vec::new();
-for topic in request.topics {
-let name = topic.name.as_str().into();
-for partition in topic.partitions {
-let tp = seen.add(&name, partition.partition_index)?;
-partitions.push(tp);
-}
-}
-Ok(partitions)
+    let mut seen = PartitionSet::default();
+    let mut partitions = Vec::new();
+    for topic in request.topics {
+        let name = topic.name.as_str().into();
+        for partition in topic.partitions {
+            let tp = seen.add(&name, partition.partition_index)?;
+            partitions.push(tp);
+        }
+    }
+    Ok(partitions)
 }
 
 pub(in crate::kafka) fn encode_delete_records(
@@ -54,8 +62,11 @@ pub(in crate::kafka) fn encode_delete_records(
 
 pub(in crate::kafka) fn decode_alter_configs(body: &mut Body) -> Result<Vec<Resource>, WireError> {
     let request: AlterConfigsRequest = body.decode()?;
-let resources = request.resources.iter().map(|resource| Resource { kind: resource.resource_type, name: text(&resource.resource_name) });
-Ok(resources.collect())
+    let resources = request.resources.iter().map(|resource| Resource {
+        kind: resource.resource_type,
+        name: text(&resource.resource_name),
+    });
+    Ok(resources.collect())
 }
 
 pub(in crate::kafka) fn encode_alter_configs(
@@ -74,9 +85,15 @@ pub(in crate::kafka) fn encode_alter_configs(
 }
 
 /// Returns the names of the topics.
-pub(in crate::kafka) fn decode_create_partitions(body: &mut Body) -> Result<Vec<String>, WireError> {
+pub(in crate::kafka) fn decode_create_partitions(
+    body: &mut Body,
+) -> Result<Vec<String>, WireError> {
     let request: CreatePartitionsRequest = body.decode()?;
-Ok(request.topics.iter().map(|topic| text(&topic.name)).collect())
+    Ok(request
+        .topics
+        .iter()
+        .map(|topic| text(&topic.name))
+        .collect())
 }
 
 pub(in crate::kafka) fn encode_create_partitions(
@@ -95,7 +112,7 @@ pub(in crate::kafka) fn encode_create_partitions(
 
 pub(in crate::kafka) fn decode_delete_groups(body: &mut Body) -> Result<Vec<String>, WireError> {
     let request: DeleteGroupsRequest = body.decode()?;
-Ok(request.groups_names.iter().map(|id| text(id)).collect())
+    Ok(request.groups_names.iter().map(|id| text(id)).collect())
 }
 
 pub(in crate::kafka) fn encode_delete_groups(

@@ -3,8 +3,8 @@
 use std::path::Path;
 
 use plimsoll_engine::usage::UsageError;
+use plimsoll_kafka_client::{Bootstrap, ConnectionContext, RemoteCluster, Security};
 use plimsoll_systems::properties;
-use plimsoll_workloads::transport::{Bootstrap, ConnectionContext, RemoteCluster, Security};
 
 /// Connects to an existing cluster with the settings in the file at `path`, or else in plaintext.
 ///

@@ -4,17 +4,15 @@ use std::collections::BTreeMap;
 
 use plimsoll_engine::runner::real::Monitor;
 use plimsoll_engine::system::{Instances, Layout};
+use plimsoll_kafka_client::messages::BrokerMetadata;
+use plimsoll_kafka_client::monitor::{kafka_monitor, remote_monitor};
+use plimsoll_kafka_client::{KafkaClient, KnownNodes, RemoteCluster, Security, broker_name};
+use plimsoll_proxy::{HostProxy, Proxy};
 use plimsoll_spec::Capabilities;
 use plimsoll_systems::{Protocol, State};
-use plimsoll_workloads::clients::BrokerMetadata;
-use plimsoll_workloads::transport::{
-    KafkaClient, KnownNodes, RemoteCluster, Security, admin_monitor, broker_name, kafka_monitor,
-    with_topic_state_monitor,
-};
 use serde_json::{Value, json};
 
 use crate::missing_features::MissingFeatureFiles;
-use crate::proxy::{HostProxy, Proxy};
 use crate::system::ResolvedSystem;
 
 /// The subdirectory of a run that holds the instances' logs.
@@ -138,14 +136,16 @@ impl ClusterInfo {
         let description = &self.system.description;
         let has_all_topics = self.host_proxy.is_some();
         self.speaks_kafka().then(|| {
-            let replicas = match (&self.remote, description.state, description.ports.admin) {
-                (Some(remote), ..) => return remote.monitor(topic),
-                (_, State::Admin, Some(port)) => {
-                    admin_monitor(self.layout.at_port(port).map(|(_, addr)| addr).collect())
+            if let Some(remote) = &self.remote {
+                return remote_monitor(remote, topic);
+            }
+            let admin_addrs = match (description.state, description.ports.admin) {
+                (State::Admin, Some(port)) => {
+                    Some(self.layout.at_port(port).map(|(_, addr)| addr).collect())
                 }
-                _ => kafka_monitor(self.kafka_client(topic), has_all_topics),
+                _ => None,
             };
-            with_topic_state_monitor(replicas, self.kafka_client(topic), has_all_topics)
+            kafka_monitor(self.kafka_client(topic), admin_addrs, has_all_topics)
         })
     }
 

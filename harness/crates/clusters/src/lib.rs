@@ -21,7 +21,7 @@ mod live;
 mod missing_features;
 mod preflight;
 mod processes;
-mod proxy;
+
 mod select;
 mod simulator;
 mod site_latency;
@@ -36,9 +36,7 @@ pub use effective::{Effective, random_seed};
 pub use existing::{GUARD_COMMAND, WATCH_OPTIONS, guard_heals, heal};
 pub use info::{Backup, ClusterInfo, INSTANCE_LOG_DIR};
 pub use missing_features::MissingFeatureFiles;
-#[doc(hidden)]
-pub use proxy::fuzzing as proxy_fuzzing;
-pub use proxy::{HostPorts, HostProxy, PortMirrors, Proxy};
+
 pub use select::{capabilities, open, resolve};
 pub use simulator::{Observer, Simulator};
 pub use system::ResolvedSystem;

@@ -11,16 +11,16 @@ use plimsoll_engine::runner::{HarnessError, RunOutcome};
 use plimsoll_engine::session::{Driver, Side};
 use plimsoll_engine::system::{Layout, NodeSet, RunningNodes};
 use plimsoll_engine::usage::UsageError;
+use plimsoll_kafka_client::ElectionNemesis;
 use plimsoll_nemesis::faults::FaultKind;
 use plimsoll_nemesis::inject::{CompositeNemesis, Nemesis};
 use plimsoll_nemesis::lab::{Lab, UNPINNED_NETNS, pinned_netns};
-use plimsoll_workloads::transport::ElectionNemesis;
+use plimsoll_proxy::{HostProxy, PortMirrors, Proxy, Scope};
 
 use crate::cluster::Execution;
 use crate::effective::Effective;
 use crate::info::ClusterInfo;
 use crate::preflight::preflight;
-use crate::proxy::{HostProxy, PortMirrors, Proxy, Scope};
 
 /// Real nodes, and the nemeses of the current test. Dropping it stops the nodes that it started.
 #[derive(Default)]

@@ -15,6 +15,7 @@ pub mod exit;
 pub mod forward;
 pub mod journal;
 pub mod mutex;
+pub mod net;
 pub mod run_dir;
 pub mod runner;
 pub mod session;

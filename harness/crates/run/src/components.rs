@@ -10,12 +10,12 @@ use plimsoll_engine::system::{NodeSpec, Ports};
 use plimsoll_engine::tasks::AsyncWorkload;
 use plimsoll_engine::usage::usage_error;
 use plimsoll_engine::{Client, System, Workload};
+use plimsoll_kafka_client::messages::{NewTopic, Request, Response};
 use plimsoll_nemesis::inject::Nemesis;
 use plimsoll_spec::RunSpec;
 use plimsoll_spec::options::{Key, Overrides, Setting};
 use plimsoll_systems::{Description, SystemChoice};
 use plimsoll_workloads::WorkloadChoice;
-use plimsoll_workloads::clients::{NewTopic, Request, Response};
 
 use crate::context::Run;
 use crate::workloads::{self, bind, bind_async, session_settings};

@@ -4,13 +4,12 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 
 use anyhow::anyhow;
-use plimsoll_clusters::{
-    Effective, HostPorts, OpenRequest, Opened, ResolvedSystem, capabilities, open,
-};
+use plimsoll_clusters::{Effective, OpenRequest, Opened, ResolvedSystem, capabilities, open};
 use plimsoll_engine::enter::launch;
 use plimsoll_engine::exit::Exit;
 use plimsoll_nemesis::faults::{FaultKind, Need};
 use plimsoll_nemesis::lab::{Stage, stage};
+use plimsoll_proxy::HostPorts;
 use plimsoll_report::secret;
 use plimsoll_spec::RunSpec;
 use plimsoll_spec::options::Key;

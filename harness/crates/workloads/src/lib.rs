@@ -1,8 +1,8 @@
-//! The bundled workloads and their protocol clients.
+//! The bundled workloads, and their clients other than the one for Kafka.
 //!
-//! [`log`], [`mirror`] and [`key_value`] are state machines, and [`clients`] encodes their requests.
-//! None of them performs I/O. [`transport`] connects them to real nodes, and [`simulated`] to the
-//! simulator.
+//! [`log`], [`mirror`] and [`key_value`] are state machines, and [`clients`] encodes the requests to
+//! stores and client libraries. None of them performs I/O. [`transport`] connects them to real nodes,
+//! and [`simulated`] to the simulator.
 
 pub mod app;
 mod choice;
@@ -14,10 +14,10 @@ pub mod key_value;
 pub mod log;
 pub mod member;
 pub mod mirror;
-mod other_topics;
+
 mod pacing;
 pub mod pipeline;
-pub mod request_log;
+
 pub mod simulated;
 pub mod transport;
 pub mod txn;

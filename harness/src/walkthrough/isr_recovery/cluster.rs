@@ -6,13 +6,14 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail};
 use nix::sys::signal::Signal;
+use plimsoll_engine::net::error::TransportError;
 use plimsoll_engine::session::NodeReport;
 use plimsoll_engine::system::{Layout, NodeSet, Ports};
+use plimsoll_kafka_client::messages::{NewTopic, Produce, RecordFormat, Request, Response};
+use plimsoll_kafka_client::{Connection, ConnectionContext, KnownNodes};
 use plimsoll_nemesis::inject::Targets;
 use plimsoll_nemesis::lab::{Lab, UNPINNED_NETNS};
 use plimsoll_systems::admin_token;
-use plimsoll_workloads::clients::{NewTopic, Produce, RecordFormat, Request, Response};
-use plimsoll_workloads::transport::{Connection, ConnectionContext, KnownNodes, TransportError};
 use serde::de::DeserializeOwned;
 use tokio::task::JoinHandle;
 

@@ -4,8 +4,8 @@ use std::path::Path;
 use std::process::Command;
 use std::sync::atomic::{AtomicU8, Ordering};
 
-use plimsoll_workloads::clients::ClusterMetadata;
-use plimsoll_workloads::transport::{Bootstrap, ConnectionContext, RemoteCluster};
+use plimsoll_kafka_client::messages::ClusterMetadata;
+use plimsoll_kafka_client::{Bootstrap, ConnectionContext, RemoteCluster};
 use tempfile::TempDir;
 
 use super::run::Run;

@@ -4,8 +4,8 @@ use bytes::{Bytes, BytesMut};
 use proptest::prelude::*;
 
 use crate::kafka::api::Api;
-use crate::kafka::decode::{DecodeError, request};
 use crate::kafka::body::WireError;
+use crate::kafka::decode::{DecodeError, request};
 
 #[test]
 fn rejects_oversized_array_lengths_in_admin_requests() {

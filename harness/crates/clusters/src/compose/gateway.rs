@@ -13,7 +13,9 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use plimsoll_engine::mutex::lock;
-use plimsoll_workloads::transport::Io;
+use plimsoll_engine::net::socket::Io;
+use plimsoll_proxy::Endpoints;
+use plimsoll_proxy::{accept, connect};
 use tokio::io::Interest;
 use tokio::net::{TcpListener, TcpStream};
 
@@ -21,9 +23,6 @@ use super::client_cuts::ClientLink;
 use super::container::Container;
 use super::discovery::Route;
 use super::helper::Helper;
-use crate::proxy;
-use crate::proxy::rewrite::Endpoints;
-use crate::proxy::socket::{accept, connect};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -134,7 +133,7 @@ async fn relay(
     endpoints: Option<&Endpoints>,
 ) -> io::Result<()> {
     if let Some(endpoints) = endpoints {
-        return proxy::relay::relay(client, broker, endpoints, None).await;
+        return plimsoll_proxy::forward(client, broker, endpoints).await;
     }
     let (mut from_client, mut to_client) = client.split();
     let (mut from_broker, mut to_broker) = tokio::io::split(broker);

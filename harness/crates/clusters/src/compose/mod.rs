@@ -32,11 +32,11 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, anyhow, bail, ensure};
 use plimsoll_engine::system::{AttachedNode, InstanceProcess, Layout, NodeSpec};
 use plimsoll_engine::usage::{caused_by, usage_error};
+use plimsoll_kafka_client::Security;
 use plimsoll_nemesis::disk::DiskConfig;
 use plimsoll_nemesis::faults::{FaultGroup, instance_name};
 use plimsoll_nemesis::inject::{Nemesis, SiteLatency};
 use plimsoll_nemesis::lab::Attachment;
-use plimsoll_workloads::transport::Security;
 use serde_json::json;
 use tokio::runtime::Runtime;
 
@@ -57,11 +57,10 @@ pub use self::project::AppService;
 use self::project::DisposableProject;
 pub(crate) use self::project::{MirrorService, read_model};
 pub use self::racks::declares_racks;
+use plimsoll_proxy::Endpoints;
+use plimsoll_systems::{Description, State};
+
 use self::storage::NodeDirs;
-use crate::proxy::rewrite::Endpoints;
-use crate::proxy::socket;
-use plimsoll_systems::Description;
-use plimsoll_systems::State;
 
 /// Everything that a run creates in Docker is named or labeled with this and the run's id.
 const PROJECT_PREFIX: &str = "plimsoll-";
@@ -335,7 +334,8 @@ impl ComposeCluster {
         home: Option<&str>,
     ) -> anyhow::Result<u16> {
         let layout = topology.layout();
-        let (port, listeners) = socket::bind(&layout, 0).context("listening on loopback")?;
+        let (port, listeners) =
+            plimsoll_proxy::bind(&layout, 0).context("listening on loopback")?;
         let endpoints = rewrite_addresses.then(|| Endpoints::new(&layout, port));
         for ((spec, member), listener) in topology.nodes.iter().zip(listeners) {
             let container = self

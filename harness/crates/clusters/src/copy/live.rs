@@ -6,11 +6,11 @@ use std::path::Path;
 use anyhow::{Context, Result, anyhow, bail};
 use plimsoll_checkers::history::error_code::{self, CLUSTER_AUTHORIZATION_FAILED};
 use plimsoll_engine::usage::UsageError;
-use plimsoll_spec::options::config_names::suggestion;
-use plimsoll_workloads::clients::{
+use plimsoll_kafka_client::messages::{
     BrokerMetadata, ConfigEntry, ConfigResource, PartitionMetadata, Request, Response,
 };
-use plimsoll_workloads::transport::{AclResource, Bootstrap, RemoteCluster};
+use plimsoll_kafka_client::{AclResource, Bootstrap, RemoteCluster};
+use plimsoll_spec::options::config_names::suggestion;
 
 use crate::command_config;
 

@@ -5,13 +5,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use plimsoll_kafka_client::messages::{ConfigEntry, ConfigSource};
+use plimsoll_spec::options::config_names::{MIN_INSYNC, UNCLEAN_ELECTIONS};
+use plimsoll_spec::options::{Setting, equivalent_option};
 use plimsoll_systems::BrokerConfig;
-use plimsoll_workloads::clients::{ConfigEntry, ConfigSource};
 
 use super::LocalCopy;
 use super::live::{LiveCluster, OFFSETS_TOPIC, fewest_replicas};
-use plimsoll_spec::options::config_names::{MIN_INSYNC, UNCLEAN_ELECTIONS};
-use plimsoll_spec::options::{Setting, equivalent_option};
 
 const OFFSETS_REPLICAS: &str = "offsets.topic.replication.factor";
 

@@ -1,10 +1,10 @@
 //! Tests of the options and differences that are derived from a described cluster.
 
-use plimsoll_workloads::clients::{ConfigEntry, ConfigSource, PartitionMetadata};
+use plimsoll_kafka_client::messages::{ConfigEntry, ConfigSource, PartitionMetadata};
+use plimsoll_spec::options::Options;
 
 use super::settings::{REASONS, TUNED};
 use super::*;
-use plimsoll_spec::options::Options;
 
 const DEFAULTS: &str = "broker.session.timeout.ms=9000 zookeeper.session.timeout.ms=18000 \
     replica.lag.time.max.ms=30000 broker.heartbeat.interval.ms=2000 min.insync.replicas=1 \

@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 
 use plimsoll_engine::system::Sites;
-use plimsoll_workloads::clients::PartitionMetadata;
+use plimsoll_kafka_client::messages::PartitionMetadata;
+use plimsoll_spec::options::Setting;
 
 use super::LocalCopy;
 use super::live::{LiveCluster, fewest_replicas};
-use plimsoll_spec::options::Setting;
 
 /// The copy has this many brokers unless the replicas need more, or the live cluster has fewer.
 const BROKERS: usize = 3;

@@ -3,15 +3,15 @@
 
 use plimsoll_engine::duration::Duration;
 use plimsoll_engine::usage::{UsageError, caused_by};
-use plimsoll_workloads::clients::ConfigEntry;
-
-use super::{Effective, values};
+use plimsoll_kafka_client::messages::ConfigEntry;
 use plimsoll_spec::options::config_names::{
     BROKER_SESSION, MIN_INSYNC, REPLICA_LAG, TOPIC_FLUSH, UNCLEAN_ELECTIONS, ZOOKEEPER_SESSION,
     suggestion,
 };
 use plimsoll_spec::options::{Acks, Flush, KAFKA_REPLICA_LAG_MS, KAFKA_SESSION_MS, Key};
 use plimsoll_systems::minor_version;
+
+use super::{Effective, values};
 
 /// The longest that Kafka collects ISR changes before it announces them through ZooKeeper.
 const ISR_PROPAGATION_MS_MAX: u64 = 60_000;

@@ -14,11 +14,11 @@ use std::hash::{BuildHasher, Hasher};
 use std::str::FromStr;
 use std::time::Duration;
 
+use plimsoll_kafka_client::messages::{ConfigEntry, NewTopic};
 use plimsoll_nemesis::disk::DiskConfig;
 use plimsoll_nemesis::schedule::Timers;
 use plimsoll_spec::options::{Key, Options};
 use plimsoll_spec::{Capabilities, PlannedFaults, RunSpec};
-use plimsoll_workloads::clients::{ConfigEntry, NewTopic};
 
 /// The values in force in one run.
 #[derive(Clone, Debug)]

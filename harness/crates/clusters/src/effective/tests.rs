@@ -14,7 +14,7 @@ fn entries(pairs: &str) -> Vec<ConfigEntry> {
             name: name.to_owned(),
             value: recognized.then(|| value.to_owned()),
             recognized,
-            source: plimsoll_workloads::clients::ConfigSource::Broker,
+            source: plimsoll_kafka_client::messages::ConfigSource::Broker,
         }
     };
     pairs.split_whitespace().map(entry).collect()

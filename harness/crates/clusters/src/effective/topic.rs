@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 use std::num::NonZeroU32;
 
 use plimsoll_checkers::history::Cleanup;
+use plimsoll_kafka_client::messages::{NewTopic, RecordFormat};
 use plimsoll_nemesis::faults::FaultKind;
 use plimsoll_spec::options::config_names::{
     BROKER_FLUSH, MIN_INSYNC, TOPIC_FLUSH, UNCLEAN_ELECTIONS,
 };
 use plimsoll_spec::options::{Flush, Key};
-use plimsoll_workloads::clients::{NewTopic, RecordFormat};
 
 use super::{Effective, values};
 

@@ -1,17 +1,16 @@
 //! Reads Kafka-format log segments from the disks of stopped nodes. Only batches with a valid CRC
 //! are used as evidence.
 
-use std::fs;
-use std::io;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 use bytes::Bytes;
 use plimsoll_broker::record::batch::{BatchError, batches, check_crc};
 use plimsoll_broker::record::compression::DecompressedBatch;
 use plimsoll_engine::session::key;
 use plimsoll_engine::system::{NodeSpec, System};
+use plimsoll_kafka_client::codec::number;
 use plimsoll_report::evidence::{DiskEvidence, DiskRecord, NodeDisk};
-use plimsoll_workloads::clients::kafka::number;
 
 /// No further segments of a node are read once it has yielded this many records.
 const RECORDS_MAX: usize = 2_000_000;
@@ -112,10 +111,11 @@ pub fn read_batches(segment: &Bytes, records: &mut Vec<DiskRecord>) -> Result<()
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use plimsoll_broker::record::batch::stamp;
-    use plimsoll_workloads::clients::RecordFormat;
-    use plimsoll_workloads::clients::kafka::encode_batch;
+    use plimsoll_kafka_client::codec::encode_batch;
+    use plimsoll_kafka_client::messages::RecordFormat;
+
+    use super::*;
 
     fn segment(dir: &Path, first: i64, values: &[i64]) -> PathBuf {
         let batches = (first..).zip(values);

@@ -6,8 +6,8 @@ use plimsoll_broker::simulation::Cluster;
 use plimsoll_broker::simulation::disk::Log;
 use plimsoll_engine::session::key;
 use plimsoll_engine::system::NodeSpec;
+use plimsoll_kafka_client::codec::number;
 use plimsoll_report::evidence::{DiskEvidence, DiskRecord, NodeDisk};
-use plimsoll_workloads::clients::kafka::number;
 
 /// Reads `topic` from the disk of every simulated broker.
 pub fn read(cluster: &Cluster, nodes: &[NodeSpec], topic: &str) -> DiskEvidence {

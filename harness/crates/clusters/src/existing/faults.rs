@@ -2,19 +2,19 @@
 
 use std::path::PathBuf;
 
-use super::commands::{
-    CommandNemesis, Connection, FaultFile, HealGuard, HealStore, Health, await_end_of_run,
-};
 use anyhow::{Context, anyhow, bail, ensure};
 use plimsoll_engine::exit::Exit;
 use plimsoll_engine::usage::{UsageError, usage_error};
+use plimsoll_kafka_client::{Bootstrap, RemoteCluster, broker_name};
 use plimsoll_nemesis::faults::{FaultKind, TargetRole};
 use plimsoll_nemesis::inject::Nemesis;
 use plimsoll_report::numbers::counted;
 use plimsoll_report::secret::redact;
-use plimsoll_workloads::transport::{Bootstrap, RemoteCluster, broker_name};
-
 use plimsoll_spec::options::Options;
+
+use super::commands::{
+    CommandNemesis, Connection, FaultFile, HealGuard, HealStore, Health, await_end_of_run,
+};
 
 /// The user's commands, and the right to run them.
 pub(super) struct Faults {

@@ -17,13 +17,14 @@ use plimsoll_engine::runner::RunOutcome;
 use plimsoll_engine::session::{Placement, UNTIL_STOPPED_MS};
 use plimsoll_engine::system::NodeSet;
 use plimsoll_engine::usage::{UsageError, usage_error};
+use plimsoll_kafka_client::RemoteCluster;
+use plimsoll_kafka_client::monitor::TopicMonitor;
 use plimsoll_report::numbers::counted;
 use plimsoll_spec::Capabilities;
 use plimsoll_spec::options::{
     FaultSet, Format, Key, Options, Overrides, Setting, security_settings,
 };
 use plimsoll_systems::SystemChoice;
-use plimsoll_workloads::transport::{RemoteCluster, TopicMonitor};
 
 pub use self::commands::GUARD_COMMAND;
 use self::faults::Faults;

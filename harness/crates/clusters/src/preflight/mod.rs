@@ -6,9 +6,9 @@ use std::time::{Duration, Instant};
 
 use plimsoll_engine::system::NodeSet;
 use plimsoll_engine::usage::UsageError;
+use plimsoll_kafka_client::messages::ConfigResource;
+use plimsoll_kafka_client::{Admin, AdminError};
 use plimsoll_spec::options::{Format, Key, Setting};
-use plimsoll_workloads::clients::ConfigResource;
-use plimsoll_workloads::transport::{Admin, AdminError};
 
 use crate::effective::Effective;
 use crate::info::ClusterInfo;

@@ -2,11 +2,11 @@
 
 use anyhow::{Result, bail};
 use plimsoll_engine::usage::{caused_by, usage_error};
+use plimsoll_kafka_client::messages::{ConfigResource, NewTopic};
+use plimsoll_kafka_client::{Admin, AdminError};
 use plimsoll_spec::options::Key;
 use plimsoll_spec::options::config_names::{TOPIC_SETTINGS, suggestion};
 use plimsoll_systems::BrokerConfig;
-use plimsoll_workloads::clients::{ConfigResource, NewTopic};
-use plimsoll_workloads::transport::{Admin, AdminError};
 
 use crate::effective::{Effective, values};
 

@@ -6,11 +6,11 @@ use std::num::{NonZeroU8, NonZeroU16};
 use plimsoll_checkers::history::events::StepOutcome;
 use plimsoll_checkers::{Exposure, FaultEffect, LostRecord, Validity};
 use plimsoll_engine::session::PartitionState;
+use plimsoll_kafka_client::messages::NewTopic;
+use plimsoll_kafka_client::messages::groups::CoordinatorKey;
 use plimsoll_nemesis::faults::{ClusterView, TargetRole};
 use plimsoll_nemesis::schedule::script::{Action, Step};
 use plimsoll_spec::scenario::StepParser;
-use plimsoll_workloads::clients::NewTopic;
-use plimsoll_workloads::clients::groups::CoordinatorKey;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 

@@ -2,9 +2,10 @@
 
 use anyhow::Context;
 use plimsoll_clusters::BoundWorkload;
+use plimsoll_kafka_client::KafkaClient;
 use plimsoll_workloads::mirror::{MirrorConfig, MirrorRoute, MirrorWorkload, SimulatedMirror};
 use plimsoll_workloads::simulated::KafkaCodec;
-use plimsoll_workloads::transport::{KafkaClient, LogTransport};
+use plimsoll_workloads::transport::LogTransport;
 
 use super::library::library_plan;
 use super::{bind, clients, log_config, session_settings};

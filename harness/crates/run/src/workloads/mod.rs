@@ -9,11 +9,12 @@ mod timers;
 
 use plimsoll_clusters::BoundWorkload;
 use plimsoll_engine::session::Side;
+use plimsoll_kafka_client::KafkaClient;
 use plimsoll_systems::State;
 use plimsoll_workloads::WorkloadChoice;
 use plimsoll_workloads::log::{LogConfig, LogWorkload, SendMode, SendPolicy};
 use plimsoll_workloads::simulated::KafkaCodec;
-use plimsoll_workloads::transport::{ChangingTopics, KafkaClient, LogTransport};
+use plimsoll_workloads::transport::{ChangingTopics, LogTransport};
 
 pub use self::binding::{bind, bind_async, clients, session_settings};
 pub use self::pipeline::txn_config;

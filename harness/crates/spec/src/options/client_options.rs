@@ -2,9 +2,9 @@
 
 use std::cmp::Ordering;
 
+use plimsoll_kafka_client::messages::Compression;
 use plimsoll_report::secret::{is_secret, redact};
 use plimsoll_systems::client_library::{ClientChoice, Library};
-use plimsoll_workloads::clients::Compression;
 
 use super::Acks;
 use super::client_config::ClientConfig;

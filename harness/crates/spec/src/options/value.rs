@@ -37,7 +37,7 @@ option_values! {
     plimsoll_checkers::guarantees::Delivery, plimsoll_engine::forward::Forwards,
     plimsoll_engine::session::Placement, plimsoll_systems::SystemChoice,
     plimsoll_engine::system::Sites, plimsoll_workloads::WorkloadChoice,
-    plimsoll_workloads::transport::Bootstrap => |value| value.to_string();
+    plimsoll_kafka_client::Bootstrap => |value| value.to_string();
     Plane => |plane| format!("{plane:?}").to_lowercase();
     ClientChoice => |client| match client {
         ClientChoice::Exec(command) => format!("exec:{}", command.join(" ")),

@@ -2,15 +2,14 @@
 
 use plimsoll_engine::duration::Duration;
 use plimsoll_engine::system::Sites;
+use plimsoll_kafka_client::messages::is_cleanup_setting;
 use plimsoll_report::secret::{is_secret, redact};
 use plimsoll_systems::client_library::Library;
 use plimsoll_workloads::DataType;
-use plimsoll_workloads::clients::is_cleanup_setting;
 use plimsoll_workloads::clients::registers::ReadLevel;
 
-use crate::options::Options;
 use crate::options::client_config::DELIVERY_TIMEOUT_MS;
-use crate::options::{Acks, Key};
+use crate::options::{Acks, Key, Options};
 
 /// The error message for `--strict` with `acks=0`.
 pub const STRICT_REQUIRES_ACKS: &str = "--strict checks for lost acknowledged records, but acks=0 \

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use plimsoll_kafka_client::messages::is_cleanup_setting;
 use plimsoll_nemesis::faults::{FaultGroup, FaultKind, TargetRole};
 use plimsoll_workloads::PipelineKind::{self, App, Group, Txn};
 use plimsoll_workloads::WorkloadChoice;
-use plimsoll_workloads::clients::is_cleanup_setting;
 
 use crate::options::{Key, Options, Overrides};
 

@@ -6,12 +6,13 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use nix::sys::signal::Signal;
+use plimsoll_engine::net::error::TransportError;
 use plimsoll_engine::system::{Layout, NodeSet, System};
-use plimsoll_workloads::clients::registers;
 use plimsoll_workloads::clients::registers::{
-    RegisterOp, RegisterRequest, RegisterResponse, RegisterSettings, StoreCodec, StoreProtocol,
+    self, RegisterOp, RegisterRequest, RegisterResponse, RegisterSettings, StoreCodec,
+    StoreProtocol,
 };
-use plimsoll_workloads::transport::{RegisterConnection, TransportError};
+use plimsoll_workloads::transport::RegisterConnection;
 
 use crate::{ClusterSettings, Dependencies, Description, TomlSystem};
 

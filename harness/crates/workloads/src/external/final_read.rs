@@ -5,15 +5,16 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
 use plimsoll_checkers::history::events::{LogEnd, ReplicaUnread, Settled, Unchecked};
-use plimsoll_checkers::history::{Observation, Op, OpType, Process, ReadInfo, Value, error_code};
+use plimsoll_checkers::history::{Observation, Op, OpType, Process, ReadInfo, Value};
 use plimsoll_engine::session::{Cluster, NodeIndex, NodeInfo, key};
+use plimsoll_kafka_client::messages::{ConfigResource, Fetch, Request, Response};
+use plimsoll_kafka_client::reader::{ReadError, ReplicaReader};
+use plimsoll_proxy::request_log::fingerprint::{Fingerprint, Partition, fingerprints};
 use tokio::time::{Instant, sleep};
 
 use super::removal::FinalLogs;
-use super::topics::POLL_INTERVAL;
+use super::topics::{POLL_INTERVAL, TIMEOUT};
 use super::{Ledger, Topics};
-use crate::clients::{ConfigResource, Fetch, Request, Response};
-use crate::request_log::fingerprint::{Fingerprint, Partition, fingerprints};
 
 const RECORDS_PER_POLL: usize = 1000;
 /// The longest wait for what may never come: a record with `acks=0`, or a follower's high watermark.
@@ -63,7 +64,9 @@ pub async fn final_read(
         give_up(
             "a Produce request could not be decoded; clients must use the record format of Kafka 0.11 or later",
         );
-    } else if let Some(topic) = ledger.deleted.as_ref().filter(|_| partitions.is_empty()) {
+    } else if partitions.is_empty()
+        && let Some(topic) = &ledger.deleted
+    {
         give_up(&format!(
             "a client deleted {topic} before the check, and no other topic has a record"
         ));
@@ -131,14 +134,9 @@ async fn read_partition(
     let (name, mut logs, mut unread) = (key(&partition.0, index), Vec::new(), Vec::new());
     for node in replicas {
         let fetch = Fetch {
-            partition: index,
-            offset: start,
             leader_epoch,
             any_replica: node != leader,
-            exact_replica: true,
-            rack: None,
-            max_wait_ms: 50,
-            max_bytes: 1 << 20,
+            ..Fetch::new(index, start)
         };
         let records = read_replica(topics, &partition.0, node, fetch, end).await?;
         ensure!(
@@ -231,34 +229,25 @@ async fn read_replica(
     topics: &Topics,
     topic: &str,
     node: NodeIndex,
-    mut fetch: Fetch,
+    first: Fetch,
     end: i64,
 ) -> Result<Option<Vec<(i64, Fingerprint)>>> {
+    let client = topics.client.with_topic(topic);
+    let mut from = first.offset;
+    let mut reader = ReplicaReader::new(&client, node, first, end, TIMEOUT);
     let mut records = Vec::new();
-    while fetch.offset < end {
-        let Response::Log(slice) = topics
-            .call(topic, node, Request::FetchLog(fetch.clone()))
-            .await?
-        else {
-            bail!("unexpected response type");
+    loop {
+        let slice = match reader.next_slice().await {
+            Ok(Some(slice)) => slice,
+            Ok(None) => return Ok(Some(records)),
+            Err(ReadError::Behind { .. }) => return Ok(None),
+            Err(error) => return Err(error.into()),
         };
-        ensure!(slice.code == 0, error_code::name(slice.code));
-        if slice.high_watermark < end {
-            return Ok(None);
-        }
-        ensure!(
-            slice.next_offset > fetch.offset,
-            "a replica has not reached offset {end}"
-        );
-        let found = fingerprints(&slice.batches).context("a batch is malformed")?;
-        records.extend(
-            found
-                .into_iter()
-                .filter(|record| (fetch.offset..end).contains(&record.0)),
-        );
-        fetch.offset = slice.next_offset;
+        let mut found = fingerprints(&slice.batches).context("a batch is malformed")?;
+        found.retain(|(offset, _)| (from..end).contains(offset));
+        records.extend(found);
+        from = slice.next_offset;
     }
-    Ok(Some(records))
 }
 
 impl ReplicaLog {

@@ -11,10 +11,10 @@ use plimsoll_checkers::history::{
     Attempt, Observation, Op, OpType, Outcome, Process, SendMop, Value, error_code,
 };
 use plimsoll_engine::session::key;
+use plimsoll_proxy::request_log::fingerprint::{Batch, Fingerprint, Partition};
+use plimsoll_proxy::request_log::{Records, RequestEvent, RequestPart, Stage};
 
 use super::removal::Written;
-use crate::request_log::fingerprint::{Batch, Fingerprint, Partition};
-use crate::request_log::{Records, RequestEvent, RequestPart, Stage};
 
 /// Lower process numbers are for the final read.
 const FIRST_PROCESS: u64 = 1;

@@ -8,8 +8,7 @@
 use std::collections::HashMap;
 
 use plimsoll_checkers::history::events::RecordsRemoved;
-
-use crate::request_log::fingerprint::Fingerprint;
+use plimsoll_proxy::request_log::fingerprint::Fingerprint;
 
 /// One copy of a record that a client takes for written, or that a replica has.
 pub(super) struct Written {

@@ -5,10 +5,10 @@ use std::time::Instant;
 
 use plimsoll_checkers::history::request_log::{Api, Request, Response};
 use plimsoll_checkers::history::{Op, OpType};
+use plimsoll_proxy::request_log::fingerprint::{Batch, Fingerprint, Partition};
+use plimsoll_proxy::request_log::{Records, RequestEvent, RequestPart, Stage};
 
 use super::*;
-use crate::request_log::fingerprint::{Batch, Fingerprint, Partition};
-use crate::request_log::{Records, RequestEvent, RequestPart, Stage};
 
 fn partition() -> Partition {
     ("orders".to_owned(), 0)

@@ -11,14 +11,13 @@ use plimsoll_checkers::history::error_code::{
 use plimsoll_engine::Client;
 use plimsoll_engine::session::{Cluster, NodeIndex, PartitionState};
 use plimsoll_engine::tasks::TaskContext;
+use plimsoll_kafka_client::KafkaClient;
+use plimsoll_kafka_client::messages::groups::{CoordinatorKey, GroupRequest, GroupResponse};
+use plimsoll_kafka_client::messages::{NewTopic, Request, Response};
 use tokio::time::{Instant, sleep};
 
-use crate::clients::groups::{CoordinatorKey, GroupRequest, GroupResponse};
-use crate::clients::{NewTopic, Request, Response};
-use crate::transport::KafkaClient;
-
 pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(20);
-const TIMEOUT: Duration = Duration::from_secs(10);
+pub(super) const TIMEOUT: Duration = Duration::from_secs(10);
 const DELETION_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Access to all topics of a cluster, over connections that faults do not affect.

@@ -4,9 +4,9 @@ use std::collections::VecDeque;
 
 use plimsoll_checkers::history::error_code::{self, TOPIC_ALREADY_EXISTS};
 use plimsoll_engine::session::{ClientId, NodeIndex, Phase, SessionSettings, TimerKind};
+use plimsoll_kafka_client::messages::Response;
 
 use super::{Cx, KeyValueConfig, KeyValueWorkload, MS, Reply};
-use crate::clients::Response;
 use crate::clients::registers::{ReadLevel, RegisterOp, RegisterRequest, RegisterResponse};
 use crate::key_value::generator::Generator;
 

@@ -5,10 +5,10 @@
 
 use plimsoll_checkers::history::{Op, OpType, SendMop};
 use plimsoll_engine::session::ClientId;
+use plimsoll_kafka_client::messages::{Produce, RecordFormat, Request, outcome};
 
 use super::final_phases::{PendingOp, retry_later};
 use super::{Cx, LogWorkload, Reply, record};
-use crate::clients::{Produce, RecordFormat, Request, outcome};
 
 const BARRIER_TIMEOUT_MS: i32 = 3000;
 const ACKS_ALL: i16 = -1;

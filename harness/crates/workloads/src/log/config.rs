@@ -1,6 +1,6 @@
 //! The settings of the log workload.
 
-use crate::clients::{NewTopic, RecordFormat};
+use plimsoll_kafka_client::messages::{NewTopic, RecordFormat};
 
 /// The component that routes and retries sends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -5,14 +5,14 @@ use std::ops::ControlFlow;
 
 use plimsoll_checkers::history::ReadInfo;
 use plimsoll_engine::session::ClientId;
+use plimsoll_kafka_client::messages::{Fetch, Request};
 
 use super::final_phases::{FinalRead, PendingOp, retry_later};
 use super::seek::{SeekingFetch, into_fetched};
 use super::{Cx, LogWorkload, Reply, record};
-use crate::clients::{Fetch, Request};
 
 const READ_WAIT_MS: i32 = 100;
-const READ_BYTES: i32 = 1024 * 1024;
+
 const READ_TIMEOUT_MS: u64 = 3000;
 
 impl LogWorkload {
@@ -53,14 +53,11 @@ impl LogWorkload {
             return;
         };
         let fetch = Fetch {
-            partition,
-            offset: read.position,
             leader_epoch,
             any_replica: node != leader,
             exact_replica: true,
-            rack: None,
             max_wait_ms: READ_WAIT_MS,
-            max_bytes: READ_BYTES,
+            ..Fetch::new(partition, read.position)
         };
         read.poll = Some(SeekingFetch::new(fetch.clone()));
         let op = PendingOp {

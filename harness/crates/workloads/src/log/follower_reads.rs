@@ -6,10 +6,10 @@
 
 use plimsoll_checkers::history::Observation;
 use plimsoll_engine::session::NodeIndex;
+use plimsoll_kafka_client::messages::{Fetched, Response};
 
 use super::worker::PollOp;
 use super::{Cx, LogWorkload, Reply};
-use crate::clients::{Fetched, Response};
 
 impl LogWorkload {
     /// Turns a poll of the leader into one of the preferred follower, or into one that asks for it.

@@ -6,8 +6,7 @@
 use std::collections::BTreeMap;
 
 use plimsoll_engine::session::{NodeIndex, Side};
-
-use crate::clients::PartitionMetadata;
+use plimsoll_kafka_client::messages::PartitionMetadata;
 
 /// The normal interval between refreshes.
 pub const REFRESH_EVERY_NS: u64 = 250_000_000;

@@ -9,9 +9,9 @@ use plimsoll_checkers::history::error_code::{
 };
 use plimsoll_checkers::history::events::TopicGone;
 use plimsoll_engine::session::Phase;
+use plimsoll_kafka_client::messages::{Request, Response};
 
 use super::{Cx, LogWorkload, Reply};
-use crate::clients::{Request, Response};
 
 /// How long the topic must be missing. A restarted broker needs time to load its replicas.
 const MISSING_NS: u64 = 3_000_000_000;

@@ -22,7 +22,7 @@ mod settle;
 mod setup;
 #[cfg(test)]
 mod tests;
-mod topic_creation;
+
 mod worker;
 
 use std::collections::BTreeMap;
@@ -39,14 +39,14 @@ use plimsoll_engine::{ClientError, Workload};
 pub use polls::READ_TIMEOUT_MS;
 use rand::SeedableRng;
 use rand::rngs::ChaCha8Rng;
-pub use topic_creation::{CreationError, TopicCreation};
+
+use plimsoll_kafka_client::messages::{Request, Response};
 
 use self::embedded::Embedding;
 use self::final_phases::FinalPhases;
 use self::generator::{Action, Context, LogGenerator, LogSettings, Next};
 use self::metadata::SideMetadata;
 use self::worker::{Worker, WorkerState};
-use crate::clients::{Request, Response};
 
 const MS: u64 = 1_000_000;
 /// Each component has its own random stream, so that changing one does not affect the others.

@@ -8,11 +8,11 @@ use std::ops::ControlFlow;
 use plimsoll_checkers::history::ReadInfo;
 use plimsoll_checkers::history::error_code::OFFSET_OUT_OF_RANGE;
 use plimsoll_engine::session::NodeIndex;
+use plimsoll_kafka_client::messages::{Fetch, Fetched, Request, Response};
 
 use super::seek::{SeekingFetch, into_fetched};
 use super::worker::{PollOp, WorkerState};
 use super::{Cx, LogWorkload, Reply, SendMode, record};
-use crate::clients::{Fetch, Fetched, Request, Response};
 use crate::log::generator::ReadFrom;
 
 /// How long a broker may wait for new records.

@@ -3,7 +3,7 @@
 use plimsoll_checkers::history::{Op, OpType, Process, ReadInfo, SendMop, Value};
 pub use plimsoll_engine::session::record::kind_of;
 
-use crate::clients::Fetched;
+use plimsoll_kafka_client::messages::Fetched;
 
 /// The process and client that perform an operation, and the node that serves it.
 #[derive(Clone, Debug)]

@@ -1,10 +1,10 @@
 //! Refreshes each side's metadata periodically, and sooner after a client error.
 
 use plimsoll_engine::session::{NodeIndex, TimerKind};
+use plimsoll_kafka_client::messages::{Request, Response};
 
 use super::metadata::{REFRESH_EVERY_NS, REFRESH_GAP_NS};
 use super::{Cx, LogWorkload, Reply};
-use crate::clients::{Request, Response};
 
 const METADATA_TIMEOUT_MS: u64 = 500;
 

@@ -8,10 +8,10 @@
 use std::ops::ControlFlow::{self, Break, Continue};
 
 use plimsoll_checkers::history::error_code::{self, OFFSET_OUT_OF_RANGE};
+use plimsoll_kafka_client::messages::records::Isolation;
+use plimsoll_kafka_client::messages::{Fetch, Fetched, Request, Response};
 
 use super::Reply;
-use crate::clients::records::Isolation;
-use crate::clients::{Fetch, Fetched, Request, Response};
 
 /// Retention can overtake a read again between two requests.
 const SEEKS_MAX: u8 = 3;

@@ -5,11 +5,11 @@
 use plimsoll_checkers::history::{Attempt, Op, OpType, Outcome, SendMop, error_code};
 use plimsoll_engine::ClientError;
 use plimsoll_engine::session::{NodeIndex, TimerKind};
+use plimsoll_kafka_client::messages::{Produce, Request, Response};
 use rand::RngExt;
 
 use super::worker::{Identity, SendOp, WorkerState};
 use super::{Cx, LogWorkload, Reply, SendMode, record};
-use crate::clients::{Produce, Request, Response};
 
 /// The pause after an unsuccessful operation, before up to 50% of jitter is added.
 const PAUSE_NS: u64 = 60_000_000;

@@ -2,9 +2,10 @@
 
 use plimsoll_checkers::history::error_code;
 use plimsoll_engine::session::{ClientId, NodeIndex, Phase, TimerKind, key};
+use plimsoll_kafka_client::messages::topic_creation::{CreationError, TopicCreation};
+use plimsoll_kafka_client::messages::{Metadata, Request, Response};
 
-use super::{CreationError, Cx, LogWorkload, MS, Reply, TopicCreation};
-use crate::clients::{Metadata, Request, Response};
+use super::{Cx, LogWorkload, MS, Reply};
 
 const RETRY_NS: u64 = 15 * MS;
 const TIMEOUT_MS: u64 = 3000;

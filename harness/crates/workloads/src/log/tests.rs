@@ -9,12 +9,14 @@ use plimsoll_engine::session::{
     Command, Driver, Event, FaultStep, NodeInfo, NodeReport, Placement, ReplicaReport, Session,
     plan_clients,
 };
+use plimsoll_kafka_client::messages::{
+    Fetched, Metadata, NewTopic, PartitionMetadata, RecordFormat, Request,
+};
 use plimsoll_nemesis::faults::{Fault, Kill, KillMode, TargetRole, TargetSelector};
 use plimsoll_nemesis::schedule::script::{Action, Condition, Span, Wait, numbered};
 use plimsoll_nemesis::schedule::{Script, StepSource};
 
 use super::*;
-use crate::clients::{Fetched, Metadata, NewTopic, PartitionMetadata, RecordFormat, Request};
 
 const MS: u64 = 1_000_000;
 

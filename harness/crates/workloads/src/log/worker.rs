@@ -7,9 +7,9 @@ use std::collections::BTreeMap;
 
 use plimsoll_checkers::history::{Attempt, Outcome};
 use plimsoll_engine::session::{ClientPlan, NodeIndex};
+use plimsoll_kafka_client::messages::Sequence;
 
 use super::seek::SeekingFetch;
-use crate::clients::Sequence;
 
 /// A send in progress.
 #[derive(Clone, Debug, PartialEq, Eq)]

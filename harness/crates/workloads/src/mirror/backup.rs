@@ -9,11 +9,13 @@ use plimsoll_checkers::history::Observation;
 use plimsoll_checkers::history::error_code::OFFSET_OUT_OF_RANGE;
 use plimsoll_checkers::history::mirror::{BackupRead, BackupRecords, KeysChanged, RemoteReplica};
 use plimsoll_engine::session::{NodeIndex, NodeInfo, key};
+use plimsoll_kafka_client::messages::records::{Decided, LogEntry, LogSlice, OpenTransactions};
+use plimsoll_kafka_client::messages::{
+    PartitionMetadata, RecordFormat, Request, Response, identify,
+};
 
 use super::arrivals::Arrivals;
 use super::{Call, Cx, Reply, fetch};
-use crate::clients::records::{LogEntry, LogSlice};
-use crate::clients::{PartitionMetadata, RecordFormat, Request, Response, identify};
 
 /// A topic and the number of a partition.
 type Partition = (String, i32);
@@ -39,8 +41,7 @@ struct Cursor {
     offset: i64,
     /// Whether the last fetch succeeded and reached the high watermark.
     is_at_end: bool,
-    /// The records of each producer's open transaction.
-    uncommitted: BTreeMap<i64, Vec<(i64, i64)>>,
+    uncommitted: OpenTransactions,
 }
 
 impl Cursor {
@@ -50,24 +51,11 @@ impl Cursor {
         self.is_at_end = slice.next_offset >= slice.high_watermark;
         let mut visible = Vec::new();
         for (offset, entry) in slice.entries {
-            match entry {
-                LogEntry::Record {
-                    transaction,
-                    record,
-                } => {
-                    let records = match transaction {
-                        Some(producer_id) => self.uncommitted.entry(producer_id).or_default(),
-                        None => &mut visible,
-                    };
-                    records.extend(identify(&record).map(|value| (offset, value)));
-                }
-                LogEntry::Marker {
-                    producer_id,
-                    committed,
-                } => {
-                    let records = self.uncommitted.remove(&producer_id);
-                    visible.extend(records.filter(|_| committed).unwrap_or_default());
-                }
+            if let Some(Decided::Committed(records)) = self.uncommitted.push(offset, entry) {
+                let numbered = records
+                    .iter()
+                    .filter_map(|(offset, record)| Some((*offset, identify(record)?)));
+                visible.extend(numbered);
             }
         }
         visible
@@ -244,8 +232,8 @@ impl Backup {
                 self.round = self.followed().map(Step::Fetch).collect();
                 return false;
             }
-            (Some(Step::Fetch(it)), Ok(Response::Log(slice))) if slice.code == 0 => {
-                self.read(it, slice, arrivals, cx);
+            (Some(Step::Fetch(partition)), Ok(Response::Log(slice))) if slice.code == 0 => {
+                self.read(partition, slice, arrivals, cx);
             }
             (Some(Step::Fetch(partition)), reply) => {
                 self.mark_unavailable(&partition);
@@ -253,9 +241,9 @@ impl Backup {
                     self.round.push_front(Step::FindStart(partition));
                 }
             }
-            (Some(Step::FindStart(it)), Ok(Response::Offsets(starts))) => {
+            (Some(Step::FindStart(partition)), Ok(Response::Offsets(starts))) => {
                 if let Some((_, start)) = starts.first() {
-                    self.cursors.entry(it).or_default().offset = *start;
+                    self.cursors.entry(partition).or_default().offset = *start;
                 }
             }
             (Some(Step::FindStart(_)) | None, _) => {}

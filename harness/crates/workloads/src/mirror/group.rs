@@ -7,10 +7,10 @@ use std::collections::{BTreeMap, VecDeque};
 use plimsoll_checkers::history::Observation;
 use plimsoll_checkers::history::mirror::GroupProcessed;
 use plimsoll_engine::session::{NodeIndex, key};
+use plimsoll_kafka_client::messages::groups::{CoordinatorKey, GroupRequest, GroupResponse};
+use plimsoll_kafka_client::messages::{Fetched, Request, Response};
 
 use super::{Call, Cx, Reply, describe_error, fetch};
-use crate::clients::groups::{CoordinatorKey, GroupRequest, GroupResponse};
-use crate::clients::{Fetched, Request, Response};
 use crate::log::LogWorkload;
 
 /// The group stays this many records behind the end of each partition, so that there is something to

@@ -29,10 +29,11 @@ use self::arrivals::Arrivals;
 use self::backup::Backup;
 use self::group::Group;
 pub use self::simulated::{MirrorRoute, SimulatedMirror};
+use plimsoll_kafka_client::messages::groups::GroupResponse;
+use plimsoll_kafka_client::messages::{Fetch, NewTopic, RecordFormat, Request, Response};
+
 use self::tasks::{Ending, Task};
 use self::translation::Translation;
-use crate::clients::groups::GroupResponse;
-use crate::clients::{Fetch, NewTopic, RecordFormat, Request, Response};
 use crate::log::{LogConfig, LogWorkload};
 
 const MS: u64 = 1_000_000;
@@ -293,14 +294,8 @@ impl Workload for MirrorWorkload {
 /// Returns a fetch that the leader responds to at once.
 fn fetch(partition: i32, offset: i64) -> Fetch {
     Fetch {
-        partition,
-        offset,
-        leader_epoch: -1,
-        any_replica: false,
-        exact_replica: false,
-        rack: None,
-        max_wait_ms: 0,
         max_bytes: FETCH_BYTES_MAX,
+        ..Fetch::new(partition, offset)
     }
 }
 

@@ -7,11 +7,11 @@ use plimsoll_checkers::history::error_code::{
 use plimsoll_checkers::history::mirror::BackupWrite;
 use plimsoll_engine::ClientError;
 use plimsoll_engine::session::key;
+use plimsoll_kafka_client::messages::groups::{GroupRequest, GroupResponse};
+use plimsoll_kafka_client::messages::records::{ProduceBatch, Record};
+use plimsoll_kafka_client::messages::{Compression, Produce, Request, Response};
 
 use super::{Call, Cx, MirrorWorkload, PRODUCE_TIMEOUT_MS, Reply, describe_error, fetch};
-use crate::clients::groups::{GroupRequest, GroupResponse};
-use crate::clients::records::{ProduceBatch, Record};
-use crate::clients::{Compression, Produce, Request, Response};
 
 const ACKS_ALL: i16 = -1;
 /// The offset that stands for the high watermark in DeleteRecords.

@@ -13,11 +13,11 @@ use plimsoll_engine::session::{
     ClientId, Command, Driver, Event, InstanceEvent, NodeIndex, NodeInfo, Phase, SessionSettings,
     Side, Stats,
 };
+use plimsoll_kafka_client::messages::records::{LogEntry, ProduceBatch, Record};
+use plimsoll_kafka_client::messages::{Compression, Fetch, Metadata, NewTopic, Request, Response};
 use plimsoll_nemesis::faults::instance_name;
 
 use super::{MirrorWorkload, PRODUCE_TIMEOUT_MS, REQUEST_TIMEOUT_MS, fetch};
-use crate::clients::records::{LogEntry, ProduceBatch, Record};
-use crate::clients::{Compression, Fetch, Metadata, NewTopic, Request, Response};
 
 /// Kafka's default `fetch.max.wait.ms`.
 const FETCH_WAIT_MS: i32 = 500;

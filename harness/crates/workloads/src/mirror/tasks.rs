@@ -8,12 +8,12 @@ use plimsoll_checkers::history::mirror::{
 };
 use plimsoll_engine::Workload;
 use plimsoll_engine::session::{Phase, key};
+use plimsoll_kafka_client::codec::Checkpoint;
 use plimsoll_nemesis::schedule::script::MirrorAction;
 
 use super::group::Offsets;
 use super::orders::{Order, Progress};
 use super::{Call, Cx, Lane, MS, MirrorWorkload, Reply};
-use crate::clients::kafka::Checkpoint;
 
 /// A mirror that has copied nothing new for this long has flushed what it had fetched.
 const QUIET_NS: u64 = 5_000 * MS;

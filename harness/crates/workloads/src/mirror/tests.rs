@@ -9,6 +9,11 @@ use plimsoll_engine::session::{
     Command, Driver, Event, FaultStep, InstanceEvent, NodeReport, Placement, ReplicaReport, Role,
     Session, plan_clients,
 };
+use plimsoll_kafka_client::messages::groups::GroupRequest;
+use plimsoll_kafka_client::messages::records::{LogEntry, LogSlice};
+use plimsoll_kafka_client::messages::{
+    BrokerMetadata, ClusterMetadata, Fetched, Metadata, PartitionMetadata,
+};
 use plimsoll_nemesis::faults::{Fault, FaultKind, TargetRole, TargetSelector};
 use plimsoll_nemesis::inject::VerifiedFault;
 use plimsoll_nemesis::schedule::script::{
@@ -17,9 +22,6 @@ use plimsoll_nemesis::schedule::script::{
 use plimsoll_nemesis::schedule::{Script, StepSource};
 
 use super::*;
-use crate::clients::groups::GroupRequest;
-use crate::clients::records::{LogEntry, LogSlice};
-use crate::clients::{BrokerMetadata, ClusterMetadata, Fetched, Metadata, PartitionMetadata};
 use crate::log::{SendMode, SendPolicy};
 
 const PARTITIONS: i32 = 2;

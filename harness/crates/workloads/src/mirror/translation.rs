@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use plimsoll_engine::session::NodeIndex;
+use plimsoll_kafka_client::codec::Checkpoint;
+use plimsoll_kafka_client::messages::records::{LogEntry, LogSlice};
 
 use super::group::Offsets;
-use crate::clients::kafka::Checkpoint;
-use crate::clients::records::{LogEntry, LogSlice};
 
 #[derive(Default)]
 pub(super) struct Translation {

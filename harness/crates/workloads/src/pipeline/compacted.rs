@@ -8,13 +8,15 @@ use plimsoll_checkers::history::Outcome;
 use plimsoll_checkers::history::error_code::{self, TOPIC_ALREADY_EXISTS};
 use plimsoll_checkers::history::pipeline::TableRead;
 use plimsoll_engine::session::NodeIndex;
+use plimsoll_kafka_client::messages::records::{Isolation, ProduceBatch};
+use plimsoll_kafka_client::messages::{
+    Compression, NewTopic, Request, Response, outcome, parse_number,
+};
 use tokio::time::{Instant, sleep};
 
 use super::topic::Topic;
 use super::topic_reader::read_range;
 use super::{PipelineContext, Record};
-use crate::clients::records::{Isolation, ProduceBatch};
-use crate::clients::{Compression, NewTopic, Request, Response, outcome, parse_number};
 
 /// Makes the cleaner remove a tombstone or a marker within seconds.
 const SETTINGS: [(&str, &str); 4] = [

@@ -8,13 +8,13 @@ use std::time::Duration;
 use plimsoll_checkers::history::pipeline::{EndOffsets, GroupState, Offsets, Shape};
 use plimsoll_engine::session::NodeIndex;
 use plimsoll_engine::tasks::TaskContext;
+use plimsoll_kafka_client::messages::groups::CoordinatorKey;
 use plimsoll_nemesis::schedule::script::Feed;
+use plimsoll_proxy::request_log::RequestEvent;
 
 use super::output::OutputReader;
 use super::topic::Topic;
 use super::{PipelineContext, PipelineWorkload};
-use crate::clients::groups::CoordinatorKey;
-use crate::request_log::RequestEvent;
 
 /// The latest observations.
 #[derive(Default)]

@@ -9,14 +9,16 @@ use plimsoll_checkers::history::error_code::{
 };
 use plimsoll_checkers::history::{Observation, Outcome, SendMop, Value};
 use plimsoll_engine::tasks::ClientProcess;
+use plimsoll_kafka_client::messages::records::ProduceBatch;
+use plimsoll_kafka_client::messages::{
+    Compression, NewTopic, Request, Response, is_cleanup_setting, outcome,
+};
 use tokio::time::sleep;
 
 use super::input::REQUEST_TIMEOUT;
 use super::pacing::SLOW_INTERVAL;
 use super::topic::Topic;
 use super::{PipelineContext, Record};
-use crate::clients::records::ProduceBatch;
-use crate::clients::{Compression, NewTopic, Request, Response, is_cleanup_setting, outcome};
 
 const ADMIN_TIMEOUT: Duration = Duration::from_secs(6);
 const REPLICATION_TIMEOUT_MS: i32 = 2000;

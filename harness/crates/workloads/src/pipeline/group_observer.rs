@@ -4,11 +4,13 @@ use plimsoll_checkers::history::pipeline::{
     CommittedOffsets, GroupMember, GroupState, Observation, Offsets,
 };
 use plimsoll_engine::session::{GroupReport, NodeIndex};
+use plimsoll_kafka_client::messages::groups::{
+    CoordinatorKey, GroupRequest, GroupResponse, MemberDescription,
+};
 
 use super::PipelineContext;
 use super::pacing::{POLL_INTERVAL, SLOW_INTERVAL};
 use crate::PipelineKind;
-use crate::clients::groups::{CoordinatorKey, GroupRequest, GroupResponse, MemberDescription};
 
 /// Unchanged offsets are recorded this often, because they can prove that a commit was lost.
 const REPEAT_NS: u64 = 1_000_000_000;

@@ -50,10 +50,11 @@ use self::output::OutputReader;
 pub use self::output::{OutputChoice, OutputProperties};
 pub use self::subject::Subject;
 use self::topic::Topic;
-pub use crate::clients::records::Record;
-use crate::clients::{NewTopic, RecordFormat};
-use crate::request_log::{RequestBuffer, RequestEvents};
-use crate::transport::KafkaClient;
+use plimsoll_kafka_client::KafkaClient;
+pub use plimsoll_kafka_client::messages::records::Record;
+use plimsoll_kafka_client::messages::{NewTopic, RecordFormat};
+use plimsoll_proxy::request_log::{RequestBuffer, RequestEvents};
+
 use crate::{PipelineKind, WorkloadChoice};
 
 /// A [`Subject`]'s view of the run. Clones are cheap.

@@ -5,6 +5,8 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 use plimsoll_checkers::history::pipeline::{Diverted, Offsets, SideRole};
+use plimsoll_kafka_client::messages::records::Isolation;
+use plimsoll_kafka_client::messages::{Request, Response};
 use tokio::time::{Instant, sleep};
 
 use super::PipelineContext;
@@ -13,8 +15,6 @@ use super::pacing::{IDS_PER_ENTRY, SLOW_INTERVAL};
 use super::topic::Topic;
 use super::topic_reader::read_topic;
 use crate::PipelineKind;
-use crate::clients::records::Isolation;
-use crate::clients::{Request, Response};
 
 const TIMEOUT: Duration = Duration::from_secs(5);
 /// A cluster with more topics has other users, so none of its topics is taken for the application's.

@@ -2,12 +2,12 @@
 
 use bytes::Bytes;
 use plimsoll_checkers::history::events::topic_of;
+use plimsoll_kafka_client::codec::read_entries;
+use plimsoll_kafka_client::messages::records::LogEntry;
+use plimsoll_proxy::request_log::{Records, RequestPart, Stage};
 
 use super::pacing::POLL_INTERVAL;
 use super::{PipelineContext, Record};
-use crate::clients::kafka::batch::read_entries;
-use crate::clients::records::LogEntry;
-use crate::request_log::{Records, RequestPart, Stage};
 
 pub(super) fn spawn(cx: &PipelineContext) {
     if cx.requests.is_some() {

@@ -9,12 +9,12 @@ use std::time::Duration;
 
 use plimsoll_checkers::history::pipeline::{Coordinator, EndOffsets, Observation};
 use plimsoll_engine::session::NodeIndex;
+use plimsoll_kafka_client::messages::groups::{CoordinatorKey, GroupRequest, GroupResponse};
+use plimsoll_kafka_client::messages::records::Isolation;
 
 use super::PipelineContext;
 use super::pacing::SLOW_INTERVAL;
 use super::topic::Topic;
-use crate::clients::groups::{CoordinatorKey, GroupRequest, GroupResponse};
-use crate::clients::records::Isolation;
 
 const COORDINATOR_INTERVAL: Duration = Duration::from_millis(500);
 

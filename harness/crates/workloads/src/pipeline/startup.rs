@@ -4,6 +4,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use anyhow::{Result, anyhow, bail};
+use plimsoll_kafka_client::messages::groups::CoordinatorKey;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::feeder::Feeder;
@@ -12,7 +13,6 @@ use super::pacing::POLL_INTERVAL;
 use super::topic::Topic;
 use super::{PipelineContext, final_read, other_topics, routing};
 use crate::PipelineKind;
-use crate::clients::groups::CoordinatorKey;
 
 const PROBE_INTERVAL: Duration = Duration::from_millis(400);
 /// How long to wait for the other instances once one consumes.

@@ -6,9 +6,9 @@ use anyhow::Result;
 use plimsoll_checkers::history::Header;
 use plimsoll_engine::system::Launch;
 use plimsoll_engine::tasks::LocalFuture;
+use plimsoll_kafka_client::messages::identify;
 
 use super::{PipelineContext, Record};
-use crate::clients::identify;
 
 /// The client processes that a pipeline tests. Any error is a harness failure.
 pub trait Subject: 'static {

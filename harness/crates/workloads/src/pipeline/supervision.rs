@@ -9,11 +9,11 @@ use std::time::Duration;
 use plimsoll_checkers::history::pipeline::{Eviction, InstanceLog, Observation};
 use plimsoll_engine::session::{ApplicationOrders, ApplicationReport};
 use plimsoll_engine::system::LogNews;
+use plimsoll_kafka_client::messages::groups::{GroupRequest, GroupResponse};
 
 use super::PipelineContext;
 use super::group_observer::coordinator;
 use super::pacing::{POLL_INTERVAL, SLOW_INTERVAL};
-use crate::clients::groups::{GroupRequest, GroupResponse};
 
 const INTERVAL: Duration = Duration::from_millis(25);
 

@@ -8,11 +8,10 @@ use plimsoll_checkers::history::pipeline::Offsets;
 use plimsoll_engine::session::{NodeIndex, key};
 use plimsoll_engine::tasks::TaskContext;
 use plimsoll_engine::{Client, ClientError};
-
-use crate::clients::groups::{GroupRequest, GroupResponse};
-use crate::clients::records::Isolation;
-use crate::clients::{NewTopic, PartitionMetadata, Request, Response};
-use crate::transport::{Connection, KafkaClient};
+use plimsoll_kafka_client::messages::groups::{GroupRequest, GroupResponse};
+use plimsoll_kafka_client::messages::records::Isolation;
+use plimsoll_kafka_client::messages::{NewTopic, PartitionMetadata, Request, Response};
+use plimsoll_kafka_client::{Connection, KafkaClient};
 
 /// The timeout of a request that is repeated anyway.
 const POLL_TIMEOUT: Duration = Duration::from_secs(2);
@@ -20,7 +19,7 @@ const POLL_TIMEOUT: Duration = Duration::from_secs(2);
 pub(super) struct Topic {
     pub name: String,
     pub partitions: i32,
-    client: KafkaClient,
+    pub client: KafkaClient,
     tasks: TaskContext,
     idle: RefCell<BTreeMap<NodeIndex, Vec<Connection>>>,
     /// Each responding broker's view of the partitions.
@@ -85,10 +84,17 @@ impl Topic {
             .entry(node)
             .or_default()
             .push(connection);
-        if let Err(ClientError::Harness(reason)) = &result {
-            self.tasks.fail(reason.clone());
+        if let Err(error) = &result {
+            self.report_harness_failure(error);
         }
         result
+    }
+
+    /// Ends the run if `error` is a harness failure, which no retry may hide.
+    pub fn report_harness_failure(&self, error: &ClientError) {
+        if let ClientError::Harness(reason) = error {
+            self.tasks.fail(reason.clone());
+        }
     }
 
     pub async fn group_call(

@@ -3,18 +3,18 @@
 use std::ops::Range;
 use std::time::Duration;
 
-use anyhow::{Context, Result, anyhow, bail, ensure};
-use plimsoll_checkers::history::error_code;
+use anyhow::{Context, Result};
 use plimsoll_checkers::history::pipeline::PartitionRead;
 use plimsoll_engine::session::NodeIndex;
+use plimsoll_kafka_client::messages::records::Isolation;
+use plimsoll_kafka_client::messages::{Fetch, Request, Response};
+use plimsoll_kafka_client::reader::{ReadError, ReplicaReader};
 use tokio::time::{Instant, sleep};
 
 use super::PipelineContext;
 use super::pacing::SLOW_INTERVAL;
 use super::topic::Topic;
 use super::visibility::{Classifier, IdExtractor, PartitionLog};
-use crate::clients::records::{Isolation, LogSlice};
-use crate::clients::{Fetch, Request, Response};
 
 const TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -78,14 +78,30 @@ pub(super) async fn read_range(
     offsets: Range<i64>,
     ids: IdExtractor<'_>,
 ) -> Result<PartitionLog> {
-    let (log_start, end) = (offsets.start, offsets.end);
-    let mut slice = fetch(topic, node, partition, log_start).await?;
-    let hw = slice.high_watermark;
-    ensure!(hw >= end, "its high watermark is {hw}, below {end}");
-    let lso = if slice.last_stable < 0 {
+    let first = Fetch {
+        any_replica: topic.leader(partition) != Some(node),
+        ..Fetch::new(partition, offsets.start)
+    };
+    let reader = ReplicaReader::new(&topic.client, node, first, offsets.end, TIMEOUT);
+    let log = classify(reader, offsets.start, ids).await;
+    if let Err(ReadError::NoResponse(error)) = &log {
+        topic.report_harness_failure(error);
+    }
+    Ok(log?)
+}
+
+/// Reads up to the high watermark of the first response, so that the last stable offset matches the end.
+async fn classify(
+    mut reader: ReplicaReader<'_>,
+    log_start: i64,
+    ids: IdExtractor<'_>,
+) -> Result<PartitionLog, ReadError> {
+    let first = reader.fetch_slice().await?;
+    let hw = first.high_watermark;
+    let lso = if first.last_stable < 0 {
         hw
     } else {
-        slice.last_stable
+        first.last_stable
     };
     let summary = PartitionRead {
         log_start,
@@ -94,20 +110,15 @@ pub(super) async fn read_range(
         ..PartitionRead::default()
     };
     let mut classifier = Classifier::new(summary, ids);
-    loop {
-        let next = slice.next_offset;
+    reader.end = hw;
+    let mut next = Some(first);
+    while let Some(slice) = next {
         for (offset, entry) in slice.entries {
             classifier.push(offset, entry);
         }
-        if next >= hw {
-            return Ok(classifier.finish());
-        }
-        slice = fetch(topic, node, partition, next).await?;
-        ensure!(
-            slice.next_offset > next,
-            "its records end at {next}, below the high watermark {hw}"
-        );
+        next = reader.next_slice().await?;
     }
+    Ok(classifier.finish())
 }
 
 async fn log_start(topic: &Topic, node: NodeIndex, partition: i32) -> Option<i64> {
@@ -118,23 +129,4 @@ async fn log_start(topic: &Topic, node: NodeIndex, partition: i32) -> Option<i64
         Ok(Response::Offsets(offsets)) => offsets.first().map(|(_, offset)| *offset),
         _ => None,
     }
-}
-
-async fn fetch(topic: &Topic, node: NodeIndex, partition: i32, offset: i64) -> Result<LogSlice> {
-    let request = Request::FetchLog(Fetch {
-        partition,
-        offset,
-        leader_epoch: -1,
-        any_replica: topic.leader(partition) != Some(node),
-        exact_replica: true,
-        rack: None,
-        max_wait_ms: 50,
-        max_bytes: 1 << 20,
-    });
-    let response = topic.call(node, request, TIMEOUT).await;
-    let Response::Log(slice) = response.map_err(|error| anyhow!("{}", error.message()))? else {
-        bail!("unexpected response type");
-    };
-    ensure!(slice.code == 0, error_code::name(slice.code));
-    Ok(slice)
 }

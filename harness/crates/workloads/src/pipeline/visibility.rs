@@ -1,11 +1,9 @@
-//! Derives each record's commit status from the transaction markers that follow it (KIP-98).
-
-use std::collections::BTreeMap;
+//! Sorts the records of a partition by what a `read_committed` consumer sees of them.
 
 use plimsoll_checkers::history::pipeline::{Output, PartitionRead};
+use plimsoll_kafka_client::messages::records::{Decided, LogEntry, OpenTransactions};
 
 use super::Record;
-use crate::clients::records::LogEntry;
 
 const SAMPLE_BYTES: usize = 200;
 
@@ -26,8 +24,7 @@ pub(super) struct PartitionLog {
 pub(super) struct Classifier<'a> {
     ids: IdExtractor<'a>,
     log: PartitionLog,
-    /// The records of each producer's open transaction.
-    undecided: BTreeMap<i64, Vec<(i64, Record)>>,
+    undecided: OpenTransactions,
 }
 
 impl<'a> Classifier<'a> {
@@ -39,39 +36,27 @@ impl<'a> Classifier<'a> {
                 summary,
                 ..PartitionLog::default()
             },
-            undecided: BTreeMap::new(),
+            undecided: OpenTransactions::default(),
         }
     }
 
     pub fn push(&mut self, offset: i64, entry: LogEntry) {
-        match entry {
-            _ if offset >= self.log.summary.hw => {}
-            LogEntry::Record {
-                transaction,
-                record,
-            } => match transaction {
-                Some(producer) => self
-                    .undecided
-                    .entry(producer)
-                    .or_default()
-                    .push((offset, record)),
-                None => self.commit(offset, &record),
-            },
-            LogEntry::Marker {
-                producer_id,
-                committed,
-            } => {
-                for (offset, record) in self.undecided.remove(&producer_id).unwrap_or_default() {
-                    if committed {
-                        self.commit(offset, &record)
-                    } else {
-                        self.log
-                            .summary
-                            .aborted
-                            .extend(pairs(self.ids, offset, &record))
-                    }
+        if offset >= self.log.summary.hw {
+            return;
+        }
+        match self.undecided.push(offset, entry) {
+            Some(Decided::Committed(records)) => {
+                for (offset, record) in records {
+                    self.commit(offset, &record);
                 }
             }
+            Some(Decided::Aborted(records)) => {
+                let aborted = &mut self.log.summary.aborted;
+                for (offset, record) in records {
+                    aborted.extend(pairs(self.ids, offset, &record));
+                }
+            }
+            None => {}
         }
     }
 
@@ -98,7 +83,7 @@ impl<'a> Classifier<'a> {
     }
 
     pub fn finish(mut self) -> PartitionLog {
-        for (offset, record) in std::mem::take(&mut self.undecided).into_values().flatten() {
+        for (offset, record) in std::mem::take(&mut self.undecided).into_records() {
             // A broker that has forgotten a transaction exposes its records.
             if offset < self.log.summary.lso {
                 self.commit(offset, &record)

@@ -10,9 +10,8 @@ use plimsoll_broker::kafka::decode::{self, Decoded, Header};
 use plimsoll_broker::kafka::encode;
 use plimsoll_engine::runner::simulated::Codec;
 use plimsoll_engine::session::{ClientId, Payload};
-
-use crate::clients::kafka::{self, Api, NodeApiVersions, RequestContext, api_versions};
-use crate::clients::{Request, Response};
+use plimsoll_kafka_client::codec::{self, Api, NodeApiVersions, RequestContext, api_versions};
+use plimsoll_kafka_client::messages::{Request, Response};
 
 /// The client id in every request.
 const CLIENT: &str = "plimsoll";
@@ -65,7 +64,7 @@ impl KafkaCodec {
             timestamp_ms: now_ms,
             follower_fetch_rejected: false,
         };
-        let bytes = kafka::encode(&request, version, context)?;
+        let bytes = codec::encode(&request, version, context)?;
         let read = decode::request(bytes.slice(LENGTH_BYTES..), &|_| None);
         match read.map_err(|e| e.to_string())? {
             (header, Decoded::Core(read)) => Ok((PendingRequest { request, header }, read)),
@@ -105,7 +104,7 @@ impl Codec for KafkaCodec {
         };
         let bytes = encode::response(header, response).map_err(|e| e.to_string())?;
         let (correlation, frame) = (header.correlation_id, &bytes[LENGTH_BYTES..]);
-        let decoded = kafka::decode(request, header.version, &self.topic, correlation, frame);
+        let decoded = codec::decode(request, header.version, &self.topic, correlation, frame);
         Ok(Box::new(decoded.map_err(|e| e.to_string())?))
     }
 }

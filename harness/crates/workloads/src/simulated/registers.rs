@@ -3,10 +3,10 @@
 use plimsoll_broker::core::messages::{self, RegisterOperation, Request, Response};
 use plimsoll_engine::runner::simulated::Codec;
 use plimsoll_engine::session::{ClientId, Payload};
+use plimsoll_kafka_client::messages::{NewTopic, Request as KafkaRequest};
 
 use super::kafka::KafkaCodec;
 use crate::clients::registers::{ReadLevel, RegisterOp, RegisterRequest, RegisterResponse};
-use crate::clients::{self, NewTopic};
 use crate::key_value::topic_creation_result;
 
 /// The simulated client of the key-value workloads.
@@ -35,7 +35,7 @@ impl Codec for KeyValueCodec {
         now_ms: i64,
     ) -> Result<(Request, Option<Payload>), String> {
         if is_create(&request) {
-            let create = clients::Request::CreateTopic(self.topic.clone());
+            let create = KafkaRequest::CreateTopic(self.topic.clone());
             return self.kafka.encode(client, Box::new(create), now_ms);
         }
         let request = request.downcast().map_err(|_| "not a key-value request")?;

@@ -4,12 +4,12 @@
 
 use std::net::SocketAddr;
 
+use plimsoll_engine::net::error::{TransportError, harness_error, local_cause, lost, not_sent};
+use plimsoll_engine::net::http::{HttpConnection, HttpError};
+use plimsoll_engine::net::socket::connect;
 use tokio::net::TcpSocket;
 use tokio::time::{Instant, timeout_at};
 
-use super::error::{TransportError, harness_error, local_cause, lost, not_sent};
-use super::http::{HttpConnection, HttpError};
-use super::socket::connect;
 use crate::clients::registers::{HttpApi, RegisterRequest, RegisterResponse};
 
 const BODY_BYTES_MAX: usize = 4 << 20;

@@ -2,17 +2,17 @@
 
 use std::time::Duration;
 
+use plimsoll_engine::net::error::TransportError;
 use plimsoll_engine::system::NodeSpec;
 use plimsoll_engine::{Client, ClientError, NodeRole};
+use plimsoll_kafka_client::KafkaClient;
+use plimsoll_kafka_client::messages::{NewTopic, Request};
 
-use super::error::TransportError;
-use super::kafka_client::KafkaClient;
 use super::registers::RegisterConnection;
 use crate::clients::registers::{
     RegisterOp, RegisterRequest, RegisterResponse, RegisterSettings, StoreProtocol, protocol,
     protocol_for_roles,
 };
-use crate::clients::{NewTopic, Request};
 use crate::key_value::topic_creation_result;
 
 const ROLE_TIMEOUT: Duration = Duration::from_millis(400);

@@ -7,11 +7,11 @@ use plimsoll_engine::runner::real::{
     ClientNetwork, ClientPool, LocalFuture, Messages, Transport, spawn_supervised,
 };
 use plimsoll_engine::session::{ClientId, NodeIndex, Payload};
+use plimsoll_kafka_client::KafkaClient;
+use plimsoll_kafka_client::messages::Request;
 
 use super::changing_topics::ChangingTopics;
-use super::kafka_client::KafkaClient;
 use super::producers::{LibraryPlan, Producers};
-use crate::clients::Request;
 
 /// Sends the producers' records through a client library, if any, and other requests directly.
 ///
@@ -29,7 +29,7 @@ pub struct LogTransport {
 impl LogTransport {
     /// Creates the transport. The library's processes start with the run.
     pub fn new(client: KafkaClient, library: Option<LibraryPlan>) -> Self {
-        let nodes = client.nodes.clone();
+        let nodes = client.nodes().to_vec();
         Self {
             pool: ClientPool::new(Arc::new(client), nodes),
             workers: Vec::new(),
@@ -50,7 +50,7 @@ impl LogTransport {
     /// Setup, metadata requests and the final read keep the original client.
     #[must_use]
     pub fn with_workers(mut self, client: KafkaClient, ids: Vec<ClientId>) -> Self {
-        let nodes = client.nodes.clone();
+        let nodes = client.nodes().to_vec();
         let pool = ClientPool::new(Arc::new(client), nodes);
         self.workers.push((pool, ids));
         self
@@ -87,7 +87,7 @@ impl Transport for LogTransport {
             _ => match self
                 .workers
                 .iter_mut()
-                .find(|worker| worker.1.contains(&client))
+                .find(|(_, ids)| ids.contains(&client))
             {
                 Some((pool, _)) => pool.send(client, node, request, timeout),
                 None => self.pool.send(client, node, request, timeout),

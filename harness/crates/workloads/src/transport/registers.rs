@@ -3,9 +3,9 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use plimsoll_engine::net::error::TransportError;
 use tokio::time::Instant;
 
-use super::error::TransportError;
 use super::http_store::HttpStoreConnection;
 use super::tcp_store::TcpStoreConnection;
 use crate::clients::registers::{RegisterRequest, RegisterResponse, StoreCodec};

@@ -5,12 +5,12 @@
 use std::net::SocketAddr;
 
 use bytes::BytesMut;
+use plimsoll_engine::net::error::{TransportError, io_error, lost, not_sent};
+use plimsoll_engine::net::socket::{connect, is_reusable, write};
 use tokio::io::AsyncReadExt;
 use tokio::net::{TcpSocket, TcpStream};
 use tokio::time::{Instant, timeout_at};
 
-use super::error::{TransportError, io_error, lost, not_sent};
-use super::socket::{connect, is_reusable, write};
 use crate::clients::registers::{Progress, Protocol, RegisterRequest, RegisterResponse};
 
 /// One client's connection to one node, opened when it is first used.

@@ -6,9 +6,9 @@ use std::collections::BTreeMap;
 use plimsoll_checkers::history::txn::{NO_INPUT, output_value};
 use plimsoll_checkers::history::{Attempt, Outcome, SendMop};
 use plimsoll_engine::session::key;
+use plimsoll_kafka_client::messages::RecordFormat;
 
 use super::contents::Contents;
-use crate::clients::RecordFormat;
 use crate::clients::library::{
     Adapter, AdapterError, ConsumedRecord, ErrorKind, NewRecord, PartitionOffset,
 };

@@ -4,6 +4,7 @@ use std::path::Path;
 
 use plimsoll_clusters::capabilities;
 use plimsoll_engine::usage::{not_applicable, unsupported};
+use plimsoll_kafka_client::messages::is_cleanup_setting;
 use plimsoll_nemesis::faults::FaultKind;
 use plimsoll_run::ClusterFacts;
 use plimsoll_spec::options::{
@@ -11,7 +12,6 @@ use plimsoll_spec::options::{
 };
 use plimsoll_spec::scenario::{self, INCIDENT_PREFIX};
 use plimsoll_systems::Protocol;
-use plimsoll_workloads::clients::is_cleanup_setting;
 use plimsoll_workloads::{PipelineKind, WorkloadChoice};
 
 use super::application;

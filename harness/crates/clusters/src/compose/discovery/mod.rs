@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{anyhow, bail, ensure};
 use plimsoll_engine::usage::usage_error;
-use plimsoll_workloads::transport::Security;
+use plimsoll_kafka_client::Security;
 
 pub use self::route::Route;
 use self::server::Server;

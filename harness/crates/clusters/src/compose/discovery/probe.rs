@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::{Context, anyhow};
-use plimsoll_workloads::clients::BrokerMetadata;
-use plimsoll_workloads::clients::kafka::{Malformed, Reader};
-use plimsoll_workloads::transport::TransportError;
+use plimsoll_engine::net::error::TransportError;
+use plimsoll_kafka_client::codec::{Malformed, Reader};
+use plimsoll_kafka_client::messages::BrokerMetadata;
+use plimsoll_proxy::{FrameReader, write_frame};
 
 use super::Route;
 use crate::compose::helper::Helper;
-use crate::proxy::frame::{FrameReader, write_frame};
 
 /// Includes the TLS and SASL handshakes, which are slow in a JVM that has just started.
 const TIMEOUT: Duration = Duration::from_secs(5);

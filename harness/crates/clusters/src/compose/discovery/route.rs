@@ -2,7 +2,7 @@
 
 use std::net::SocketAddrV4;
 
-use plimsoll_workloads::transport::Security;
+use plimsoll_kafka_client::Security;
 
 /// A listening socket in a container, and how to open a connection to it.
 #[derive(Clone, Debug)]

@@ -2,7 +2,7 @@
 
 use std::net::SocketAddrV4;
 
-use plimsoll_workloads::clients::BrokerMetadata;
+use plimsoll_kafka_client::messages::BrokerMetadata;
 
 use super::probe::Listener;
 use super::*;

@@ -5,9 +5,9 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::Path;
 
 use plimsoll_engine::system::{Layout, NodeSpec};
+use plimsoll_kafka_client::Security;
+use plimsoll_kafka_client::messages::BrokerMetadata;
 use plimsoll_nemesis::faults::PlanePorts;
-use plimsoll_workloads::clients::BrokerMetadata;
-use plimsoll_workloads::transport::Security;
 
 use super::probe::Listener;
 use super::route::Route;

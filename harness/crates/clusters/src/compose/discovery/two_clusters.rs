@@ -96,8 +96,8 @@ fn uses(nodes: &[Member], other: &Member) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use plimsoll_workloads::clients::BrokerMetadata;
-    use plimsoll_workloads::transport::Security;
+    use plimsoll_kafka_client::Security;
+    use plimsoll_kafka_client::messages::BrokerMetadata;
 
     use super::super::probe::Listener;
     use super::super::route::Route;

@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use plimsoll_engine::session::key;
+use plimsoll_kafka_client::RemoteCluster;
+use plimsoll_kafka_client::messages::{ClusterMetadata, PartitionMetadata};
 use plimsoll_report::numbers::counted;
-use plimsoll_workloads::clients::{ClusterMetadata, PartitionMetadata};
-use plimsoll_workloads::transport::RemoteCluster;
 
 use super::fault_file::{FaultFile, ISOLATE};
 
@@ -117,7 +117,7 @@ pub(super) fn within<T>(
 
 #[cfg(test)]
 mod tests {
-    use plimsoll_workloads::clients::BrokerMetadata;
+    use plimsoll_kafka_client::messages::BrokerMetadata;
 
     use super::*;
 

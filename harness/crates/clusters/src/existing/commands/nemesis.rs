@@ -4,12 +4,12 @@ use std::io;
 use std::path::PathBuf;
 use std::time::SystemTime;
 
+use plimsoll_kafka_client::{RemoteCluster, broker_name};
 use plimsoll_nemesis::faults::{ClusterView, FaultKind};
 use plimsoll_nemesis::inject::{
     HealReport, InjectError, Injection, Nemesis, Targets, VerifiedFault,
 };
 use plimsoll_nemesis::schedule::PlannedFault;
-use plimsoll_workloads::transport::{RemoteCluster, broker_name};
 
 use super::fault_file::{FaultCommands, FaultFile, ISOLATE};
 use super::health::{Health, symptom, within};

@@ -14,7 +14,7 @@ use nix::errno::Errno;
 use nix::fcntl::{Flock, FlockArg};
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
-use plimsoll_workloads::transport::{RemoteCluster, broker_name};
+use plimsoll_kafka_client::{RemoteCluster, broker_name};
 use serde::{Deserialize, Serialize};
 
 use super::fault_file::Timeouts;

@@ -6,6 +6,7 @@
 mod client_thread;
 mod connection;
 mod injector;
+mod monitor;
 mod pool;
 mod roles;
 pub mod stop;
@@ -20,11 +21,12 @@ use plimsoll_nemesis::inject::Nemesis;
 use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 
 use self::injector::Injector;
+pub use self::monitor::{Monitor, Probe, Probed, watch};
 pub use self::pool::ClientPool;
 pub use self::roles::role_monitor;
 use self::stop::{Stop, StopSignals};
 pub use self::transport::{
-    ClientNetwork, LocalFuture, Message, Messages, Monitor, Poll, Transport, spawn_supervised,
+    ClientNetwork, LocalFuture, Message, Messages, Poll, Transport, spawn_supervised,
 };
 use super::{HarnessError, LiveChecker, RunOutcome};
 use crate::journal::Recorder;

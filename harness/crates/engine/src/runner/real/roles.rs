@@ -2,15 +2,16 @@
 //! harness's namespace, which is never partitioned.
 
 use std::sync::{Arc, Mutex, PoisonError};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use tokio::net::TcpStream;
 
 use super::client_thread;
 use super::connection::LazyConnection;
-use super::transport::{Message, Messages, Monitor, Poll, spawn_supervised};
+use super::monitor::{Monitor, Probe, Probed, watch};
+use super::transport::{Message, Messages, spawn_supervised};
 use crate::client::{Client, ClientError, NodeRole};
-use crate::session::{Event, NodeIndex, NodeReport, ReplicaReport};
+use crate::session::{NodeReport, ReplicaReport};
 use crate::system::NodeSpec;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
@@ -34,18 +35,23 @@ pub fn role_monitor<C: Client>(
     port: u16,
     topic: String,
 ) -> Monitor {
-    let monitor = Arc::new(RoleMonitor {
-        client,
-        nodes,
+    let shared = Arc::new(Shared {
+        node_ids: nodes.iter().map(|node| node.id).collect(),
         port,
         topic,
         leader: no_leader_yet(),
     });
     Box::new(move |messages| {
         let watch_all = async move |messages: Messages| {
-            for node in 0..monitor.nodes.len() {
-                let watch = Arc::clone(&monitor).watch(node, messages.clone());
-                spawn_supervised(messages.clone(), watch);
+            for (index, node) in nodes.into_iter().enumerate() {
+                let probe = RoleProbe {
+                    shared: Arc::clone(&shared),
+                    connection: LazyConnection::new(Arc::clone(&client), node.clone()),
+                    node,
+                    was_leader: false,
+                    interval: POLL_INTERVAL,
+                };
+                spawn_supervised(messages.clone(), watch(index, probe, messages.clone()));
             }
             messages.closed().await;
         };
@@ -62,96 +68,93 @@ enum NodeStatus {
     Replicas(NodeReport),
 }
 
-struct RoleMonitor<C> {
-    client: Arc<C>,
-    nodes: Vec<NodeSpec>,
+/// What the probes of all nodes share.
+struct Shared {
+    node_ids: Vec<i32>,
     port: u16,
     topic: String,
     leader: SharedLeader,
 }
 
-impl<C: Client> RoleMonitor<C> {
-    async fn watch(self: Arc<Self>, node: NodeIndex, messages: Messages) {
-        let spec = &self.nodes[node];
-        let mut connection = LazyConnection::new(Arc::clone(&self.client), spec.clone());
-        let mut was_leader = false;
-        while !messages.is_closed() {
-            let started = Instant::now();
-            let send = |report| {
-                let poll = Poll {
-                    node,
-                    started,
-                    report,
-                };
-                let _ = messages.send(Message::Poll(poll));
-            };
-            let result = match self.poll(spec, &mut connection).await {
-                Ok(NodeStatus::Replicas(report)) => {
-                    send(Some(report));
-                    tokio::time::sleep(REPLICA_POLL_INTERVAL).await;
-                    continue;
+struct RoleProbe<C: Client> {
+    shared: Arc<Shared>,
+    node: NodeSpec,
+    connection: LazyConnection<C>,
+    /// Whether the node's last claim was to be the leader.
+    was_leader: bool,
+    interval: Duration,
+}
+
+impl<C: Client> Probe for RoleProbe<C> {
+    async fn poll(&mut self) -> anyhow::Result<Probed> {
+        self.interval = POLL_INTERVAL;
+        Ok(match self.status().await {
+            Ok(NodeStatus::Replicas(report)) => {
+                self.interval = REPLICA_POLL_INTERVAL;
+                Probed::Replicas(Some(report))
+            }
+            Ok(NodeStatus::Role(role)) => Probed::Role {
+                report: Some(self.report(role)),
+                role: Ok(role),
+            },
+            Err(ClientError::Harness(reason)) => anyhow::bail!(reason),
+            Err(error) => {
+                tracing::debug!("{} is not serving: {}", self.node.name, error.message());
+                Probed::Role {
+                    role: Err(error),
+                    report: None,
                 }
-                Ok(NodeStatus::Role(role)) => Ok(role),
-                Err(error) => Err(error),
-            };
-            let report = match &result {
-                Ok(role) => {
-                    let (is_leader, epoch) = match *role {
-                        NodeRole::Leader(epoch) => (true, epoch),
-                        NodeRole::Follower(epoch) => (false, epoch),
-                        NodeRole::Unknown => (false, 0),
-                    };
-                    let leader = apply_claim(&self.leader, spec.id, (was_leader, is_leader), epoch);
-                    was_leader = is_leader;
-                    Some(self.report(spec.id, is_leader, leader))
-                }
-                Err(ClientError::Harness(reason)) => {
-                    return drop(messages.send(Message::Failed(reason.clone())));
-                }
-                Err(error) => {
-                    tracing::debug!("{} is not serving: {}", spec.name, error.message());
-                    None
-                }
-            };
-            send(report);
-            let _ = messages.send(Message::Event(Event::Role { node, result }));
-            tokio::time::sleep(POLL_INTERVAL).await;
-        }
+            }
+        })
     }
 
+    fn interval(&self) -> Duration {
+        self.interval
+    }
+}
+
+impl<C: Client> RoleProbe<C> {
     /// Returns the node's replicas, or else the role that it claims.
-    async fn poll(
-        &self,
-        node: &NodeSpec,
-        connection: &mut LazyConnection<C>,
-    ) -> Result<NodeStatus, ClientError> {
+    async fn status(&mut self) -> Result<NodeStatus, ClientError> {
+        let addr = self.node.socket(self.shared.port);
         let query = async |client: &C, open: &mut C::Connection, _| {
             if let Some(report) = client.replicas(open).await? {
                 return Ok(NodeStatus::Replicas(report));
             }
             let role = client.role(open).await?;
             if role == NodeRole::Unknown {
-                TcpStream::connect(node.socket(self.port)).await?;
+                TcpStream::connect(addr).await?;
             }
             Ok(NodeStatus::Role(role))
         };
-        connection.call(POLL_TIMEOUT, query).await
+        self.connection.call(POLL_TIMEOUT, query).await
     }
 
     /// Builds a report that models the system as one partition replicated on every node.
-    fn report(&self, id: i32, is_leader: bool, claim: (u64, i32)) -> NodeReport {
-        let (epoch, leader) = claim;
-        let all: Vec<i32> = self.nodes.iter().map(|node| node.id).collect();
+    fn report(&mut self, role: NodeRole) -> NodeReport {
+        let (is_leader, claimed_epoch) = match role {
+            NodeRole::Leader(epoch) => (true, epoch),
+            NodeRole::Follower(epoch) => (false, epoch),
+            NodeRole::Unknown => (false, 0),
+        };
+        let id = self.node.id;
+        let was_leader = std::mem::replace(&mut self.was_leader, is_leader);
+        let (epoch, leader) = apply_claim(
+            &self.shared.leader,
+            id,
+            (was_leader, is_leader),
+            claimed_epoch,
+        );
         let role = if is_leader { "leader" } else { "follower" };
         let replica = ReplicaReport {
-            topic: self.topic.clone(),
+            topic: self.shared.topic.clone(),
             role: role.to_owned(),
             leader,
             leader_epoch: i32::try_from(epoch).unwrap_or(i32::MAX),
             leo: -1,
             hw: -1,
-            isr: all.clone(),
-            replicas: all,
+            isr: self.shared.node_ids.clone(),
+            replicas: self.shared.node_ids.clone(),
             ..ReplicaReport::default()
         };
         NodeReport {
@@ -173,11 +176,12 @@ fn apply_claim(
     epoch: u64,
 ) -> (u64, i32) {
     let mut current = current.lock().unwrap_or_else(PoisonError::into_inner);
-    match is_leader {
-        true if was_leader && epoch == current.0 && current.1 != NO_LEADER => {}
-        true if epoch >= current.0 => *current = (epoch, id),
-        false if *current == (epoch, id) => current.1 = NO_LEADER,
-        _ => {}
+    let (current_epoch, current_leader) = *current;
+    let is_repeated = was_leader && epoch == current_epoch && current_leader != NO_LEADER;
+    if is_leader && !is_repeated && epoch >= current_epoch {
+        *current = (epoch, id);
+    } else if !is_leader && *current == (epoch, id) {
+        *current = (epoch, NO_LEADER);
     }
     *current
 }

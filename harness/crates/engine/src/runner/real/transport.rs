@@ -44,9 +44,6 @@ impl Poll {
 /// The sender of the runner's inputs. Sending fails only after the run has ended.
 pub type Messages = UnboundedSender<Message>;
 
-/// Spawns the tasks that poll the nodes and send [`Message::Poll`].
-pub type Monitor = Box<dyn FnOnce(&Messages)>;
-
 /// A future that stays on the runner's thread.
 pub type LocalFuture<'a, T> = Pin<Box<dyn Future<Output = T> + 'a>>;
 

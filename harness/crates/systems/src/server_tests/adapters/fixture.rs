@@ -9,11 +9,11 @@ use std::time::Duration;
 
 use plimsoll_engine::Client as _;
 use plimsoll_engine::system::{Layout, NodeSet, System};
+use plimsoll_kafka_client::KafkaClient;
+use plimsoll_kafka_client::messages::{NewTopic, Request, Response};
 use plimsoll_workloads::clients::library::{
     Adapter, AdapterError, Hello, PROTOCOL, PartitionOffset, Rebalance, RebalanceKind,
 };
-use plimsoll_workloads::clients::{NewTopic, Request, Response};
-use plimsoll_workloads::transport::KafkaClient;
 use tokio::process::{Child, Command};
 
 use crate::client_library::{AdapterProgram, ClientChoice};

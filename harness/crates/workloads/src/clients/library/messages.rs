@@ -1,11 +1,11 @@
 //! The records, offsets and events that follow the handshake.
 
 use plimsoll_engine::system::excerpt;
+use plimsoll_kafka_client::messages::records::Record;
+use plimsoll_kafka_client::messages::{RecordFormat, identify};
 use serde::{Deserialize, Serialize};
 
 use super::AdapterError;
-use crate::clients::records::Record;
-use crate::clients::{RecordFormat, identify};
 
 /// A partition of a topic.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]

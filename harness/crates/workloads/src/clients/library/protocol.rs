@@ -5,10 +5,10 @@
 
 use plimsoll_engine::ClientError;
 use plimsoll_engine::system::excerpt;
+use plimsoll_kafka_client::messages::Response;
 use serde::{Deserialize, Serialize};
 
 use super::{ErrorKind, NewRecord};
-use crate::clients::Response;
 
 /// A request to send one record.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

@@ -8,6 +8,7 @@ use anyhow::Result;
 use plimsoll_checkers::history::calls::Ability;
 use plimsoll_checkers::history::events::topic_of;
 use plimsoll_engine::session::{Phase, key};
+use plimsoll_kafka_client::messages::Compression;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
@@ -15,7 +16,6 @@ use strum::VariantNames;
 use tokio::time::{Instant, sleep};
 
 use super::CallsSubject;
-use crate::clients::Compression;
 use crate::pipeline::{ExtraTopic, PipelineContext};
 
 const WRITE_INTERVAL: Duration = Duration::from_millis(200);

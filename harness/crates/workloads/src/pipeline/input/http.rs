@@ -8,6 +8,7 @@ use bytes::Bytes;
 use hyper::header::{CONTENT_TYPE, HOST};
 use plimsoll_checkers::history::Outcome;
 use plimsoll_checkers::history::pipeline::InputDescription;
+use plimsoll_engine::net::http::HttpConnection;
 use plimsoll_engine::system::Instance;
 use plimsoll_engine::tasks::LocalFuture;
 use tokio::net::TcpSocket;
@@ -16,7 +17,6 @@ use url::{Position, Url};
 
 use super::{Batch, InputChoice, InputProperties, PipelineInput, REQUEST_TIMEOUT, SendError};
 use crate::pipeline::Record;
-use crate::transport::HttpConnection;
 
 /// A URL on the loopback interface of each instance.
 struct HttpInput(Url);

@@ -3,13 +3,13 @@
 use plimsoll_checkers::history::Outcome;
 use plimsoll_engine::session::NodeIndex;
 use plimsoll_engine::tasks::LocalFuture;
+use plimsoll_kafka_client::messages::records::ProduceBatch;
+use plimsoll_kafka_client::messages::{Request, outcome};
 use tokio::time::sleep;
 
 use super::{
     BACKOFF, BATCH_BYTES, Batch, InputProperties, PipelineInput, REQUEST_TIMEOUT, SendError,
 };
-use crate::clients::records::ProduceBatch;
-use crate::clients::{Request, outcome};
 use crate::pipeline::PipelineContext;
 use crate::pipeline::topic::Topic;
 use crate::pipeline::topic_reader::read_topic;

@@ -5,13 +5,15 @@ use std::time::Duration;
 
 use plimsoll_engine::Client;
 use plimsoll_engine::session::NodeIndex;
-
-use crate::clients::{Fetch, Metadata, NewTopic, Produce, RecordFormat, Request, Response};
-use crate::transport::KafkaClient;
+use plimsoll_kafka_client::KafkaClient;
+use plimsoll_kafka_client::codec::read_batches;
+use plimsoll_kafka_client::messages::{
+    Fetch, Metadata, NewTopic, Produce, RecordFormat, Request, Response,
+};
+use plimsoll_kafka_client::reader::ReplicaReader;
 
 const TIMEOUT: Duration = Duration::from_secs(3);
 const REPLICATION_TIMEOUT_MS: i32 = 2000;
-const FETCH_BYTES: i32 = 1 << 20;
 
 /// The offset and the number of a record that the harness appended. The number is negative.
 pub(super) type Barrier = (i64, i64);
@@ -38,7 +40,7 @@ impl TopicAdmin {
     }
 
     fn brokers(&self) -> Vec<NodeIndex> {
-        let nodes = self.client.nodes.iter().enumerate();
+        let nodes = self.client.nodes().iter().enumerate();
         let brokers = nodes.filter(|(_, node)| node.is_broker && !node.is_spare);
         brokers.map(|(index, _)| index).collect()
     }
@@ -132,23 +134,13 @@ impl TopicAdmin {
     /// Returns the records of a partition from its first offset up to a new barrier.
     pub async fn read(&self, partition: i32) -> Option<Vec<(i64, i64)>> {
         let (node, barrier) = self.barrier(partition).await?;
-        let (mut records, mut offset) = (Vec::new(), 0);
-        while offset <= barrier.0 {
-            let request = Request::Fetch(Fetch {
-                partition,
-                offset,
-                leader_epoch: -1,
-                any_replica: false,
-                exact_replica: true,
-                rack: None,
-                max_wait_ms: 0,
-                max_bytes: FETCH_BYTES,
-            });
-            let Response::Fetched { code: 0, fetched } = self.call(node, request).await? else {
-                return None;
-            };
-            offset = Some(fetched.next_offset).filter(|next| *next > offset)?;
-            records.extend(fetched.records);
+        let (barrier_offset, _) = barrier;
+        let first = Fetch::new(partition, 0);
+        let mut reader = ReplicaReader::new(&self.client, node, first, barrier_offset + 1, TIMEOUT);
+        let mut records = Vec::new();
+        while let Some(slice) = reader.next_slice().await.ok()? {
+            let from = records.last().map_or(0, |(offset, _)| offset + 1);
+            records.extend(read_batches(&slice.batches, from).ok()?.records);
         }
         records.contains(&barrier).then_some(records)
     }

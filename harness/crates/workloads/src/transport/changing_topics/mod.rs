@@ -16,6 +16,8 @@ use std::time::Duration;
 use plimsoll_checkers::history::events::{FOLLOW_LIMIT_NS, TopicRead};
 use plimsoll_checkers::history::{Observation, Op};
 use plimsoll_engine::session::{Phase, key};
+use plimsoll_kafka_client::KafkaClient;
+use plimsoll_kafka_client::messages::{NewTopic, RecordFormat, is_cleanup_setting};
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
 use tokio::sync::watch;
@@ -23,9 +25,7 @@ use tokio::time::{Instant, sleep};
 
 use self::admin::{Barrier, TopicAdmin};
 use self::writer::Writer;
-use super::KafkaClient;
 use super::producers::Queue;
-use crate::clients::{NewTopic, RecordFormat, is_cleanup_setting};
 use crate::log::Companion;
 
 const PARTITIONS: RangeInclusive<i32> = 1..=3;

@@ -8,11 +8,11 @@ use plimsoll_checkers::history::events::TopicWrite;
 use plimsoll_checkers::history::{Observation, Op, Outcome};
 use plimsoll_engine::ClientError;
 use plimsoll_engine::session::key;
+use plimsoll_kafka_client::messages::{RecordFormat, Response, outcome};
 use tokio::sync::oneshot;
 use tokio::time::{Instant, timeout_at};
 
 use crate::clients::library::NewRecord;
-use crate::clients::{RecordFormat, Response, outcome};
 use crate::transport::producers::{Order, Queue};
 
 /// Above the numbers of the run's topic, so that a record in the wrong topic is recognized.

@@ -23,9 +23,10 @@ use tokio::time::{Instant, timeout};
 
 pub(crate) use self::child::LibraryChild;
 pub(super) use self::open::Order;
+use plimsoll_kafka_client::messages::{Produce, RecordFormat};
+
 use self::process::Process;
 use crate::clients::library::Hello;
-use crate::clients::{Produce, RecordFormat};
 
 /// The startup limit. Several JVMs may be starting at once.
 const READY_TIMEOUT: Duration = Duration::from_secs(60);

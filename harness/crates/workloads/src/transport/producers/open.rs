@@ -6,11 +6,11 @@ use std::time::Duration;
 use plimsoll_engine::ClientError;
 use plimsoll_engine::session::{ClientId, Event};
 use plimsoll_engine::system::excerpt;
+use plimsoll_kafka_client::messages::{Produce, Response};
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
 use crate::clients::library::{NewRecord, ProducerMessage, SendLine, parse_line};
-use crate::clients::{Produce, Response};
 
 type Reply = oneshot::Sender<Result<Response, ClientError>>;
 
@@ -110,8 +110,9 @@ impl OpenSends {
 
 #[cfg(test)]
 mod tests {
+    use plimsoll_kafka_client::messages::RecordFormat;
+
     use super::*;
-    use crate::clients::RecordFormat;
 
     const REPORT_MAX: Duration = Duration::from_secs(30);
 

@@ -1,0 +1,83 @@
+//! Encodes and decodes the requests about many topics or groups, with the modules of their APIs.
+
+use bytes::BytesMut;
+use kafka_protocol::protocol::Encodable;
+
+use super::{
+    Api, describe_log_dirs, describe_topic_partitions, list_offsets, offset_fetch,
+    offset_for_leader_epoch,
+};
+use crate::codec::DEBUGGING_REPLICA_ID;
+use crate::codec::reader::Malformed;
+use crate::codec::response::message;
+use crate::messages::bulk::{BulkRequest, BulkResponse};
+
+pub fn api(request: &BulkRequest) -> Api {
+    match request {
+        BulkRequest::HighWatermarks(_) | BulkRequest::LogStarts(_) | BulkRequest::LogEnds(_) => {
+            Api::ListOffsets
+        }
+        BulkRequest::EpochEnds(_) => Api::OffsetForLeaderEpoch,
+        BulkRequest::Commits(_) => Api::BatchedOffsetFetch,
+        BulkRequest::GroupCommits(_) => Api::OffsetFetch,
+        BulkRequest::EligibleLeaders(_) => Api::DescribeTopicPartitions,
+        BulkRequest::StoredTopics => Api::DescribeLogDirs,
+    }
+}
+
+pub fn encode(request: &BulkRequest, out: &mut BytesMut, version: i16) -> anyhow::Result<()> {
+    match request {
+        BulkRequest::HighWatermarks(epochs) => {
+            list_offsets::fenced_request(epochs, list_offsets::LATEST).encode(out, version)
+        }
+        BulkRequest::LogStarts(epochs) => {
+            list_offsets::fenced_request(epochs, list_offsets::EARLIEST).encode(out, version)
+        }
+        BulkRequest::LogEnds(epochs) => list_offsets::fenced_request(epochs, list_offsets::LATEST)
+            .with_replica_id(DEBUGGING_REPLICA_ID.into())
+            .encode(out, version),
+        BulkRequest::EpochEnds(queries) => {
+            offset_for_leader_epoch::request(queries).encode(out, version)
+        }
+        BulkRequest::Commits(groups) => offset_fetch::batched_request(groups).encode(out, version),
+        BulkRequest::GroupCommits(group) => {
+            offset_fetch::request(group, true, version).encode(out, version)
+        }
+        BulkRequest::EligibleLeaders(topics) => {
+            describe_topic_partitions::request(topics).encode(out, version)
+        }
+        BulkRequest::StoredTopics => {
+            describe_log_dirs::all_topics_request().encode(out, describe_log_dirs::CODEC_VERSION)
+        }
+    }
+}
+
+pub fn decode(
+    request: &BulkRequest,
+    frame: &[u8],
+    version: i16,
+) -> Result<BulkResponse, Malformed> {
+    Ok(match request {
+        BulkRequest::HighWatermarks(_) | BulkRequest::LogStarts(_) | BulkRequest::LogEnds(_) => {
+            BulkResponse::Offsets(list_offsets::by_partition(&message(frame, version)?))
+        }
+        BulkRequest::EpochEnds(_) => {
+            BulkResponse::EpochEnds(offset_for_leader_epoch::response(&message(frame, version)?))
+        }
+        BulkRequest::Commits(_) => {
+            BulkResponse::Commits(offset_fetch::batched_response(&message(frame, version)?))
+        }
+        BulkRequest::GroupCommits(group) => {
+            let offsets = offset_fetch::response(&message(frame, version)?).ok();
+            let commits = offsets.map(|offsets| (group.clone(), offsets));
+            BulkResponse::Commits(commits.into_iter().collect())
+        }
+        BulkRequest::EligibleLeaders(_) => BulkResponse::EligibleLeaders(
+            describe_topic_partitions::response(message(frame, version)?),
+        ),
+        BulkRequest::StoredTopics => {
+            let response = message(frame, describe_log_dirs::CODEC_VERSION)?;
+            BulkResponse::StoredTopics(describe_log_dirs::topic_names(&response))
+        }
+    })
+}

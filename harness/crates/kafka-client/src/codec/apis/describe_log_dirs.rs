@@ -1,0 +1,54 @@
+//! DescribeLogDirs: partition sizes and offline log directories (KIP-113).
+
+use std::collections::BTreeSet;
+
+use kafka_protocol::messages::DescribeLogDirsResponse;
+use kafka_protocol::messages::describe_log_dirs_request::{
+    DescribableLogDirTopic, DescribeLogDirsRequest,
+};
+
+use super::{Versions, topic_name};
+use crate::messages::{LogDirs, Response};
+
+pub const VERSIONS: Versions = (0, 1);
+/// `kafka-protocol` does not have version 0, which has the same layout as version 1.
+pub const CODEC_VERSION: i16 = 1;
+
+pub fn request(partitions: &[i32], topic: &str) -> DescribeLogDirsRequest {
+    let topic = DescribableLogDirTopic::default()
+        .with_topic(topic_name(topic))
+        .with_partitions(partitions.to_vec());
+    DescribeLogDirsRequest::default().with_topics(Some(vec![topic]))
+}
+
+pub fn all_topics_request() -> DescribeLogDirsRequest {
+    DescribeLogDirsRequest::default().with_topics(None)
+}
+
+/// Returns the names of the topics. A client that may not describe the cluster gets no directory.
+pub fn topic_names(response: &DescribeLogDirsResponse) -> Option<BTreeSet<String>> {
+    if response.results.is_empty() {
+        return None;
+    }
+    let topics = response.results.iter().flat_map(|dir| &dir.topics);
+    let stored = topics.filter(|topic| !topic.partitions.is_empty());
+    Some(stored.map(|topic| topic.name.to_string()).collect())
+}
+
+/// Ignores future replicas, which are being moved between directories.
+pub fn response(response: &DescribeLogDirsResponse) -> Response {
+    let mut dirs = LogDirs::default();
+    for dir in &response.results {
+        if dir.error_code != 0 {
+            dirs.failed.push(dir.log_dir.to_string());
+            continue;
+        }
+        for partition in dir.topics.iter().flat_map(|topic| &topic.partitions) {
+            if !partition.is_future_key {
+                dirs.bytes
+                    .push((partition.partition_index, partition.partition_size));
+            }
+        }
+    }
+    Response::LogDirs(dirs)
+}

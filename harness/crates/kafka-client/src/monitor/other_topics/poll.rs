@@ -1,0 +1,245 @@
+//! The requests of one round to one broker.
+//!
+//! Offsets are requested by topic name. They count only if the broker's own metadata shows the same
+//! topic id and leader epoch before and after, so that a recreated topic is never mistaken for the
+//! old one, however stale any broker's metadata is.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::messages::bulk::{BulkRequest, BulkResponse, ByPartition, EpochQuery};
+use crate::messages::groups::{GroupRequest, GroupResponse};
+use crate::messages::{ClusterMetadata, PartitionMetadata, Request, Response};
+
+/// The most groups per round on a broker that needs a request for each.
+const UNBATCHED_GROUPS_MAX: usize = 3;
+
+/// A broker did not respond.
+pub(crate) struct Unreachable;
+
+/// A connection to one broker.
+pub(crate) trait Broker {
+    /// Sends a request. Returns `None` if the broker does not support it.
+    async fn ask(&mut self, request: Request) -> Result<Option<Response>, Unreachable>;
+}
+
+/// What to ask a broker in one round.
+#[derive(Debug, Default)]
+pub(crate) struct Plan {
+    /// The number of the round, which selects the groups if they cannot be read at once.
+    pub round: usize,
+    /// Whether to look for topics that the metadata hides.
+    pub lists_stored_topics: bool,
+    /// The partitions that the broker led in its last response.
+    pub led: ByPartition<Target>,
+    /// The partitions that had no leader, and of which it has the only replica.
+    pub offline: ByPartition<Target>,
+}
+
+/// A partition to read.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Target {
+    /// The leader epoch in the broker's last response.
+    pub epoch: i32,
+    /// The last known high watermark and its epoch.
+    pub earlier: Option<(i64, i32)>,
+}
+
+/// What a leader reported about one partition.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Reading {
+    pub target: Target,
+    pub log_start: Option<i64>,
+    pub high_watermark: Option<i64>,
+    /// The last epoch up to the target's earlier one, and its end offset. It is read only if the high
+    /// watermark proves nothing.
+    pub epoch_end: Option<(i32, i64)>,
+}
+
+/// The responses of one broker in one round.
+#[derive(Debug, Default)]
+pub(crate) struct Poll {
+    pub readings: ByPartition<Reading>,
+    /// The metadata after the readings.
+    pub metadata: ClusterMetadata,
+    pub stored_topics: Option<BTreeSet<String>>,
+    /// The leader epoch and ELR of the partitions without a leader, and of some others.
+    pub elr: ByPartition<(i32, Vec<i32>)>,
+    /// The groups that the broker coordinates, if it listed them.
+    pub groups: Option<Vec<String>>,
+    pub commits: BTreeMap<String, ByPartition<i64>>,
+}
+
+/// Sends the requests of one round. Returns `None` if the broker sent no metadata.
+pub(crate) async fn poll(broker: &mut impl Broker, plan: &Plan) -> Option<Poll> {
+    let mut poll = Poll {
+        readings: read_partitions(broker, &plan.led).await.ok()?,
+        ..Poll::default()
+    };
+    for (topic, readings) in read_offline(broker, &plan.offline).await.ok()? {
+        poll.readings.entry(topic).or_default().extend(readings);
+    }
+    if plan.lists_stored_topics
+        && let Ok(Some(BulkResponse::StoredTopics(names))) =
+            bulk(broker, BulkRequest::StoredTopics).await
+    {
+        poll.stored_topics = names;
+    }
+    poll.metadata = match broker.ask(Request::Cluster { topics: true }).await {
+        // A broker that is still starting lists nobody.
+        Ok(Some(Response::Cluster(metadata))) if !metadata.brokers.is_empty() => metadata,
+        _ => return None,
+    };
+    // The offsets are of use even if the remaining requests fail.
+    if read_elr(broker, &mut poll).await.is_ok() {
+        let _ = read_groups(broker, plan.round, &mut poll).await;
+    }
+    Some(poll)
+}
+
+async fn read_partitions(
+    broker: &mut impl Broker,
+    led: &ByPartition<Target>,
+) -> Result<ByPartition<Reading>, Unreachable> {
+    if led.is_empty() {
+        return Ok(ByPartition::new());
+    }
+    let epochs = select(led, |_, _, target| Some(target.epoch));
+    let starts = offsets(broker, BulkRequest::LogStarts(epochs.clone())).await?;
+    let watermarks = offsets(broker, BulkRequest::HighWatermarks(epochs)).await?;
+    let queries = select(led, |topic, index, target| {
+        let (watermark, earlier) = target.earlier?;
+        let has_kept_up = get(&watermarks, topic, index) >= Some(watermark);
+        let current = target.epoch;
+        (current > earlier || current == earlier && !has_kept_up)
+            .then_some(EpochQuery { current, earlier })
+    });
+    let mut ends = ByPartition::new();
+    if !queries.is_empty()
+        && let Some(BulkResponse::EpochEnds(found)) =
+            bulk(broker, BulkRequest::EpochEnds(queries)).await?
+    {
+        ends = found;
+    }
+    Ok(select(led, |topic, index, target| {
+        Some(Reading {
+            target: *target,
+            log_start: get(&starts, topic, index),
+            high_watermark: get(&watermarks, topic, index),
+            epoch_end: ends
+                .get(topic)
+                .and_then(|by_partition| by_partition.get(&index))
+                .copied(),
+        })
+    }))
+}
+
+/// Finds the only replicas that have returned with a shorter log. Kafka may not elect one whose
+/// directory id has changed (KIP-858), so there is no leader to ask.
+async fn read_offline(
+    broker: &mut impl Broker,
+    offline: &ByPartition<Target>,
+) -> Result<ByPartition<Reading>, Unreachable> {
+    if offline.is_empty() {
+        return Ok(ByPartition::new());
+    }
+    let epochs = select(offline, |_, _, target| Some(target.epoch));
+    let ends = offsets(broker, BulkRequest::LogEnds(epochs)).await?;
+    Ok(select(offline, |topic, index, target| {
+        let ((watermark, epoch), end) = target.earlier.zip(get(&ends, topic, index))?;
+        (end < watermark && epoch <= target.epoch).then_some(Reading {
+            target: *target,
+            log_start: None,
+            high_watermark: None,
+            epoch_end: Some((epoch, end)),
+        })
+    }))
+}
+
+/// Reads the ELRs that decide whether the next election is clean.
+async fn read_elr(broker: &mut impl Broker, poll: &mut Poll) -> Result<(), Unreachable> {
+    let awaits_election =
+        |partition: &PartitionMetadata| partition.leader < 0 && partition.replicas.len() > 1;
+    let topics = poll.metadata.topics.iter();
+    let offline = topics.filter(|(_, partitions)| partitions.iter().any(awaits_election));
+    let names = Vec::from_iter(offline.map(|(name, _)| name.clone()));
+    if !names.is_empty()
+        && let Some(BulkResponse::EligibleLeaders(elr)) =
+            bulk(broker, BulkRequest::EligibleLeaders(names)).await?
+    {
+        poll.elr = elr;
+    }
+    Ok(())
+}
+
+async fn read_groups(
+    broker: &mut impl Broker,
+    round: usize,
+    poll: &mut Poll,
+) -> Result<(), Unreachable> {
+    let listed = broker.ask(Request::Group(GroupRequest::List)).await?;
+    let Some(Response::Group(GroupResponse::Groups(groups))) = listed else {
+        return Ok(());
+    };
+    let groups = poll.groups.insert(groups);
+    if groups.is_empty() {
+        return Ok(());
+    }
+    let batched = bulk(broker, BulkRequest::Commits(groups.clone())).await?;
+    if let Some(BulkResponse::Commits(commits)) = batched {
+        poll.commits = commits;
+        return Ok(());
+    }
+    groups.sort_unstable();
+    let first = round * UNBATCHED_GROUPS_MAX % groups.len();
+    groups.rotate_left(first);
+    for group in groups.iter().take(UNBATCHED_GROUPS_MAX) {
+        let response = bulk(broker, BulkRequest::GroupCommits(group.clone())).await?;
+        if let Some(BulkResponse::Commits(commits)) = response {
+            poll.commits.extend(commits);
+        }
+    }
+    Ok(())
+}
+
+async fn bulk(
+    broker: &mut impl Broker,
+    request: BulkRequest,
+) -> Result<Option<BulkResponse>, Unreachable> {
+    Ok(match broker.ask(Request::Bulk(request)).await? {
+        Some(Response::Bulk(response)) => Some(response),
+        _ => None,
+    })
+}
+
+async fn offsets(
+    broker: &mut impl Broker,
+    request: BulkRequest,
+) -> Result<ByPartition<i64>, Unreachable> {
+    Ok(match bulk(broker, request).await? {
+        Some(BulkResponse::Offsets(offsets)) => offsets,
+        _ => ByPartition::new(),
+    })
+}
+
+/// Returns a partition's offset. Brokers send -1 if they have none.
+fn get(offsets: &ByPartition<i64>, topic: &str, index: i32) -> Option<i64> {
+    let offset = *offsets.get(topic)?.get(&index)?;
+    (offset >= 0).then_some(offset)
+}
+
+/// Maps each partition to a new value, and leaves out those without one.
+pub(super) fn select<T, U>(
+    topics: &ByPartition<T>,
+    map: impl Fn(&str, i32, &T) -> Option<U>,
+) -> ByPartition<U> {
+    let mut selected = ByPartition::new();
+    for (topic, partitions) in topics {
+        let values = partitions.iter();
+        let values = values.filter_map(|(index, old)| Some((*index, map(topic, *index, old)?)));
+        let values = BTreeMap::from_iter(values);
+        if !values.is_empty() {
+            selected.insert(topic.clone(), values);
+        }
+    }
+    selected
+}

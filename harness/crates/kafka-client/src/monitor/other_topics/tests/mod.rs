@@ -1,0 +1,401 @@
+//! Runs the polls, the tracker and the checker against a model of a cluster.
+
+mod cluster;
+
+use plimsoll_checkers::history::events::TopicsFollowed;
+use plimsoll_checkers::{Anomaly, LogVerdict, Validity};
+
+use self::cluster::{Cluster, Log, Watch};
+use crate::codec::Api;
+
+/// Returns a cluster whose topic `orders` has 300 records, of which `billing` has read 200.
+fn orders(replicas: &[i32]) -> Cluster {
+    let mut cluster = Cluster::default();
+    cluster.create("orders", "first", [Log::new(replicas, 300)]);
+    cluster.commit("billing", 200);
+    cluster
+}
+
+#[track_caller]
+fn assert_no_alarm(mut watch: Watch) -> TopicsFollowed {
+    let verdict = watch.verdict();
+    assert_eq!(verdict.findings, []);
+    assert_eq!(verdict.valid, Validity::Valid, "{:?}", verdict.reason);
+    verdict.detail.other_topics.unwrap()
+}
+
+/// Returns the message and the evidence of the only finding of `anomaly`.
+#[track_caller]
+fn finding(verdict: &LogVerdict, anomaly: Anomaly) -> String {
+    let found = Vec::from_iter(
+        verdict
+            .findings
+            .iter()
+            .filter(|finding| finding.anomaly == anomaly),
+    );
+    assert_eq!(found.len(), 1, "{:?}", verdict.findings);
+    format!("{} {}", found[0].message, found[0].cause.evidence)
+}
+
+#[track_caller]
+fn assert_truncated(mut watch: Watch, cause: &str) -> LogVerdict {
+    let verdict = watch.verdict();
+    assert_eq!(verdict.valid, Validity::Invalid);
+    let text = finding(&verdict, Anomaly::LogTruncation);
+    assert!(text.contains(cause), "{text}");
+    verdict
+}
+
+#[test]
+fn the_wipe_of_the_only_replica_is_reported_with_its_cause_and_its_groups() {
+    let mut watch = Watch::start(orders(&[1]));
+    watch.step(|log| log.elect(-1, &[]));
+    watch.step(|log| log.elect_with_log_end(1, &[1], 0));
+    let verdict = assert_truncated(
+        watch,
+        "orders-0 was found truncated from 300 to 0: the records at 300 offsets are lost (0 to 299). \
+         n1, the only replica, returned with an empty log",
+    );
+    assert_eq!(
+        verdict.violations,
+        [Anomaly::LogTruncation, Anomaly::OffsetOutOfLog]
+    );
+    let group = finding(&verdict, Anomaly::OffsetOutOfLog);
+    assert!(
+        group.contains("billing had committed offset 200"),
+        "{group}"
+    );
+}
+
+#[test]
+fn a_wipe_is_reported_although_the_only_replica_is_not_elected_again() {
+    let mut watch = Watch::start(orders(&[1]));
+    watch.step(|log| log.elect(-1, &[]));
+    watch.step(|log| log.end = 0);
+    assert_truncated(watch, "n1, the only replica, returned with an empty log");
+}
+
+#[test]
+fn a_killed_watch_keeps_its_findings_and_never_passes() {
+    let mut watch = Watch::start(orders(&[1]));
+    watch.step(|log| log.elect(1, &[1]));
+    let verdict = watch.verdict_so_far();
+    assert_eq!(verdict.valid, Validity::Unknown);
+    assert!(verdict.reason.unwrap().contains("before its final check"));
+    watch.step(|log| log.elect_with_log_end(1, &[1], 0));
+    assert_eq!(watch.verdict_so_far().valid, Validity::Invalid);
+}
+
+#[test]
+fn a_truncation_is_found_although_the_log_grew_past_it_between_two_polls() {
+    let mut watch = Watch::start(orders(&[1]));
+    watch.cluster.commit("billing", 900);
+    watch.step(|log| {
+        log.elect(-1, &[]);
+        log.elect_with_log_end(1, &[1], 150);
+        log.end = 1000;
+    });
+    let verdict = assert_truncated(watch, "the records at 150 offsets are lost (150 to 299)");
+    assert!(finding(&verdict, Anomaly::OffsetOutOfLog).contains("truncated at 150"));
+}
+
+#[test]
+fn a_truncation_is_found_while_the_high_watermark_is_unavailable() {
+    let mut watch = Watch::start(orders(&[1, 2]));
+    watch.step(|log| log.metadata.isr = vec![1]);
+    watch.step(|log| {
+        log.elect_with_log_end(2, &[2], 250);
+        log.lagging_watermark = Some(-1);
+    });
+    let verdict = assert_truncated(watch, "n2 was last seen outside the ISR");
+    assert_eq!(verdict.violations, [Anomaly::LogTruncation]);
+}
+
+#[test]
+fn a_former_leader_with_a_longer_log_of_other_records_has_truncated_it() {
+    // The records of n2 are committed either before or after its first poll.
+    for first_end in [300, 320] {
+        let mut watch = Watch::start(orders(&[1, 2]));
+        watch.step(|log| {
+            log.elect(2, &[2]);
+            log.end = first_end;
+        });
+        watch.step(|log| log.end = 320);
+        watch.step(|log| {
+            log.epoch_starts.remove(&1);
+            log.elect_with_log_end(1, &[1], 340);
+        });
+        assert_truncated(watch, "committed records up to offset 319 are lost");
+    }
+}
+
+#[test]
+fn an_epoch_without_records_may_be_missing_from_the_next_log() {
+    let mut watch = Watch::start(orders(&[1, 2]));
+    watch.step(|log| {
+        log.end = 320;
+        log.elect(2, &[1, 2]);
+        log.lagging_watermark = Some(-1);
+    });
+    watch.step(|log| log.lagging_watermark = None);
+    watch.step(|log| log.elect(1, &[1, 2]));
+    assert_no_alarm(watch);
+}
+
+#[test]
+fn a_partition_without_first_offsets_prevents_a_pass_only_after_an_election() {
+    let mut cluster = orders(&[1]);
+    cluster.orders().lagging_watermark = Some(-1);
+    let mut watch = Watch::start(cluster);
+    watch.step(|log| log.lagging_watermark = None);
+    assert_no_alarm(watch);
+
+    let mut cluster = orders(&[1]);
+    cluster.orders().elect(-1, &[]);
+    let mut watch = Watch::start(cluster);
+    watch.step(|log| log.elect_with_log_end(1, &[1], 0));
+    let reason = watch.verdict().reason.unwrap();
+    assert!(reason.contains("offline at the start"), "{reason}");
+}
+
+#[test]
+fn a_disk_is_blamed_only_if_no_epoch_was_missed() {
+    for (rounds, cause) in [
+        (1, "n1 was in the ISR and returned with a shorter log"),
+        (0, "The polls do not show whether"),
+    ] {
+        let mut watch = Watch::start(orders(&[1, 2]));
+        watch.cluster.orders().elect(-1, &[]);
+        watch.rounds(rounds);
+        watch.step(|log| log.elect_with_log_end(1, &[1], 250));
+        assert_truncated(watch, cause);
+    }
+}
+
+/// Elects n2 after an outage during which the ISR and the ELR are as given.
+fn election_after_outage(cluster: Cluster, isr: &[i32], elr: &[i32], log_end: i64) -> Watch {
+    let mut watch = Watch::start(cluster);
+    watch.step(|log| log.metadata.isr = vec![1]);
+    watch.step(|log| {
+        log.elect(-1, isr);
+        log.elr = elr.to_vec();
+    });
+    watch.step(|log| log.elect_with_log_end(2, &[2], log_end));
+    watch
+}
+
+#[test]
+fn an_election_from_outside_the_isr_is_reported_and_explains_a_truncation() {
+    for (isr, elr) in [(&[1][..], &[][..]), (&[], &[1])] {
+        let verdict = election_after_outage(orders(&[1, 2]), isr, elr, 300).verdict();
+        assert_eq!(verdict.valid, Validity::Unknown);
+        assert!(finding(&verdict, Anomaly::UncleanElection).contains("n2 had become leader"));
+        let watch = election_after_outage(orders(&[1, 2]), isr, elr, 250);
+        assert_truncated(watch, "n2 was elected from outside the ISR");
+    }
+}
+
+#[test]
+fn an_election_from_the_elr_is_clean_and_an_unread_elr_proves_nothing() {
+    let mut cluster = orders(&[1, 2]);
+    let followed = assert_no_alarm(election_after_outage(cluster.clone(), &[], &[1, 2], 300));
+    assert_eq!((followed.elections, followed.unconfirmed_elections), (1, 0));
+    cluster.unsupported.push(Api::DescribeTopicPartitions);
+    let followed = assert_no_alarm(election_after_outage(cluster, &[], &[1, 2], 300));
+    assert_eq!(followed.unconfirmed_elections, 1);
+}
+
+#[test]
+fn a_rolling_restart_under_traffic_raises_no_alarm() {
+    let mut watch = Watch::start(orders(&[1, 2, 3]));
+    for (leader, isr) in [(2, [2, 3]), (3, [1, 3]), (1, [1, 2])] {
+        watch.step(|log| log.elect(leader, &isr));
+        let end = watch.cluster.orders().end + 100;
+        watch.cluster.commit("billing", end);
+        watch.step(|log| (log.end, log.metadata.isr) = (end, vec![1, 2, 3]));
+    }
+    let followed = assert_no_alarm(watch);
+    assert_eq!((followed.elections, followed.unconfirmed_elections), (3, 0));
+}
+
+#[test]
+fn a_restart_of_the_only_replica_raises_no_alarm() {
+    let mut watch = Watch::start(orders(&[1]));
+    watch.step(|log| log.elect(-1, &[]));
+    watch.step(|log| log.elect(1, &[1]));
+    assert_no_alarm(watch);
+}
+
+#[test]
+fn a_reassignment_that_completes_between_two_polls_raises_no_alarm() {
+    let mut watch = Watch::start(orders(&[1]));
+    watch.step(|log| {
+        log.metadata.replicas = vec![3];
+        log.elect(3, &[3]);
+    });
+    assert_eq!(assert_no_alarm(watch).unconfirmed_elections, 1);
+}
+
+#[test]
+fn the_lagging_high_watermark_of_a_new_leader_raises_no_alarm() {
+    for watermark in [-1, 100] {
+        let mut watch = Watch::start(orders(&[1, 2]));
+        watch.step(|log| {
+            log.elect(2, &[1, 2]);
+            log.lagging_watermark = Some(watermark);
+        });
+        assert_no_alarm(watch);
+    }
+}
+
+/// Compaction changes no offset that a watch reads, except that it may also raise the log start.
+#[test]
+fn retention_compaction_and_delete_records_behind_the_group_raise_no_alarm() {
+    let mut watch = Watch::start(orders(&[1, 2]));
+    for offset in [400, 500, 600] {
+        // The log start overtakes the commit of the previous round.
+        watch.cluster.commit("billing", offset);
+        let log = watch.cluster.orders();
+        (log.start, log.end) = (offset, offset);
+        watch.rounds(1);
+    }
+    watch.step(|log| log.elect(2, &[1, 2]));
+    assert_no_alarm(watch);
+}
+
+#[test]
+fn a_group_that_retention_overtakes_is_reported_once_and_permitted() {
+    let mut watch = Watch::start(orders(&[1]));
+    watch.step(|log| log.start = 250);
+    watch.cluster.commit("billing", 260);
+    watch.rounds(2);
+    watch.step(|log| log.start = 300);
+    let verdict = watch.verdict();
+    assert_eq!(verdict.valid, Validity::Valid);
+    assert!(finding(&verdict, Anomaly::OffsetOutOfLog).contains("the log starts at 250"));
+}
+
+#[test]
+fn a_commit_beyond_the_log_end_makes_the_verdict_unknown() {
+    let mut watch = Watch::start(orders(&[1]));
+    watch.cluster.commit("billing", 301);
+    let verdict = watch.verdict();
+    assert_eq!(verdict.valid, Validity::Unknown);
+    assert!(finding(&verdict, Anomaly::OffsetOutOfLog).contains("the log ends at 300"));
+}
+
+#[test]
+fn a_group_that_was_abandoned_before_the_watch_is_only_named() {
+    let mut cluster = orders(&[1]);
+    cluster.orders().start = 250;
+    let followed = assert_no_alarm(Watch::start(cluster));
+    assert_eq!(followed.stale_groups.names, ["billing"]);
+}
+
+#[test]
+fn a_recreated_topic_raises_no_alarm_even_if_a_broker_still_lists_the_old_one() {
+    let mut watch = Watch::start(orders(&[1]));
+    watch.stale.insert(3, watch.cluster.clone());
+    watch
+        .cluster
+        .create("orders", "second", [Log::new(&[1], 5)]);
+    watch.rounds(3);
+    assert_eq!(assert_no_alarm(watch).deleted.names, ["orders"]);
+}
+
+#[test]
+fn without_topic_ids_a_shorter_log_may_be_a_recreated_topic() {
+    let mut cluster = orders(&[1]);
+    cluster.ids.clear();
+    let mut watch = Watch::start(cluster);
+    watch.step(|log| *log = Log::new(&[1], 5));
+    let verdict = watch.verdict();
+    assert_eq!(verdict.valid, Validity::Unknown);
+    assert!(finding(&verdict, Anomaly::LogTruncation).contains("may have been recreated"));
+}
+
+#[test]
+fn a_deposed_leader_with_stale_metadata_raises_no_alarm() {
+    let mut watch = Watch::start(orders(&[1, 2, 3]));
+    watch.stale.insert(1, watch.cluster.clone());
+    watch.cluster.commit("billing", 450);
+    watch.step(|log| {
+        log.elect(2, &[2, 3]);
+        log.end = 500;
+    });
+    assert_eq!(assert_no_alarm(watch).elections, 1);
+}
+
+#[test]
+fn a_deposed_leader_does_not_vouch_for_a_partition_without_a_leader() {
+    let mut watch = Watch::start(orders(&[1]));
+    watch.stale.insert(1, watch.cluster.clone());
+    watch.step(|log| log.elect(-1, &[]));
+    let verdict = watch.verdict();
+    assert_eq!(verdict.valid, Validity::Unknown);
+    let reason = verdict.reason.unwrap();
+    assert!(reason.contains("could not check orders"), "{reason}");
+}
+
+#[test]
+fn a_new_leader_that_cannot_be_asked_for_the_epoch_end_prevents_a_pass() {
+    let mut watch = Watch::start(orders(&[1, 2]));
+    watch.cluster.unsupported.push(Api::OffsetForLeaderEpoch);
+    watch.step(|log| log.elect(2, &[2]));
+    assert_eq!(watch.verdict().valid, Validity::Unknown);
+}
+
+#[test]
+fn groups_that_no_broker_lists_prevent_a_pass() {
+    let mut cluster = orders(&[1]);
+    cluster.unsupported.push(Api::ListGroups);
+    let reason = Watch::start(cluster).verdict().reason.unwrap();
+    assert!(reason.contains("no broker listed its groups"), "{reason}");
+}
+
+#[test]
+fn hidden_topics_are_named_and_the_own_topic_is_left_out() {
+    let mut cluster = orders(&[1]);
+    cluster.create("own", "own", [Log::new(&[1], 5)]);
+    cluster.hidden.insert("salaries".to_owned());
+    let followed = assert_no_alarm(Watch::start(cluster));
+    assert_eq!(followed.topics, Some(1));
+    assert_eq!(followed.hidden.unwrap().names, ["salaries"]);
+}
+
+#[test]
+fn an_older_broker_is_asked_about_a_few_groups_in_each_round() {
+    let mut cluster = orders(&[1]);
+    cluster.unsupported.push(Api::BatchedOffsetFetch);
+    (0..10).for_each(|group| cluster.commit(&group.to_string(), 0));
+    let watch = Watch::start(cluster);
+    assert_eq!(watch.requests_max, 5);
+    assert_eq!(assert_no_alarm(watch).groups, Some(11));
+}
+
+#[test]
+fn ten_thousand_partitions_cost_six_requests_per_round_and_add_nothing_to_the_history() {
+    let mut cluster = orders(&[1, 2, 3]);
+    for topic in (0..100).map(|number| number.to_string()) {
+        let logs = (0..100).map(|index| Log::new(&[index % 3 + 1, (index + 1) % 3 + 1], 10));
+        cluster.create(&topic, &topic, logs);
+        cluster.commit(&topic, 0);
+    }
+    let mut watch = Watch::start(cluster);
+    assert_eq!(watch.requests_max, 5);
+    for log in watch
+        .cluster
+        .logs
+        .values_mut()
+        .flat_map(|logs| logs.values_mut())
+    {
+        let follower = log.metadata.replicas[1];
+        log.elect(follower, &[follower]);
+        log.end += 10;
+    }
+    watch.rounds(2);
+    assert_eq!(watch.requests_max, 6);
+    assert_eq!(watch.ops.len(), 1);
+    let followed = assert_no_alarm(watch);
+    assert_eq!((followed.partitions, followed.elections), (10_001, 10_001));
+}

@@ -1,0 +1,164 @@
+//! Polls the other topics of an existing cluster, on a thread that cannot delay the workload.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::sync::Arc;
+use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
+use std::thread::JoinHandle;
+use std::time::{Duration, Instant};
+
+use plimsoll_checkers::history::events::PartitionEvent;
+use plimsoll_checkers::history::{Observation, Op};
+use plimsoll_engine::net::error::TransportError;
+use tokio::runtime::Runtime;
+use tokio::task::JoinSet;
+
+use super::poll::{Broker, Unreachable, poll};
+use super::tracker::Tracker;
+use crate::connection::{Connection, REMOTE_TIMEOUT};
+use crate::messages::{Request, Response};
+use crate::remote::{ALL_TOPICS_TIMEOUT, RemoteCluster};
+
+/// The pause between two rounds.
+const INTERVAL: Duration = Duration::from_secs(3);
+/// The pause before the final check is retried.
+const RETRY_INTERVAL: Duration = Duration::from_millis(500);
+
+/// Follows every topic that the client may describe, apart from the run's own.
+pub struct TopicMonitor {
+    cluster: RemoteCluster,
+    runtime: Runtime,
+    /// The connections by broker id.
+    connections: BTreeMap<i32, Connection>,
+    tracker: Tracker,
+}
+
+/// A [`TopicMonitor`] that is polling. Dropping it ends the thread after its current round.
+pub struct RunningTopicMonitor {
+    finish: Sender<()>,
+    thread: JoinHandle<()>,
+}
+
+impl TopicMonitor {
+    /// Reads the offsets that later rounds are compared with. It blocks until it has them.
+    ///
+    /// # Errors
+    /// If the async runtime cannot be started.
+    pub fn new(cluster: &RemoteCluster, own_topic: &str) -> io::Result<Self> {
+        let mut builder = tokio::runtime::Builder::new_current_thread();
+        let mut monitor = Self {
+            cluster: cluster.clone(),
+            runtime: builder.enable_all().build()?,
+            connections: BTreeMap::new(),
+            tracker: Tracker::new(own_topic),
+        };
+        // The first round only finds the leaders.
+        monitor.round(Instant::now());
+        monitor.round(Instant::now());
+        monitor.tracker.end_baseline();
+        Ok(monitor)
+    }
+
+    /// Starts to poll. Times count from `start`. Each observation is sent to `history` at once, and
+    /// `notify` receives the events of each round.
+    ///
+    /// # Errors
+    /// If the thread cannot be started.
+    pub fn spawn(
+        self,
+        start: Instant,
+        history: Sender<Op>,
+        notify: fn(&[PartitionEvent]),
+    ) -> io::Result<RunningTopicMonitor> {
+        let (finish, finished) = channel();
+        let builder = std::thread::Builder::new().name("topics".to_owned());
+        let thread = builder.spawn(move || self.run(start, &history, notify, &finished))?;
+        Ok(RunningTopicMonitor { finish, thread })
+    }
+
+    fn run(
+        mut self,
+        start: Instant,
+        history: &Sender<Op>,
+        notify: fn(&[PartitionEvent]),
+        finished: &Receiver<()>,
+    ) {
+        // The receiver is gone only after the run has ended.
+        let record = |op: Op| drop(history.send(op));
+        let round = |monitor: &mut Self| {
+            monitor.round(start);
+            let events = monitor.tracker.take_events();
+            events.iter().map(Observation::to_op).for_each(record);
+            notify(&events);
+        };
+        record(self.tracker.followed().to_op());
+        loop {
+            match finished.recv_timeout(INTERVAL) {
+                Ok(()) => break,
+                Err(RecvTimeoutError::Timeout) => round(&mut self),
+                Err(RecvTimeoutError::Disconnected) => return,
+            }
+        }
+        self.tracker.begin_final_check();
+        // A new leader or commit is found in one round, and compared with the log in the next.
+        round(&mut self);
+        round(&mut self);
+        if !self.tracker.followed().unchecked.is_empty() {
+            std::thread::sleep(RETRY_INTERVAL);
+            round(&mut self);
+        }
+        record(self.tracker.followed().to_op());
+    }
+
+    /// Polls all brokers at the same time.
+    fn round(&mut self, start: Instant) {
+        let mut tasks = JoinSet::new();
+        for (node, broker) in self.cluster.directory.brokers().into_iter().enumerate() {
+            let known = self.connections.remove(&broker.id);
+            let mut connection =
+                known.unwrap_or_else(|| Connection::new(Arc::new(self.cluster.context()), 0, node));
+            let plan = self.tracker.plan(broker.id);
+            let task = async move { (broker.id, poll(&mut connection, &plan).await, connection) };
+            tasks.spawn_on(task, self.runtime.handle());
+        }
+        let mut polls = BTreeMap::new();
+        for (id, poll, connection) in self.runtime.block_on(tasks.join_all()) {
+            self.connections.insert(id, connection);
+            // The address may now belong to another cluster.
+            let poll = poll.filter(|poll| poll.metadata.id.as_deref() == self.cluster.id());
+            polls.extend(poll.map(|poll| (id, poll)));
+        }
+        let now_ns = u64::try_from(start.elapsed().as_nanos()).unwrap_or(u64::MAX);
+        self.tracker.add_round(now_ns, &polls);
+    }
+}
+
+impl RunningTopicMonitor {
+    /// Checks every partition once more, and waits until the last observation has been sent.
+    ///
+    /// # Errors
+    /// If the thread has panicked.
+    pub fn finish(self) -> io::Result<()> {
+        // Sending fails only after a panic, which the join reports.
+        let _ = self.finish.send(());
+        let joined = self.thread.join();
+        joined.map_err(|_| io::Error::other("the monitor of the other topics panicked"))
+    }
+}
+
+impl Broker for Connection {
+    async fn ask(&mut self, request: Request) -> Result<Option<Response>, Unreachable> {
+        let result = match self.api_versions(REMOTE_TIMEOUT).await {
+            Ok(_) => self.call(&request, ALL_TOPICS_TIMEOUT).await,
+            Err(error) => Err(error),
+        };
+        match result {
+            Ok(response) => Ok(Some(response)),
+            Err(TransportError::Unsupported(_) | TransportError::Incompatible(_)) => Ok(None),
+            Err(_) => {
+                self.close();
+                Err(Unreachable)
+            }
+        }
+    }
+}

@@ -1,0 +1,315 @@
+//! A cluster that the harness did not start, and knows only through its metadata.
+//!
+//! The blocking methods open a new connection for each request and fall back to the bootstrap
+//! servers, so they keep working when brokers restart or change their addresses.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use plimsoll_checkers::history::error_code::{self, UNKNOWN_TOPIC_OR_PARTITION};
+
+use plimsoll_engine::system::{Layout, NodeSpec};
+
+use plimsoll_engine::net::error::{TransportError, lost, not_sent};
+
+use super::admin::AdminError;
+use super::connection::directory::{Broker, Directory};
+use super::connection::endpoint::{Bootstrap, Endpoint};
+use super::connection::known_nodes::KnownNodes;
+use super::connection::{Connection, ConnectionContext, REMOTE_TIMEOUT};
+use crate::messages::{BrokerMetadata, ClusterMetadata, Metadata, Request, Response};
+
+/// The metadata of all topics can be large.
+pub(crate) const ALL_TOPICS_TIMEOUT: Duration = Duration::from_secs(15);
+const DELETE_LIMIT: Duration = Duration::from_secs(30);
+const DELETE_BACKOFF: Duration = Duration::from_millis(500);
+const NEVER_DELETED: [i16; 3] = [
+    error_code::TOPIC_AUTHORIZATION_FAILED,
+    error_code::CLUSTER_AUTHORIZATION_FAILED,
+    error_code::TOPIC_DELETION_DISABLED,
+];
+
+/// Returns the name that the broker with this ID has in histories and reports.
+pub fn broker_name(id: i32) -> String {
+    format!("n{id}")
+}
+
+/// An existing cluster. Clones share the list of brokers.
+#[derive(Clone, Debug)]
+pub struct RemoteCluster {
+    bootstrap: Bootstrap,
+    context: ConnectionContext,
+    pub(crate) directory: Directory,
+    /// The metadata at the time of connecting, without topics.
+    initial: ClusterMetadata,
+}
+
+impl RemoteCluster {
+    pub(crate) fn new(bootstrap: &Bootstrap, mut context: ConnectionContext) -> RemoteCluster {
+        let directory = Directory::default();
+        context.nodes = KnownNodes::following(directory.clone());
+        RemoteCluster {
+            bootstrap: bootstrap.clone(),
+            context,
+            directory,
+            initial: ClusterMetadata::default(),
+        }
+    }
+
+    /// Finds the brokers, and checks that each of them responds at its advertised address. All
+    /// connections are made with `context`, apart from its nodes.
+    ///
+    /// # Errors
+    /// If no bootstrap server responds, or a broker does not.
+    pub fn connect(
+        bootstrap: &Bootstrap,
+        context: ConnectionContext,
+    ) -> Result<RemoteCluster, AdminError> {
+        let mut cluster = RemoteCluster::new(bootstrap, context);
+        block_on(cluster.discover()).map_err(AdminError::Failed)?;
+        Ok(cluster)
+    }
+
+    async fn discover(&mut self) -> Result<(), String> {
+        let request = Request::Cluster { topics: false };
+        let response = self.call_any(&self.bootstrap.0, &request, "").await;
+        self.initial = cluster_metadata(response.map_err(|error| match error {
+            TransportError::Connection(_) => format!(
+                "no bootstrap server responded ({error}); check --bootstrap-server and --command-config"
+            ),
+            other => other.to_string(),
+        })?)?;
+        self.initial.brokers.sort_by_key(|broker| broker.id);
+        for broker in &self.initial.brokers {
+            let unreachable = |reason: String| {
+                format!(
+                    "broker {} does not respond at the address that it advertises ({reason}); check that it is running, and that this machine can reach its advertised.listeners",
+                    broker.id
+                )
+            };
+            let endpoint = advertised(broker).map_err(unreachable)?;
+            let checked = self.call(&endpoint, &request, "").await;
+            checked.map_err(|error| match error {
+                TransportError::Rejected(reason) => reason,
+                other => unreachable(other.to_string()),
+            })?;
+            self.directory.set(Broker {
+                id: broker.id,
+                addr: Some(endpoint.resolve().await.map_err(unreachable)?),
+                endpoint: Some(endpoint),
+            });
+        }
+        if self.initial.brokers.is_empty() {
+            Err("the cluster lists no brokers; wait until it has started".to_owned())
+        } else {
+            Ok(())
+        }
+    }
+
+    /// Returns the cluster's id, if it reports one.
+    pub fn id(&self) -> Option<&str> {
+        self.initial.id.as_deref()
+    }
+
+    /// Returns the bootstrap servers.
+    pub fn bootstrap(&self) -> &Bootstrap {
+        &self.bootstrap
+    }
+
+    /// Returns the brokers that were listed at the time of connecting, in node order.
+    pub fn brokers(&self) -> &[BrokerMetadata] {
+        &self.initial.brokers
+    }
+
+    /// Returns the same brokers as nodes.
+    pub fn layout(&self) -> Layout {
+        let node = |broker: &BrokerMetadata| NodeSpec {
+            is_controller: false,
+            addr: std::net::Ipv4Addr::UNSPECIFIED,
+            rack: self.initial.racks.get(&broker.id).cloned(),
+            ..NodeSpec::new(broker_name(broker.id), broker.id)
+        };
+        Layout {
+            nodes: self.brokers().iter().map(node).collect(),
+        }
+    }
+
+    /// Returns the context of connections by node index, which follow the brokers' addresses.
+    pub fn context(&self) -> ConnectionContext {
+        self.context.clone()
+    }
+
+    /// Returns the same cluster, with connections for `topic`.
+    pub(crate) fn with_topic(&self, topic: &str) -> Self {
+        let mut cluster = self.clone();
+        topic.clone_into(&mut cluster.context.topic);
+        cluster
+    }
+
+    /// Returns the current brokers and all topics that the client may describe.
+    ///
+    /// # Errors
+    /// If no broker responds.
+    pub fn describe(&self) -> Result<ClusterMetadata, String> {
+        cluster_metadata(self.request(&self.endpoints(), &Request::Cluster { topics: true }, "")?)
+    }
+
+    /// Returns the metadata of `topic` according to a broker whose ID is not `excluded`.
+    ///
+    /// # Errors
+    /// If no such broker responds.
+    pub fn metadata(&self, topic: &str, excluded: &[i32]) -> Result<Metadata, String> {
+        let mut brokers = self.directory.brokers();
+        brokers.retain(|broker| !excluded.contains(&broker.id));
+        let endpoints = Vec::from_iter(brokers.into_iter().filter_map(|broker| broker.endpoint));
+        match self.request(&endpoints, &Request::Metadata, topic)? {
+            Response::Metadata(metadata) => Ok(metadata),
+            _ => Err("unexpected response type".to_owned()),
+        }
+    }
+
+    /// Checks that `broker` responds at its advertised address.
+    ///
+    /// # Errors
+    /// The reason that it does not.
+    pub fn ping(&self, broker: &BrokerMetadata) -> Result<(), String> {
+        let request = Request::Cluster { topics: false };
+        self.request(&[advertised(broker)?], &request, "").map(drop)
+    }
+
+    /// Sends a request about `topic` to one broker. Returns `None` if the broker lacks an optional API.
+    ///
+    /// # Errors
+    /// If it does not respond, or an ACL is missing.
+    pub fn ask(
+        &self,
+        broker: &BrokerMetadata,
+        request: &Request,
+        topic: &str,
+    ) -> Result<Option<Response>, String> {
+        block_on(async {
+            match self.call(&advertised(broker)?, request, topic).await {
+                Err(TransportError::Unsupported(_)) => Ok(None),
+                result => result.map(Some).map_err(|error| error.to_string()),
+            }
+        })
+    }
+
+    fn request(&self, to: &[Endpoint], request: &Request, topic: &str) -> Result<Response, String> {
+        block_on(async {
+            let result = self.call_any(to, request, topic).await;
+            result.map_err(|error| error.to_string())
+        })
+    }
+
+    /// Deletes a topic, if it exists. The brokers are tried in turn, because with ZooKeeper only the
+    /// controller can. Signals do not interrupt this.
+    ///
+    /// # Errors
+    /// If the cluster refuses, or does not confirm the deletion in time.
+    pub fn delete_topic(&self, name: &str) -> Result<(), String> {
+        let (started, mut endpoints) = (Instant::now(), self.endpoints());
+        block_on(async {
+            loop {
+                let error = match self.call_any(&endpoints, &Request::DeleteTopic, name).await {
+                    Ok(Response::TopicDeleted {
+                        code: 0 | UNKNOWN_TOPIC_OR_PARTITION,
+                    }) => return Ok(()),
+                    Ok(Response::TopicDeleted { code }) if NEVER_DELETED.contains(&code) => {
+                        return Err(error_code::name(code));
+                    }
+                    Ok(Response::TopicDeleted { code }) => error_code::name(code),
+                    Ok(_) => return Err("unexpected response type".to_owned()),
+                    Err(error @ TransportError::Connection(_)) => error.to_string(),
+                    Err(error) => return Err(error.to_string()),
+                };
+                if started.elapsed() > DELETE_LIMIT {
+                    return Err(error);
+                }
+                endpoints.rotate_left(1);
+                tokio::time::sleep(DELETE_BACKOFF).await;
+            }
+        })
+    }
+
+    /// Returns the known brokers, followed by the other bootstrap servers.
+    fn endpoints(&self) -> Vec<Endpoint> {
+        let brokers = self.directory.brokers().into_iter();
+        let mut endpoints = Vec::from_iter(brokers.filter_map(|broker| broker.endpoint));
+        let mut others = self.bootstrap.0.clone();
+        others.retain(|endpoint| !endpoints.contains(endpoint));
+        endpoints.extend(others);
+        endpoints
+    }
+
+    /// Tries `endpoints` in order until one responds, or fails in a way that the others would too.
+    pub(crate) async fn call_any(
+        &self,
+        endpoints: &[Endpoint],
+        request: &Request,
+        topic: &str,
+    ) -> Result<Response, TransportError> {
+        let (mut errors, mut rejection) = (Vec::new(), None);
+        for endpoint in endpoints {
+            match self.call(endpoint, request, topic).await {
+                Err(TransportError::Connection(error)) => errors.push(error.message().to_owned()),
+                // A load balancer in front of a stopped broker looks like a protocol mismatch.
+                Err(error @ TransportError::Rejected(_)) => rejection = rejection.or(Some(error)),
+                result => return result,
+            }
+        }
+        Err(rejection.unwrap_or_else(|| lost(errors.join("; "))))
+    }
+
+    async fn call(
+        &self,
+        endpoint: &Endpoint,
+        request: &Request,
+        topic: &str,
+    ) -> Result<Response, TransportError> {
+        let broker = Broker {
+            id: -1,
+            addr: Some(endpoint.resolve().await.map_err(not_sent)?),
+            endpoint: Some(endpoint.clone()),
+        };
+        let context = ConnectionContext {
+            nodes: KnownNodes::following(Directory::new([broker])),
+            topic: topic.to_owned(),
+            // Fallbacks are recorded by node index, which is 0 for every endpoint.
+            versions: Default::default(),
+            ..self.context.clone()
+        };
+        let timeout = match request {
+            Request::Cluster { topics: true } => ALL_TOPICS_TIMEOUT,
+            _ => REMOTE_TIMEOUT,
+        };
+        let mut connection = Connection::new(Arc::new(context), 0, 0);
+        let result = connection.call(request, timeout).await;
+        result.map_err(|error| match error {
+            TransportError::Connection(_) => lost(format!("{endpoint}: {error}")),
+            other => other,
+        })
+    }
+}
+
+fn advertised(broker: &BrokerMetadata) -> Result<Endpoint, String> {
+    Endpoint::of(broker).ok_or_else(|| format!("{} is not a port", broker.port))
+}
+
+fn cluster_metadata(response: Response) -> Result<ClusterMetadata, String> {
+    match response {
+        Response::Cluster(metadata) => Ok(metadata),
+        _ => Err("unexpected response type".to_owned()),
+    }
+}
+
+fn block_on<T>(future: impl Future<Output = Result<T, String>>) -> Result<T, String> {
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build()
+        .map_err(|error| format!("cannot start the async runtime: {error}"))?;
+    let result = runtime.block_on(future);
+    // Dropping the runtime would wait for a name lookup that has timed out.
+    runtime.shutdown_background();
+    result
+}

@@ -1,0 +1,184 @@
+//! A Kafka-aware proxy that injects request faults, and records the requests of the clients under test.
+//!
+//! Each client connection maps to one broker connection, whose messages are never reordered or
+//! repeated. The proxy runs inside the client's network namespace, so network faults apply to its
+//! broker connections, and brokers see the client's address.
+
+mod frame;
+#[doc(hidden)]
+pub mod fuzzing;
+mod host;
+mod latest_requests;
+mod leaders;
+mod nemesis;
+mod port;
+mod recorder;
+mod rejection;
+mod relay;
+mod request;
+pub mod request_log;
+mod response;
+mod rewrite;
+mod rules;
+mod socket;
+mod tap;
+#[cfg(test)]
+mod tests;
+
+use std::io;
+use std::net::{Ipv4Addr, SocketAddr};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use plimsoll_engine::system::Layout;
+use plimsoll_nemesis::inject::Nemesis;
+use plimsoll_nemesis::lab::Netns;
+use tokio::net::TcpListener;
+use tokio::sync::oneshot;
+
+use crate::request_log::RequestEvents;
+
+pub use self::frame::{FrameReader, write_frame};
+pub use self::host::{HostPorts, HostProxy};
+pub use self::latest_requests::LatestRequests;
+use self::leaders::LeaderHistory;
+use self::nemesis::RequestNemesis;
+pub use self::port::PortMirrors;
+use self::recorder::Recorder;
+pub use self::recorder::Scope;
+pub use self::relay::forward;
+pub use self::rewrite::Endpoints;
+use self::rules::{LOCAL_CLIENTS, Route, Rules};
+pub use self::socket::{accept, bind, connect};
+use self::tap::Tap;
+
+/// The address that stands in for the first node.
+const FIRST_ADDR: Ipv4Addr = Ipv4Addr::new(127, 10, 0, 1);
+/// Kafka's default `socket.connection.setup.timeout.ms`.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// A running proxy, with one thread per namespace. Dropping it closes its connections.
+pub struct Proxy {
+    layout: Layout,
+    port: u16,
+    rules: Rules,
+    leaders: LeaderHistory,
+    recorder: Recorder,
+    /// The ports of all namespaces.
+    pub ports: PortMirrors,
+    /// A thread ends when its sender is dropped.
+    threads: Vec<oneshot::Sender<()>>,
+}
+
+impl Proxy {
+    /// Starts a proxy for the `brokers` that listen on `port`.
+    ///
+    /// It has the same loopback addresses in each of `namespaces`. If there are none, it runs in
+    /// the current namespace.
+    ///
+    /// # Errors
+    /// If a socket cannot be bound or a thread cannot be started.
+    pub fn start(brokers: &Layout, port: u16, namespaces: &[&Netns]) -> anyhow::Result<Proxy> {
+        let mut layout = brokers.clone();
+        for (node, addr) in layout.nodes.iter_mut().zip(FIRST_ADDR.to_bits()..) {
+            node.addr = addr.into();
+        }
+        let mut proxy = Proxy {
+            layout,
+            port: 0,
+            rules: Rules::default(),
+            leaders: LeaderHistory::default(),
+            recorder: Recorder::default(),
+            ports: PortMirrors::default(),
+            threads: Vec::new(),
+        };
+        if namespaces.is_empty() {
+            proxy.listen(LOCAL_CLIENTS, brokers, port)?;
+        }
+        for netns in namespaces {
+            netns.within(|| proxy.listen(netns.name(), brokers, port))?;
+        }
+        Ok(proxy)
+    }
+
+    /// Returns the nodes with the addresses at which clients reach them through the proxy.
+    pub fn layout(&self) -> &Layout {
+        &self.layout
+    }
+
+    /// Returns the port on which the proxy listens.
+    pub fn port(&self) -> u16 {
+        self.port
+    }
+
+    /// Returns a nemesis that injects request faults through this proxy.
+    pub fn nemesis(&self) -> Box<dyn Nemesis> {
+        Box::new(RequestNemesis::new(self.rules.clone()))
+    }
+
+    /// Starts to record the requests of new connections.
+    pub fn record(&self, scope: Scope) {
+        let nodes = self.layout.nodes.iter();
+        let names = nodes.map(|node| (node.socket(self.port), node.name.clone()));
+        self.recorder.start(scope, names.collect());
+    }
+
+    /// Returns the later events of the request log, for a workload that acts on them.
+    pub fn request_events(&self) -> RequestEvents {
+        self.recorder.events()
+    }
+
+    /// Starts to keep the log of a client library, in a run that began at `origin`. Returns `None` for
+    /// other clients, whose workload writes their log.
+    pub fn keep_latest_requests(&self, origin: Instant) -> Option<LatestRequests> {
+        let is_library = matches!(self.recorder.scope(), Some(Scope::Library { .. }));
+        is_library.then(|| LatestRequests::follow(&self.recorder, origin))
+    }
+
+    /// Serves `client` on a new thread, which inherits the namespace of the calling thread.
+    fn listen(&mut self, client: &str, brokers: &Layout, broker_port: u16) -> io::Result<()> {
+        let runtime = tokio::runtime::Builder::new_current_thread()
+            .enable_all()
+            .build()?;
+        let (port, listeners) = socket::bind(&self.layout, self.port)?;
+        self.port = port;
+        let endpoints = Endpoints::new(&self.layout, port).advertised_as(brokers, broker_port);
+        let nodes = brokers.nodes.iter().zip(listeners);
+        for (node, listener) in nodes.filter(|(node, _)| node.is_broker) {
+            let tap = Tap {
+                rules: self.rules.clone(),
+                leaders: self.leaders.clone(),
+                recorder: self.recorder.clone(),
+                route: Route {
+                    client: client.to_owned(),
+                    broker: node.name.clone(),
+                },
+            };
+            let (broker, endpoints) = (node.socket(broker_port), endpoints.clone());
+            let serve = move |stream| serve(stream, broker, endpoints.clone(), tap.clone());
+            runtime.spawn(self.ports.add(listener, broker, serve));
+        }
+        self.threads.push(spawn(runtime)?);
+        Ok(())
+    }
+}
+
+/// Drives `runtime` on a new thread in the caller's namespace, until the result is dropped.
+fn spawn(runtime: tokio::runtime::Runtime) -> io::Result<oneshot::Sender<()>> {
+    let (running, stopped) = oneshot::channel();
+    let thread = std::thread::Builder::new().name("proxy".to_owned());
+    thread.spawn(move || runtime.block_on(stopped))?;
+    Ok(running)
+}
+
+async fn serve(listener: TcpListener, broker: SocketAddr, endpoints: Endpoints, tap: Tap) {
+    let shared = Arc::new((endpoints, tap));
+    loop {
+        let (client, shared) = (socket::accept(&listener).await, Arc::clone(&shared));
+        // The client sees any error as a closed connection.
+        tokio::spawn(async move {
+            let broker = socket::connect(broker, CONNECT_TIMEOUT).await?;
+            relay::relay(client, broker, &shared.0, Some(&shared.1)).await
+        });
+    }
+}
