@@ -87,8 +87,11 @@ fn read_ahead(
     emptied: &Receiver<Vec<u8>>,
 ) {
     loop {
-        let mut bytes = emptied.try_recv().unwrap_or_default();
-        bytes.resize(CHUNK_BYTES, 0);
+        // This crate is not optimized, so `resize` would write each byte in a call of its own.
+        let mut bytes = match emptied.try_recv() {
+            Ok(bytes) if bytes.len() == CHUNK_BYTES => bytes,
+            _ => vec![0; CHUNK_BYTES],
+        };
         let chunk = fill(source, &mut bytes).map(|(filled, is_truncated)| {
             bytes.truncate(filled);
             Chunk {
