@@ -154,6 +154,15 @@ impl Checker for MirrorChecker {
     }
 }
 
+/// Returns the checker for a `model` that only a bundled workload records, and that has no options.
+pub fn workload_checker(model: Model) -> Option<Box<dyn Checker>> {
+    match model {
+        Model::Pipeline => Some(Box::new(PipelineChecker)),
+        Model::Mirror => Some(Box::new(MirrorChecker)),
+        _ => None,
+    }
+}
+
 /// Runs every checker on a recorded run and merges the verdicts.
 ///
 /// The first verdict supplies the workload detail and the totals. The others add their findings,

@@ -22,7 +22,7 @@ mod tests;
 pub use any_verdict::AnyVerdict;
 pub use checker::{
     CheckError, Checker, KeyValueChecker, LogChecker, MirrorChecker, ModelChecker, PipelineChecker,
-    check_all,
+    check_all, workload_checker,
 };
 pub use plimsoll_checkers_clients as clients;
 pub use plimsoll_checkers_core::cause::{Cause, CauseKind, CauseSummary, Component, LossCause};

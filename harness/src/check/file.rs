@@ -8,9 +8,7 @@ use plimsoll_checkers::key_value::{StoreOptions, check_store, is_store};
 use plimsoll_checkers::models::{
     Model, ModelOptions, ModelSelection, SettingSource, check_model, require_log_ops,
 };
-use plimsoll_checkers::{
-    AnyVerdict, Checker, MirrorChecker, ModelChecker, PipelineChecker, check, check_all, evaluate,
-};
+use plimsoll_checkers::{AnyVerdict, ModelChecker, check, check_all, evaluate, workload_checker};
 use plimsoll_engine::run_dir;
 use plimsoll_engine::usage::UsageError;
 use plimsoll_report::escape::printable;
@@ -105,12 +103,7 @@ fn verdict(
         return Ok(evaluate(check(history), &guarantees).into());
     }
     args.validate_for_model(selection.model)?;
-    let own_checker: Option<Box<dyn Checker>> = match selection.model {
-        Model::Pipeline => Some(Box::new(PipelineChecker)),
-        Model::Mirror => Some(Box::new(MirrorChecker)),
-        _ => None,
-    };
-    if let Some(checker) = own_checker {
+    if let Some(checker) = workload_checker(selection.model) {
         return check_all(&[checker], history).map_err(|error| match error {
             plimsoll_checkers::CheckError::Malformed(error) => malformed(error),
             other => malformed(HistoryError::new(1, other.to_string())),

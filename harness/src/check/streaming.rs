@@ -7,11 +7,11 @@
 
 use std::path::Path;
 
-use plimsoll_checkers::evaluate;
 use plimsoll_checkers::formats::{Format as FileFormat, text_start};
 use plimsoll_checkers::key_value::is_store;
 use plimsoll_checkers::models::{Model, ModelSelection, SettingSource as Source};
 use plimsoll_checkers::stream::{Accuracy, LogStream, StreamReader, check_lines};
+use plimsoll_checkers::{evaluate, workload_checker};
 use plimsoll_engine::usage::UsageError;
 use plimsoll_report::text::text_if;
 use plimsoll_report::{evidence, unmeasured_by_stream};
@@ -77,7 +77,7 @@ fn check_file(
     let partial = describe_truncation(is_truncated, streamed.torn_line);
     let has_observations = streamed.has_observations;
     let model = streamed.header.as_ref().and_then(|header| header.model);
-    let has_own_checker = matches!(model, Some(Model::Pipeline | Model::Mirror));
+    let has_own_checker = model.and_then(workload_checker).is_some();
     if has_own_checker || (accuracy == Accuracy::Exact && (partial.is_some() || !has_observations))
     {
         return Ok(None);

@@ -13,7 +13,7 @@ use plimsoll_engine::usage::{UsageError, unsupported, usage_error};
 use plimsoll_nemesis::faults::{FaultKind, Need, Plane, TargetRole};
 use plimsoll_spec::options::{Key, Options, Overrides, Setting};
 use plimsoll_spec::{Capabilities, RunSpec};
-use plimsoll_workloads::{PipelineKind, WorkloadChoice};
+use plimsoll_workloads::WorkloadChoice;
 
 use crate::cluster::{Cluster, Execution, OpenRequest, Opened};
 use crate::compose::{AppService, ClusterOptions, ComposeCluster, MirrorService, read_model};
@@ -69,10 +69,7 @@ pub fn capabilities(options: &Options) -> Capabilities {
         |kind| kind.needs(Need::Lab),
         "it requires the lab; use --system kafka",
     );
-    if options.workload.is_mirror() {
-        cluster.defaults.set(Setting::Rate(MIRROR_RATE));
-        cluster.defaults.set(Setting::Keys(MIRROR_KEYS));
-    }
+
     if options.app_service.is_some() {
         cluster.refuse_faults(
             FaultKind::affects_requests,
@@ -80,6 +77,12 @@ pub fn capabilities(options: &Options) -> Capabilities {
         );
     }
     cluster
+}
+
+/// Sets the defaults of a test of a mirror between two clusters of containers.
+pub(crate) fn add_mirror_defaults(cluster: &mut Capabilities) {
+    cluster.defaults.set(Setting::Rate(MIRROR_RATE));
+    cluster.defaults.set(Setting::Keys(MIRROR_KEYS));
 }
 
 /// Adds the faults that would not work on the discovered containers.
@@ -212,8 +215,8 @@ pub fn open(request: OpenRequest<'_>) -> anyhow::Result<Opened> {
     let nodes = compose.topology.all_nodes();
     let nodes = nodes.map(|(spec, member)| format!("{} ({})", spec.name, member.container.name));
     say!("found {}", Vec::from_iter(nodes).join(", "));
-    system.description =
-        compose.open_gateway(system.library.is_some() || options.workload.is_pipeline())?;
+    system.description = compose
+        .open_gateway(system.library.is_some() || options.workload.properties().has_group)?;
     system.version = String::new();
     let capabilities = discovered_capabilities(spec, &compose);
     let (title, has_kafka_jar) = compose.identify()?;
@@ -314,11 +317,9 @@ impl Cluster for Containers {
         options.replication_factor = options.replication_factor.min(brokers);
         options.controllers = u16::try_from(layout.nodes.len())? - brokers;
         // An application decides which topic it reads.
-        let is_named = spec.is_set(Key::Topic)
-            || spec.is_set(Key::Input)
-            || options.workload.pipeline() == Some(PipelineKind::App);
+        let is_named = spec.is_set(Key::Topic) || spec.is_set(Key::Input) || options.is_app();
         // A mirror's warnings are recognized by the topic's name.
-        if (self.compose.was_running || options.workload.is_mirror()) && !is_named {
+        if (self.compose.was_running || self.info.backup.is_some()) && !is_named {
             options.topic = format!("plimsoll-{}", self.compose.run_id);
         }
         if options.has_site_latency()

@@ -74,7 +74,7 @@ impl LiveNodes {
         }
         // The proxy of an earlier test on these nodes has that test's request log.
         info.proxy = None;
-        if effective.options.workload.is_external() {
+        if effective.options.workload.properties().has_host_clients {
             if info.host_proxy.is_none() {
                 let netns = lab.map(|lab| lab.netns(UNPINNED_NETNS)).transpose()?;
                 let proxy = HostProxy::start(&info.layout, info.client_port(), netns);

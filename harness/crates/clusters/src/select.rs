@@ -94,7 +94,7 @@ fn restrict_mirror(cluster: &mut Capabilities, kind: Kind, options: &Options) {
         "a test of a mirror has only process and network faults",
     );
     match (kind, options.mirror_site()) {
-        (Kind::Containers, _) => {}
+        (Kind::Containers, _) => containers::add_mirror_defaults(cluster),
         (Kind::Simulator, Some(_)) => cluster.refuse_options(
             &[Key::UncleanElections, Key::Mode],
             "its mirror would not notice that a source partition was truncated",

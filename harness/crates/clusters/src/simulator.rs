@@ -269,7 +269,8 @@ impl Cluster for Simulator {
         };
         let result = self.simulate(effective, workload, &mut recorder, observer)?;
         let aborted = signals.at_once.load(Ordering::Relaxed);
-        self.finished = (!aborted && effective.options.workload.is_log()).then_some(result.cluster);
+        self.finished = (!aborted && effective.options.workload.properties().explains_losses)
+            .then_some(result.cluster);
         Ok(RunOutcome {
             session: result.session,
             recorder,

@@ -45,7 +45,7 @@ pub fn conclude(
     if result.aborted {
         return Ok(stop::report_abort(&dir));
     }
-    if run.options.workload.is_external() {
+    if run.options.workload.properties().clients_choose_topics {
         let header = crate::header::header(run, result.session.as_ref());
         replace_header(&run.record.dir.journal(), &header)?;
     } else {
@@ -123,7 +123,8 @@ fn publish(
 
 /// Returns the requests of the client library, if they were recorded and the run did not pass.
 fn library_requests(run: Run<'_>, history: &History, verdict: &AnyVerdict) -> Option<RequestLog> {
-    let is_library = run.options.client.is_library() && !run.options.workload.is_external();
+    let is_library =
+        run.options.client.is_library() && !run.options.workload.properties().has_host_clients;
     if !is_library || verdict.valid() == Validity::Valid {
         return None;
     }

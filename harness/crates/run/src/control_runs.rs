@@ -42,8 +42,11 @@ const STEADY_SHARE: f64 = 0.55;
 
 /// Returns whether control runs must be recorded for a test. Says so if an application cannot have them.
 pub fn needs_control_runs(options: &Options) -> bool {
+    if !options.applies_to_workload(Key::ControlRuns) || options.control_runs.is_some() {
+        return false;
+    }
     // A shared cluster would keep the topics and offsets of the runs without faults.
-    if !options.is_app() || options.control_runs.is_some() || capabilities(options).is_shared {
+    if capabilities(options).is_shared {
         return false;
     }
     let can_start_afresh = options.can_start_afresh();

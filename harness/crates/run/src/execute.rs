@@ -15,6 +15,7 @@ use plimsoll_report::secret;
 use plimsoll_spec::RunSpec;
 use plimsoll_spec::options::Key;
 use plimsoll_systems::{Description, Protocol};
+use plimsoll_workloads::ClusterReuse;
 
 use crate::components::Components;
 use crate::control_runs::job_with_control_runs;
@@ -32,13 +33,13 @@ use crate::workloads::library;
 /// interruption.
 pub fn run(spec: &RunSpec, components: Components) -> anyhow::Result<Exit> {
     let job = job_with_control_runs(spec)?;
-    let is_external = spec.options().workload.is_external();
-    if is_external {
+    let has_host_clients = spec.options().workload.properties().has_host_clients;
+    if has_host_clients {
         up::exit_with_parent()?;
     }
     execute(&job, components, &|| {
         let bind = || HostPorts::bind(spec.options().nodes.into());
-        let ports = is_external.then(bind).transpose()?;
+        let ports = has_host_clients.then(bind).transpose()?;
         let shared = ports.as_ref().map(HostPorts::share).transpose()?;
         let file = job.write()?;
         launch(
@@ -91,11 +92,10 @@ pub fn can_share_cluster(first: &RunSpec, next: &RunSpec) -> bool {
             || kind.needs(Need::Kafka)
             || kind.affects_requests()
     };
-    // Only these workloads can start again under a new name. A mirror may copy only the topic that
-    // the user has named.
-    let can_rename =
-        options.workload.is_log() || options.workload.is_mirror() && !first.is_set(Key::Topic);
-    can_rename
+    // Instances that the user has configured may know the topic by its name.
+    let has_fixed_topic = options.workload.properties().runs_instances && first.is_set(Key::Topic);
+    options.workload.properties().cluster_reuse != ClusterReuse::Never
+        && !has_fixed_topic
         && !cluster.has_virtual_time
         && Description::load(&options.system)
             .is_ok_and(|description| description.speaks == Protocol::Kafka)
@@ -108,12 +108,13 @@ pub fn can_share_cluster(first: &RunSpec, next: &RunSpec) -> bool {
         && !next.faults().any(changes_cluster)
 }
 
-/// Returns whether `next` can use the cluster of a test that ended with `exit`. Only a valid verdict
-/// shows that every replica has recovered, but a mirror's test begins by verifying both clusters.
+/// Returns whether `next` can use the cluster of a test that ended with `exit`.
 fn can_follow(next: &RunSpec, exit: Exit) -> bool {
     match exit {
         Exit::Valid => true,
-        Exit::Violation | Exit::Unknown => next.options().workload.is_mirror(),
+        Exit::Violation | Exit::Unknown => {
+            next.options().workload.properties().cluster_reuse == ClusterReuse::AfterAnyVerdict
+        }
         _ => false,
     }
 }

@@ -30,7 +30,7 @@ pub fn guarantees(run: Run<'_>) -> Guarantees {
     };
     let disk = destroys_data(options.flush == Flush::Batch);
     // The client settings of a pipeline belong to its subject, not to the feeder.
-    let settings = if options.workload.is_pipeline() {
+    let settings = if options.workload.properties().has_feeder {
         Settings {
             acks: Acks::All,
             idempotent: false,

@@ -21,7 +21,7 @@ pub fn record(run: Run<'_>, outcome: &mut RunOutcome) -> anyhow::Result<()> {
     }
     let has_failed_to_start = outcome.failure.is_some()
         && outcome.session.phase() == Phase::Setup
-        && !run.options.workload.is_external();
+        && !run.options.workload.properties().has_host_clients;
     if let Some(reason) = MissingFeature::explain(&features).filter(|_| has_failed_to_start) {
         let dir = run.record.dir.path().display();
         bail!(UsageError(format!(

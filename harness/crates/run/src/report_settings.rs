@@ -158,7 +158,7 @@ fn value(run: Run<'_>, options: &Options, scenario: Option<&Scenario>, key: Key)
         Key::Elr => if run.effective.elr { "on" } else { "off" }.to_owned(),
         Key::Workload if options.workload == WorkloadChoice::Custom => run.record.name.to_owned(),
         Key::Rate => format!("{} ops/s", options.rate),
-        Key::Partitions if run.options.workload.is_external() => return None,
+        Key::Partitions if run.options.workload.properties().clients_choose_topics => return None,
         Key::Faults | Key::FaultInterval if run.spec.takes_steps() => return None,
         Key::Faults => scenario.map_or_else(
             || faults(options),

@@ -80,7 +80,7 @@ impl ClusterFacts {
             site_count: run.cluster.layout.site_count(),
             replication_factor: options.replication_factor,
             min_insync: options.min_insync(),
-            acks_all: options.acks == Acks::All || options.workload.is_pipeline(),
+            acks_all: options.acks == Acks::All || options.workload.properties().has_feeder,
             idempotent: options.idempotent,
             unclean_elections: options.unclean_elections,
             syncs_batches: options.flush == Flush::Batch,

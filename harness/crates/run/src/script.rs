@@ -126,44 +126,16 @@ pub fn fault_goal(run: Run<'_>) -> Option<FaultGoal> {
             needs_each_kind: false,
         });
     }
-    if run.spec.scenario().is_some()
-        || options.workload.is_external()
-        || options.faults.kinds.is_empty()
-    {
+    if run.spec.scenario().is_some() || options.faults.kinds.is_empty() {
         return None;
     }
-    let has = |kind| options.faults.kinds.contains(&kind);
-    let at_leaders = options.fault_target == TargetRole::Leader && options.replication_factor > 1;
-    let partitions = has(FaultKind::Partition).then_some(options.fault_plane);
-    let forces_failover = |kind: &FaultKind| {
-        kind.disables_node()
-            && !(run.cluster.capabilities.has_virtual_time && kind.is_in(FaultGroup::Machine))
-            && !kind.affects_requests()
-    };
-    let requires = match partitions {
-        _ if !at_leaders && !instance_fault_kinds(run).is_empty() => {
-            if options.is_app() {
-                Requirement::WorkingInstance
-            } else {
-                Requirement::InstanceFault
-            }
-        }
-        _ if !at_leaders || !options.has_leaders(&run.cluster.system.description) => {
-            Requirement::Fault
-        }
-        // A leader that still reaches the controllers keeps its partitions.
-        Some(Plane::Replication) => Requirement::FailoverOrIsrShrink,
-        _ if options.faults.kinds.iter().any(forces_failover) => Requirement::Failover,
-        None | Some(Plane::Client) => Requirement::Fault,
-        Some(_) => Requirement::Failover,
-    };
     let detection_ms = options.detection_ms(run.effective.timers());
     let limit_ms = match options.time_limit.ms {
         UNTIL_STOPPED_MS => 2 * options.fault_interval.ms,
         ms => ms,
     };
     Some(FaultGoal {
-        requires,
+        requires: requirement(run),
         detection_ms,
         suggested_time_limit_ms: (TIME_LIMIT_FACTOR * detection_ms).max(2 * limit_ms),
         // Triggered faults overlap, so one often finds its target down, or its trigger never fires.
@@ -171,19 +143,59 @@ pub fn fault_goal(run: Run<'_>) -> Option<FaultGoal> {
     })
 }
 
+/// Returns the strongest effect that the random faults can be expected to have.
+fn requirement(run: Run<'_>) -> Requirement {
+    let options = run.options;
+    let at_leaders = options.fault_target == TargetRole::Leader && options.replication_factor > 1;
+    if !at_leaders && !instance_fault_kinds(run).is_empty() {
+        return if options.workload.properties().reports_progress {
+            Requirement::WorkingInstance
+        } else {
+            Requirement::InstanceFault
+        };
+    }
+    if !at_leaders || !options.has_leaders(&run.cluster.system.description) {
+        return Requirement::Fault;
+    }
+    let has_partitions = options.faults.kinds.contains(&FaultKind::Partition);
+    // A leader that still reaches the controllers keeps its partitions.
+    if has_partitions && options.fault_plane == Plane::Replication {
+        return Requirement::FailoverOrIsrShrink;
+    }
+    let forces_failover = |kind: &FaultKind| {
+        kind.disables_node()
+            && !(run.cluster.capabilities.has_virtual_time && kind.is_in(FaultGroup::Machine))
+            && !kind.affects_requests()
+    };
+    let isolates_leaders = has_partitions && options.fault_plane != Plane::Client;
+    if isolates_leaders || options.faults.kinds.iter().any(forces_failover) {
+        Requirement::Failover
+    } else {
+        Requirement::Fault
+    }
+}
+
 /// Returns the kinds of random faults that target instances.
 fn instance_fault_kinds(run: Run<'_>) -> Vec<FaultKind> {
-    let options = run.options;
-    let mut kinds = options.faults.kinds.clone();
-    kinds.retain(|kind| match options.fault_target {
-        _ if !options.workload.is_pipeline() => false,
-        _ if kind.spares_nodes() => true,
-        _ if kind.affects_links() && !run.cluster.capabilities.isolates_instances => false,
+    if !run.options.workload.properties().has_instance_faults {
+        return Vec::new();
+    }
+    let kinds = run.options.faults.kinds.iter().copied();
+    kinds.filter(|kind| targets_instances(run, *kind)).collect()
+}
+
+fn targets_instances(run: Run<'_>, kind: FaultKind) -> bool {
+    if kind.spares_nodes() {
+        return true;
+    }
+    if kind.affects_links() && !run.cluster.capabilities.isolates_instances {
+        return false;
+    }
+    match run.options.fault_target {
         TargetRole::App => true,
         TargetRole::Random => !kind.is_custom() && !kind.needs_node(),
         _ => false,
-    });
-    kinds
+    }
 }
 
 /// Returns the kinds of random faults that target nodes.

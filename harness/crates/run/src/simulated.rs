@@ -136,7 +136,13 @@ impl<'a> Simulation<'a> {
     /// If the run cannot be set up or its history is malformed.
     pub fn summarize(&self, observer: Observer<'_>) -> anyhow::Result<RunSummary> {
         let check = AssertUnwindSafe(|| {
-            if self.effective.options.workload.is_log() {
+            if self
+                .effective
+                .options
+                .workload
+                .properties()
+                .has_streaming_checker
+            {
                 self.check_log(observer)
             } else {
                 self.check_key_value(observer)

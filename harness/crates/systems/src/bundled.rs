@@ -13,6 +13,8 @@ pub struct SystemProperties {
     pub is_user_defined: bool,
     /// The options that it takes, of those that other systems refuse.
     pub own_options: &'static [&'static str],
+    /// Whether its settings are known in advance, so that others can be refused without asking a node.
+    pub has_known_settings: bool,
     /// The defaults of Apache Kafka, if the bundled description starts it.
     pub kafka: Option<KafkaDefaults>,
     /// Whether its nodes may be started from Apache Kafka's jars.
@@ -67,6 +69,7 @@ const THIRD_PARTY: SystemProperties = SystemProperties {
     description: include_str!("../../../../systems/builtin.toml"),
     is_user_defined: false,
     own_options: &[],
+    has_known_settings: false,
     kafka: None,
     may_be_kafka: false,
     may_be_store: false,
@@ -84,6 +87,7 @@ const THIRD_PARTY: SystemProperties = SystemProperties {
 
 pub(crate) const BUILTIN: SystemProperties = SystemProperties {
     own_options: &["bug", "replica-lag-max-messages", "mode", "elr"],
+    has_known_settings: true,
     has_transactions: false,
     has_consumer_protocol: false,
     adds_partitions: false,

@@ -35,6 +35,28 @@ pub enum WorkloadChoice {
     External,
 }
 
+/// The roles of the clients that plimsoll plans for a workload.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ClientRoles {
+    /// Half of them write, and the others read.
+    ProducersAndConsumers,
+    /// All of them write, because the workload has readers of its own.
+    Producers,
+    /// The workload does not distinguish between them.
+    Uniform,
+}
+
+/// When a test may use the cluster of an earlier test, with a new topic.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ClusterReuse {
+    /// It cannot start again under a new name.
+    Never,
+    /// Only a valid verdict shows that every replica has recovered.
+    AfterValidVerdict,
+    /// It begins by verifying the cluster itself.
+    AfterAnyVerdict,
+}
+
 /// What a workload needs and can do.
 #[derive(Clone, Copy, Debug)]
 pub struct WorkloadProperties {
@@ -48,12 +70,46 @@ pub struct WorkloadProperties {
     pub runs_producer: bool,
     /// Whether it runs a client library's consumer, as the members of a group.
     pub runs_consumer: bool,
+    /// The roles of plimsoll's own clients.
+    pub client_roles: ClientRoles,
+    /// Whether its clients run on the host, where plimsoll neither starts nor places them.
+    pub has_host_clients: bool,
+    /// Whether plimsoll's feeder writes the records, with `acks=all` and without retries.
+    pub has_feeder: bool,
+    /// Whether its subject consumes as a group, which has a coordinator, commits and rebalances.
+    pub has_group: bool,
+    /// Whether its subject runs as instances beside the nodes.
+    pub runs_instances: bool,
+    /// Whether random faults may target those instances.
+    pub has_instance_faults: bool,
+    /// Whether it tells the scenario how far its instances have got, and feeds them on request.
+    pub reports_progress: bool,
+    /// Whether its clients choose their own topics and settings, so that the run's topic stays empty.
+    pub clients_choose_topics: bool,
+    /// Whether its producer can also write to topics that are deleted and created again.
+    pub can_change_topics: bool,
+    /// The partitions that it adds to the run's topic for its own use.
+    pub extra_partitions: i32,
+    /// The same in the simulator.
+    pub simulated_extra_partitions: i32,
+    /// Whether the store must have compare-and-set.
+    pub needs_cas: bool,
+    /// The number of its phases that may each last for the settle limit.
+    pub settle_limits: u64,
+    /// When it may run on the cluster of an earlier test.
+    pub cluster_reuse: ClusterReuse,
     /// Whether the simulator can run it.
     pub can_be_simulated: bool,
     /// Whether its history can be checked one operation at a time.
     pub has_streaming_checker: bool,
     /// Whether its checker knows what retention may remove.
     pub checks_retention: bool,
+    /// Whether its checker finds the election or the storage fault that lost each record.
+    pub explains_losses: bool,
+    /// Whether it measures the writes on each side of a cut between sites.
+    pub measures_sites: bool,
+    /// Whether a later write can hide that an earlier one was lost.
+    pub hides_lost_writes: bool,
     /// The fixed timeouts of its raw clients, in milliseconds.
     pub raw_timeouts: &'static [(&'static str, u64)],
 }
@@ -65,30 +121,63 @@ impl WorkloadProperties {
     }
 }
 
-const PIPELINE: WorkloadProperties = WorkloadProperties {
+/// What the rows below have unless they say otherwise.
+const BASE: WorkloadProperties = WorkloadProperties {
     is_supplied: false,
     uses_topics: true,
     has_user_clients: false,
     runs_producer: false,
     runs_consumer: false,
+    client_roles: ClientRoles::ProducersAndConsumers,
+    has_host_clients: false,
+    has_feeder: false,
+    has_group: false,
+    runs_instances: false,
+    has_instance_faults: false,
+    reports_progress: false,
+    clients_choose_topics: false,
+    can_change_topics: false,
+    extra_partitions: 0,
+    simulated_extra_partitions: 0,
+    needs_cas: false,
+    settle_limits: 1,
+    cluster_reuse: ClusterReuse::Never,
     can_be_simulated: false,
     has_streaming_checker: false,
     checks_retention: false,
+    explains_losses: false,
+    measures_sites: false,
+    hides_lost_writes: false,
+    raw_timeouts: &[],
+};
+const LOG: WorkloadProperties = WorkloadProperties {
+    runs_producer: true,
+    can_change_topics: true,
+    cluster_reuse: ClusterReuse::AfterValidVerdict,
+    can_be_simulated: true,
+    has_streaming_checker: true,
+    checks_retention: true,
+    explains_losses: true,
+    measures_sites: true,
+    raw_timeouts: &[(RAW_CONSUMER_TIMER, log::READ_TIMEOUT_MS)],
+    ..BASE
+};
+const PIPELINE: WorkloadProperties = WorkloadProperties {
+    has_feeder: true,
+    has_group: true,
+    runs_instances: true,
+    has_instance_faults: true,
+    // One each for startup, recovery and two topic reads, and four for the drain.
+    settle_limits: 8,
     raw_timeouts: &[(
         RAW_PRODUCER_TIMER,
         pipeline::REQUEST_TIMEOUT.as_millis() as u64,
     )],
-};
-const LOG: WorkloadProperties = WorkloadProperties {
-    runs_producer: true,
-    can_be_simulated: true,
-    has_streaming_checker: true,
-    checks_retention: true,
-    raw_timeouts: &[(RAW_CONSUMER_TIMER, log::READ_TIMEOUT_MS)],
-    ..PIPELINE
+    ..BASE
 };
 const APP: WorkloadProperties = WorkloadProperties {
     has_user_clients: true,
+    reports_progress: true,
     ..PIPELINE
 };
 const GROUP: WorkloadProperties = WorkloadProperties {
@@ -98,31 +187,48 @@ const GROUP: WorkloadProperties = WorkloadProperties {
 };
 const TXN: WorkloadProperties = WorkloadProperties {
     runs_producer: true,
-    checks_retention: false,
-    ..GROUP
+    runs_consumer: true,
+    ..PIPELINE
 };
 const MIRROR: WorkloadProperties = WorkloadProperties {
     runs_producer: true,
+    client_roles: ClientRoles::Producers,
+    runs_instances: true,
+    // One stays empty, and on the other the group stands still. The simulated mirror translates no
+    // offsets, so it has no use for the second.
+    extra_partitions: 2,
+    simulated_extra_partitions: 1,
+    cluster_reuse: ClusterReuse::AfterAnyVerdict,
     can_be_simulated: true,
-    raw_timeouts: &[],
-    ..PIPELINE
+    ..BASE
 };
 const KEY_VALUE: WorkloadProperties = WorkloadProperties {
     uses_topics: false,
     can_be_simulated: true,
     raw_timeouts: &[(RAW_CLIENT_TIMER, key_value::REQUEST_TIMEOUT_MS)],
-    ..PIPELINE
+    ..BASE
+};
+const REGISTER: WorkloadProperties = WorkloadProperties {
+    hides_lost_writes: true,
+    ..KEY_VALUE
+};
+const COUNTER: WorkloadProperties = WorkloadProperties {
+    needs_cas: true,
+    ..KEY_VALUE
 };
 const CUSTOM: WorkloadProperties = WorkloadProperties {
     is_supplied: true,
     uses_topics: false,
-    raw_timeouts: &[],
-    ..PIPELINE
+    client_roles: ClientRoles::Uniform,
+    ..BASE
 };
 const UP: WorkloadProperties = WorkloadProperties {
-    uses_topics: true,
+    is_supplied: true,
     has_user_clients: true,
-    ..CUSTOM
+    has_host_clients: true,
+    clients_choose_topics: true,
+    explains_losses: true,
+    ..BASE
 };
 
 const WORKLOADS: [(&str, WorkloadChoice, WorkloadProperties); 10] = [
@@ -138,13 +244,13 @@ const WORKLOADS: [(&str, WorkloadChoice, WorkloadProperties); 10] = [
     (
         "register",
         WorkloadChoice::KeyValue(DataType::Register),
-        KEY_VALUE,
+        REGISTER,
     ),
     ("set", WorkloadChoice::KeyValue(DataType::Set), KEY_VALUE),
     (
         "counter",
         WorkloadChoice::KeyValue(DataType::Counter),
-        KEY_VALUE,
+        COUNTER,
     ),
     ("custom", WorkloadChoice::Custom, CUSTOM),
     ("up", WorkloadChoice::External, UP),
@@ -173,11 +279,6 @@ impl WorkloadChoice {
     /// Returns whether this is the log workload.
     pub fn is_log(self) -> bool {
         self == WorkloadChoice::Log
-    }
-
-    /// Returns whether this is the `app`, `group` or `txn` workload.
-    pub fn is_pipeline(self) -> bool {
-        self.pipeline().is_some()
     }
 
     /// Returns whether the subject is a mirror between two clusters.

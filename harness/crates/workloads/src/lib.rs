@@ -22,5 +22,5 @@ pub mod simulated;
 pub mod transport;
 pub mod txn;
 
-pub use choice::{PipelineKind, WorkloadChoice, WorkloadProperties};
+pub use choice::{ClientRoles, ClusterReuse, PipelineKind, WorkloadChoice, WorkloadProperties};
 pub use key_value::DataType;

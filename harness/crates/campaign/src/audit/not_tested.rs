@@ -5,7 +5,6 @@
 
 use plimsoll_checkers::{Coverage, Validity};
 use plimsoll_spec::options::Overrides;
-use plimsoll_workloads::DataType;
 
 use super::catalog::application::{self, Incident};
 use super::placement::{UntestedSite, spared_sites};
@@ -19,9 +18,8 @@ pub(crate) fn note_hidden_loss(setup: &Overrides, incident: &str, run: &mut Meas
         return;
     }
     let is_failover = application::find(incident).is_some_and(Incident::tests_replication);
-    let data_type = workload(setup)
-        .ok()
-        .and_then(|workload| workload.data_type());
+    let hides_lost_writes =
+        workload(setup).is_ok_and(|workload| workload.properties().hides_lost_writes);
     // Without acks=all, a failover loses no output only if the followers happen to keep up.
     if let Some(acks) = run.detail.output_acks
         && is_failover
@@ -30,7 +28,7 @@ pub(crate) fn note_hidden_loss(setup: &Overrides, incident: &str, run: &mut Meas
         run.not_tested = Some(format!(
             "the application produces with acks={acks}, so it loses outputs if a leader fails while its followers lag; set acks=all"
         ));
-    } else if data_type == Some(DataType::Register) {
+    } else if hides_lost_writes {
         run.not_tested =
             Some("a later write to a register hides a lost one; use --workload set".to_owned());
         run.totals.lost_acked.take_if(|lost| *lost == 0);

@@ -47,7 +47,7 @@ impl Effective<'_> {
             // Its other timers have its own defaults.
             _ if options.system == SystemChoice::BUILTIN => None,
             _ if name.starts_with("group.") || name.starts_with("transaction.") => {
-                if options.workload.is_pipeline() {
+                if options.workload.properties().has_group {
                     values(&self.brokers, name).min()
                 } else {
                     None

@@ -39,12 +39,11 @@ impl Effective<'_> {
             (Key::Flush, TOPIC_FLUSH, flush),
         ];
         let given = options.topic_config.clone().pairs();
-        // A mirror's topic has one that stays empty, and one on which the group stands still. The
-        // simulated mirror translates no offsets, so it has no use for the second.
-        let extra_partitions = match (options.workload.is_mirror(), self.has_virtual_time) {
-            (false, _) => 0,
-            (true, true) => 1,
-            (true, false) => 2,
+        let workload = options.workload.properties();
+        let extra_partitions = if self.has_virtual_time {
+            workload.simulated_extra_partitions
+        } else {
+            workload.extra_partitions
         };
         NewTopic {
             name: options.topic.clone(),

@@ -17,11 +17,12 @@ pub(super) fn create_all(
     brokers: usize,
     is_shared: bool,
 ) -> Result<()> {
+    let workload = effective.options.workload.properties();
     // All runs of `plimsoll up` share one topic.
-    if effective.options.workload.is_external() && !admin.partitions()?.is_empty() {
+    if workload.clients_choose_topics && !admin.partitions()?.is_empty() {
         return Ok(());
     }
-    if !effective.options.workload.is_pipeline() {
+    if !workload.has_feeder {
         let mut topic = effective.topic();
         if is_shared && !effective.spec.is_set(Key::ReplicationFactor) {
             topic.replication_factor = default_replication_factor(effective, brokers);

@@ -83,7 +83,7 @@ pub fn nemeses(
             .context("link impairments require the lab's switch")?;
         // All of the user's own clients are unpinned, so they would never notice an impairment.
         let nemesis = ImpairmentNemesis::new(switch, lab, planes, pinned)
-            .with_unpinned_clients(options.workload.is_external());
+            .with_unpinned_clients(options.workload.properties().has_host_clients);
         members.push(Box::new(nemesis));
     }
     Ok(members)

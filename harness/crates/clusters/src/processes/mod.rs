@@ -208,7 +208,7 @@ impl Cluster for Processes {
         let read =
             |system| evidence::read(system, nodes, &options.topic, options.partitions.into());
         // The disk evidence covers only the run's own topic.
-        if options.workload.is_external() {
+        if options.workload.properties().clients_choose_topics {
             return Ok(());
         }
         let disks = self.system.as_deref().and_then(read);
@@ -243,7 +243,7 @@ fn cluster_settings(effective: &Effective<'_>, info: &ClusterInfo) -> ClusterSet
         let replicas = options.replication_factor;
         defaults +=
             &format!("auto.create.topics.enable=true\ndefault.replication.factor={replicas}\n");
-        if options.workload.is_external() {
+        if options.workload.properties().clients_choose_topics {
             // `up` has no topic of its own for the option to describe.
             defaults += &format!("num.partitions={}\n", options.partitions);
         }

@@ -7,6 +7,7 @@ use plimsoll_nemesis::schedule::{PlannedFault, UNTIL_HEALED_MS};
 use super::cluster::Cluster;
 use super::messages::Command;
 use super::timers::Timers;
+use super::workload_steps::WorkloadSteps;
 use super::{MS, Out, Stats};
 
 /// The session state that faults and steps read and update.
@@ -15,6 +16,7 @@ pub struct FaultContext<'a> {
     pub timers: &'a mut Timers,
     pub cluster: &'a mut Cluster,
     pub stats: &'a mut Stats,
+    pub workload: Option<&'a mut dyn WorkloadSteps>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

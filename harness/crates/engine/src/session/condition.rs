@@ -7,10 +7,13 @@ use plimsoll_nemesis::schedule::script::{Condition, Wait};
 
 use super::cluster::{Cluster, PartitionState};
 use super::instance_watch::InstanceWatch;
+use super::workload_steps::WorkloadSteps;
 
 /// The state that a condition is evaluated against.
 pub(super) struct Observation<'a> {
     pub cluster: &'a Cluster,
+    /// Evaluates the conditions that only the workload knows.
+    pub workload: Option<&'a dyn WorkloadSteps>,
     /// The nodes that the condition's target referred to when the step began.
     pub nodes: &'a [String],
     /// The partition that takes the place of the first.
@@ -101,10 +104,12 @@ impl Observation<'_> {
                     .group
                     .unmet(*state, self.since_ns, self.fault_ns)
             }
-            Condition::Mirror(state) => {
-                let partitions = self.cluster.partitions();
-                self.cluster.mirror.unmet(*state, partitions, self.since_ns)
-            }
+            Condition::Mirror(_) => match self.workload {
+                Some(workload) => {
+                    workload.unmet_condition(&wait.condition, self.cluster, self.since_ns)
+                }
+                None => Some("the workload does not observe that".to_owned()),
+            },
             Condition::IsrFull => every(&|state| state.is_settled),
             Condition::IsrShrinks(size) => first(&|state| {
                 state.isr.len() < state.replicas && size.is_none_or(|size| state.isr.len() <= size)

@@ -351,6 +351,7 @@ mod tests {
                 timers: &mut self.timers,
                 cluster: &mut self.cluster,
                 stats: &mut self.stats,
+                workload: None,
             };
             let mut out = Vec::new();
             step(&mut self.faults, &mut context, &mut out);

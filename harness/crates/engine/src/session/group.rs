@@ -110,6 +110,8 @@ pub(super) struct GroupTracker {
     pub changed_ns: u64,
     /// Present if the instances are an unmodified application.
     pub application: Option<Application>,
+    /// How often an instance has exited by itself.
+    pub unexpected_exits: u64,
     /// The spare instance, while it is running.
     spare: Option<String>,
     /// Whether each regular instance is running.
@@ -122,6 +124,9 @@ pub(super) struct GroupTracker {
 impl GroupTracker {
     pub fn observe_instance(&mut self, event: InstanceEvent, now_ns: u64) {
         self.disturbed_ns = now_ns;
+        if event.exit.as_ref().is_some_and(|exit| !exit.expected) {
+            self.unexpected_exits += 1;
+        }
         if event.is_spare {
             self.spare = event.exit.is_none().then_some(event.instance);
         } else {

@@ -54,6 +54,7 @@ impl<W: Workload> Session<W> {
             timers: &mut cx.timers,
             cluster: &mut cx.cluster,
             stats: &mut cx.stats,
+            workload: self.workload.steps(),
         };
         action(&mut self.faults, &mut context, &mut cx.commands);
     }
@@ -97,8 +98,6 @@ impl<W: Workload> Session<W> {
             Event::Role { node, result } => cx.cluster.observe_role(node, result),
             Event::Instance(event) => {
                 cx.record(event.to_op());
-                let is_unexpected = event.exit.as_ref().is_some_and(|exit| !exit.expected);
-                cx.cluster.mirror.exits += u64::from(is_unexpected);
                 cx.cluster.group.observe_instance(event, cx.now_ns);
             }
             Event::ProducerFailed(failure) => cx.record(failure.to_op()),

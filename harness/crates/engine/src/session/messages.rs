@@ -180,7 +180,7 @@ pub enum Command {
         /// The fault's id.
         id: u64,
     },
-    /// Starts the instances that the cluster has prepared, such as a mirror.
+    /// Starts the instances that the cluster has prepared, such as containers.
     StartInstances,
     /// Appends an entry to the history.
     Record(Box<Op>),

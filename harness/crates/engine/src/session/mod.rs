@@ -17,7 +17,6 @@ mod instance_watch;
 mod lifecycle;
 mod membership;
 mod messages;
-mod mirror;
 mod node;
 mod placement;
 pub mod record;
@@ -26,6 +25,7 @@ mod stats;
 mod timers;
 mod topics;
 mod workload;
+mod workload_steps;
 
 pub use cluster::{AgreedState, Agreement, Cluster, PartitionState};
 pub use config::{SessionSettings, UNTIL_STOPPED_MS, key};
@@ -37,7 +37,6 @@ pub use membership::MemberEvent;
 pub use messages::{
     ClientId, Command, Event, FaultStep, NodeReport, Payload, ReplicaReport, StepResult,
 };
-pub use mirror::MirrorProgress;
 pub use node::{NodeIndex, NodeInfo};
 pub use placement::{ClientPlan, Placement, Role, Side, plan_clients, spread_over_sites};
 pub use plimsoll_checkers::history::events::Phase;
@@ -45,6 +44,7 @@ pub use stats::Stats;
 pub use timers::{TimerKind, Timers};
 pub use topics::TopicReport;
 pub use workload::Workload;
+pub use workload_steps::WorkloadSteps;
 
 const MS: u64 = 1_000_000;
 

@@ -8,6 +8,7 @@ use super::context::Context;
 use super::messages::ClientId;
 use super::node::NodeIndex;
 use super::placement::Side;
+use super::workload_steps::WorkloadSteps;
 use crate::client::ClientError;
 
 /// Generates operations, performs the final read and chooses the checkers.
@@ -34,6 +35,11 @@ pub trait Workload: 'static {
     /// Returns the network location of each client id. Higher ids are never partitioned.
     fn client_sides(&self, settings: &SessionSettings) -> Vec<Side> {
         settings.clients.iter().map(|client| client.side).collect()
+    }
+
+    /// Returns the part of the workload that performs steps of its own, if it has any.
+    fn steps(&mut self) -> Option<&mut dyn WorkloadSteps> {
+        None
     }
 
     /// Starts the work of [`Context::phase`], which has just begun.

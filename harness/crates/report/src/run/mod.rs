@@ -91,13 +91,12 @@ impl<'h> RunReport<'h> {
         verdict.set_run(meta.run.as_deref().or(verdict.run()).map(Into::into));
         verdict.set_replay(meta.replay.as_deref().or(verdict.replay()).map(Into::into));
         let events = RunEvents::new(history);
-        let losses = match &verdict {
-            AnyVerdict::Log(log) => LossReport::new(history, &events, log, meta.disks.as_ref()),
-            _ => LossReport::default(),
-        };
-        let sites = match &verdict {
-            AnyVerdict::Log(_) => SiteMeasures::measure(history),
-            _ => SiteMeasures::default(),
+        let (losses, sites) = match &verdict {
+            AnyVerdict::Log(log) => (
+                LossReport::new(history, &events, log, meta.disks.as_ref()),
+                SiteMeasures::measure(history),
+            ),
+            _ => Default::default(),
         };
         Self {
             history,

@@ -36,11 +36,8 @@ pub(super) fn lanes(
             *known = end.max(*known);
         }
     }
-    let findings = match verdict {
-        AnyVerdict::Model(verdict) => &verdict.findings[..],
-        _ => &[],
-    };
-    let losses = findings
+    let losses = verdict
+        .findings()
         .iter()
         .filter(|finding| finding.anomaly == Anomaly::LostInput);
     let losses =

@@ -10,7 +10,7 @@ use plimsoll_engine::session::{
 };
 use plimsoll_engine::tasks::{self, AsyncWorkload};
 use plimsoll_engine::{Client, Workload};
-use plimsoll_workloads::WorkloadChoice;
+use plimsoll_workloads::ClientRoles;
 
 use crate::context::Run;
 use crate::script::script;
@@ -62,8 +62,8 @@ pub fn bind_async(
 /// Returns the settings that every workload shares.
 pub fn session_settings(run: Run<'_>) -> SessionSettings {
     let options = run.options;
-    // A mirror starts during the setup, and then has to copy a record.
-    let starts = 1 + u64::from(options.workload.is_mirror());
+    // A backup's mirror starts during the setup, and then has to copy a record.
+    let starts = if run.cluster.backup.is_some() { 2 } else { 1 };
     SessionSettings {
         seed: run.effective.seed,
         topic: options.topic.clone(),
@@ -95,14 +95,13 @@ pub fn clients(run: Run<'_>) -> Vec<ClientPlan> {
         usize::from(options.nodes),
     );
     spread_over_sites(&mut clients, &layout.node_infos());
-    // The mirror workload has a group in place of consumers.
-    if options.workload.is_mirror() {
-        clients.retain(|client| client.role == Role::Producer);
-    }
-    // A custom workload has no producers and consumers.
-    if matches!(options.workload, WorkloadChoice::Custom) {
-        for (client, number) in clients.iter_mut().zip(1..) {
-            client.name = format!("client-{number}");
+    match options.workload.properties().client_roles {
+        ClientRoles::ProducersAndConsumers => {}
+        ClientRoles::Producers => clients.retain(|client| client.role == Role::Producer),
+        ClientRoles::Uniform => {
+            for (client, number) in clients.iter_mut().zip(1..) {
+                client.name = format!("client-{number}");
+            }
         }
     }
     clients

@@ -45,10 +45,10 @@ impl Options {
 
     /// Returns the number of client instances without the spare, if the workload has any.
     pub fn instance_count(&self) -> Option<usize> {
-        match self.workload {
-            WorkloadChoice::Pipeline(_) => Some(self.app_instances.into()),
-            WorkloadChoice::Mirror => Some(1),
-            _ => None,
+        if self.applies_to_workload(Key::AppInstances) {
+            Some(self.app_instances.into())
+        } else {
+            self.workload.properties().runs_instances.then_some(1)
         }
     }
 

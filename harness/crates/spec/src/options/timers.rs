@@ -42,12 +42,12 @@ const LIBRARY_ATTEMPT_MS: u64 = 60_000;
 /// Recovery may take a failover and an ISR change in sequence, and a loaded cluster may need retries.
 const SETTLE_LIMIT_FACTOR: u64 = 3;
 /// Outlasts a consumer's default session timeout (45 s) plus the commit interval of Streams (30 s).
-const PIPELINE_SETTLE_LIMIT_MS: u64 = 90_000;
+const GROUP_SETTLE_LIMIT_MS: u64 = 90_000;
 
 impl Options {
     /// Returns whether a client library or an application runs with its own timeouts.
     pub fn keeps_client_timers(&self) -> bool {
-        self.default_timers && (self.client.is_library() || self.workload.is_pipeline())
+        self.default_timers && (self.client.is_library() || self.workload.properties().has_group)
     }
 
     /// Returns whether plimsoll starts Apache Kafka with its default timers.
@@ -84,8 +84,12 @@ impl Options {
 
     /// Returns how much longer than with the short timers a client may wait for a failed broker.
     pub fn client_delay_ms(&self) -> u64 {
-        let default_ms = u64::from(self.keeps_client_timers()) * LIBRARY_ATTEMPT_MS;
-        self.client_config.extra_attempt_ms().max(default_ms)
+        let extra_ms = self.client_config.extra_attempt_ms();
+        if self.keeps_client_timers() {
+            extra_ms.max(LIBRARY_ATTEMPT_MS)
+        } else {
+            extra_ms
+        }
     }
 
     /// Returns the time allowed for recovery on a cluster with these `timers`, in milliseconds.
@@ -95,8 +99,10 @@ impl Options {
             .settle_limit
             .ms
             .max(SETTLE_LIMIT_FACTOR * recovery_ms);
-        let min_ms = u64::from(self.workload.is_pipeline()) * PIPELINE_SETTLE_LIMIT_MS;
-        let default_ms = (cluster_ms + self.client_delay_ms()).max(min_ms);
+        let mut default_ms = cluster_ms + self.client_delay_ms();
+        if self.workload.properties().has_group {
+            default_ms = default_ms.max(GROUP_SETTLE_LIMIT_MS);
+        }
         self.settle_limit.map_or(default_ms, |limit| limit.ms)
     }
 }

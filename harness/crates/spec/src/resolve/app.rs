@@ -17,10 +17,12 @@ impl Options {
 
     /// Returns whether the workload reads the subject's requests. A compose service bypasses the proxy.
     pub fn needs_request_log(&self) -> bool {
+        let workload = self.workload.properties();
+        // An application's fetches show its progress, even if it does not commit.
+        let follows_progress = workload.reports_progress && self.app_service.is_none();
         // Only its requests show whether a member with a rack fetches from followers.
-        let has_rack = self.client_config.rack().is_some();
-        self.is_app() && self.app_service.is_none()
-            || has_rack && self.workload.properties().runs_consumer
+        let has_rack = workload.runs_consumer && self.client_config.rack().is_some();
+        follows_progress || has_rack
     }
 
     /// Returns what the user has declared about the application.

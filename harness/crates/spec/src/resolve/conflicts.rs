@@ -4,7 +4,6 @@ use plimsoll_engine::duration::Duration;
 use plimsoll_engine::system::Sites;
 use plimsoll_report::secret::{is_secret, redact};
 use plimsoll_systems::client_library::Library;
-use plimsoll_workloads::DataType;
 use plimsoll_workloads::clients::is_cleanup_setting;
 use plimsoll_workloads::clients::registers::ReadLevel;
 
@@ -111,7 +110,7 @@ impl Options {
             );
         }
         let has_cas = !self.mode.properties.is_leaderless() && self.system.properties.has_cas;
-        (self.workload.data_type() == Some(DataType::Counter) && !has_cas).then(|| {
+        (self.workload.properties().needs_cas && !has_cas).then(|| {
             "--workload counter requires compare-and-set, which this store does not support; \
              use --workload set"
                 .to_owned()

@@ -36,15 +36,16 @@ pub fn system_before_upgrade(options: &Options, steps: &[Step]) -> Option<Settin
 
 /// Returns a message if a fault does not fit the workload, or an option has no fault to apply to.
 pub(super) fn conflict(spec: &RunSpec) -> Option<String> {
-    let (options, faults) = (spec.options(), spec.faults());
-    if let Some(what) =
-        needs_instances(options, &faults).filter(|_| !options.workload.is_pipeline())
+    let options = spec.options();
+    let workload = options.workload.properties();
+    let faults = spec.faults();
+    if !workload.has_instance_faults
+        && let Some(what) = needs_instances(options, &faults)
     {
         return Some(format!("{what} requires --workload app, group or txn"));
     }
-    let needs_application =
-        |scenario: &Scenario| scenario.needs_application(options.workload.is_pipeline());
-    if spec.scenario().is_some_and(needs_application) && !options.is_app() {
+    let needs_application = |scenario: &Scenario| scenario.needs_application(workload.has_group);
+    if spec.scenario().is_some_and(needs_application) && !workload.reports_progress {
         return Some("the scenario's steps require an application; add --app COMMAND".to_owned());
     }
     if spec.scenario().is_some_and(Scenario::needs_mirror) && !options.workload.is_mirror() {
@@ -79,10 +80,9 @@ pub(super) fn conflict(spec: &RunSpec) -> Option<String> {
         "--fault-target app leaves the nodes alone; remove `fault-plane`"
     } else if spec.given().contains(Key::TornWrites) && !faults.contains(FaultKind::Power) {
         "`torn-writes` applies only to the power fault; add it to --faults"
-    } else if faults.any(FaultKind::affects_requests) && !options.workload.properties().uses_topics
-    {
+    } else if faults.any(FaultKind::affects_requests) && !workload.uses_topics {
         "request faults require --workload log, app, group or txn"
-    } else if idles && !options.workload.properties().uses_topics {
+    } else if idles && !workload.uses_topics {
         "an `idle` step requires --workload log, app, group or txn"
     } else if options.upgrade_to.is_some() && !upgrades {
         "`upgrade-to` requires a scenario with an upgrade step, such as rolling-upgrade"

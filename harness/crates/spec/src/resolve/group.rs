@@ -2,7 +2,6 @@
 
 use plimsoll_checkers::history::member::RebalanceProtocol;
 use plimsoll_systems::client_library::{ClientChoice, Library};
-use plimsoll_workloads::PipelineKind;
 use plimsoll_workloads::group::Churn;
 
 use crate::options::is_producer_only;
@@ -25,9 +24,7 @@ impl Options {
 
     /// Returns whether the producer also writes to topics that are deleted and created again.
     pub fn changes_topics(&self) -> bool {
-        self.churn == Churn::Topics
-            && self.workload.properties().only_produces()
-            && !self.workload.is_mirror()
+        self.churn == Churn::Topics && self.workload.properties().can_change_topics
     }
 
     pub(super) fn member_conflict(&self) -> Option<String> {
@@ -40,7 +37,8 @@ impl Options {
                 self.workload
             ));
         }
-        if self.workload.pipeline() != Some(PipelineKind::Group) {
+        // The remaining conflicts are with `rebalance` and the options that come with it.
+        if !self.applies_to_workload(Key::Rebalance) {
             return None;
         }
         let is_classic_only = !self.system.properties.has_consumer_protocol;

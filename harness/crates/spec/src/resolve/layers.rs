@@ -4,8 +4,7 @@ use plimsoll_broker::core::metadata::configs::KEYS;
 use plimsoll_broker::server::BrokerSetting;
 use plimsoll_engine::system::Sites;
 use plimsoll_engine::usage::{UsageError, unsupported, usage_error};
-use plimsoll_systems::{Description, Protocol, SystemChoice};
-use plimsoll_workloads::WorkloadChoice;
+use plimsoll_systems::{Description, Protocol};
 
 use crate::capabilities::Capabilities;
 use crate::options::config_names::suggestion;
@@ -60,7 +59,7 @@ impl<'a> Layers<'a> {
         }
         // A scenario's `simulate` is the default only for the built-in broker and workloads.
         if !self.options.system.properties.can_be_simulated
-            || self.options.workload == WorkloadChoice::Custom
+            || self.options.workload.properties().is_supplied
         {
             scenario.options = scenario.options.without(&[Key::Simulate]);
         }
@@ -214,7 +213,7 @@ fn check_topic_config(options: &Options) -> Result<(), UsageError> {
     let known = || KEYS.iter().map(|key| key.name);
     let mut names = options.topic_config.iter().map(|(name, _)| name);
     match names.find(|name| !known().any(|known| known == *name)) {
-        Some(name) if options.system == SystemChoice::BUILTIN => Err(UsageError(format!(
+        Some(name) if options.system.properties.has_known_settings => Err(UsageError(format!(
             "--topic-config: the built-in broker does not support {name}{}; use --system kafka, or see docs/reference/broker.md",
             suggestion(name, known())
         ))),
@@ -223,7 +222,7 @@ fn check_topic_config(options: &Options) -> Result<(), UsageError> {
 }
 
 fn check_broker_config(options: &Options, description: &Description) -> Result<(), UsageError> {
-    if options.system == SystemChoice::BUILTIN {
+    if options.system.properties.has_known_settings {
         for (name, value) in options.broker_config.iter() {
             BrokerSetting::parse(name, value)
                 .map_err(|reason| UsageError(format!("--broker-config: {reason}")))?;

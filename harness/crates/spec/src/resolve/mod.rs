@@ -29,9 +29,6 @@ use crate::options::{Key, Options, Overrides, Setting};
 use crate::run_spec::RunSpec;
 use crate::scenario::{INCIDENTS, leaderless};
 
-/// A pipeline may use one settle limit each for startup, recovery and two topic reads, and four for
-/// the drain.
-const PIPELINE_SETTLE_LIMITS: u64 = 8;
 /// Time for setup, the final read and checking.
 const ALLOWANCE: Duration = Duration::from_secs(120);
 /// Time for downloads, and for limits that grow once a cluster has reported its timers.
@@ -151,10 +148,8 @@ fn timeout(options: &Options, description: &Description) -> Duration {
     if let Some(timeout) = options.run_timeout {
         return Duration::from_millis(timeout.ms);
     }
-    let mut settle_ms = options.settle_limit_ms(description, options.timers(0));
-    if options.workload.is_pipeline() {
-        settle_ms *= PIPELINE_SETTLE_LIMITS;
-    }
+    let settle_ms = options.workload.properties().settle_limits
+        * options.settle_limit_ms(description, options.timers(0));
     let limits =
         Duration::from_millis(options.time_limit.ms + settle_ms + description.start_limit.ms);
     if options.system.properties.is_fast && !options.client.is_library() {

@@ -9,8 +9,11 @@ use plimsoll_workloads::clients::is_cleanup_setting;
 
 use crate::options::{Key, Options, Overrides};
 
+const APP: WorkloadChoice = WorkloadChoice::Pipeline(App);
+const GROUP: WorkloadChoice = WorkloadChoice::Pipeline(Group);
+const TXN: WorkloadChoice = WorkloadChoice::Pipeline(Txn);
 /// Options that only some workloads accept.
-const APPLIES_TO: [(&[Key], &[PipelineKind]); 5] = [
+const APPLIES_TO: [(&[Key], &[WorkloadChoice]); 5] = [
     (
         &[
             Key::Commit,
@@ -18,7 +21,7 @@ const APPLIES_TO: [(&[Key], &[PipelineKind]); 5] = [
             Key::StaticMembership,
             Key::Churn,
         ],
-        &[Group],
+        &[GROUP],
     ),
     (
         &[
@@ -40,17 +43,17 @@ const APPLIES_TO: [(&[Key], &[PipelineKind]); 5] = [
             Key::DeadLetterTopics,
             Key::WarmUp,
         ],
-        &[App],
+        &[APP],
     ),
-    (&[Key::TxnFaults, Key::AfterAbort, Key::Compaction], &[Txn]),
+    (&[Key::TxnFaults, Key::AfterAbort, Key::Compaction], &[TXN]),
     (
         &[Key::Input, Key::AppInstances, Key::AppForward],
-        &[App, Group, Txn],
+        &[APP, GROUP, TXN],
     ),
-    (&[Key::Output], &[App, Txn]),
+    (&[Key::Output], &[APP, TXN]),
 ];
-/// Options of the log and key-value clients. The input is written with `acks=all` and no retries.
-const NOT_FOR_PIPELINES: [Key; 6] = [
+/// Options of the log and key-value clients. A feeder writes with `acks=all` and no retries.
+const NOT_FOR_FEEDERS: [Key; 6] = [
     Key::Acks,
     Key::Retries,
     Key::Idempotent,
@@ -58,7 +61,8 @@ const NOT_FOR_PIPELINES: [Key; 6] = [
     Key::ClientPlacement,
     Key::Reads,
 ];
-const NOT_FOR_APPLICATIONS: [Key; 3] = [Key::Client, Key::ClientConfig, Key::RecordSize];
+/// Options of the clients that plimsoll configures.
+const NOT_FOR_USER_CLIENTS: [Key; 3] = [Key::Client, Key::ClientConfig, Key::RecordSize];
 
 const DEFAULT_INPUT: &str = "input";
 /// Records per second. An application does more work per record than a broker.
@@ -70,38 +74,53 @@ const TIME_LIMIT_MS: u64 = 60_000;
 /// Lets the group recover between faults on brokers.
 const FAULT_INTERVAL_MS: u64 = 10_000;
 
+/// Returns the workloads that accept `key`, if only some do.
+fn workloads_with(key: Key) -> Option<&'static [WorkloadChoice]> {
+    let (_, workloads) = APPLIES_TO.iter().find(|(keys, _)| keys.contains(&key))?;
+    Some(workloads)
+}
+
 impl Options {
     /// Returns the topic that the subject of a pipeline workload writes, if any.
     pub fn output_topic(&self) -> Option<String> {
-        let default = match self.workload.pipeline()? {
-            Group => return None,
-            _ if !self.output_choice().properties().is_in_cluster => return None,
-            // A cluster that outlives the run needs new names for both topics.
-            Txn if self.topic != DEFAULT_INPUT => format!("{}-output", self.topic),
-            App | Txn => "output".to_owned(),
+        if !self.applies_to_workload(Key::Output)
+            || !self.output_choice().properties().is_in_cluster
+        {
+            return None;
+        }
+        // A cluster that outlives the run needs new names for both topics, but the user's clients have
+        // their own.
+        let follows_topic =
+            self.topic != DEFAULT_INPUT && !self.workload.properties().has_user_clients;
+        let default = if follows_topic {
+            format!("{}-output", self.topic)
+        } else {
+            "output".to_owned()
         };
         Some(self.output.clone().unwrap_or(default))
     }
 
     /// Returns the topics that `--input` names. The first is the run's topic.
     pub fn input_topics(&self) -> Vec<&str> {
-        let is_consumed = self.input_choice().properties().is_consumed;
-        let topics = self.input.as_deref().filter(|_| is_consumed);
-        topics.map_or(Vec::new(), |list| list.split(',').collect())
+        match &self.input {
+            Some(list) if self.input_choice().properties().is_consumed => list.split(',').collect(),
+            _ => Vec::new(),
+        }
     }
 
     /// Applies the defaults of a pipeline workload, and makes its input the run's topic.
     pub(super) fn apply_pipeline_defaults(&mut self, explicit: &Overrides) {
-        let Some(kind) = self.workload.pipeline() else {
+        let workload = self.workload.properties();
+        if !workload.has_feeder {
             return;
-        };
+        }
         if !explicit.contains(Key::Topic) {
             self.topic = (*self.input_topics().first().unwrap_or(&DEFAULT_INPUT)).to_owned();
         }
         if !explicit.contains(Key::Rate) {
             self.rate = DEFAULT_RATE;
         }
-        if kind == App {
+        if workload.has_user_clients {
             let partitions = u32::from(self.partitions);
             // Only records that are processed at about the same time can overtake each other.
             self.keys.get_or_insert(if self.ordered {
@@ -135,13 +154,16 @@ impl Options {
         {
             return true;
         }
-        let kind = self.workload.pipeline();
-        match APPLIES_TO.iter().find(|(keys, _)| keys.contains(&key)) {
-            Some((_, kinds)) => kind.is_some_and(|kind| kinds.contains(&kind)),
-            None if self.workload.is_external() => super::up::applies(key),
-            None if NOT_FOR_PIPELINES.contains(&key) => kind.is_none(),
-            None => kind != Some(App) || !NOT_FOR_APPLICATIONS.contains(&key),
+        if let Some(workloads) = workloads_with(key) {
+            return workloads.contains(&self.workload);
         }
+        if self.workload.is_external() {
+            return super::up::applies(key);
+        }
+        let workload = self.workload.properties();
+        let is_fixed_by_feeder = workload.has_feeder && NOT_FOR_FEEDERS.contains(&key);
+        let is_fixed_by_user = workload.has_user_clients && NOT_FOR_USER_CLIENTS.contains(&key);
+        !is_fixed_by_feeder && !is_fixed_by_user
     }
 
     /// Returns a message if the workload would ignore one of the `given` options.
@@ -150,15 +172,13 @@ impl Options {
             .iter()
             .map(|setting| setting.key())
             .find(|key| !self.applies_to_workload(*key))?;
-        let Some((_, kinds)) = APPLIES_TO.iter().find(|(keys, _)| keys.contains(&key)) else {
+        let Some(workloads) = workloads_with(key) else {
             return Some(format!(
                 "{key} does not apply to --workload {}; remove it",
                 self.workload
             ));
         };
-        let names = kinds
-            .iter()
-            .map(|kind| WorkloadChoice::Pipeline(*kind).name());
+        let names = workloads.iter().map(|workload| workload.name());
         Some(format!(
             "{key} requires --workload {}",
             Vec::from_iter(names).join(" or ")
@@ -166,12 +186,14 @@ impl Options {
     }
 
     pub(super) fn pipeline_conflict(&self, kind: PipelineKind) -> Option<String> {
+        let workload = self.workload.properties();
         let removes_records = |(name, value): (&str, &str)| {
-            let is_checked = name == "retention.ms" && self.workload.properties().checks_retention;
+            let is_checked = name == "retention.ms" && workload.checks_retention;
             let is_default = (name, value) == ("cleanup.policy", "delete");
             is_cleanup_setting(name) && !is_checked && !is_default
         };
-        let (inputs, output) = (self.input_topics(), self.output_topic());
+        let inputs = self.input_topics();
+        let output = self.output_topic();
         let others = Vec::from_iter(inputs.iter().skip(1).copied().chain(output.as_deref()));
         let distinct = BTreeSet::from_iter(others.iter().copied().chain([self.topic.as_str()]));
         let problem = if !self.system.properties.has_log {
@@ -180,9 +202,9 @@ impl Options {
             "requires a log; remove --mode quorum"
         } else if kind == Txn && !self.system.properties.has_transactions {
             "requires transactions, which the built-in broker does not support; add --system kafka"
-        } else if kind != App && self.input.is_some() && inputs.len() != 1 {
+        } else if workload.runs_consumer && self.input.is_some() && inputs.len() != 1 {
             "requires a topic for --input, and only one"
-        } else if kind == Txn && output.is_none() {
+        } else if workload.runs_producer && output.is_none() {
             "requires a topic for --output"
         } else if inputs.first().is_some_and(|input| *input != self.topic) {
             "takes its topic from --input; remove `topic`"

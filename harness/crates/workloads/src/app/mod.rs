@@ -82,6 +82,22 @@ impl Subject for App {
         header.app = Some(self.config.settings.clone());
     }
 
+    fn name(&self) -> &'static str {
+        "the application"
+    }
+
+    fn always_commits(&self) -> bool {
+        false
+    }
+
+    fn may_hold_outputs(&self) -> bool {
+        true
+    }
+
+    fn may_write_other_topics(&self) -> bool {
+        true
+    }
+
     fn encode(&self, id: i64, default: Record) -> Record {
         Record {
             key: default.key,

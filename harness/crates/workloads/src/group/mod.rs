@@ -47,6 +47,10 @@ impl Subject for GroupSubject {
         Some(self.config.id.clone())
     }
 
+    fn has_checked_commits(&self) -> bool {
+        true
+    }
+
     /// Waits until every partition has an owner, or should have one.
     fn after_drain<'a>(&'a self, cx: &'a PipelineContext) -> LocalFuture<'a, Result<()>> {
         let limit = Duration::from_millis(self.config.recorded().assignment_limit_ms);

@@ -7,8 +7,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use super::Cx;
-
 const RANGES: i64 = 899_981;
 const RANGE_SIZE: i64 = 100_000_000;
 /// More than the partitions that a topic may have.
@@ -21,6 +19,8 @@ pub(super) struct Arrivals {
     arrived: BTreeSet<i64>,
     /// The partition and the time of each acknowledged record that has not arrived.
     awaited: BTreeMap<i64, (i32, u64)>,
+    /// By source partition, when the newest record in the backup was acknowledged.
+    copied_ns: BTreeMap<i32, u64>,
     /// When a record last arrived for the first time.
     pub latest_ns: u64,
     /// The longest time between two such arrivals.
@@ -34,6 +34,7 @@ impl Arrivals {
             base: (1 + topic.bytes().fold(0, hash)) * RANGE_SIZE,
             arrived: BTreeSet::new(),
             awaited: BTreeMap::new(),
+            copied_ns: BTreeMap::new(),
             latest_ns: 0,
             pause_ns_max: 0,
         }
@@ -71,32 +72,39 @@ impl Arrivals {
         self.arrived.contains(&self.probe_value(partition))
     }
 
-    pub fn acknowledged(&mut self, partition: i32, value: i64, cx: &mut Cx) {
-        self.awaited.insert(value, (partition, cx.now_ns));
+    pub fn acknowledged(&mut self, partition: i32, value: i64, now_ns: u64) {
+        self.awaited.insert(value, (partition, now_ns));
         // The copy can be faster than the acknowledgment.
         if self.arrived.contains(&value) {
-            self.stop_awaiting(value, cx);
+            self.stop_awaiting(value);
         }
     }
 
     /// Records that the backup has `value`, and returns whether that is news.
-    pub fn arrive(&mut self, value: i64, cx: &mut Cx) -> bool {
+    pub fn arrive(&mut self, value: i64, now_ns: u64) -> bool {
         let is_new = self.arrived.insert(value);
         if is_new {
             if self.arrived.len() > 1 {
-                self.pause_ns_max = self.pause_ns_max.max(cx.now_ns - self.latest_ns);
+                self.pause_ns_max = self.pause_ns_max.max(now_ns - self.latest_ns);
             }
-            self.latest_ns = cx.now_ns;
-            self.stop_awaiting(value, cx);
+            self.latest_ns = now_ns;
+            self.stop_awaiting(value);
         }
         is_new
     }
 
-    fn stop_awaiting(&mut self, value: i64, cx: &mut Cx) {
+    fn stop_awaiting(&mut self, value: i64) {
         if let Some((partition, acked_ns)) = self.awaited.remove(&value) {
-            let copied_ns = cx.cluster.mirror.copied_ns.entry(partition).or_default();
+            let copied_ns = self.copied_ns.entry(partition).or_default();
             *copied_ns = acked_ns.max(*copied_ns);
         }
+    }
+
+    /// Returns whether a record of `partition` has arrived that was acknowledged after `since_ns`.
+    pub fn has_copied_since(&self, partition: i32, since_ns: u64) -> bool {
+        self.copied_ns
+            .get(&partition)
+            .is_some_and(|acked_ns| *acked_ns > since_ns)
     }
 
     /// Returns whether every acknowledged record has arrived.
@@ -105,11 +113,10 @@ impl Arrivals {
     }
 
     /// Returns whether the last acknowledged record of every partition has.
-    pub fn has_ends(&self, cx: &Cx) -> bool {
-        let copied_ns = &cx.cluster.mirror.copied_ns;
+    pub fn has_ends(&self) -> bool {
         let mut awaited = self.awaited.values();
         awaited.all(|(partition, acked_ns)| {
-            copied_ns
+            self.copied_ns
                 .get(partition)
                 .is_some_and(|time_ns| time_ns >= acked_ns)
         })

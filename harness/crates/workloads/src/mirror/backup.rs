@@ -309,7 +309,7 @@ impl Backup {
     ) {
         let is_final = self.mode == Mode::FinalRead;
         records.retain(|(_, value)| {
-            let is_new = arrivals.arrive(*value, cx);
+            let is_new = arrivals.arrive(*value, cx.now_ns);
             (is_new || is_final) && *value >= arrivals.first_value()
         });
         if !records.is_empty() {

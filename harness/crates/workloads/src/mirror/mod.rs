@@ -11,6 +11,7 @@ mod backup;
 mod group;
 mod orders;
 mod simulated;
+mod steps;
 mod tasks;
 #[cfg(test)]
 mod tests;
@@ -21,7 +22,7 @@ use std::collections::VecDeque;
 use plimsoll_checkers::history::{Header, Model, error_code};
 use plimsoll_checkers::{Checker, MirrorChecker};
 use plimsoll_engine::session::{
-    self, ClientId, NodeIndex, NodeInfo, Phase, SessionSettings, Side, TimerKind,
+    self, ClientId, NodeIndex, NodeInfo, Phase, SessionSettings, Side, TimerKind, WorkloadSteps,
 };
 use plimsoll_engine::{ClientError, Workload};
 
@@ -29,6 +30,7 @@ use self::arrivals::Arrivals;
 use self::backup::Backup;
 use self::group::Group;
 pub use self::simulated::{MirrorRoute, SimulatedMirror};
+use self::steps::StepState;
 use self::tasks::{Ending, Task};
 use self::translation::Translation;
 use crate::clients::groups::GroupResponse;
@@ -90,6 +92,7 @@ pub struct MirrorWorkload {
     /// Whether each lane has a request in flight.
     is_busy: [bool; LANES.len()],
     tasks: VecDeque<Task>,
+    steps: StepState,
     group: Group,
     backup: Backup,
     arrivals: Arrivals,
@@ -126,6 +129,7 @@ impl MirrorWorkload {
             standstill,
             is_busy: [false; LANES.len()],
             tasks: VecDeque::new(),
+            steps: StepState::default(),
             arrivals,
             translation: Translation::default(),
             started_ns: None,
@@ -197,10 +201,14 @@ impl Workload for MirrorWorkload {
         self.log.client_sides(settings)
     }
 
+    fn steps(&mut self) -> Option<&mut dyn WorkloadSteps> {
+        Some(self)
+    }
+
     fn on_phase(&mut self, cx: &mut Cx) {
         match cx.phase() {
             Phase::Setup => {
-                cx.cluster.mirror.backup = self.backup.names();
+                cx.cluster.backup = self.backup.names();
                 for lane in LANES {
                     self.run_lane(lane, cx);
                 }
@@ -243,12 +251,12 @@ impl Workload for MirrorWorkload {
 
     fn advance(&mut self, cx: &mut Cx) {
         for (partition, value) in self.log.take_acknowledged() {
-            self.arrivals.acknowledged(partition, value, cx);
+            self.arrivals.acknowledged(partition, value, cx.now_ns);
         }
-        if cx.cluster.mirror.requested.is_some() {
+        if self.steps.requested.is_some() {
             self.run_lane(Lane::Tasks, cx);
         }
-        if cx.phase() == Phase::Setup && cx.cluster.mirror.exits >= SETUP_EXITS_MAX {
+        if cx.phase() == Phase::Setup && cx.cluster.unexpected_instance_exits() >= SETUP_EXITS_MAX {
             let reason =
                 format!("the mirror exited {SETUP_EXITS_MAX} times before it had copied a record");
             cx.fail(reason, None);
@@ -271,11 +279,7 @@ impl Workload for MirrorWorkload {
             ),
             None => format!(
                 "could not prepare {topic} and its group on the primary within {limit} s: {}",
-                cx.cluster
-                    .mirror
-                    .obstacle
-                    .as_deref()
-                    .unwrap_or("no response")
+                self.steps.obstacle.as_deref().unwrap_or("no response")
             ),
         };
         (reason, None)

@@ -110,13 +110,14 @@ impl MirrorWorkload {
                 Task::Send(order) => {
                     let call = self.call(&order, cx);
                     if call.is_none() {
-                        report_obstacle(format!("{order:?}: the partition has no leader"), cx);
+                        self.steps
+                            .report_obstacle(format!("{order:?}: the partition has no leader"), cx);
                     }
                     return call;
                 }
                 Task::Await(state) => {
                     if let Some(obstacle) = self.unmet(&state, cx) {
-                        report_obstacle(obstacle, cx);
+                        self.steps.report_obstacle(obstacle, cx);
                         return None;
                     }
                     self.tasks.pop_front();
@@ -140,7 +141,7 @@ impl MirrorWorkload {
             Progress::Continue(next) => self.tasks.push_front(Task::Send(next)),
             Progress::Retry(next, error) => {
                 self.tasks.push_front(Task::Send(next));
-                report_obstacle(error, cx);
+                self.steps.report_obstacle(error, cx);
                 return false;
             }
         }
@@ -150,7 +151,7 @@ impl MirrorWorkload {
     /// Replaces the tasks if the scenario asks for others, or if none are left. Every plan ends with an
     /// effect, so that the lane pauses before it repeats one.
     fn replan(&mut self, cx: &mut Cx) {
-        let requested = cx.cluster.mirror.requested.take();
+        let requested = self.steps.requested.take();
         if cx.phase() == Phase::Heal {
             self.plan_ending(cx);
         } else if let Some(action) = requested {
@@ -296,7 +297,7 @@ impl MirrorWorkload {
                 "the backup is still growing",
             ),
             State::CaughtUpOrStalled => {
-                let limit_ns = if self.arrivals.has_ends(cx) {
+                let limit_ns = if self.arrivals.has_ends() {
                     QUIET_NS
                 } else {
                     self.stall_ns()
@@ -336,14 +337,14 @@ impl MirrorWorkload {
                         .iter()
                         .all(|partition| offsets.contains_key(partition))
                 };
-                cx.cluster.mirror.has_checkpoints = covers(&self.translation.checkpoints);
-                cx.cluster.mirror.has_synced_offsets = covers(&self.translation.synced);
+                self.steps.has_checkpoints = covers(&self.translation.checkpoints);
+                self.steps.has_synced_offsets = covers(&self.translation.synced);
             }
             Effect::MoveGroup => self.move_group(cx),
             Effect::RecordResumed => cx.record(GroupResumed {}.to_op()),
             Effect::RecordRecreation => cx.record(SourceRecreated {}.to_op()),
             Effect::RewindBackup => self.backup.rewind(),
-            Effect::CompleteStep => cx.cluster.mirror.obstacle = None,
+            Effect::CompleteStep => self.steps.obstacle = None,
             Effect::End => {
                 self.ending = self.ending.map(|ending| Ending {
                     is_done: true,
@@ -405,12 +406,5 @@ impl MirrorWorkload {
             self.tasks
                 .push_front(Task::Send(Order::ResumeGroup(partition, offset)));
         }
-    }
-}
-
-/// Says why the setup or a step is not complete, for the message after a timeout.
-fn report_obstacle(obstacle: String, cx: &mut Cx) {
-    if cx.phase() == Phase::Setup || cx.cluster.mirror.obstacle.is_some() {
-        cx.cluster.mirror.obstacle = Some(obstacle);
     }
 }

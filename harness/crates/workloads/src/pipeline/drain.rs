@@ -143,7 +143,7 @@ async fn await_subject(cx: &PipelineContext, feeder: &mut Feeder) -> Result<Resu
             may_be_buffering: missing.iter().flatten().any(|missing| missing.has_newest)
                 && !cx.is_recording(),
             is_complete: missing == Some(None),
-            must_commit: cx.config.kind != PipelineKind::App,
+            must_commit: cx.subject.always_commits(),
             has_committed: cx.committed().values().any(|offset| *offset > 0),
             has_stalled_early,
         };
@@ -152,10 +152,10 @@ async fn await_subject(cx: &PipelineContext, feeder: &mut Feeder) -> Result<Resu
             may_expire = false;
             _ = timeout(cx.settle_limit(), feeder.feed_each_partition()).await;
         } else if missing.is_none() && status.quiet >= QUIET {
-            missing = Some(match cx.config.kind {
-                PipelineKind::App => control_runs::missing_output(cx, feeder).await?,
-                // The harness drives these subjects, and they hold no output after a commit.
-                PipelineKind::Group | PipelineKind::Txn => None,
+            missing = Some(if cx.subject.may_hold_outputs() {
+                control_runs::missing_output(cx, feeder).await?
+            } else {
+                None
             });
         } else if let Some(result) = status.decide(cx.settle_limit()) {
             return match missing.flatten().filter(|_| result.is_ok()) {

@@ -7,7 +7,6 @@ use plimsoll_engine::session::{GroupReport, NodeIndex};
 
 use super::PipelineContext;
 use super::pacing::{POLL_INTERVAL, SLOW_INTERVAL};
-use crate::PipelineKind;
 use crate::clients::groups::{CoordinatorKey, GroupRequest, GroupResponse, MemberDescription};
 
 /// Unchanged offsets are recorded this often, because they can prove that a commit was lost.
@@ -129,9 +128,8 @@ async fn fetch_offsets(
     group: &str,
 ) -> Option<CommittedOffsets> {
     let start_ns = cx.tasks.now_ns();
-    // A stale offset would look like a lost commit. The other workloads do not check commits, and
-    // their open transactions would hide the offsets.
-    let require_stable = cx.config.kind == PipelineKind::Group;
+    // Open transactions hide the stable offsets, so they are requested only if they are needed.
+    let require_stable = cx.subject.has_checked_commits();
     let mut offsets = Offsets::new();
     for topic in cx.inputs.iter() {
         offsets.extend(topic.committed(node, group, require_stable).await?);

@@ -12,7 +12,6 @@ use super::group_observer::list_groups;
 use super::pacing::{IDS_PER_ENTRY, SLOW_INTERVAL};
 use super::topic::Topic;
 use super::topic_reader::read_topic;
-use crate::PipelineKind;
 use crate::clients::records::Isolation;
 use crate::clients::{Request, Response};
 
@@ -108,8 +107,8 @@ fn unconsumed_role(cx: &PipelineContext, topic: &Topic, consumed: &Offsets) -> S
 /// Returns the names of the other topics that have records, as far as they can be found.
 pub(super) async fn written(cx: &PipelineContext) -> Vec<String> {
     let mut names = Vec::new();
-    // In the other workloads, plimsoll itself or another user of the cluster wrote them.
-    if cx.config.kind != PipelineKind::App {
+    // Otherwise, plimsoll itself or another user of the cluster wrote them.
+    if !cx.subject.may_write_other_topics() {
         return names;
     }
     for topic in try_list(cx).await.unwrap_or_default() {
@@ -146,7 +145,7 @@ async fn retry<T>(cx: &PipelineContext, attempt: impl AsyncFn() -> Option<T>) ->
 
 /// Fails if no broker answers, because dead letters would then count as lost.
 async fn list(cx: &PipelineContext) -> Result<Vec<Topic>> {
-    if cx.config.kind != PipelineKind::App {
+    if !cx.subject.may_write_other_topics() {
         return Ok(Vec::new());
     }
     let topics = retry(cx, async || try_list(cx).await).await;

@@ -191,9 +191,7 @@ impl Idleness {
             (self.activity, self.since) = (activity, Instant::now());
         }
         let limit = cx.settle_limit().mul_f32(IDLE_SHARE).max(IDLE_MIN) + start_allowance(cx);
-        cx.config.kind == PipelineKind::App
-            && observed.group.is_none()
-            && self.since.elapsed() > limit
+        observed.group.is_none() && self.since.elapsed() > limit
     }
 }
 
@@ -208,7 +206,7 @@ fn require_running(cx: &PipelineContext) -> Result<()> {
         if status.unexpected_exits >= EXITS_MAX {
             bail!(
                 "{} does not start: {} exited {} times before any fault ({}){hint}; {}",
-                subject_name(cx),
+                cx.subject.name(),
                 instance.name(),
                 status.unexpected_exits,
                 status.last_exit.unwrap_or_default(),
@@ -305,14 +303,7 @@ fn explain_silence(
     };
     format!(
         "{} {problem}{elsewhere}; {}",
-        subject_name(cx),
+        cx.subject.name(),
         cx.log_tail()
     )
-}
-
-fn subject_name(cx: &PipelineContext) -> &'static str {
-    match cx.config.kind {
-        PipelineKind::App => "the application",
-        PipelineKind::Group | PipelineKind::Txn => "the client",
-    }
 }

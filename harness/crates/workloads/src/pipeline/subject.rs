@@ -32,6 +32,31 @@ pub trait Subject: 'static {
         None
     }
 
+    /// Returns what error messages call the subject.
+    fn name(&self) -> &'static str {
+        "the client"
+    }
+
+    /// Returns whether the subject is known to commit its offsets, so that the drain must wait for that.
+    fn always_commits(&self) -> bool {
+        true
+    }
+
+    /// Returns whether its commits are checked. A stale offset would then look like a lost commit.
+    fn has_checked_commits(&self) -> bool {
+        false
+    }
+
+    /// Returns whether it may still hold outputs in a buffer after it has committed their inputs.
+    fn may_hold_outputs(&self) -> bool {
+        false
+    }
+
+    /// Returns whether it may write to topics besides its output, such as one for dead letters.
+    fn may_write_other_topics(&self) -> bool {
+        false
+    }
+
     /// Returns the transactional ids whose coordinators are observed.
     fn transactional_ids(&self) -> Vec<String> {
         Vec::new()

@@ -93,7 +93,8 @@ fn may_apply(incident: &str, options: &Options) -> bool {
         .is_some_and(|sites| sites.site_count() > 1);
     match incident {
         LINK_CUT | SITE_DESTROYED => {
-            options.workload.is_log() && (capabilities(options).is_discovered || has_sites)
+            options.workload.properties().measures_sites
+                && (capabilities(options).is_discovered || has_sites)
         }
         RECREATED_CONTAINERS => options.system.compose_file().is_some(),
         _ => true,
@@ -119,8 +120,9 @@ pub(super) fn for_incident(
 ) -> anyhow::Result<Overrides> {
     let options = setup.options();
 
-    let (protocol, workload) = (protocol(&options)?, workload(setup)?);
-    let has_groups = protocol == Protocol::Kafka && workload.properties().uses_topics;
+    let protocol = protocol(&options)?;
+    let workload = workload(setup)?.properties();
+    let has_groups = protocol == Protocol::Kafka && workload.uses_topics;
     let has_isr = has_groups && options.mode.properties.has_isr;
     let has_followers =
         facts.map_or(options.replication_factor, |facts| facts.replication_factor) > 1;
@@ -146,12 +148,12 @@ pub(super) fn for_incident(
         COORDINATOR_LOSS if capabilities(&options).has_virtual_time => {
             unsupported("consumer groups cannot be simulated; remove --simulate")
         }
-        COORDINATOR_LOSS if workload.is_log() => return with_consumer_group(test),
+        COORDINATOR_LOSS if !workload.has_group => return with_consumer_group(test),
         RECREATED_CONTAINERS if options.system.compose_file().is_none() => {
             not_applicable("it requires a compose cluster")
         }
         LINK_CUT | SITE_DESTROYED if lacks_sites => not_applicable("it requires two sites"),
-        LINK_CUT if !workload.is_log() => unsupported(
+        LINK_CUT if !workload.measures_sites => unsupported(
             "only the log workload measures each side of a cut; use --workload log, or `plimsoll cap` for a key-value store",
         ),
         FORCED_ELECTION | SITE_DESTROYED | LAGGING_FOLLOWERS if !has_isr => {
@@ -160,11 +162,11 @@ pub(super) fn for_incident(
         FORCED_ELECTION | SITE_DESTROYED | LAGGING_FOLLOWERS if !has_followers => {
             not_applicable("the topic has one replica, so it has no followers")
         }
-        FORCED_ELECTION | SITE_DESTROYED if workload.is_pipeline() => {
+        FORCED_ELECTION | SITE_DESTROYED if !workload.explains_losses => {
             unsupported("only the log workload can check a forced election; use --workload log")
         }
         _ => {
-            let is_used = |name: &str| !workload.is_log() || !is_consumer_only(name);
+            let is_used = |name: &str| !workload.only_produces() || !is_consumer_only(name);
             edit_pairs(&mut test, Key::ClientConfig, |pairs| pairs.filter(is_used));
             return Ok(test);
         }

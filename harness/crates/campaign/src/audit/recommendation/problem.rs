@@ -3,8 +3,8 @@
 use plimsoll_clusters::capabilities;
 use plimsoll_report::text::and_list;
 use plimsoll_run::ClusterFacts;
-use plimsoll_spec::options::Options;
-use plimsoll_systems::{SystemChoice, check_version};
+use plimsoll_spec::options::{Key, Options};
+use plimsoll_systems::check_version;
 
 use super::placement::Placement;
 use crate::audit::catalog::{
@@ -96,7 +96,7 @@ impl Problem<'_> {
         if has(FailureKind::ConsumersStopped) {
             changes.extend(self.for_stopped_writes());
             let has_group =
-                self.incident == COORDINATOR_LOSS || self.options.workload.is_pipeline();
+                self.incident == COORDINATOR_LOSS || self.options.workload.properties().has_group;
             if has_group {
                 changes.extend(self.more_offsets_replicas());
             }
@@ -162,7 +162,7 @@ impl Problem<'_> {
         let has = |kind| self.summary.has(kind);
         if self.summary.has_stopped() && (voters < REPLICAS || facts.brokers < REPLICAS) {
             "Run at least three brokers and three controllers, so that a majority outlives one failure."
-        } else if self.options.workload.is_pipeline() && has(FailureKind::Violation) {
+        } else if self.options.workload.properties().has_group && has(FailureKind::Violation) {
             "Check the report for how the application commits offsets and handles failed writes."
         } else if has(FailureKind::Loss) && self.incident == LAGGING_FOLLOWERS && !facts.elr {
             "Enable eligible leader replicas (KIP-966), which require Kafka 4.0 or later."
@@ -236,17 +236,26 @@ impl Problem<'_> {
     /// Returns whether plimsoll can make `change` in this setup.
     fn is_available(&self, change: Change) -> bool {
         let system = &self.options.system;
+        let has_own_producer = !self.options.workload.properties().has_feeder;
+        let has_log = system.properties.has_log;
+        let is_kafka = has_log && speaks_kafka(self.options);
         match change {
-            Change::AcksAll | Change::Idempotence if self.options.workload.is_pipeline() => false,
             Change::SyncBatches => true,
-            _ if !system.properties.has_log => false,
-            Change::ReplicationFactor(_) | Change::Idempotence => true,
-            _ if !speaks_kafka(self.options) => false,
-            Change::EligibleLeaderReplicas if system.properties.kafka.is_some() => {
-                check_version(system.kafka_version()).is_ok_and(|(major, _)| major >= 4)
-            }
-            Change::EligibleLeaderReplicas => *system == SystemChoice::BUILTIN,
-            _ => true,
+            Change::ReplicationFactor(_) => has_log,
+            Change::Idempotence => has_own_producer && has_log,
+            Change::AcksAll => has_own_producer && is_kafka,
+            Change::EligibleLeaderReplicas => is_kafka && self.can_enable_elr(),
+            _ => is_kafka,
         }
+    }
+
+    fn can_enable_elr(&self) -> bool {
+        let system = &self.options.system;
+        if system.properties.kafka.is_some() {
+            return check_version(system.kafka_version()).is_ok_and(|(major, _)| major >= 4);
+        }
+        // The user's own description takes the option, but need not use it.
+        system.properties.own_options.contains(&Key::Elr.name())
+            && !system.properties.is_user_defined
     }
 }

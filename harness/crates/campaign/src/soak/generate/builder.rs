@@ -94,7 +94,7 @@ impl<'a> Builder<'a> {
         self.step(Action::Heal(None));
         self.ready();
         let mut part = std::mem::take(&mut self.part);
-        if is_first && !self.stage.options.workload.is_pipeline() {
+        if is_first && !self.stage.options.workload.properties().has_feeder {
             part.label += FIRST;
         }
         part

@@ -319,7 +319,7 @@ fn choose_restart(b: &mut Builder<'_>) -> (Target, Occasion) {
         (1, "of a leader", (A, Occasion::Failover)),
         (2, "of a member", (Target::App, Occasion::Restart)),
     ];
-    let has_members = b.stage.options.workload.is_pipeline();
+    let has_members = b.stage.options.workload.properties().has_instance_faults;
     b.choose(&causes[..1 + usize::from(has_members)])
 }
 
@@ -334,7 +334,7 @@ fn restart(b: &mut Builder<'_>, target: Target) {
     b.heal(&fault);
     // Until the member's process is seen to run, the group counts as complete without it.
     b.sleep(Millis(1000));
-    if b.stage.options.workload.is_pipeline() {
+    if b.stage.options.workload.properties().has_group {
         b.allow(
             Condition::Application(ApplicationState::Rebalanced),
             Some(Millis(12_000)),
@@ -350,7 +350,7 @@ pub(crate) fn calm(b: &mut Builder<'_>) {
 }
 
 fn backlog(b: &mut Builder<'_>) {
-    if b.stage.options.is_app() {
+    if b.stage.options.workload.properties().reports_progress {
         b.allow(Condition::Application(ApplicationState::Processing), None);
         b.step(Action::Feed(Feed::Backlog));
         let delay = Millis(b.pick(&[50, 200, 600]));
@@ -369,7 +369,7 @@ fn disturb(b: &mut Builder<'_>, kind: FaultKind, role: TargetRole) {
 
 /// A member fails or joins, and something else fails during the rebalance.
 pub(crate) fn member_fails(b: &mut Builder<'_>) {
-    if !b.stage.options.workload.is_pipeline() {
+    if !b.stage.options.workload.properties().has_instance_faults {
         return super::nodes::failovers(b);
     }
     b.label("member");

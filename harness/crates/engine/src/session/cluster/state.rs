@@ -7,7 +7,6 @@ use super::node_state::NodeState;
 use super::numbering::Numbering;
 use crate::session::group::{ApplicationOrders, ApplicationReport, GroupReport, GroupTracker};
 use crate::session::membership::MemberEvent;
-use crate::session::mirror::MirrorProgress;
 use crate::session::node::{NodeIndex, NodeInfo};
 use crate::session::placement::Side;
 
@@ -19,8 +18,8 @@ pub struct Cluster {
     pub(super) holders: BTreeMap<i32, BTreeSet<NodeIndex>>,
     pub(in crate::session) clients: ClientProgress,
     pub(in crate::session) group: GroupTracker,
-    /// Empty unless the run tests a mirror.
-    pub mirror: MirrorProgress,
+    /// The nodes of a second cluster, which is not polled. Faults select them only by name.
+    pub backup: Vec<String>,
     /// Whether a step has asked the workload to send no records.
     pub is_idle: bool,
     /// The number of sends that have no result yet, if the workload counts them.
@@ -38,7 +37,7 @@ impl Cluster {
             holders: BTreeMap::new(),
             clients: ClientProgress::default(),
             group: GroupTracker::default(),
-            mirror: MirrorProgress::default(),
+            backup: Vec::new(),
             is_idle: false,
             open_sends: 0,
             has_stalled_early: false,
@@ -157,6 +156,11 @@ impl Cluster {
     /// Records that `partition` has acknowledged a write of a client on this `side`.
     pub fn acknowledged_to(&mut self, side: Side, partition: i32, now_ns: u64) {
         self.clients.acknowledged(side, partition, now_ns);
+    }
+
+    /// Returns how often an instance has exited by itself.
+    pub fn unexpected_instance_exits(&self) -> u64 {
+        self.group.unexpected_exits
     }
 
     /// Stores the progress of the application under test, and returns what its workload must do.

@@ -21,7 +21,7 @@ impl Cluster {
             coordinator: coordinator.and_then(|id| self.name_of(id)),
             instances: self.group.instances(),
             working: self.group.working(),
-            backup: self.mirror.backup.clone(),
+            backup: self.backup.clone(),
             racks: self.racks(),
             nodes: self.survivor_names(|_| true),
             brokers: self.survivor_names(|info| info.is_broker),

@@ -5,6 +5,7 @@ use plimsoll_nemesis::schedule::Timers;
 
 use crate::session::active_faults::ActiveFaults;
 use crate::session::cluster::Cluster;
+use crate::session::workload_steps::WorkloadSteps;
 use crate::session::{MS, Out};
 
 /// How often a waiting step looks at the cluster.
@@ -29,6 +30,7 @@ pub(super) struct StepContext<'a> {
     pub settings: StepSettings,
     pub cluster: &'a mut Cluster,
     pub faults: &'a mut ActiveFaults,
+    pub workload: Option<&'a mut dyn WorkloadSteps>,
     pub out: Out<'a>,
 }
 

@@ -97,6 +97,7 @@ impl ScriptRunner {
             settings: self.settings,
             cluster: session.cluster,
             faults,
+            workload: session.workload.as_deref_mut(),
             out,
         };
         let wakeup_ns = if self.try_to_begin(&context) {

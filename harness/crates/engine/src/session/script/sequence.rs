@@ -4,13 +4,12 @@
 //! A step that has to wait is run again and again until it is done, so running it must be repeatable.
 
 use std::collections::{BTreeMap, VecDeque};
+use std::fmt::Display;
 
 use plimsoll_checkers::history::events::{FaultPlan, StepOutcome};
 use plimsoll_nemesis::faults::{Fault, FaultKind, Operation, OperationKind, TargetSelector};
 use plimsoll_nemesis::schedule::GeneratedSteps;
-use plimsoll_nemesis::schedule::script::{
-    Action, Condition, Feed, MirrorAction, NodeGroup, Span, Step, Wait,
-};
+use plimsoll_nemesis::schedule::script::{Action, Condition, Feed, NodeGroup, Span, Step, Wait};
 use serde_json::json;
 
 use super::context::{Progress, StepContext, StepFailure};
@@ -23,8 +22,8 @@ use crate::session::MS;
 
 /// How long the first step and `assign` wait for leaders to be observed. Leaderless stores never have one.
 pub(super) const LEADER_OBSERVATION_MS_MAX: u64 = 5_000;
-/// How long the workload may take for a `mirror` step.
-const MIRROR_ACTION_MS_MAX: u64 = 180_000;
+/// How long the workload may take for one of its own steps.
+const WORKLOAD_STEP_MS_MAX: u64 = 180_000;
 /// How long a caller's heal waits for the first hit of a request fault. Clients send in the background.
 const HIT_GRACE_MS: u64 = 5_000;
 
@@ -144,7 +143,7 @@ impl Sequence {
             // The runner starts their sequence.
             Action::Meanwhile(body) => Ok(unread_outcome(json!({ "meanwhile": body.len() }))),
             Action::Feed(feed) => Ok(order_feed(*feed, context)),
-            Action::Mirror(action) => self.await_workload(*action, context),
+            Action::Mirror(goal) => self.await_workload(&step.action, goal, context),
         }
     }
 
@@ -351,26 +350,32 @@ impl Sequence {
         }
     }
 
-    /// Asks the mirror workload for `action`, and then waits until it is done.
+    /// Asks the workload for `action`, and then waits until it has reached that `goal`.
     fn await_workload(
         &mut self,
-        action: MirrorAction,
+        action: &Action,
+        goal: &dyn Display,
         context: &mut StepContext<'_>,
     ) -> Result<Progress, StepFailure> {
-        if self.current.since_ns.is_none() {
-            context.cluster.mirror.requested = Some(action);
-            context.cluster.mirror.obstacle = Some("the workload has not begun".to_owned());
-        }
+        let is_new = self.current.since_ns.is_none();
         let waited_ms = self.elapsed_ms(context);
-        let Some(obstacle) = &context.cluster.mirror.obstacle else {
+        let Some(workload) = context.workload.as_deref_mut() else {
+            return Err(StepFailure::new(
+                "does not apply to this workload".to_owned(),
+            ));
+        };
+        if is_new {
+            workload.begin(action);
+        }
+        let Some(obstacle) = workload.obstacle() else {
             return Ok(Progress::Done(StepOutcome::Waited {
                 condition: serde_json::Value::Null,
-                waited_for: action.to_string(),
+                waited_for: goal.to_string(),
                 waited_ms,
                 timed_out: None,
             }));
         };
-        if waited_ms > MIRROR_ACTION_MS_MAX {
+        if waited_ms > WORKLOAD_STEP_MS_MAX {
             let seconds = waited_ms / 1000;
             return Err(StepFailure::new(format!(
                 "timed out after {seconds} s: {obstacle}"

@@ -46,6 +46,7 @@ impl Stepper {
             settings: self.settings,
             cluster,
             faults: &mut self.faults,
+            workload: None,
             out: &mut Vec::new(),
         };
         match self.sequence.run(&step, &mut context) {
@@ -83,6 +84,7 @@ impl ScriptedRun {
             timers: &mut Default::default(),
             cluster: &mut self.cluster,
             stats: &mut Stats::default(),
+            workload: None,
         };
         self.runner
             .advance(&mut self.faults, &mut context, &mut Vec::new());

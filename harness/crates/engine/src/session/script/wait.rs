@@ -122,6 +122,7 @@ impl Waiting {
     ) -> Observation<'a> {
         Observation {
             cluster: context.cluster,
+            workload: context.workload.as_deref(),
             nodes: &self.nodes,
             default_partition: self.default_partition.as_ref(),
             before_fault: &injections.view_before_last,

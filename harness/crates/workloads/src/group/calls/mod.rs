@@ -119,6 +119,10 @@ impl Subject for CallsSubject {
         Some(self.config.id.clone())
     }
 
+    fn has_checked_commits(&self) -> bool {
+        true
+    }
+
     /// Waits until the programs have ended and every partition has delivered a record since then.
     fn before_drain<'a>(&'a self, cx: &'a PipelineContext) -> LocalFuture<'a, ()> {
         let limit = Duration::from_millis(self.recorded().assignment_limit_ms) + STALL_MARGIN;
