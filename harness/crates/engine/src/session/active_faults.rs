@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use plimsoll_nemesis::schedule::{PlannedFault, UNTIL_HEALED_MS};
 
-use super::cluster::Cluster;
+use super::cluster::ObservedCluster;
 use super::messages::Command;
 use super::timers::Timers;
 use super::workload_steps::WorkloadSteps;
@@ -14,7 +14,7 @@ use super::{MS, Out, Stats};
 pub struct FaultContext<'a> {
     pub now_ns: u64,
     pub timers: &'a mut Timers,
-    pub cluster: &'a mut Cluster,
+    pub cluster: &'a mut ObservedCluster,
     pub stats: &'a mut Stats,
     pub workload: Option<&'a mut dyn WorkloadSteps>,
 }
@@ -110,7 +110,7 @@ impl ActiveFaults {
         self.by_id.contains_key(&id)
     }
 
-    pub fn inject(&mut self, planned: PlannedFault, cluster: &Cluster, out: Out<'_>) {
+    pub fn inject(&mut self, planned: PlannedFault, cluster: &ObservedCluster, out: Out<'_>) {
         self.requested += 1;
         let active = ActiveFault {
             planned: planned.clone(),
@@ -132,7 +132,7 @@ impl ActiveFaults {
     }
 
     /// Heals fault `id` if it is installed and not permanent.
-    pub fn heal_due(&mut self, id: u64, out: Out<'_>) {
+    pub fn heal(&mut self, id: u64, out: Out<'_>) {
         if let Some(active) = self.by_id.get_mut(&id)
             && active.is_steady()
             && !active.planned.is_forever()

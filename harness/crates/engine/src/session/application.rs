@@ -34,33 +34,35 @@ impl GroupTracker {
         }
     }
 
-    fn commit_interval_ns(&self) -> u64 {
-        let known = self
-            .application
+    fn application_report(&self) -> Option<&ApplicationReport> {
+        Some(&self.application.as_ref()?.report)
+    }
+
+    /// Returns when the output was last seen to grow, or 0 if it never was.
+    fn output_ns(&self) -> u64 {
+        self.application
             .as_ref()
-            .and_then(|application| application.report.commit_interval_ms);
-        known
+            .map_or(0, |application| application.output_ns)
+    }
+
+    fn commit_interval_ns(&self) -> u64 {
+        self.application_report()
+            .and_then(|report| report.commit_interval_ms)
             .unwrap_or(DEFAULT_COMMIT_INTERVAL_MS)
             .saturating_mul(MS)
     }
 
     /// Returns whether the output has grown just now, and well after the last disturbance.
     pub fn has_new_output(&self) -> bool {
-        self.application.as_ref().is_some_and(|application| {
-            application.output_ns > self.disturbed_ns + OBSERVATION_NS
-                && application.output_ns + OBSERVATION_NS >= self.now_ns
-        })
+        let output_ns = self.output_ns();
+        output_ns > self.disturbed_ns + OBSERVATION_NS && output_ns + OBSERVATION_NS >= self.now_ns
     }
 
     /// Returns a partition that has a backlog and no commit since `since_ns`. An application that
     /// never commits has none.
     pub fn lagging(&self, since_ns: u64) -> Option<&str> {
         self.committed_since(0)?;
-        let mut ends = self
-            .application
-            .iter()
-            .flat_map(|application| &application.report.ends);
-        let lagging = ends.find(|(key, end)| {
+        let lagging = self.application_report()?.ends.iter().find(|(key, end)| {
             let committed = self
                 .report
                 .committed
@@ -91,11 +93,8 @@ impl GroupTracker {
 
     /// Returns the time in which an instance that is able to start has joined its group, in milliseconds.
     pub fn start_timeout_ms(&self) -> u64 {
-        let start_ms = self
-            .application
-            .as_ref()
-            .and_then(|application| application.report.start_ms);
-        start_ms
+        self.application_report()
+            .and_then(|report| report.start_ms)
             .unwrap_or(DEFAULT_START_MS)
             .saturating_mul(2)
             .saturating_add(JOIN_MS)
@@ -104,33 +103,9 @@ impl GroupTracker {
     /// Describes the application if it is not in `state`. The step began at `since_ns`, and the last
     /// fault at `fault_ns`.
     pub fn unmet(&self, state: ApplicationState, since_ns: u64, fault_ns: u64) -> Option<String> {
-        let interval_ns = self.commit_interval_ns();
         let unless = |holds: bool, state: &str| (!holds).then(|| state.to_owned());
         match state {
-            ApplicationState::Processing => {
-                let working = self.working();
-                // The probes of the startup are not yet a steady load.
-                let has_news = self.committed_since(since_ns).is_some()
-                    || self
-                        .application
-                        .iter()
-                        .any(|application| application.output_ns > since_ns);
-                let owners = self
-                    .report
-                    .members
-                    .iter()
-                    .filter(|member| !member.partitions.is_empty());
-                let mut owners = owners.filter_map(|member| member.instance.as_ref());
-                match owners.find(|instance| {
-                    self.instances().contains(instance) && !working.contains(instance)
-                }) {
-                    Some(idle) => Some(format!("{idle} has not committed")),
-                    None => unless(
-                        !working.is_empty() && has_news,
-                        "no instance has committed or written an output",
-                    ),
-                }
-            }
+            ApplicationState::Processing => self.not_processing(since_ns),
             ApplicationState::Progress => self
                 .lagging(since_ns)
                 .map(|key| format!("{key} has no new commit")),
@@ -139,44 +114,79 @@ impl GroupTracker {
             }
             ApplicationState::Rebalanced => self.unbalanced(),
             ApplicationState::BeforeCommit => {
-                let last_ns = self
-                    .report
-                    .committed
-                    .keys()
-                    .filter_map(|key| self.last_commit_ns(key))
-                    .max();
-                let phase_ns = last_ns.and_then(|ns| (self.now_ns - ns).checked_rem(interval_ns));
-                let is_due = interval_ns < 2 * BEFORE_COMMIT_NS
-                    || phase_ns.is_some_and(|ns| ns + BEFORE_COMMIT_NS >= interval_ns)
-                    // No commit has come on schedule, so waiting longer would not help.
-                    || self.now_ns - since_ns > interval_ns.saturating_mul(2);
-                unless(is_due, "no commit is due")
+                unless(self.is_commit_due(since_ns), "no commit is due")
             }
-            ApplicationState::CommitInterval => self.unless_passed(interval_ns, since_ns),
+            ApplicationState::CommitInterval => {
+                self.unless_passed(self.commit_interval_ns(), since_ns)
+            }
             ApplicationState::SlowestCommit => {
-                let slowest_ms = self
-                    .application
-                    .as_ref()
-                    .and_then(|application| application.report.slowest_commit_ms);
-                let slowest_ms = slowest_ms.unwrap_or(0).max(DEFAULT_COMMIT_INTERVAL_MS);
-                self.unless_passed(slowest_ms.saturating_mul(MS), since_ns)
+                self.unless_passed(self.slowest_commit_ns(), since_ns)
             }
             ApplicationState::BacklogFetched => {
-                let mut application = self.application.iter();
-                let is_due = application.any(|application| {
-                    application.report.awaits_backlog || !application.orders.feeds.is_empty()
-                });
-                unless(!is_due, "no instance has fetched it")
+                unless(!self.awaits_backlog(), "no instance has fetched it")
             }
             ApplicationState::Idle => {
-                let output_ns = self
-                    .application
-                    .as_ref()
-                    .map_or(0, |application| application.output_ns);
-                let is_quiet = output_ns.max(since_ns) + OBSERVATION_NS <= self.now_ns;
+                let is_quiet = self.output_ns().max(since_ns) + OBSERVATION_NS <= self.now_ns;
                 unless(is_quiet, "the output is still growing")
             }
         }
+    }
+
+    /// Describes the instances, unless all that own a partition have worked since `since_ns`.
+    fn not_processing(&self, since_ns: u64) -> Option<String> {
+        let working = self.working();
+        let instances = self.instances();
+        let idle_owner = self
+            .report
+            .members
+            .iter()
+            .filter(|member| !member.partitions.is_empty())
+            .filter_map(|member| member.instance.as_ref())
+            .find(|instance| instances.contains(instance) && !working.contains(instance));
+        if let Some(idle) = idle_owner {
+            return Some(format!("{idle} has not committed"));
+        }
+        // The probes of the startup are not yet a steady load.
+        let has_news = self.committed_since(since_ns).is_some() || self.output_ns() > since_ns;
+        (working.is_empty() || !has_news)
+            .then(|| "no instance has committed or written an output".to_owned())
+    }
+
+    /// Returns whether the next periodic commit is about to happen, for a step that began at `since_ns`.
+    fn is_commit_due(&self, since_ns: u64) -> bool {
+        let interval_ns = self.commit_interval_ns();
+        if interval_ns < 2 * BEFORE_COMMIT_NS {
+            return true;
+        }
+        // No commit has come on schedule, so waiting longer would not help.
+        if self.now_ns - since_ns > interval_ns.saturating_mul(2) {
+            return true;
+        }
+        let last_ns = self
+            .report
+            .committed
+            .keys()
+            .filter_map(|key| self.last_commit_ns(key))
+            .max();
+        last_ns.is_some_and(|last_ns| {
+            (self.now_ns - last_ns) % interval_ns + BEFORE_COMMIT_NS >= interval_ns
+        })
+    }
+
+    fn slowest_commit_ns(&self) -> u64 {
+        let slowest_ms = self
+            .application_report()
+            .and_then(|report| report.slowest_commit_ms);
+        slowest_ms
+            .unwrap_or(0)
+            .max(DEFAULT_COMMIT_INTERVAL_MS)
+            .saturating_mul(MS)
+    }
+
+    fn awaits_backlog(&self) -> bool {
+        self.application.as_ref().is_some_and(|application| {
+            application.report.awaits_backlog || !application.orders.feeds.is_empty()
+        })
     }
 
     fn unless_passed(&self, interval_ns: u64, since_ns: u64) -> Option<String> {

@@ -5,13 +5,13 @@
 use plimsoll_nemesis::faults::ClusterView;
 use plimsoll_nemesis::schedule::script::{Condition, Wait};
 
-use super::cluster::{Cluster, PartitionState};
+use super::cluster::{ObservedCluster, PartitionState};
 use super::instance_watch::InstanceWatch;
 use super::workload_steps::WorkloadSteps;
 
 /// The state that a condition is evaluated against.
-pub(super) struct Observation<'a> {
-    pub cluster: &'a Cluster,
+pub(super) struct ConditionContext<'a> {
+    pub cluster: &'a ObservedCluster,
     /// Evaluates the conditions that only the workload knows.
     pub workload: Option<&'a dyn WorkloadSteps>,
     /// The nodes that the condition's target referred to when the step began.
@@ -38,7 +38,7 @@ pub(super) struct Observation<'a> {
     pub now_ns: u64,
 }
 
-impl Observation<'_> {
+impl ConditionContext<'_> {
     /// Describes the observed state if it does not satisfy the condition.
     pub fn unmet(&self, wait: &Wait) -> Option<String> {
         let is_target = |node: &String| self.nodes.contains(node);
@@ -49,26 +49,12 @@ impl Observation<'_> {
         let every =
             |holds: &dyn Fn(&PartitionState) -> bool| self.first_failing(named, usize::MAX, holds);
         match &wait.condition {
-            Condition::Serving(_) => {
-                let down = self
-                    .nodes
-                    .iter()
-                    .find(|node| !self.cluster.is_serving(node));
-                down.map(|node| format!("{node} is not serving"))
-            }
+            Condition::Serving(_) => self.unmet_serving(),
             Condition::Acknowledged(count) => {
                 (self.acked < *count).then(|| format!("{} were acknowledged", self.acked))
             }
-            // A key-value store has no partitions, so any write counts.
-            Condition::Writes if !self.cluster.clients.has_acks() => {
-                (self.acked == 0).then(|| "no write was acknowledged".to_owned())
-            }
-            Condition::Writes => self
-                .idle(|partition, _| self.cluster.clients.last_ack_ns(partition))
-                .next()
-                .map(|key| format!("{key} acknowledged no write")),
-            Condition::SideWrites(_) => (!self.has_writes(true) && !self.has_writes(false))
-                .then(|| "neither side wrote to every partition".to_owned()),
+            Condition::Writes => self.unmet_writes(),
+            Condition::SideWrites(_) => self.unmet_side_writes(),
             Condition::Flushed => {
                 let count = self.cluster.open_sends;
                 (count > 0).then(|| format!("{count} had none"))
@@ -138,6 +124,32 @@ impl Observation<'_> {
         }
     }
 
+    fn unmet_serving(&self) -> Option<String> {
+        let down = self
+            .nodes
+            .iter()
+            .find(|node| !self.cluster.is_serving(node))?;
+        Some(format!("{down} is not serving"))
+    }
+
+    fn unmet_writes(&self) -> Option<String> {
+        let clients = &self.cluster.clients;
+        // A key-value store has no partitions, so any write counts.
+        if !clients.has_acks() {
+            return (self.acked == 0).then(|| "no write was acknowledged".to_owned());
+        }
+        let key = self
+            .idle(|partition, _| clients.last_ack_ns(partition))
+            .next()?;
+        Some(format!("{key} acknowledged no write"))
+    }
+
+    fn unmet_side_writes(&self) -> Option<String> {
+        let is_inside = |node: &str| self.nodes.iter().any(|target| target == node);
+        let has_writes = self.has_writes(is_inside) || self.has_writes(|node| !is_inside(node));
+        (!has_writes).then(|| "neither side wrote to every partition".to_owned())
+    }
+
     fn unmet_consumption(&self) -> Option<String> {
         let problem = if self.cluster.group.is_observed() {
             "has no new commit"
@@ -165,10 +177,8 @@ impl Observation<'_> {
         Some(state.to_owned())
     }
 
-    /// Returns whether every partition has acknowledged the clients inside, or outside, the target since
-    /// the step began.
-    fn has_writes(&self, is_inside: bool) -> bool {
-        let is_on_side = |node: &str| self.nodes.iter().any(|target| target == node) == is_inside;
+    /// Returns whether every partition has acknowledged a client on one side since the step began.
+    fn has_writes(&self, is_on_side: impl Fn(&str) -> bool) -> bool {
         self.cluster.partitions().all(|(partition, _)| {
             let mut writers = self
                 .cluster
@@ -214,7 +224,9 @@ impl Observation<'_> {
             .partitions()
             .filter(|(_, key)| is_wanted(key))
             .peekable();
-        if let (None, Some(key)) = (partitions.peek(), named) {
+        if let Some(key) = named
+            && partitions.peek().is_none()
+        {
             return Some(format!("no partition is named {key}"));
         }
         partitions.take(count).find_map(|(partition, key)| {

@@ -5,7 +5,7 @@ use std::marker::PhantomData;
 use plimsoll_checkers::history::events::{Phase, PhaseStart};
 use plimsoll_checkers::history::{Observation, Op};
 
-use super::cluster::Cluster;
+use super::cluster::ObservedCluster;
 use super::config::SessionSettings;
 use super::messages::{ClientId, Command, StepResult};
 use super::node::NodeIndex;
@@ -21,7 +21,7 @@ pub struct Context<R> {
     /// Pending timers.
     pub timers: Timers,
     /// The last observed state of the nodes.
-    pub cluster: Cluster,
+    pub cluster: ObservedCluster,
     /// Counts for the progress line and for scenario steps. The workload counts its operations.
     pub stats: Stats,
     pub(super) commands: Vec<Command>,
@@ -37,7 +37,11 @@ impl<R: Send + 'static> Context<R> {
         Self {
             now_ns: 0,
             timers: Timers::default(),
-            cluster: Cluster::new(&settings.topic, settings.partitions, settings.nodes.clone()),
+            cluster: ObservedCluster::new(
+                &settings.topic,
+                settings.partitions,
+                settings.nodes.clone(),
+            ),
             stats: Stats::default(),
             commands: Vec::new(),
             step_result: None,

@@ -4,7 +4,9 @@ use plimsoll_checkers::history::events::{
     FaultEvent, FaultPhase, Injection, Rejection, RejectionError,
 };
 use plimsoll_checkers::{DataLoss, FaultAction, FaultDescription, FaultEffect};
-use plimsoll_nemesis::faults::{self, Effect, Fault, FaultSpec, GrudgeShape, Plane};
+use plimsoll_nemesis::faults::{
+    self, Effect, Fault, FaultKind, FaultSpec, GrudgeShape, OperationKind, Plane, RequestAction,
+};
 use plimsoll_nemesis::inject::{HealReport, VerifiedFault};
 use plimsoll_nemesis::schedule::{PlannedFault, UNTIL_HEALED_MS};
 use serde_json::json;
@@ -31,7 +33,7 @@ pub(super) fn installed(
 ) -> FaultPhase {
     let fault = &planned.fault;
     FaultPhase::Installed {
-        description: Some(description(fault.spec())),
+        description: Some(description(fault.kind(), fault.spec())),
         injection: Box::new(Injection {
             role: fault.selector().role.to_string(),
             strength: strength(fault),
@@ -48,7 +50,7 @@ pub(super) fn installed(
 }
 
 /// Returns the properties of a kind of fault that checkers and reports read.
-pub(super) fn description(spec: FaultSpec) -> FaultDescription {
+pub(super) fn description(kind: FaultKind, spec: FaultSpec) -> FaultDescription {
     FaultDescription {
         label: spec.label.to_owned(),
         past_tense: spec.past_tense.to_owned(),
@@ -68,38 +70,22 @@ pub(super) fn description(spec: FaultSpec) -> FaultDescription {
             faults::DataLoss::Unsynced => DataLoss::Unsynced,
             faults::DataLoss::Any => DataLoss::Any,
         },
-        action: action(spec),
+        action: action(kind),
     }
 }
 
 /// Returns what a built-in fault does, if a checker treats that specially.
-fn action(spec: FaultSpec) -> Option<FaultAction> {
-    use faults::{FaultKind, OperationKind, RequestAction};
-    let actions = [
-        (FaultKind::Rescale.spec(), FaultAction::AddInstance),
-        (FaultKind::BitFlip.spec(), FaultAction::CorruptRecords),
-        (
-            RequestAction::DropResponse.spec(),
-            FaultAction::DropResponse,
-        ),
-        (
-            RequestAction::ErrorResponse.spec(),
-            FaultAction::ReplaceResponse,
-        ),
-        (
-            RequestAction::RejectRequest.spec(),
-            FaultAction::RejectRequest,
-        ),
-        (
-            OperationKind::ForceElection.spec(),
-            FaultAction::ForceElection,
-        ),
-        (OperationKind::Upgrade.spec(), FaultAction::Upgrade),
-    ];
-    let entry = actions
-        .iter()
-        .find(|(built_in, _)| built_in.name == spec.name);
-    entry.map(|(_, action)| *action)
+fn action(kind: FaultKind) -> Option<FaultAction> {
+    Some(match kind {
+        FaultKind::Rescale => FaultAction::AddInstance,
+        FaultKind::BitFlip => FaultAction::CorruptRecords,
+        FaultKind::Request(RequestAction::DropResponse) => FaultAction::DropResponse,
+        FaultKind::Request(RequestAction::ErrorResponse) => FaultAction::ReplaceResponse,
+        FaultKind::Request(RequestAction::RejectRequest) => FaultAction::RejectRequest,
+        FaultKind::Operation(OperationKind::ForceElection) => FaultAction::ForceElection,
+        FaultKind::Operation(OperationKind::Upgrade) => FaultAction::Upgrade,
+        _ => return None,
+    })
 }
 
 pub(super) fn healed(report: HealReport) -> FaultPhase {

@@ -10,8 +10,8 @@ use plimsoll_nemesis::schedule::script::Step;
 use plimsoll_nemesis::schedule::{PlannedFault, Script};
 
 use super::active_faults::{ActiveFault, ActiveFaults, FaultContext, FaultState, Restarting};
-use super::cluster::Cluster;
-use super::messages::{Command, FaultStep, StepResult};
+use super::cluster::ObservedCluster;
+use super::messages::{Command, FaultStep, StepFailed, StepResult};
 use super::script::ScriptRunner;
 use super::timers::TimerKind;
 use super::{MS, Out, fault_events, record};
@@ -20,7 +20,7 @@ use super::{MS, Out, fault_events, record};
 pub struct Faults {
     script: ScriptRunner,
     active: ActiveFaults,
-    healing_all: bool,
+    is_healing_all: bool,
     has_refused_step: bool,
     /// Whether a node has failed to restart.
     has_lost_node: bool,
@@ -31,7 +31,7 @@ impl Faults {
         Faults {
             script: ScriptRunner::new(script),
             active: ActiveFaults::default(),
-            healing_all: false,
+            is_healing_all: false,
             has_refused_step: false,
             has_lost_node: false,
         }
@@ -50,8 +50,10 @@ impl Faults {
 
     /// Returns whether only permanent faults remain.
     pub fn all_healed(&self) -> bool {
-        let mut active = self.active.by_id.values();
-        active.all(|fault| fault.planned.is_forever() && fault.state == FaultState::Installed)
+        self.active
+            .by_id
+            .values()
+            .all(|fault| fault.planned.is_forever() && fault.state == FaultState::Installed)
     }
 
     /// Starts the script. Its times are relative to this call.
@@ -62,19 +64,19 @@ impl Faults {
 
     /// Heals fault `id`, whose planned duration has passed.
     pub fn expire(&mut self, id: u64, out: Out<'_>) {
-        self.active.heal_due(id, out);
+        self.active.heal(id, out);
     }
 
     /// Advances the script, whose timer has fired.
-    pub fn due(&mut self, context: &mut FaultContext<'_>, out: Out<'_>) {
-        if !self.healing_all {
+    pub fn advance_script(&mut self, context: &mut FaultContext<'_>, out: Out<'_>) {
+        if !self.is_healing_all {
             self.script.advance(&mut self.active, context, out);
         }
     }
 
     /// Runs a step that has arrived during the run.
     pub fn submit(&mut self, step: Step, context: &mut FaultContext<'_>, out: Out<'_>) {
-        if self.script.is_open() && !self.healing_all {
+        if self.script.is_open() && !self.is_healing_all {
             self.script.submit(step);
         } else {
             self.has_refused_step = true;
@@ -85,14 +87,14 @@ impl Faults {
     /// Returns the result of the submitted step, once it has one.
     pub fn take_step_result(&mut self) -> Option<StepResult> {
         if std::mem::take(&mut self.has_refused_step) {
-            return Some(Err("this run takes no more steps".to_owned()));
+            return Some(Err(StepFailed("this run takes no more steps".to_owned())));
         }
         self.script.take_result()
     }
 
     /// Cancels the remaining steps and heals all active faults.
     pub fn heal_all(&mut self, context: &mut FaultContext<'_>, out: Out<'_>) {
-        self.healing_all = true;
+        self.is_healing_all = true;
         self.script.stop(out);
         context.timers.clear(TimerKind::Fault);
         for (id, active) in &self.active.by_id {
@@ -105,14 +107,20 @@ impl Faults {
                 out.push(Command::Heal { id: *id });
             }
         }
-        let on: Vec<u64> = self.active.by_id.keys().copied().collect();
-        for id in on {
-            self.active.heal_due(id, out);
+        let ids: Vec<u64> = self.active.by_id.keys().copied().collect();
+        for id in ids {
+            self.active.heal(id, out);
         }
     }
 
     /// Handles and records a state change of fault `id`.
-    pub fn step(&mut self, id: u64, step: FaultStep, context: &mut FaultContext<'_>, out: Out<'_>) {
+    pub fn on_change(
+        &mut self,
+        id: u64,
+        step: FaultStep,
+        context: &mut FaultContext<'_>,
+        out: Out<'_>,
+    ) {
         let Some(mut active) = self.active.by_id.remove(&id) else {
             return;
         };
@@ -137,10 +145,10 @@ impl Faults {
                 out.push(fault_events::record(&active, phase));
                 self.script.fault_skipped(&active.planned, &reason, out);
             }
-            FaultStep::Installed(verified) => self.installed(active, verified, context, out),
+            FaultStep::Installed(verified) => self.on_installed(active, verified, context, out),
             FaultStep::Healed { started, report } => {
                 let nodes = note_starts(started, context, out);
-                self.healed(&active, nodes, report, context);
+                self.on_healed(&active, nodes, report, context);
             }
         }
         self.record_recovered(context, out);
@@ -150,7 +158,7 @@ impl Faults {
     /// Returns whether the script continues before a request fault has hit a request.
     fn continues_once_armed(&self, fault: &Fault) -> bool {
         let in_background = matches!(fault, Fault::Request(request) if request.in_background);
-        (in_background || self.script.is_open()) && !self.healing_all
+        (in_background || self.script.is_open()) && !self.is_healing_all
     }
 
     /// Records the exit of a node with damaged storage.
@@ -179,7 +187,7 @@ impl Faults {
             (self.active.by_id.len() + self.active.restarting.len()) as u64;
     }
 
-    fn installed(
+    fn on_installed(
         &mut self,
         mut active: ActiveFault,
         verified: VerifiedFault,
@@ -207,13 +215,13 @@ impl Faults {
         }
         self.active.by_id.insert(id, active);
         context.stats.faults += 1;
-        if self.healing_all {
-            self.active.heal_due(id, out);
+        if self.is_healing_all {
+            self.active.heal(id, out);
         }
     }
 
     /// Keeps the end of a fault for the history, until the restarted `nodes` serve.
-    fn healed(
+    fn on_healed(
         &mut self,
         active: &ActiveFault,
         nodes: Vec<String>,
@@ -234,7 +242,7 @@ impl Faults {
     }
 }
 
-fn hit_working_application(active: &ActiveFault, cluster: &Cluster) -> bool {
+fn hit_working_application(active: &ActiveFault, cluster: &ObservedCluster) -> bool {
     // An added instance takes partitions from those that are working.
     let hits_all = active.planned.fault.kind() == FaultKind::Rescale;
     let is_hit = |name| hits_all || active.targets.contains(name);
@@ -280,7 +288,7 @@ fn note_starts(
     nodes
 }
 
-fn note_start(node: &str, incarnation: u64, cluster: &mut Cluster, out: Out<'_>) {
+fn note_start(node: &str, incarnation: u64, cluster: &mut ObservedCluster, out: Out<'_>) {
     cluster.started(node, incarnation);
     let node = node.to_owned();
     out.push(record::command(&NodeStart { node, incarnation }));
@@ -299,7 +307,7 @@ mod tests {
     struct Kills {
         faults: Faults,
         timers: Timers,
-        cluster: Cluster,
+        cluster: ObservedCluster,
         stats: Stats,
         now_ns: u64,
     }
@@ -333,7 +341,7 @@ mod tests {
             let mut kills = Self {
                 faults: Faults::new(Script::new(StepSource::Generated(scenario.into()))),
                 timers: Timers::default(),
-                cluster: Cluster::new("t", 1, vec![node]),
+                cluster: ObservedCluster::new("t", 1, vec![node]),
                 stats: Stats::default(),
                 now_ns: 0,
             };
@@ -370,14 +378,14 @@ mod tests {
                 self.now_ns += 10 * MS;
                 while let Some(kind) = self.timers.pop_due(self.now_ns) {
                     assert_eq!(kind, TimerKind::Fault);
-                    let out = self.with(|faults, context, out| faults.due(context, out));
+                    let out = self.with(|faults, context, out| faults.advance_script(context, out));
                     let Some(Command::Inject { planned, .. }) = out.first() else {
                         continue;
                     };
                     let (id, started) = (planned.id, vec![("n1".to_owned(), 2)]);
                     let report = HealReport::default();
                     let healed = FaultStep::Healed { started, report };
-                    self.with(|faults, context, out| faults.step(id, healed, context, out));
+                    self.with(|faults, context, out| faults.on_change(id, healed, context, out));
                     return Some(id);
                 }
             }
@@ -394,7 +402,7 @@ mod tests {
         };
         assert_eq!(FaultKind::built_in().filter(is_old).count(), 18);
         for kind in FaultKind::built_in().filter(is_old) {
-            let recorded = fault_events::description(kind.spec());
+            let recorded = fault_events::description(kind, kind.spec());
             assert_eq!(recorded, FaultDescription::from_name(kind.name()));
         }
     }

@@ -58,6 +58,21 @@ struct Commits {
 }
 
 impl Commits {
+    fn observe(&mut self, offset: i64, now_ns: u64) {
+        let has_advanced = offset > self.offset;
+        self.offset = offset;
+        if !has_advanced {
+            return;
+        }
+        if let Some(previous_ns) = self.advanced_ns.replace(now_ns) {
+            let interval_ns = now_ns - previous_ns;
+            self.interval_ns = Some(
+                self.interval_ns
+                    .map_or(interval_ns, |ns| ns.min(interval_ns)),
+            );
+        }
+    }
+
     fn is_recent(&self, since_ns: u64, now_ns: u64) -> bool {
         let recent_ns = self
             .interval_ns
@@ -130,17 +145,16 @@ impl GroupTracker {
         if event.is_spare {
             self.spare = event.exit.is_none().then_some(event.instance);
         } else {
-            _ = self.instances.insert(event.instance, event.exit.is_none());
+            self.instances.insert(event.instance, event.exit.is_none());
         }
     }
 
     pub fn observe(&mut self, report: GroupReport, now_ns: u64) {
         for (partition, &offset) in &report.committed {
-            let commits = self.commits.entry(partition.clone()).or_default();
-            if offset > std::mem::replace(&mut commits.offset, offset) {
-                let interval_ns = commits.advanced_ns.replace(now_ns).map(|at| now_ns - at);
-                commits.interval_ns = interval_ns.into_iter().chain(commits.interval_ns).min();
-            }
+            self.commits
+                .entry(partition.clone())
+                .or_default()
+                .observe(offset, now_ns);
         }
         if report.is_rebalancing || self.report.is_rebalancing {
             self.disturbed_ns = now_ns;
@@ -148,7 +162,8 @@ impl GroupTracker {
         if report.is_rebalancing || report.members != self.report.members {
             self.changed_ns = now_ns;
         }
-        (self.report, self.now_ns) = (report, now_ns);
+        self.report = report;
+        self.now_ns = now_ns;
     }
 
     /// Returns whether the workload has found a group.
@@ -211,34 +226,34 @@ impl GroupTracker {
     /// Returns the running instances that have processed records recently, and since the last
     /// disturbance.
     pub fn working(&self) -> Vec<String> {
+        // An output does not show which instance wrote it.
+        let is_author = self.has_new_output()
+            && (self.running().count() == 1 || self.committed_since(0).is_none());
+        let working = self.instances.iter().filter(|(name, is_running)| {
+            **is_running && (is_author || self.has_committed_recently(name))
+        });
+        working.map(|(name, _)| name.clone()).collect()
+    }
+
+    fn has_committed_recently(&self, instance: &str) -> bool {
         let is_recent = |commits: &Commits| commits.is_recent(self.disturbed_ns, self.now_ns);
         let knows_owners = self
             .report
             .members
             .iter()
             .any(|member| member.instance.is_some());
-        let has_committed = |instance: &str| {
-            if knows_owners {
-                let owned = self
-                    .members_of(instance)
-                    .flat_map(|member| &member.partitions);
-                return owned.filter_map(|key| self.commits.get(key)).any(is_recent);
-            }
-            // Any stalled partition could be this instance's.
-            let mut used = self
-                .commits
-                .values()
-                .filter(|commit| commit.advanced_ns.is_some())
-                .peekable();
-            used.peek().is_some() && used.all(is_recent)
-        };
-        // An output does not show which instance wrote it.
-        let is_author = self.has_new_output()
-            && (self.running().count() == 1 || self.committed_since(0).is_none());
-        let working = self
-            .instances
-            .iter()
-            .filter(|(name, is_running)| **is_running && (is_author || has_committed(name)));
-        working.map(|(name, _)| name.clone()).collect()
+        if knows_owners {
+            let owned = self
+                .members_of(instance)
+                .flat_map(|member| &member.partitions);
+            return owned.filter_map(|key| self.commits.get(key)).any(is_recent);
+        }
+        // Any stalled partition could be this instance's.
+        let mut used = self
+            .commits
+            .values()
+            .filter(|commits| commits.advanced_ns.is_some())
+            .peekable();
+        used.peek().is_some() && used.all(is_recent)
     }
 }

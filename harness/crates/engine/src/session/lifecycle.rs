@@ -30,7 +30,7 @@ pub struct Session<W: Workload> {
     /// Set by the first event, because starting the client libraries may have taken a long time.
     setup_deadline_ns: Option<u64>,
     clients_started_ns: u64,
-    stopping: bool,
+    is_stopping: bool,
 }
 
 impl<W: Workload> Session<W> {
@@ -43,7 +43,7 @@ impl<W: Workload> Session<W> {
             topics: TopicTracker::default(),
             setup_deadline_ns: None,
             clients_started_ns: 0,
-            stopping: false,
+            is_stopping: false,
         }
     }
 
@@ -71,7 +71,7 @@ impl<W: Workload> Session<W> {
                 Err(error) => self.workload.on_response(client, Err(error), cx),
             },
             Event::Fault { id, step } => {
-                self.with_faults(|faults, context, out| faults.step(id, step, context, out))
+                self.with_faults(|faults, context, out| faults.on_change(id, step, context, out))
             }
             Event::Node { node, report } => {
                 if let Some(op) = cx.cluster.observe(node, report, cx.now_ns) {
@@ -106,9 +106,9 @@ impl<W: Workload> Session<W> {
                 self.with_faults(|faults, context, out| faults.submit(*step, context, out))
             }
             Event::Timer => cx.timers.on_wakeup(),
-            Event::Stop if self.stopping => {}
+            Event::Stop if self.is_stopping => {}
             Event::Stop => {
-                self.stopping = true;
+                self.is_stopping = true;
                 // Without a time limit, this is the planned end.
                 if cx.settings.time_limit_ms != UNTIL_STOPPED_MS {
                     cx.record(Stopped {}.to_op());
@@ -121,7 +121,7 @@ impl<W: Workload> Session<W> {
         while let Some(timer) = self.cx.timers.pop_due(self.cx.now_ns) {
             match timer {
                 TimerKind::Generate | TimerKind::Phase => {}
-                TimerKind::Fault => self.with_faults(Faults::due),
+                TimerKind::Fault => self.with_faults(Faults::advance_script),
                 TimerKind::Heal(id) => self.faults.expire(id, &mut self.cx.commands),
                 TimerKind::Client(client) => self.workload.on_timer(client, &mut self.cx),
             }
@@ -136,11 +136,11 @@ impl<W: Workload> Session<W> {
             self.cx.stats.acked > 0 || now_ns >= self.clients_started_ns + WARM_UP_LIMIT_NS;
         match self.cx.phase() {
             Phase::Setup => return self.advance_setup(),
-            Phase::WarmUp if is_warm || self.stopping => {
+            Phase::WarmUp if is_warm || self.is_stopping => {
                 self.cx.enter(Phase::Faults);
                 self.cx.timers.set(TimerKind::Phase, end_ns);
             }
-            Phase::Faults if now_ns >= end_ns || self.stopping || self.faults.is_finished() => {
+            Phase::Faults if now_ns >= end_ns || self.is_stopping || self.faults.is_finished() => {
                 self.cx.enter(Phase::Heal);
                 self.with_faults(Faults::heal_all);
             }
@@ -153,15 +153,17 @@ impl<W: Workload> Session<W> {
     }
 
     fn advance_setup(&mut self) {
-        match self.setup_deadline_ns {
-            _ if self.stopping => self.cx.finish(),
-            None => self.begin_setup(),
-            Some(_) if self.workload.is_ready(&self.cx) => self.start_clients(),
-            Some(deadline_ns) if self.cx.now_ns > deadline_ns => {
-                let (reason, node) = self.workload.setup_error(&self.cx);
-                self.cx.fail(reason, node);
-            }
-            Some(_) => {}
+        if self.is_stopping {
+            return self.cx.finish();
+        }
+        let Some(deadline_ns) = self.setup_deadline_ns else {
+            return self.begin_setup();
+        };
+        if self.workload.is_ready(&self.cx) {
+            self.start_clients();
+        } else if self.cx.now_ns > deadline_ns {
+            let (reason, node) = self.workload.setup_error(&self.cx);
+            self.cx.fail(reason, node);
         }
     }
 

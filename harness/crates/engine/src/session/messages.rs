@@ -83,7 +83,7 @@ pub enum FaultStep {
     Installed(VerifiedFault),
     /// The fault was not injected.
     Skipped {
-        /// The explanation recorded in the history.
+        /// Why not, as the history records it.
         reason: String,
     },
     /// The fault has been removed.
@@ -95,8 +95,13 @@ pub enum FaultStep {
     },
 }
 
+/// A step that could not be completed, with a sentence that says why.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+pub struct StepFailed(pub String);
+
 /// What a verified step did, or the reason that it failed.
-pub type StepResult = Result<StepOutcome, String>;
+pub type StepResult = Result<StepOutcome, StepFailed>;
 
 /// An input to a session.
 #[derive(Debug)]

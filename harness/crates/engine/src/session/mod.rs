@@ -27,7 +27,7 @@ mod topics;
 mod workload;
 mod workload_steps;
 
-pub use cluster::{AgreedState, Agreement, Cluster, PartitionState};
+pub use cluster::{AgreedState, Agreement, ObservedCluster, PartitionState};
 pub use config::{SessionSettings, UNTIL_STOPPED_MS, key};
 pub use context::Context;
 pub use driver::Driver;
@@ -35,7 +35,7 @@ pub use group::{ApplicationOrders, ApplicationReport, GroupReport, InstanceEvent
 pub use lifecycle::Session;
 pub use membership::MemberEvent;
 pub use messages::{
-    ClientId, Command, Event, FaultStep, NodeReport, Payload, ReplicaReport, StepResult,
+    ClientId, Command, Event, FaultStep, NodeReport, Payload, ReplicaReport, StepFailed, StepResult,
 };
 pub use node::{NodeIndex, NodeInfo};
 pub use placement::{ClientPlan, Placement, Role, Side, plan_clients, spread_over_sites};

@@ -2,7 +2,7 @@
 
 use plimsoll_nemesis::schedule::script::{Action, Condition};
 
-use super::cluster::Cluster;
+use super::cluster::ObservedCluster;
 
 /// Performs the actions and evaluates the conditions that only one workload knows.
 pub trait WorkloadSteps: 'static {
@@ -16,7 +16,7 @@ pub trait WorkloadSteps: 'static {
     fn unmet_condition(
         &self,
         condition: &Condition,
-        cluster: &Cluster,
+        cluster: &ObservedCluster,
         since_ns: u64,
     ) -> Option<String>;
 }

@@ -11,7 +11,9 @@ use tokio::sync::{oneshot, watch};
 use super::LocalFuture;
 use crate::exit::error_chain;
 use crate::runner::real::{ClientNetwork, Message, Messages, spawn_supervised};
-use crate::session::{Cluster, Context, Event, Phase, SessionSettings, StepResult};
+use crate::session::{
+    Context, Event, ObservedCluster, Phase, SessionSettings, StepFailed, StepResult,
+};
 
 pub(super) type Cx = Context<()>;
 
@@ -150,7 +152,7 @@ impl TaskContext {
     /// Reads or updates the observed state of the nodes.
     pub async fn with_cluster<T: Send + 'static>(
         &self,
-        action: impl FnOnce(&mut Cluster) -> T + Send + 'static,
+        action: impl FnOnce(&mut ObservedCluster) -> T + Send + 'static,
     ) -> T {
         let (sender, receiver) = oneshot::channel();
         self.apply(|cx| _ = sender.send(action(&mut cx.cluster)));
@@ -188,7 +190,7 @@ impl TaskContext {
         self.notify(Event::Step(Box::new(step)));
         result
             .await
-            .map_err(|_| "another step has replaced this one")?
+            .map_err(|_| StepFailed("another step has replaced this one".to_owned()))?
     }
 
     /// Ends the fault phase.

@@ -8,7 +8,7 @@ use plimsoll_checkers::history::events::MissingFeature;
 use plimsoll_checkers::history::{FaultGoal, Header, OpType, Outcome, Requirement};
 use plimsoll_checkers::{Checker, LogChecker};
 use plimsoll_clusters::{BoundWorkload, Effective, MissingFeatureFiles, PortMirrors};
-use plimsoll_engine::session::{Cluster, Phase};
+use plimsoll_engine::session::{ObservedCluster, Phase};
 use plimsoll_engine::tasks::{AsyncWorkload, LocalFuture, TaskContext};
 use plimsoll_nemesis::faults::{FaultKind, TargetRole};
 use plimsoll_nemesis::schedule::FOREVER_MS;
@@ -125,7 +125,7 @@ pub fn observed<'a>(planned: &Effective<'a>, console: &Console, scope: &Scope) -
 impl Server {
     async fn run_phases(&self, topics: &Topics) -> anyhow::Result<()> {
         let (cx, console) = (&topics.tasks, &self.console);
-        cx.with_cluster(Cluster::track_all_topics).await;
+        cx.with_cluster(ObservedCluster::track_all_topics).await;
         console
             .ledger
             .borrow()

@@ -6,7 +6,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, bail, ensure};
 use plimsoll_checkers::history::events::{LogEnd, ReplicaUnread, Settled, Unchecked};
 use plimsoll_checkers::history::{Observation, Op, OpType, Process, ReadInfo, Value, error_code};
-use plimsoll_engine::session::{Cluster, NodeIndex, NodeInfo, key};
+use plimsoll_engine::session::{NodeIndex, NodeInfo, ObservedCluster, key};
 use tokio::time::{Instant, sleep};
 
 use super::removal::FinalLogs;
@@ -47,7 +47,7 @@ pub async fn final_read(
         let reason = reason.to_owned();
         tasks.record(Unchecked { key: None, reason }.to_op());
     };
-    let settled = move |cluster: &mut Cluster| {
+    let settled = move |cluster: &mut ObservedCluster| {
         let unsettled = cluster
             .partitions()
             .filter(|partition| !is_healthy && cluster.agreed(partition.0).is_none());
@@ -111,7 +111,7 @@ async fn read_partition(
 ) -> Result<TopicSettings> {
     let can_wait = Instant::now() < lag_deadline;
     let (topic, index) = partition.clone();
-    let locate = move |cluster: &mut Cluster| {
+    let locate = move |cluster: &mut ObservedCluster| {
         let agreed = cluster.agreed(cluster.number(&topic, index)?)?;
         let replicas = agreed
             .replicas

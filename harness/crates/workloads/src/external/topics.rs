@@ -9,7 +9,7 @@ use plimsoll_checkers::history::error_code::{
     UNKNOWN_TOPIC_OR_PARTITION,
 };
 use plimsoll_engine::Client;
-use plimsoll_engine::session::{Cluster, NodeIndex, PartitionState};
+use plimsoll_engine::session::{NodeIndex, ObservedCluster, PartitionState};
 use plimsoll_engine::tasks::TaskContext;
 use tokio::time::{Instant, sleep};
 
@@ -50,13 +50,13 @@ impl Topics {
     /// at the settle limit.
     pub async fn observe<T: Send + 'static>(
         &self,
-        find: impl Fn(&Cluster) -> Option<T> + Clone + Send + 'static,
+        find: impl Fn(&ObservedCluster) -> Option<T> + Clone + Send + 'static,
     ) -> Option<T> {
         let (since_ns, deadline) = (self.tasks.now_ns(), self.deadline());
         while Instant::now() < deadline {
             sleep(POLL_INTERVAL).await;
             let find = find.clone();
-            let fresh = move |cluster: &mut Cluster| {
+            let fresh = move |cluster: &mut ObservedCluster| {
                 cluster.was_polled_since(since_ns).then(|| find(cluster))?
             };
             if let Some(found) = self.tasks.with_cluster(fresh).await {
@@ -68,8 +68,9 @@ impl Topics {
 
     /// Waits until every broker serves and every ISR is full, and returns whether that happened.
     pub async fn await_health(&self) -> bool {
-        let is_healthy =
-            |cluster: &Cluster| cluster.are_all_serving() && cluster.first_not_in_sync().is_none();
+        let is_healthy = |cluster: &ObservedCluster| {
+            cluster.are_all_serving() && cluster.first_not_in_sync().is_none()
+        };
         self.observe(move |cluster| is_healthy(cluster).then_some(()))
             .await
             .is_some()
@@ -96,7 +97,7 @@ impl Topics {
             (TOPIC_ALREADY_EXISTS, _) => 1,
             (code, message) => bail!("{}: {message}", error_code::name(code)),
         };
-        let led = move |cluster: &Cluster| {
+        let led = move |cluster: &ObservedCluster| {
             let states = states(cluster, &topic.name);
             let is_led = |known: &Option<PartitionState>| {
                 known.as_ref().is_some_and(|state| state.leader_confirms)
@@ -153,8 +154,9 @@ impl Topics {
             .ask(&self.tasks.settings().topic, request, accept)
             .await;
         let id = found.context("no broker named one")??;
-        let name =
-            move |cluster: &mut Cluster| Some(cluster.name(cluster.node_index(id)?).to_owned());
+        let name = move |cluster: &mut ObservedCluster| {
+            Some(cluster.name(cluster.node_index(id)?).to_owned())
+        };
         let name = self.tasks.with_cluster(name).await;
         name.with_context(|| format!("no broker has the id {id}"))
     }
@@ -213,13 +215,14 @@ impl Topics {
     }
 
     async fn is_serving(&self, node: NodeIndex) -> bool {
-        let is_serving = move |cluster: &mut Cluster| cluster.is_serving(cluster.name(node));
+        let is_serving =
+            move |cluster: &mut ObservedCluster| cluster.is_serving(cluster.name(node));
         self.tasks.with_cluster(is_serving).await
     }
 }
 
 /// A partition has no state while none of its brokers is running.
-fn states(cluster: &Cluster, topic: &str) -> Vec<Option<PartitionState>> {
+fn states(cluster: &ObservedCluster, topic: &str) -> Vec<Option<PartitionState>> {
     let existing = BTreeSet::from_iter(cluster.partitions().map(|partition| partition.0));
     let exists = |number: &i32| existing.contains(number);
     let numbers = (0..).map_while(|index| cluster.number(topic, index).filter(exists));
@@ -228,7 +231,7 @@ fn states(cluster: &Cluster, topic: &str) -> Vec<Option<PartitionState>> {
         .collect()
 }
 
-fn names(cluster: &Cluster) -> BTreeSet<String> {
+fn names(cluster: &ObservedCluster) -> BTreeSet<String> {
     cluster
         .partitions()
         .filter_map(|(_, key)| Some(key.rsplit_once('-')?.0.to_owned()))

@@ -1,6 +1,6 @@
 //! Takes the `mirror` steps of a scenario, and says whether the mirror is in the state that one awaits.
 
-use plimsoll_engine::session::{Cluster, Phase, WorkloadSteps};
+use plimsoll_engine::session::{ObservedCluster, Phase, WorkloadSteps};
 use plimsoll_nemesis::schedule::script::{Action, Condition, MirrorAction, MirrorState};
 
 use super::{Cx, MirrorWorkload};
@@ -42,7 +42,7 @@ impl WorkloadSteps for MirrorWorkload {
     fn unmet_condition(
         &self,
         condition: &Condition,
-        cluster: &Cluster,
+        cluster: &ObservedCluster,
         since_ns: u64,
     ) -> Option<String> {
         let Condition::Mirror(state) = condition else {

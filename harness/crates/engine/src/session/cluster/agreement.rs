@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use plimsoll_checkers::history::events::StaleLeader;
 
 use super::replicas::{ReportedReplica, votes_for};
-use super::state::Cluster;
+use super::state::ObservedCluster;
 use crate::session::messages::ReplicaReport;
 
 /// A partition according to the running broker with the newest metadata.
@@ -41,7 +41,7 @@ pub struct AgreedState {
     pub replicas: Vec<i32>,
 }
 
-impl Cluster {
+impl ObservedCluster {
     /// Returns the partition's current state, or `None` if no running broker reports it.
     pub fn partition_state(&self, partition: i32) -> Option<PartitionState> {
         let reported = self.reported_replicas(partition);
@@ -79,7 +79,7 @@ impl Cluster {
         let all = Vec::from_iter(self.reported_replicas(partition));
         let first = all.first()?.replica;
         let mut survivors = first.replicas.clone();
-        survivors.retain(|id| self.with_id(*id).is_none_or(|node| !node.is_lost));
+        survivors.retain(|id| self.node_by_id(*id).is_none_or(|node| !node.is_lost));
         let expected = BTreeSet::from_iter(survivors.iter().copied());
         let reporters = BTreeSet::from_iter(all.iter().map(|reported| reported.node.info.id));
         let agrees = |replica: &ReplicaReport| {

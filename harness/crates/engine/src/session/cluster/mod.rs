@@ -1,7 +1,7 @@
 //! Tracks polled node state, to record observations, select fault targets and detect when the
 //! cluster has settled.
 //!
-//! `state` defines [`Cluster`] and knows its nodes. `polls` updates it, and `recording` decides what
+//! `state` defines [`ObservedCluster`] and knows its nodes. `polls` updates it, and `recording` decides what
 //! goes into the history. `replicas`, `agreement` and `view` answer questions about partitions.
 
 mod agreement;
@@ -17,4 +17,4 @@ mod tests;
 mod view;
 
 pub use agreement::{AgreedState, Agreement, PartitionState};
-pub use state::Cluster;
+pub use state::ObservedCluster;

@@ -4,12 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use plimsoll_checkers::history::Op;
 
-use super::state::Cluster;
+use super::state::ObservedCluster;
 use crate::client::{ClientError, NodeRole};
 use crate::session::messages::NodeReport;
 use crate::session::node::NodeIndex;
 
-impl Cluster {
+impl ObservedCluster {
     /// Stores the result of a poll. Returns a history entry if there is a change to record.
     pub fn observe(
         &mut self,
@@ -47,10 +47,10 @@ impl Cluster {
                 }
             }
         }
-        Some(
-            node.recorder
-                .record(&node.info.name, report, &replicas, now_ns),
-        )
+        let entry = node
+            .recorder
+            .record(&node.info.name, report, &replicas, now_ns);
+        Some(entry)
     }
 
     /// Updates the holders from the report of `node`, to tell a deleted partition from one whose brokers

@@ -105,9 +105,11 @@ impl PollRecorder {
 
     /// Returns whether the log of a replica is longer than was last recorded.
     pub fn has_grown(&self, tracked: &NumberedReplica<'_>) -> bool {
-        // A negative offset is unknown.
-        let recorded = self.offsets.get(&tracked.number);
-        recorded.is_some_and(|recorded| (0..tracked.replica.leo).contains(&recorded.log_end))
+        let Some(recorded) = self.offsets.get(&tracked.number) else {
+            return false;
+        };
+        let is_known = recorded.log_end >= 0;
+        is_known && recorded.log_end < tracked.replica.leo
     }
 
     fn has_moved(&self, tracked: &NumberedReplica<'_>) -> bool {

@@ -1,7 +1,7 @@
 //! Says which partitions exist, which nodes report replicas of them, and which nodes serve.
 
 use super::node_state::NodeState;
-use super::state::Cluster;
+use super::state::ObservedCluster;
 use crate::session::messages::{NodeReport, ReplicaReport};
 
 /// One node's report of its replica of a partition.
@@ -11,7 +11,7 @@ pub(super) struct ReportedReplica<'c> {
     pub replica: &'c ReplicaReport,
 }
 
-impl Cluster {
+impl ObservedCluster {
     /// Tracks the topics that clients create. Once there is one, they replace the run's own topic.
     pub fn track_all_topics(&mut self) {
         self.numbering.tracks_all_topics = true;

@@ -10,8 +10,8 @@ use crate::session::membership::MemberEvent;
 use crate::session::node::{NodeIndex, NodeInfo};
 use crate::session::placement::Side;
 
-/// The last observed state of all nodes.
-pub struct Cluster {
+/// The last observed state of the nodes, the clients and the consumer group of a run.
+pub struct ObservedCluster {
     pub(super) nodes: Vec<NodeState>,
     pub(super) numbering: Numbering,
     /// The nodes that had each discovered partition when they last served. A deleted one has no entry.
@@ -28,10 +28,10 @@ pub struct Cluster {
     pub has_stalled_early: bool,
 }
 
-impl Cluster {
+impl ObservedCluster {
     /// Creates a tracker for `topic` with no observations.
-    pub fn new(topic: &str, partitions: i32, nodes: Vec<NodeInfo>) -> Cluster {
-        Cluster {
+    pub fn new(topic: &str, partitions: i32, nodes: Vec<NodeInfo>) -> ObservedCluster {
+        ObservedCluster {
             nodes: nodes.into_iter().map(NodeState::new).collect(),
             numbering: Numbering::new(topic, partitions),
             holders: BTreeMap::new(),
@@ -49,12 +49,12 @@ impl Cluster {
         self.nodes.iter().position(|node| node.info.id == id)
     }
 
-    pub(super) fn with_id(&self, id: i32) -> Option<&NodeState> {
+    pub(super) fn node_by_id(&self, id: i32) -> Option<&NodeState> {
         self.nodes.get(self.node_index(id)?)
     }
 
     pub(super) fn name_of(&self, id: i32) -> Option<String> {
-        Some(self.with_id(id)?.info.name.clone())
+        Some(self.node_by_id(id)?.info.name.clone())
     }
 
     /// Returns the node at `index`.
@@ -72,10 +72,12 @@ impl Cluster {
         self.nodes.get(index).map_or(0, |node| node.incarnation)
     }
 
-    /// Records that a node was restarted.
+    /// Records that a node was restarted, or that a spare was added.
     pub fn started(&mut self, name: &str, incarnation: u64) {
         if let Some(node) = self.nodes.iter_mut().find(|node| node.info.name == name) {
-            node.is_lost &= !node.info.is_spare;
+            if node.info.is_spare {
+                node.is_lost = false;
+            }
             node.incarnation = incarnation;
             node.is_restarting = node.has_responded;
         }
@@ -108,7 +110,9 @@ impl Cluster {
     /// Marks nodes as permanently lost, so that settling does not wait for them.
     pub fn mark_lost(&mut self, names: &[String]) {
         for node in &mut self.nodes {
-            node.is_lost |= names.contains(&node.info.name);
+            if names.contains(&node.info.name) {
+                node.is_lost = true;
+            }
         }
     }
 

@@ -2,7 +2,7 @@
 
 use plimsoll_checkers::history::Value;
 
-use super::Cluster;
+use super::ObservedCluster;
 use super::recording::OFFSET_INTERVAL_NS;
 use crate::session::{NodeInfo, NodeReport, ReplicaReport};
 
@@ -40,8 +40,8 @@ fn report(node_id: i32, leader: i32, leader_epoch: i32, isr: &[i32]) -> NodeRepo
     }
 }
 
-fn cluster(reports: [NodeReport; 3]) -> Cluster {
-    let mut cluster = Cluster::new("log", 1, nodes());
+fn cluster(reports: [NodeReport; 3]) -> ObservedCluster {
+    let mut cluster = ObservedCluster::new("log", 1, nodes());
     for (index, report) in reports.into_iter().enumerate() {
         cluster.observe(index, Some(report), 1);
     }
@@ -86,7 +86,8 @@ fn a_partition_outlives_its_brokers_but_not_its_deletion() {
         cluster.observe(index, Some(report), 2);
         cluster.observe(index, None, 3);
     }
-    let has_orders = |cluster: &Cluster| cluster.partitions().any(|(_, key)| key == "orders-0");
+    let has_orders =
+        |cluster: &ObservedCluster| cluster.partitions().any(|(_, key)| key == "orders-0");
     cluster.observe(2, Some(without(3)), 4);
     assert!(has_orders(&cluster));
     cluster.observe(0, Some(without(1)), 5);
@@ -104,7 +105,7 @@ fn a_short_isr_is_not_settled() {
 
 #[test]
 fn state_changes_are_recorded_immediately_and_offsets_periodically() {
-    let mut cluster = Cluster::new("log", 2, nodes());
+    let mut cluster = ObservedCluster::new("log", 2, nodes());
     let mut moved = report(1, 2, 4, &[1, 2, 3]);
     let still = ReplicaReport {
         partition: 1,

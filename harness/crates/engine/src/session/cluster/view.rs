@@ -6,10 +6,10 @@ use plimsoll_nemesis::faults::{ClusterView, PartitionView};
 
 use super::node_state::NodeState;
 use super::replicas::votes_for;
-use super::state::Cluster;
+use super::state::ObservedCluster;
 use crate::session::node::NodeInfo;
 
-impl Cluster {
+impl ObservedCluster {
     /// Returns the view that fault targets are resolved against. It has each partition's newest
     /// leader, and the controller that the most nodes report.
     pub fn view(&self) -> ClusterView {

@@ -9,7 +9,7 @@ use plimsoll_nemesis::schedule::script::{Action, Condition, Step, Wait};
 
 use super::injections::Origin;
 use crate::session::active_faults::ActiveFaults;
-use crate::session::messages::StepResult;
+use crate::session::messages::{StepFailed, StepResult};
 
 /// The step that the caller of an open script is waiting for, and its result so far.
 #[derive(Debug, Default)]
@@ -46,7 +46,7 @@ impl Caller {
     }
 
     pub fn step_failed(&mut self, reason: String) {
-        self.result = Some(Err(reason));
+        self.result = Some(Err(StepFailed(reason)));
     }
 
     pub fn fault_skipped(&mut self, origin: Origin, reason: String) {
@@ -69,7 +69,7 @@ impl Caller {
         {
             let is_healed = |missed: &mut MissedFault| name.is_none() || missed.name == *name;
             if let Some(missed) = self.missed.extract_if(.., is_healed).last() {
-                self.result = Some(Err(missed.reason));
+                self.result = Some(Err(StepFailed(missed.reason)));
             }
             if faults.by_id.is_empty() && !self.has_awaited_recovery {
                 self.has_awaited_recovery = true;

@@ -4,7 +4,7 @@ use plimsoll_checkers::history::events::{Stall, StepOutcome};
 use plimsoll_nemesis::schedule::Timers;
 
 use crate::session::active_faults::ActiveFaults;
-use crate::session::cluster::Cluster;
+use crate::session::cluster::ObservedCluster;
 use crate::session::workload_steps::WorkloadSteps;
 use crate::session::{MS, Out};
 
@@ -28,7 +28,7 @@ pub(super) struct StepContext<'a> {
     /// The writes acknowledged so far.
     pub acked: u64,
     pub settings: StepSettings,
-    pub cluster: &'a mut Cluster,
+    pub cluster: &'a mut ObservedCluster,
     pub faults: &'a mut ActiveFaults,
     pub workload: Option<&'a mut dyn WorkloadSteps>,
     pub out: Out<'a>,

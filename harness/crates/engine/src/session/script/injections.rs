@@ -60,7 +60,7 @@ impl Injections {
                 .map(|fault| fault.planned.id),
         );
         for id in &ids {
-            context.faults.heal_due(*id, context.out);
+            context.faults.heal(*id, context.out);
         }
         ids
     }

@@ -1,6 +1,6 @@
 //! Decides which step runs next, records the steps, and ends the script.
 
-use plimsoll_checkers::history::events::{ScenarioIncomplete, StepDone, StepOutcome};
+use plimsoll_checkers::history::events::{ScenarioIncomplete, Stall, StepDone, StepOutcome};
 use plimsoll_nemesis::faults::FaultKind;
 use plimsoll_nemesis::schedule::script::{Action, Step, is_timed};
 use plimsoll_nemesis::schedule::{PlannedFault, Script, StepSource};
@@ -189,7 +189,7 @@ impl ScriptRunner {
         let StepFailure { reason, stall } = failure;
         context.cluster.has_stalled_early = stall.is_some() && context.faults.requested == 0;
         let reason = format!("{} {reason}", self.step_name(number));
-        self.fail(ScenarioIncomplete { reason, stall }, context.out);
+        self.fail(reason, stall, context.out);
     }
 
     /// Answers the caller's step if it is complete. Returns a time to run again if it needs more steps.
@@ -204,8 +204,10 @@ impl ScriptRunner {
 
     /// Ends the scenario because one of its faults could not be injected, unless that was optional.
     pub fn fault_skipped(&mut self, planned: &PlannedFault, reason: &str, out: Out<'_>) {
-        let mut sequences = self.sequences.iter();
-        let origin = sequences.find_map(|sequence| sequence.injections.origins.get(&planned.id));
+        let origin = self
+            .sequences
+            .iter()
+            .find_map(|sequence| sequence.injections.origins.get(&planned.id));
         let Some(origin) = origin.filter(|origin| !origin.is_optional).cloned() else {
             return;
         };
@@ -217,13 +219,7 @@ impl ScriptRunner {
         let reason = format!("{} {failure}: {reason}", self.step_name(&origin.step));
         match &mut self.caller {
             Some(caller) => caller.fault_skipped(origin, reason),
-            None => self.fail(
-                ScenarioIncomplete {
-                    reason,
-                    stall: None,
-                },
-                out,
-            ),
+            None => self.fail(reason, None, out),
         }
     }
 
@@ -233,24 +229,18 @@ impl ScriptRunner {
         let mut queues = self.sequences.iter().map(|sequence| &sequence.queue);
         let unfinished = queues.find(|queue| queue.iter().any(must_run));
         match unfinished.and_then(|queue| queue.front()).map(interruption) {
-            Some(reason) => self.fail(
-                ScenarioIncomplete {
-                    reason,
-                    stall: None,
-                },
-                out,
-            ),
+            Some(reason) => self.fail(reason, None, out),
             None => self.sequences.iter_mut().for_each(Sequence::clear),
         }
     }
 
-    fn fail(&mut self, end: ScenarioIncomplete, out: Out<'_>) {
+    fn fail(&mut self, reason: String, stall: Option<Stall>, out: Out<'_>) {
         self.sequences.iter_mut().for_each(Sequence::clear);
         if let Some(caller) = &mut self.caller {
-            caller.step_failed(end.reason);
+            caller.step_failed(reason);
         } else if !self.has_failed {
             self.has_failed = true;
-            out.push(record::command(&end));
+            out.push(record::command(&ScenarioIncomplete { reason, stall }));
         }
     }
 

@@ -276,7 +276,7 @@ impl Sequence {
         let name = FaultKind::Operation(operation.kind).name().to_owned();
         let id = match self.current.operation {
             Some(id) => id,
-            // Recording an election that did not happen could excuse a loss.
+            // Recording an election that did not happen would make a loss look permitted.
             None if is_needless_election(operation, context) => {
                 return Ok(Progress::Done(StepOutcome::Skipped {
                     operation: name,

@@ -15,7 +15,7 @@ use super::timeouts::TIMEOUT_MARGIN_MS;
 use crate::session::active_faults::{ActiveFaults, FaultContext, FaultState};
 use crate::session::group::GroupReport;
 use crate::session::messages::{Command, NodeReport, ReplicaReport};
-use crate::session::{Cluster, MS, NodeInfo, Side, Stats};
+use crate::session::{MS, NodeInfo, ObservedCluster, Side, Stats};
 
 #[derive(Debug, PartialEq)]
 enum State {
@@ -35,7 +35,7 @@ struct Stepper {
 }
 
 impl Stepper {
-    fn run(&mut self, action: &Action, cluster: &mut Cluster, now_ns: u64) -> State {
+    fn run(&mut self, action: &Action, cluster: &mut ObservedCluster, now_ns: u64) -> State {
         let step = Step {
             number: String::new(),
             action: action.clone(),
@@ -64,7 +64,7 @@ impl Stepper {
 struct ScriptedRun {
     runner: ScriptRunner,
     faults: ActiveFaults,
-    cluster: Cluster,
+    cluster: ObservedCluster,
 }
 
 impl ScriptedRun {
@@ -73,7 +73,7 @@ impl ScriptedRun {
         Self {
             runner: ScriptRunner::new(Script::new(source)),
             faults: ActiveFaults::default(),
-            cluster: Cluster::new("t", 1, Vec::new()),
+            cluster: ObservedCluster::new("t", 1, Vec::new()),
         }
     }
 
@@ -114,7 +114,7 @@ fn wait_for_consumers(reached_s: [u64; 3], timeout: Option<Span>) -> (u64, bool)
         ..Wait::new(Condition::Consumed)
     });
     let mut stepper = Stepper::default();
-    let mut cluster = Cluster::new("t", 3, Vec::new());
+    let mut cluster = ObservedCluster::new("t", 3, Vec::new());
     cluster.delivered(0, 1, 0);
     let has_ended = |second: &u64| {
         let now_ns = second * 1_000 * MS;
@@ -154,7 +154,7 @@ fn wait_for_slow_group(reached_s: i64) -> (i64, bool) {
         ..NodeReport::default()
     };
     let mut stepper = Stepper::default();
-    let mut cluster = Cluster::new("t", 2, vec![NodeInfo::default()]);
+    let mut cluster = ObservedCluster::new("t", 2, vec![NodeInfo::default()]);
     cluster.observe(0, Some(report), 0);
     cluster.observe(0, None, 0);
     let has_ended = |second: &i64| {
@@ -177,7 +177,7 @@ fn wait_for_slow_group(reached_s: i64) -> (i64, bool) {
 }
 
 #[test]
-fn the_backlog_of_one_partition_excuses_the_others_until_it_is_committed() {
+fn the_backlog_of_one_partition_may_delay_the_others_until_it_is_committed() {
     assert_eq!(wait_for_slow_group(210), (210, false));
     assert_eq!(wait_for_slow_group(i64::MAX), (260, true));
 }
@@ -187,7 +187,7 @@ fn a_stall_is_one_of_consumers_only_if_every_partition_accepted_writes() {
     let wait = Action::Wait(Wait::new(Condition::Consumed));
     for (written, expected) in [(2, Stall::Consumers), (1, Stall::Cluster)] {
         let mut stepper = Stepper::default();
-        let mut cluster = Cluster::new("t", 2, Vec::new());
+        let mut cluster = ObservedCluster::new("t", 2, Vec::new());
         cluster.delivered(0, 1, 0);
         for partition in 0..written {
             cluster.acknowledged(partition, MS);
@@ -205,7 +205,7 @@ fn a_flush_stops_the_workload_until_its_sends_end_or_it_times_out() {
     let flush = Action::Wait(Wait::new(Condition::Flushed));
     for (left, is_unrecovered) in [(0, false), (1, true)] {
         let mut stepper = Stepper::default();
-        let mut cluster = Cluster::new("t", 1, Vec::new());
+        let mut cluster = ObservedCluster::new("t", 1, Vec::new());
         for (now_ns, open_sends, is_idle) in [(0, 2, true), (TIMEOUT_MARGIN_MS * MS, left, false)] {
             cluster.open_sends = open_sends;
             stepper.run(&flush, &mut cluster, now_ns);
@@ -236,7 +236,7 @@ fn an_assignment_outlasts_failed_polls_but_not_a_lasting_outage() {
     };
     for (next_poll, expected) in [(Some(report), Some("n1")), (None, None)] {
         let mut stepper = Stepper::default();
-        let mut cluster = Cluster::new("t", 1, vec![node.clone()]);
+        let mut cluster = ObservedCluster::new("t", 1, vec![node.clone()]);
         let end_ns = TIMEOUT_MARGIN_MS * MS;
         for (now_ns, poll) in [(0, None), (end_ns / 2, None), (end_ns, next_poll)] {
             cluster.observe(0, poll, now_ns);
@@ -262,7 +262,7 @@ fn only_an_open_script_delays_a_heal_for_the_first_hit() {
     let fault = RequestFault::once(RequestAction::DropResponse, TargetSelector::default());
     let inject = inject(Fault::Request(fault.into()), false);
     for (is_open, expected) in [(true, State::Waiting), (false, State::Done)] {
-        let mut cluster = Cluster::new("t", 1, Vec::new());
+        let mut cluster = ObservedCluster::new("t", 1, Vec::new());
         let mut stepper = Stepper::default();
         stepper.settings.is_open = is_open;
         stepper.run(&inject, &mut cluster, 0);
@@ -282,7 +282,7 @@ fn writes_from_a_side_count_only_if_that_side_reaches_every_partition() {
         ..NodeInfo::default()
     });
     for (writers, holds) in [([0, 0], true), ([1, 2], true), ([0, 1], false)] {
-        let mut cluster = Cluster::new("t", 2, nodes.to_vec());
+        let mut cluster = ObservedCluster::new("t", 2, nodes.to_vec());
         for (partition, node) in (0..).zip(writers) {
             cluster.acknowledged_to(Side::With(node), partition, MS);
         }

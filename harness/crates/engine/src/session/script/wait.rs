@@ -11,7 +11,7 @@ use super::context::{Progress, StepContext, StepFailure};
 use super::injections::Injections;
 use super::names::Names;
 use crate::session::MS;
-use crate::session::condition::Observation;
+use crate::session::condition::ConditionContext;
 use crate::session::instance_watch::InstanceWatch;
 
 /// A `wait` step that has begun.
@@ -71,8 +71,8 @@ impl Waiting {
         context: &StepContext<'_>,
     ) -> Result<Progress, StepFailure> {
         self.note_progress(wait, injections, context);
-        let observation = self.observation(injections, context);
-        let Some(state) = observation.unmet(wait) else {
+        let observed = self.condition_context(injections, context);
+        let Some(state) = observed.unmet(wait) else {
             // An ISR that was full before the step began says nothing about a node that was just healed.
             if wait.condition == Condition::IsrFull
                 && !context.cluster.was_polled_since(self.since_ns)
@@ -92,7 +92,7 @@ impl Waiting {
         let is_stall = context.faults.by_id.is_empty() && awaits_recovery(wait);
         Err(StepFailure {
             reason: format!("timed out after {seconds:.1} s waiting for {awaited}: {state}"),
-            stall: is_stall.then(|| suspect(&wait.condition, &observation)),
+            stall: is_stall.then(|| suspect(&wait.condition, &observed)),
         })
     }
 
@@ -105,7 +105,10 @@ impl Waiting {
         // Newer records do not count, or a healthy partition would hide a stuck one forever.
         if wait.condition == Condition::Consumed && wait.timeout.is_none() && !wait.is_optional {
             let backlog = Backlog {
-                unreached_partitions: self.observation(injections, context).unconsumed().count(),
+                unreached_partitions: self
+                    .condition_context(injections, context)
+                    .unconsumed()
+                    .count(),
                 uncommitted_records: group.uncommitted_below(&self.ends),
             };
             if self.least_backlog.is_none_or(|least| backlog < least) {
@@ -115,12 +118,12 @@ impl Waiting {
         }
     }
 
-    fn observation<'a>(
+    fn condition_context<'a>(
         &'a self,
         injections: &'a Injections,
         context: &'a StepContext<'_>,
-    ) -> Observation<'a> {
-        Observation {
+    ) -> ConditionContext<'a> {
+        ConditionContext {
             cluster: context.cluster,
             workload: context.workload.as_deref(),
             nodes: &self.nodes,
@@ -198,9 +201,9 @@ fn awaits_recovery(wait: &Wait) -> bool {
 
 /// Returns what has stalled if `condition` does not hold in time. Clients are suspected only if the
 /// cluster can serve them.
-fn suspect(condition: &Condition, observation: &Observation<'_>) -> Stall {
+fn suspect(condition: &Condition, observed: &ConditionContext<'_>) -> Stall {
     use Condition::{Application, Consumed, Flushed, IsrFull, Writes};
-    let holds = |other| observation.unmet(&Wait::new(other)).is_none();
+    let holds = |other| observed.unmet(&Wait::new(other)).is_none();
     match condition {
         Consumed | Application(ApplicationState::Progress) if holds(Writes) => Stall::Consumers,
         Writes | Flushed if holds(IsrFull) => Stall::Producer,
