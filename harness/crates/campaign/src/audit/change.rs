@@ -84,13 +84,19 @@ impl Change {
         }
     }
 
+    /// Returns Kafka's name for the setting.
+    pub(crate) fn name(self) -> &'static str {
+        let (name, _) = self.property();
+        name
+    }
+
     /// Returns the name of the setting, or of its default, in `server.properties`.
     fn broker_name(self) -> Option<&'static str> {
         match self {
             Self::AcksAll | Self::Idempotence | Self::EligibleLeaderReplicas => None,
             Self::ReplicationFactor(_) => Some(DEFAULT_REPLICAS),
             Self::SyncBatches => Some(BROKER_FLUSH),
-            _ => Some(self.property().0),
+            _ => Some(self.name()),
         }
     }
 
@@ -118,7 +124,8 @@ impl Change {
     /// Returns where the setting of `setup` comes from. A discovered cluster provides the topic settings
     /// that no option sets.
     pub(crate) fn scope(self, setup: &Overrides) -> Scope {
-        let (name, options) = (self.property().0, setup.options());
+        let name = self.name();
+        let options = setup.options();
         let is_given = self
             .option()
             .is_some_and(|setting| setup.contains(setting.key()))
@@ -128,9 +135,14 @@ impl Change {
             Self::EligibleLeaderReplicas => Scope::Feature,
             Self::SpreadControllers => Scope::Placement,
             Self::BrokerSessionMs(_) | Self::ZookeeperSessionMs(_) => Scope::Broker,
-            _ if self.option().is_none() => Scope::Broker,
-            _ if capabilities(&options).is_discovered && !is_given => Scope::Broker,
-            _ => Scope::Topic,
+            _ => {
+                let is_inherited = capabilities(&options).is_discovered && !is_given;
+                if self.option().is_none() || is_inherited {
+                    Scope::Broker
+                } else {
+                    Scope::Topic
+                }
+            }
         }
     }
 
@@ -216,7 +228,7 @@ impl fmt::Display for Change {
 pub(crate) fn combine(changes: &[Change]) -> Vec<Change> {
     let mut sorted = changes.to_vec();
     sorted.sort_unstable_by(|a, b| b.cmp(a));
-    sorted.dedup_by_key(|change| change.property().0);
+    sorted.dedup_by_key(|change| change.name());
     sorted.reverse();
     sorted
 }
@@ -277,9 +289,10 @@ pub(crate) fn compose_override(
     let changes = changes
         .iter()
         .filter(|change| change.scope(setup) == Scope::Broker);
-    let settings = Vec::from_iter(
-        changes.filter_map(|change| Some((change.broker_name()?, change.property().1))),
-    );
+    let settings = Vec::from_iter(changes.filter_map(|change| {
+        let (_, value) = change.property();
+        Some((change.broker_name()?, value))
+    }));
     if settings.is_empty() || services.is_empty() {
         return None;
     }
@@ -298,7 +311,8 @@ pub(crate) fn compose_override(
 pub(crate) fn properties(changes: &[Change], setup: &Overrides) -> String {
     let mut scopes: BTreeMap<Scope, String> = BTreeMap::new();
     for change in changes {
-        let (scope, (name, value)) = (change.scope(setup), change.property());
+        let scope = change.scope(setup);
+        let (name, value) = change.property();
         let name = match change.broker_name() {
             Some(broker_name) if scope == Scope::Broker => broker_name,
             _ => name,

@@ -1,4 +1,4 @@
-//! Groups the failures of an application by their diagnosis, so that one bug is one finding.
+//! Groups the failures of an application by their cause, so that one bug is one finding.
 
 use std::cmp::Reverse;
 
@@ -14,9 +14,9 @@ pub(crate) const NO_FAULT: &str = "no fault";
 /// One bug, and the runs that showed it.
 #[derive(Debug, Serialize)]
 pub(crate) struct ApplicationBug {
-    /// The evidence of the run in which most inputs had this diagnosis.
+    /// The evidence of the run in which most inputs had this cause.
     pub example: CauseSummary,
-    /// The other diagnoses that the same bug got.
+    /// The other causes that the same bug showed as.
     pub related: Vec<CauseKind>,
     /// The incidents, in the order of the audit.
     pub incidents: Vec<String>,
@@ -38,7 +38,7 @@ impl ApplicationBug {
 
     fn includes(&self, found: &CauseSummary) -> bool {
         let (own, new) = (self.example.kind, found.kind);
-        // Two anomalies without a diagnosis need not have the same cause.
+        // Two anomalies of unknown cause need not have the same one.
         (own.explains(new) || new.explains(own))
             && (!new.is_unknown() || self.example.anomaly == found.anomaly)
     }
@@ -87,7 +87,7 @@ impl ApplicationBug {
     }
 }
 
-/// Returns the findings: any without faults, then those with a diagnosis, by the number of their incidents.
+/// Returns the findings: any without faults, then those with a known cause, by the number of their incidents.
 pub(crate) fn group<'a>(
     without_faults: &[CauseSummary],
     records: impl Iterator<Item = &'a AuditRecord> + Clone,

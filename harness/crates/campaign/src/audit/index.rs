@@ -21,7 +21,8 @@ impl StoredAudit {
             let matching = incidents.filter(|incident| incident.summary.status == status);
             Vec::from_iter(matching.map(|incident| incident.name.as_str()))
         };
-        let (survived, failed) = (names(Status::Survived).len(), names(Status::Failed));
+        let survived = names(Status::Survived).len();
+        let failed = names(Status::Failed);
         let all = self.incidents.len();
         let inapplicable = names(Status::NotApplicable).len();
         let untested = names(Status::Inconclusive).len();
@@ -42,7 +43,8 @@ impl StoredAudit {
 }
 
 pub(crate) fn index_entry(dir: &Path, manifest: AuditManifest) -> anyhow::Result<Entry> {
-    let (header, overrides) = (manifest.header, manifest.overrides);
+    let header = manifest.header;
+    let overrides = manifest.overrides;
     let audit = read_json::<StoredAudit>(&dir.join(JSON_FILE))?;
     let exit = audit
         .as_ref()

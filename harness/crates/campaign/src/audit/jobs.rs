@@ -31,7 +31,8 @@ fn fitting(run_percent: u64, idle_percent: u64) -> usize {
 
 /// Measures the CPU time that nothing uses, in percent of one core.
 fn idle_percent() -> Option<u64> {
-    let (start, before_ms) = (Instant::now(), idle_ms()?);
+    let start = Instant::now();
+    let before_ms = idle_ms()?;
     std::thread::sleep(SAMPLE_TIME);
     let percent = 100 * idle_ms()?.saturating_sub(before_ms) / millis(start.elapsed());
     // A container sees the idle time of its host, but may be limited to fewer cores.

@@ -53,23 +53,26 @@ pub(crate) fn suite(manifest: &AuditManifest, result: &AuditResult) -> TestSuite
     }
 }
 
+fn test_result(manifest: &AuditManifest, incident: &IncidentResult) -> TestResult {
+    let summary = &incident.summary;
+    let reasons = summary.reasons();
+    if incident.fails_audit {
+        let regression = incident.regression.as_ref();
+        return TestResult::Failed(
+            regression.map_or(reasons, |regression| regression.message.clone()),
+        );
+    }
+    match manifest.coverage(summary) {
+        Coverage::Exercised if summary.status == Status::Survived => TestResult::Passed,
+        Coverage::Exercised => TestResult::Skipped(format!("fails as in the baseline: {reasons}")),
+        Coverage::NotTested(reason) => TestResult::Error(format!("not tested: {reason}")),
+        Coverage::NotApplicable => TestResult::Skipped(format!("does not apply: {reasons}")),
+    }
+}
+
 fn case(manifest: &AuditManifest, incident: &IncidentResult) -> TestCase {
     let summary = &incident.summary;
-    let explanation = summary.explanation();
-    let result = match manifest.coverage(summary) {
-        _ if incident.fails_audit => {
-            let regression = incident.regression.as_ref();
-            TestResult::Failed(
-                regression.map_or(explanation, |regression| regression.message.clone()),
-            )
-        }
-        Coverage::Exercised if summary.status == Status::Survived => TestResult::Passed,
-        Coverage::Exercised => {
-            TestResult::Skipped(format!("fails as in the baseline: {explanation}"))
-        }
-        Coverage::NotTested(gap) => TestResult::Error(format!("not tested: {gap}")),
-        Coverage::NotApplicable => TestResult::Skipped(format!("does not apply: {explanation}")),
-    };
+
     let evidence = summary
         .evidence
         .as_ref()
@@ -78,7 +81,7 @@ fn case(manifest: &AuditManifest, incident: &IncidentResult) -> TestCase {
         class: "audit".to_owned(),
         name: incident.name.clone(),
         duration: Some(Duration::from_millis(summary.wall_ms)),
-        result,
+        result: test_result(manifest, incident),
         failure_type: None,
         output: format!("{}.{}", incident.title, evidence.unwrap_or_default()),
     }

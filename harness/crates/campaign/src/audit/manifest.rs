@@ -52,7 +52,7 @@ impl AuditManifest {
     pub(crate) fn coverage(&self, summary: &Summary) -> Coverage {
         let missing = match summary.status {
             Status::NotApplicable if !self.are_required => return Coverage::NotApplicable,
-            Status::NotApplicable | Status::Inconclusive => summary.explanation(),
+            Status::NotApplicable | Status::Inconclusive => summary.reasons(),
             // A baseline can accept the failure, but not what the other runs would have shown.
             Status::Failed if summary.runs < self.runs => RUNS_MISSING.to_owned(),
             Status::Survived | Status::Failed => return Coverage::Exercised,

@@ -97,7 +97,8 @@ pub struct AuditOptions {
 /// If the options or the baseline are invalid, the directory is in use or not writable, or the
 /// system cannot be tested at all.
 pub fn run(options: AuditOptions, format: Format) -> anyhow::Result<Exit> {
-    let (out, given) = (options.dir, options.overrides.options());
+    let out = options.dir;
+    let given = options.overrides.options();
     if let Some(out) = out.as_deref().filter(|out| !AuditManifest::exists(out)) {
         let has_files = out.read_dir().is_ok_and(|mut files| files.next().is_some());
         anyhow::ensure!(
@@ -152,7 +153,8 @@ pub fn resume(path: &Path, format: Format) -> anyhow::Result<Exit> {
 
 fn complete(dir: AuditDir, format: Format) -> anyhow::Result<Exit> {
     let mut campaign = Campaign::start(dir)?;
-    let (dir, interrupted) = (&campaign.dir, &campaign.interrupted);
+    let dir = &campaign.dir;
+    let interrupted = &campaign.interrupted;
     let mut setup = dir.manifest.overrides.clone();
     let options = setup.options();
     if Catalog::of(&options).tests_application && options.control_runs.is_none() {

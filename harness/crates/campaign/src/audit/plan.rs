@@ -65,7 +65,8 @@ impl RunPlan for AuditPlan<'_> {
 impl AuditPlan<'_> {
     /// Applies the run's changes. Those of a compose cluster go into a file in the audit's directory.
     fn changed_setup(&self, key: &RunKey, known: &Measurements) -> anyhow::Result<Overrides> {
-        let (setup, changes) = (&self.setup, &key.changes);
+        let setup = &self.setup;
+        let changes = &key.changes;
         let options = setup.options();
         let mut changed = change::apply(changes, setup, &known.facts);
         let name = Vec::from_iter(changes.iter().map(ToString::to_string)).join("+");

@@ -3,7 +3,7 @@
 use plimsoll_report::text::and_list;
 use plimsoll_spec::options::Options;
 
-use super::catalog::{Catalog, REFERENCE, SITE_DESTROYED, SITE_INCIDENTS};
+use super::catalog::{BROKER_CRASH, Catalog, SITE_DESTROYED, SITE_INCIDENTS};
 use super::change::Change;
 use super::cost::{self, Cost};
 use super::placement::{SiteFacts, controllers};
@@ -96,7 +96,7 @@ fn try_in_order(
     recommendation
 }
 
-/// The reference incident without and with some changes.
+/// A broker crash without and with some changes.
 struct BrokerCrash {
     before: Summary,
     after: Summary,
@@ -105,8 +105,8 @@ struct BrokerCrash {
 impl BrokerCrash {
     /// Returns `None` until the runs of both have ended.
     fn with(log: &mut RunLog<'_>, changes: &[Change]) -> Option<Self> {
-        let before = log.finished(REFERENCE, &[]);
-        let after = log.finished(REFERENCE, changes);
+        let before = log.finished(BROKER_CRASH, &[]);
+        let after = log.finished(BROKER_CRASH, changes);
         Some(Self {
             before: before?,
             after: after?,
@@ -117,7 +117,7 @@ impl BrokerCrash {
     fn harm(&self) -> Option<String> {
         let mut failures = self.after.failures.iter();
         let is_new = failures.any(|failure| !self.before.has(failure.kind));
-        (self.before.runs > 0 && is_new).then(|| self.after.explanation())
+        (self.before.runs > 0 && is_new).then(|| self.after.reasons())
     }
 
     /// Returns whether it fails with the changes only as it did without them.
@@ -128,12 +128,14 @@ impl BrokerCrash {
     }
 }
 
-/// Repeats the reference incident for as long as a cost exceeds the noise of the runs so far.
+/// Repeats the broker crash for as long as a cost exceeds the noise of the runs so far.
 fn costs(log: &mut RunLog<'_>, changes: &[Change]) -> Option<Vec<Cost>> {
-    let (mut before, mut after, mut costs) = (Vec::new(), Vec::new(), Vec::new());
+    let mut before = Vec::new();
+    let mut after = Vec::new();
+    let mut costs = Vec::new();
     for number in 0..log.manifest.runs.max(cost::RUNS_MIN) {
-        let unchanged = log.require(REFERENCE, &[], number);
-        let changed = log.require(REFERENCE, changes, number);
+        let unchanged = log.require(BROKER_CRASH, &[], number);
+        let changed = log.require(BROKER_CRASH, changes, number);
         before.push(unchanged?.measurements()?);
         after.push(changed?.measurements()?);
         costs = cost::above_noise(&before, &after)?;
@@ -151,7 +153,7 @@ struct CombinedRerun {
     summary: Option<Summary>,
 }
 
-/// Settings interact, so the reference incident, each fixed one and each one at risk are rerun with
+/// Settings interact, so the broker crash, each fixed incident and each one at risk are rerun with
 /// `all` changes.
 pub(crate) fn verify_together(
     log: &mut RunLog<'_>,
@@ -172,9 +174,9 @@ pub(crate) fn verify_together(
     let Some(crash) = crash else {
         return Verification::failed(INTERRUPTED);
     };
-    if !crash.is_known_failure() && reruns.iter().all(|rerun| rerun.incident != REFERENCE) {
+    if !crash.is_known_failure() && reruns.iter().all(|rerun| rerun.incident != BROKER_CRASH) {
         let rerun = CombinedRerun {
-            incident: REFERENCE.to_owned(),
+            incident: BROKER_CRASH.to_owned(),
             summary: Some(crash.after),
         };
         reruns.insert(0, rerun);
@@ -228,13 +230,13 @@ fn verification(reruns: &[CombinedRerun]) -> Verification {
             Status::Failed => "failed",
             Status::Inconclusive | Status::NotApplicable => "was not tested",
         };
-        let reason = summary.explanation();
+        let reason = summary.reasons();
         return Verification::failed(format!(
             "{incident} {outcome} with these settings: {reason}"
         ));
     }
     let outcome = if survived.is_empty() {
-        format!("{REFERENCE} got no worse")
+        format!("{BROKER_CRASH} got no worse")
     } else {
         format!("survived {}", and_list(&survived))
     };

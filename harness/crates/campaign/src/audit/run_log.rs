@@ -1,6 +1,6 @@
 //! Looks up the runs that an audit's result depends on, and collects those that have not ended.
 
-use super::catalog::REFERENCE;
+use super::catalog::BROKER_CRASH;
 use super::change::Change;
 use super::manifest::AuditManifest;
 use super::run_key::{AuditRecord, RunKey};
@@ -27,12 +27,12 @@ impl<'a> RunLog<'a> {
         }
     }
 
-    /// Returns the runs that decide a result. Further ones of the reference only measure a cost.
+    /// Returns the runs that decide a result. Further broker crashes only measure a cost.
     fn decisive(&self, incident: &str, changes: &[Change]) -> Vec<&'a AuditRecord> {
         let is_decisive = |key: &RunKey| {
             key.incident == incident
                 && key.changes == changes
-                && (key.number < self.manifest.runs || incident != REFERENCE)
+                && (key.number < self.manifest.runs || incident != BROKER_CRASH)
         };
         self.records
             .iter()
@@ -70,7 +70,8 @@ impl<'a> RunLog<'a> {
         let AuditManifest {
             runs, thresholds, ..
         } = self.manifest;
-        let (mut records, mut repeats) = (Vec::new(), 0);
+        let mut records = Vec::new();
+        let mut repeats = 0;
         for record in self.decisive(incident, changes) {
             let has_missed = record
                 .measurements()

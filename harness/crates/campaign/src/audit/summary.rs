@@ -232,7 +232,7 @@ impl Summary {
     }
 
     /// Returns the failures, or the reason that the incident was not tested.
-    pub(crate) fn explanation(&self) -> String {
+    pub(crate) fn reasons(&self) -> String {
         let failures = self.failures.iter().map(|failure| failure.message.as_str());
         Vec::from_iter(failures.chain(self.reason.as_deref())).join("; ")
     }

@@ -550,7 +550,7 @@ fn a_downtime_limit_is_not_met_by_consumers_that_were_not_measured() {
 }
 
 #[test]
-fn a_baseline_does_not_excuse_a_threshold_that_it_would_have_met() {
+fn a_baseline_does_not_permit_a_threshold_that_it_would_have_met() {
     let mut manifest = AuditManifest {
         reruns: false,
         ..manifest(&["power-outage"])
@@ -652,7 +652,7 @@ fn a_pass_names_the_inputs_that_it_took_for_filtered() {
     assert!(limits_of_pass(&manifest, &result).contains("380 inputs had no output"));
 }
 
-fn diagnosed(kind: CauseKind, inputs: u64) -> CauseSummary {
+fn with_cause(kind: CauseKind, inputs: u64) -> CauseSummary {
     CauseSummary {
         kind,
         anomaly: Anomaly::LostInput,
@@ -671,7 +671,7 @@ fn one_bug_is_one_finding_whichever_incidents_showed_it() {
         ("stalled-output", CommittedBeforeAck, 2),
         ("shutdown", CommittedBeforeWork, 40),
     ];
-    let records = records.map(|(incident, diagnosis, inputs)| AuditRecord {
+    let records = records.map(|(incident, kind, inputs)| AuditRecord {
         key: RunKey {
             incident: incident.to_owned(),
             changes: Vec::new(),
@@ -679,7 +679,7 @@ fn one_bug_is_one_finding_whichever_incidents_showed_it() {
         },
         run_dir: Some(incident.to_owned()),
         wall_ms: 0,
-        outcome: run(|run| run.detail.input_causes = vec![diagnosed(diagnosis, inputs)]),
+        outcome: run(|run| run.detail.input_causes = vec![with_cause(kind, inputs)]),
     });
     let [first, second] = &super::findings::group(&[], records.iter())[..] else {
         panic!("expected two findings");
@@ -696,11 +696,11 @@ fn one_bug_is_one_finding_whichever_incidents_showed_it() {
 #[test]
 fn a_finding_counts_the_runs_of_its_incident_that_failed_in_another_way() {
     use CauseKind::{IgnoredDeliveryError, Stalled};
-    let diagnosed = |diagnosis| run(|run| run.detail.input_causes = vec![diagnosed(diagnosis, 1)]);
+    let with_cause = |kind| run(|run| run.detail.input_causes = vec![with_cause(kind, 1)]);
     let runs = [
-        ("rejected-output", diagnosed(Stalled)),
-        ("rejected-output", diagnosed(IgnoredDeliveryError)),
-        ("zombie", diagnosed(Stalled)),
+        ("rejected-output", with_cause(Stalled)),
+        ("rejected-output", with_cause(IgnoredDeliveryError)),
+        ("zombie", with_cause(Stalled)),
         ("zombie", run(|run| run.valid = Validity::Unknown)),
     ];
     let records = runs.map(|(incident, outcome)| AuditRecord {
@@ -724,7 +724,7 @@ fn a_finding_counts_the_runs_of_its_incident_that_failed_in_another_way() {
 fn a_loss_without_faults_fails_an_audit_whose_incidents_were_all_survived() {
     let manifest = manifest(&["shutdown"]);
     for (losses, valid) in [
-        (vec![diagnosed(CauseKind::Dropped, 5)], Validity::Invalid),
+        (vec![with_cause(CauseKind::Dropped, 5)], Validity::Invalid),
         (Vec::new(), Validity::Valid),
     ] {
         let record = AuditRecord {

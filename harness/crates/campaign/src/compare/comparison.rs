@@ -13,7 +13,7 @@ use super::labels;
 use super::manifest::CompareManifest;
 use crate::audit::FAULT_OPTIONS;
 use crate::audit::catalog::{
-    self, BETWEEN_SITES, Catalog, FORCED_ELECTION, LAGGING_FOLLOWERS, POWER_OUTAGE, REFERENCE,
+    self, BETWEEN_SITES, BROKER_CRASH, Catalog, FORCED_ELECTION, LAGGING_FOLLOWERS, POWER_OUTAGE,
     SITE_INCIDENTS,
 };
 use crate::audit::defaults::incident_defaults;
@@ -31,7 +31,7 @@ const PLAIN: [(Acks, Option<u16>); 5] = [
     (Acks::All, Some(3)),
 ];
 /// A failover with and without an old leader that keeps running. Nearly every setting bears on these.
-const ALWAYS: [&str; 2] = [REFERENCE, "isolated-leader"];
+const ALWAYS: [&str; 2] = [BROKER_CRASH, "isolated-leader"];
 /// The further incidents that a setting bears on.
 const RELEVANT: [(Key, &[&str]); 9] = [
     (Key::Acks, &[FORCED_ELECTION]),

@@ -92,45 +92,54 @@ impl ComparisonResult<'_> {
     }
 
     fn main_result(&self) -> String {
-        let rows_with = |has: fn(&ConfigurationResult) -> bool| {
-            self.rows.iter().filter(|row| row.iter().any(has)).count()
-        };
-        let all = counted(self.rows.len() as u64, self.comparison.row_noun());
-        let (invalid, lossy) = (
-            rows_with(|result| result.invalid > 0),
-            rows_with(|result| result.runs_with_loss > 0),
+        let untested = self.rows_with(|result| result.summary.untested_site.is_some());
+        let caveat = text_if(
+            untested > 0,
+            format!("; {untested} could not be tested in full"),
         );
-        let is_inconclusive =
-            rows_with(ConfigurationResult::is_inconclusive) > 0 || self.runs.is_empty();
+        self.most_important_result() + &caveat
+    }
+
+    /// Returns the number of configurations that have such a result.
+    fn rows_with(&self, has: fn(&ConfigurationResult) -> bool) -> usize {
+        self.rows.iter().filter(|row| row.iter().any(has)).count()
+    }
+
+    fn most_important_result(&self) -> String {
+        let all = counted(self.rows.len() as u64, self.comparison.row_noun());
+        let invalid = self.rows_with(|result| result.invalid > 0);
+        if invalid > 0 {
+            return format!("{invalid} of {all} violated a guarantee");
+        }
+        if self.runs.is_empty() || self.results().any(ConfigurationResult::is_inconclusive) {
+            return INCONCLUSIVE.to_owned();
+        }
         let unexercised = self.unexercised_names();
+        if !unexercised.is_empty() {
+            return format!("The runs did not exercise {}", and_list(&unexercised));
+        }
+        let lossy = self.rows_with(|result| result.runs_with_loss > 0);
+        if self.comparison.compares_layouts() {
+            self.layout_result(lossy, &all)
+        } else if self.comparison.has_incidents()
+            && self.results().all(ConfigurationResult::applies)
+        {
+            self.survivors(&all)
+        } else {
+            format!("{lossy} of {all} lost records")
+        }
+    }
+
+    /// Says which of `all` configurations survived every incident.
+    fn survivors(&self, all: &str) -> String {
         let has_survived = |result: &ConfigurationResult| result.summary.status == Status::Survived;
         let survivors = self.rows.iter().filter(|row| row.iter().all(has_survived));
-        let survivors = Vec::from_iter(survivors.filter_map(|row| Some(&row.first()?.label)));
-        let is_decided =
-            self.comparison.has_incidents() && self.results().all(ConfigurationResult::applies);
+        let labels = Vec::from_iter(survivors.filter_map(|row| Some(&row.first()?.label)));
         let incidents = counted(self.rows.first().map_or(0, Vec::len) as u64, "incident");
-        let result = match &survivors[..] {
-            _ if invalid > 0 => format!("{invalid} of {all} violated a guarantee"),
-            _ if is_inconclusive => INCONCLUSIVE.to_owned(),
-            _ if !unexercised.is_empty() => {
-                format!("The runs did not exercise {}", and_list(&unexercised))
-            }
-            _ if self.comparison.compares_layouts() => self.layout_result(lossy, &all),
-            _ if !is_decided => format!("{lossy} of {all} lost records"),
-            [only] if self.rows.len() > 1 => {
-                format!("Only {only} survived the {incidents} tested")
-            }
-            _ => format!(
-                "{} of {all} survived the {incidents} tested",
-                survivors.len()
-            ),
-        };
-        let untested = rows_with(|result| result.summary.untested_site.is_some());
-        result
-            + &text_if(
-                untested > 0,
-                format!("; {untested} could not be tested in full"),
-            )
+        match labels[..] {
+            [only] if self.rows.len() > 1 => format!("Only {only} survived the {incidents} tested"),
+            _ => format!("{} of {all} survived the {incidents} tested", labels.len()),
+        }
     }
 
     /// A layout can survive an incident by refusing writes, so its survival would say too little.
@@ -143,10 +152,7 @@ impl ComparisonResult<'_> {
             return INCONCLUSIVE.to_owned();
         }
         // No layout takes writes on both sides of a cut, so one side's outage does not count.
-        let rows = self.rows.iter();
-        let unavailable = rows
-            .filter(|row| row.iter().any(ConfigurationResult::has_stopped_writes))
-            .count();
+        let unavailable = self.rows_with(ConfigurationResult::has_stopped_writes);
         let outages = format!(", and {unavailable} stopped taking writes");
         format!("{lossy} of {all} lost records") + &text_if(unavailable > 0, outages)
     }
@@ -154,7 +160,7 @@ impl ComparisonResult<'_> {
     /// Returns a few sentences about what each configuration lost and how long it was down.
     pub(crate) fn tradeoffs(&self) -> Vec<String> {
         let unexercised = self.unexercised();
-        let mut sentences = Vec::from_iter(self.gaps.iter().map(|gap| sentence(gap)));
+        let mut sentences = Vec::from_iter(self.not_tested.iter().map(|reason| sentence(reason)));
         if self.rows.len() <= SENTENCES_MAX {
             let is_shown = |row: &&Vec<ConfigurationResult>| {
                 unexercised.is_empty() || row.iter().any(|result| result.runs_with_loss > 0)
@@ -190,67 +196,73 @@ impl ComparisonResult<'_> {
 /// Describes one configuration, unless none of its runs has a verdict.
 fn describe(row: &[ConfigurationResult], is_layout: bool) -> Option<String> {
     let label = &row.iter().find(|result| result.summary.runs > 0)?.label;
-    let sum = |get: fn(&ConfigurationResult) -> Option<u64>| {
-        sum_measured(row.iter().map(get)).filter(|sum| *sum > 0)
-    };
-    let lossy = during(row, |result| result.runs_with_loss > 0).unwrap_or_default();
-    let inconclusive = during(row, ConfigurationResult::is_inconclusive);
-    let share = |lost: u64, noun: &str| {
-        let results = row.iter().filter(|result| result.runs_with_loss > 0);
-        let all = sum_measured(results.map(|result| Some(result.checked))).unwrap_or(lost);
-        format!("lost {} of {}{lossy}", count(lost), counted(all, noun))
-    };
-    let loss = match (
-        sum(|result| result.summary.missing),
-        sum(|result| result.summary.lost),
-        inconclusive,
-    ) {
-        (Some(missing), ..) => share(missing, "unacknowledged record"),
-        (_, Some(lost), _) => share(lost, "acknowledged record"),
-        (_, _, Some(incidents)) => format!("was inconclusive{incidents}"),
-        _ if row.iter().any(has_undelayed_mirror) => {
-            "lost nothing, but its link had no latency".to_owned()
-        }
-        _ => "lost nothing".to_owned(),
-    };
-    let longest_ms = row
-        .iter()
-        .filter_map(|result| {
-            if is_layout {
-                result.resumed_ms()
-            } else {
-                result.summary.producer_downtime_ms
-            }
-        })
-        .max();
-    let has_failover = row.iter().any(|result| result.summary.failover().is_some());
-    let outages = Vec::from_iter(row.iter().flat_map(ConfigurationResult::site_outages));
-    let downtime = match (
-        during(row, |result| result.summary.has(FailureKind::WritesStopped)),
-        longest_ms,
-    ) {
-        _ if !outages.is_empty() => format!("writes failed {}", and_list(&outages)),
-        (Some(incidents), _) => format!("writes stopped until the fault was healed{incidents}"),
-        (_, Some(0)) if row.iter().any(ConfigurationResult::is_inconclusive) => String::new(),
-        (_, Some(0)) if !has_failover => "writes were never down".to_owned(),
-        (_, Some(ms)) if is_layout => format!(
-            "writes resumed within {}{}",
-            duration_ms(ms.max(1) as f64),
-            text_if(has_failover, ", assuming an immediate failover")
-        ),
-        (_, Some(ms)) => format!("writes were down for up to {}", duration_ms(ms as f64)),
-        (_, None) => text_if(
-            row.iter().any(|result| result.summary.missing.is_some()),
-            "its downtime is not measurable",
-        ),
-    };
     let untested = row
         .iter()
         .find_map(|result| result.summary.untested_site.as_ref());
     let caveat = untested
         .map(|site| format!(" But {}.", site.reason))
         .unwrap_or_default();
-    Some(format!("{label} {}.{caveat}", join([loss, downtime], "; ")))
+    let outcome = join(
+        [describe_loss(row), describe_downtime(row, is_layout)],
+        "; ",
+    );
+    Some(format!("{label} {outcome}.{caveat}"))
+}
+
+fn describe_loss(row: &[ConfigurationResult]) -> String {
+    let sum = |get: fn(&ConfigurationResult) -> Option<u64>| {
+        sum_measured(row.iter().map(get)).filter(|sum| *sum > 0)
+    };
+    let lossy = during(row, |result| result.runs_with_loss > 0).unwrap_or_default();
+    let share = |lost: u64, noun: &str| {
+        let results = row.iter().filter(|result| result.runs_with_loss > 0);
+        let all = sum_measured(results.map(|result| Some(result.checked))).unwrap_or(lost);
+        format!("lost {} of {}{lossy}", count(lost), counted(all, noun))
+    };
+    if let Some(missing) = sum(|result| result.summary.missing) {
+        share(missing, "unacknowledged record")
+    } else if let Some(lost) = sum(|result| result.summary.lost) {
+        share(lost, "acknowledged record")
+    } else if let Some(incidents) = during(row, ConfigurationResult::is_inconclusive) {
+        format!("was inconclusive{incidents}")
+    } else if row.iter().any(has_undelayed_mirror) {
+        "lost nothing, but its link had no latency".to_owned()
+    } else {
+        "lost nothing".to_owned()
+    }
+}
+
+/// Returns nothing if the runs do not show how long writes were down.
+fn describe_downtime(row: &[ConfigurationResult], is_layout: bool) -> String {
+    let outages = Vec::from_iter(row.iter().flat_map(ConfigurationResult::site_outages));
+    if !outages.is_empty() {
+        return format!("writes failed {}", and_list(&outages));
+    }
+    if let Some(incidents) = during(row, |result| result.summary.has(FailureKind::WritesStopped)) {
+        return format!("writes stopped until the fault was healed{incidents}");
+    }
+    let downtime_ms = |result: &ConfigurationResult| {
+        if is_layout {
+            result.resumed_ms()
+        } else {
+            result.summary.producer_downtime_ms
+        }
+    };
+    let has_failover = row.iter().any(|result| result.summary.failover().is_some());
+    match row.iter().filter_map(downtime_ms).max() {
+        Some(0) if row.iter().any(ConfigurationResult::is_inconclusive) => String::new(),
+        Some(0) if !has_failover => "writes were never down".to_owned(),
+        Some(ms) if is_layout => format!(
+            "writes resumed within {}{}",
+            duration_ms(ms.max(1) as f64),
+            text_if(has_failover, ", assuming an immediate failover")
+        ),
+        Some(ms) => format!("writes were down for up to {}", duration_ms(ms as f64)),
+        None => text_if(
+            row.iter().any(|result| result.summary.missing.is_some()),
+            "its downtime is not measurable",
+        ),
+    }
 }
 
 fn has_undelayed_mirror(result: &ConfigurationResult) -> bool {

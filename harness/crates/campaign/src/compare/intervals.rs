@@ -24,7 +24,10 @@ pub(crate) struct Interval {
 
 /// Estimates sum(part) / sum(whole) from (part, whole) pairs whose ratios are at most `max`.
 pub(crate) fn ratio(runs: &[(u64, u64)], max: f64) -> Option<Interval> {
-    let runs = Vec::from_iter(runs.iter().map(|run| (run.0 as f64, run.1 as f64)));
+    let runs = Vec::from_iter(
+        runs.iter()
+            .map(|&(part, whole)| (part as f64, whole as f64)),
+    );
     let point = ratio_of(runs.iter().copied());
     let bounds = (runs.len() > 1 && point > 0.0).then(|| {
         let (low, high) = bootstrap(&runs);
@@ -54,7 +57,7 @@ fn bootstrap(runs: &[(f64, f64)]) -> (f64, f64) {
 /// Returns the standard error of the ratio estimator.
 fn standard_error(runs: &[(f64, f64)], ratio: f64) -> f64 {
     let count = runs.len() as f64;
-    let whole: f64 = runs.iter().map(|run| run.1).sum();
+    let whole: f64 = runs.iter().map(|(_, whole)| whole).sum();
     let squares: f64 = runs
         .iter()
         .map(|(part, whole)| (part - ratio * whole).powi(2))

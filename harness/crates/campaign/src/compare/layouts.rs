@@ -59,11 +59,7 @@ impl ComparisonResult<'_> {
     }
 
     fn layout_legend(&self) -> String {
-        let runs = self
-            .results()
-            .map(|result| result.summary.runs)
-            .max()
-            .unwrap_or(0);
+        let runs = self.most_runs();
         let latency = match runs {
             0 | 1 => "Write latency is the median of one run, before its first fault.",
             _ => "Write latency is the median before the first fault, as a range over runs.",
@@ -181,10 +177,12 @@ fn outcome(result: &ConfigurationResult, medium: Medium) -> document::Cell {
     let recoveries = SiteRecovery::all(&result.summary.sites);
     let recoveries = recoveries.iter().map(SiteRecovery::abbreviate);
     let resumed = Vec::from_iter(recoveries.chain(result.summary.failover()));
-    let writes = match result.summary.primary_downtime_ms() {
-        Some(0) => "writes never stopped",
-        _ if resumed.is_empty() => return result.linked(result.to_string()),
-        _ => "writes resume",
+    let writes = if result.summary.primary_downtime_ms() == Some(0) {
+        "writes never stopped"
+    } else if resumed.is_empty() {
+        return result.linked(result.to_string());
+    } else {
+        "writes resume"
     };
     let mut lines = vec![loss(result), writes.to_owned()];
     lines.extend(resumed);

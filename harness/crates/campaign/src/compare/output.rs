@@ -2,7 +2,7 @@
 
 use plimsoll_report::document::Table;
 
-use plimsoll_report::{ChangedTimers, render};
+use plimsoll_report::render;
 use plimsoll_spec::options::Format;
 use serde_json::{Value, json};
 
@@ -33,7 +33,7 @@ pub(crate) fn publish(
         "summary": result.tradeoffs(),
         "unexercised": result.unexercised_names(),
         "results": results,
-        "changed_timers": ChangedTimers::union(result.runs.iter().map(|run| &run.facts.changed_timers)),
+        "changed_timers": result.changed_timers(),
         "failures": result.failures,
         "replay": result.manifest.replay_command(),
     });

@@ -72,7 +72,8 @@ impl PlanProgress<RunKey> for Comparison {
     }
 
     fn describe(&self, record: &CompareRecord) -> String {
-        let (key, time) = (&record.key, duration_ms(record.wall_ms as f64));
+        let key = &record.key;
+        let time = duration_ms(record.wall_ms as f64);
         let configuration = self.configurations.get(key.configuration);
         let label = configuration.map(|configuration| &configuration.label);
         let name = join(key.incident.iter().chain(label), " with ");

@@ -8,14 +8,14 @@ use plimsoll_clusters::capabilities;
 use plimsoll_report::document::{self, Block, Document, Fact, Headline, Item, Section, Table};
 use plimsoll_report::numbers::{NOT_MEASURED, counted, duration_ms, measured};
 use plimsoll_report::text::{join, text_if};
-use plimsoll_report::{ChangedTimers, FUSE_LATENCY_NOTE, sites};
+use plimsoll_report::{FUSE_LATENCY_NOTE, sites};
 use plimsoll_run::setting_label;
 use plimsoll_spec::options::Key;
 
 use super::intervals::Interval;
 use super::latency;
 use super::result::{ComparisonResult, ConfigurationResult};
-use crate::audit::catalog::{self, REFERENCE};
+use crate::audit::catalog::{self, BROKER_CRASH};
 use crate::audit::report::{SETTINGS, summary_table};
 use crate::audit::thresholds::FailureKind;
 use crate::driver::Medium;
@@ -48,7 +48,7 @@ impl ComparisonResult<'_> {
             vec![self.matrix().into(), Block::Note(self.legend())]
         });
         document.summary.extend([
-            ChangedTimers::union(self.runs.iter().map(|run| &run.facts.changed_timers)).note(),
+            self.changed_timers().note(),
             Block::List(self.problems()),
             Block::Settings(self.shared_settings()),
         ]);
@@ -86,11 +86,7 @@ impl ComparisonResult<'_> {
     }
 
     fn legend(&self) -> String {
-        let runs = self
-            .results()
-            .map(|result| result.summary.runs)
-            .max()
-            .unwrap_or(0);
+        let runs = self.most_runs();
         let sentences = [
             "Downtime is the time in which the worst partition acknowledged no write.".to_owned(),
             text_if(
@@ -112,15 +108,15 @@ impl ComparisonResult<'_> {
     /// Lists what the matrix does not explain.
     fn problems(&self) -> Vec<Item> {
         let explain = |result: &ConfigurationResult| {
-            let status = match result.invalid {
-                1.. => document::Status::Invalid,
-                _ if result.unknown > 0
-                    || !result.applies()
-                    || result.summary.has(FailureKind::ConsumersStopped) =>
-                {
-                    document::Status::Unknown
-                }
-                _ => return None,
+            let is_unexplained = result.unknown > 0
+                || !result.applies()
+                || result.summary.has(FailureKind::ConsumersStopped);
+            let status = if result.invalid > 0 {
+                document::Status::Invalid
+            } else if is_unexplained {
+                document::Status::Unknown
+            } else {
+                return None;
             };
             let name = join(result.incident.iter().chain([&result.label]), " with ");
             // The summary gives no reason for a run that also has failures.
@@ -133,7 +129,7 @@ impl ComparisonResult<'_> {
                 counted(result.unknown as u64, "UNKNOWN run"),
             );
             let text = join(
-                [&unknown, &result.summary.explanation()]
+                [&unknown, &result.summary.reasons()]
                     .into_iter()
                     .chain(reason),
                 "; ",
@@ -206,7 +202,7 @@ impl ComparisonResult<'_> {
             blocks.extend(averages(&results));
         }
         // The other incidents start too soon to measure a healthy cluster. Layouts have their own column.
-        if incident.is_none_or(|name| name == REFERENCE) && !self.comparison.compares_layouts() {
+        if incident.is_none_or(|name| name == BROKER_CRASH) && !self.comparison.compares_layouts() {
             blocks.extend(self.latencies(&results));
         }
         // Only a mirror has metrics among layouts, and the matrix has them for every layout.

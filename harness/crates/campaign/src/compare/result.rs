@@ -8,10 +8,10 @@ use std::fmt;
 
 use plimsoll_checkers::{Conclusion, Coverage, Latency, Validity};
 use plimsoll_engine::exit::Exit;
-use plimsoll_report::document;
 use plimsoll_report::numbers::{count, duration_ms, sum_measured};
 use plimsoll_report::sites::SiteRecovery;
 use plimsoll_report::text::{join, text_if};
+use plimsoll_report::{ChangedTimers, document};
 use plimsoll_run::Situation;
 use serde::{Deserialize, Serialize};
 
@@ -65,7 +65,7 @@ pub(crate) struct ComparisonResult<'a> {
     /// Why runs have no verdict.
     pub failures: Vec<String>,
     /// Sentences that say why runs were left out.
-    pub gaps: Vec<String>,
+    pub not_tested: Vec<String>,
     pub exit: Exit,
 }
 
@@ -130,7 +130,7 @@ impl ConfigurationResult {
     fn coverage(&self, is_required: bool) -> Coverage {
         let is_missing = is_required && !self.applies();
         if is_missing || self.is_inconclusive() || self.summary.untested_site.is_some() {
-            Coverage::NotTested(self.summary.explanation().into())
+            Coverage::NotTested(self.summary.reasons().into())
         } else if self.applies() {
             Coverage::Exercised
         } else {
@@ -165,6 +165,36 @@ impl ConfigurationResult {
         ]
     }
 
+    fn loss(&self) -> String {
+        let checked = count(self.checked);
+        if !self.applies() {
+            "not applicable".to_owned()
+        } else if self.summary.runs == 0 {
+            "no verdict".to_owned()
+        } else if let Some(missing) = self.summary.missing {
+            format!("{} of {checked} missing", count(missing))
+        } else if let Some(lost) = self.summary.lost {
+            format!("{} of {checked} lost", count(lost))
+        } else {
+            "loss not measured".to_owned()
+        }
+    }
+
+    /// Returns nothing if the downtime of writes was not measured.
+    fn downtime(&self) -> String {
+        if self.summary.has(FailureKind::WritesStopped) {
+            return "down until healed".to_owned();
+        }
+        if self.summary.sites.down_until_replaced_ms().is_some() {
+            return "down until replaced".to_owned();
+        }
+        match self.summary.producer_downtime_ms {
+            Some(0) => "no downtime".to_owned(),
+            Some(ms) => duration_ms(ms as f64) + " down",
+            None => String::new(),
+        }
+    }
+
     /// Returns a table cell with `text`, which links to the report of the decisive run.
     pub(crate) fn linked(&self, text: String) -> document::Cell {
         let result = document::Cell::from(text).alert_if(self.summary.status == Status::Failed);
@@ -178,24 +208,9 @@ impl ConfigurationResult {
 /// Formats the loss and the write downtime, as in "481 of 2,310 lost, 12.0 s down".
 impl fmt::Display for ConfigurationResult {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let summary = &self.summary;
-        let loss = match (summary.missing, summary.lost) {
-            _ if !self.applies() => "not applicable".to_owned(),
-            _ if summary.runs == 0 => "no verdict".to_owned(),
-            (Some(missing), _) => format!("{} of {} missing", count(missing), count(self.checked)),
-            (_, Some(lost)) => format!("{} of {} lost", count(lost), count(self.checked)),
-            _ => "loss not measured".to_owned(),
-        };
-        let downtime = match summary.producer_downtime_ms {
-            _ if summary.has(FailureKind::WritesStopped) => "down until healed".to_owned(),
-            _ if summary.sites.down_until_replaced_ms().is_some() => {
-                "down until replaced".to_owned()
-            }
-            Some(0) => "no downtime".to_owned(),
-            Some(ms) => duration_ms(ms as f64) + " down",
-            None => String::new(),
-        };
-        let parts = [loss, downtime].into_iter().chain(self.remarks());
+        let parts = [self.loss(), self.downtime()]
+            .into_iter()
+            .chain(self.remarks());
         f.write_str(&join(parts, ", "))
     }
 }
@@ -252,7 +267,7 @@ impl<'a> ComparisonResult<'a> {
             let key = (record.key.configuration, &record.key.incident);
             groups.entry(key).or_default().push(record);
             if let Outcome::Error(reason) = &record.outcome {
-                let label = &comparison.configurations[key.0].label;
+                let label = &comparison.configurations[record.key.configuration].label;
                 failures.push(format!("{label}, seed {}: {reason}", record.key.seed));
             }
         }
@@ -269,12 +284,12 @@ impl<'a> ComparisonResult<'a> {
                 }))
             });
         let rows = Vec::from_iter(rows);
-        let mut gaps = manifest.header.incomplete_shards.clone();
-        gaps.extend(interrupted.then(|| "The comparison was interrupted".to_owned()));
-        let conclusion = conclude(&rows, &gaps, manifest);
+        let mut not_tested = manifest.header.incomplete_shards.clone();
+        not_tested.extend(interrupted.then(|| "The comparison was interrupted".to_owned()));
+        let conclusion = conclude(&rows, &not_tested, manifest);
         let exit = exit_code(conclusion.valid, !failures.is_empty());
         let (done, planned) = (records.len(), comparison.run_count());
-        gaps.extend((done < planned).then(|| format!("It has {done} of {planned} runs")));
+        not_tested.extend((done < planned).then(|| format!("It has {done} of {planned} runs")));
         let runs = records
             .iter()
             .filter_map(|record| record.measurements())
@@ -285,13 +300,26 @@ impl<'a> ComparisonResult<'a> {
             rows,
             runs,
             failures,
-            gaps,
+            not_tested,
             exit,
         }
     }
 
     pub(crate) fn results(&self) -> impl Iterator<Item = &ConfigurationResult> {
         self.rows.iter().flatten()
+    }
+
+    /// Returns the highest number of runs that a result has.
+    pub(crate) fn most_runs(&self) -> usize {
+        self.results()
+            .map(|result| result.summary.runs)
+            .max()
+            .unwrap_or(0)
+    }
+
+    /// Returns the timers that did not have their defaults in some run.
+    pub(crate) fn changed_timers(&self) -> ChangedTimers {
+        ChangedTimers::union(self.runs.iter().map(|run| &run.facts.changed_timers))
     }
 }
 
@@ -303,12 +331,12 @@ fn conclude(
     manifest: &CompareManifest,
 ) -> Conclusion {
     let is_required = !manifest.incidents.is_empty();
-    let mut gaps = Vec::new();
+    let mut not_tested = Vec::new();
     for row in rows {
         let parts = row.iter().map(|result| result.coverage(is_required));
-        gaps.extend(Conclusion::new(false, parts).reason());
+        not_tested.extend(Conclusion::new(false, parts).reason());
     }
-    gaps.extend_from_slice(incomplete);
+    not_tested.extend_from_slice(incomplete);
     let has_violation = rows.iter().flatten().any(|result| result.invalid > 0);
-    Conclusion::of_run(has_violation, gaps)
+    Conclusion::of_run(has_violation, not_tested)
 }

@@ -115,53 +115,53 @@ impl Incident {
     pub(crate) fn adapt(&self, mut test: Overrides) -> anyhow::Result<Overrides> {
         let options = test.options();
         let control_runs = read_control_runs(&options)?;
-        let lacks = |has: fn(&ControlRuns) -> bool| {
-            !self.is_relevant(&options)
-                || control_runs
-                    .as_ref()
-                    .is_some_and(|control_runs| !has(control_runs))
-        };
-        let reason = match self.needs {
-            _ if !is_named(&options) => "it requires --app",
-            Needs::Commits | Needs::CommittingMembers
-                if lacks(|control_runs| {
-                    control_runs.commit_interval_ms.is_some()
-                        || matches!(control_runs.shape, Shape::Unreliable(_))
-                }) =>
-            {
+        if let Some(reason) = self.inapplicability(&options, control_runs.as_ref()) {
+            return Err(not_applicable(reason));
+        }
+        if !test.contains(Key::Rate) && self.name != LONG_OUTAGE {
+            let rate = control_runs.map_or(APP_RATE_MAX, |control_runs| pace(&control_runs, None));
+            test.set(Setting::Rate(rate.min(APP_RATE_MAX)));
+        }
+        Ok(test)
+    }
+
+    /// Says why the incident does not apply, if the options or the `control_runs` show that.
+    fn inapplicability(
+        &self,
+        options: &Options,
+        control_runs: Option<&ControlRuns>,
+    ) -> Option<&'static str> {
+        if !is_named(options) {
+            return Some("it requires --app");
+        }
+        let is_relevant = self.is_relevant(options);
+        // Without control runs, the application is assumed to have whatever the options allow.
+        let has =
+            |property: fn(&ControlRuns) -> bool| is_relevant && control_runs.is_none_or(property);
+        let may_commit = has(|runs| {
+            runs.commit_interval_ms.is_some() || matches!(runs.shape, Shape::Unreliable(_))
+        });
+        let keeps_own_progress = has(|runs| runs.commit_interval_ms.is_none());
+        let has_members = has(|runs| runs.has_members);
+        let has_state = has(|runs| runs.has_members && runs.writes_other_topics);
+        let awaits_responses = has(|runs| !runs.ignores_responses);
+        Some(match self.needs {
+            Needs::Commits | Needs::CommittingMembers if !may_commit => {
                 "the application does not commit its offsets"
             }
-            Needs::OwnProgress | Needs::OwnOffsets
-                if lacks(|control_runs| control_runs.commit_interval_ms.is_none()) =>
-            {
+            Needs::OwnProgress | Needs::OwnOffsets if !keeps_own_progress => {
                 "the application commits its offsets, so pre-commit-crash and post-commit-crash take its place"
             }
-            Needs::Members | Needs::CommittingMembers
-                if lacks(|control_runs| control_runs.has_members) =>
-            {
+            Needs::Members | Needs::CommittingMembers if !has_members => {
                 "the application is not in a consumer group"
             }
-            Needs::State
-                if lacks(|control_runs| {
-                    control_runs.has_members && control_runs.writes_other_topics
-                }) =>
-            {
-                "the application keeps no state in a topic"
-            }
-            Needs::OutputTopic | Needs::Responses if lacks(|_| true) => "the output is not a topic",
-            Needs::Responses if lacks(|control_runs| !control_runs.ignores_responses) => {
+            Needs::State if !has_state => "the application keeps no state in a topic",
+            Needs::OutputTopic | Needs::Responses if !is_relevant => "the output is not a topic",
+            Needs::Responses if !awaits_responses => {
                 "the application produces with acks=0, so no error can reach it"
             }
-            Needs::Dependency if lacks(|_| true) => "it requires --app-forward or --app-service",
-            _ => {
-                if !test.contains(Key::Rate) && self.name != LONG_OUTAGE {
-                    let rate =
-                        control_runs.map_or(APP_RATE_MAX, |control_runs| pace(&control_runs, None));
-                    test.set(Setting::Rate(rate.min(APP_RATE_MAX)));
-                }
-                return Ok(test);
-            }
-        };
-        Err(not_applicable(reason))
+            Needs::Dependency if !is_relevant => "it requires --app-forward or --app-service",
+            _ => return None,
+        })
     }
 }

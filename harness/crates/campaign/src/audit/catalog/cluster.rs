@@ -19,7 +19,7 @@ use crate::audit::setup::{edit_pairs, protocol, workload};
 
 /// The incident whose latency and downtime show what a change costs. It does not use FUSE, where
 /// syncing is free, and it always runs on a new cluster.
-pub(crate) const REFERENCE: &str = "broker-crash";
+pub(crate) const BROKER_CRASH: &str = "broker-crash";
 /// The incident that needs a controller.
 pub(crate) const CONTROLLER_LOSS: &str = "controller-loss";
 /// The incident that needs a consumer group.
@@ -46,7 +46,7 @@ pub(crate) const RECREATED_CONTAINERS: &str = "recreated-containers";
 /// Each name with its typical duration relative to the others, in execution order. Incidents that
 /// can share a cluster are adjacent, and those most likely to end a series come last in it.
 const CATALOG: [(&str, u32); 16] = [
-    (REFERENCE, 5),
+    (BROKER_CRASH, 5),
     ("long-pause", 2),
     ("isolated-leader", 2),
     (CONTROLLER_LOSS, 3),

@@ -17,8 +17,9 @@ use plimsoll_spec::{RunSpec, scenario};
 
 pub use self::cluster::incident_names;
 pub(crate) use self::cluster::{
-    BETWEEN_SITES, CONTROLLER_LOSS, COORDINATOR_LOSS, FORCED_ELECTION, LAGGING_FOLLOWERS, LINK_CUT,
-    POWER_OUTAGE, RACK_OUTAGE, RECREATED_CONTAINERS, REFERENCE, SITE_DESTROYED, SITE_INCIDENTS,
+    BETWEEN_SITES, BROKER_CRASH, CONTROLLER_LOSS, COORDINATOR_LOSS, FORCED_ELECTION,
+    LAGGING_FOLLOWERS, LINK_CUT, POWER_OUTAGE, RACK_OUTAGE, RECREATED_CONTAINERS, SITE_DESTROYED,
+    SITE_INCIDENTS,
 };
 
 /// What an audit does with one kind of subject.
@@ -46,7 +47,7 @@ pub(crate) struct Catalog {
 const CLUSTER: Catalog = Catalog {
     default_incidents: cluster::default_incidents,
     test_options: test_on_one_cluster,
-    any_incident: REFERENCE,
+    any_incident: BROKER_CRASH,
     replaced_incidents: &[],
     max_lost: 0,
     tests_settings: true,

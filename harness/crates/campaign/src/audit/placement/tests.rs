@@ -293,7 +293,7 @@ fn writes_are_said_to_continue_without_a_quorum_only_if_they_resumed() {
             })
         });
         let summary = &result.incidents[0].summary;
-        let reason = summary.explanation();
+        let reason = summary.reasons();
         assert_eq!(summary.status, Status::Inconclusive);
         assert!(summary.untested_site.is_some() && reason.contains("no quorum without site a"));
         assert_eq!(

@@ -27,7 +27,8 @@ impl UntestedSite {
         let spared = spared_sites(map, &run.detail.sites);
         let sites = map.sites.iter().filter(|site| spared.contains(&site.name));
         let site = sites.max_by_key(|site| most_replicas(site))?;
-        let (replicas, min_insync) = (most_replicas(site), run.facts.min_insync);
+        let replicas = most_replicas(site);
+        let min_insync = run.facts.min_insync;
         (replicas >= min_insync.max(1)).then(|| Self {
             remark: format!("{}: not tested", site.name),
             reason: format!(

@@ -37,7 +37,8 @@ impl<'a> Placement<'a> {
         summary: &Summary,
         has_site_stall: bool,
     ) -> Option<Self> {
-        let (nodes, replicas) = (sites.nodes.as_slice(), Replicas::new(facts, sites));
+        let nodes = sites.nodes.as_slice();
+        let replicas = Replicas::new(facts, sites);
         let is_destroyed = !summary.sites.destroyed_sites.is_empty();
         let is_cut = !summary.sites.sides.is_empty();
         let mut causes = Vec::new();

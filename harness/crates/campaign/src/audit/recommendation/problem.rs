@@ -28,7 +28,7 @@ pub(crate) fn weak_settings(facts: &ClusterFacts, options: &Options) -> Vec<Chan
     let is_discovered = capabilities(options).is_discovered;
     let is_users = |change: &Change| {
         let mut given = options.broker_config.iter();
-        is_discovered || given.any(|(name, _)| name == change.property().0)
+        is_discovered || given.any(|(name, _)| name == change.name())
     };
     let log_replicas = facts.transaction_replication_factor.unwrap_or(0);
     let is_weak = |change: &Change| match (change, change.reported(facts)) {
@@ -67,7 +67,8 @@ impl Problem<'_> {
     /// Returns the changes of each rerun. One adds the next change to those before it, or all changes
     /// to the placement, because none of those helps alone.
     pub(crate) fn attempts(&self) -> Vec<Vec<Change>> {
-        let (changes, together) = (self.changes(), self.placement_changes());
+        let changes = self.changes();
+        let together = self.placement_changes();
         let is_whole = |attempt: &&[Change]| {
             let count = together
                 .iter()

@@ -116,17 +116,21 @@ fn describe(finding: &ApplicationBug) -> String {
 }
 
 fn declarations(control_runs: &ControlRuns) -> Vec<String> {
-    let (outputs, name) = (Key::OutputsPerInput.name(), Key::IgnoreFields.name());
+    let outputs = Key::OutputsPerInput.name();
     let outputs = match control_runs.shape {
         Shape::Each(1) if !control_runs.losses.is_empty() => {
             format!("{outputs} = 1  # or \"latest\", if a cache may merge the outputs of a key")
         }
         Shape::Each(count) => format!("{outputs} = {count}"),
         Shape::Latest if control_runs.has_ids => format!("{outputs} = \"latest\""),
-        _ if control_runs.has_ids => {
-            format!("# {outputs} = 1  # they varied, as in a filter")
+        _ => {
+            let note = if control_runs.has_ids {
+                "they varied, as in a filter"
+            } else {
+                "needs --output-id"
+            };
+            format!("# {outputs} = 1  # {note}")
         }
-        _ => format!("# {outputs} = 1  # needs --output-id"),
     };
     let list = |name: &str, values: Vec<&String>| {
         let values = Vec::from_iter(values.into_iter().cloned());
@@ -153,7 +157,7 @@ fn declarations(control_runs: &ControlRuns) -> Vec<String> {
             &[SideRole::Unread, SideRole::DeadLetter],
         ),
         list(
-            name,
+            Key::IgnoreFields.name(),
             control_runs
                 .ignored
                 .iter()

@@ -60,7 +60,8 @@ impl Report<'_> {
         let setup = &self.manifest.overrides;
         let mut others = self.result.changes.clone();
         others.retain(|change| change.scope(setup) != Scope::Broker);
-        let (path, others) = (self.path(OVERRIDE_FILE), change::properties(&others, setup));
+        let path = self.path(OVERRIDE_FILE);
+        let others = change::properties(&others, setup);
         blocks.extend([
             Block::Listing(format!("As a compose override ({path})"), file),
             Block::Listing("And outside the compose file".to_owned(), others),

@@ -27,7 +27,7 @@ impl Report<'_> {
         let system = result.setup.as_ref().map_or("", |run| &run.system);
         let explanation = match result.valid {
             Validity::Valid => limits_of_pass(self.manifest, result),
-            Validity::Unknown => self.gaps(),
+            Validity::Unknown => self.not_tested(),
             Validity::Invalid => String::new(),
         };
         let name = application::name(&self.manifest.overrides);
@@ -81,19 +81,19 @@ impl Report<'_> {
     }
 
     /// Says why each incident was not tested, once per reason, and how to pass without them.
-    fn gaps(&self) -> String {
-        let mut gaps: Vec<(NotTested, Vec<&str>)> = Vec::new();
+    fn not_tested(&self) -> String {
+        let mut reasons: Vec<(NotTested, Vec<&str>)> = Vec::new();
         for incident in &self.result.incidents {
-            if let Coverage::NotTested(gap) = self.manifest.coverage(&incident.summary) {
-                match gaps.iter_mut().find(|(known, _)| *known == gap) {
+            if let Coverage::NotTested(reason) = self.manifest.coverage(&incident.summary) {
+                match reasons.iter_mut().find(|(known, _)| *known == reason) {
                     Some((_, names)) => names.push(&incident.name),
-                    None => gaps.push((gap, vec![&incident.name])),
+                    None => reasons.push((reason, vec![&incident.name])),
                 }
             }
         }
-        let untested = Vec::from_iter(gaps.iter().flat_map(|(_, names)| names));
-        let sentences = gaps.iter().map(|(gap, names)| {
-            let reason = gap.missing.trim_end_matches('.');
+        let untested = Vec::from_iter(reasons.iter().flat_map(|(_, names)| names));
+        let sentences = reasons.iter().map(|(reason, names)| {
+            let reason = reason.missing.trim_end_matches('.');
             format!("Could not test {}: {reason}.", and_list(names))
         });
         let can_skip = !untested.is_empty() && self.result.setup.is_some();

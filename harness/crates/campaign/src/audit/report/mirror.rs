@@ -16,7 +16,7 @@ impl Report<'_> {
             Block::Settings(self.settings()),
             self.result.changed_timers.note(),
             Block::List(self.result.incidents.iter().flat_map(sentences).collect()),
-            Block::List(self.explanations()),
+            Block::List(self.reason_items()),
             Block::Note(self.evidence_note(medium)),
         ]
     }

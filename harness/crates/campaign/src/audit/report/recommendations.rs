@@ -66,7 +66,7 @@ impl Report<'_> {
     /// Says so if `change` has a price, and the recommended files give its setting another value.
     fn alternative(&self, change: Change) -> Option<String> {
         let mut recommended = self.result.changes.iter();
-        let other = recommended.find(|other| other.property().0 == change.property().0)?;
+        let other = recommended.find(|other| other.name() == change.name())?;
         let text = format!("Choose either {change} or {other}, which the recommended files have.");
         change.price().is_some().then_some(text)
     }
@@ -77,7 +77,8 @@ impl Report<'_> {
         recommendation: &Recommendation,
         medium: Medium,
     ) -> Vec<Block> {
-        let (name, changes) = (&incident.name, self.describe(&recommendation.changes));
+        let name = &incident.name;
+        let changes = self.describe(&recommendation.changes);
         let heading = match (recommendation.verified, &recommendation.text) {
             (true, _) if recommendation.is_costly() => {
                 format!("{name}: survives with {changes} (verified)")
@@ -99,7 +100,8 @@ impl Report<'_> {
                 rows.push(("after".to_owned(), summary));
             } else {
                 rows.push((format!("attempt {number}"), summary));
-                let (changes, reason) = (self.describe(&attempt.changes), summary.explanation());
+                let changes = self.describe(&attempt.changes);
+                let reason = summary.reasons();
                 notes.push(format!("Attempt {number}, with {changes}: {reason}."));
             }
         }
@@ -108,7 +110,7 @@ impl Report<'_> {
             if summary.status != Status::Survived {
                 notes.push(format!(
                     "It did not pass with all recommended changes combined: {}.",
-                    summary.explanation()
+                    summary.reasons()
                 ));
             }
         }

@@ -49,7 +49,7 @@ impl Report<'_> {
             summary_table("incident", rows, medium).into(),
             self.result.changed_timers.note(),
             Block::Note(self.legend(medium)),
-            Block::List(self.explanations()),
+            Block::List(self.reason_items()),
         ]
     }
 
@@ -90,58 +90,62 @@ impl Report<'_> {
 
     /// Returns whether the findings say all that is known about the failure of `incident`.
     fn is_explained(&self, incident: &IncidentResult) -> bool {
-        let (summary, mut findings) = (&incident.summary, self.result.findings.iter());
-        let is_diagnosed =
+        let summary = &incident.summary;
+        let has_cause =
             |failure: &Failure| matches!(failure.kind, FailureKind::Loss | FailureKind::Violation);
-        findings.any(|finding| finding.incidents.contains(&incident.name))
-            && summary.failures.iter().all(is_diagnosed)
+        self.result
+            .findings
+            .iter()
+            .any(|finding| finding.incidents.contains(&incident.name))
+            && summary.failures.iter().all(has_cause)
             && summary.failed_runs == summary.runs
             && incident.regression.is_none()
     }
 
-    /// Lists the reason for each failure, regression and gap that the headline does not explain.
-    pub(super) fn explanations(&self) -> Vec<Item> {
-        let explain = |incident: &IncidentResult| {
-            let summary = &incident.summary;
-            let (status, mut text) = match summary.status {
-                Status::Survived => (
-                    document::Status::Invalid,
-                    incident.regression.as_ref()?.message.clone(),
-                ),
-                // The findings have said why.
-                Status::Failed if self.is_explained(incident) => return None,
-                Status::Failed => (document::Status::Invalid, summary.explanation()),
-                _ if self.result.valid == Validity::Unknown
-                    && matches!(self.manifest.coverage(summary), Coverage::NotTested(_)) =>
-                {
-                    return None;
-                }
-                Status::NotApplicable => (
-                    document::Status::Unknown,
-                    format!("does not apply: {}", summary.explanation()),
-                ),
-                Status::Inconclusive => (
-                    document::Status::Unknown,
-                    format!("not tested: {}", summary.explanation()),
-                ),
-            };
-            if summary.runs > 1 && summary.failed_runs > 0 {
-                text += &format!(
-                    " ({} of {} runs failed{})",
-                    summary.failed_runs,
-                    summary.runs,
-                    text_if(summary.failed_runs < summary.runs, ", so the result varied")
-                );
-            }
-            match &incident.regression {
-                Some(regression) if regression.is_failure || summary.status == Status::Survived => {
-                    text += ". This is a regression"
-                }
-                Some(regression) => text += &format!(". Regression: {}", regression.message),
-                None => {}
-            }
-            Some(Item::new(status, format!("{}: {text}.", incident.name)))
+    /// Lists the reason for each failure, regression and untested incident that the headline leaves out.
+    pub(super) fn reason_items(&self) -> Vec<Item> {
+        let incidents = self.result.incidents.iter();
+        incidents
+            .filter_map(|incident| self.reason_item(incident))
+            .collect()
+    }
+
+    fn reason_item(&self, incident: &IncidentResult) -> Option<Item> {
+        let summary = &incident.summary;
+        let is_in_headline = self.result.valid == Validity::Unknown
+            && matches!(self.manifest.coverage(summary), Coverage::NotTested(_));
+        let (status, mut text) = match summary.status {
+            Status::Survived => (
+                document::Status::Invalid,
+                incident.regression.as_ref()?.message.clone(),
+            ),
+            // The findings have said why.
+            Status::Failed if self.is_explained(incident) => return None,
+            Status::Failed => (document::Status::Invalid, summary.reasons()),
+            Status::NotApplicable | Status::Inconclusive if is_in_headline => return None,
+            Status::NotApplicable => (
+                document::Status::Unknown,
+                format!("does not apply: {}", summary.reasons()),
+            ),
+            Status::Inconclusive => (
+                document::Status::Unknown,
+                format!("not tested: {}", summary.reasons()),
+            ),
         };
-        self.result.incidents.iter().filter_map(explain).collect()
+        if summary.runs > 1 && summary.failed_runs > 0 {
+            let varied = text_if(summary.failed_runs < summary.runs, ", so the result varied");
+            text += &format!(
+                " ({} of {} runs failed{varied})",
+                summary.failed_runs, summary.runs
+            );
+        }
+        if let Some(regression) = &incident.regression {
+            if regression.is_failure || summary.status == Status::Survived {
+                text += ". This is a regression";
+            } else {
+                text += &format!(". Regression: {}", regression.message);
+            }
+        }
+        Some(Item::new(status, format!("{}: {text}.", incident.name)))
     }
 }

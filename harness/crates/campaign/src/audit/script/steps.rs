@@ -49,7 +49,8 @@ pub(crate) struct RecommendedScript {
 impl RecommendedScript {
     /// Returns the script of an audit, unless its system is not Apache Kafka.
     pub(crate) fn of(result: &AuditResult, setup: &Overrides) -> Option<Self> {
-        let (run, system) = (result.setup.as_ref()?, setup.options().system);
+        let run = result.setup.as_ref()?;
+        let system = setup.options().system;
         let is_kafka = match system.compose_file() {
             Some(_) => !run.services.is_empty() || run.facts.has_kafka_jar,
             None => system.properties.kafka.is_some(),
