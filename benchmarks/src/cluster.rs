@@ -63,9 +63,7 @@ impl Cluster {
             command.splice(1..1, KAFKA_JVM_FLAGS.split(' ').map(Template::plain));
         }
         let ports = &resolved.description.ports;
-        let layout = Layout::new(brokers, 0)
-            .on_loopback(ports)
-            .map_err(anyhow::Error::msg)?;
+        let layout = Layout::new(brokers, 0).on_loopback(ports)?;
         let settings = ClusterSettings {
             replica_lag_time_max_ms: 30_000,
             session_timeout_ms: 9000,

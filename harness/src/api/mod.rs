@@ -155,7 +155,7 @@ impl Test {
             options.insert(0, (Key::Faults.name().to_owned(), faults.join(",")));
         }
         for (name, value) in options {
-            let setting = Setting::parse(&name, &value).map_err(UsageError)?;
+            let setting = Setting::parse(&name, &value).map_err(UsageError::from)?;
             if !components.accepts(setting.key()) {
                 return Err(UsageError(format!(
                     "{} applies only to the bundled systems and workloads; remove it",

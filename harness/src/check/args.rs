@@ -164,7 +164,8 @@ impl CheckArgs {
 
     /// Returns a command line that repeats this check.
     pub(super) fn command_line(&self, file: &Path) -> String {
-        let (initial, guarantees) = (self.initial.as_ref(), self.guarantees.as_ref());
+        let initial = self.initial.as_ref();
+        let guarantees = self.guarantees.as_ref();
         let parts = [
             Some(format!("plimsoll check {}", file.display())),
             self.model.map(|model| format!("--model {}", model.name())),
@@ -205,13 +206,15 @@ fn failed_cas_parser() -> impl TypedValueParser<Value = FailedCas> {
 }
 
 /// Parses `--initial`: JSON, `nil` or a bare string.
-fn parse_initial(text: &str) -> Result<Json, String> {
+fn parse_initial(text: &str) -> Result<Json, UsageError> {
     match text {
         "nil" => Ok(Json::Null),
         text => match serde_json::from_str(text) {
             Ok(json) => Ok(json),
             // Do not mistake malformed JSON for a bare string.
-            Err(error) if text.starts_with(['{', '[', '"']) => Err(format!("not JSON: {error}")),
+            Err(error) if text.starts_with(['{', '[', '"']) => {
+                Err(UsageError(format!("not JSON: {error}")))
+            }
             Err(_) => Ok(Json::from(text)),
         },
     }

@@ -37,7 +37,8 @@ pub fn run(
     };
     let mut result = checked.render(args, file, screen);
     if let (Some(first), Format::Human, Some(_)) = (missing.first(), args.format, screen) {
-        let (count, first) = (missing.len(), first.display());
+        let count = missing.len();
+        let first = first.display();
         let note =
             format!("The run directory is missing {count} of its files, including {first}.\n");
         result.output.push_str(&printable(&note));

@@ -46,7 +46,8 @@ pub fn load(path: &Path, format: Option<Format>) -> Result<LoadedHistory, UsageE
         ));
     }
     let mut reader: Option<(Format, FormatReader)> = None;
-    let (mut total, mut is_truncated) = (0_u64, false);
+    let mut total = 0_u64;
+    let mut is_truncated = false;
     let mut chunks = Chunks::open(&stored).map_err(unreadable)?;
     while let Some(chunk) = chunks.next() {
         let chunk = chunk.map_err(unreadable)?;

@@ -118,17 +118,19 @@ fn fill(source: &mut dyn Read, buffer: &mut [u8]) -> io::Result<(usize, bool)> {
             Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => {
                 return Ok((filled, true));
             }
-            Err(error) => return Err(add_advice(error)),
+            Err(error) => return Err(add_hint(error)),
         }
     }
     Ok((filled, false))
 }
 
-/// Adds advice to decompression errors. Operating system errors are returned unchanged.
-fn add_advice(error: io::Error) -> io::Error {
+/// Adds a hint to decompression errors. Operating system errors are returned unchanged.
+fn add_hint(error: io::Error) -> io::Error {
+    if error.raw_os_error().is_some() {
+        return error;
+    }
     let reason = error.to_string();
     let problem = match &reason[..] {
-        _ if error.raw_os_error().is_some() => return error,
         WINDOW_TOO_LARGE => return error,
         NO_FRAME => "there is trailing garbage after the compressed data; remove it".to_owned(),
         _ => format!("the compressed data is damaged ({reason}); restore it from a backup"),

@@ -59,7 +59,8 @@ fn check_file(
     file: &Path,
     accuracy: Accuracy,
 ) -> Result<Option<CheckedHistory>, UsageError> {
-    let (path, mut is_truncated) = (history_path(file), false);
+    let path = history_path(file);
+    let mut is_truncated = false;
     let mut read = |reader: &mut StreamReader| {
         is_truncated = stream(&path, accuracy, reader)?;
         Some(())
@@ -114,7 +115,8 @@ fn check_file(
 /// checker, which also reports any error in it.
 fn stream(path: &Path, accuracy: Accuracy, reader: &mut StreamReader) -> Option<bool> {
     let mut chunks = Chunks::open(path).ok()?;
-    let (mut is_first, mut is_truncated) = (true, false);
+    let mut is_first = true;
+    let mut is_truncated = false;
     while !reader.is_stuck()
         && let Some(chunk) = chunks.next()
     {

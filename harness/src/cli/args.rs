@@ -7,7 +7,7 @@ use strum::VariantNames;
 use clap::builder::{PossibleValue, PossibleValuesParser, StringValueParser, TypedValueParser};
 use clap::{Arg, ArgAction, ArgMatches, Command};
 use plimsoll_engine::usage::UsageError;
-use plimsoll_spec::options::{CONFIG_FILE, Format, Key, Matrix, Overrides, Setting};
+use plimsoll_spec::options::{CONFIG_FILE, Format, Key, Matrix, Overrides, Setting, SettingError};
 
 use super::config_file::{CONFIG, ConfigFile, not_accepted};
 
@@ -141,10 +141,15 @@ pub fn format_parser() -> impl TypedValueParser<Value = Format> {
 }
 
 /// Parses the `NAME=VALUE` of `--set`. With `splits`, commas may separate several values.
-fn parse_pair(pair: &str, splits: bool) -> Result<Vec<Setting>, String> {
-    let split = pair.split_once('=').filter(|_| splits);
-    let several = split.and_then(|(name, text)| name.parse::<Key>().ok()?.split_values(text));
-    several.map_or_else(|| Ok(vec![pair.parse()?]), Ok)
+fn parse_pair(pair: &str, splits: bool) -> Result<Vec<Setting>, SettingError> {
+    if splits
+        && let Some((name, text)) = pair.split_once('=')
+        && let Ok(key) = name.parse::<Key>()
+        && let Some(several) = key.split_values(text)
+    {
+        return Ok(several);
+    }
+    Ok(vec![pair.parse()?])
 }
 
 fn flag(key: Key, defaults: &Overrides, splits: bool) -> Arg {
@@ -192,10 +197,14 @@ impl TypedValueParser for SettingParser {
         arg: Option<&Arg>,
         value: &OsStr,
     ) -> Result<Vec<Setting>, clap::Error> {
-        let (key, splits, choices) = (self.key, self.splits, self.key.info().choices);
+        let key = self.key;
+        let splits = self.splits;
+        let choices = self.key.info().choices;
         let parser = StringValueParser::new().try_map(move |text| {
-            let several = key.split_values(&text).filter(|_| splits);
-            several.map_or_else(|| key.parse(&text).map(|setting| vec![setting]), Ok)
+            if splits && let Some(several) = key.split_values(&text) {
+                return Ok(several);
+            }
+            key.parse(&text).map(|setting| vec![setting])
         });
         parser.parse_ref(command, arg, value).map_err(|error| {
             let suggestion = (!choices.is_empty())

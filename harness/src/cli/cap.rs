@@ -4,7 +4,7 @@ use clap::Args;
 use plimsoll_campaign::cap::{self, CapOptions, Scheme};
 use plimsoll_engine::exit::Exit;
 
-use plimsoll_engine::usage::usage_error;
+use plimsoll_engine::usage::{UsageError, usage_error};
 use plimsoll_systems::SystemChoice;
 
 use super::args::OptionArgs;
@@ -52,13 +52,14 @@ impl CapArgs {
     }
 }
 
-fn parse_system(text: &str) -> Result<SystemChoice, String> {
-    match SystemChoice::parse(text)? {
-        system if system.properties.may_be_store => Ok(system),
-        _ => Err(format!(
+fn parse_system(text: &str) -> Result<SystemChoice, UsageError> {
+    let system = SystemChoice::parse(text).map_err(UsageError)?;
+    if !system.properties.may_be_store {
+        return Err(UsageError(format!(
             "{text} is not a key-value store; use one such as etcd, or omit --system"
-        )),
+        )));
     }
+    Ok(system)
 }
 
 #[cfg(test)]

@@ -124,7 +124,8 @@ impl ConfigFile {
         };
         let file = self.own.over(&self.shared);
         let given = flags.over(&file).last();
-        let (mut usage, mut unused) = (self.usage.clone(), Vec::new());
+        let mut usage = self.usage.clone();
+        let mut unused = Vec::new();
         for setting in file.last().iter() {
             let key = setting.key();
             let names = if flags.sets(key) {
@@ -150,9 +151,10 @@ impl ConfigFile {
 
 impl Usage {
     fn print(&self, path: &Path, command: &str) {
-        match self.used.join(", ") {
-            names if names.is_empty() => say!("using {}", path.display()),
-            names => say!("using {}: {names}", path.display()),
+        if self.used.is_empty() {
+            say!("using {}", path.display());
+        } else {
+            say!("using {}: {}", path.display(), self.used.join(", "));
         }
         if !self.overridden.is_empty() {
             let names = self.overridden.join(", ");
@@ -167,17 +169,17 @@ impl Usage {
 
 /// Says why `command` does not take an option.
 pub fn not_accepted(key: Key, command: &str) -> String {
-    let advice = match key {
+    let hint = match key {
         Key::BootstrapServer | Key::KeepTopic | Key::FaultCommands | Key::DryRun => {
             "use `plimsoll watch` for an existing cluster"
         }
         Key::RunTimeout => "it limits the runs of a campaign, so use --time-limit or remove it",
-        _ if command == "audit" => {
-            "an audit chooses its own faults and limits, so use `plimsoll test`"
-        }
-        _ => "remove it",
+        _ => match command {
+            "audit" => "an audit chooses its own faults and limits, so use `plimsoll test`",
+            _ => "remove it",
+        },
     };
-    format!("{key} does not apply to `{command}`; {advice}")
+    format!("{key} does not apply to `{command}`; {hint}")
 }
 
 fn reads_file(command: &Command) -> bool {
@@ -240,9 +242,9 @@ fn to_arguments(
 ) -> Result<Vec<String>, UsageError> {
     if entry.has_table() {
         let meant = nearest_name(name, suite_keys(command).iter().copied());
-        let advice = meant.map(|table| format!("; write [[{}.{table}]]", command.get_name()));
-        let advice = advice.unwrap_or_default();
-        return Err(entry.error(&format!("`{name}` takes a value, not a table{advice}")));
+        let hint = meant.map(|table| format!("; write [[{}.{table}]]", command.get_name()));
+        let hint = hint.unwrap_or_default();
+        return Err(entry.error(&format!("`{name}` takes a value, not a table{hint}")));
     }
     let arguments = match (flag.get_action().takes_values(), entry.text().as_str()) {
         (false, "true") => vec![format!("--{name}")],

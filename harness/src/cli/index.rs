@@ -21,16 +21,17 @@ pub struct IndexArgs {
 
 impl IndexArgs {
     pub fn run(self) -> anyhow::Result<Exit> {
-        let (dir, file) = (self.dir.display(), self.dir.join(index::FILE));
-        let advice = "pass the --out directory of a run or campaign";
+        let dir = self.dir.display();
+        let file = self.dir.join(index::FILE);
+        let hint = "pass the --out directory of a run or campaign";
         ensure!(
             self.dir.is_dir(),
-            UsageError(format!("{dir} is not a directory; {advice}"))
+            UsageError(format!("{dir} is not a directory; {hint}"))
         );
         let results = index::rebuild(&self.dir)?.len() as u64;
         ensure!(
             file.exists(),
-            UsageError(format!("{dir} contains no results; {advice}"))
+            UsageError(format!("{dir} contains no results; {hint}"))
         );
         crate::say!(
             "Index:   {} ({})",

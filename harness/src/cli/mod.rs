@@ -58,7 +58,8 @@ pub fn run_program(program: impl FnOnce() -> anyhow::Result<Exit>) -> Exit {
 /// Parses the process's arguments and runs the subcommand. Usage errors are returned as clap errors
 /// that end with the subcommand's usage line.
 pub fn run(program: Program) -> anyhow::Result<Exit> {
-    let (mut root, mut argv) = (program.command(), Vec::from_iter(std::env::args()));
+    let mut root = program.command();
+    let mut argv = Vec::from_iter(std::env::args());
     let position = argv
         .iter()
         .skip(1)
@@ -86,7 +87,11 @@ pub fn run(program: Program) -> anyhow::Result<Exit> {
             root.try_get_matches_from_mut(with_arguments(&argv, &name, &file.arguments))?;
         let cli = Cli::from_arg_matches(&matches)?;
         if name != plimsoll_run::JOB_COMMAND {
-            let own_name = argv.first().filter(|_| program.is_named());
+            let own_name = if program.is_named() {
+                argv.first()
+            } else {
+                None
+            };
             Invocation {
                 program: own_name.map_or("plimsoll".to_owned(), |name| shell_quote(name)),
                 verbosity: cli.verbose,
@@ -131,10 +136,14 @@ fn explain(error: clap::Error, command: &str, keys: &[Key]) -> anyhow::Error {
         _ => return error.into(),
     };
     let name = flag.trim_start_matches('-');
-    let meant = Key::synonyms(name).iter().filter_map(|key| match key {
-        _ if keys.contains(key) => Some(key.to_string()),
-        Key::BootstrapServer => Some(format!("`plimsoll watch {key}`")),
-        _ => None,
+    let meant = Key::synonyms(name).iter().filter_map(|key| {
+        if keys.contains(key) {
+            Some(key.to_string())
+        } else if *key == Key::BootstrapServer {
+            Some(format!("`plimsoll watch {key}`"))
+        } else {
+            None
+        }
     });
     let meant = Vec::from_iter(meant).join(" or ");
     match name.parse::<Key>().ok() {

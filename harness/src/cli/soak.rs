@@ -44,16 +44,16 @@ pub struct SoakArgs {
 
 impl SoakArgs {
     pub fn run(self, options: &OptionArgs<'_>) -> anyhow::Result<Exit> {
-        let (suite, test) = match &options.file.path {
-            _ if self.resume.is_some() => {
-                let limits = [Key::Format, Key::StopOnViolation, Key::RunTimeout];
-                (None, options.only(&limits, "--resume")?)
-            }
-            Some(path) if !options.file.suite.is_empty() => {
-                let (suite, test) = read_suite(options)?;
-                (Some((path.display().to_string(), suite)), test)
-            }
-            _ => (None, without_own_faults(options)?),
+        let (suite, test) = if self.resume.is_some() {
+            let limits = [Key::Format, Key::StopOnViolation, Key::RunTimeout];
+            (None, options.only(&limits, "--resume")?)
+        } else if let Some(path) = &options.file.path
+            && !options.file.suite.is_empty()
+        {
+            let (suite, test) = read_suite(options)?;
+            (Some((path.display().to_string(), suite)), test)
+        } else {
+            (None, without_own_faults(options)?)
         };
         let options = SoakOptions {
             suite,
@@ -79,16 +79,15 @@ impl SoakArgs {
 
 /// Returns the suite of the config file, and the options that its runs cannot override.
 fn read_suite(options: &OptionArgs<'_>) -> anyhow::Result<(Suite, Overrides)> {
-    let (all, flags) = (options.matrix()?, options.flags()?.last());
+    let all = options.matrix()?;
+    let flags = options.flags()?.last();
     let is_fixed = |setting: &Setting| {
         flags.contains(setting.key())
             || SOAK_OPTIONS.contains(&setting.key())
             || setting.is_custom()
     };
-    let (fixed, defaults) = (
-        all.filter(is_fixed).single()?,
-        all.filter(|setting| !is_fixed(setting)),
-    );
+    let fixed = all.filter(is_fixed).single()?;
+    let defaults = all.filter(|setting| !is_fixed(setting));
     let given = fixed.clone().without(&SOAK_OPTIONS);
     Ok((
         Suite::new(options.file.suite.clone(), &defaults, &given)?,
@@ -98,7 +97,8 @@ fn read_suite(options: &OptionArgs<'_>) -> anyhow::Result<(Suite, Overrides)> {
 
 /// A program's default faults are for its `test` command. Only the user's replace generated scenarios.
 fn without_own_faults(options: &OptionArgs<'_>) -> anyhow::Result<Overrides> {
-    let (test, flags) = (options.overrides()?, options.flags()?.last());
+    let test = options.overrides()?;
+    let flags = options.flags()?.last();
     let is_own = |key: &Key| !flags.contains(*key) && test.get(*key) == options.defaults.get(*key);
     Ok(if soak::FAULT_OPTIONS.iter().all(is_own) {
         test.without(&soak::FAULT_OPTIONS)

@@ -54,18 +54,21 @@ impl Program {
 
     /// Returns the test options that a subcommand takes.
     pub(super) fn options_of(&self, command: &str) -> Vec<Key> {
+        let is_common = |key: &Key| *key != Key::EnableFaults && !WATCH_ONLY.contains(key);
+        // Only the runs of a campaign have a timeout.
+        let is_for_one_run = |key: &Key| is_common(key) && *key != Key::RunTimeout;
+        let is_for_output = |key: &Key| matches!(key, Key::Out | Key::Format | Key::RunTimeout);
         let takes = |key: &Key| match command {
             "watch" => WATCH_OPTIONS.contains(key),
             "up" => UP_OPTIONS.contains(key),
-            _ if *key == Key::EnableFaults => false,
-            "audit" if *key == Key::BootstrapServer => true,
-            _ if WATCH_ONLY.contains(key) => false,
-            "test" | "scenario" if *key == Key::RunTimeout => false,
-            "test" | "compare" | "soak" => true,
-            "scenario" => *key != Key::Scenario,
-            "audit" => !FAULT_OPTIONS.contains(key),
-            "cap" if matches!(key, Key::Simulate | Key::Seed) => true,
-            "cap" | "shrink" => matches!(key, Key::Out | Key::Format | Key::RunTimeout),
+            "test" => is_for_one_run(key),
+            "scenario" => is_for_one_run(key) && *key != Key::Scenario,
+            "compare" | "soak" => is_common(key),
+            "audit" => {
+                *key == Key::BootstrapServer || (is_common(key) && !FAULT_OPTIONS.contains(key))
+            }
+            "cap" => is_for_output(key) || matches!(key, Key::Simulate | Key::Seed),
+            "shrink" => is_for_output(key),
             _ => false,
         };
         let all = Key::ALL.iter().copied();

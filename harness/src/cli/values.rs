@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use clap::builder::RangedU64ValueParser;
-use plimsoll_engine::duration::parse_duration;
+use plimsoll_engine::duration::{DurationError, parse_duration};
+use plimsoll_engine::usage::{UsageError, usage_error};
 
 const TIME_MAX: Duration = Duration::from_secs(366 * 24 * 3600);
 
@@ -13,25 +14,27 @@ pub fn count_up_to(max: u64) -> RangedU64ValueParser<usize> {
 }
 
 /// Parses a duration from zero to one day.
-pub fn parse_budget(text: &str) -> Result<Duration, String> {
+pub fn parse_budget(text: &str) -> Result<Duration, DurationError> {
     Ok(Duration::from_millis(parse_duration(text)?.ms))
 }
 
 /// Parses a duration from 100 ms to one year.
-pub fn parse_time_limit(text: &str) -> Result<Duration, String> {
+pub fn parse_time_limit(text: &str) -> Result<Duration, UsageError> {
     let hint = "expected a duration such as 90, 90s, 30m, 8h or 2d";
     let time = match text.parse::<f64>() {
-        Ok(seconds) => Duration::try_from_secs_f64(seconds).map_err(|e| format!("{e}; {hint}"))?,
-        Err(_) => humantime::parse_duration(text).map_err(|e| format!("{e}; {hint}"))?,
+        Ok(seconds) => Duration::try_from_secs_f64(seconds)
+            .map_err(|error| UsageError(format!("{error}; {hint}")))?,
+        Err(_) => humantime::parse_duration(text)
+            .map_err(|error| UsageError(format!("{error}; {hint}")))?,
     };
     if time < Duration::from_millis(100) || time > TIME_MAX {
-        return Err("expected a duration from 100ms to one year".to_owned());
+        return Err(usage_error("expected a duration from 100ms to one year"));
     }
     Ok(time)
 }
 
 /// Parses a size such as `500000000`, `500MB` or `1.5 GiB`.
-pub fn parse_bytes(text: &str) -> Result<u64, String> {
+pub fn parse_bytes(text: &str) -> Result<u64, UsageError> {
     const UNITS: [(&str, f64); 9] = [
         ("", 1.0),
         ("B", 1.0),
@@ -43,7 +46,7 @@ pub fn parse_bytes(text: &str) -> Result<u64, String> {
         ("MIB", 1_048_576.0),
         ("GIB", 1_073_741_824.0),
     ];
-    let hint = || "expected a size such as 500MB, 2GB or 1.5GiB".to_owned();
+    let hint = || usage_error("expected a size such as 500MB, 2GB or 1.5GiB");
     let split = text.find(|c: char| !c.is_ascii_digit() && c != '.');
     let (number, unit) = text.split_at(split.unwrap_or(text.len()));
     let unit = unit.trim().to_ascii_uppercase();
@@ -53,7 +56,7 @@ pub fn parse_bytes(text: &str) -> Result<u64, String> {
         .ok_or_else(hint)?;
     let bytes = number.parse::<f64>().map_err(|_| hint())? * scale;
     if !(1e6..=1e15).contains(&bytes) {
-        return Err("expected a size from 1MB to 1000TB".to_owned());
+        return Err(usage_error("expected a size from 1MB to 1000TB"));
     }
     Ok(bytes as u64)
 }

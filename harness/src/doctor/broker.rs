@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::bail;
+use anyhow::{Context, bail};
 use plimsoll_engine::exit::Exit;
 use plimsoll_workloads::clients::kafka::{Api, NodeApiVersions, Requirement};
 use plimsoll_workloads::clients::{BrokerMetadata, Metadata, Request, Response};
@@ -19,8 +19,9 @@ const PLACEHOLDER_TOPIC: &str = "plimsoll-doctor";
 
 /// Prints the broker's API versions, its advertised brokers and whether it can be tested.
 pub fn check(name: &str, addr: SocketAddr) -> anyhow::Result<Exit> {
-    let runtime = tokio::runtime::Builder::new_current_thread();
-    let runtime = { runtime }.enable_all().build()?;
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build()?;
     runtime.block_on(query(name, addr))
 }
 
@@ -135,12 +136,11 @@ async fn print_brokers(metadata: &Metadata, queried: SocketAddr) {
     outln!("");
 }
 
-async fn try_connect(host: &str, port: i32) -> Result<SocketAddr, String> {
-    let port = u16::try_from(port).map_err(|_| "invalid port".to_owned())?;
+async fn try_connect(host: &str, port: i32) -> anyhow::Result<SocketAddr> {
+    let port = u16::try_from(port).context("invalid port")?;
     let connect = tokio::net::TcpStream::connect((host, port));
-    let stream = match tokio::time::timeout(TIMEOUT, connect).await {
-        Ok(connected) => connected.map_err(|e| e.to_string())?,
-        Err(_) => return Err("connection timed out".to_owned()),
-    };
-    stream.peer_addr().map_err(|e| e.to_string())
+    let connected = tokio::time::timeout(TIMEOUT, connect)
+        .await
+        .context("connection timed out")?;
+    Ok(connected?.peer_addr()?)
 }

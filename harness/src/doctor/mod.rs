@@ -13,6 +13,7 @@ mod machine;
 use std::io::Write;
 use std::net::SocketAddr;
 
+use anyhow::anyhow;
 use clap::Args;
 use plimsoll_engine::exit::Exit;
 use plimsoll_report::escape::printable;
@@ -33,15 +34,16 @@ pub struct BrokerAddress {
 }
 
 /// Resolves `HOST:PORT`. Prefers IPv4, as test runs do.
-fn resolve(text: &str) -> Result<BrokerAddress, String> {
+fn resolve(text: &str) -> anyhow::Result<BrokerAddress> {
     let addrs = std::net::ToSocketAddrs::to_socket_addrs(text);
-    let addrs = addrs.map_err(|e| format!("{e}; expected HOST:PORT, such as localhost:9092"))?;
+    let addrs =
+        addrs.map_err(|error| anyhow!("{error}; expected HOST:PORT, such as localhost:9092"))?;
     let mut addrs: Vec<SocketAddr> = addrs.collect();
     addrs.sort_by_key(SocketAddr::is_ipv6);
     let addr = addrs.into_iter().next();
     Ok(BrokerAddress {
         name: text.to_owned(),
-        addr: addr.ok_or_else(|| format!("{text} has no address"))?,
+        addr: addr.ok_or_else(|| anyhow!("{text} has no address"))?,
     })
 }
 

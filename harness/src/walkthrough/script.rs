@@ -44,7 +44,7 @@ impl Script {
 
     /// Starts a cluster with additional topic settings.
     pub fn start_with(mode: &str, settings: &[(&str, &str)]) -> anyhow::Result<Script> {
-        let mode = ModeChoice::parse(mode).map_err(anyhow::Error::msg)?;
+        let mode = ModeChoice::parse(mode)?;
         let cluster = RegisterCluster::new(&mode, settings)?;
         say!("\n== replication.mode {mode}\n(each node is shown with its locally committed value)");
         Ok(Script { cluster })
@@ -62,7 +62,8 @@ impl Script {
     }
 
     pub fn write(&mut self, node: NodeId, value: &str, expected: Expect<'_>) -> anyhow::Result<()> {
-        let (value, context) = (value.to_owned(), None);
+        let value = value.to_owned();
+        let context = None;
         let step = format!("write x = {value} at n{node}");
         self.step(&step, node, Write { value, context }, expected)
     }
@@ -74,7 +75,8 @@ impl Script {
         value: &str,
         expected: Expect<'_>,
     ) -> anyhow::Result<()> {
-        let (value, context) = (value.to_owned(), self.cluster.context.clone());
+        let value = value.to_owned();
+        let context = self.cluster.context.clone();
         let step = format!("write x = {value} at n{node}, with context");
         self.step(&step, node, Write { value, context }, expected)
     }

@@ -11,7 +11,7 @@ use plimsoll_broker::simulation::{self, Latency, Timing};
 use plimsoll_engine::run_dir::RunDir;
 use plimsoll_engine::runner::real::stop::StopFlags;
 use plimsoll_engine::runner::simulated::{self, Inspector, Journal};
-use plimsoll_engine::runner::{HarnessError, LiveChecker, RunOutcome};
+use plimsoll_engine::runner::{LiveChecker, RunOutcome};
 use plimsoll_engine::session::{Placement, Side};
 use plimsoll_engine::system::{Layout, NodeSpec};
 use plimsoll_nemesis::faults::{Need, instance_name};
@@ -277,11 +277,7 @@ impl Cluster for Simulator {
             stopped: result.violation.is_some() || signals.early.load(Ordering::Relaxed),
             aborted,
             violation: result.violation,
-            failure: if aborted {
-                None
-            } else {
-                result.failure.map(HarnessError)
-            },
+            failure: if aborted { None } else { result.failure },
         })
     }
 

@@ -19,23 +19,35 @@ impl fmt::Display for Duration {
     }
 }
 
+/// Text that is not a valid [`Duration`].
+#[derive(Debug, PartialEq, thiserror::Error)]
+pub enum DurationError {
+    /// It is neither a number nor a duration with a unit.
+    #[error("{0}; expected a duration such as 30, 30s, 1500ms or 2m")]
+    Malformed(humantime::DurationError),
+    /// It is a number, but not one of seconds.
+    #[error("a duration must be finite and not negative")]
+    OutOfRange,
+    /// It is longer than a day.
+    #[error("a duration must be at most 24h")]
+    TooLong,
+}
+
 /// Parses a duration such as `30`, `1.5`, `1500ms`, `2s` or `1m`.
 ///
 /// # Errors
 /// If the text is malformed, or the duration is negative or longer than a day.
-pub fn parse_duration(text: &str) -> Result<Duration, String> {
-    let bare: Result<f64, _> = text.parse();
-    let millis = match bare {
+pub fn parse_duration(text: &str) -> Result<Duration, DurationError> {
+    let millis = match text.parse::<f64>() {
         Ok(seconds) if seconds.is_finite() && seconds >= 0.0 => (seconds * 1000.0).round(),
-        Ok(_) => return Err("a duration must be finite and not negative".to_owned()),
+        Ok(_) => return Err(DurationError::OutOfRange),
         Err(_) => {
-            let parsed = humantime::parse_duration(text)
-                .map_err(|e| format!("{e}; expected a duration such as 30, 30s, 1500ms or 2m"))?;
+            let parsed = humantime::parse_duration(text).map_err(DurationError::Malformed)?;
             parsed.as_secs_f64() * 1000.0
         }
     };
     if millis > 86_400_000.0 {
-        return Err("a duration must be at most 24h".to_owned());
+        return Err(DurationError::TooLong);
     }
     #[expect(
         clippy::cast_possible_truncation,

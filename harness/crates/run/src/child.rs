@@ -91,31 +91,35 @@ impl Child {
             file: BufReader::new(File::open(&self.results.0)?),
             line: Vec::new(),
         };
-        command.env(&self.secrets.0, &self.secrets.1);
+        let (variable, secrets) = &self.secrets;
+        command.env(variable, secrets);
         // A separate process group keeps the terminal's Ctrl-C from reaching the child.
         die_with_thread(command.stdin(Stdio::null()).process_group(0));
         let child = command.spawn().context("starting a child run")?;
         let pid = Pid::from_raw(i32::try_from(child.id())?);
-        let (mut since, mut count, mut has_failed) = (Instant::now(), 0, false);
+        let mut test_started = Instant::now();
+        let mut result_count = 0;
+        let mut has_failed = false;
         let (problem, max_rss_kib) = loop {
             let exited = reap(pid, false)?;
             while let Some(result) = results.next() {
                 has_failed = !matches!(result, RunResult::Finished(_));
                 on_result(result);
-                (since, count) = (Instant::now(), count + 1);
+                test_started = Instant::now();
+                result_count += 1;
             }
-            let timeout = self.timeouts[count.min(self.timeouts.len() - 1)];
+            let timeout = self.timeouts[result_count.min(self.timeouts.len() - 1)];
             let problem = match exited {
                 // The exit codes of a verdict are 0, 1 and 2.
                 Some((status, kib))
-                    if has_failed || count > 0 && matches!(status.code(), Some(0..=2)) =>
+                    if has_failed || result_count > 0 && matches!(status.code(), Some(0..=2)) =>
                 {
                     return Ok(kib);
                 }
                 Some((status, kib)) => {
                     break (format!("the run ended without a result ({status})"), kib);
                 }
-                None if since.elapsed() > timeout => {
+                None if test_started.elapsed() > timeout => {
                     format!("timed out after {}", humantime::format_duration(timeout))
                 }
                 None if interrupted.load(Ordering::Relaxed) => "interrupted".to_owned(),
@@ -128,8 +132,10 @@ impl Child {
             kill(pid, Signal::SIGKILL)?;
             break (problem, reap(pid, true)?.map_or(0, |(_, kib)| kib));
         };
-        let log = (!interrupted.load(Ordering::Relaxed)).then(|| self.keep_log());
-        let reason = problem + &log.flatten().unwrap_or_default();
+        let mut reason = problem;
+        if !interrupted.load(Ordering::Relaxed) {
+            reason.extend(self.keep_log());
+        }
         on_result(RunResult::Failed(reason, Vec::new()));
         Ok(max_rss_kib)
     }
@@ -170,10 +176,10 @@ impl Results {
     /// Returns the next complete line's result.
     fn next(&mut self) -> Option<RunResult> {
         self.file.read_until(b'\n', &mut self.line).ok()?;
-        let line = self
-            .line
-            .ends_with(b"\n")
-            .then(|| std::mem::take(&mut self.line))?;
+        if !self.line.ends_with(b"\n") {
+            return None;
+        }
+        let line = std::mem::take(&mut self.line);
         let unreadable =
             |error| RunResult::Failed(format!("cannot parse the result: {error}"), Vec::new());
         Some(serde_json::from_slice(&line).unwrap_or_else(unreadable))

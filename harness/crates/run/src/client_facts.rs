@@ -28,7 +28,8 @@ pub struct ClientFacts {
 
 impl ClientFacts {
     pub(crate) fn new(run: Run<'_>) -> Option<Self> {
-        let (library, options) = (run.cluster.system.library.as_ref()?, run.options);
+        let library = run.cluster.system.library.as_ref()?;
+        let options = run.options;
         let workload = options.workload.properties();
         let mut clients = match (workload.runs_producer, workload.runs_consumer) {
             (true, true) => txn_config(run).member_clients(),

@@ -56,7 +56,7 @@ pub fn conclude(
     if can_stream && let Some((history, verdict)) = check_if_large(run) {
         // The disk evidence is as large as the log, and its analysis needs the client operations.
         let meta = meta_without_disks(run, &history);
-        return publish(run, &history, (verdict.into(), meta), deliver);
+        return publish(run, &history, verdict.into(), meta, deliver);
     }
     let history = read_history(&run.record.dir.journal())?;
     let checkers = Vec::from_iter(result.session.checkers().into_iter().chain(custom));
@@ -64,7 +64,7 @@ pub fn conclude(
     verdict.set_seed(Some(run.effective.seed));
     let meta = meta(run, &history)?;
     let AnyVerdict::Log(mut verdict) = verdict else {
-        return publish(run, &history, (verdict, meta), deliver);
+        return publish(run, &history, verdict, meta, deliver);
     };
     let at = (result.violation.as_ref()).map(|violation| describe_stop(violation, &verdict));
     if let Some((stopped, at)) = verdict.stopped.as_mut().zip(at) {
@@ -76,14 +76,15 @@ pub fn conclude(
     {
         verdict.add_not_tested(format!("the most common send error was: {error}"));
     }
-    publish(run, &history, (verdict.into(), meta), deliver)
+    publish(run, &history, verdict.into(), meta, deliver)
 }
 
 /// Writes the reports, seals the run directory and prints the verdict.
 fn publish(
     run: Run<'_>,
     history: &History,
-    (mut verdict, meta): (AnyVerdict, RunMeta),
+    mut verdict: AnyVerdict,
+    meta: RunMeta,
     deliver: Deliver<'_>,
 ) -> anyhow::Result<Exit> {
     if let Some(request_log) = library_requests(run, history, &verdict) {
@@ -136,11 +137,6 @@ pub fn finished(
     history: &History,
     report: &RunReport<'_>,
 ) -> anyhow::Result<Box<Finished>> {
-    let has_steps = run
-        .spec
-        .scenario()
-        .is_some_and(|scenario| !scenario.is_timed());
-
     let request_log = library_requests(run, history, report.verdict());
 
     let upgrade = run.cluster.system.upgrade.as_ref();
@@ -162,7 +158,10 @@ pub fn finished(
         missing_features: history.observations().map(|(_, feature)| feature).collect(),
         situations: crate::situation::reached(history),
         fault_kinds: fault_kinds(history),
-        scenario: has_steps.then(|| ScenarioMeasures::new(history)),
+        scenario: run
+            .spec
+            .ends_with_last_step()
+            .then(|| ScenarioMeasures::new(history)),
     }))
 }
 

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::sync::atomic::AtomicBool;
 use std::time::Instant;
 
-use anyhow::{Context, anyhow, bail};
+use anyhow::{Context, bail};
 use nix::sys::resource::{UsageWho, getrusage};
 use nix::sys::time::TimeValLike;
 use plimsoll_checkers::Anomaly;
@@ -18,7 +18,7 @@ use plimsoll_engine::journal::read_history;
 use plimsoll_engine::run_dir::RunDir;
 use plimsoll_engine::usage::{UsageError, unsupported};
 use plimsoll_spec::RunSpec;
-use plimsoll_spec::options::{Key, Options, Overrides, Setting};
+use plimsoll_spec::options::{FaultSet, Key, Options, Overrides, Setting};
 
 use crate::child::{Child, child_spec};
 use crate::control_runs_file::{read_control_runs, write_control_runs};
@@ -69,8 +69,8 @@ pub(crate) fn job_with_control_runs(spec: &RunSpec) -> anyhow::Result<Job> {
         .with_context(|| format!("creating a directory in {}", options.out.display()))?;
     let given = spec.given().clone().with(Setting::Seed(seed));
     let mut given = record_control_runs(&given, dir.path(), &AtomicBool::new(false))?;
-    if let Some(control_runs) =
-        read_control_runs(&given.options())?.filter(|_| !spec.is_set(Key::Rate))
+    if let Some(control_runs) = read_control_runs(&given.options())?
+        && !spec.is_set(Key::Rate)
     {
         // A scenario ends long before its time limit.
         let seconds = spec
@@ -109,19 +109,21 @@ pub fn record_control_runs(
     dir: &Path,
     interrupted: &AtomicBool,
 ) -> anyhow::Result<Overrides> {
-    let (file, draft) = (dir.join(FILE), dir.join("draft.json"));
+    let file = dir.join(FILE);
+    let draft = dir.join("draft.json");
     if !file.exists() {
         say!("plimsoll: running the application twice without faults, to learn what it writes");
         let calm = given
             .clone()
             .without(&UNUSED)
-            .with(Key::Faults.parse("none").map_err(UsageError)?)
+            .with(Setting::Faults(FaultSet::default()))
             .with(Setting::Workload(resolve(given)?.options().workload))
             .with(Setting::TimeLimit(Duration { ms: 1_000 }))
             .with(Setting::ControlRuns(draft.clone()));
         fs::create_dir_all(dir)?;
         write_control_runs(&draft, &ControlRuns::default())?;
-        let (start, cpu_at_start) = (Instant::now(), cpu_of_children());
+        let start = Instant::now();
+        let cpu_at_start = cpu_of_children();
         // Fields that name the instance differ between one instance and several.
         let first = run(
             &calm.clone().with(Setting::AppInstances(1)),
@@ -163,10 +165,7 @@ fn run(options: &Overrides, out: &Path, interrupted: &AtomicBool) -> anyhow::Res
         RunResult::Usage(reason, _) => bail!(UsageError(reason)),
         RunResult::Failed(reason, _) => bail!(reason),
     };
-    let findings = finished
-        .verdict::<()>()
-        .map_err(|reason| anyhow!(reason))?
-        .findings;
+    let findings = finished.verdict::<()>()?.findings;
     if let Some(finding) = findings
         .iter()
         .find(|finding| finding.anomaly == Anomaly::BrokenInvariant)

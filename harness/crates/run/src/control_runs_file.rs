@@ -63,9 +63,12 @@ fn apply(declared: OutputsPerInput, control_runs: &mut ControlRuns) -> Result<()
     let is_unreliable = matches!(control_runs.shape, Shape::Unreliable(_));
     match declared {
         OutputsPerInput::Latest if is_unreliable || control_runs.shape == Shape::Latest => Ok(()),
-        _ if !control_runs.has_ids => Err(UsageError(
-            "`outputs-per-input` needs outputs that name their input; add --output-id".to_owned(),
-        )),
+        OutputsPerInput::Latest | OutputsPerInput::Each(_) if !control_runs.has_ids => {
+            Err(UsageError(
+                "`outputs-per-input` needs outputs that name their input; add --output-id"
+                    .to_owned(),
+            ))
+        }
         OutputsPerInput::Latest => Err(needs_latest()),
         OutputsPerInput::Each(count) => {
             // Such runs have not shown which fields vary, so their outputs cannot be compared.

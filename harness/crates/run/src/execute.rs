@@ -38,8 +38,11 @@ pub fn run(spec: &RunSpec, components: Components) -> anyhow::Result<Exit> {
         up::exit_with_parent()?;
     }
     execute(&job, components, &|| {
-        let bind = || HostPorts::bind(spec.options().nodes.into());
-        let ports = has_host_clients.then(bind).transpose()?;
+        let ports = if has_host_clients {
+            Some(HostPorts::bind(spec.options().nodes.into())?)
+        } else {
+            None
+        };
         let shared = ports.as_ref().map(HostPorts::share).transpose()?;
         let file = job.write()?;
         launch(
@@ -80,7 +83,8 @@ const PER_TOPIC: [Key; 13] = [
 
 /// Returns whether `next` can run on the cluster that was started for `first`.
 pub fn can_share_cluster(first: &RunSpec, next: &RunSpec) -> bool {
-    let (options, cluster) = (first.options(), capabilities(first.options()));
+    let options = first.options();
+    let cluster = capabilities(first.options());
     let shared = |spec: &RunSpec| spec.given().clone().without(&PER_TOPIC);
     // The first test's topic settings become the brokers' defaults, which `next` must not inherit.
     let is_inherited = |key: &Key| first.is_set(*key) && !next.is_set(*key);

@@ -83,12 +83,11 @@ impl Executor<'_> {
     }
 
     pub fn create_record(&self, spec: &RunSpec, seed: u64) -> anyhow::Result<RunRecord> {
-        let (out, name) = (
-            &spec.options().out,
-            self.components
-                .name
-                .unwrap_or(spec.options().workload.name()),
-        );
+        let out = &spec.options().out;
+        let name = self
+            .components
+            .name
+            .unwrap_or(spec.options().workload.name());
         let (dir, started_utc) = RunDir::create(out, name, seed)
             .with_context(|| format!("creating the run directory in {}", out.display()))?;
         let replay = self
@@ -133,11 +132,8 @@ impl Executor<'_> {
         let mut outcome = self.cluster.execute(effective, execution)?;
         let run = Run::new(effective, self.cluster.info(), record);
         missing_features::record(run, &mut outcome)?;
-        if let Some(script) = self
-            .job
-            .follow_up
-            .as_ref()
-            .filter(|_| outcome.is_complete())
+        if let Some(script) = &self.job.follow_up
+            && outcome.is_complete()
         {
             run_follow_up(script, run)?;
         }

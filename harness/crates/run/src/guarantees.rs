@@ -1,7 +1,7 @@
 //! Derives the guarantees of a log from the settings in force.
 
 use plimsoll_checkers::guarantees::{Acks, FaultClasses, Flush, Guarantees, Settings};
-use plimsoll_nemesis::faults::OperationKind;
+use plimsoll_nemesis::faults::FaultKind;
 
 use crate::context::Run;
 
@@ -23,11 +23,8 @@ pub fn guarantees(run: Run<'_>) -> Guarantees {
             .or(options.client_config.max_in_flight()),
         mode: options.mode.properties.log.unwrap_or_default(),
     };
-    let destroys_data = |synced| {
-        run.effective
-            .faults()
-            .any(|kind| kind.loses_records(synced))
-    };
+    let faults = run.effective.faults();
+    let destroys_data = |synced| faults.any(|kind| kind.loses_records(synced));
     let disk = destroys_data(options.flush == Flush::Batch);
     // The client settings of a pipeline belong to its subject, not to the feeder.
     let settings = if options.workload.properties().has_feeder {
@@ -41,13 +38,10 @@ pub fn guarantees(run: Run<'_>) -> Guarantees {
         settings
     };
     let classes = FaultClasses {
-        process: run.effective.faults().any(|_| true) || run.cluster.capabilities.is_shared,
+        process: !faults.is_empty() || run.cluster.capabilities.is_shared,
         disk,
         only_unsynced: disk && !destroys_data(true),
-        forced_election: run
-            .effective
-            .faults()
-            .any(|fault| fault.name() == OperationKind::ForceElection.spec().name),
+        forced_election: faults.contains(FaultKind::FORCE_ELECTION),
     };
     Guarantees::resolve(&settings, classes, options.strict)
 }

@@ -21,15 +21,22 @@ use crate::workloads::{changed_timers, clients};
 
 /// Builds the history's header.
 pub fn header(run: Run<'_>, session: &dyn Driver) -> Header {
-    let (options, cluster, scenario) = (run.options, run.cluster, run.spec.scenario());
+    let options = run.options;
+    let cluster = run.cluster;
+    let scenario = run.spec.scenario();
     let is_simulated = cluster.capabilities.has_virtual_time;
     // The checker of a key-value store expects a replica on each of these nodes.
     let layout = cluster.layout_with_backup();
     let nodes = layout.nodes.iter();
     let nodes = nodes.filter(|node| node.is_broker || options.workload.data_type().is_none());
-    let instances = cluster.instances.iter().map(Instance::name);
-    let instances = instances.filter(|_| options.instance_count().is_some());
-    let fault_kinds = options.faults.kinds.iter().filter(|_| scenario.is_none());
+    let instances = match options.instance_count() {
+        Some(_) => Vec::from_iter(cluster.instances.iter().map(Instance::name)),
+        None => Vec::new(),
+    };
+    let fault_kinds = match scenario {
+        Some(_) => &[][..],
+        None => &options.faults.kinds,
+    };
     let mut header = Header {
         guarantees: guarantees(run),
         topics: topics(run),
@@ -38,12 +45,15 @@ pub fn header(run: Run<'_>, session: &dyn Driver) -> Header {
             .map(|client| (client.name.clone(), client_info(run, client)))
             .collect(),
         nodes: nodes.map(|node| node.name.clone()).collect(),
-        instances: instances.map(str::to_owned).collect(),
+        instances: instances.into_iter().map(str::to_owned).collect(),
         setup: Some(setup(run)),
         external: cluster.identity(),
         isr_report_lag_ms: run.effective.isr_report_lag_ms(),
         time_limit_ms: Some(options.time_limit.ms).filter(|ms| *ms != UNTIL_STOPPED_MS),
-        fault_kinds: fault_kinds.map(|kind| kind.name().to_owned()).collect(),
+        fault_kinds: fault_kinds
+            .iter()
+            .map(|kind| kind.name().to_owned())
+            .collect(),
         fault_goal: fault_goal(run),
         scenario: scenario.map(scenario_summary),
         minimized: scenario.is_some_and(|scenario| scenario.minimized),
@@ -66,7 +76,8 @@ pub fn header(run: Run<'_>, session: &dyn Driver) -> Header {
 
 /// Describes how the cluster and the clients of `run` are set up.
 pub fn setup(run: Run<'_>) -> Setup {
-    let (system, capabilities) = (&run.cluster.system, &run.cluster.capabilities);
+    let system = &run.cluster.system;
+    let capabilities = &run.cluster.capabilities;
     let nodes = run.cluster.layout.nodes.iter();
     let racks = nodes.filter_map(|node| Some((node.name.clone(), node.rack.clone()?)));
     Setup {
@@ -144,7 +155,9 @@ fn scenario_summary(scenario: &Scenario) -> ScenarioSummary {
 
 /// Writes `test.json`, and the config file that repeats the run.
 pub fn write_test_files(run: Run<'_>) -> anyhow::Result<()> {
-    let (record, given, seed) = (run.record, run.spec.given(), run.effective.seed);
+    let record = run.record;
+    let given = run.spec.given();
+    let seed = run.effective.seed;
     let scenario = run
         .spec
         .scenario()

@@ -53,8 +53,7 @@ impl Job {
             let secrets: Vec<Vec<(String, String)>> = serde_json::from_str(&secrets)?;
             for (spec, options) in job.tests.iter_mut().zip(secrets) {
                 for (name, value) in options {
-                    spec.restore_secret(&name, &value)
-                        .map_err(anyhow::Error::msg)?;
+                    spec.restore_secret(&name, &value)?;
                 }
             }
             anyhow::Ok(job)

@@ -14,7 +14,7 @@ use plimsoll_nemesis::schedule::script::{Condition, NodeGroup};
 use serde::{Deserialize, Serialize};
 
 const MS: u64 = 1_000_000;
-/// The part of the reference incident's warm-up that counts. A JVM is slow at first.
+/// The part of an incident's warm-up that counts. A JVM is slow at first.
 const LATENCY_WINDOW_NS: u64 = 3000 * MS;
 
 /// What a scenario's faults cost. `None` means not measured.
@@ -114,7 +114,8 @@ pub(crate) fn fault_kinds(history: &History) -> BTreeMap<String, bool> {
 /// Returns the longest wait that `is_awaited` and timed out during a fault. A timeout before the
 /// first fault shows that the subject never meets it, as with an application that does not commit.
 fn stalled_ms(history: &History, is_awaited: fn(&Condition) -> bool) -> Option<u64> {
-    let (mut has_fault, mut longest) = (false, None);
+    let mut has_fault = false;
+    let mut longest = None;
     for (_, step) in history.observations::<StepDone>() {
         match step.outcome {
             StepOutcome::Injected { .. } => has_fault = true,
@@ -180,10 +181,12 @@ fn healthy_latency(history: &History) -> Latency {
     for operation in history.operations().filter(|operation| operation.is_ok()) {
         let invocation = operation.invocation;
         let is_write = matches!(&*invocation.f, "send" | "write" | "cas" | "add");
-        let end = operation
-            .completion
-            .filter(|end| is_write && window.contains(&end.time));
-        latencies_ns.extend(end.map(|end| end.time.saturating_sub(invocation.time)));
+        if is_write
+            && let Some(end) = operation.completion
+            && window.contains(&end.time)
+        {
+            latencies_ns.push(end.time.saturating_sub(invocation.time));
+        }
     }
     latencies_ns.sort_unstable();
     let at = |q| quantile(&latencies_ns, q).map(|ns| ns as f64 / MS as f64);

@@ -11,7 +11,7 @@ use crate::context::Run;
 /// Records the features in the journal of a session that has ended.
 ///
 /// # Errors
-/// A usage error if the clients failed to start without them, since the failure's own advice would
+/// A usage error if the clients failed to start without them, since the failure's own hint would
 /// mislead.
 pub fn record(run: Run<'_>, outcome: &mut RunOutcome) -> anyhow::Result<()> {
     let features = run.cluster.missing_features.read()?;
@@ -22,7 +22,7 @@ pub fn record(run: Run<'_>, outcome: &mut RunOutcome) -> anyhow::Result<()> {
     let has_failed_to_start = outcome.failure.is_some()
         && outcome.session.phase() == Phase::Setup
         && !run.options.workload.properties().has_host_clients;
-    if let Some(reason) = MissingFeature::explain(&features).filter(|_| has_failed_to_start) {
+    if has_failed_to_start && let Some(reason) = MissingFeature::explain(&features) {
         let dir = run.record.dir.path().display();
         bail!(UsageError(format!(
             "the test could not start: {reason}. The logs are in {dir}"

@@ -25,7 +25,8 @@ pub struct Progress {
 impl Progress {
     /// Chooses the display according to the output format and whether stderr is a terminal.
     pub fn new(effective: &Effective<'_>) -> Progress {
-        let (options, is_watching) = (&effective.options, effective.is_watching());
+        let options = &effective.options;
+        let is_watching = effective.is_watching();
         // Someone may be typing the steps.
         let is_quiet = effective.spec.takes_steps();
         if is_quiet || !std::io::stderr().is_terminal() {

@@ -110,31 +110,41 @@ pub fn setting_label(key: Key) -> &'static str {
 
 /// Returns whether the run's system and workload have the option `key`.
 pub fn applies(run: Run<'_>, key: Key) -> bool {
-    let applies_to_system = match key {
-        Key::Workload => true,
-        _ if run.options.system == SystemChoice::CUSTOM => key.info().is_generic,
-        _ if run.cluster.capabilities.is_shared => !UNKNOWN_IF_SHARED.contains(&key),
-        _ => !run
-            .cluster
+    applies_to_system(run, key) && run.options.applies_to_workload(key)
+}
+
+fn applies_to_system(run: Run<'_>, key: Key) -> bool {
+    if key == Key::Workload {
+        true
+    } else if run.options.system == SystemChoice::CUSTOM {
+        key.info().is_generic
+    } else if run.cluster.capabilities.is_shared {
+        !UNKNOWN_IF_SHARED.contains(&key)
+    } else {
+        !run.cluster
             .system
             .description
             .unsupported
-            .contains_key(key.name()),
-    };
-    applies_to_system && run.options.applies_to_workload(key)
+            .contains_key(key.name())
+    }
 }
 
 fn current(run: Run<'_>, key: Key) -> Option<String> {
-    let text = value(run, run.options, run.spec.scenario(), key).filter(|_| applies(run, key))?;
+    if !applies(run, key) {
+        return None;
+    }
+    let text = value(run, run.options, run.spec.scenario(), key)?;
     Some(run.effective.display(key, text))
 }
 
 /// Returns the text of an option, or `None` if the workload does not have it.
 fn value(run: Run<'_>, options: &Options, scenario: Option<&Scenario>, key: Key) -> Option<String> {
+    if !options.applies_to_workload(key) {
+        return None;
+    }
     let text = options.get(key).as_ref().map(Setting::text);
     let or = |default: &str| text.clone().unwrap_or_else(|| default.to_owned());
     Some(match key {
-        _ if !options.applies_to_workload(key) => return None,
         Key::Controllers if options.controllers == 0 => "combined".to_owned(),
         Key::SiteLatency if !options.has_site_latency() => return None,
         Key::MinInsync => options.min_insync().to_string(),
@@ -215,11 +225,11 @@ fn machine_rows(run: Run<'_>) -> impl Iterator<Item = (&'static str, String)> {
     ];
     rows.into_iter()
         .filter_map(|(label, value)| Some((label, value?)))
-        .chain(mirror_rows(run))
+        .chain(backup_rows(run))
 }
 
 /// Returns the rows for the two clusters and the mirror between them, if the run has them.
-fn mirror_rows(run: Run<'_>) -> Vec<(&'static str, String)> {
+fn backup_rows(run: Run<'_>) -> Vec<(&'static str, String)> {
     let Some(backup) = &run.cluster.backup else {
         return Vec::new();
     };

@@ -5,7 +5,7 @@ use std::fs::File;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
-use anyhow::Context;
+use anyhow::{Context, anyhow};
 use plimsoll_checkers::StoredVerdict;
 use plimsoll_checkers::clients::library_causes::ExampleFinding;
 use plimsoll_checkers::history::events::MissingFeature;
@@ -82,9 +82,9 @@ impl Finished {
     ///
     /// # Errors
     /// If the verdict does not have that detail.
-    pub fn verdict<T: Serialize + DeserializeOwned>(&self) -> Result<StoredVerdict<T>, String> {
+    pub fn verdict<T: Serialize + DeserializeOwned>(&self) -> anyhow::Result<StoredVerdict<T>> {
         StoredVerdict::deserialize(&self.verdict)
-            .map_err(|error| format!("cannot parse the verdict: {error}"))
+            .map_err(|error| anyhow!("cannot parse the verdict: {error}"))
     }
 }
 
@@ -120,13 +120,13 @@ impl RunResult {
     ///
     /// # Errors
     /// The reason that there is no verdict.
-    pub fn finished(self) -> Result<Box<Finished>, String> {
+    pub fn finished(self) -> anyhow::Result<Box<Finished>> {
         match self {
             Self::Finished(finished) => Ok(finished),
             Self::Unsupported(why, _)
             | Self::NotApplicable(why, _)
             | Self::Usage(why, _)
-            | Self::Failed(why, _) => Err(why),
+            | Self::Failed(why, _) => Err(anyhow!(why)),
         }
     }
 

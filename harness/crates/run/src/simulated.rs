@@ -165,7 +165,8 @@ impl<'a> Simulation<'a> {
 
     /// Checks the operations as they occur.
     fn check_log(&self, observer: Observer<'_>) -> anyhow::Result<RunSummary> {
-        let (canceled, (workload, header)) = (observer.canceled, self.workload()?);
+        let canceled = observer.canceled;
+        let (workload, header) = self.workload()?;
         let requested = header.fault_kinds.clone();
         let mut journal = StreamingJournal {
             stream: LogStream::new(Some(header)),
@@ -176,13 +177,16 @@ impl<'a> Simulation<'a> {
         let result = self
             .simulator
             .simulate(&self.effective, workload, &mut journal, observer)?;
-        if let Some(reason) = result.failure.or(journal.malformed) {
-            return Err(HarnessError(reason).into());
+        if let Some(failure) = result.failure.or(journal.malformed) {
+            return Err(failure.into());
         }
         let verdict = match journal.stream.finish().conclude(Accuracy::VerdictOnly) {
             Some((findings, _)) => evaluate(findings, &guarantees(self.view())),
             // The streaming checker suspects an anomaly. Repeat the run for the full checker.
-            None => self.run_log(Observer::until(canceled))?.1,
+            None => {
+                let (_, verdict) = self.run_log(Observer::until(canceled))?;
+                verdict
+            }
         };
         let faults = verdict.measures.fault_windows.iter();
         let faults = Vec::from_iter(faults.map(|measures| measures.window.clone()));
@@ -210,12 +214,13 @@ impl<'a> Simulation<'a> {
     }
 
     fn record_history(&self, observer: Observer<'_>) -> anyhow::Result<History> {
-        let ((workload, header), mut ops) = (self.workload()?, Vec::new());
+        let (workload, header) = self.workload()?;
+        let mut ops = Vec::new();
         let result = self
             .simulator
             .simulate(&self.effective, workload, &mut ops, observer)?;
-        if let Some(reason) = result.failure {
-            return Err(HarnessError(reason).into());
+        if let Some(failure) = result.failure {
+            return Err(failure.into());
         }
         History::new(Some(header), ops).context("validating the simulated history")
     }
@@ -225,17 +230,22 @@ impl<'a> Simulation<'a> {
 struct StreamingJournal {
     stream: LogStream,
     next_index: u64,
-    malformed: Option<String>,
+    malformed: Option<HarnessError>,
     tracker: Tracker,
 }
 
 impl Journal for StreamingJournal {
     fn record(&mut self, op: &mut Op, now_ns: u64) {
-        (op.index, op.time) = (self.next_index, now_ns);
+        op.index = self.next_index;
+        op.time = now_ns;
         self.next_index += 1;
         self.tracker.push(op);
         if self.malformed.is_none() {
-            self.malformed = self.stream.push(op).err().map(|error| error.to_string());
+            self.malformed = self
+                .stream
+                .push(op)
+                .err()
+                .map(|error| HarnessError(error.to_string()));
         }
     }
 }

@@ -19,7 +19,8 @@ const PRIMARY_SITE: &str = "primary";
 
 /// Returns the map of `run` without its spares, or `None` if it has neither a site nor a backup.
 pub fn site_map(run: Run<'_>, history: &History) -> Option<SiteMap> {
-    let (layout, backup) = (&run.cluster.layout, run.cluster.backup.as_ref());
+    let layout = &run.cluster.layout;
+    let backup = run.cluster.backup.as_ref();
     let has_sites = layout.site_count() > 0;
     if !has_sites && backup.is_none() {
         return None;
@@ -113,8 +114,10 @@ fn node(run: Run<'_>, spec: &NodeSpec, replicas: &Replicas) -> MappedNode {
 }
 
 fn role(run: Run<'_>, spec: &NodeSpec) -> SiteRole {
+    if !run.cluster.speaks_kafka() {
+        return SiteRole::Server;
+    }
     match (spec.is_broker, run.effective.uses_zookeeper()) {
-        _ if !run.cluster.speaks_kafka() => SiteRole::Server,
         (true, false) if spec.is_controller => SiteRole::Combined,
         (true, _) => SiteRole::Broker,
         (false, false) => SiteRole::Controller,

@@ -28,10 +28,7 @@ pub(super) fn check_if_large(run: Run<'_>) -> Option<(History, LogVerdict)> {
         LARGE_BYTES
     };
     // The measurements of a scenario's steps need the client operations.
-    let has_steps = run
-        .spec
-        .scenario()
-        .is_some_and(|scenario| !scenario.is_timed());
+    let has_steps = run.spec.ends_with_last_step();
     if journal.metadata().ok()?.len() < large
         || has_steps
         || !run.options.workload.properties().has_streaming_checker

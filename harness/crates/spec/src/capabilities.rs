@@ -78,7 +78,8 @@ impl Capabilities {
     /// # Errors
     /// [`Unsupported`](plimsoll_engine::usage::Unsupported) if such a fault was requested.
     pub fn restrict(&self, spec: &RunSpec) -> anyhow::Result<(Options, Vec<String>)> {
-        let (mut options, mut notes) = (spec.options().clone(), Vec::new());
+        let mut options = spec.options().clone();
+        let mut notes = Vec::new();
         let is_requested = spec.scenario().is_some() || spec.is_set(Key::Faults);
         for (filter, reason) in &self.refused_faults {
             let faults = PlannedFaults::new(&options, spec.scenario());

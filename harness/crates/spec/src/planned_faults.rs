@@ -31,6 +31,11 @@ impl PlannedFaults {
         self.find(predicate).is_some()
     }
 
+    /// Returns whether the run has no fault and no operation.
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
     /// Returns whether `kind` is one of the kinds.
     pub fn contains(&self, kind: FaultKind) -> bool {
         self.any(|other| other == kind)

@@ -55,6 +55,11 @@ impl RunSpec {
         self.options.workload.is_external() && !is_random
     }
 
+    /// Returns whether the run has a scenario that ends with its last step, instead of the time limit.
+    pub fn ends_with_last_step(&self) -> bool {
+        self.scenario().is_some_and(|scenario| !scenario.is_timed())
+    }
+
     /// Returns the wall-clock time after which the run counts as hung.
     pub fn timeout(&self) -> Duration {
         self.timeout

@@ -53,9 +53,7 @@ fn run_cluster(options: &Options, lab: Option<&Lab>) -> anyhow::Result<Exit> {
     let layout = Layout::new(3, 0);
     let layout = match lab {
         Some(lab) => layout.in_lab(lab)?,
-        None => layout
-            .on_loopback(&description.ports)
-            .map_err(anyhow::Error::msg)?,
+        None => layout.on_loopback(&description.ports)?,
     };
     let settings = ClusterSettings {
         replica_lag_time_max_ms: LAG_LIMIT_MS,

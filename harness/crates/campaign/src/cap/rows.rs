@@ -46,7 +46,7 @@ impl Scheme {
             Some(mode) => (mode, ReadLevel::Local),
             None => (text, ReadLevel::Newest),
         };
-        let mode = ModeChoice::parse(mode)?;
+        let mode = ModeChoice::parse(mode).map_err(|error| error.to_string())?;
         if mode.writes.max(mode.reads) > REPLICAS {
             Err(format!(
                 "a key has {REPLICAS} replicas, so W and R are at most {REPLICAS}"

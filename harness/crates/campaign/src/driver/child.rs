@@ -57,7 +57,7 @@ pub fn run_child<T: Serialize + DeserializeOwned>(
         verdict: finished
             .as_ref()
             .map_err(String::clone)
-            .and_then(|run| run.verdict()),
+            .and_then(|run| run.verdict().map_err(|error| error.to_string())),
         finished: finished.ok(),
         is_refused,
         culprits,

@@ -131,7 +131,7 @@ pub(crate) struct Metric {
 impl Measurements {
     /// Extracts what the reports need from the result of a run.
     pub(crate) fn new(run: Finished) -> anyhow::Result<Self> {
-        let verdict: StoredVerdict<WorkloadFigures> = run.verdict().map_err(anyhow::Error::msg)?;
+        let verdict: StoredVerdict<WorkloadFigures> = run.verdict()?;
         let (reordered, steps) = (reordered(&verdict), run.scenario.as_ref());
         let has_sentences = run.tests_application || verdict.detail.mirror.is_some();
         let finding = verdict

@@ -153,7 +153,7 @@ fn save_and_run(
     match result.finished().and_then(|run| run.verdict::<()>()) {
         Ok(verdict) => Ok(Exit::from_validity(verdict.valid)),
         Err(_) if interrupted.load(Ordering::Relaxed) => Ok(Exit::Unknown),
-        Err(reason) => Err(anyhow::Error::msg(reason).context("running the scenario")),
+        Err(error) => Err(error.context("running the scenario")),
     }
 }
 

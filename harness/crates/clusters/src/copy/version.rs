@@ -35,7 +35,11 @@ pub fn describe(live: &LiveCluster, copy: &mut LocalCopy) -> Result<(), UsageErr
             let reason = format!(
                 "the copy runs {system}, inferred from {evidence}. The patch release and the vendor are unknown; --system selects another"
             );
-            copy.set(Key::System.parse(&system).map_err(UsageError)?);
+            copy.set(
+                Key::System
+                    .parse(&system)
+                    .map_err(|error| UsageError(error.to_string()))?,
+            );
             copy.differs("version", reason);
         }
         (None, None) => {

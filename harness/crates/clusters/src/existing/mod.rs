@@ -125,7 +125,7 @@ pub fn open(request: OpenRequest<'_>) -> anyhow::Result<Opened> {
             return Ok(Opened::Finished(Exit::Valid));
         }
     }
-    security_settings(&options.client, &remote.context().security).map_err(UsageError)?;
+    security_settings(&options.client, &remote.context().security)?;
     let info = ClusterInfo {
         title,
         remote: Some(remote.clone()),

@@ -83,8 +83,8 @@ pub fn open(mut request: OpenRequest<'_>) -> anyhow::Result<Opened> {
             (layout.in_lab(lab)?, lab.fabric().name())
         }
         None => {
-            let layout = layout.on_loopback(&request.system.description.ports);
-            (layout.map_err(anyhow::Error::msg)?, "host loopback")
+            let layout = layout.on_loopback(&request.system.description.ports)?;
+            (layout, "host loopback")
         }
     };
     Ok(Opened::Cluster(Box::new(Processes {

@@ -54,7 +54,8 @@ impl Armed {
             false
         };
         if is_hit {
-            (self.hits, self.passed) = (self.hits + 1, 0);
+            self.hits += 1;
+            self.passed = 0;
             self.instance.get_or_insert_with(|| instance.to_owned());
         }
         is_hit
@@ -102,9 +103,13 @@ impl Gate {
         while let length @ 1.. = from.read(&mut buffer).await? {
             let mut hit = None;
             self.fault.send_if_modified(|fault| {
-                hit = fault
-                    .as_mut()
-                    .and_then(|fault| fault.hit(&instance()?, is_response).then_some(fault.kind));
+                if let Some(fault) = fault
+                    && let Some(instance) = instance()
+                    && fault.hit(&instance, is_response)
+                {
+                    hit = Some(fault.kind);
+                }
+                // Only a heal wakes the connections that hang.
                 false
             });
             if hit == Some(FaultKind::DependencyHangs) {
@@ -158,7 +163,8 @@ impl Nemesis for DependencyNemesis {
         _: &ClusterView,
         _: &mut Targets,
     ) -> Result<bool, InjectError> {
-        let (id, kind) = (planned.id, planned.fault.kind());
+        let id = planned.id;
+        let kind = planned.fault.kind();
         let turn = self.turns.entry(kind).or_default();
         let gate = self.gates.iter().cycle().nth(*turn);
         *turn += 1;
@@ -194,7 +200,8 @@ impl Nemesis for DependencyNemesis {
                 "the dependency already has a fault".to_owned(),
             ));
         };
-        let (destination, mut instance) = (&gate.destination, None);
+        let destination = &gate.destination;
+        let mut instance = None;
         // A fault without a hit is removed atomically, so no hit goes unrecorded.
         gate.fault.send_modify(|fault| {
             fault.take_if(|fault| fault.hits == 0);

@@ -34,6 +34,17 @@ const ACCEPT_BACKOFF: Duration = Duration::from_millis(50);
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Forwards(BTreeMap<u16, String>);
 
+/// Text that is not a valid list of [`Forwards`].
+#[derive(Debug, thiserror::Error)]
+pub enum ForwardsError {
+    /// An item is malformed.
+    #[error("expected PORT or PORT:HOST:PORT, such as 5432 or 5432:db:5432")]
+    Malformed,
+    /// Two items have this local port.
+    #[error("port {0} is listed twice")]
+    RepeatedPort(u16),
+}
+
 /// The lab's half of the forwarding. It ends when this is dropped.
 pub struct Forwarding {
     _runtime: Runtime,
@@ -72,13 +83,12 @@ impl Forwards {
     ///
     /// # Errors
     /// If an item is malformed or a port is repeated.
-    pub fn parse(text: &str) -> Result<Self, String> {
+    pub fn parse(text: &str) -> Result<Self, ForwardsError> {
         let mut forwards = BTreeMap::new();
         for item in text.split(',').map(str::trim) {
-            let (port, destination) = parse_item(item)
-                .ok_or("expected PORT or PORT:HOST:PORT, such as 5432 or 5432:db:5432")?;
+            let (port, destination) = parse_item(item).ok_or(ForwardsError::Malformed)?;
             if forwards.insert(port, destination).is_some() {
-                return Err(format!("port {port} is listed twice"));
+                return Err(ForwardsError::RepeatedPort(port));
             }
         }
         Ok(Self(forwards))
@@ -192,7 +202,8 @@ async fn serve_lab(listener: TcpListener, socket: PathBuf, user: Option<(String,
             tokio::time::sleep(ACCEPT_BACKOFF).await;
             continue;
         };
-        let (socket, user) = (socket.clone(), user.clone());
+        let socket = socket.clone();
+        let user = user.clone();
         tokio::spawn(async move {
             let host = UnixStream::connect(socket).await?;
             match user {

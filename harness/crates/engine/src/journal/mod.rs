@@ -44,7 +44,8 @@ impl Recorder {
         let pending = Pending::default();
         let (close, closed) = channel();
         let failure = Arc::new(OnceLock::new());
-        let (shared, writer_failure) = (Arc::clone(&pending), Arc::clone(&failure));
+        let shared = Arc::clone(&pending);
+        let writer_failure = Arc::clone(&failure);
         let writer = std::thread::Builder::new()
             .name("journal".to_owned())
             .spawn(move || {

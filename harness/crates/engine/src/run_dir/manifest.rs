@@ -32,6 +32,20 @@ pub struct Entry {
     crc32c: Vec<u32>,
 }
 
+/// The way in which a manifest is damaged.
+#[derive(Debug, thiserror::Error)]
+pub enum ManifestError {
+    /// The last line is not the checksum of the others.
+    #[error("checksum mismatch")]
+    Checksum,
+    /// A line is not an entry.
+    #[error(transparent)]
+    Malformed(#[from] serde_json::Error),
+    /// A path is absolute, or leads to a parent.
+    #[error("it lists files outside the run directory")]
+    OutsidePath,
+}
+
 fn damaged(path: &Path, reason: &str) -> UsageError {
     UsageError(format!(
         "{} is damaged: {reason}. Restore it from a copy, or remove it if the verdict does not depend on it",
@@ -111,14 +125,14 @@ fn read(path: &Path) -> Result<Vec<Entry>, UsageError> {
         _ => return Err(damaged(path, "it is too large or not a regular file")),
     }
     let text = fs::read(path).map_err(|e| damaged(path, &format!("it cannot be read ({e})")))?;
-    parse(&text).map_err(|reason| damaged(path, &reason))
+    parse(&text).map_err(|error| damaged(path, &error.to_string()))
 }
 
 /// Parses the contents of a manifest.
 ///
 /// # Errors
 /// If the checksum does not match, a line is malformed, or a path leaves the run directory.
-pub fn parse(text: &[u8]) -> Result<Vec<Entry>, String> {
+pub fn parse(text: &[u8]) -> Result<Vec<Entry>, ManifestError> {
     let body = text.strip_suffix(b"\n").unwrap_or(text);
     let lines = body
         .iter()
@@ -126,21 +140,19 @@ pub fn parse(text: &[u8]) -> Result<Vec<Entry>, String> {
         .map_or(0, |at| at + 1);
     let (lines, last) = text.split_at(lines);
     if last != checksum_line(lines).as_bytes() {
-        return Err("checksum mismatch".to_owned());
+        return Err(ManifestError::Checksum);
     }
     let lines = lines.split(|byte| *byte == b'\n');
     let entries = lines
         .filter(|line| !line.is_empty())
         .map(serde_json::from_slice);
-    let entries: Vec<Entry> = entries
-        .collect::<Result<_, _>>()
-        .map_err(|error| error.to_string())?;
+    let entries: Vec<Entry> = entries.collect::<Result<_, _>>()?;
     let is_within =
         |entry: &Entry| (entry.file.components()).all(|part| matches!(part, Component::Normal(_)));
     if entries.iter().all(is_within) {
         Ok(entries)
     } else {
-        Err("it lists files outside the run directory".to_owned())
+        Err(ManifestError::OutsidePath)
     }
 }
 
@@ -173,7 +185,8 @@ fn compare(path: &Path, entry: &Entry) -> io::Result<Option<String>> {
 fn checksums(path: &Path) -> io::Result<(u64, Vec<u32>)> {
     let mut file = File::open(path)?;
     let mut block = Vec::with_capacity(BLOCK_BYTES);
-    let (mut bytes, mut found) = (0, Vec::new());
+    let mut bytes = 0;
+    let mut found = Vec::new();
     loop {
         block.clear();
         let read = (&mut file)

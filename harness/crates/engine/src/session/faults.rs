@@ -251,7 +251,8 @@ fn hit_working_application(active: &ActiveFault, cluster: &ObservedCluster) -> b
 
 /// Updates what is known about the nodes and instances that a fault has hit.
 fn note_effects(active: &ActiveFault, context: &mut FaultContext<'_>, out: Out<'_>) {
-    let (kind, targets) = (active.planned.fault.kind(), &active.targets);
+    let kind = active.planned.fault.kind();
+    let targets = &active.targets;
     if let Some(application) = &mut context.cluster.group.application
         && !active.has_duration()
         && matches!(kind, FaultKind::Pause | FaultKind::Partition)

@@ -2,12 +2,12 @@
 //! network partition and fetches metadata from it.
 
 use plimsoll_checkers::choice::UnknownChoice;
-use strum::{Display, EnumString, IntoStaticStr, VariantNames};
+use strum::{Display, EnumString, VariantNames};
 
 use super::node::NodeInfo;
 
 /// The position of clients in the network.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Display, EnumString, IntoStaticStr, VariantNames)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Display, EnumString, VariantNames)]
 #[strum(serialize_all = "kebab-case")]
 #[strum(parse_err_ty = UnknownChoice, parse_err_fn = UnknownChoice::of::<Self>)]
 pub enum Placement {
@@ -17,13 +17,6 @@ pub enum Placement {
     Pinned,
     /// Some clients are pinned and the others reach every node.
     Mixed,
-}
-
-impl Placement {
-    /// Returns the name used in options and files.
-    pub fn name(self) -> &'static str {
-        self.into()
-    }
 }
 
 /// The network location of one client.

@@ -24,7 +24,8 @@ impl Node {
     /// If the command cannot be spawned, the node exits, or
     /// [`System::start_limit`](super::System::start_limit) passes first.
     pub fn run_until_success(&self, command: impl Fn() -> Command) -> anyhow::Result<()> {
-        let (name, limit) = (self.name(), self.system().start_limit());
+        let name = self.name();
+        let limit = self.system().start_limit();
         let log = self.spec().dir.join("admin.log");
         let label = format!("{name} (admin command)");
         let started = Instant::now();

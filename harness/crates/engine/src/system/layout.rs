@@ -133,7 +133,8 @@ impl Layout {
     pub fn with_spares(mut self, count: u16) -> Layout {
         let brokers = self.nodes.iter_mut().filter(|node| node.is_broker);
         for node in brokers.rev().take(count.into()) {
-            (node.is_spare, node.is_controller) = (true, false);
+            node.is_spare = true;
+            node.is_controller = false;
         }
         self
     }
@@ -208,7 +209,7 @@ impl Layout {
     ///
     /// # Errors
     /// If no free address range is found in 50 attempts.
-    pub fn on_loopback(mut self, ports: &Ports) -> Result<Layout, String> {
+    pub fn on_loopback(mut self, ports: &Ports) -> anyhow::Result<Layout> {
         let own = std::process::id();
         let mut last = String::new();
         let first = CLUSTERS.fetch_add(1, Ordering::Relaxed).wrapping_mul(50);
@@ -225,9 +226,7 @@ impl Layout {
                 Some(error) => last = error,
             }
         }
-        Err(format!(
-            "cannot find loopback addresses with free ports; last error: {last}"
-        ))
+        anyhow::bail!("cannot find loopback addresses with free ports; last error: {last}")
     }
 
     fn ports_in_use(&self, ports: &Ports) -> Option<String> {

@@ -39,8 +39,8 @@ pub fn log_tail(log: &Path) -> String {
     let (before, last) = lines.split_at(lines.len().saturating_sub(TAIL_LINES));
     let start = before.iter().position(is_error).unwrap_or(before.len());
     let first_error = before[start..].iter().take(ERROR_LINES);
-    let gap = first_error.len() > 0;
-    let shown = first_error.chain(gap.then_some(&"...")).chain(last);
+    let ellipsis = (first_error.len() > 0).then_some(&"...");
+    let shown = first_error.chain(ellipsis).chain(last);
     shown
         .map(|line| one_line(line))
         .collect::<Vec<_>>()

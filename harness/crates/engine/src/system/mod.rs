@@ -28,7 +28,7 @@ pub use log_tail::{LogNews, excerpt, exit_cause, log_tail};
 pub use machine::{DISK_SERVER, MachineSetup, disk_server};
 pub use node_set::{AttachedNode, NodeSet, RunningNodes};
 pub use process::Node;
-pub use sites::{Site, Sites};
+pub use sites::{Site, Sites, SitesError};
 pub use supervisor::{Reaction, Supervisor};
 
 /// The directory that storage faults act on.

@@ -40,8 +40,10 @@ impl NodeSet {
         lab: Option<&Lab>,
         dir: &Path,
     ) -> anyhow::Result<NodeSet> {
-        let named = lab.filter(|_| system.has_host_names());
-        let named = named.map(|lab| lab.with_host_names(&layout.names()));
+        let named = match lab {
+            Some(lab) if system.has_host_names() => Some(lab.with_host_names(&layout.names())),
+            _ => None,
+        };
         let named = named.transpose().context(
             "cannot replace /etc/hosts in the lab; if the nodes need no host names, return false from `System::has_host_names`",
         )?;

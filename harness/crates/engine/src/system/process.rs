@@ -104,10 +104,10 @@ impl Node {
     /// Describes an exit that must end the run. Other exits are left to the [`Supervisor`].
     pub(super) fn unexpected_exit(&self) -> Option<String> {
         let mut inner = lock(&self.inner);
-        let group = inner
-            .group
-            .as_mut()
-            .filter(|_| self.supervisor.is_expected_up())?;
+        if !self.supervisor.is_expected_up() {
+            return None;
+        }
+        let group = inner.group.as_mut()?;
         let status = group.leader_status().ok().flatten()?;
         tracing::info!(node = self.name(), %status, "node exited unexpectedly");
         group.output.drain();
@@ -126,10 +126,12 @@ impl Node {
             ));
         }
         inner.group.take()?.end();
-        let restarted = (reaction == Reaction::Restart).then(|| self.spawn(&mut inner))?;
-        restarted
-            .err()
-            .map(|e| format!("cannot restart node {name}: {e}"))
+        if reaction == Reaction::Restart
+            && let Err(error) = self.spawn(&mut inner)
+        {
+            return Some(format!("cannot restart node {name}: {error}"));
+        }
+        None
     }
 
     /// Kills and reaps the node's processes, and unmounts its file system.

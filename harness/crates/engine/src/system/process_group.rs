@@ -96,7 +96,10 @@ impl ProcessGroup {
 
     /// Returns the leader's status once its descendants, which may outlive it, have exited too.
     pub fn exit_status(&mut self) -> io::Result<Option<ExitStatus>> {
-        Ok(self.leader_status()?.filter(|_| self.pids().is_empty()))
+        match self.leader_status()? {
+            Some(status) if self.pids().is_empty() => Ok(Some(status)),
+            _ => Ok(None),
+        }
     }
 
     /// Kills all processes and reaps the leader.

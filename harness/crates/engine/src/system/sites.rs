@@ -9,15 +9,17 @@ use plimsoll_nemesis::faults::{ClusterView, TargetRole};
 use super::layout::{Layout, NodeSpec};
 
 const SITES_MAX: u16 = 50;
+const BROKERS_MAX: u16 = 50;
+const CONTROLLERS_MAX: u16 = 9;
 /// Stands in place of the nodes of a site that has a backup cluster and a mirror.
 const MIRROR: &str = "mirror";
 const BROKER: Role = Role {
     prefix: 'n',
-    count_max: 50,
+    count_max: BROKERS_MAX,
 };
 const CONTROLLER: Role = Role {
     prefix: 'c',
-    count_max: 9,
+    count_max: CONTROLLERS_MAX,
 };
 
 /// How the nodes of one role are named.
@@ -34,6 +36,40 @@ pub enum Sites {
     Count(u16),
     /// Sites that name all nodes of the cluster, as in `east=n1+n2+c1,west=n3+n4+c2,third=c3`.
     List(Vec<Site>),
+}
+
+/// Text that is not a valid value of [`Sites`].
+#[derive(Debug, thiserror::Error)]
+pub enum SitesError {
+    /// It is neither a list nor a number in range.
+    #[error("expected a number from 1 to {SITES_MAX}, or a list such as east=n1+n2,west=n3+n4")]
+    Malformed,
+    /// This item of the list has no `=`.
+    #[error("`{0}` has no nodes; write a site as in east=n1+n2+c1")]
+    NoNodes(String),
+    /// This name of a site has an illegal character.
+    #[error("`{0}` cannot name a site; use letters, digits, '.', '_' or '-'")]
+    IllegalName(String),
+    /// This name of a site has a meaning in scenarios.
+    #[error("rack:{0} is a reserved fault target; choose another name")]
+    ReservedName(String),
+    /// No node can have this name.
+    #[error(
+        "`{0}` is not a node; brokers are n1 to n{BROKERS_MAX}, and dedicated controllers c1 to c{CONTROLLERS_MAX}"
+    )]
+    UnknownNode(String),
+    /// Two sites have this name.
+    #[error("the site {0} is named twice; join its nodes with +")]
+    RepeatedSite(String),
+    /// This node is listed twice.
+    #[error("{0} is named twice; a node is in one site")]
+    RepeatedNode(String),
+    /// This node is not listed, although one with a higher number is.
+    #[error("{0} is in no site; number the nodes from 1 without a gap")]
+    MissingNode(String),
+    /// Only controllers are listed.
+    #[error("no site has a broker; add n1")]
+    NoBroker,
 }
 
 /// A site and its nodes.
@@ -156,31 +192,24 @@ impl Site {
         nodes.filter_map(|node| BROKER.number(node)).count()
     }
 
-    fn parse(text: &str) -> Result<Site, String> {
+    fn parse(text: &str) -> Result<Site, SitesError> {
         let (name, nodes) = text
             .split_once('=')
-            .ok_or_else(|| format!("`{text}` has no nodes; write a site as in east=n1+n2+c1"))?;
+            .ok_or_else(|| SitesError::NoNodes(text.to_owned()))?;
         let name = name.trim();
         let is_legal = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-');
         if name.is_empty() || !name.chars().all(is_legal) {
-            return Err(format!(
-                "`{name}` cannot name a site; use letters, digits, '.', '_' or '-'"
-            ));
+            return Err(SitesError::IllegalName(name.to_owned()));
         }
         if [TargetRole::LEADER_RACK, ClusterView::MINORITY_RACK].contains(&name) {
-            return Err(format!(
-                "rack:{name} is a reserved fault target; choose another name"
-            ));
+            return Err(SitesError::ReservedName(name.to_owned()));
         }
         let nodes = Vec::from_iter(nodes.split('+').map(|node| node.trim().to_owned()));
         let is_node = |node: &str| BROKER.number(node).or(CONTROLLER.number(node)).is_some();
         if let Some(unknown) = nodes.iter().find(|node| !is_node(node.as_str()))
             && nodes != [MIRROR]
         {
-            return Err(format!(
-                "`{unknown}` is not a node; brokers are n1 to n{}, and dedicated controllers c1 to c{}",
-                BROKER.count_max, CONTROLLER.count_max
-            ));
+            return Err(SitesError::UnknownNode(unknown.clone()));
         }
         Ok(Site {
             name: name.to_owned(),
@@ -207,39 +236,35 @@ impl Role {
 }
 
 /// Checks that `sites` name each node of a cluster exactly once.
-fn check_list(sites: &[Site]) -> Result<(), String> {
-    let (mut names, mut nodes) = (BTreeSet::new(), BTreeSet::new());
+fn check_list(sites: &[Site]) -> Result<(), SitesError> {
+    let mut names = BTreeSet::new();
+    let mut nodes = BTreeSet::new();
     for site in sites {
         if !names.insert(&site.name) {
-            return Err(format!(
-                "the site {} is named twice; join its nodes with +",
-                site.name
-            ));
+            return Err(SitesError::RepeatedSite(site.name.clone()));
         }
         for node in &site.nodes {
             if !nodes.insert(node) {
-                return Err(format!("{node} is named twice; a node is in one site"));
+                return Err(SitesError::RepeatedNode(node.clone()));
             }
         }
     }
     for role in [BROKER, CONTROLLER] {
         let mut expected = (1..=role.count(sites)).map(|number| role.name(number));
         if let Some(missing) = expected.find(|node| !nodes.contains(node)) {
-            return Err(format!(
-                "{missing} is in no site; number the nodes from 1 without a gap"
-            ));
+            return Err(SitesError::MissingNode(missing));
         }
     }
     match BROKER.count(sites) {
-        0 => Err("no site has a broker; add n1".to_owned()),
+        0 => Err(SitesError::NoBroker),
         _ => Ok(()),
     }
 }
 
 impl FromStr for Sites {
-    type Err = String;
+    type Err = SitesError;
 
-    fn from_str(text: &str) -> Result<Sites, String> {
+    fn from_str(text: &str) -> Result<Sites, SitesError> {
         if text.contains('=') {
             let sites: Vec<Site> = text.split(',').map(Site::parse).collect::<Result<_, _>>()?;
             check_list(&sites)?;
@@ -247,9 +272,7 @@ impl FromStr for Sites {
         }
         match text.parse::<u16>() {
             Ok(count @ 1..=SITES_MAX) => Ok(Sites::Count(count)),
-            _ => Err(format!(
-                "expected a number from 1 to {SITES_MAX}, or a list such as east=n1+n2,west=n3+n4"
-            )),
+            _ => Err(SitesError::Malformed),
         }
     }
 }
@@ -317,7 +340,7 @@ mod tests {
             ("minority=n1", "choose another name"),
             ("0", "from 1 to 50"),
         ] {
-            let error = text.parse::<Sites>().unwrap_err();
+            let error = text.parse::<Sites>().unwrap_err().to_string();
             assert!(error.contains(hint), "{text}: {error}");
         }
     }

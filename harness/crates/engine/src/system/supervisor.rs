@@ -49,7 +49,9 @@ impl Supervisor {
         let mut state = lock(&self.0);
         state.incarnation += 1;
         state.started = Some(Instant::now());
-        (state.is_expected_down, state.awaits_heal, state.exits) = (false, false, 0);
+        state.is_expected_down = false;
+        state.awaits_heal = false;
+        state.exits = 0;
     }
 
     /// Records that the node has responded, so that its last start did not fail.
@@ -112,16 +114,19 @@ impl Supervisor {
             (false, false) => return Reaction::Fail,
         };
         state.exits += 1;
-        let next = match (state.holds, state.exits) {
-            (1.., _) => AfterExit::AwaitsHeal,
-            (_, EXITS_MAX..) => AfterExit::GaveUp,
-            _ => AfterExit::Restarted,
+        let next = if state.holds > 0 {
+            AfterExit::AwaitsHeal
+        } else if state.exits >= EXITS_MAX {
+            AfterExit::GaveUp
+        } else {
+            AfterExit::Restarted
         };
         let restarts = next == AfterExit::Restarted;
         state.incarnation += u64::from(restarts);
         state.is_expected_down = !restarts;
         state.awaits_heal = next == AfterExit::AwaitsHeal;
-        let (node, incarnation) = (node.to_owned(), state.incarnation);
+        let node = node.to_owned();
+        let incarnation = state.incarnation;
         state.unreported.push(NodeExit {
             node,
             cause,
@@ -176,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn a_hold_that_the_node_survived_excuses_no_later_exit() {
+    fn a_hold_that_the_node_survived_permits_no_later_exit() {
         let supervisor = Supervisor::default();
         supervisor.hold();
         supervisor.release();

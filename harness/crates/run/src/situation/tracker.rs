@@ -131,8 +131,10 @@ impl Tracker {
     }
 
     fn installed(&mut self, fault: FaultWindow) {
-        let (id, action) = (fault.id, fault.description.action);
-        let (effect, loss) = (fault.description.effect, fault.description.data_loss);
+        let id = fault.id;
+        let action = fault.description.action;
+        let effect = fault.description.effect;
+        let loss = fault.description.data_loss;
         self.reached.extend(match (action, effect) {
             (Some(FaultAction::DropResponse | FaultAction::ReplaceResponse), _) => {
                 Some(ResponseLost)
@@ -214,10 +216,8 @@ impl Tracker {
                 .flat_map(|fault| &fault.targets);
             BTreeSet::from_iter(targets.filter(|target| self.nodes.contains(*target))).len()
         };
-        let (faulted, down) = (
-            nodes_with(|fault| fault.description.effect != FaultEffect::Other),
-            nodes_with(|fault| fault.description.stops_node()),
-        );
+        let faulted = nodes_with(|fault| fault.description.effect != FaultEffect::Other);
+        let down = nodes_with(|fault| fault.description.stops_node());
         self.reach(OverlappingFaults, faulted > 1);
         self.reach(AllNodesDown, down > 0 && down == self.nodes.len());
     }

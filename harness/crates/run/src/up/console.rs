@@ -84,7 +84,8 @@ impl Console {
 
     /// Returns the next request, or `None` after the last one or a signal.
     pub async fn next_line(&self) -> Option<Vec<u8>> {
-        let (mut lines, mut is_closed) = (self.lines.lock().await, self.is_closed.subscribe());
+        let mut lines = self.lines.lock().await;
+        let mut is_closed = self.is_closed.subscribe();
         tokio::select! {
             biased;
             _ = is_closed.wait_for(|is_closed| *is_closed) => None,
@@ -98,9 +99,9 @@ impl Console {
         self.run.borrow_mut().ending = Ending::Close;
     }
 
-    pub fn respond(&self, result: Result<Value, String>) {
+    pub fn respond(&self, result: anyhow::Result<Value>) {
         let is_ok = result.is_ok();
-        let mut line = result.unwrap_or_else(|reason| json!({ "error": reason }));
+        let mut line = result.unwrap_or_else(|error| json!({ "error": format!("{error:#}") }));
         line["ok"] = is_ok.into();
         self.responses.set(self.responses.get() + 1);
         if writeln!(io::stdout(), "{line}").is_err() {
@@ -126,7 +127,8 @@ impl Console {
             // A later history would lack the cause of this loss.
             self.ledger.borrow_mut().forget(record.value);
         }
-        let (scope, ending) = (self.run.borrow().scope.clone(), self.run.borrow().ending);
+        let scope = self.run.borrow().scope.clone();
+        let ending = self.run.borrow().ending;
         let (verdict, mut response) =
             self.results
                 .borrow_mut()

@@ -29,7 +29,9 @@ use crate::header::write_test_files;
 
 /// Serves requests until the input closes. Returns the exit code of the worst verdict.
 pub(crate) fn serve(executor: &mut Executor<'_>, spec: &RunSpec) -> anyhow::Result<Exit> {
-    let (console, mut worst, mut latest) = (Rc::new(Console::open()?), Exit::Valid, None);
+    let console = Rc::new(Console::open()?);
+    let mut worst = Exit::Valid;
+    let mut latest = None;
     let link = spec.options().out.join("latest");
     let earlier = link.canonicalize().ok();
     loop {
@@ -66,10 +68,8 @@ fn run(
     console: &Rc<Console>,
 ) -> anyhow::Result<Option<(Exit, PathBuf)>> {
     let mut effective = executor.effective(spec)?;
-    let (record, shared) = (
-        executor.create_record(spec, effective.seed)?,
-        Rc::clone(console),
-    );
+    let record = executor.create_record(spec, effective.seed)?;
+    let shared = Rc::clone(console);
     let outcome = executor.record_history(
         &mut effective,
         &record,

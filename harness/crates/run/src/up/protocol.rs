@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::num::{NonZeroU8, NonZeroU16};
 
+use anyhow::{anyhow, bail, ensure};
 use plimsoll_checkers::history::events::StepOutcome;
 use plimsoll_checkers::{Exposure, FaultEffect, LostRecord, Validity};
 use plimsoll_engine::session::PartitionState;
@@ -68,20 +69,21 @@ struct CoordinatorRequest {
 
 impl Request {
     /// Parses the request with this `number`.
-    pub fn parse(line: &[u8], number: u64, steps: &mut StepParser) -> Result<Self, String> {
+    pub fn parse(line: &[u8], number: u64, steps: &mut StepParser) -> anyhow::Result<Self> {
         let mut fields: Map<String, Value> = serde_json::from_slice(line).map_err(|error| {
-            format!(r#"expected a JSON object such as {{"inject":"kill","target":"n1"}}: {error}"#)
+            anyhow!(r#"expected a JSON object such as {{"inject":"kill","target":"n1"}}: {error}"#)
         })?;
         if fields.contains_key("check") && fields.contains_key("topics") {
-            return LimitedCheck::deserialize(fields)
-                .ok()
-                .filter(|request| request.check && !request.topics.is_empty())
-                .map(|request| Self::CheckOf(request.topics))
-                .ok_or_else(|| r#"expected {"check":true,"topics":["NAME"]}"#.to_owned());
+            return match LimitedCheck::deserialize(fields) {
+                Ok(LimitedCheck {
+                    check: true,
+                    topics,
+                }) if !topics.is_empty() => Ok(Self::CheckOf(topics)),
+                _ => Err(anyhow!(r#"expected {{"check":true,"topics":["NAME"]}}"#)),
+            };
         }
         if fields.contains_key("coordinator") {
-            let request =
-                CoordinatorRequest::deserialize(fields).map_err(|error| error.to_string())?;
+            let request = CoordinatorRequest::deserialize(fields)?;
             return Ok(Self::Coordinator(if request.transactional {
                 CoordinatorKey::Transaction(request.coordinator)
             } else {
@@ -98,22 +100,19 @@ impl Request {
         ] {
             match fields.get(name) {
                 Some(Value::Bool(true)) if fields.len() == 1 => return Ok(request),
-                Some(_) => return Err(format!(r#"expected {{"{name}":true}}"#)),
+                Some(_) => bail!(r#"expected {{"{name}":true}}"#),
                 None => {}
             }
         }
-        match fields.contains_key("topic") {
-            true => TopicRequest::deserialize(fields)
-                .map(Self::Topic)
-                .map_err(|error| error.to_string()),
-            false if !STEPS.iter().any(|step| fields.contains_key(*step)) => Err(format!(
-                "expected one of topic, check, reset, supported, coordinator, {}",
-                STEPS.join(", ")
-            )),
-            false => steps
-                .step(fields, number)
-                .map(|step| Self::Step(step.into())),
+        if fields.contains_key("topic") {
+            return Ok(Self::Topic(TopicRequest::deserialize(fields)?));
         }
+        ensure!(
+            STEPS.iter().any(|step| fields.contains_key(*step)),
+            "expected one of topic, check, reset, supported, coordinator, {}",
+            STEPS.join(", ")
+        );
+        Ok(Self::Step(steps.step(fields, number)?.into()))
     }
 }
 
@@ -136,7 +135,7 @@ impl TopicRequest {
     }
 
     /// Describes the topic's partitions, unless they contradict the request.
-    pub fn respond(&self, states: Vec<Option<PartitionState>>) -> Result<Value, String> {
+    pub fn respond(&self, states: Vec<Option<PartitionState>>) -> anyhow::Result<Value> {
         let replicas = states.iter().flatten().map(|state| state.replicas).max();
         if self
             .partitions
@@ -146,10 +145,10 @@ impl TopicRequest {
                 .zip(replicas)
                 .is_some_and(|(factor, count)| usize::from(factor.get()) != count)
         {
-            return Err(format!(
+            bail!(
                 "{} exists with another number of partitions or replicas; choose another name",
                 self.topic
-            ));
+            );
         }
         let describe = |state: Option<PartitionState>| {
             let (leader, isr) = state
@@ -162,21 +161,19 @@ impl TopicRequest {
 }
 
 /// Refuses a step whose partition does not exist, or whose target `up` does not track.
-pub fn check_targets(action: &Action, view: &ClusterView) -> Result<(), String> {
+pub fn check_targets(action: &Action, view: &ClusterView) -> anyhow::Result<()> {
     for selector in plimsoll_spec::scenario::selectors(action) {
         if let Some(name) = selector
             .partition
             .filter(|name| !view.partitions.contains_key(name))
         {
-            return Err(format!(
-                "no partition is named {name}; create its topic first, and write it as TOPIC-0"
-            ));
+            bail!("no partition is named {name}; create its topic first, and write it as TOPIC-0");
         }
         if matches!(selector.role, TargetRole::App | TargetRole::Coordinator) {
-            return Err(format!(
+            bail!(
                 "this step cannot target {}; name a broker, as in n1",
                 selector.role
-            ));
+            );
         }
     }
     Ok(())

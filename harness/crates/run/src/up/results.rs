@@ -200,8 +200,10 @@ impl Results {
         let problem = if let Ending::Reset { .. } = ending {
             let known_missing = self.earlier.last().map_or(0, |run| run.missing);
             let has_loss = !findings.lost.is_empty() || findings.missing > known_missing;
-            (has_loss || violated.next().is_some())
-                .then(|| "no check covered this result; end the test with one".to_owned())?
+            if !has_loss && violated.next().is_none() {
+                return None;
+            }
+            "no check covered this result; end the test with one".to_owned()
         } else {
             let key = violated.find(|key| !scope.has_partition(key))?;
             format!("the check leaves out {key}, which has a violation")
@@ -259,7 +261,7 @@ impl Results {
     }
 }
 
-/// Returns a gap for each topic that a check names, and that has no record in `history` or among those
+/// Reports each topic that a check names as not tested, if it has no record in `history` or among those
 /// that were `lost` in earlier runs.
 fn unwritten_topics(history: &History, scope: &Scope, lost: &[&LostRecord]) -> Vec<NotTested> {
     let sends = history.ops().iter().flat_map(|op| op.value.sends());
@@ -271,11 +273,11 @@ fn unwritten_topics(history: &History, scope: &Scope, lost: &[&LostRecord]) -> V
         .0
         .iter()
         .filter(|topic| !written.contains(topic.as_str()));
-    let gap = |name| {
+    let not_tested = |name| {
         NotTested::new(
             format!("the topic {name} has no record to check"),
             "Check its name, and flush its producer",
         )
     };
-    unwritten.map(gap).collect()
+    unwritten.map(not_tested).collect()
 }

@@ -3,7 +3,7 @@
 use std::rc::Rc;
 use std::sync::Arc;
 
-use anyhow::{Context, ensure};
+use anyhow::{Context, anyhow, bail, ensure};
 use plimsoll_checkers::history::events::MissingFeature;
 use plimsoll_checkers::history::{FaultGoal, Header, OpType, Outcome, Requirement};
 use plimsoll_checkers::{Checker, LogChecker};
@@ -46,7 +46,8 @@ struct Server {
 }
 
 pub fn bind(run: Run<'_>, console: Rc<Console>) -> anyhow::Result<BoundWorkload> {
-    let (cluster, settings) = (run.cluster, session_settings(run));
+    let cluster = run.cluster;
+    let settings = session_settings(run);
     let proxy = cluster
         .host_proxy
         .as_ref()
@@ -76,8 +77,10 @@ pub fn bind(run: Run<'_>, console: Rc<Console>) -> anyhow::Result<BoundWorkload>
 /// Returns `planned` with the weakest settings that the run observed for the topics of `scope`.
 pub fn observed<'a>(planned: &Effective<'a>, console: &Console, scope: &Scope) -> Effective<'a> {
     let mut effective = planned.clone();
-    let (run, ledger) = (console.run.borrow(), console.ledger.borrow());
-    let (options, is_checked) = (&mut effective.options, |topic: &str| scope.has_topic(topic));
+    let run = console.run.borrow();
+    let ledger = console.ledger.borrow();
+    let options = &mut effective.options;
+    let is_checked = |topic: &str| scope.has_topic(topic);
     if effective.spec.takes_steps() {
         options
             .faults
@@ -124,7 +127,8 @@ pub fn observed<'a>(planned: &Effective<'a>, console: &Console, scope: &Scope) -
 
 impl Server {
     async fn run_phases(&self, topics: &Topics) -> anyhow::Result<()> {
-        let (cx, console) = (&topics.tasks, &self.console);
+        let cx = &topics.tasks;
+        let console = &self.console;
         cx.with_cluster(ObservedCluster::track_all_topics).await;
         console
             .ledger
@@ -239,57 +243,58 @@ impl Server {
                     broker.map(|name| json!({ "broker": name }))
                 }
                 Ok(Request::Supported) => self.supported(),
-                Err(reason) => Err(reason),
+                Err(error) => Err(error),
             });
         }
         Ending::Close
     }
 
-    fn supported(&self) -> Result<Value, String> {
-        let features = self.missing_features.read();
-        let features = features.map_err(|error| format!("{error:#}"))?;
-        MissingFeature::explain(&features).map_or(Ok(json!({})), Err)
+    fn supported(&self) -> anyhow::Result<Value> {
+        match MissingFeature::explain(&self.missing_features.read()?) {
+            Some(reason) => Err(anyhow!(reason)),
+            None => Ok(json!({})),
+        }
     }
 
-    async fn topic(&self, request: &TopicRequest, topics: &Topics) -> Result<Value, String> {
+    async fn topic(&self, request: &TopicRequest, topics: &Topics) -> anyhow::Result<Value> {
         let mut states = topics.describe(&request.topic).await;
         if states.is_empty() {
             let created = topics
                 .create(request.with_defaults(&self.topic_defaults))
                 .await;
             states =
-                created.map_err(|error| format!("cannot create {}: {error}", request.topic))?;
+                created.map_err(|error| anyhow!("cannot create {}: {error}", request.topic))?;
         }
         request.respond(states)
     }
 
-    async fn coordinator(&self, key: CoordinatorKey, topics: &Topics) -> Result<String, String> {
+    async fn coordinator(&self, key: CoordinatorKey, topics: &Topics) -> anyhow::Result<String> {
         let broker = topics.coordinator(key).await;
         broker.map_err(|error| {
             let missing = self.supported().err();
-            missing.unwrap_or_else(|| format!("cannot find the coordinator: {error}"))
+            missing.unwrap_or_else(|| anyhow!("cannot find the coordinator: {error}"))
         })
     }
 
     /// Returns the broker that the target `coordinator` stands for, which needs a single group.
-    async fn only_coordinator(&self, topics: &Topics) -> Result<String, String> {
+    async fn only_coordinator(&self, topics: &Topics) -> anyhow::Result<String> {
         match Vec::from_iter(topics.groups().await).as_slice() {
             [group] => {
                 self.coordinator(CoordinatorKey::Group(group.clone()), topics)
                     .await
             }
-            groups => Err(format!(
+            groups => Err(anyhow!(
                 "the target coordinator needs exactly one consumer group, but the cluster has \
                  {groups:?}; ask for the coordinator of a group by name, and target that broker"
             )),
         }
     }
 
-    async fn step(&self, mut step: Step, topics: &Topics) -> Result<Value, String> {
+    async fn step(&self, mut step: Step, topics: &Topics) -> anyhow::Result<Value> {
         let enabled = self
             .enabled
             .as_ref()
-            .ok_or("steps cannot be combined with random faults; remove --faults")?;
+            .context("steps cannot be combined with random faults; remove --faults")?;
         if let Action::Inject { fault, .. } = &mut step.action
             && fault.selector().role == TargetRole::Coordinator
         {
@@ -309,30 +314,28 @@ impl Server {
         if stops_node {
             self.ports.refresh().await;
         }
-        outcome.map(protocol::step_response)
+        Ok(protocol::step_response(outcome?))
     }
 
-    fn admit(&self, action: &Action, enabled: &[FaultKind]) -> Result<(), String> {
+    fn admit(&self, action: &Action, enabled: &[FaultKind]) -> anyhow::Result<()> {
         use Condition::{Application, CatchingUp, Consumed, Flushed, Mirror, Writes};
         match action {
             Action::Inject {
                 lasts: Some(Span::Millis(FOREVER_MS)),
                 ..
-            } => Err("no fault can last forever, because later tests need the node".to_owned()),
+            } => bail!("no fault can last forever, because later tests need the node"),
             Action::Inject { fault, .. } if enabled.contains(&fault.kind()) => {
                 self.console.run.borrow_mut().faults.push(fault.kind());
                 Ok(())
             }
             Action::Inject { fault, .. } => {
-                let (name, refusal) = (fault.name(), self.capabilities.refusal(fault.kind()));
-                let advice = match enabled {
+                let name = fault.name();
+                let refusal = self.capabilities.refusal(fault.kind());
+                let hint = match enabled {
                     [] => "the option faults=none forbids it; remove that".to_owned(),
                     _ => format!("start the cluster with the option enable-faults={name}"),
                 };
-                Err(format!(
-                    "cannot inject {name}: {}",
-                    refusal.unwrap_or(&advice)
-                ))
+                bail!("cannot inject {name}: {}", refusal.unwrap_or(&hint))
             }
             Action::Operate { .. }
             | Action::Feed(_)
@@ -346,10 +349,9 @@ impl Server {
             | Action::Wait(Wait {
                 condition: Application(_) | CatchingUp(_) | Consumed | Flushed | Mirror(_) | Writes,
                 ..
-            }) => Err(
-                "this step needs plimsoll's own topic and clients; use `plimsoll scenario`"
-                    .to_owned(),
-            ),
+            }) => {
+                bail!("this step needs plimsoll's own topic and clients; use `plimsoll scenario`")
+            }
             _ => Ok(()),
         }
     }

@@ -21,11 +21,9 @@ where
     W: Workload,
     C: Client<Request = W::Request, Response = W::Response>,
 {
-    let (client, nodes, topic) = (
-        Arc::new(client),
-        &run.cluster.layout.nodes,
-        &run.options.topic,
-    );
+    let client = Arc::new(client);
+    let nodes = &run.cluster.layout.nodes;
+    let topic = &run.options.topic;
     let monitor = run.cluster.monitor(topic).unwrap_or_else(|| {
         let brokers = nodes.iter().filter(|node| node.is_broker).cloned();
         role_monitor(
@@ -83,7 +81,8 @@ pub fn session_settings(run: Run<'_>) -> SessionSettings {
 }
 
 pub fn clients(run: Run<'_>) -> Vec<ClientPlan> {
-    let (options, layout) = (run.options, &run.cluster.layout);
+    let options = run.options;
+    let layout = &run.cluster.layout;
     // Each site needs a producer and a consumer.
     let count_min = match options.client_placement {
         Placement::Pinned => 2 * layout.site_count(),

@@ -24,7 +24,8 @@ const MIN_OPS_PER_KEY: f64 = 20.0;
 
 pub fn workload(run: Run<'_>, kind: DataType, kafka: KafkaCodec) -> BoundWorkload {
     let workload = KeyValueWorkload::new(key_value_config(run, kind), &session_settings(run));
-    let ((protocol, settings), topic) = (key_value_protocol(run), run.effective.topic());
+    let (protocol, settings) = key_value_protocol(run);
+    let topic = run.effective.topic();
     let client = KeyValueClient {
         protocol,
         settings,

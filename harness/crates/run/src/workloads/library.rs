@@ -86,7 +86,8 @@ fn check_consumer(options: &Options, program: &AdapterProgram) -> anyhow::Result
 fn describe(program: &AdapterProgram, hello: &Hello, options: &Options) -> anyhow::Result<Ready> {
     let given = &options.client_config;
     program.describe(hello, &given.secrets()).map_err(|error| {
-        let (message, settings) = (error.to_string(), given.settings());
+        let message = error.to_string();
+        let settings = given.settings();
         let own = settings
             .keys()
             .map(|name| (Key::ClientConfig, name.as_str()));

@@ -43,7 +43,8 @@ pub fn log(run: Run<'_>) -> LogWorkload {
 }
 
 fn kafka_log(run: Run<'_>, codec: KafkaCodec) -> BoundWorkload {
-    let (topic, clients) = (&run.options.topic, clients(run));
+    let topic = &run.options.topic;
+    let clients = clients(run);
     let client = run.cluster.kafka_client(topic);
     let mut transport = LogTransport::new(client.clone(), library::library_plan(run, &clients));
     if let Some(proxy) = &run.cluster.proxy {

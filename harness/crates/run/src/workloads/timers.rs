@@ -35,7 +35,8 @@ fn library_timers(run: Run<'_>) -> impl Iterator<Item = (String, u64)> {
 
 /// plimsoll's own clients give up on a silent node much sooner than a library does.
 fn raw_client_timers(run: Run<'_>) -> impl Iterator<Item = (String, u64)> {
-    let (options, workload) = (run.options, run.options.workload.properties());
+    let options = run.options;
+    let workload = run.options.workload.properties();
     let is_raw = workload.runs_producer && !options.client.is_library();
     let producer = is_raw.then(|| {
         (

@@ -1,10 +1,10 @@
 //! Option values that are one of a few names.
 
 use plimsoll_checkers::choice::UnknownChoice;
-use strum::{Display, EnumString, IntoStaticStr, VariantNames};
+use strum::{Display, EnumString, VariantNames};
 
 /// How the nodes are separated from each other and from the host.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Display, EnumString, IntoStaticStr, VariantNames)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Display, EnumString, VariantNames)]
 #[strum(serialize_all = "kebab-case")]
 #[strum(parse_err_ty = UnknownChoice, parse_err_fn = UnknownChoice::of::<Self>)]
 pub enum Isolation {
@@ -14,15 +14,8 @@ pub enum Isolation {
     None,
 }
 
-impl Isolation {
-    /// Returns the name used in options and files.
-    pub fn name(self) -> &'static str {
-        self.into()
-    }
-}
-
 /// The output format of a command.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Display, EnumString, IntoStaticStr, VariantNames)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Display, EnumString, VariantNames)]
 #[strum(serialize_all = "kebab-case")]
 #[strum(parse_err_ty = UnknownChoice, parse_err_fn = UnknownChoice::of::<Self>)]
 pub enum Format {
@@ -30,11 +23,4 @@ pub enum Format {
     Human,
     /// JSON on stdout.
     Json,
-}
-
-impl Format {
-    /// Returns the name used in options and files.
-    pub fn name(self) -> &'static str {
-        self.into()
-    }
 }

@@ -2,6 +2,7 @@
 
 use std::cmp::Ordering;
 
+use plimsoll_engine::usage::{UsageError, usage_error};
 use plimsoll_report::secret::{is_secret, redact};
 use plimsoll_systems::client_library::{ClientChoice, Library};
 use plimsoll_workloads::clients::Compression;
@@ -48,7 +49,7 @@ impl Options {
         &mut self,
         given: &Overrides,
         explicit: &Overrides,
-    ) -> Result<(), String> {
+    ) -> Result<(), UsageError> {
         let precedence = |key| (given.contains(key), explicit.contains(key));
         self.client_config.load()?;
         self.check_client_names()?;
@@ -63,11 +64,12 @@ impl Options {
                 continue;
             }
             let changed = self.set_option(option, &value.to_lowercase());
-            let changed = changed.map_err(|expected| format!("{name} must be {expected}"))?;
+            let changed =
+                changed.map_err(|expected| UsageError(format!("{name} must be {expected}")))?;
             if changed && rank == Ordering::Equal {
-                return Err(format!(
+                return Err(UsageError(format!(
                     "{name}={value} conflicts with {option}; remove one of them"
-                ));
+                )));
             }
         }
         self.client_config.check_numbers()?;
@@ -89,16 +91,18 @@ impl Options {
         }
     }
 
-    fn check_client_names(&self) -> Result<(), String> {
+    fn check_client_names(&self) -> Result<(), UsageError> {
         let config = &self.client_config;
         let mut given = config.settings.keys().chain(&config.ignored);
         if let Some(name) = given.find(|name| !config.is_from_file && is_secret(name)) {
-            return Err(format!(
+            return Err(UsageError(format!(
                 "{name} looks like a secret, and reports include the command line; put it in a .properties file"
-            ));
+            )));
         }
         if !config.is_from_file && redact(config.source()) != config.source() {
-            return Err("a value contains a secret, and reports include the command line; put it in a .properties file".to_owned());
+            return Err(usage_error(
+                "a value contains a secret, and reports include the command line; put it in a .properties file",
+            ));
         }
         for name in config.settings.keys() {
             self.check_applies_to_workload(name)?;
@@ -112,45 +116,49 @@ impl Options {
         let is_unknown = |name: &&String| names::known(&self.client).all(|known| known != *name);
         let mut used = config.settings.keys().filter(|name| !is_unused(name));
         let unknown = used.find(is_unknown);
-        unknown.map_or(Ok(()), |name| Err(unknown_setting(name, &self.client)))
+        match unknown {
+            Some(name) => Err(unknown_setting(name, &self.client)),
+            None => Ok(()),
+        }
     }
 
-    fn check_applies_to_workload(&self, name: &str) -> Result<(), String> {
+    fn check_applies_to_workload(&self, name: &str) -> Result<(), UsageError> {
         let only_produces = self.workload.properties().only_produces();
-        let reason = match name {
-            "transactional.id" if only_produces => "the log workload does not use transactions",
-            // One file often configures both kinds of client.
-            _ if only_produces
-                && names::is_consumer_only(name)
-                && !self.client_config.is_from_file =>
-            {
-                "the log workload uses only the library's producer"
-            }
-            "transactional.id" | "group.id" | "group.instance.id" => {
-                "plimsoll chooses the IDs of its clients"
-            }
-            names::CANCEL_AFTER if !only_produces => "only the log workload cancels sends",
-            _ => return Ok(()),
+        // One file often configures both kinds of client.
+        let is_unused =
+            only_produces && names::is_consumer_only(name) && !self.client_config.is_from_file;
+        let reason = if only_produces && name == "transactional.id" {
+            "the log workload does not use transactions"
+        } else if is_unused {
+            "the log workload uses only the library's producer"
+        } else if matches!(name, "transactional.id" | "group.id" | "group.instance.id") {
+            "plimsoll chooses the IDs of its clients"
+        } else if !only_produces && name == names::CANCEL_AFTER {
+            "only the log workload cancels sends"
+        } else {
+            return Ok(());
         };
-        Err(format!("{reason}; remove {name}"))
+        Err(UsageError(format!("{reason}; remove {name}")))
     }
 
-    fn check_client_limits(&self) -> Result<(), String> {
+    fn check_client_limits(&self) -> Result<(), UsageError> {
         let config = &self.client_config;
         let in_flight = config.max_in_flight().unwrap_or(1);
         if in_flight > 1 && !self.client.is_library() {
-            return Err(format!(
+            return Err(UsageError(format!(
                 "the raw client has one request in flight; use --client java for {MAX_IN_FLIGHT}={in_flight}"
-            ));
+            )));
         }
         if self.idempotent && in_flight > IDEMPOTENT_IN_FLIGHT_MAX {
-            return Err(format!(
+            return Err(UsageError(format!(
                 "idempotence requires {MAX_IN_FLIGHT} of {IDEMPOTENT_IN_FLIGHT_MAX} or less"
-            ));
+            )));
         }
         let has_codec = matches!(config.compression(), Compression::None | Compression::Gzip);
         if self.client.bundled() == Some(Library::KafkaJs) && !has_codec {
-            return Err("kafkajs includes only one codec; use compression.type=gzip".to_owned());
+            return Err(usage_error(
+                "kafkajs includes only one codec; use compression.type=gzip",
+            ));
         }
         let request_ms = match config.millis("request.timeout.ms") {
             None if self.default_timers => JAVA_REQUEST_TIMEOUT_MS,
@@ -162,9 +170,9 @@ impl Options {
                 .millis("delivery.timeout.ms")
                 .is_some_and(|ms| ms < attempt_ms)
         {
-            return Err(format!(
+            return Err(UsageError(format!(
                 "delivery.timeout.ms must be at least linger.ms + request.timeout.ms ({attempt_ms})"
-            ));
+            )));
         }
         Ok(())
     }
@@ -176,41 +184,48 @@ impl ClientConfig {
         self.parse_compression().unwrap_or(Compression::None)
     }
 
-    fn parse_compression(&self) -> Result<Compression, String> {
+    fn parse_compression(&self) -> Result<Compression, UsageError> {
         let name = self.settings.get("compression.type");
         let parsed = name.map_or(Ok(Compression::None), |name| name.to_lowercase().parse());
-        parsed.map_err(|_| "compression.type must be none, gzip, snappy, lz4 or zstd".to_owned())
+        parsed.map_err(|_| usage_error("compression.type must be none, gzip, snappy, lz4 or zstd"))
     }
 
     /// Checks the numbers that the harness itself relies on. The library checks the others.
-    fn check_numbers(&self) -> Result<(), String> {
+    fn check_numbers(&self) -> Result<(), UsageError> {
         for name in [MAX_IN_FLIGHT, "request.timeout.ms", "delivery.timeout.ms"] {
             let is_positive = |value: &String| value.parse().is_ok_and(|number: i32| number > 0);
             if !self.settings.get(name).is_none_or(is_positive) {
-                return Err(format!("{name} must be a number from 1 to {}", i32::MAX));
+                return Err(UsageError(format!(
+                    "{name} must be a number from 1 to {}",
+                    i32::MAX
+                )));
             }
         }
         for name in ["linger.ms", "max.block.ms", names::CANCEL_AFTER] {
             if self.settings.contains_key(name) && self.millis(name).is_none() {
-                return Err(format!("{name} must be a number of milliseconds"));
+                return Err(UsageError(format!(
+                    "{name} must be a number of milliseconds"
+                )));
             }
         }
         Ok(())
     }
 }
 
-fn unknown_setting(name: &str, client: &ClientChoice) -> String {
+fn unknown_setting(name: &str, client: &ClientChoice) -> UsageError {
     let suggestion = if names::is_standard(name) {
         String::new()
     } else {
         suggestion(name, names::known(client))
     };
-    let advice = match client {
+    let hint = match client {
         ClientChoice::Raw => "other settings need a client library, such as --client java",
         ClientChoice::Library(Library::FranzGo | Library::Sarama | Library::KafkaJs, _) => {
             "docs/reference/clients.md lists its settings"
         }
         _ => "for a plugin's setting, add --set allow-unknown-config=true",
     };
-    format!("--client {client} does not recognize {name}{suggestion}; {advice}")
+    UsageError(format!(
+        "--client {client} does not recognize {name}{suggestion}; {hint}"
+    ))
 }

@@ -51,20 +51,19 @@ pub fn nearest_name<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) ->
     let differs_by_prefix = |known: &str| {
         name.strip_prefix("log.") == Some(known) || known.strip_prefix("log.") == Some(name)
     };
-    let distances = known.into_iter().map(|known| {
-        (
-            if differs_by_prefix(known) {
-                1
-            } else {
-                strsim::osa_distance(name, known)
-            },
-            known,
-        )
-    });
-    let (distance, nearest) = distances.min()?;
-    (1..=(name.len() / 3).max(2))
-        .contains(&distance)
-        .then_some(nearest)
+    let distance_to = |known: &str| {
+        if differs_by_prefix(known) {
+            1
+        } else {
+            strsim::osa_distance(name, known)
+        }
+    };
+    let (distance, nearest) = known
+        .into_iter()
+        .map(|known| (distance_to(known), known))
+        .min()?;
+    let distance_max = (name.len() / 3).max(2);
+    (1..=distance_max).contains(&distance).then_some(nearest)
 }
 
 /// Returns ` (did you mean NAME?)`, or nothing if no known name is close.

@@ -29,6 +29,7 @@ use super::config_names::{
     BROKER_FLUSH, BROKER_SESSION, MIN_INSYNC, REPLICA_LAG, TOPIC_FLUSH, UNCLEAN_ELECTIONS,
     ZOOKEEPER_SESSION, suggestion,
 };
+use super::error::{SettingError, ValueError};
 use super::faults::{FaultSet, PLANES, TARGETS, parse_faults};
 use super::metadata::{OptionInfo, declare_options, switch, value};
 use super::mode::ModeChoice;
@@ -316,23 +317,28 @@ impl Key {
         }
     }
 
-    /// Returns the message for a `name` that is not an option, with the one that may be meant.
-    pub(super) fn unknown(name: &str) -> String {
+    /// Returns the error for a `name` that is not an option, with the one that may be meant.
+    pub(super) fn unknown(name: &str) -> SettingError {
         let meant = equivalent_option(name)
             .into_iter()
             .chain(Key::synonyms(name).iter().copied());
-        let hint = match Vec::from_iter(meant.map(Key::name)).join(" or ") {
-            names if names.is_empty() => suggestion(name, Key::ALL.iter().map(|key| key.name())),
-            names => format!(" (did you mean {names}?)"),
+        let meant = Vec::from_iter(meant.map(Key::name)).join(" or ");
+        let hint = if meant.is_empty() {
+            suggestion(name, Key::ALL.iter().map(|key| key.name()))
+        } else {
+            format!(" (did you mean {meant}?)")
         };
-        format!("unknown option `{name}`{hint}")
+        SettingError::UnknownOption {
+            name: name.to_owned(),
+            hint,
+        }
     }
 }
 
 impl FromStr for Key {
-    type Err = String;
+    type Err = SettingError;
 
-    fn from_str(name: &str) -> Result<Self, String> {
+    fn from_str(name: &str) -> Result<Self, SettingError> {
         // Stored runs and scenarios use the earlier name.
         if name == "racks" {
             return Ok(Key::Sites);
@@ -358,21 +364,25 @@ impl Setting {
     ///
     /// # Errors
     /// If the name is unknown or the value is invalid. The message suggests a similar name.
-    pub fn parse(name: &str, text: &str) -> Result<Self, String> {
+    pub fn parse(name: &str, text: &str) -> Result<Self, SettingError> {
         let parsed = name.parse::<Key>()?.parse(text);
-        parsed.map_err(|reason| format!("invalid value '{text}' for `{name}`: {reason}"))
+        parsed.map_err(|reason| SettingError::InvalidValue {
+            name: name.to_owned(),
+            text: text.to_owned(),
+            reason,
+        })
     }
 }
 
 /// Parses `NAME=VALUE`. For a boolean, a bare name means `NAME=true`.
 impl FromStr for Setting {
-    type Err = String;
+    type Err = SettingError;
 
-    fn from_str(pair: &str) -> Result<Self, String> {
+    fn from_str(pair: &str) -> Result<Self, SettingError> {
         match pair.split_once('=') {
             Some((name, text)) => Self::parse(name, text),
             None if pair.parse::<Key>()?.info().is_boolean() => Self::parse(pair, "true"),
-            None => Err(format!("`{pair}` needs a value; write {pair}=VALUE")),
+            None => Err(SettingError::MissingValue(pair.to_owned())),
         }
     }
 }
@@ -399,7 +409,7 @@ impl Serialize for Setting {
 impl<'de> Deserialize<'de> for Setting {
     fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let parsed = String::deserialize(deserializer)?.parse();
-        parsed.map_err(|reason: String| {
+        parsed.map_err(|reason: SettingError| {
             serde::de::Error::custom(format!("{reason}; use the plimsoll that stored it"))
         })
     }

@@ -6,8 +6,10 @@ use super::declarations::{Key, Setting, equivalent_option};
 impl Setting {
     /// Returns whether this sets the option `key`, directly or through a Kafka setting or a list of sites.
     pub fn sets(&self, key: Key) -> bool {
+        if self.key() == key {
+            return true;
+        }
         match self {
-            _ if self.key() == key => true,
             Self::BrokerConfig(config) | Self::TopicConfig(config) => config
                 .iter()
                 .any(|(name, _)| equivalent_option(name) == Some(key)),

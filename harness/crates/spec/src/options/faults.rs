@@ -4,6 +4,8 @@ use plimsoll_nemesis::faults::{
     Api, FaultGroup, FaultKind, Impairment, RequestFault, TargetSelector,
 };
 
+use super::error::ValueError;
+
 /// The fault kinds that a random schedule chooses from.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct FaultSet {
@@ -16,7 +18,8 @@ pub struct FaultSet {
 }
 
 impl FaultSet {
-    fn add(&mut self, kinds: impl IntoIterator<Item = FaultKind>) {
+    /// Adds those of `kinds` that are not in the set yet.
+    pub(crate) fn add(&mut self, kinds: impl IntoIterator<Item = FaultKind>) {
         for kind in kinds {
             if !self.kinds.contains(&kind) {
                 self.kinds.push(kind);
@@ -25,7 +28,7 @@ impl FaultSet {
     }
 
     /// Sets the strength of a packet fault, or the APIs of a request fault.
-    fn configure(&mut self, kind: FaultKind, value: &str) -> Result<(), String> {
+    fn configure(&mut self, kind: FaultKind, value: &str) -> Result<(), ValueError> {
         if let FaultKind::Request(action) = kind {
             let mut fault = RequestFault::once(action, TargetSelector::default());
             fault.apis = Api::parse_list(&Vec::from_iter(value.split('/')))?;
@@ -66,7 +69,7 @@ impl FaultSet {
 }
 
 /// Parses a list such as `kill,delay=50ms`, which may include groups. `none` is the empty set.
-pub fn parse_faults(text: &str) -> Result<FaultSet, String> {
+pub(super) fn parse_faults(text: &str) -> Result<FaultSet, ValueError> {
     let mut set = FaultSet::default();
     if text == "none" {
         return Ok(set);
@@ -90,10 +93,11 @@ pub fn parse_faults(text: &str) -> Result<FaultSet, String> {
     Ok(set)
 }
 
-fn parse_kind(name: &str) -> Result<FaultKind, String> {
+fn parse_kind(name: &str) -> Result<FaultKind, ValueError> {
     let groups = FaultGroup::ALL.map(FaultGroup::name).join(", ");
-    name.parse()
-        .map_err(|error| format!("{error}; or one of the groups {groups} and none"))
+    name.parse().map_err(|error| {
+        ValueError::Refused(format!("{error}; or one of the groups {groups} and none"))
+    })
 }
 
 /// The roles that random faults can target. Only a scenario can name a node or a rack.

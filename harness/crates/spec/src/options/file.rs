@@ -113,8 +113,10 @@ impl Table {
         let mut settings = Vec::new();
         for entry in entries {
             let key = entry.name.parse().map_err(|_| entry.unknown(other_keys))?;
-            let parsed = refusal(key).map_or_else(|| entry.value.settings(key), Err);
-            settings.extend(parsed.map_err(|reason| entry.error(&reason))?);
+            if let Some(reason) = refusal(key) {
+                return Err(entry.error(&reason));
+            }
+            settings.extend(entry.settings(key)?);
         }
         Ok(Matrix::from_iter(settings))
     }
@@ -168,26 +170,72 @@ impl Entry {
         self.position.error(reason)
     }
 
+    /// Returns the error for a key that is not an option.
     fn unknown(&self, other_keys: &[&str]) -> UsageError {
         let name = &self.name;
+        if other_keys.contains(&name.as_str()) {
+            return self.error(&format!("`{name}` must be a table; write [{name}]"));
+        }
         let options = Key::ALL.iter().map(|key| key.name());
         let nearest = nearest_name(name, options.chain(other_keys.iter().copied()));
         self.error(&match (nearest, &self.value) {
-            _ if other_keys.contains(&name.as_str()) => {
-                format!("`{name}` must be a table; write [{name}]")
-            }
             (Some(meant), Node::Table(_)) => {
                 format!("unknown table `{name}` (did you mean {meant}?)")
             }
             (Some(meant), _) if other_keys.contains(&meant) => {
                 format!("unknown option `{name}` (did you mean {meant}?)")
             }
-            (_, Node::Table(table)) => {
+            (None, Node::Table(table)) => {
                 let nested = table.pairs(&format!("{name}."));
-                Key::unknown(nested.first().map_or(name, |(dotted, _)| dotted))
+                Key::unknown(nested.first().map_or(name, |(dotted, _)| dotted)).to_string()
             }
-            _ => Key::unknown(name),
+            _ => Key::unknown(name).to_string(),
         })
+    }
+
+    /// Parses the values of the option `key`. An array has several, unless it is flat and the option
+    /// takes a list.
+    fn settings(&self, key: Key) -> Result<Vec<Setting>, UsageError> {
+        if key == Key::Sites && self.has_table() {
+            return Err(self.error(r#"`sites` is not a table; write sites = "east=n1+n2,west=n3""#));
+        }
+        let elements = self.value.elements();
+        let is_flat = elements.iter().all(|node| matches!(node, Node::Scalar(_)));
+        let values = if key.info().syntax_of(&self.text()) == Syntax::List && is_flat {
+            self.refuse_joined_lists(key)?;
+            std::slice::from_ref(&self.value)
+        } else {
+            elements
+        };
+        let name = key.name();
+        let parse = |value: &Node| {
+            Setting::parse(name, &value.text()).map_err(|error| self.error(&error.to_string()))
+        };
+        match values.len() {
+            0 => Err(self.error(&format!("the array of `{name}` is empty"))),
+            2.. if PER_RUN_OPTIONS.contains(&key) => {
+                Err(self.error(&format!("`{name}` takes one value")))
+            }
+            1..=VALUES_MAX => values.iter().map(parse).collect(),
+            _ => Err(self.error(&format!("`{name}` has more than {VALUES_MAX} values"))),
+        }
+    }
+
+    /// Refuses `["a,b", "c"]`, which looks like two values of a list option but would be one.
+    fn refuse_joined_lists(&self, key: Key) -> Result<(), UsageError> {
+        let items = self.items();
+        // The commas of `NAME=[A,B]` are part of one item.
+        let is_list = |item: &String| item.contains(',') && !item.contains('[');
+        if items.len() < 2 || !items.iter().any(is_list) {
+            return Ok(());
+        }
+        let array = |list: &str| Value::from(Vec::from_iter(list.split(',')));
+        let name = key.name();
+        let one = array(&self.text());
+        let several = Value::Array(items.iter().map(|item| array(item)).collect());
+        Err(self.error(&format!(
+            "`{name}` is ambiguous; write {one} for one list, or {several} for several values"
+        )))
     }
 }
 
@@ -206,50 +254,6 @@ impl Node {
         match self {
             Node::Array(items) => items,
             other => std::slice::from_ref(other),
-        }
-    }
-
-    /// Refuses `["a,b", "c"]`, which looks like two values of a list option but would be one.
-    fn refuse_joined_lists(&self, key: Key) -> Result<(), String> {
-        let items = Vec::from_iter(self.elements().iter().map(Node::text));
-        // The commas of `NAME=[A,B]` are part of one item.
-        let is_list = |item: &String| item.contains(',') && !item.contains('[');
-        if items.len() < 2 || !items.iter().any(is_list) {
-            return Ok(());
-        }
-        let array = |list: &str| Value::from(Vec::from_iter(list.split(',')));
-        let (name, one) = (key.name(), array(&self.text()));
-        let several = Value::Array(items.iter().map(|item| array(item)).collect());
-        Err(format!(
-            "`{name}` is ambiguous; write {one} for one list, or {several} for several values"
-        ))
-    }
-
-    /// An array has several values of the option, unless it is flat and the option takes a list.
-    fn settings(&self, key: Key) -> Result<Vec<Setting>, String> {
-        let is_table = |node: &Node| matches!(node, Node::Table(_));
-        if key == Key::Sites && self.elements().iter().any(is_table) {
-            return Err(r#"`sites` is not a table; write sites = "east=n1+n2,west=n3""#.to_owned());
-        }
-        let is_flat = self
-            .elements()
-            .iter()
-            .all(|node| matches!(node, Node::Scalar(_)));
-        let values = if key.info().syntax_of(&self.text()) == Syntax::List && is_flat {
-            self.refuse_joined_lists(key)?;
-            std::slice::from_ref(self)
-        } else {
-            self.elements()
-        };
-        let name = key.name();
-        match values.len() {
-            0 => Err(format!("the array of `{name}` is empty")),
-            2.. if PER_RUN_OPTIONS.contains(&key) => Err(format!("`{name}` takes one value")),
-            1..=VALUES_MAX => values
-                .iter()
-                .map(|value| Setting::parse(name, &value.text()))
-                .collect(),
-            _ => Err(format!("`{name}` has more than {VALUES_MAX} values")),
         }
     }
 }

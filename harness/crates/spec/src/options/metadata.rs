@@ -186,7 +186,7 @@ macro_rules! declare_options {
             ///
             /// # Errors
             /// The reason that `text` is invalid, without the option's name.
-            pub fn parse(self, text: &str) -> Result<Setting, String> {
+            pub fn parse(self, text: &str) -> Result<Setting, ValueError> {
                 match self { $($(Key::$variant => Ok(Setting::$variant($parser(text)?)),)+)+ }
             }
         }

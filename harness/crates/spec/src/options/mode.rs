@@ -61,6 +61,27 @@ impl ModeProperties {
     }
 }
 
+/// Text that is not a valid [`ModeChoice`].
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+pub enum ModeError {
+    /// No mode has this name.
+    #[error("unknown mode \"{0}\"; use one of {names}", names = Mode::NAMES.join(", "))]
+    UnknownMode(String),
+    /// This parameter has an invalid size of a quorum.
+    #[error("{0}: expected 1 to 100 replicas")]
+    InvalidQuorum(String),
+    /// The mode does not have the parameter.
+    #[error(
+        "mode {mode} has no setting \"{setting}\"; quorum has W=N, R=N, sloppy and last-write-wins, raft has lease"
+    )]
+    UnknownSetting {
+        /// The name of the mode.
+        mode: &'static str,
+        /// The parameter as it was written.
+        setting: String,
+    },
+}
+
 /// A replication mode with its parameters.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ModeChoice {
@@ -96,13 +117,10 @@ impl ModeChoice {
     ///
     /// # Errors
     /// If the mode is unknown, or a parameter is invalid for it.
-    pub fn parse(text: &str) -> Result<ModeChoice, String> {
+    pub fn parse(text: &str) -> Result<ModeChoice, ModeError> {
         let (name, settings) = text.split_once(':').unwrap_or((text, ""));
         let known = MODES.into_iter().find(|known| known.mode.name() == name);
-        let properties = known.ok_or_else(|| {
-            let names = Mode::NAMES.join(", ");
-            format!("unknown mode \"{name}\"; use one of {names}")
-        })?;
+        let properties = known.ok_or_else(|| ModeError::UnknownMode(name.to_owned()))?;
         let mut choice = ModeChoice {
             properties,
             ..ModeChoice::default()
@@ -113,10 +131,10 @@ impl ModeChoice {
         Ok(choice)
     }
 
-    fn set(&mut self, setting: &str) -> Result<(), String> {
+    fn set(&mut self, setting: &str) -> Result<(), ModeError> {
         let count = |text: &str| match text.parse::<u16>() {
             Ok(count) if (1..=100).contains(&count) => Ok(count),
-            _ => Err(format!("{setting}: expected 1 to 100 replicas")),
+            _ => Err(ModeError::InvalidQuorum(setting.to_owned())),
         };
         let has_quorums = self.properties.is_leaderless();
         match setting.split_once('=').unwrap_or((setting, "")) {
@@ -126,11 +144,10 @@ impl ModeChoice {
             ("last-write-wins", "") if has_quorums => self.last_write_wins = true,
             ("lease", "") if self.properties.uses_consensus => self.lease = true,
             _ => {
-                return Err(format!(
-                    "mode {} has no setting \"{setting}\"; quorum has W=N, R=N, sloppy and \
-                     last-write-wins, raft has lease",
-                    self.properties.mode.name()
-                ));
+                return Err(ModeError::UnknownSetting {
+                    mode: self.properties.mode.name(),
+                    setting: setting.to_owned(),
+                });
             }
         }
         Ok(())
@@ -175,12 +192,11 @@ impl fmt::Display for ModeChoice {
             (self.last_write_wins, "last-write-wins"),
             (self.lease, "lease"),
         ];
-        settings.extend(
-            flags
-                .iter()
-                .filter(|flag| flag.0)
-                .map(|flag| flag.1.to_owned()),
-        );
+        for (is_set, name) in flags {
+            if is_set {
+                settings.push(name.to_owned());
+            }
+        }
         if settings.is_empty() {
             Ok(())
         } else {

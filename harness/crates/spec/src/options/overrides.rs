@@ -66,7 +66,7 @@ impl Overrides {
                 let (old, new) = (old.pairs()?, added.pairs()?);
                 let both = new
                     .iter()
-                    .fold(old, |it, (name, value)| it.with(name, value));
+                    .fold(old, |pairs, (name, value)| pairs.with(name, value));
                 added.key().parse(&both.to_pairs()).ok()
             });
             all.with(merged.unwrap_or_else(|| added.clone()))
@@ -168,14 +168,17 @@ impl Setting {
 
 pub(super) fn flags<'a>(settings: impl Iterator<Item = &'a Setting>) -> String {
     let flag = |setting: &Setting| {
-        let (key, text) = (setting.key(), setting.text());
-        match key.info() {
-            info if !info.has_flag => format!(" --set {}", shell_quote(&setting.to_string())),
-            info if info.is_boolean() && text == "true" => format!(" {key}"),
-            info if info.is_boolean() || text.starts_with('-') => {
-                format!(" {key}={}", shell_quote(&text))
-            }
-            _ => format!(" {key} {}", shell_quote(&text)),
+        let key = setting.key();
+        let text = setting.text();
+        let info = key.info();
+        if !info.has_flag {
+            format!(" --set {}", shell_quote(&setting.to_string()))
+        } else if info.is_boolean() && text == "true" {
+            format!(" {key}")
+        } else if info.is_boolean() || text.starts_with('-') {
+            format!(" {key}={}", shell_quote(&text))
+        } else {
+            format!(" {key} {}", shell_quote(&text))
         }
     };
     settings
@@ -197,7 +200,7 @@ impl FromStr for Overrides {
 
     fn from_str(text: &str) -> Result<Self, UsageError> {
         text.split_whitespace()
-            .map(|word| word.parse().map_err(UsageError))
+            .map(|word| Ok(word.parse::<Setting>()?))
             .collect()
     }
 }

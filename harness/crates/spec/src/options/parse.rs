@@ -12,6 +12,8 @@ use plimsoll_engine::forward::Forwards;
 use plimsoll_engine::session::UNTIL_STOPPED_MS;
 use plimsoll_workloads::pipeline::{InputChoice, OutputChoice};
 
+use super::error::ValueError;
+
 /// The smallest record value, in bytes, that can hold the record's number.
 const SIZE_MIN: u32 = 10;
 const SIZE_MAX: u32 = 4 << 20;
@@ -20,15 +22,15 @@ const SITE_LATENCY_MS_MAX: u64 = 1000;
 /// Returns a parser for numbers in `range`.
 pub(super) fn number<T: FromStr + PartialOrd + Display>(
     range: RangeInclusive<T>,
-) -> impl Fn(&str) -> Result<T, String> {
+) -> impl Fn(&str) -> Result<T, ValueError> {
     move |text| {
         let number = text.parse().ok().filter(|number| range.contains(number));
         number.ok_or_else(|| {
-            format!(
-                "expected a number from {} to {}",
+            ValueError::expected(format!(
+                "a number from {} to {}",
                 range.start(),
                 range.end()
-            )
+            ))
         })
     }
 }
@@ -36,68 +38,71 @@ pub(super) fn number<T: FromStr + PartialOrd + Display>(
 /// Returns a parser for the variants of an enum that have these `names` in a history.
 pub(super) fn variant<T: serde::de::DeserializeOwned>(
     names: &[&str],
-) -> impl Fn(&str) -> Result<T, String> {
-    move |text| {
-        let value = serde_json::from_value(text.into())
-            .ok()
-            .filter(|_| names.contains(&text));
-        value.ok_or_else(|| format!("expected one of {}", names.join(", ")))
+) -> impl Fn(&str) -> Result<T, ValueError> {
+    move |text| match serde_json::from_value(text.into()) {
+        Ok(value) if names.contains(&text) => Ok(value),
+        _ => Err(ValueError::expected(format!("one of {}", names.join(", ")))),
     }
 }
 
-pub(super) fn boolean(text: &str) -> Result<bool, String> {
+pub(super) fn boolean(text: &str) -> Result<bool, ValueError> {
     text.parse()
-        .map_err(|_| "expected true or false".to_owned())
+        .map_err(|_| ValueError::expected("true or false"))
 }
 
-pub(super) fn path(text: &str) -> Result<PathBuf, String> {
+pub(super) fn path(text: &str) -> Result<PathBuf, ValueError> {
     match text {
-        "" => Err("expected a path".to_owned()),
+        "" => Err(ValueError::expected("a path")),
         _ => Ok(text.into()),
     }
 }
 
-pub(super) fn kafka_version(text: &str) -> Result<String, String> {
-    plimsoll_systems::check_version(text).map(|_| text.to_owned())
+pub(super) fn kafka_version(text: &str) -> Result<String, ValueError> {
+    plimsoll_systems::check_version(text)?;
+    Ok(text.to_owned())
 }
 
-pub(super) fn command(text: &str) -> Result<String, String> {
+pub(super) fn command(text: &str) -> Result<String, ValueError> {
     match text.trim() {
-        "" => Err("expected a shell command".to_owned()),
+        "" => Err(ValueError::expected("a shell command")),
         _ => Ok(text.to_owned()),
     }
 }
 
-pub(super) fn fields(text: &str) -> Result<String, String> {
+pub(super) fn fields(text: &str) -> Result<String, ValueError> {
     if text.split(',').any(|item| item.trim().is_empty()) {
-        Err("expected fields as a finding names them, such as /cache_hit,word 2".to_owned())
+        Err(ValueError::expected(
+            "fields as a finding names them, such as /cache_hit,word 2",
+        ))
     } else {
         Ok(text.to_owned())
     }
 }
 
-pub(super) fn outputs_per_input(text: &str) -> Result<OutputsPerInput, String> {
+pub(super) fn outputs_per_input(text: &str) -> Result<OutputsPerInput, ValueError> {
     match text {
         "latest" => Ok(OutputsPerInput::Latest),
         _ => number(1..=1000)(text)
             .map(OutputsPerInput::Each)
-            .map_err(|error| format!("{error}, or latest")),
+            .map_err(|error| ValueError::Refused(format!("{error}, or latest"))),
     }
 }
 
 /// Parses a Kafka topic name that is short enough for a partition's directory name.
-pub(super) fn topic(text: &str) -> Result<String, String> {
+pub(super) fn topic(text: &str) -> Result<String, ValueError> {
     let is_legal = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-');
     let is_valid = (1..=200).contains(&text.len()) && text.chars().all(is_legal);
     if is_valid && text != "." && text != ".." {
         Ok(text.to_owned())
     } else {
-        Err("expected 1 to 200 letters, digits, '.', '_' or '-'".to_owned())
+        Err(ValueError::expected(
+            "1 to 200 letters, digits, '.', '_' or '-'",
+        ))
     }
 }
 
 /// Parses topic names, or the address of another kind of input.
-pub(super) fn input(text: &str) -> Result<String, String> {
+pub(super) fn input(text: &str) -> Result<String, ValueError> {
     let choice = InputChoice {
         target: text.to_owned(),
         command: None,
@@ -107,19 +112,21 @@ pub(super) fn input(text: &str) -> Result<String, String> {
     }
     if text.contains("://") {
         let examples = InputChoice::examples().join(" or ");
-        return Err(format!("expected a topic, or a URL such as {examples}"));
+        return Err(ValueError::expected(format!(
+            "a topic, or a URL such as {examples}"
+        )));
     }
     topics(text)
 }
 
 /// Parses comma-separated topic names.
-pub(super) fn topics(text: &str) -> Result<String, String> {
+pub(super) fn topics(text: &str) -> Result<String, ValueError> {
     let names = text.split(',').map(|name| topic(name.trim()));
     Ok(names.collect::<Result<Vec<_>, _>>()?.join(","))
 }
 
 /// Parses a topic, or the address of another kind of output.
-pub(super) fn output(text: &str) -> Result<String, String> {
+pub(super) fn output(text: &str) -> Result<String, ValueError> {
     let choice = OutputChoice {
         target: Some(text.to_owned()),
         command: None,
@@ -132,7 +139,7 @@ pub(super) fn output(text: &str) -> Result<String, String> {
 }
 
 /// Parses comma-separated bug names. Some bugs have an effect only in combination.
-pub(super) fn bugs(text: &str) -> Result<String, String> {
+pub(super) fn bugs(text: &str) -> Result<String, ValueError> {
     let names = text
         .split(',')
         .map(|name| Bug::from_str(name).map(|bug| bug.name()));
@@ -140,7 +147,7 @@ pub(super) fn bugs(text: &str) -> Result<String, String> {
 }
 
 /// Parses a size in bytes, with an optional unit.
-pub(super) fn record_size(text: &str) -> Result<u32, String> {
+pub(super) fn record_size(text: &str) -> Result<u32, ValueError> {
     let digits = text.trim_end_matches(char::is_alphabetic);
     let factor = match text[digits.len()..].to_lowercase().as_str() {
         "" | "b" => Some(1),
@@ -153,34 +160,36 @@ pub(super) fn record_size(text: &str) -> Result<u32, String> {
     factor
         .and_then(|factor| digits.trim().parse::<u32>().ok()?.checked_mul(factor))
         .filter(|size| (SIZE_MIN..=SIZE_MAX).contains(size))
-        .ok_or_else(|| format!("expected {SIZE_MIN} bytes to 4MiB, such as 500 or 16KiB"))
+        .ok_or_else(|| {
+            ValueError::expected(format!("{SIZE_MIN} bytes to 4MiB, such as 500 or 16KiB"))
+        })
 }
 
 /// Parses a duration, or `none` for a run that only a signal ends.
-pub(super) fn time_limit(text: &str) -> Result<Duration, String> {
+pub(super) fn time_limit(text: &str) -> Result<Duration, ValueError> {
     match text {
         "none" => Ok(Duration {
             ms: UNTIL_STOPPED_MS,
         }),
-        _ => parse_duration(text),
+        _ => Ok(parse_duration(text)?),
     }
 }
 
-pub(super) fn site_latency(text: &str) -> Result<Duration, String> {
+pub(super) fn site_latency(text: &str) -> Result<Duration, ValueError> {
     let latency = parse_duration(text)?;
     if latency.ms <= SITE_LATENCY_MS_MAX {
         Ok(latency)
     } else {
-        Err(format!(
-            "expected up to {SITE_LATENCY_MS_MAX}ms, such as 20ms; a number without a unit is seconds"
-        ))
+        Err(ValueError::expected(format!(
+            "up to {SITE_LATENCY_MS_MAX}ms, such as 20ms; a number without a unit is seconds"
+        )))
     }
 }
 
-pub(super) fn forwards(text: &str) -> Result<Forwards, String> {
+pub(super) fn forwards(text: &str) -> Result<Forwards, ValueError> {
     match text {
         "" => Ok(Forwards::default()),
-        _ => Forwards::parse(text),
+        _ => Ok(Forwards::parse(text)?),
     }
 }
 
@@ -190,10 +199,10 @@ mod tests {
 
     #[test]
     fn an_unknown_kind_of_input_gets_a_valid_example_of_each_known_one() {
-        let error = input("ftp://localhost/orders").unwrap_err();
+        let error = input("ftp://localhost/orders").unwrap_err().to_string();
         for example in InputChoice::examples() {
             assert!(error.contains(example), "{error}");
-            assert_eq!(input(example).as_deref(), Ok(example));
+            assert_eq!(input(example).unwrap(), example);
         }
     }
 }

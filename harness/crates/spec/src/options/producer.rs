@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use plimsoll_engine::usage::UsageError;
 use plimsoll_systems::client_library::{ClientChoice, Library};
 use plimsoll_workloads::transport::Security;
 
@@ -24,7 +25,11 @@ pub fn report_limit(options: &Options) -> Duration {
         Some(_) if options.scenario.is_some() => options.time_limit.ms,
         _ => 0,
     };
-    let default_ms = u64::from(options.keeps_client_timers()) * LIBRARY_HOLD_MS;
+    let default_ms = if options.keeps_client_timers() {
+        LIBRARY_HOLD_MS
+    } else {
+        0
+    };
     let hold_ms = options.client_config.hold_limit_ms() + default_ms;
     Duration::from_millis(hold_ms + fault_ms + REPORT_GRACE_MS)
 }
@@ -78,14 +83,16 @@ fn short_timers(options: &Options) -> impl Iterator<Item = (&'static str, u64)> 
 pub fn security_settings(
     client: &ClientChoice,
     security: &Security,
-) -> Result<BTreeMap<String, String>, String> {
+) -> Result<BTreeMap<String, String>, UsageError> {
+    if security.is_plaintext() || !client.is_library() {
+        return Ok(BTreeMap::new());
+    }
     match client.bundled() {
-        _ if security.is_plaintext() || !client.is_library() => Ok(BTreeMap::new()),
-        Some(Library::Java) => security.java_settings(),
-        Some(Library::ConfluentKafka) => security.librdkafka_settings(),
-        _ => Err(format!(
+        Some(Library::Java) => security.java_settings().map_err(UsageError),
+        Some(Library::ConfluentKafka) => security.librdkafka_settings().map_err(UsageError),
+        _ => Err(UsageError(format!(
             "--client {client} connects only to PLAINTEXT listeners; use --client java or confluent-kafka, or omit --client"
-        )),
+        ))),
     }
 }
 

@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use super::error::ValueError;
 use super::parse;
 
 const VARIED: &str = "up-to-";
@@ -17,7 +18,7 @@ pub struct RecordSize {
 
 impl RecordSize {
     /// Parses a value such as `500`, `16KiB` or `up-to-16KiB`.
-    pub(super) fn parse(text: &str) -> Result<Self, String> {
+    pub(super) fn parse(text: &str) -> Result<Self, ValueError> {
         let limit = text.strip_prefix(VARIED);
         Ok(Self {
             bytes: parse::record_size(limit.unwrap_or(text))?,

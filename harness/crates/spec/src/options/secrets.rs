@@ -6,6 +6,7 @@ use plimsoll_engine::usage::UsageError;
 use plimsoll_report::secret;
 
 use super::declarations::{Key, Options, Setting};
+use super::error::SettingError;
 use crate::run_spec::RunSpec;
 
 /// Kafka settings are not among these, because they are refused if they contain a secret.
@@ -60,7 +61,8 @@ impl RunSpec {
     ///
     /// # Errors
     /// If the name or the value is invalid.
-    pub fn restore_secret(&mut self, name: &str, value: &str) -> Result<(), String> {
-        Setting::parse(name, value).map(|setting| self.options.set(setting))
+    pub fn restore_secret(&mut self, name: &str, value: &str) -> Result<(), SettingError> {
+        self.options.set(Setting::parse(name, value)?);
+        Ok(())
     }
 }

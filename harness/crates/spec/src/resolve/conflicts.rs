@@ -136,7 +136,8 @@ impl Options {
         if self.stop_on_violation && !workload.has_streaming_checker {
             return Some("--stop-on-violation applies only to --workload log".to_owned());
         }
-        let (mode, factor) = (&self.mode, self.replication_factor);
+        let mode = &self.mode;
+        let factor = self.replication_factor;
         if !mode.properties.is_leaderless() {
             return None;
         }
@@ -154,7 +155,8 @@ impl Options {
     }
 
     fn system_conflict(&self) -> Option<String> {
-        let (system, defaults) = (self.system.properties, Options::default());
+        let system = self.system.properties;
+        let defaults = Options::default();
         for (key, reason) in SYSTEM_OPTIONS {
             if self.get(key) != defaults.get(key) && !system.own_options.contains(&key.name()) {
                 return Some(format!("{key} {reason}"));
@@ -173,8 +175,8 @@ impl Options {
 
     fn client_conflict(&self) -> Option<String> {
         if !self.client.is_library() {
-            let advice = "churn=topics requires a client library; add one, such as --client java";
-            return self.changes_topics().then(|| advice.to_owned());
+            let message = "churn=topics requires a client library; add one, such as --client java";
+            return self.changes_topics().then(|| message.to_owned());
         }
         if self.idempotent && self.retries == Some(0) {
             return Some(format!(
@@ -216,7 +218,8 @@ impl Options {
     }
 
     fn site_conflict(&self) -> Option<String> {
-        let (sites, nodes) = (self.sites.as_ref()?, self.nodes);
+        let sites = self.sites.as_ref()?;
+        let nodes = self.nodes;
         if matches!(sites, Sites::Count(count) if *count > nodes) {
             return Some(format!(
                 "sites={sites} exceeds --nodes {nodes}; raise --nodes or lower `sites`"

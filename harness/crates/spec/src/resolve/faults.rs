@@ -15,7 +15,7 @@ use crate::capabilities::Capabilities;
 use crate::options::{Key, Options, Setting};
 use crate::planned_faults::PlannedFaults;
 use crate::run_spec::RunSpec;
-use crate::scenario::{INCIDENTS, RunBounds, Scenario, selectors};
+use crate::scenario::{RunBounds, Scenario, selectors};
 
 /// The smallest controller quorum that survives the loss of a voter.
 const TOLERANT_QUORUM: usize = 3;
@@ -149,13 +149,16 @@ pub fn check_nodes(
     };
     if let Some(layout) = layout {
         check_racks(options, scenario, layout)?;
-        scenario.map_or(Ok(()), |scenario| {
-            check_voting_leader(options, scenario, layout)
-        })?;
+        if let Some(scenario) = scenario {
+            check_voting_leader(options, scenario, layout)?;
+        }
     }
     let problem =
         scenario.and_then(|scenario| scenario.on_topic(&options.topic).bounds_error(&bounds));
-    problem.map(unsupported).map_or(Ok(()), Err)
+    match problem {
+        Some(problem) => Err(unsupported(problem)),
+        None => Ok(()),
+    }
 }
 
 /// An incident picks a leader that is also a voter, because its failure can stop the quorum. If the
@@ -165,7 +168,6 @@ fn check_voting_leader(
     scenario: &Scenario,
     layout: &Layout,
 ) -> anyhow::Result<()> {
-    let is_incident = INCIDENTS.iter().any(|(name, _)| *name == scenario.name);
     let mut targets = flatten(&scenario.steps)
         .into_iter()
         .flat_map(|step| selectors(&step.action));
@@ -173,7 +175,11 @@ fn check_voting_leader(
     let (voters, others): (Vec<_>, Vec<_>) =
         layout.nodes.iter().partition(|node| node.is_controller);
     let is_fragile = voters.len() < TOLERANT_QUORUM && voters.iter().any(|voter| voter.is_broker);
-    if is_incident && hits_leader && is_fragile && usize::from(options.partitions) <= others.len() {
+    if scenario.is_incident()
+        && hits_leader
+        && is_fragile
+        && usize::from(options.partitions) <= others.len()
+    {
         return Err(unsupported(format!(
             "the result depends on whether the leader is also a controller; add --partitions {} so that every broker leads one",
             layout.nodes.iter().filter(|node| node.is_broker).count()

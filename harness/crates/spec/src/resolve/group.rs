@@ -52,9 +52,9 @@ impl Options {
             .settings()
             .iter()
             .find_map(|(name, value)| {
-                let advice = self.group_setting_conflict(name, value)?;
+                let hint = self.group_setting_conflict(name, value)?;
                 Some(format!(
-                    "--workload group does not accept this value of {name}; {advice}"
+                    "--workload group does not accept this value of {name}; {hint}"
                 ))
             })
     }
@@ -82,11 +82,11 @@ impl Options {
             }
             // It applies to the input.
             "compression.type" => return None,
-            // One file often configures both kinds of client.
-            _ if is_producer_only(name) && !self.client_config.is_from_file => {
-                "members have no producer"
+            _ => {
+                // One file often configures both kinds of client.
+                let is_unused = is_producer_only(name) && !self.client_config.is_from_file;
+                return is_unused.then_some("members have no producer");
             }
-            _ => return None,
         })
     }
 }

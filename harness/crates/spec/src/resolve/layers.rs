@@ -8,7 +8,7 @@ use plimsoll_systems::{Description, Protocol};
 
 use crate::capabilities::Capabilities;
 use crate::options::config_names::suggestion;
-use crate::options::{Flush, Key, Options, Overrides, Setting, equivalent_option};
+use crate::options::{Flush, Key, Options, Overrides, Setting, SettingError, equivalent_option};
 use crate::scenario::{self, Scenario};
 
 /// Scenario options that a discovered cluster determines. The steps adapt to the cluster instead.
@@ -100,7 +100,8 @@ impl<'a> Layers<'a> {
     /// Applies the restrictions and the options of the system description.
     pub fn add_system(&mut self, description: &Description) -> anyhow::Result<()> {
         let system = self.options.system.to_string();
-        let invalid = |reason| UsageError(format!("the description of {system}: {reason}"));
+        let invalid =
+            |reason: SettingError| UsageError(format!("the description of {system}: {reason}"));
         let refused = description
             .unsupported
             .iter()
@@ -210,15 +211,19 @@ fn is_compacted(options: &Options) -> bool {
 
 /// Checks the built-in broker's topic settings here, because a simulated run has no preflight step.
 fn check_topic_config(options: &Options) -> Result<(), UsageError> {
-    let known = || KEYS.iter().map(|key| key.name);
-    let mut names = options.topic_config.iter().map(|(name, _)| name);
-    match names.find(|name| !known().any(|known| known == *name)) {
-        Some(name) if options.system.properties.has_known_settings => Err(UsageError(format!(
-            "--topic-config: the built-in broker does not support {name}{}; use --system kafka, or see docs/reference/broker.md",
-            suggestion(name, known())
-        ))),
-        _ => Ok(()),
+    if !options.system.properties.has_known_settings {
+        return Ok(());
     }
+    let known = || KEYS.iter().map(|key| key.name);
+    for (name, _) in options.topic_config.iter() {
+        if known().all(|known| known != name) {
+            return Err(UsageError(format!(
+                "--topic-config: the built-in broker does not support {name}{}; use --system kafka, or see docs/reference/broker.md",
+                suggestion(name, known())
+            )));
+        }
+    }
+    Ok(())
 }
 
 fn check_broker_config(options: &Options, description: &Description) -> Result<(), UsageError> {
@@ -236,26 +241,20 @@ fn check_broker_config(options: &Options, description: &Description) -> Result<(
     ))
 }
 
-/// Returns the options of which the description of a key-value store makes no use, with advice.
+/// Returns the options of which the description of a key-value store makes no use, each with a hint.
 fn unread_by_store(description: &Description) -> Vec<(Key, &'static str)> {
+    let mut unread = Vec::new();
+    if description.speaks.store().is_none() {
+        return unread;
+    }
     let reads = |names: &[&str]| names.iter().any(|name| description.uses(name));
-    let has_controllers =
-        description.controller.is_some() || reads(&["roles", "controllers", "quorum"]);
-    let options = [
-        (
-            Key::Flush,
-            reads(&["flush", "flush_batch"]),
-            "use its own setting, as in --system redis:fsync=always (see docs/reference/systems.md)",
-        ),
-        (
-            Key::Controllers,
-            has_controllers,
-            "its description has no command for a dedicated controller",
-        ),
-    ];
-    let is_store = description.speaks.store().is_some();
-    let unread = options
-        .into_iter()
-        .filter(|(_, is_read, _)| is_store && !is_read);
-    unread.map(|(key, _, advice)| (key, advice)).collect()
+    if !reads(&["flush", "flush_batch"]) {
+        let hint = "use its own setting, as in --system redis:fsync=always (see docs/reference/systems.md)";
+        unread.push((Key::Flush, hint));
+    }
+    if description.controller.is_none() && !reads(&["roles", "controllers", "quorum"]) {
+        let hint = "its description has no command for a dedicated controller";
+        unread.push((Key::Controllers, hint));
+    }
+    unread
 }

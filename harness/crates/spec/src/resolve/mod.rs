@@ -27,7 +27,7 @@ pub use self::up::UP_OPTIONS;
 use crate::capabilities::Capabilities;
 use crate::options::{Key, Options, Overrides, Setting};
 use crate::run_spec::RunSpec;
-use crate::scenario::{INCIDENTS, leaderless};
+use crate::scenario::leaderless;
 
 /// Time for setup, the final read and checking.
 const ALLOWANCE: Duration = Duration::from_secs(120);
@@ -85,7 +85,7 @@ pub fn resolve(
         ..
     } = layers;
     if let Some(scenario) = &mut scenario
-        && INCIDENTS.iter().any(|(name, _)| *name == scenario.name)
+        && scenario.is_incident()
         && !options.has_leaders(&description)
     {
         leaderless::adapt(&mut scenario.steps);
@@ -117,7 +117,10 @@ pub fn resolve(
 /// # Errors
 /// A message that says how to fix the first conflict.
 pub fn conflict(options: &Options) -> Result<(), UsageError> {
-    options.conflict().map(UsageError).map_or(Ok(()), Err)
+    match options.conflict() {
+        Some(message) => Err(UsageError(message)),
+        None => Ok(()),
+    }
 }
 
 fn validate(spec: &RunSpec, cluster: &Capabilities) -> anyhow::Result<()> {

@@ -1,11 +1,14 @@
 //! The options and defaults of `plimsoll up`, whose clients are the user's own.
 
 use anyhow::ensure;
+use plimsoll_engine::duration::Duration;
+use plimsoll_engine::session::{Placement, UNTIL_STOPPED_MS};
 use plimsoll_engine::usage::{UsageError, usage_error};
+use plimsoll_nemesis::faults::{FaultGroup, FaultKind, RequestAction};
 use plimsoll_systems::{Description, Protocol};
 
 use super::layers::Layers;
-use crate::options::{Key, Overrides};
+use crate::options::{FaultSet, Key, Overrides, Setting};
 
 /// The options that `plimsoll up` takes.
 #[rustfmt::skip]
@@ -18,10 +21,20 @@ pub const UP_OPTIONS: [Key; 32] = [
     Key::TornWrites, Key::SettleLimit, Key::Seed, Key::Strict, Key::Out, Key::SiteLatency,
 ];
 /// The run's own topic stays empty. It shows when a broker has loaded its replicas.
-const DEFAULTS: &str = "topic=_plimsoll partitions=1 time-limit=none client-placement=everywhere";
-/// The faults that cost nothing until a step injects them.
-const STEP_FAULTS: &str =
-    "process,network,request,reject-request,delay-response,stale-metadata,black-hole";
+const TOPIC: &str = "_plimsoll";
+/// The groups of faults that cost nothing until a step injects them.
+const STEP_GROUPS: [FaultGroup; 3] = [
+    FaultGroup::Process,
+    FaultGroup::Network,
+    FaultGroup::Request,
+];
+/// The request faults that are in none of those groups, and cost nothing either.
+const STEP_REQUESTS: [RequestAction; 4] = [
+    RequestAction::RejectRequest,
+    RequestAction::DelayResponse,
+    RequestAction::StaleMetadata,
+    RequestAction::BlackHole,
+];
 
 /// Returns whether an option is chosen by the user, or observed in the clients' requests.
 pub(super) fn applies(key: Key) -> bool {
@@ -49,14 +62,45 @@ pub(super) fn add_defaults(
             "--enable-faults is for steps, which --faults replaces with random faults; remove one"
         )
     );
-    let enabled = options
-        .enable_faults
-        .iter()
-        .flat_map(|faults| &faults.kinds);
-    let enabled = String::from_iter(enabled.map(|kind| format!(",{}", kind.name())));
-    let replicas = options.replication_factor.min(options.nodes);
-    let defaults =
-        format!("{DEFAULTS} replication-factor={replicas} faults={STEP_FAULTS}{enabled}");
-    layers.add_defaults(&defaults.parse::<Overrides>().map_err(anyhow::Error::msg)?);
+    let defaults = Overrides::from_iter([
+        Setting::Topic(TOPIC.to_owned()),
+        Setting::Partitions(1),
+        Setting::TimeLimit(Duration {
+            ms: UNTIL_STOPPED_MS,
+        }),
+        Setting::ClientPlacement(Placement::Everywhere),
+        Setting::ReplicationFactor(options.replication_factor.min(options.nodes)),
+        Setting::Faults(step_faults(options.enable_faults.as_ref())),
+    ]);
+    layers.add_defaults(&defaults);
     Ok(())
+}
+
+/// Returns the faults that steps may inject, including those that the user has `enabled`.
+fn step_faults(enabled: Option<&FaultSet>) -> FaultSet {
+    let mut faults = FaultSet::default();
+    faults.add(STEP_GROUPS.into_iter().flat_map(FaultGroup::kinds));
+    faults.add(STEP_REQUESTS.map(FaultKind::Request));
+    if let Some(enabled) = enabled {
+        faults.add(enabled.kinds.iter().copied());
+    }
+    faults
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn steps_may_inject_the_free_faults_and_the_enabled_ones() {
+        let enabled = FaultSet {
+            kinds: vec![FaultKind::Power, FaultKind::Kill],
+            ..FaultSet::default()
+        };
+        let expected = "faults=process,network,request,reject-request,delay-response,stale-metadata,black-hole,power";
+        assert_eq!(
+            Setting::Faults(step_faults(Some(&enabled))),
+            expected.parse::<Setting>().unwrap()
+        );
+    }
 }

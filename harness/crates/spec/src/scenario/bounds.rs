@@ -34,7 +34,7 @@ impl Scenario {
     }
 
     /// Returns a message for the first step that is outside `bounds`.
-    pub fn bounds_error(&self, bounds: &RunBounds) -> Option<String> {
+    pub(crate) fn bounds_error(&self, bounds: &RunBounds) -> Option<String> {
         let mut bounds = bounds.clone();
         for step in flatten(&self.steps) {
             if let Some(reason) = selectors(&step.action)

@@ -32,7 +32,7 @@ const WITHOUT_EFFECT_ON_STEPS: [Key; 7] = [
 impl Scenario {
     /// Updates the expectation for the user's options. It becomes unknown if they change a relevant
     /// option that `expect-loss-with` does not cover.
-    pub fn adjust_expectation(&mut self, overrides: &Overrides) {
+    pub(crate) fn adjust_expectation(&mut self, overrides: &Overrides) {
         // Such a scenario says what any application or mirror should do, and predicts no outcome.
         let options = self.options.options();
         if (options.is_app() || options.workload.is_mirror()) && self.expect_loss.is_none() {
@@ -65,7 +65,9 @@ impl Scenario {
             }
         }
         // The original text assumes the scenario's options.
-        if let Some(note) = note.filter(|_| !self.expect.is_empty()) {
+        if let Some(note) = note
+            && !self.expect.is_empty()
+        {
             let written = self.expect.trim().trim_end_matches('.');
             self.expect = format!("{written}. {note}");
         }

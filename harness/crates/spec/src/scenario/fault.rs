@@ -7,6 +7,8 @@ use plimsoll_nemesis::faults::{
 };
 use serde::Deserialize;
 
+use super::error::StepError;
+
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub(super) struct RawFault {
@@ -39,32 +41,40 @@ pub(super) struct RawFault {
 }
 
 /// Parses a duration into milliseconds.
-pub(super) fn time(value: &toml::Value) -> Result<u64, String> {
+pub(super) fn time(value: &toml::Value) -> Result<u64, StepError> {
     let text = scalar_text("at", value.clone())?;
-    parse_duration(&text).map(|d| d.ms)
+    Ok(parse_duration(&text)?.ms)
 }
 
 /// Parses a salt. It may be a string, because TOML integers are less than 2^63.
-fn salt(value: toml::Value) -> Result<u64, String> {
+fn salt(value: toml::Value) -> Result<u64, StepError> {
     let text = scalar_text("salt", value)?;
-    text.parse()
-        .map_err(|_| format!("`salt` must be a non-negative integer, found {text}"))
+    text.parse().map_err(|_| {
+        StepError::wrong_value("salt", format!("a non-negative integer, found {text}"))
+    })
 }
 
-pub(super) fn partition(value: toml::Value) -> Result<String, String> {
+pub(super) fn partition(value: toml::Value) -> Result<String, StepError> {
     match value {
         toml::Value::String(name) => Ok(name),
         toml::Value::Integer(number) => Ok(number.to_string()),
-        other => Err(format!(
-            "`partition` must be a number or a name, found {}",
-            other.type_str()
+        other => Err(StepError::wrong_value(
+            "partition",
+            format!("a number or a name, found {}", other.type_str()),
         )),
     }
 }
 
 /// Parses a role. Any other name refers to a node.
 pub(super) fn target(name: &str) -> TargetRole {
-    let nth_follower = || name.strip_prefix("follower-")?.parse().ok();
+    if let Some(rack) = name.strip_prefix("rack:") {
+        return TargetRole::NamedRack(rack.to_owned());
+    }
+    if let Some(number) = name.strip_prefix("follower-")
+        && let Ok(nth @ 1..) = number.parse()
+    {
+        return TargetRole::Follower(nth);
+    }
     match name {
         "random" => TargetRole::Random,
         "leader" => TargetRole::Leader,
@@ -75,18 +85,16 @@ pub(super) fn target(name: &str) -> TargetRole {
         "coordinator" => TargetRole::Coordinator,
         "app" => TargetRole::App,
         "rack" => TargetRole::Rack,
-        _ if name.starts_with("rack:") => TargetRole::NamedRack(name["rack:".len()..].to_owned()),
-        _ => match nth_follower() {
-            Some(nth @ 1..) => TargetRole::Follower(nth),
-            _ => TargetRole::Node(name.to_owned()),
-        },
+        _ => TargetRole::Node(name.to_owned()),
     }
 }
 
-fn selector(raw: &RawFault) -> Result<TargetSelector, String> {
+fn selector(raw: &RawFault) -> Result<TargetSelector, StepError> {
     let after_ms = raw.after.as_ref().map(time).transpose()?;
     if after_ms.is_some() && raw.when.is_none() {
-        return Err("`after` requires a trigger event in `when`".to_owned());
+        return Err(StepError::invalid(
+            "`after` requires a trigger event in `when`",
+        ));
     }
     Ok(TargetSelector {
         role: raw.target.as_deref().map_or(TargetRole::Random, target),
@@ -101,30 +109,42 @@ fn selector(raw: &RawFault) -> Result<TargetSelector, String> {
 }
 
 /// Validates a fault.
-pub(super) fn fault(raw: RawFault) -> Result<Fault, String> {
+pub(super) fn fault(raw: RawFault) -> Result<Fault, StepError> {
     let mut selector = selector(&raw)?;
     let kind = raw.kind;
     if kind == FaultKind::Rescale {
         if raw.target.is_some() && selector.role != TargetRole::App {
-            return Err("a rescale fault adds a new instance; remove `target`".to_owned());
+            return Err(StepError::invalid(
+                "a rescale fault adds a new instance; remove `target`",
+            ));
         }
         selector.role = TargetRole::App;
     }
     let is_network_fault = kind == FaultKind::Partition || kind.is_impairment();
     if raw.how.is_some() && kind != FaultKind::Kill {
-        return Err("`how` applies only to kill faults".to_owned());
+        return Err(StepError::MisplacedKey {
+            key: "how",
+            kinds: "kill",
+        });
     }
     if (raw.shape.is_some() || raw.plane.is_some()) && !is_network_fault {
-        return Err("`shape` and `plane` apply only to network faults".to_owned());
-    }
-    if raw.strength.is_some() && !kind.is_impairment() {
-        return Err(format!(
-            "`strength` does not apply to {} faults",
-            kind.name()
+        return Err(StepError::invalid(
+            "`shape` and `plane` apply only to network faults",
         ));
     }
-    if let Some(field) = raw.request_field().filter(|_| !kind.affects_requests()) {
-        return Err(format!("`{field}` applies only to request faults"));
+    if raw.strength.is_some() && !kind.is_impairment() {
+        return Err(StepError::invalid(format!(
+            "`strength` does not apply to {} faults",
+            kind.name()
+        )));
+    }
+    if !kind.affects_requests()
+        && let Some(key) = raw.request_field()
+    {
+        return Err(StepError::MisplacedKey {
+            key,
+            kinds: "request",
+        });
     }
     let plane = raw.plane.unwrap_or_default();
     Ok(match kind {
@@ -133,7 +153,9 @@ pub(super) fn fault(raw: RawFault) -> Result<Fault, String> {
             mode: raw.how.unwrap_or_default(),
         }),
         FaultKind::Partition => {
-            let shape = raw.shape.ok_or("a network partition needs a `shape`")?;
+            let shape = raw
+                .shape
+                .ok_or(StepError::missing_key("a network partition", "shape"))?;
             Fault::Partition(Partition {
                 shape,
                 selector,
@@ -142,32 +164,32 @@ pub(super) fn fault(raw: RawFault) -> Result<Fault, String> {
         }
         FaultKind::Request(action) => Fault::Request(raw.request_fault(action, selector)?.into()),
         kind if !kind.is_impairment() => {
-            Fault::on_nodes(kind, selector).ok_or("this fault needs a `shape`")?
+            Fault::on_nodes(kind, selector).ok_or(StepError::missing_key("this fault", "shape"))?
         }
         _ => {
             let strength = raw
                 .strength
                 .as_deref()
-                .ok_or("a packet fault needs a `strength`")?;
+                .ok_or(StepError::missing_key("a packet fault", "strength"))?;
             Fault::Impair(ImpairmentFault {
                 shape: raw.shape.unwrap_or(GrudgeShape::IsolateOne),
                 selector,
                 plane,
-                impairment: Impairment::parse(kind, strength)?,
+                impairment: Impairment::parse(kind, strength).map_err(StepError::Invalid)?,
             })
         }
     })
 }
 
 /// Converts the number or string of the key `key` to text.
-fn scalar_text(key: &str, value: toml::Value) -> Result<String, String> {
+fn scalar_text(key: &str, value: toml::Value) -> Result<String, StepError> {
     match value {
         toml::Value::String(text) => Ok(text),
         toml::Value::Integer(number) => Ok(number.to_string()),
         toml::Value::Float(number) => Ok(number.to_string()),
-        other => Err(format!(
-            "`{key}` must be a string or a number, found {}",
-            other.type_str()
+        other => Err(StepError::wrong_value(
+            key,
+            format!("a string or a number, found {}", other.type_str()),
         )),
     }
 }

@@ -11,7 +11,7 @@ use plimsoll_nemesis::schedule::script::{
 };
 use serde::{Deserialize, Serialize};
 
-use crate::options::{Key, Overrides, Setting, Table};
+use crate::options::{Key, Overrides, Setting, SettingError, Table};
 
 /// The default time limit of a scenario that ends with its last step.
 const STEPS_TIME_LIMIT: Duration = Duration { ms: 30 * 60_000 };
@@ -77,21 +77,22 @@ impl Scenario {
                 "a scenario cannot set the `scenario` option".to_owned(),
             ));
         }
-        let steps = super::steps::parse_steps(raw.steps).map_err(invalid)?;
+        let steps =
+            super::steps::parse_steps(raw.steps).map_err(|error| invalid(error.to_string()))?;
         if !is_timed(&steps) && !options.contains(Key::TimeLimit) {
             options.set(Setting::TimeLimit(STEPS_TIME_LIMIT));
         }
         let conditions = raw.expect_loss_with.into_iter();
         let expect_loss_with = conditions
             .map(|(setting, loss)| Ok((setting.parse()?, loss)))
-            .collect::<Result<_, String>>()
+            .collect::<Result<_, SettingError>>()
             .map_err(|reason| invalid(format!("expect-loss-with: {reason}")))?;
-        let (title, expect) = (raw.title, raw.expect);
+
         Ok(Scenario {
             name: name.to_owned(),
-            title,
+            title: raw.title,
             minimized: raw.minimized,
-            expect,
+            expect: raw.expect,
             expect_loss: raw.expect_loss,
             expect_loss_with,
             options,

@@ -4,6 +4,7 @@
 //! are compiled into the binary.
 
 mod bounds;
+mod error;
 mod expectation;
 mod fault;
 mod file;
@@ -14,6 +15,7 @@ mod write;
 
 pub(crate) use bounds::RunBounds;
 pub use bounds::selectors;
+pub use error::StepError;
 pub use file::Scenario;
 pub use steps::{StepParser, parse_steps};
 pub use write::step_table;
@@ -134,6 +136,13 @@ pub const MIRROR_INCIDENTS: &[(&str, &str)] = &[
     bundled!("mirror-topic-recreated"),
     bundled!("mirror-group-failover"),
 ];
+
+impl Scenario {
+    /// Returns whether this is one of the [`INCIDENTS`].
+    pub(crate) fn is_incident(&self) -> bool {
+        INCIDENTS.iter().any(|(name, _)| *name == self.name)
+    }
+}
 
 /// Loads the scenario file at `name`, or else the bundled scenario with the same file stem.
 ///

@@ -7,6 +7,7 @@ use plimsoll_nemesis::faults::{Api, Percent, RequestAction, RequestFault, Target
 use plimsoll_nemesis::schedule::UNTIL_HEALED_MS;
 use toml::Value;
 
+use super::error::StepError;
 use super::fault::{RawFault, time};
 
 /// The `count` of a fault that hits requests until it is healed.
@@ -38,10 +39,12 @@ impl RawFault {
         &self,
         action: RequestAction,
         selector: TargetSelector,
-    ) -> Result<RequestFault, String> {
+    ) -> Result<RequestFault, StepError> {
         let default = RequestFault::once(action, selector);
-        let percent =
-            |text| Percent::parse(text).ok_or("`chance` must be a percentage such as \"25%\"");
+        let percent = |text| {
+            Percent::parse(text)
+                .ok_or_else(|| StepError::wrong_value("chance", "a percentage such as \"25%\""))
+        };
         let fault = RequestFault {
             apis: self.api.as_ref().map_or(Ok(Vec::new()), apis)?,
             committed: self.committed,
@@ -60,28 +63,30 @@ impl RawFault {
             in_background: self.background.unwrap_or(false),
             ..default
         };
-        fault.validate().map(|()| fault)
+        fault.validate().map_err(StepError::Invalid)?;
+        Ok(fault)
     }
 }
 
-fn apis(value: &Value) -> Result<Vec<Api>, String> {
+fn apis(value: &Value) -> Result<Vec<Api>, StepError> {
     let names = value
         .as_array()
         .map_or(std::slice::from_ref(value), Vec::as_slice);
     let names: Option<Vec<_>> = names.iter().map(Value::as_str).collect();
-    Api::parse_list(&names.ok_or("an API is a name such as \"Produce\"")?)
+    let names = names.ok_or_else(|| StepError::invalid("an API is a name such as \"Produce\""))?;
+    Api::parse_list(&names).map_err(StepError::Invalid)
 }
 
 pub(super) fn apis_value(apis: &[Api]) -> Value {
     Vec::from_iter(apis.iter().map(Api::to_string)).into()
 }
 
-fn count(value: &Value) -> Result<Option<NonZeroU32>, String> {
+fn count(value: &Value) -> Result<Option<NonZeroU32>, StepError> {
     if value.as_str() == Some(ALL) {
         return Ok(None);
     }
     let count = value.clone().try_into().map(Some);
-    count.map_err(|_| format!("`count` must be a positive integer or \"{ALL}\""))
+    count.map_err(|_| StepError::wrong_value("count", format!("a positive integer or \"{ALL}\"")))
 }
 
 pub(super) fn count_value(count: Option<NonZeroU32>) -> Option<Value> {
@@ -92,7 +97,7 @@ pub(super) fn count_value(count: Option<NonZeroU32>) -> Option<Value> {
     }
 }
 
-fn delay(value: &Value) -> Result<u64, String> {
+fn delay(value: &Value) -> Result<u64, StepError> {
     match value.as_str() {
         Some(UNTIL_HEALED) => Ok(UNTIL_HEALED_MS),
         _ => time(value),

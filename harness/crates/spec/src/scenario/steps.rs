@@ -11,6 +11,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Deserializer};
 use toml::{Table, Value};
 
+use super::error::StepError;
 use super::fault::{fault, partition, target, time};
 
 pub(super) const ACTIONS: [&str; 15] = [
@@ -43,8 +44,8 @@ pub(super) const FOREVER: &str = "forever";
 /// Parses steps.
 ///
 /// # Errors
-/// A message that names the first invalid step.
-pub fn parse_steps(tables: Vec<Table>) -> Result<Vec<Step>, String> {
+/// If a step is invalid. The message names the first.
+pub fn parse_steps(tables: Vec<Table>) -> Result<Vec<Step>, StepError> {
     StepParser::default().steps(tables, "")
 }
 
@@ -58,13 +59,14 @@ impl StepParser {
     /// Parses one step, which may be in any format that has tables.
     ///
     /// # Errors
-    /// A message that says what is wrong with the step.
+    /// If the step is invalid.
     pub fn step<'de>(
         &mut self,
         fields: impl Deserializer<'de>,
         number: u64,
-    ) -> Result<Step, String> {
-        let table = Table::deserialize(fields).map_err(|error| error.to_string())?;
+    ) -> Result<Step, StepError> {
+        let table =
+            Table::deserialize(fields).map_err(|error| StepError::Invalid(error.to_string()))?;
         let number = number.to_string();
         Ok(Step {
             action: self.action(Fields(table), &number)?,
@@ -72,18 +74,21 @@ impl StepParser {
         })
     }
 
-    fn steps(&mut self, tables: Vec<Table>, prefix: &str) -> Result<Vec<Step>, String> {
+    fn steps(&mut self, tables: Vec<Table>, prefix: &str) -> Result<Vec<Step>, StepError> {
         let step = |(table, position)| {
             let number = format!("{prefix}{position}");
             match self.action(Fields(table), &number) {
                 Ok(action) => Ok(Step { number, action }),
-                Err(reason) => Err(format!("step {number}: {reason}")),
+                Err(reason) => Err(StepError::InStep {
+                    number,
+                    reason: Box::new(reason),
+                }),
             }
         };
         tables.into_iter().zip(1_u32..).map(step).collect()
     }
 
-    fn action(&mut self, mut fields: Fields, number: &str) -> Result<Action, String> {
+    fn action(&mut self, mut fields: Fields, number: &str) -> Result<Action, StepError> {
         let action = if let Some(kind) = fields.take("inject")? {
             return self.inject(kind, fields);
         } else if let Some(name) = fields.take("heal")? {
@@ -101,7 +106,9 @@ impl StepParser {
             Action::Idle(span)
         } else if let Some(ms) = fields.time("at")? {
             if number.contains('.') {
-                return Err("`at` cannot be inside another step; use `sleep`".to_owned());
+                return Err(StepError::invalid(
+                    "`at` cannot be inside another step; use `sleep`",
+                ));
             }
             Action::At(ms)
         } else if let Some(roles) = fields.take("assign")? {
@@ -127,41 +134,45 @@ impl StepParser {
         } else if let Some(action) = fields.take("mirror")? {
             Action::Mirror(action)
         } else {
-            return Err(format!("expected one of {}", ACTIONS.join(", ")));
+            return Err(StepError::Invalid(format!(
+                "expected one of {}",
+                ACTIONS.join(", ")
+            )));
         };
         match fields.0.keys().next() {
-            Some(key) => Err(format!("this step does not take `{key}`")),
+            Some(key) => Err(StepError::UnusedKey(key.clone())),
             None => Ok(action),
         }
     }
 
-    fn body(&mut self, steps: Vec<Table>, number: &str) -> Result<Vec<Step>, String> {
+    fn body(&mut self, steps: Vec<Table>, number: &str) -> Result<Vec<Step>, StepError> {
         if number.contains('.') {
-            return Err("loops and `meanwhile` cannot be nested".to_owned());
+            return Err(StepError::invalid("loops and `meanwhile` cannot be nested"));
         }
         self.steps(steps, &format!("{number}."))
     }
 
-    fn inject(&mut self, kind: Value, mut fields: Fields) -> Result<Action, String> {
+    fn inject(&mut self, kind: Value, mut fields: Fields) -> Result<Action, StepError> {
         let name: Option<String> = fields.take("name")?;
         if name.as_deref() == Some(ALL_FAULTS) {
-            return Err(format!("the name \"{ALL_FAULTS}\" is reserved"));
+            return Err(StepError::ReservedName(ALL_FAULTS.to_owned()));
         }
         self.fault_names.extend(name.clone());
         let lasts = fields.lasts()?;
         let is_optional = fields.take("optional")?.unwrap_or(false);
         if fields.0.contains_key("at") {
-            return Err(
-                "`at` is a step of its own; put `{ at = TIME }` before this one".to_owned(),
-            );
+            return Err(StepError::invalid(
+                "`at` is a step of its own; put `{ at = TIME }` before this one",
+            ));
         }
         if fields.0.insert("kind".to_owned(), kind).is_some() {
-            return Err("this step does not take `kind`".to_owned());
+            return Err(StepError::UnusedKey("kind".to_owned()));
         }
         let raw = fields.0.try_into();
-        let fault = fault(raw.map_err(|e: toml::de::Error| e.message().to_owned())?)?;
+        let fault =
+            fault(raw.map_err(|error: toml::de::Error| StepError::invalid(error.message()))?)?;
         if lasts == Some(Span::Millis(FOREVER_MS)) && fault.kind() != FaultKind::Kill {
-            return Err("only a kill may last forever".to_owned());
+            return Err(StepError::invalid("only a kill may last forever"));
         }
         Ok(Action::Inject {
             fault,
@@ -171,37 +182,40 @@ impl StepParser {
         })
     }
 
-    fn heal(&self, name: String) -> Result<Action, String> {
+    fn heal(&self, name: String) -> Result<Action, StepError> {
         if name == ALL_FAULTS {
             Ok(Action::Heal(None))
         } else if self.fault_names.contains(&name) {
             Ok(Action::Heal(Some(name)))
         } else {
-            Err(format!(
+            Err(StepError::Invalid(format!(
                 "no earlier step injects a fault with name = \"{name}\""
-            ))
+            )))
         }
     }
 }
 
 /// Checks that `role`, which is the value of `key`, selects one node.
-fn single_node(key: &str, role: TargetRole) -> Result<TargetRole, String> {
+fn single_node(key: &str, role: TargetRole) -> Result<TargetRole, StepError> {
     if role.is_rack() || matches!(role, TargetRole::All | TargetRole::Followers) {
-        Err(format!("{key} must be a single node, not \"{role}\""))
+        Err(StepError::Invalid(format!(
+            "{key} must be a single node, not \"{role}\""
+        )))
     } else {
         Ok(role)
     }
 }
 
-fn operation(kind: OperationKind, fields: &mut Fields) -> Result<Operation, String> {
+fn operation(kind: OperationKind, fields: &mut Fields) -> Result<Operation, StepError> {
     let mut operation = Operation {
         kind,
         selector: TargetSelector::default(),
         replicas: Vec::new(),
     };
     if kind.has_target() {
-        operation.selector.role = single_node("`target`", fields.target()?)
-            .map_err(|reason| format!("{reason}; use `for-each-node` to visit several"))?;
+        operation.selector.role = single_node("`target`", fields.target()?).map_err(|reason| {
+            StepError::Invalid(format!("{reason}; use `for-each-node` to visit several"))
+        })?;
     }
     if kind.has_target() || kind == OperationKind::Reassign {
         operation.selector.partition = fields.partition()?;
@@ -216,22 +230,22 @@ fn operation(kind: OperationKind, fields: &mut Fields) -> Result<Operation, Stri
     Ok(operation)
 }
 
-fn assign(roles: BTreeMap<String, String>, partition: Option<&str>) -> Result<Action, String> {
+fn assign(roles: BTreeMap<String, String>, partition: Option<&str>) -> Result<Action, StepError> {
     let role = |(name, node): (String, String)| {
         let role = match (target(&name), target(&node)) {
             (TargetRole::Rack, rack @ TargetRole::NamedRack(_)) => rack,
             (TargetRole::Node(_) | TargetRole::Broker, role) => single_node(&name, role)?,
-            _ => return Err(format!("the name \"{name}\" is reserved")),
+            _ => return Err(StepError::ReservedName(name)),
         };
         let mut selector = TargetSelector::new(role, 0);
         selector.partition = partition.map(str::to_owned);
         Ok((name, selector))
     };
-    let roles: Result<_, String> = roles.into_iter().map(role).collect();
+    let roles: Result<_, StepError> = roles.into_iter().map(role).collect();
     roles.map(Action::Assign)
 }
 
-fn condition(name: &str, fields: &mut Fields) -> Result<Condition, String> {
+fn condition(name: &str, fields: &mut Fields) -> Result<Condition, StepError> {
     Ok(match name {
         "serving" => Condition::Serving(fields.target()?),
         "isr-full" => Condition::IsrFull,
@@ -263,11 +277,11 @@ fn condition(name: &str, fields: &mut Fields) -> Result<Condition, String> {
         "offsets-translated" => Condition::Mirror(MirrorState::OffsetsTranslated),
         "offsets-synced" => Condition::Mirror(MirrorState::OffsetsSynced),
         "acknowledged" => Condition::Acknowledged(fields.take("count")?.unwrap_or(1)),
-        _ => Condition::Application(
-            Value::from(name)
-                .try_into()
-                .map_err(|_| format!("unknown condition \"{name}\"; use one of {CONDITIONS}"))?,
-        ),
+        _ => Condition::Application(Value::from(name).try_into().map_err(|_| {
+            StepError::Invalid(format!(
+                "unknown condition \"{name}\"; use one of {CONDITIONS}"
+            ))
+        })?),
     })
 }
 
@@ -275,28 +289,31 @@ fn condition(name: &str, fields: &mut Fields) -> Result<Condition, String> {
 struct Fields(Table);
 
 impl Fields {
-    fn take<T: DeserializeOwned>(&mut self, key: &str) -> Result<Option<T>, String> {
+    fn take<T: DeserializeOwned>(&mut self, key: &str) -> Result<Option<T>, StepError> {
         let value = self.0.remove(key).map(Value::try_into).transpose();
-        value.map_err(|error| format!("`{key}`: {}", error.message()))
+        value.map_err(|error| StepError::Invalid(format!("`{key}`: {}", error.message())))
     }
 
-    fn target(&mut self) -> Result<TargetRole, String> {
+    fn target(&mut self) -> Result<TargetRole, StepError> {
         let name: Option<String> = self.take("target")?;
-        Ok(target(&name.ok_or("this step needs a `target`")?))
+        Ok(target(
+            &name.ok_or(StepError::missing_key("this step", "target"))?,
+        ))
     }
 
-    fn partition(&mut self) -> Result<Option<String>, String> {
+    fn partition(&mut self) -> Result<Option<String>, StepError> {
         self.0.remove("partition").map(partition).transpose()
     }
 
     /// Takes a fixed duration, in milliseconds.
-    fn time(&mut self, key: &str) -> Result<Option<u64>, String> {
-        let parse =
-            |value| time(&value).map_err(|_| format!("`{key}` must be a duration such as \"2s\""));
+    fn time(&mut self, key: &str) -> Result<Option<u64>, StepError> {
+        let parse = |value| {
+            time(&value).map_err(|_| StepError::wrong_value(key, "a duration such as \"2s\""))
+        };
         self.0.remove(key).map(parse).transpose()
     }
 
-    fn lasts(&mut self) -> Result<Option<Span>, String> {
+    fn lasts(&mut self) -> Result<Option<Span>, StepError> {
         if self.0.get("lasts").and_then(Value::as_str) == Some(FOREVER) {
             self.0.remove("lasts");
             return Ok(Some(Span::Millis(FOREVER_MS)));
@@ -304,11 +321,12 @@ impl Fields {
         self.span("lasts")
     }
 
-    fn span(&mut self, key: &str) -> Result<Option<Span>, String> {
+    fn span(&mut self, key: &str) -> Result<Option<Span>, StepError> {
         let parse = |value| {
             span(&value).ok_or_else(|| {
-                format!(
-                    "`{key}` must be a duration such as \"2s\", \"120% session\" or \"50% lag\""
+                StepError::wrong_value(
+                    key,
+                    "a duration such as \"2s\", \"120% session\" or \"50% lag\"",
                 )
             })
         };

@@ -125,7 +125,8 @@ impl<'a> Validator<'a> {
         let Some(text) = text else {
             return Ok(Duration { ms: default * 1000 });
         };
-        match self.parse(field, text, parse_duration)? {
+        let parse = |text: &str| parse_duration(text).map_err(|error| error.to_string());
+        match self.parse(field, text, parse)? {
             duration if duration.ms < MIN_LIMIT_MS => self.error(field, text, "must be 1s or more"),
             duration => Ok(duration),
         }

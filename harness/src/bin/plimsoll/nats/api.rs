@@ -43,7 +43,8 @@ pub async fn call_many(
     endpoint: &str,
     body: Value,
 ) -> anyhow::Result<Responses> {
-    let (subject, inbox) = (format!("$JS.API.{endpoint}"), nats.new_inbox());
+    let subject = format!("$JS.API.{endpoint}");
+    let inbox = nats.new_inbox();
     let subscriber = nats.subscribe(inbox.clone()).await?;
     nats.publish_with_reply(subject, inbox, body.to_string().into())
         .await?;

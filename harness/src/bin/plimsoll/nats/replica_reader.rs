@@ -44,7 +44,8 @@ impl ReplicaReader {
         stream: &str,
         offset: i64,
     ) -> anyhow::Result<Self> {
-        let (nats, node) = (&connection.nats, connection.node.name.as_str());
+        let nats = &connection.nats;
+        let node = connection.node.name.as_str();
         let request = json!({ "stream_name": stream, "config": {
             "deliver_policy": "by_start_sequence", "opt_start_seq": offset + 1,
             "ack_policy": "none", "num_replicas": 1, "mem_storage": true,

@@ -56,8 +56,8 @@ fn run(dir: &AuditDir, interrupted: &AtomicBool) -> anyhow::Result<(String, Stri
     let mut job = Job::new(vec![spec]);
     job.follow_up = Some(format!("PATH={tools}:$PATH recommended={path}\n{SCRIPT}"));
     let child = Child::new(job)?;
-    let run = child.run_one(child.command()?, interrupted)?.finished();
-    let state = run.map_err(anyhow::Error::msg)?.dir.join("state.txt");
+    let run = child.run_one(child.command()?, interrupted)?.finished()?;
+    let state = run.dir.join("state.txt");
     Ok((read_text(&state)?, topic))
 }
 

@@ -215,7 +215,7 @@ impl Runner {
     fn handle(&mut self, message: Message) {
         match message {
             Message::Failed(reason) => self.fail(reason),
-            _ if self.end.is_some() => {}
+            Message::Event(_) | Message::Poll(_) if self.end.is_some() => {}
             Message::Event(event) => self.step(event),
             Message::Poll(poll) => {
                 let now = Instant::now();
@@ -290,7 +290,7 @@ impl Runner {
 
     fn record(&mut self, mut op: Op, now_ns: u64) {
         self.recorder.record(&mut op, now_ns);
-        trace(&op);
+        log_op(&op);
         if let Some(live) = &mut self.live {
             self.violation = live.observe(&op).or(self.violation.take());
         }
@@ -325,7 +325,7 @@ impl Runner {
     }
 }
 
-fn trace(op: &Op) {
+fn log_op(op: &Op) {
     if op.process != Process::Nemesis {
         tracing::trace!(?op);
     } else if NodePoll::is(op) || ReplicaValues::is(op) || Disagreement::is(op) {

@@ -63,7 +63,8 @@ impl<C: Client> ClientPool<C> {
         messages: &Messages,
     ) -> io::Result<UnboundedSender<Call>> {
         let (sender, calls) = unbounded_channel();
-        let (client, nodes) = (Arc::clone(&self.client), self.nodes.clone());
+        let client = Arc::clone(&self.client);
+        let nodes = self.nodes.clone();
         client_thread::spawn(netns, "invoke", messages, async move |messages| {
             dispatch(client, nodes, calls, messages).await;
         })?;

@@ -82,7 +82,8 @@ impl StopFlags {
             at_once: Arc::default(),
             _listening: listening,
         };
-        let (early, at_once) = (Arc::clone(&flags.early), Arc::clone(&flags.at_once));
+        let early = Arc::clone(&flags.early);
+        let at_once = Arc::clone(&flags.at_once);
         on_signal_thread(async move |mut signals| {
             for flag in [early, at_once] {
                 let stop = tokio::select! {

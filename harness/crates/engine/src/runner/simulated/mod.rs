@@ -24,7 +24,7 @@ use self::clients::Clients;
 pub use self::clients::Codec;
 use self::nemesis::Nemesis;
 use self::pending_faults::{MAX_WAIT_NS, PendingFaults};
-use super::LiveChecker;
+use super::{HarnessError, LiveChecker};
 use crate::journal::Recorder;
 use crate::session::{ClientId, Command, Driver, Event, FaultStep, NodeIndex};
 
@@ -47,7 +47,8 @@ impl Journal for Recorder {
 
 impl Journal for Vec<Op> {
     fn record(&mut self, op: &mut Op, now_ns: u64) {
-        (op.index, op.time) = (self.len() as u64, now_ns);
+        op.index = self.len() as u64;
+        op.time = now_ns;
         self.push(op.clone());
     }
 }
@@ -91,7 +92,7 @@ pub struct RunOutcome {
     /// The violation that stopped the run, if any.
     pub violation: Option<String>,
     /// The harness failure that ended the run, if any.
-    pub failure: Option<String>,
+    pub failure: Option<HarnessError>,
 
     /// The cluster, including its disks.
     pub cluster: Cluster,
@@ -134,7 +135,7 @@ struct Runner<'a> {
     wake_ns: Option<u64>,
     /// Events not yet delivered to the session.
     events: VecDeque<Event>,
-    end: Option<Result<(), String>>,
+    end: Option<Result<(), HarnessError>>,
 }
 
 /// Runs a session to completion.
@@ -160,7 +161,8 @@ pub fn run(run: Run<'_>) -> RunOutcome {
         end: None,
     };
     for node in 0..runner.nodes.len() {
-        runner.cluster.start(runner.nodes[node].1);
+        let (_, id) = runner.nodes[node];
+        runner.cluster.start(id);
         runner.set_timer(POLL_INTERVAL_NS, Timer::Poll(node));
     }
     runner.run_loop();
@@ -193,7 +195,7 @@ impl Runner<'_> {
     }
 
     fn fail(&mut self, reason: String) {
-        self.end.get_or_insert(Err(reason));
+        self.end.get_or_insert(Err(HarnessError(reason)));
     }
 
     fn handle(&mut self, event: SimEvent) {
@@ -262,7 +264,7 @@ impl Runner<'_> {
 
     /// Reads a node's replica state, as the real runner does through the admin port.
     fn poll(&mut self, node: NodeIndex) {
-        let id = self.nodes[node].1;
+        let (_, id) = self.nodes[node];
         if self.cluster.is_paused(id) {
             return self.set_timer(POLL_TIMEOUT_NS, Timer::PollTimeout(node));
         }
@@ -301,8 +303,7 @@ impl Runner<'_> {
                 timeout_ms,
             } => {
                 let node = self.nodes.get(node).map_or(-1, |(_, id)| *id);
-                let sent = self.clients.send(&mut self.cluster, client, node, request);
-                let (number, reply) = sent;
+                let (number, reply) = self.clients.send(&mut self.cluster, client, node, request);
                 self.events.extend(reply);
                 let timeout = Timer::RequestTimeout { client, number };
                 self.set_timer(timeout_ms.saturating_mul(MS), timeout);
@@ -340,8 +341,8 @@ impl Runner<'_> {
         };
         if !self.session.phase().runs_clients() {
             let reason = "the clients stopped before the trigger fired".to_owned();
-            let (id, step) = (fault, FaultStep::Skipped { reason });
-            self.events.push_back(Event::Fault { id, step });
+            let step = FaultStep::Skipped { reason };
+            self.events.push_back(Event::Fault { id: fault, step });
             return;
         }
         let view = view::now(&self.cluster, self.nemesis.names(), observed);

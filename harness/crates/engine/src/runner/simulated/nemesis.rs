@@ -171,12 +171,16 @@ impl Nemesis {
         fault: &Fault,
         view: &ClusterView,
     ) -> Result<FaultStep, String> {
-        let (kind, salt) = (fault.kind(), fault.selector().salt);
-        let (mut affected, mut reason) = (fault.selector().resolve(view)?, "");
-        affected.retain(|name| {
-            let result = machine_faults::inject(cluster, self.id(name), kind, salt);
-            result.inspect_err(|result| reason = result).is_ok()
-        });
+        let kind = fault.kind();
+        let salt = fault.selector().salt;
+        let mut affected = Vec::new();
+        let mut reason = "";
+        for name in fault.selector().resolve(view)? {
+            match machine_faults::inject(cluster, self.id(&name), kind, salt) {
+                Ok(()) => affected.push(name),
+                Err(refusal) => reason = refusal,
+            }
+        }
         if affected.is_empty() {
             return Err(reason.to_owned());
         }

@@ -118,7 +118,8 @@ impl ScriptRunner {
         if self.has_begun {
             return true;
         }
-        let (main, view) = (&mut self.sequences[MAIN], context.cluster.view());
+        let main = &mut self.sequences[MAIN];
+        let view = context.cluster.view();
         if !self.is_timed {
             let waited_ms = context.faults.elapsed_ms(context.now_ns);
             if !context.cluster.has_all_leaders() && waited_ms < LEADER_OBSERVATION_MS_MAX {

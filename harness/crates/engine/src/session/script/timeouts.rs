@@ -14,7 +14,8 @@ const UNLIMITED_MS: u64 = u64::MAX;
 
 /// Returns the timeout of `wait`. `lacks_writes` says that the last wait for writes timed out.
 pub(super) fn timeout_ms(wait: &Wait, lacks_writes: bool, context: &StepContext<'_>) -> u64 {
-    let (settings, group) = (&context.settings, &context.cluster.group);
+    let settings = &context.settings;
+    let group = &context.cluster.group;
     if let Some(span) = wait.timeout {
         return span.ms(&settings.timers);
     }

@@ -142,7 +142,8 @@ impl Instance {
     /// Returns the path and the last lines of the log, for an error message.
     pub fn log_tail(&self) -> String {
         self.save_log();
-        let (path, tail) = (self.log().display(), log_tail(self.log()));
+        let path = self.log().display();
+        let tail = log_tail(self.log());
         if tail.is_empty() {
             format!("its log {path} is empty")
         } else {
@@ -260,7 +261,8 @@ impl Instance {
         });
         let mut status = lock(&self.0.status);
         status.incarnation += 1;
-        (status.is_running, status.addr) = (true, addr);
+        status.is_running = true;
+        status.addr = addr;
         self.report(status.incarnation, None);
         Ok(())
     }
@@ -297,7 +299,11 @@ impl Instance {
             status.unexpected_exits += 1;
             status.last_exit = Some(exit.to_string());
         }
-        let log = std::fs::metadata(self.log()).ok();
+        let log_bytes = if is_stopping {
+            None
+        } else {
+            std::fs::metadata(self.log()).ok().map(|log| log.len())
+        };
         self.report(
             status.incarnation,
             Some(InstanceExit {
@@ -309,7 +315,7 @@ impl Instance {
                 expected: is_stopping,
                 shutdown_ms: terminated_at
                     .and_then(|time| time.elapsed().as_millis().try_into().ok()),
-                log_bytes: log.filter(|_| !is_stopping).map(|log| log.len()),
+                log_bytes,
                 is_library_crash: false,
             }),
         );

@@ -106,7 +106,9 @@ impl InstanceProcess for LocalProcess {
             group.signal(Signal::SIGKILL);
         }
         let status = group.exit_status()?;
-        self.group.take_if(|_| status.is_some());
+        if status.is_some() {
+            self.group = None;
+        }
         Ok(status)
     }
 

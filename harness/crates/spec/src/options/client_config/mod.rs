@@ -8,8 +8,11 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::path::Path;
 
+use plimsoll_engine::usage::UsageError;
 use plimsoll_report::secret::is_secret;
 use plimsoll_systems::{BrokerConfig, properties};
+
+use super::error::ValueError;
 
 /// Default `delivery.timeout.ms`. An operation stays open until the library gives up on its record.
 pub const DELIVERY_TIMEOUT_MS: u64 = 10_000;
@@ -32,7 +35,7 @@ impl ClientConfig {
     ///
     /// # Errors
     /// If the syntax is wrong. A file is not read until the options are resolved.
-    pub fn parse(text: &str) -> Result<ClientConfig, String> {
+    pub fn parse(text: &str) -> Result<ClientConfig, ValueError> {
         let mut config = ClientConfig {
             is_from_file: !text.is_empty() && !text.contains('='),
             source: text.to_owned(),
@@ -45,21 +48,23 @@ impl ClientConfig {
     }
 
     /// Reads the file, if there is one.
-    pub(super) fn load(&mut self) -> Result<(), String> {
-        if self.is_from_file {
-            let advice = |e| {
-                format!(
-                    "{}: {e}; give NAME=VALUE pairs or a .properties file",
-                    self.source
-                )
-            };
-            let path = Path::new(&self.source);
-            // Each process of a run reads the file, and a pipe would be empty the second time.
-            if path.exists() && !path.is_file() {
-                return Err(advice("not a regular file".to_owned()));
-            }
-            self.add(properties::parse(&properties::read(path).map_err(advice)?)?);
+    pub(super) fn load(&mut self) -> Result<(), UsageError> {
+        if !self.is_from_file {
+            return Ok(());
         }
+        let unreadable = |reason: String| {
+            UsageError(format!(
+                "{}: {reason}; give NAME=VALUE pairs or a .properties file",
+                self.source
+            ))
+        };
+        let path = Path::new(&self.source);
+        // Each process of a run reads the file, and a pipe would be empty the second time.
+        if path.exists() && !path.is_file() {
+            return Err(unreadable("not a regular file".to_owned()));
+        }
+        let text = properties::read(path).map_err(unreadable)?;
+        self.add(properties::parse(&text).map_err(UsageError)?);
         Ok(())
     }
 
@@ -146,14 +151,14 @@ impl ClientConfig {
     }
 
     /// Returns how long a library may hold a record without reporting it, in milliseconds.
-    pub fn hold_limit_ms(&self) -> u64 {
+    pub(crate) fn hold_limit_ms(&self) -> u64 {
         self.delivery_timeout_ms()
             + self.extra_attempt_ms()
             + self.millis("max.block.ms").unwrap_or(0)
     }
 
     /// Returns how much longer than the default one attempt may take, in milliseconds.
-    pub fn extra_attempt_ms(&self) -> u64 {
+    pub(crate) fn extra_attempt_ms(&self) -> u64 {
         (self.request_timeout_ms() + self.linger_ms()).saturating_sub(REQUEST_TIMEOUT_MS)
     }
 
