@@ -10,7 +10,7 @@ use plimsoll_engine::session::{
 };
 use plimsoll_engine::tasks::{self, AsyncWorkload};
 use plimsoll_engine::{Client, Workload};
-use plimsoll_workloads::WorkloadChoice;
+use plimsoll_workloads::ClientRoles;
 
 use crate::context::Run;
 use crate::script::script;
@@ -21,11 +21,9 @@ where
     W: Workload,
     C: Client<Request = W::Request, Response = W::Response>,
 {
-    let (client, nodes, topic) = (
-        Arc::new(client),
-        &run.cluster.layout.nodes,
-        &run.options.topic,
-    );
+    let client = Arc::new(client);
+    let nodes = &run.cluster.layout.nodes;
+    let topic = &run.options.topic;
     let monitor = run.cluster.monitor(topic).unwrap_or_else(|| {
         let brokers = nodes.iter().filter(|node| node.is_broker).cloned();
         role_monitor(
@@ -62,8 +60,8 @@ pub fn bind_async(
 /// Returns the settings that every workload shares.
 pub fn session_settings(run: Run<'_>) -> SessionSettings {
     let options = run.options;
-    // A mirror starts during the setup, and then has to copy a record.
-    let starts = 1 + u64::from(options.workload.is_mirror());
+    // A backup's mirror starts during the setup, and then has to copy a record.
+    let starts = if run.cluster.backup.is_some() { 2 } else { 1 };
     SessionSettings {
         seed: run.effective.seed,
         topic: options.topic.clone(),
@@ -83,7 +81,8 @@ pub fn session_settings(run: Run<'_>) -> SessionSettings {
 }
 
 pub fn clients(run: Run<'_>) -> Vec<ClientPlan> {
-    let (options, layout) = (run.options, &run.cluster.layout);
+    let options = run.options;
+    let layout = &run.cluster.layout;
     // Each site needs a producer and a consumer.
     let count_min = match options.client_placement {
         Placement::Pinned => 2 * layout.site_count(),
@@ -95,14 +94,13 @@ pub fn clients(run: Run<'_>) -> Vec<ClientPlan> {
         usize::from(options.nodes),
     );
     spread_over_sites(&mut clients, &layout.node_infos());
-    // The mirror workload has a group in place of consumers.
-    if options.workload.is_mirror() {
-        clients.retain(|client| client.role == Role::Producer);
-    }
-    // A custom workload has no producers and consumers.
-    if matches!(options.workload, WorkloadChoice::Custom) {
-        for (client, number) in clients.iter_mut().zip(1..) {
-            client.name = format!("client-{number}");
+    match options.workload.properties().client_roles {
+        ClientRoles::ProducersAndConsumers => {}
+        ClientRoles::Producers => clients.retain(|client| client.role == Role::Producer),
+        ClientRoles::Uniform => {
+            for (client, number) in clients.iter_mut().zip(1..) {
+                client.name = format!("client-{number}");
+            }
         }
     }
     clients

@@ -5,7 +5,6 @@ use plimsoll_engine::system::Sites;
 use plimsoll_kafka_client::messages::is_cleanup_setting;
 use plimsoll_report::secret::{is_secret, redact};
 use plimsoll_systems::client_library::Library;
-use plimsoll_workloads::DataType;
 use plimsoll_workloads::clients::registers::ReadLevel;
 
 use crate::options::client_config::DELIVERY_TIMEOUT_MS;
@@ -110,7 +109,7 @@ impl Options {
             );
         }
         let has_cas = !self.mode.properties.is_leaderless() && self.system.properties.has_cas;
-        (self.workload.data_type() == Some(DataType::Counter) && !has_cas).then(|| {
+        (self.workload.properties().needs_cas && !has_cas).then(|| {
             "--workload counter requires compare-and-set, which this store does not support; \
              use --workload set"
                 .to_owned()
@@ -136,7 +135,8 @@ impl Options {
         if self.stop_on_violation && !workload.has_streaming_checker {
             return Some("--stop-on-violation applies only to --workload log".to_owned());
         }
-        let (mode, factor) = (&self.mode, self.replication_factor);
+        let mode = &self.mode;
+        let factor = self.replication_factor;
         if !mode.properties.is_leaderless() {
             return None;
         }
@@ -154,7 +154,8 @@ impl Options {
     }
 
     fn system_conflict(&self) -> Option<String> {
-        let (system, defaults) = (self.system.properties, Options::default());
+        let system = self.system.properties;
+        let defaults = Options::default();
         for (key, reason) in SYSTEM_OPTIONS {
             if self.get(key) != defaults.get(key) && !system.own_options.contains(&key.name()) {
                 return Some(format!("{key} {reason}"));
@@ -173,8 +174,8 @@ impl Options {
 
     fn client_conflict(&self) -> Option<String> {
         if !self.client.is_library() {
-            let advice = "churn=topics requires a client library; add one, such as --client java";
-            return self.changes_topics().then(|| advice.to_owned());
+            let message = "churn=topics requires a client library; add one, such as --client java";
+            return self.changes_topics().then(|| message.to_owned());
         }
         if self.idempotent && self.retries == Some(0) {
             return Some(format!(
@@ -216,7 +217,8 @@ impl Options {
     }
 
     fn site_conflict(&self) -> Option<String> {
-        let (sites, nodes) = (self.sites.as_ref()?, self.nodes);
+        let sites = self.sites.as_ref()?;
+        let nodes = self.nodes;
         if matches!(sites, Sites::Count(count) if *count > nodes) {
             return Some(format!(
                 "sites={sites} exceeds --nodes {nodes}; raise --nodes or lower `sites`"

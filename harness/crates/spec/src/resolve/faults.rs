@@ -15,7 +15,7 @@ use crate::capabilities::Capabilities;
 use crate::options::{Key, Options, Setting};
 use crate::planned_faults::PlannedFaults;
 use crate::run_spec::RunSpec;
-use crate::scenario::{INCIDENTS, RunBounds, Scenario, selectors};
+use crate::scenario::{RunBounds, Scenario, selectors};
 
 /// The smallest controller quorum that survives the loss of a voter.
 const TOLERANT_QUORUM: usize = 3;
@@ -36,15 +36,16 @@ pub fn system_before_upgrade(options: &Options, steps: &[Step]) -> Option<Settin
 
 /// Returns a message if a fault does not fit the workload, or an option has no fault to apply to.
 pub(super) fn conflict(spec: &RunSpec) -> Option<String> {
-    let (options, faults) = (spec.options(), spec.faults());
-    if let Some(what) =
-        needs_instances(options, &faults).filter(|_| !options.workload.is_pipeline())
+    let options = spec.options();
+    let workload = options.workload.properties();
+    let faults = spec.faults();
+    if !workload.has_instance_faults
+        && let Some(what) = needs_instances(options, &faults)
     {
         return Some(format!("{what} requires --workload app, group or txn"));
     }
-    let needs_application =
-        |scenario: &Scenario| scenario.needs_application(options.workload.is_pipeline());
-    if spec.scenario().is_some_and(needs_application) && !options.is_app() {
+    let needs_application = |scenario: &Scenario| scenario.needs_application(workload.has_group);
+    if spec.scenario().is_some_and(needs_application) && !workload.reports_progress {
         return Some("the scenario's steps require an application; add --app COMMAND".to_owned());
     }
     if spec.scenario().is_some_and(Scenario::needs_mirror) && !options.workload.is_mirror() {
@@ -79,10 +80,9 @@ pub(super) fn conflict(spec: &RunSpec) -> Option<String> {
         "--fault-target app leaves the nodes alone; remove `fault-plane`"
     } else if spec.given().contains(Key::TornWrites) && !faults.contains(FaultKind::Power) {
         "`torn-writes` applies only to the power fault; add it to --faults"
-    } else if faults.any(FaultKind::affects_requests) && !options.workload.properties().uses_topics
-    {
+    } else if faults.any(FaultKind::affects_requests) && !workload.uses_topics {
         "request faults require --workload log, app, group or txn"
-    } else if idles && !options.workload.properties().uses_topics {
+    } else if idles && !workload.uses_topics {
         "an `idle` step requires --workload log, app, group or txn"
     } else if options.upgrade_to.is_some() && !upgrades {
         "`upgrade-to` requires a scenario with an upgrade step, such as rolling-upgrade"
@@ -149,13 +149,16 @@ pub fn check_nodes(
     };
     if let Some(layout) = layout {
         check_racks(options, scenario, layout)?;
-        scenario.map_or(Ok(()), |scenario| {
-            check_voting_leader(options, scenario, layout)
-        })?;
+        if let Some(scenario) = scenario {
+            check_voting_leader(options, scenario, layout)?;
+        }
     }
     let problem =
         scenario.and_then(|scenario| scenario.on_topic(&options.topic).bounds_error(&bounds));
-    problem.map(unsupported).map_or(Ok(()), Err)
+    match problem {
+        Some(problem) => Err(unsupported(problem)),
+        None => Ok(()),
+    }
 }
 
 /// An incident picks a leader that is also a voter, because its failure can stop the quorum. If the
@@ -165,7 +168,6 @@ fn check_voting_leader(
     scenario: &Scenario,
     layout: &Layout,
 ) -> anyhow::Result<()> {
-    let is_incident = INCIDENTS.iter().any(|(name, _)| *name == scenario.name);
     let mut targets = flatten(&scenario.steps)
         .into_iter()
         .flat_map(|step| selectors(&step.action));
@@ -173,7 +175,11 @@ fn check_voting_leader(
     let (voters, others): (Vec<_>, Vec<_>) =
         layout.nodes.iter().partition(|node| node.is_controller);
     let is_fragile = voters.len() < TOLERANT_QUORUM && voters.iter().any(|voter| voter.is_broker);
-    if is_incident && hits_leader && is_fragile && usize::from(options.partitions) <= others.len() {
+    if scenario.is_incident()
+        && hits_leader
+        && is_fragile
+        && usize::from(options.partitions) <= others.len()
+    {
         return Err(unsupported(format!(
             "the result depends on whether the leader is also a controller; add --partitions {} so that every broker leads one",
             layout.nodes.iter().filter(|node| node.is_broker).count()

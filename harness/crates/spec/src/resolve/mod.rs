@@ -27,11 +27,8 @@ pub use self::up::UP_OPTIONS;
 use crate::capabilities::Capabilities;
 use crate::options::{Key, Options, Overrides, Setting};
 use crate::run_spec::RunSpec;
-use crate::scenario::{INCIDENTS, leaderless};
+use crate::scenario::leaderless;
 
-/// A pipeline may use one settle limit each for startup, recovery and two topic reads, and four for
-/// the drain.
-const PIPELINE_SETTLE_LIMITS: u64 = 8;
 /// Time for setup, the final read and checking.
 const ALLOWANCE: Duration = Duration::from_secs(120);
 /// Time for downloads, and for limits that grow once a cluster has reported its timers.
@@ -88,7 +85,7 @@ pub fn resolve(
         ..
     } = layers;
     if let Some(scenario) = &mut scenario
-        && INCIDENTS.iter().any(|(name, _)| *name == scenario.name)
+        && scenario.is_incident()
         && !options.has_leaders(&description)
     {
         leaderless::adapt(&mut scenario.steps);
@@ -120,7 +117,10 @@ pub fn resolve(
 /// # Errors
 /// A message that says how to fix the first conflict.
 pub fn conflict(options: &Options) -> Result<(), UsageError> {
-    options.conflict().map(UsageError).map_or(Ok(()), Err)
+    match options.conflict() {
+        Some(message) => Err(UsageError(message)),
+        None => Ok(()),
+    }
 }
 
 fn validate(spec: &RunSpec, cluster: &Capabilities) -> anyhow::Result<()> {
@@ -151,10 +151,8 @@ fn timeout(options: &Options, description: &Description) -> Duration {
     if let Some(timeout) = options.run_timeout {
         return Duration::from_millis(timeout.ms);
     }
-    let mut settle_ms = options.settle_limit_ms(description, options.timers(0));
-    if options.workload.is_pipeline() {
-        settle_ms *= PIPELINE_SETTLE_LIMITS;
-    }
+    let settle_ms = options.workload.properties().settle_limits
+        * options.settle_limit_ms(description, options.timers(0));
     let limits =
         Duration::from_millis(options.time_limit.ms + settle_ms + description.start_limit.ms);
     if options.system.properties.is_fast && !options.client.is_library() {

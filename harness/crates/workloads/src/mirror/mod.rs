@@ -11,6 +11,7 @@ mod backup;
 mod group;
 mod orders;
 mod simulated;
+mod steps;
 mod tasks;
 #[cfg(test)]
 mod tests;
@@ -20,9 +21,7 @@ use std::collections::VecDeque;
 
 use plimsoll_checkers::history::{Header, Model, error_code};
 use plimsoll_checkers::{Checker, MirrorChecker};
-use plimsoll_engine::session::{
-    self, ClientId, NodeIndex, NodeInfo, Phase, SessionSettings, Side, TimerKind,
-};
+use plimsoll_engine::session::{self, ClientId, NodeIndex, NodeInfo, Phase, SessionSettings, Side, TimerKind, WorkloadSteps};
 use plimsoll_engine::{ClientError, Workload};
 
 use self::arrivals::Arrivals;
@@ -32,6 +31,7 @@ pub use self::simulated::{MirrorRoute, SimulatedMirror};
 use plimsoll_kafka_client::messages::groups::GroupResponse;
 use plimsoll_kafka_client::messages::{Fetch, NewTopic, RecordFormat, Request, Response};
 
+use self::steps::StepState;
 use self::tasks::{Ending, Task};
 use self::translation::Translation;
 use crate::log::{LogConfig, LogWorkload};
@@ -91,6 +91,7 @@ pub struct MirrorWorkload {
     /// Whether each lane has a request in flight.
     is_busy: [bool; LANES.len()],
     tasks: VecDeque<Task>,
+    steps: StepState,
     group: Group,
     backup: Backup,
     arrivals: Arrivals,
@@ -127,6 +128,7 @@ impl MirrorWorkload {
             standstill,
             is_busy: [false; LANES.len()],
             tasks: VecDeque::new(),
+            steps: StepState::default(),
             arrivals,
             translation: Translation::default(),
             started_ns: None,
@@ -198,10 +200,14 @@ impl Workload for MirrorWorkload {
         self.log.client_sides(settings)
     }
 
+    fn steps(&mut self) -> Option<&mut dyn WorkloadSteps> {
+        Some(self)
+    }
+
     fn on_phase(&mut self, cx: &mut Cx) {
         match cx.phase() {
             Phase::Setup => {
-                cx.cluster.mirror.backup = self.backup.names();
+                cx.cluster.backup = self.backup.names();
                 for lane in LANES {
                     self.run_lane(lane, cx);
                 }
@@ -244,12 +250,12 @@ impl Workload for MirrorWorkload {
 
     fn advance(&mut self, cx: &mut Cx) {
         for (partition, value) in self.log.take_acknowledged() {
-            self.arrivals.acknowledged(partition, value, cx);
+            self.arrivals.acknowledged(partition, value, cx.now_ns);
         }
-        if cx.cluster.mirror.requested.is_some() {
+        if self.steps.requested.is_some() {
             self.run_lane(Lane::Tasks, cx);
         }
-        if cx.phase() == Phase::Setup && cx.cluster.mirror.exits >= SETUP_EXITS_MAX {
+        if cx.phase() == Phase::Setup && cx.cluster.unexpected_instance_exits() >= SETUP_EXITS_MAX {
             let reason =
                 format!("the mirror exited {SETUP_EXITS_MAX} times before it had copied a record");
             cx.fail(reason, None);
@@ -272,11 +278,7 @@ impl Workload for MirrorWorkload {
             ),
             None => format!(
                 "could not prepare {topic} and its group on the primary within {limit} s: {}",
-                cx.cluster
-                    .mirror
-                    .obstacle
-                    .as_deref()
-                    .unwrap_or("no response")
+                self.steps.obstacle.as_deref().unwrap_or("no response")
             ),
         };
         (reason, None)

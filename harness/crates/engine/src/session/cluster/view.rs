@@ -6,10 +6,10 @@ use plimsoll_nemesis::faults::{ClusterView, PartitionView};
 
 use super::node_state::NodeState;
 use super::replicas::votes_for;
-use super::state::Cluster;
+use super::state::ObservedCluster;
 use crate::session::node::NodeInfo;
 
-impl Cluster {
+impl ObservedCluster {
     /// Returns the view that fault targets are resolved against. It has each partition's newest
     /// leader, and the controller that the most nodes report.
     pub fn view(&self) -> ClusterView {
@@ -21,7 +21,7 @@ impl Cluster {
             coordinator: coordinator.and_then(|id| self.name_of(id)),
             instances: self.group.instances(),
             working: self.group.working(),
-            backup: self.mirror.backup.clone(),
+            backup: self.backup.clone(),
             racks: self.racks(),
             nodes: self.survivor_names(|_| true),
             brokers: self.survivor_names(|info| info.is_broker),
