@@ -27,7 +27,7 @@ pub use checker::{
 pub use plimsoll_checkers_clients as clients;
 pub use plimsoll_checkers_core::cause::{Cause, CauseKind, CauseSummary, Component, LossCause};
 pub use plimsoll_checkers_core::coverage::{Conclusion, Coverage, NotTested, missing_features};
-pub use plimsoll_checkers_core::finding::{Anomaly, Decision, Finding, Permitted};
+pub use plimsoll_checkers_core::finding::{Anomaly, Decision, Finding, Permitted, Recommendation};
 pub use plimsoll_checkers_core::history::{DataLoss, FaultAction, FaultDescription, FaultEffect};
 pub use plimsoll_checkers_core::measures::Latency;
 pub use plimsoll_checkers_core::statistics::{and_list, quantile, with_separators};

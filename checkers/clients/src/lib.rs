@@ -19,6 +19,7 @@ mod lag;
 mod leaderless;
 pub mod library_causes;
 mod observed;
+mod recommendation;
 mod requests;
 mod stability;
 #[cfg(test)]
@@ -82,6 +83,7 @@ pub fn check(history: &History) -> Result<ModelVerdict, HistoryError> {
     verdict.totals.unavailable_ms = downtime::producer_ms(&facts);
     verdict.totals.reads_unavailable_ms = downtime::consumer_ms(&facts);
     verdict.metric("max lag", lag::max(history), Unit::Count);
+recommendation::add(&mut verdict.findings, &facts.header.guarantees);
     Ok(verdict.finish())
 }
 

@@ -117,7 +117,7 @@ pub fn check_store(
     options: &StoreOptions,
 ) -> Result<StoreVerdict, HistoryError> {
     let mut store = recorded_store(history)?.unwrap_or_default();
-    let configured = store.guarantees;
+    let configured = store.clone();
     store.guarantees.keeps_acknowledged |= options.strict;
     if options.strict {
         store.vulnerable_to.clear();
@@ -150,7 +150,7 @@ pub fn check_store(
         series,
     };
     Ok(verdict::check(
-        &indexed, store, configured, analysis, measured, not_tested,
+        &indexed, store, &configured, analysis, measured, not_tested,
     ))
 }
 

@@ -5,9 +5,9 @@
 
 use std::collections::BTreeMap;
 
-use plimsoll_checkers_core::cause::{Cause, LossCause};
+use plimsoll_checkers_core::cause::{Cause, CauseKind, Component, LossCause};
 use plimsoll_checkers_core::coverage::{UNRELIABLE_RUN, harness_failure, stopped};
-use plimsoll_checkers_core::finding::{Anomaly, Decision, Finding, Permitted};
+use plimsoll_checkers_core::finding::{Anomaly, Decision, Finding, Permitted, Recommendation};
 use plimsoll_checkers_core::guarantees::{GuaranteedLevel, Store, StoreGuarantees};
 use plimsoll_checkers_core::history::Model;
 use plimsoll_checkers_core::verdict::{Counts, Level, Verdict};
@@ -79,12 +79,12 @@ pub struct StoreDetail {
     pub series: Series,
 }
 
-/// Builds the verdict. `configured` holds the guarantees without `--strict`, which decide
-/// the responsible component.
+/// Builds the verdict. `configured` is the store without `--strict`, which decides the responsible
+/// component and the recommendation.
 pub(super) fn check(
     indexed: &HistoryIndex<'_>,
     store: Store,
-    configured: StoreGuarantees,
+    configured: &Store,
     mut analysis: Analysis,
     measured: Measurements,
     mut not_tested: Vec<String>,
@@ -94,10 +94,9 @@ pub(super) fn check(
         is_corrupt: analysis.findings.count(&BREAK_EVERY_LEVEL) > 0,
         agreed: measured.convergence.agreed,
     };
-    analysis
-        .levels
-        .values_mut()
-        .for_each(|consistency| consistency.update_level(data_state));
+    for consistency in analysis.levels.values_mut() {
+consistency.update_level(data_state);
+}
     let covered_reads = covered_reads(guarantees.level, &analysis.levels);
     let failed = harness_failure(indexed.history);
     let failures = Failures::new(indexed, &store, &analysis.findings);
@@ -109,26 +108,39 @@ pub(super) fn check(
         )
     };
     let decide = |anomaly: Anomaly, subject: Subject| match &failed {
-        Some(_) => Decision {
-            permitted: Permitted::Yes,
-            reason: UNRELIABLE_RUN.to_owned(),
-        },
+        Some(_) => Decision::new(Permitted::Yes, UNRELIABLE_RUN),
         None => decide_by(&guarantees, anomaly, subject),
     };
+    let data_loss = failures.data_loss();
+    let needs_only_sync = data_loss.as_ref().is_some_and(|cause| cause.kind == CauseKind::PowerLoss);
+    // `--strict` blames the store even for storage faults that it is not configured to survive.
+    let ignores_storage_faults = store.vulnerable_to != configured.vulnerable_to
+        && indexed.timeline.faults.iter().any(|fault| fault.description.can_destroy_data());
+    let recommend = |anomaly, subject, component| {
+        let is_guaranteed = permits(&configured.guarantees, anomaly, subject, covered_reads).is_none();
+        match component {
+            Component::Configuration if is_guaranteed && needs_only_sync => Some(Recommendation::SyncWrites),
+            Component::Broker if is_guaranteed && !ignores_storage_faults => Some(Recommendation::ReportServerBug),
+            _ => None,
+        }
+    };
     let evaluate = |(subject, finding): (Subject, Finding)| {
+        let anomaly = finding.anomaly;
         let cause = match &failed {
             Some(_) => Cause::for_failed_harness(),
-            None => Cause::for_store(&decide_by(&configured, finding.anomaly, subject)),
+            None => Cause::for_store(&decide_by(&configured.guarantees, anomaly, subject)),
         };
-        let decision = decide(finding.anomaly, subject);
-        finding.with_cause(cause).decided(decision)
+        finding
+            .with_recommendation(recommend(anomaly, subject, cause.component))
+            .with_cause(cause)
+            .decided(decide(anomaly, subject))
     };
     let mut findings = Vec::from_iter(analysis.findings.stored.drain(..).map(evaluate));
     // Put violations first. The stable sort preserves the order within each group.
     findings.sort_by_key(|finding| std::cmp::Reverse(finding.permitted));
     let losses = findings.iter().filter(|finding| is_loss(finding.anomaly));
     let permits_loss = match losses.map(|loss| loss.permitted).max() {
-        None => Some(!guarantees.keeps_acknowledged || failures.data_loss().is_some()),
+        None => Some(!guarantees.keeps_acknowledged || data_loss.is_some()),
         Some(worst) => worst.into(),
     };
     let convergence = &measured.convergence;
@@ -140,15 +152,13 @@ pub(super) fn check(
         convergence,
     ));
 
-    let (totals, counts) = (
-        totals::measure(indexed, &analysis, permits_loss),
-        counts(indexed, &analysis),
-    );
-    let mut verdict = Verdict::new(StoreDetail {
+    let totals = totals::measure(indexed, &analysis, permits_loss);
+let counts = counts(indexed, &analysis);
+let mut verdict = Verdict::new(StoreDetail {
         model: indexed.model,
         mode: store.mode,
         guarantees,
-        data_loss: failures.data_loss(),
+        data_loss,
         level: observed_level(covered_reads, &analysis.levels),
         levels: analysis.levels,
         convergence: measured.convergence,
@@ -159,7 +169,9 @@ pub(super) fn check(
         windows: measured.windows,
         series: measured.series,
     });
-    (verdict.totals, verdict.counts, verdict.findings) = (totals, counts, findings);
+    verdict.totals = totals;
+verdict.counts = counts;
+verdict.findings = findings;
     verdict.stopped = stopped(indexed.history);
     verdict.seed = indexed.history.header().map(|header| header.seed);
     for (anomaly, definition) in anomalies::checked_for(indexed.model) {

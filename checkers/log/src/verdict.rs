@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::num::NonZeroUsize;
 
 use plimsoll_checkers_core::finding::{Anomaly, Finding, LISTED_IN_JSON, Permitted};
-use plimsoll_checkers_core::guarantees::{Guarantees, Scope};
+use plimsoll_checkers_core::guarantees::{Guarantees, SaferSettings, Scope};
 use plimsoll_checkers_core::history::events::TopicsFollowed;
 use plimsoll_checkers_core::verdict::{Counts, Totals, Verdict, measured};
 use serde::Serialize;
@@ -31,6 +31,9 @@ pub struct LogDetail {
     /// The number of lost records that the JSON leaves out of `lost`, if any.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub lost_omitted: Option<NonZeroUsize>,
+    /// The settings that would have forbidden every loss, if the run is valid although it lost records.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub loss_prevented_by: Option<SaferSettings>,
     /// The names of the fields that are empty because the history was checked as a stream.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub unmeasured: Vec<&'static str>,
@@ -63,7 +66,8 @@ pub fn evaluate(mut findings: Findings, guarantees: &Guarantees) -> LogVerdict {
             findings.measures.lost.len().saturating_sub(LISTED_IN_JSON),
         ),
         measures: findings.measures,
-        unmeasured: Vec::new(),
+        loss_prevented_by: None,
+unmeasured: Vec::new(),
         other_topics: findings.other_topics.map(|topics| topics.followed),
         guarantees: guarantees.clone(),
     });
@@ -83,7 +87,11 @@ pub fn evaluate(mut findings: Findings, guarantees: &Guarantees) -> LogVerdict {
     }
     verdict.counts = shared_counts(&verdict.measures, &verdict.findings);
     verdict.totals = totals(&verdict.measures, guarantees, worst_loss(&verdict.findings));
-    verdict.stopped = findings.stopped;
+    if verdict.has_permitted_loss() {
+ let causes = Vec::from_iter(verdict.measures.causes.iter().map(|cause| cause.kind));
+ verdict.loss_prevented_by = guarantees.settings_against_loss(&causes);
+ }
+ verdict.stopped = findings.stopped;
     verdict.seed = findings.seed;
     verdict
 }

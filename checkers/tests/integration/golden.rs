@@ -5,9 +5,9 @@
 
 use std::path::{Path, PathBuf};
 
-use plimsoll_checkers::guarantees::Guarantees;
+use plimsoll_checkers::guarantees::{Guarantees, SaferSetting, SaferSettings};
 use plimsoll_checkers::history::{History, HistoryReader};
-use plimsoll_checkers::{LogVerdict, check, evaluate};
+use plimsoll_checkers::{Anomaly, LogVerdict, Recommendation, StoredVerdict, check, evaluate};
 use serde_json::{Value as Json, json};
 
 fn golden_dir() -> PathBuf {
@@ -81,6 +81,66 @@ fn every_golden_history_gets_its_verdict() {
         }
     }
     assert!(mismatches.is_empty(), "\n{}", mismatches.join("\n"));
+}
+
+fn named(name: &str) -> History {
+    read(&golden_dir().join(format!("{name}.jsonl")))
+}
+
+fn recommendation(verdict: &LogVerdict, anomaly: Anomaly) -> Option<Recommendation> {
+    let mut findings = verdict.findings.iter();
+    let first = findings.find(|finding| finding.anomaly == anomaly);
+    first.expect("a finding").recommendation
+}
+
+#[test]
+fn a_permitted_loss_has_the_settings_that_forbid_it() {
+    for (name, setting) in [
+        ("acks-1", Some(SaferSetting::AcksAll)),
+        ("unclean-elections", Some(SaferSetting::CleanElections)),
+        ("disk-faults", None),
+    ] {
+        let verdict = verdict_of(&named(&format!("lost-write-permitted-with-{name}")));
+        let settings = setting.map(|setting| SaferSettings::from(vec![setting]));
+        assert_eq!(verdict.loss_prevented_by, settings, "{name}");
+        let expected = settings.map(Recommendation::from);
+        assert_eq!(recommendation(&verdict, Anomaly::LostWrite), expected, "{name}");
+
+        let json = serde_json::to_string(&verdict).unwrap();
+        let stored: StoredVerdict = serde_json::from_str(&json).unwrap();
+        let mut pairs = stored.findings.iter().zip(&verdict.findings);
+        assert!(pairs.all(|(read, written)| read.recommendation == written.recommendation));
+    }
+}
+
+#[test]
+fn strict_does_not_change_a_recommendation() {
+    let history = named("lost-write-permitted-with-acks-1");
+    let mut guarantees = history.header().unwrap().guarantees.clone();
+    guarantees.make_strict();
+    let verdict = evaluate(check(&history), &guarantees);
+    assert_eq!(verdict.violations, [Anomaly::LostWrite]);
+    let found = recommendation(&verdict, Anomaly::LostWrite).unwrap();
+    assert_eq!(found.to_string(), "Set acks=all.");
+}
+
+#[test]
+fn a_duplicate_after_a_retry_needs_idempotence() {
+    let verdict = verdict_of(&named("duplicate-permitted-when-sent-twice-without-idempotence"));
+    let found = recommendation(&verdict, Anomaly::Duplicate).unwrap();
+    assert_eq!(found.to_string(), "Set enable.idempotence=true.");
+}
+
+#[test]
+fn a_violation_is_to_be_reported_only_if_its_component_is_known() {
+    for (name, expected) in [
+        ("lost-write-invalid", Some(Recommendation::ReportServerBug)),
+        ("lost-write-without-header-is-checked-strictly", None),
+        ("lost-write-unknown-after-a-harness-failure", None),
+    ] {
+        let verdict = verdict_of(&named(name));
+        assert_eq!(recommendation(&verdict, Anomaly::LostWrite), expected, "{name}");
+    }
 }
 
 #[test]

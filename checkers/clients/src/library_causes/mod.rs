@@ -30,7 +30,7 @@ pub use self::excerpt::CitedRequest;
 use self::produce::Records;
 pub use self::stall::scenario_stall;
 use plimsoll_checkers_core::cause::{Cause, CauseKind, Component};
-use plimsoll_checkers_core::finding::Finding;
+use plimsoll_checkers_core::finding::{Finding, Recommendation};
 use plimsoll_checkers_core::history::events::InstanceExit;
 use plimsoll_checkers_core::history::request_log::RequestLog;
 use plimsoll_checkers_core::history::{History, Observation};
@@ -123,7 +123,11 @@ impl<'a> Analysis<'a> {
 pub fn refine(findings: &mut [Finding], history: &History, request_log: &RequestLog) {
     let analysis = Analysis::new(history, request_log);
     for violation in findings.iter_mut().filter(|finding| finding.is_violation()) {
-        violation.cause = analysis.cause_of(violation);
+        let cause = analysis.cause_of(violation);
+ if cause.component != violation.cause.component {
+ violation.recommendation = Recommendation::bug_report(cause.component);
+ }
+ violation.cause = cause;
     }
 }
 

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::{Anomaly, Decision, Permitted};
+use super::recommendation::write_with_text;
+use super::{Anomaly, Decision, Permitted, Recommendation};
 use crate::cause::{Cause, CauseKind, Component};
 use crate::guarantees::Scope;
 use crate::history::words::RecordValue;
@@ -44,9 +45,10 @@ pub struct Finding {
     pub reason: Option<String>,
     /// How it came about, and in which component.
     pub cause: Cause,
-    /// The change that fixes it, in complete sentences, if one is known.
+    /// The change that fixes it, if one is known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub recommendation: Option<String>,
+    #[serde(serialize_with = "write_with_text")]
+    pub recommendation: Option<Recommendation>,
     /// The circumstances that determine whether the guarantees permit it.
     #[serde(skip)]
     pub scope: Scope,
@@ -140,6 +142,12 @@ impl Finding {
         self
     }
 
+    /// Sets the change that fixes it. `None` means that none is known.
+    pub fn with_recommendation(mut self, recommendation: impl Into<Option<Recommendation>>) -> Self {
+        self.recommendation = recommendation.into();
+        self
+    }
+
     /// Records whether it is permitted, and why.
     pub fn decide(&mut self, decision: Decision) {
         self.permitted = decision.permitted;
@@ -202,6 +210,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::guarantees::SaferSetting;
     use crate::history::words;
 
     #[test]
@@ -217,6 +226,32 @@ mod tests {
         assert_eq!(json["permitted"], json!(null));
         assert_eq!(json["cause"]["kind"], "leader-change");
         assert_eq!(Finding::deserialize(json).unwrap(), finding);
+    }
+
+    #[test]
+    fn a_recommendation_is_stored_with_its_text_and_read_back() {
+        let settings = vec![SaferSetting::AcksAll, SaferSetting::Flush].into();
+        let application = Recommendation::FixApplication { cause: CauseKind::WeakAcks };
+        for (recommendation, expected) in [
+            (
+                Recommendation::ChangeSettings { settings },
+                json!({"kind": "change-settings", "settings": ["acks-all", "flush"], "text": "Set acks=all and flush.messages=1."}),
+            ),
+            (
+                application,
+                json!({"kind": "fix-application", "cause": "weak-acks", "text": "Set acks=all."}),
+            ),
+            (
+                Recommendation::SyncWrites,
+                json!({"kind": "sync-writes", "text": Recommendation::SyncWrites.to_string()}),
+            ),
+        ] {
+            let finding = Finding::of(Anomaly::LostWrite).with_recommendation(recommendation);
+            let json = json!(finding);
+            assert_eq!(json["recommendation"], expected);
+            assert_eq!(Finding::deserialize(json).unwrap(), finding);
+        }
+        assert!(size_of::<Option<Recommendation>>() <= 2);
     }
 
     #[test]

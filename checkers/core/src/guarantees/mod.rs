@@ -10,6 +10,7 @@
 mod delivery;
 mod order;
 mod permitted;
+mod safer_settings;
 mod settings;
 mod store;
 
@@ -19,6 +20,7 @@ use crate::finding::Anomaly;
 
 pub use delivery::Delivery;
 pub use permitted::{PermittedAnomaly, Scope};
+pub use safer_settings::{SaferSetting, SaferSettings};
 pub use settings::{Acks, Flush, Replication, Settings};
 pub use store::{GuaranteedLevel, Store, StoreGuarantees};
 
@@ -127,16 +129,13 @@ impl Guarantees {
     /// A consequence of a loss is always permitted, because the loss itself is evaluated
     /// separately.
     pub fn permits(&self, anomaly: Anomaly, scope: Scope) -> Option<&str> {
-        if scope == Scope::Lost {
-            return Some(permitted::AFTER_A_LOSS);
-        }
-        if scope == Scope::Expected {
-            return Some(permitted::EXPECTED);
-        }
-        if scope == Scope::Expired {
-            return Some(permitted::EXPIRED);
-        }
-        if anomaly == Anomaly::ProducerOrder {
+        match scope {
+ Scope::Lost => return Some(permitted::AFTER_A_LOSS),
+ Scope::Expected => return Some(permitted::EXPECTED),
+ Scope::Expired => return Some(permitted::EXPIRED),
+ _ => {}
+ }
+ if anomaly == Anomaly::ProducerOrder {
             return order::permits(self, scope);
         }
         self.permitted

@@ -6,7 +6,7 @@ use super::{Acks, FaultClasses, Settings};
 use crate::finding::Anomaly;
 
 /// The circumstances of a finding, which can limit when it is permitted.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Scope {
     /// No special circumstances. As a permission, it covers every scope.

@@ -7,6 +7,7 @@ use plimsoll_checkers_core::coverage::UNRELIABLE_RUN;
 use plimsoll_checkers_core::finding::{Anomaly, Finding, LISTED_IN_JSON, Permitted};
 use plimsoll_checkers_core::guarantees::{Guarantees, Scope};
 
+use super::recommendation::Recommender;
 use crate::anomalies::CHECKS;
 use crate::causes::{ComponentEvidence, LossEvidence};
 use crate::check_result::Findings;
@@ -45,7 +46,7 @@ impl Decisions {
             }
         }
         // The sort is stable, so each group stays in order of severity.
-        (decisions.listed).sort_by_key(|finding| std::cmp::Reverse(finding.permitted));
+        decisions.listed.sort_by_key(|finding| std::cmp::Reverse(finding.permitted));
         decisions
     }
 
@@ -72,7 +73,7 @@ impl Decisions {
             lost.append(&mut measures.lost);
         }
         lost.sort_unstable_by_key(|record| record.op);
-        let severity = |finding: &Finding| CHECKS.iter().position(|c| c.anomaly == finding.anomaly);
+        let severity = |finding: &Finding| CHECKS.iter().position(|check| check.anomaly == finding.anomaly);
         self.listed.sort_by_cached_key(severity);
     }
 
@@ -86,6 +87,7 @@ impl Decisions {
         let rules = evidence.under(guarantees);
         rules.explain_losses(measures);
         let configured = guarantees.without_strict();
+let mut recommender = Recommender::new(&configured);
         for (index, finding) in findings.into_iter().enumerate() {
             if self.has_harness_failed {
                 if self.count(&finding, Permitted::Yes) {
@@ -101,8 +103,9 @@ impl Decisions {
                 let by_settings = rules.decide(&configured, &subject, loss.as_ref());
                 let cause =
                     component_evidence.cause_of(&finding, &configured, &by_settings, loss.as_ref());
-                self.listed
-                    .push(finding.decided(decision).with_cause(cause));
+                let mut finding = finding.decided(decision).with_cause(cause);
+ finding.recommendation = recommender.recommend(&finding, by_settings.permitted);
+ self.listed.push(finding);
             }
         }
     }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use plimsoll_checkers_core::cause::Component;
-use plimsoll_checkers_core::finding::{Anomaly, Finding};
+use plimsoll_checkers_core::finding::{Anomaly, Finding, Recommendation};
 use plimsoll_checkers_core::history::Op;
 use plimsoll_checkers_core::history::mirror::{GroupResumed, Offsets};
 use plimsoll_checkers_core::verdict::ModelVerdict;
@@ -107,4 +107,5 @@ fn finding(facts: &Facts<'_>, moved: &Op, key: &str, offset: i64, count: u64) ->
     Finding::from_events(Anomaly::SkippedRecord, message, [moved])
         .with_key(key)
         .caused_by(Component::Application, "The mirror translated this offset.")
+.with_recommendation(Recommendation::AvoidTranslatedOffsets)
 }

@@ -1,5 +1,6 @@
 //! The measurements that only a mirror has. They are the `mirror` field of a verdict.
 
+use plimsoll_checkers_core::finding::Recommendation;
 use plimsoll_checkers_core::statistics::seconds;
 use serde::{Deserialize, Serialize};
 
@@ -113,6 +114,18 @@ impl GroupFigures {
 }
 
 impl GapFigures {
+    /// Returns how to keep the mirror from skipping records after such a gap, if it skipped any.
+    pub fn recommendation_for_skipped(&self) -> Option<Recommendation> {
+        if self.skipped == 0 {
+            None
+        } else if self.has_stale_position {
+            Some(Recommendation::ResetMirrorPosition)
+        } else {
+            Some(Recommendation::ResumeMirrorAtLogStart)
+        }
+    }
+
+
     /// Returns the number of records that the mirror missed.
     pub fn size(&self) -> u64 {
         self.deleted + self.skipped

@@ -1,7 +1,7 @@
 //! Checks that a mirror says so when records vanish from its source before it has copied them.
 
 use plimsoll_checkers_core::cause::Component;
-use plimsoll_checkers_core::finding::{Anomaly, Finding};
+use plimsoll_checkers_core::finding::{Anomaly, Finding, Recommendation};
 use plimsoll_checkers_core::history::events::InstanceExit;
 use plimsoll_checkers_core::history::mirror::{MirrorLog, MirrorWarning};
 use plimsoll_checkers_core::verdict::ModelVerdict;
@@ -95,16 +95,29 @@ fn is_stale((old_topic, last_copied): Position, (topic, resumed): Position) -> b
     topic > old_topic && resumed <= last_copied.saturating_add(1)
 }
 
+/// Gives the findings about holes a recommendation, if the gap explains every one of them.
+pub(super) fn recommend_for_holes(gap: &GapFigures, missing: &[Missing<'_>], findings: &mut [Finding]) {
+    if gap.skipped != losses::count(missing, Loss::Hole) {
+        return;
+    }
+    for finding in findings {
+        if finding.anomaly == Anomaly::MirrorHole {
+            finding.recommendation = gap.recommendation_for_skipped();
+        }
+    }
+}
+
 pub(super) fn check(facts: &Facts<'_>, gap: &GapFigures, verdict: &mut ModelVerdict) {
     verdict.checked(
         Anomaly::SilentGap,
         "the mirror continued after a gap in its source, without a warning",
     );
-    match gap.alarm {
-        _ if gap.size() == 0 => {
-            verdict.add_not_tested("the mirror had copied every record that was deleted, so no gap was tested");
-        }
-        Alarm::Exited | Alarm::Logged(_) => {}
+    if gap.size() == 0 {
+ verdict.add_not_tested("the mirror had copied every record that was deleted, so no gap was tested");
+ return;
+ }
+ match gap.alarm {
+ Alarm::Exited | Alarm::Logged(_) => {}
         Alarm::Restarted | Alarm::Unclear(_) => verdict.add_not_tested(
             "the mirror exited or warned after the gap, but perhaps for another reason. A warning counts if it names the topic and the offset at which the gap starts or ends, and a restart alone does not cause it",
         ),
@@ -118,7 +131,13 @@ pub(super) fn check(facts: &Facts<'_>, gap: &GapFigures, verdict: &mut ModelVerd
             );
             let evidence = "It did not exit, and no warning or error in its log names the topic.";
             let finding = Finding::from_events(Anomaly::SilentGap, message, facts.first_deletion());
-            verdict.add(finding.caused_by(Component::Application, evidence));
+            let recommendation = if gap.deleted > 0 {
+                Some(Recommendation::MirrorBeforeDeleting)
+            } else {
+                gap.recommendation_for_skipped()
+            };
+            let finding = finding.caused_by(Component::Application, evidence);
+            verdict.add(finding.with_recommendation(recommendation));
         }
     }
 }

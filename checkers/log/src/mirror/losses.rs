@@ -1,7 +1,7 @@
 //! Finds the acknowledged records that are not in the backup, and why each is missing.
 
 use plimsoll_checkers_core::cause::Component;
-use plimsoll_checkers_core::finding::{Anomaly, Finding};
+use plimsoll_checkers_core::finding::{Anomaly, Finding, Recommendation};
 use plimsoll_checkers_core::guarantees::Scope;
 use plimsoll_checkers_core::history::Op;
 use plimsoll_checkers_core::verdict::{ModelVerdict, Unit, measured};
@@ -125,20 +125,22 @@ fn is_waiting(loss: Loss, alarm: Option<&Alarm>) -> bool {
 
 /// Returns the missing records in the order of the source topic.
 fn find<'h>(facts: &Facts<'h>, verdict: &mut ModelVerdict) -> Vec<Missing<'h>> {
-    let (copied, is_destroyed) = (&facts.copied, facts.is_primary_destroyed());
+    let is_destroyed = facts.is_primary_destroyed();
     let is_overdue = facts.was_read_after_heal();
     let mut missing = Vec::new();
     for (&value, record) in &facts.records {
-        let Some(ack) = record.ack.filter(|_| record.copies == 0) else {
-            continue;
-        };
-        let (key, Some(position)) = (record.key, record.position()) else {
+        if record.copies > 0 {
+continue;
+}
+let Some(ack) = record.ack else { continue; };
+        let key = record.key;
+let Some(position) = record.position() else {
             verdict.add_not_tested(
                 "a record is not in the backup, and the client reported no offset for it",
             );
             continue;
         };
-        let last_copied = copied.get(key).and_then(|offsets| offsets.last());
+        let last_copied = facts.copied.get(key).and_then(|offsets| offsets.last());
         let is_tail = last_copied.is_none_or(|end| position > *end);
         let loss = classify(facts, record, position, is_tail, is_destroyed);
         if loss == Loss::Stalled && !(is_overdue && record.is_in_primary) {
@@ -182,16 +184,13 @@ fn classify(
 fn finding(facts: &Facts<'_>, range: &[Missing<'_>], alarm: Option<&Alarm>) -> Option<Finding> {
     let (first, last) = range.first().zip(range.last())?;
     let (name, definition) = first.loss.anomaly();
-    let message = format!(
-        "The backup lacks {} of {}, starting at offset {}: {definition}.",
-        records(range.len() as u64),
-        first.key,
-        first.position.1
-    );
-    let mut finding = Finding::from_events(name, message, [first.ack, last.ack])
+    let (_, offset) = first.position;
+ let message = format!("The backup lacks {} of {}, starting at offset {offset}: {definition}.", records(range.len() as u64), first.key);
+let mut finding = Finding::from_events(name, message, [first.ack, last.ack])
         .with_key(first.key)
         .permitted_if(permitted_because(facts, first.loss, alarm));
     finding.values = range.iter().map(|record| record.value).collect();
+finding.recommendation = recommendation(facts, first.loss, alarm);
     Some(match first.loss {
         Loss::Primary => finding.caused_by(
             Component::Broker,
@@ -210,6 +209,22 @@ fn finding(facts: &Facts<'_>, range: &[Missing<'_>], alarm: Option<&Alarm>) -> O
             "They were never seen in the backup. The mirror dropped them, unless the backup lost them at once.",
         ),
     })
+}
+
+/// The gap's own check has the recommendation for records that the mirror skipped after a gap.
+fn recommendation(facts: &Facts<'_>, loss: Loss, alarm: Option<&Alarm>) -> Option<Recommendation> {
+    match loss {
+        Loss::Tail => Some(Recommendation::AlertOnMirrorLag),
+        Loss::Deleted if alarm == Some(&Alarm::Silent) => Some(Recommendation::MirrorBeforeDeleting),
+        Loss::Primary => {
+            let configured = facts.history.header()?.guarantees.without_strict();
+            let forbids_loss = configured.settings.is_some()
+                && configured.permits(Anomaly::LostWrite, Scope::Any).is_none();
+            forbids_loss.then_some(Recommendation::ReportServerBug)
+        }
+        // The settings of the backup are not known, and neither is the cause of the others.
+        Loss::Backup | Loss::Deleted | Loss::Hole | Loss::Stalled => None,
+    }
 }
 
 fn permitted_because<'h>(facts: &Facts<'h>, loss: Loss, alarm: Option<&Alarm>) -> Option<&'h str> {

@@ -60,6 +60,7 @@ fn check_backup(facts: &Facts<'_>, verdict: &mut ModelVerdict) -> MirrorFigures 
     };
     if let Some(found) = &figures.gap {
         gap::check(facts, found, verdict);
+gap::recommend_for_holes(found, &missing, &mut verdict.findings);
     }
     measure(&figures, verdict);
     verdict.summary = Some(summary(facts));

@@ -3,7 +3,7 @@
 use std::num::NonZeroU32;
 
 use plimsoll_checkers_core::coverage::add_run_coverage;
-use plimsoll_checkers_core::finding::Anomaly;
+use plimsoll_checkers_core::finding::{Anomaly, Recommendation};
 use plimsoll_checkers_core::history::events::{InstanceExit, Phase, PhaseStart};
 use plimsoll_checkers_core::history::mirror::{
     BackupRead, BackupRecords, BackupWrite, GroupMoved, GroupProcessed, GroupResumed, KeysChanged,
@@ -292,6 +292,18 @@ fn a_gap_must_not_be_silent() {
         let untested = trimmed().observe(log(9, number)).end(&[4], &[1, 2, 3, 4]);
         assert_unknown(&untested, "no gap was tested");
     }
+}
+
+#[test]
+fn a_silent_gap_and_a_skipping_group_have_their_own_recommendations() {
+    let silent = trimmed().observe(log(9, None)).end(&[4], &[1, 4]);
+    assert_eq!(silent.findings[0].recommendation, Some(Recommendation::MirrorBeforeDeleting));
+    let reported = trimmed().observe(log(9, Some(102))).end(&[4], &[1, 4]);
+    assert_eq!(reported.findings[0].recommendation, None);
+    assert_eq!(
+        moved(Some(4), None).findings[0].recommendation,
+        Some(Recommendation::AvoidTranslatedOffsets)
+    );
 }
 
 fn exit() -> InstanceExit {

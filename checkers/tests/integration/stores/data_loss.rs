@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use plimsoll_checkers::Validity;
+use plimsoll_checkers::key_value::StoreVerdict;
+use plimsoll_checkers::{Recommendation, Validity};
 use serde_json::{Value as Json, json};
 
 use super::recorder::{Recorder, Request};
@@ -33,8 +34,12 @@ fn lose_power(recorder: &mut Recorder, nodes: &[&str]) {
     }
 }
 
-/// Checks a linearizable register to which `events` happen a few seconds apart.
 fn check(vulnerable_to: &[&str], events: &[Event]) -> Validity {
+    verdict(vulnerable_to, events).valid()
+}
+
+/// Checks a linearizable register to which `events` happen a few seconds apart.
+fn verdict(vulnerable_to: &[&str], events: &[Event]) -> StoreVerdict {
     let mut recorder = Recorder::new("cas-register", "raft", json!({"level": "linearizable"}));
     recorder.header["store"]["vulnerable_to"] = json!(vulnerable_to);
     let mut value = 0;
@@ -59,7 +64,19 @@ fn check(vulnerable_to: &[&str], events: &[Event]) -> Validity {
     }
     let stored = BTreeMap::from([("k".to_owned(), vec![value.to_string()])]);
     recorder.round(0, &[stored.clone(), stored.clone(), stored]);
-    recorder.check().valid
+    recorder.check()
+}
+
+#[test]
+fn only_a_store_that_does_not_sync_is_told_to() {
+    let events = [Event::PowerLoss(&["n1", "n2"]), Event::StaleReadAtOnce];
+    for (vulnerable_to, expected) in [
+        (&["any", "unsynced"][..], Recommendation::SyncWrites),
+        (&["any"], Recommendation::ReportServerBug),
+    ] {
+        let verdict = verdict(vulnerable_to, &events);
+        assert_eq!(verdict.findings[0].recommendation, Some(expected));
+    }
 }
 
 #[test]

@@ -13,6 +13,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use plimsoll_checkers_core::cause::{CauseKind, CauseSummary};
+use plimsoll_checkers_core::finding::Recommendation;
 
 use self::context::Context;
 use super::log::Logs;
@@ -55,7 +56,7 @@ pub(super) fn add_causes(
         {
             let finding = &mut verdict.findings[index];
             finding.cause.fill_in(kind);
-            finding.recommendation = kind.recommendation().map(str::to_owned);
+            finding.recommendation = Recommendation::for_application(kind);
         }
     }
     summaries.sort_by_key(|summary| (summary.kind.is_unknown(), Reverse(summary.inputs)));

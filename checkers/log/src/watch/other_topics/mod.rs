@@ -8,7 +8,7 @@ mod truncation;
 
 use plimsoll_checkers_core::cause::Component;
 use plimsoll_checkers_core::coverage::NotTested;
-use plimsoll_checkers_core::finding::{Anomaly, Decision, Finding, Permitted};
+use plimsoll_checkers_core::finding::{Anomaly, Decision, Finding, Permitted, Recommendation};
 use plimsoll_checkers_core::history::History;
 use plimsoll_checkers_core::history::events::{
     Leadership, LogBound, NameList, PartitionChange, PartitionEvent, TopicsFollowed,
@@ -116,9 +116,10 @@ struct Assessment {
     /// What happened, without the time and the final period.
     clause: String,
     /// Why it happened or what follows from it, in complete sentences.
-    explanation: String,
+    evidence: String,
     permitted: Permitted,
     component: Component,
+recommendation: Option<Recommendation>,
 }
 
 /// Returns the finding that `event` proves, if any.
@@ -136,18 +137,20 @@ pub fn evaluate_event(event: &PartitionEvent) -> Option<Finding> {
     if event.topic_id.is_none() && assessment.permitted == Permitted::No {
         assessment.permitted = Permitted::Undecided;
         assessment.component = Component::Unknown;
-        assessment.explanation =
+assessment.recommendation = None;
+        assessment.evidence =
             "The brokers report no topic ids, so the topic may have been recreated.".to_owned();
     }
     let finding = Finding {
         key,
         offset: assessment.offset,
         time_ns: event.seen_ns,
+recommendation: assessment.recommendation,
         message: format!("At {}, {}.", seconds(event.seen_ns), assessment.clause),
         ..Finding::of(assessment.anomaly)
     };
-    let cause = assessment.component.because(&assessment.explanation);
-    let decision = Decision::new(assessment.permitted, assessment.explanation);
+    let cause = assessment.component.because(&assessment.evidence);
+    let decision = Decision::new(assessment.permitted, assessment.evidence);
     Some(finding.with_cause(cause).decided(decision))
 }
 
@@ -157,31 +160,35 @@ fn election(key: &str, before: &Leadership, after: &Leadership) -> Option<Assess
         anomaly: Anomaly::UncleanElection,
         offset: None,
         clause: format!("n{leader} had become leader of {key} from outside the ISR"),
-        explanation: "An election from outside the ISR can lose records that were committed after the last poll.".to_owned(),
+        evidence: "An election from outside the ISR can lose records that were committed after the last poll.".to_owned(),
         permitted: Permitted::Undecided,
         component: Component::Unknown,
-    })
+recommendation: Some(Recommendation::AvoidUncleanElections),
+})
 }
 
 fn commit(key: &str, group: &str, offset: i64, bound: LogBound) -> Option<Assessment> {
-    let (place, explanation, permitted, component) = match bound {
+    let (place, evidence, permitted, component, recommendation) = match bound {
         LogBound::Start(start) if offset < start => (
             format!("the log starts at {start}"),
             "Retention or DeleteRecords removed records that the group had not committed.",
             Permitted::Yes,
-            Component::Configuration,
+Component::Configuration,
+Some(Recommendation::KeepUnconsumedRecords),
         ),
         LogBound::End(end) if offset > end => (
             format!("the log ends at {end}"),
             "Either the log was truncated, or a client committed an offset that it had not read.",
             Permitted::Undecided,
-            Component::Unknown,
+Component::Unknown,
+None,
         ),
         LogBound::Truncation(end) if offset > end => (
             format!("the log was truncated at {end}"),
             "This follows from the truncation. Reset the group's offsets, or it can skip new records.",
             Permitted::No,
-            Component::Unknown,
+Component::Unknown,
+Some(Recommendation::ResetGroupOffsets),
         ),
         _ => return None,
     };
@@ -189,8 +196,9 @@ fn commit(key: &str, group: &str, offset: i64, bound: LogBound) -> Option<Assess
         anomaly: Anomaly::OffsetOutOfLog,
         offset: Some(offset),
         clause: format!("group {group} had committed offset {offset} of {key}, but {place}"),
-        explanation: explanation.to_owned(),
+        evidence: evidence.to_owned(),
         permitted,
-        component,
-    })
+component,
+recommendation,
+})
 }

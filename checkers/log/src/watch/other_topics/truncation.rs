@@ -5,7 +5,7 @@
 //! retention and compaction never lower it.
 
 use plimsoll_checkers_core::cause::Component;
-use plimsoll_checkers_core::finding::{Anomaly, Permitted};
+use plimsoll_checkers_core::finding::{Anomaly, Permitted, Recommendation};
 use plimsoll_checkers_core::history::events::ShortLog;
 
 use super::Assessment;
@@ -14,7 +14,7 @@ pub(super) fn assess(key: &str, log: &ShortLog) -> Option<Assessment> {
     if !log.earlier.is_missing_from(log.last_epoch, log.epoch_end) {
         return None;
     }
-    let (component, explanation) = cause(log);
+    let (component, evidence, recommendation) = cause(log);
     Some(Assessment {
         anomaly: Anomaly::LogTruncation,
         offset: Some(
@@ -22,10 +22,11 @@ pub(super) fn assess(key: &str, log: &ShortLog) -> Option<Assessment> {
                 .min(log.earlier.high_watermark.saturating_sub(1)),
         ),
         clause: format!("{key} was found truncated {}", extent(log)),
-        explanation,
+        evidence,
         permitted: Permitted::No,
         component,
-    })
+recommendation,
+})
 }
 
 fn extent(log: &ShortLog) -> String {
@@ -47,7 +48,7 @@ fn extent(log: &ShortLog) -> String {
 
 /// A leader lacks committed records only if it never had them, its disk lost them, or it followed
 /// another leader that lacked them.
-fn cause(log: &ShortLog) -> (Component, String) {
+fn cause(log: &ShortLog) -> (Component, String, Option<Recommendation>) {
     let (leader, epochs) = (log.leader, &log.epochs);
     let disk = match log.epoch_end {
         0 => "an empty log, so its disk lost the partition",
@@ -55,7 +56,7 @@ fn cause(log: &ShortLog) -> (Component, String) {
     };
     if !epochs.is_empty() && epochs.iter().all(|epoch| epoch.replicas == [leader]) {
         let text = format!("n{leader}, the only replica, returned with {disk}.");
-        return (Component::Configuration, text);
+        return (Component::Configuration, text, Some(Recommendation::AddReplicas));
     }
     let pairs = || epochs.iter().zip(epochs.iter().skip(1));
     let was_in_sync = epochs
@@ -64,10 +65,12 @@ fn cause(log: &ShortLog) -> (Component, String) {
     let saw_no_other = pairs().all(|(_, next)| next.leader.is_none_or(|id| id == leader));
     let saw_all = pairs().all(|(one, next)| one.epoch.checked_add(1) == Some(next.epoch));
     let unclean = pairs().find(|(one, next)| one.was_eligible(next) == Some(false));
-    let text = if was_in_sync && saw_no_other && saw_all {
+    let mut recommendation = None;
+let text = if was_in_sync && saw_no_other && saw_all {
         format!("n{leader} was in the ISR and returned with {disk}.")
     } else if let Some(winner) = unclean.and_then(|(_, next)| next.leader) {
-        format!("n{winner} was elected from outside the ISR.")
+        recommendation = Some(Recommendation::AvoidUncleanElections);
+format!("n{winner} was elected from outside the ISR.")
     } else if !was_in_sync && saw_no_other {
         format!("n{leader} was last seen outside the ISR, and became leader without these records.")
     } else {
@@ -75,5 +78,5 @@ fn cause(log: &ShortLog) -> (Component, String) {
             "n{leader} leads without these records. The polls do not show whether a disk lost them or an election was unclean."
         )
     };
-    (Component::Unknown, text)
+    (Component::Unknown, text, recommendation)
 }

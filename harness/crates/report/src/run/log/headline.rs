@@ -1,11 +1,11 @@
 //! States the verdict on a log in a sentence or two.
 
-use plimsoll_checkers::guarantees::{Flush, Guarantees, Replication, Scope};
+use plimsoll_checkers::guarantees::{Flush, Replication, SaferSetting, Scope};
 use plimsoll_checkers::{
     Anomaly, CauseKind, Component, LogVerdict, Measures, Permitted, Validity, log_anomalies,
 };
 
-use super::next_step::{Recommendation, recommendations};
+
 use crate::document::{Headline, Status};
 use crate::numbers::{count, counted};
 use crate::run::context::Context;
@@ -15,7 +15,7 @@ use crate::run::headline::{
 use crate::text::{and_list, capitalize, join, text_if, was_or_were};
 
 pub(super) fn headline(context: &Context<'_>, verdict: &LogVerdict) -> Headline {
-    let (measures, guarantees) = (&verdict.measures, &verdict.guarantees);
+    let measures = &verdict.measures;
     let has_loss = measures.lost_acked > 0;
     let mut headline = match verdict.valid {
         Validity::Unknown if verdict.anomaly_counts.contains_key(&Anomaly::FailedRestart) => {
@@ -36,7 +36,7 @@ pub(super) fn headline(context: &Context<'_>, verdict: &LogVerdict) -> Headline 
             ..loss(
                 Status::Permitted,
                 measures,
-                &why_permitted(context, guarantees),
+                &why_permitted(context, verdict),
             )
         },
         Validity::Valid => {
@@ -151,7 +151,8 @@ fn violated_guarantee(context: &Context<'_>) -> String {
 }
 
 /// Names the settings that permit the observed causes.
-fn why_permitted(context: &Context<'_>, guarantees: &Guarantees) -> String {
+fn why_permitted(context: &Context<'_>, verdict: &LogVerdict) -> String {
+let guarantees = &verdict.guarantees;
     let Some(settings) = &guarantees.settings else {
         return "The guarantees permit this.".to_owned();
     };
@@ -171,15 +172,15 @@ fn why_permitted(context: &Context<'_>, guarantees: &Guarantees) -> String {
         _ => "the list of guarantees",
     };
     let names = Vec::from_iter(context.losses.causes.keys().map(name));
-    let only_needs_fsync = recommendations(guarantees, context.losses.causes.keys())
-        == Some(vec![Recommendation::Flush]);
-    let recommendation = match settings.mode {
-        _ if !only_needs_fsync => "",
-        Replication::Isr => "; flush.messages=1 prevents it",
-        _ => "; syncing every write prevents it",
+    let only_needs_fsync = verdict.loss_prevented_by == Some(vec![SaferSetting::Flush].into());
+    let recommendation = if !only_needs_fsync {
+        ""
+    } else if settings.mode == Replication::Isr {
+        "; flush.messages=1 prevents it"
+    } else {
+        "; syncing every write prevents it"
     };
-    let text = format!(
-        "{} permit{} this{recommendation}.",
+    let text = format!("{} permit{} this{recommendation}.",
         and_list(&names),
         text_if(names.len() == 1, "s")
     );
@@ -187,23 +188,14 @@ fn why_permitted(context: &Context<'_>, guarantees: &Guarantees) -> String {
 }
 
 fn why_forbidden(verdict: &LogVerdict) -> String {
-    let (guarantees, measures) = (&verdict.guarantees, &verdict.measures);
-    let permissions = measures
-        .lost
-        .iter()
-        .map(|record| measures.causes[record.cause].permitted);
-    let forbidden = permissions
-        .filter(|permitted| *permitted == Permitted::No)
-        .count() as u64;
-    let permits_some_loss = guarantees.permits(Anomaly::LostWrite, Scope::Any).is_some();
+    let guarantees = &verdict.guarantees;
     let reason = match (&guarantees.settings, guarantees.strict) {
         (Some(_), true) => "With --strict, every loss is a violation.",
         (None, true) => "With unknown settings, every loss is a violation.",
         (None, false) => "The guarantees forbid this.",
-        _ if permits_some_loss && forbidden < measures.lost_acked => {
-            &format!("No observed event permits {} of them.", count(forbidden))
+        (Some(_), false) if guarantees.permits(Anomaly::LostWrite, Scope::Any).is_some() => {
+            &no_event_permits(&verdict.measures)
         }
-        _ if permits_some_loss => "No observed event permits this.",
         (Some(settings), false) => match settings.mode {
             Replication::Isr if settings.flush == Flush::Batch => {
                 &format!("acks={} with fsync forbids this.", settings.acks)
@@ -215,4 +207,15 @@ fn why_forbidden(verdict: &LogVerdict) -> String {
         },
     };
     reason.to_owned()
+}
+
+/// Says how many of the losses have no cause that the settings permit.
+fn no_event_permits(measures: &Measures) -> String {
+    let causes = measures.lost.iter().map(|record| &measures.causes[record.cause]);
+    let forbidden = causes.filter(|cause| cause.permitted == Permitted::No).count() as u64;
+    if forbidden < measures.lost_acked {
+        format!("No observed event permits {} of them.", count(forbidden))
+    } else {
+        "No observed event permits this.".to_owned()
+    }
 }

@@ -1,0 +1,149 @@
+//! What to do about a finding.
+//!
+//! A run can have hundreds of thousands of findings, so a recommendation is a value of two bytes. Its
+//! sentences are written only when it is displayed or stored.
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize, Serializer};
+
+use crate::cause::{CauseKind, Component};
+use crate::guarantees::{SaferSetting, SaferSettings};
+use crate::statistics::and_list;
+
+/// The change that fixes a finding. It is displayed as one or more complete sentences.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(tag = "kind", rename_all = "kebab-case")]
+pub enum Recommendation {
+    // Any cluster.
+    /// Other settings forbid the finding.
+    ChangeSettings {
+        /// The settings, all of which are needed.
+        settings: SaferSettings,
+    },
+    /// A key-value store acknowledges writes before it syncs them.
+    SyncWrites,
+    /// A container kept its data outside of a volume.
+    UseVolumes,
+    /// The servers broke a guarantee.
+    ReportServerBug,
+    /// A client library broke a guarantee.
+    ReportClientBug,
+
+    // An application.
+    /// The application has a bug of a known kind.
+    FixApplication {
+        /// The bug.
+        cause: CauseKind,
+    },
+
+    // A topic that a watch follows. Its settings are not known.
+    /// The only replica of a partition lost its data.
+    AddReplicas,
+    /// A replica outside the ISR became leader.
+    AvoidUncleanElections,
+    /// Records were removed before a group had committed them.
+    KeepUnconsumedRecords,
+    /// A group's offset is beyond a truncation.
+    ResetGroupOffsets,
+
+    // A mirror.
+    /// The primary was destroyed with records that the mirror had not copied yet.
+    AlertOnMirrorLag,
+    /// The mirror was silent about records that were deleted before it had copied them.
+    MirrorBeforeDeleting,
+    /// The mirror kept its position in a topic that was recreated.
+    ResetMirrorPosition,
+    /// The mirror did not continue at the start of the log after a gap.
+    ResumeMirrorAtLogStart,
+    /// The mirror translated a group's offset to one beyond unprocessed records.
+    AvoidTranslatedOffsets,
+}
+
+impl Recommendation {
+    /// Returns the recommendation for a violation by `component`, if only its authors can fix that.
+    pub fn bug_report(component: Component) -> Option<Self> {
+        match component {
+            Component::Broker => Some(Self::ReportServerBug),
+            Component::Client => Some(Self::ReportClientBug),
+            Component::Application | Component::Configuration | Component::Unknown => None,
+        }
+    }
+
+    /// Returns the fix for a bug of an application, if `cause` is one.
+    pub fn for_application(cause: CauseKind) -> Option<Self> {
+        let is_known = cause.recommendation().is_some();
+        is_known.then_some(Self::FixApplication { cause })
+    }
+}
+
+impl From<SaferSettings> for Recommendation {
+    fn from(settings: SaferSettings) -> Self {
+        Self::ChangeSettings { settings }
+    }
+}
+
+impl fmt::Display for Recommendation {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let text = match *self {
+            Self::ChangeSettings { settings } => {
+                let assignments = Vec::from_iter(settings.iter().map(SaferSetting::assignment));
+                return write!(out, "Set {}.", and_list(&assignments));
+            }
+            Self::FixApplication { cause } => cause.recommendation().unwrap_or(cause.description()),
+            Self::SyncWrites => "Make the store sync every write before it acknowledges it.",
+            Self::UseVolumes => "Put the data of every broker and controller on a named volume.",
+            Self::ReportServerBug => {
+                "No setting is known to prevent this. Shrink the scenario, and report it to the maintainers of the server."
+            }
+            Self::ReportClientBug => {
+                "No setting is known to prevent this. Shrink the scenario, and report it to the maintainers of the client library."
+            }
+            Self::AddReplicas => {
+                "Raise the replication factor of the topic, so that no disk has the only copy."
+            }
+            Self::AvoidUncleanElections => {
+                "Check that the topic has unclean.leader.election.enable=false, and that no operator forces an unclean election."
+            }
+            Self::KeepUnconsumedRecords => {
+                "Alert on the group's lag, and let it catch up before retention or an operator deletes records."
+            }
+            Self::ResetGroupOffsets => "Reset the group's offset to the one at which the log was truncated.",
+            Self::AlertOnMirrorLag => {
+                "The primary acknowledges a record before the mirror has copied it. Alert on the mirror's lag. Only a cluster whose acks=all spans two sites avoids the loss."
+            }
+            Self::MirrorBeforeDeleting => {
+                "The mirror does not report records that are deleted before it has copied them. Alert on its lag, and let it catch up before retention or an operator deletes any."
+            }
+            Self::ResetMirrorPosition => {
+                "The mirror applied its old position to the new topic. Reset that position whenever you recreate a topic, or use a new name."
+            }
+            Self::ResumeMirrorAtLogStart => {
+                "The mirror also skipped records that the primary still has. Check that it continues at the start of the log after a gap, as with auto.offset.reset=earliest."
+            }
+            Self::AvoidTranslatedOffsets => {
+                "Do not fail over with these offsets, and reset groups to a time before the outage instead. MirrorMaker before 3.5 has known bugs in offset translation."
+            }
+        };
+        out.write_str(text)
+    }
+}
+
+/// Writes a recommendation together with its `text`, which is ignored when it is read back.
+pub(super) fn write_with_text<S: Serializer>(
+    recommendation: &Option<Recommendation>,
+    serializer: S,
+) -> Result<S::Ok, S::Error> {
+    #[derive(Serialize)]
+    struct WithText {
+        #[serde(flatten)]
+        recommendation: Recommendation,
+        text: String,
+    }
+
+    let with_text = recommendation.map(|recommendation| WithText {
+        recommendation,
+        text: recommendation.to_string(),
+    });
+    with_text.serialize(serializer)
+}

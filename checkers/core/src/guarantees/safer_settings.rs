@@ -1,0 +1,304 @@
+//! Finds the settings that would forbid an anomaly which the current ones permit.
+//!
+//! A change is proposed only if the settings lack it, and only if the guarantees of the changed
+//! settings no longer permit the anomaly.
+
+use serde::{Deserialize, Serialize};
+use strum::VariantArray;
+
+use super::{Acks, FaultClasses, Flush, Guarantees, Replication, Scope, Settings};
+use crate::cause::CauseKind;
+use crate::finding::Anomaly;
+
+/// The most requests in flight that Kafka allows an idempotent producer.
+const IDEMPOTENT_IN_FLIGHT_MAX: u32 = 5;
+
+/// A setting that strengthens the guarantees of a log.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, VariantArray)]
+#[serde(rename_all = "kebab-case")]
+pub enum SaferSetting {
+    /// The primary waits for its backups.
+    SynchronousPrimary,
+    /// The leader waits for every in-sync replica.
+    AcksAll,
+    /// Only an in-sync replica can become leader.
+    CleanElections,
+    /// Each batch is synced before it is acknowledged.
+    Flush,
+    /// The broker deduplicates and orders a producer's retries (KIP-98).
+    Idempotence,
+}
+
+impl SaferSetting {
+    /// Returns the setting with its value, as in a configuration file.
+    pub fn assignment(self) -> &'static str {
+        match self {
+            Self::SynchronousPrimary => "replication.mode=primary-sync",
+            Self::AcksAll => "acks=all",
+            Self::CleanElections => "unclean.leader.election.enable=false",
+            Self::Flush => "flush.messages=1",
+            Self::Idempotence => "enable.idempotence=true",
+        }
+    }
+
+    fn bit(self) -> u8 {
+        1 << self as u8
+    }
+}
+
+/// Settings that are needed together. The set takes one byte, and is a list in JSON.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(from = "Vec<SaferSetting>", into = "Vec<SaferSetting>")]
+pub struct SaferSettings {
+    bits: u8,
+}
+
+impl SaferSettings {
+    /// Returns whether `setting` is one of them.
+    pub fn contains(self, setting: SaferSetting) -> bool {
+        self.bits & setting.bit() != 0
+    }
+
+    /// Iterates over the settings in the order of their declaration.
+    pub fn iter(self) -> impl Iterator<Item = SaferSetting> {
+        let all = SaferSetting::VARIANTS.iter().copied();
+        all.filter(move |setting| self.contains(*setting))
+    }
+}
+
+impl From<Vec<SaferSetting>> for SaferSettings {
+    fn from(settings: Vec<SaferSetting>) -> Self {
+        let bits = settings.iter().fold(0, |bits, each| bits | each.bit());
+        Self { bits }
+    }
+}
+
+impl From<SaferSettings> for Vec<SaferSetting> {
+    fn from(settings: SaferSettings) -> Self {
+        settings.iter().collect()
+    }
+}
+
+impl Guarantees {
+    /// Returns the settings that would forbid a finding that these guarantees permit, if any would.
+    /// `cause` is how the finding was seen to come about.
+    pub fn settings_against(
+        &self,
+        anomaly: Anomaly,
+        scope: Scope,
+        cause: CauseKind,
+    ) -> Option<SaferSettings> {
+        if matches!(scope, Scope::Expected | Scope::Expired) {
+            return None;
+        }
+        let is_due_to_retry =
+            matches!(anomaly, Anomaly::Duplicate | Anomaly::ProducerOrder) && scope != Scope::Lost;
+        if is_due_to_retry && !self.settings.as_ref()?.idempotent {
+            return self.settings_against_retries(anomaly, scope);
+        }
+        match cause {
+            CauseKind::LeaderChange | CauseKind::UncleanElection => {
+                self.settings_against_loss(&[cause])
+            }
+            CauseKind::PowerLoss if self.classes.only_unsynced => {
+                self.settings_against_loss(&[cause])
+            }
+            _ => None,
+        }
+    }
+
+    /// Returns the settings that would forbid every loss through these `causes`, if any would.
+    pub fn settings_against_loss(&self, causes: &[CauseKind]) -> Option<SaferSettings> {
+        let mut proposal = Proposal::new(self)?;
+        proposal.replicate_before_acknowledging();
+        // The header has the settings at the start, which the topic may not have kept.
+        let was_unclean_enabled = proposal.settings.mode == Replication::Isr
+            && causes.contains(&CauseKind::UncleanElection)
+            && !self.classes.forced_election;
+        if proposal.settings.unclean_elections || was_unclean_enabled {
+            proposal.add(SaferSetting::CleanElections);
+        }
+        if !causes.iter().any(|kind| kind.is_storage()) {
+            // A fault that destroyed no record needs no recommendation.
+            proposal.classes.disk = false;
+        } else if self.classes.only_unsynced {
+            proposal.add(SaferSetting::Flush);
+        }
+        proposal.if_it_forbids(Anomaly::LostWrite, Scope::Any)
+    }
+
+    /// Idempotence relies on producer state in the log, so nothing may truncate the log either.
+    fn settings_against_retries(&self, anomaly: Anomaly, scope: Scope) -> Option<SaferSettings> {
+        let mut proposal = Proposal::new(self)?;
+        let Settings {
+            retries,
+            max_in_flight,
+            ..
+        } = proposal.settings;
+        // Kafka's clients refuse to be idempotent with these settings.
+        if retries == 0 || max_in_flight.is_some_and(|max| max > IDEMPOTENT_IN_FLIGHT_MAX) {
+            return None;
+        }
+        proposal.add(SaferSetting::Idempotence);
+        proposal.replicate_before_acknowledging();
+        if proposal.settings.acks != Acks::All {
+            proposal.add(SaferSetting::AcksAll);
+        }
+        if proposal.settings.unclean_elections {
+            proposal.add(SaferSetting::CleanElections);
+        }
+        if self.classes.only_unsynced {
+            proposal.add(SaferSetting::Flush);
+        }
+        proposal.if_it_forbids(anomaly, scope)
+    }
+}
+
+/// The settings of a run with some changes, and the faults that still matter under them.
+struct Proposal {
+    settings: Settings,
+    classes: FaultClasses,
+    changes: Vec<SaferSetting>,
+}
+
+impl Proposal {
+    /// Returns `None` if the settings of the run are unknown.
+    fn new(guarantees: &Guarantees) -> Option<Self> {
+        Some(Self {
+            settings: guarantees.settings.clone()?,
+            classes: guarantees.classes,
+            changes: Vec::new(),
+        })
+    }
+
+    fn add(&mut self, change: SaferSetting) {
+        match change {
+            SaferSetting::SynchronousPrimary => self.settings.mode = Replication::PrimarySync,
+            SaferSetting::AcksAll => self.settings.acks = Acks::All,
+            SaferSetting::CleanElections => self.settings.unclean_elections = false,
+            SaferSetting::Idempotence => self.settings.idempotent = true,
+            SaferSetting::Flush => {
+                self.settings.flush = Flush::Batch;
+                self.classes.disk &= !self.classes.only_unsynced;
+            }
+        }
+        self.changes.push(change);
+    }
+
+    fn replicate_before_acknowledging(&mut self) {
+        match self.settings.mode {
+            Replication::PrimaryAsync => self.add(SaferSetting::SynchronousPrimary),
+            Replication::Isr if self.settings.acks != Acks::All => self.add(SaferSetting::AcksAll),
+            Replication::Isr | Replication::PrimarySync | Replication::Raft => {}
+        }
+    }
+
+    fn if_it_forbids(self, anomaly: Anomaly, scope: Scope) -> Option<SaferSettings> {
+        let changed = Guarantees::resolve(&self.settings, self.classes, false);
+        if self.changes.is_empty() || changed.permits(anomaly, scope).is_some() {
+            return None;
+        }
+        Some(self.changes.into())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::SaferSetting::{AcksAll, CleanElections, Idempotence, SynchronousPrimary};
+    use super::*;
+
+    const NO_STORAGE_FAULTS: FaultClasses = FaultClasses {
+        process: true,
+        disk: false,
+        only_unsynced: false,
+        forced_election: false,
+    };
+
+    fn guarantees(classes: FaultClasses, change: impl Fn(&mut Settings)) -> Guarantees {
+        let mut settings = Settings {
+            min_insync: 2,
+            ..Settings::assumed()
+        };
+        change(&mut settings);
+        Guarantees::resolve(&settings, classes, false)
+    }
+
+    fn against_loss(change: impl Fn(&mut Settings), cause: CauseKind) -> Vec<SaferSetting> {
+        let classes = FaultClasses {
+            disk: true,
+            only_unsynced: cause != CauseKind::DiskLoss,
+            ..NO_STORAGE_FAULTS
+        };
+        let guarantees = guarantees(classes, change);
+        let needed = guarantees.settings_against(Anomaly::LostWrite, Scope::Any, cause);
+        assert_eq!(needed, guarantees.settings_against_loss(&[cause]));
+        needed.map_or_else(Vec::new, Vec::from)
+    }
+
+    fn against_duplicate(scope: Scope, change: impl Fn(&mut Settings)) -> Vec<SaferSetting> {
+        let guarantees = guarantees(NO_STORAGE_FAULTS, |settings| {
+            settings.retries = 3;
+            change(settings);
+        });
+        let needed = guarantees.settings_against(Anomaly::Duplicate, scope, CauseKind::Unknown);
+        needed.map_or_else(Vec::new, Vec::from)
+    }
+
+    fn acks_1(settings: &mut Settings) {
+        settings.acks = Acks::Leader;
+    }
+
+    #[test]
+    fn suggests_settings_that_forbid_the_loss() {
+        assert_eq!(against_loss(acks_1, CauseKind::LeaderChange), [AcksAll]);
+        let both = |settings: &mut Settings| {
+            settings.acks = Acks::Leader;
+            settings.unclean_elections = true;
+        };
+        assert_eq!(
+            against_loss(both, CauseKind::UncleanElection),
+            [AcksAll, CleanElections]
+        );
+        let asynchronous = |settings: &mut Settings| settings.mode = Replication::PrimaryAsync;
+        assert_eq!(
+            against_loss(asynchronous, CauseKind::LeaderChange),
+            [SynchronousPrimary]
+        );
+        assert_eq!(
+            against_loss(|_| (), CauseKind::PowerLoss),
+            [SaferSetting::Flush]
+        );
+    }
+
+    #[test]
+    fn suggests_nothing_if_no_setting_would_help() {
+        let needed = against_loss(acks_1, CauseKind::DiskLoss);
+        assert_eq!(needed, [], "a disk fault can destroy the last copy");
+        assert_eq!(against_loss(|_| (), CauseKind::LeaderChange), []);
+    }
+
+    #[test]
+    fn suggests_nothing_for_a_loss_whose_cause_is_unknown() {
+        let guarantees = guarantees(NO_STORAGE_FAULTS, acks_1);
+        let needed = guarantees.settings_against(Anomaly::LostWrite, Scope::Any, CauseKind::Unknown);
+        assert_eq!(needed, None);
+    }
+
+    #[test]
+    fn a_retry_needs_idempotence_and_what_that_relies_on() {
+        assert_eq!(against_duplicate(Scope::Retried, |_| ()), [Idempotence]);
+        assert_eq!(
+            against_duplicate(Scope::Retried, acks_1),
+            [AcksAll, Idempotence]
+        );
+    }
+
+    #[test]
+    fn idempotence_is_not_suggested_if_it_is_on_or_cannot_help() {
+        let idempotent = |settings: &mut Settings| settings.idempotent = true;
+        assert_eq!(against_duplicate(Scope::Retried, idempotent), []);
+        assert_eq!(against_duplicate(Scope::Expired, |_| ()), []);
+        let pipelined = |settings: &mut Settings| settings.max_in_flight = Some(10);
+        assert_eq!(against_duplicate(Scope::Retried, pipelined), []);
+    }
+}
