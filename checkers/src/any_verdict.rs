@@ -53,7 +53,7 @@ impl AnyVerdict {
                 verdict
                     .add_not_tested(format!("{checker}: progress stopped ({})", finding.anomaly));
             }
-            verdict.add_violation(finding);
+            verdict.add(finding);
         }
         verdict.add_undecided();
         if ops_examined == 0 {
@@ -112,12 +112,12 @@ impl AnyVerdict {
 
     /// Returns whether the history is valid, invalid or unknown.
     pub fn valid(&self) -> Validity {
-        with_inner!(self, verdict => verdict.valid)
+        with_inner!(self, verdict => verdict.valid())
     }
 
     /// Returns the reason for an unknown verdict.
     pub fn reason(&self) -> Option<&str> {
-        with_inner!(self, verdict => verdict.reason.as_deref())
+        with_inner!(self, verdict => verdict.reason())
     }
 
     /// Returns the cause of a harness failure.

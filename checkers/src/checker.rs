@@ -3,6 +3,7 @@
 use plimsoll_checkers_core::coverage::{add_run_coverage, discard_findings_if_harness_failed};
 use plimsoll_checkers_core::guarantees::Guarantees;
 use plimsoll_checkers_core::history::{History, HistoryError, Model};
+use plimsoll_checkers_core::timeline::Timeline;
 use plimsoll_checkers_core::verdict::ModelVerdict;
 use plimsoll_checkers_key_value::{StoreOptions, check_store};
 use plimsoll_linearizability::models::{
@@ -20,14 +21,14 @@ use crate::any_verdict::AnyVerdict;
 /// # Examples
 /// ```
 /// use plimsoll_checkers::history::History;
-/// use plimsoll_checkers::{Anomaly, AnyVerdict, CheckError, Checker, Finding};
+/// use plimsoll_checkers::{Anomaly, AnyVerdict, CheckError, Checker, Finding, Timeline};
 ///
 /// const OVERDRAFT: Anomaly = Anomaly::Custom("overdraft");
 ///
 /// struct NoOverdraft;
 ///
 /// impl Checker for NoOverdraft {
-///     fn check(&self, history: &History) -> Result<AnyVerdict, CheckError> {
+///     fn check(&self, history: &History, _: &Timeline) -> Result<AnyVerdict, CheckError> {
 ///         let reads: Vec<_> = history.ok_operations("balance").collect();
 ///         let findings = reads
 ///             .iter()
@@ -38,11 +39,11 @@ use crate::any_verdict::AnyVerdict;
 /// }
 /// ```
 pub trait Checker: Send + Sync {
-    /// Checks `history`.
+    /// Checks `history`. Its `timeline` says which faults were in force, and who led, at any time.
     ///
     /// # Errors
     /// Returns an error if the history cannot be analyzed. A violation is a verdict, not an error.
-    fn check(&self, history: &History) -> Result<AnyVerdict, CheckError>;
+    fn check(&self, history: &History, timeline: &Timeline) -> Result<AnyVerdict, CheckError>;
 }
 
 /// The reason a history could not be checked.
@@ -69,11 +70,11 @@ pub struct LogChecker {
 }
 
 impl Checker for LogChecker {
-    fn check(&self, history: &History) -> Result<AnyVerdict, CheckError> {
+    fn check(&self, history: &History, timeline: &Timeline) -> Result<AnyVerdict, CheckError> {
         let recorded = || Some(history.header()?.guarantees.clone());
         let guarantees = self.guarantees.clone().or_else(recorded);
         let guarantees = guarantees.unwrap_or_else(Guarantees::unspecified);
-        let findings = plimsoll_checkers_log::check(history);
+        let findings = plimsoll_checkers_log::check_with_timeline(history, timeline);
         Ok(plimsoll_checkers_log::evaluate(findings, &guarantees).into())
     }
 }
@@ -86,8 +87,8 @@ pub struct KeyValueChecker {
 }
 
 impl Checker for KeyValueChecker {
-    fn check(&self, history: &History) -> Result<AnyVerdict, CheckError> {
-        Ok(check_store(history, &self.options)?.into())
+    fn check(&self, history: &History, timeline: &Timeline) -> Result<AnyVerdict, CheckError> {
+        Ok(check_store(history, timeline, &self.options)?.into())
     }
 }
 
@@ -116,7 +117,7 @@ impl ModelChecker {
     pub fn check_recorded_run(&self, history: &History) -> Result<AnyVerdict, HistoryError> {
         let mut verdict = self.verdict(history)?;
         discard_findings_if_harness_failed(&mut verdict, history);
-        add_run_coverage(&mut verdict, history);
+        add_run_coverage(&mut verdict, history, &Timeline::new(history));
         Ok(verdict.into())
     }
 
@@ -129,7 +130,7 @@ impl ModelChecker {
 }
 
 impl Checker for ModelChecker {
-    fn check(&self, history: &History) -> Result<AnyVerdict, CheckError> {
+    fn check(&self, history: &History, _: &Timeline) -> Result<AnyVerdict, CheckError> {
         Ok(self.verdict(history)?.into())
     }
 }
@@ -139,8 +140,8 @@ impl Checker for ModelChecker {
 pub struct PipelineChecker;
 
 impl Checker for PipelineChecker {
-    fn check(&self, history: &History) -> Result<AnyVerdict, CheckError> {
-        Ok(plimsoll_checkers_clients::check(history)?.into())
+    fn check(&self, history: &History, timeline: &Timeline) -> Result<AnyVerdict, CheckError> {
+        Ok(plimsoll_checkers_clients::check(history, timeline)?.into())
     }
 }
 
@@ -149,8 +150,8 @@ impl Checker for PipelineChecker {
 pub struct MirrorChecker;
 
 impl Checker for MirrorChecker {
-    fn check(&self, history: &History) -> Result<AnyVerdict, CheckError> {
-        Ok(plimsoll_checkers_log::mirror::check(history)?.into())
+    fn check(&self, history: &History, timeline: &Timeline) -> Result<AnyVerdict, CheckError> {
+        Ok(plimsoll_checkers_log::mirror::check(history, timeline)?.into())
     }
 }
 
@@ -169,8 +170,9 @@ pub fn check_all(
     checkers: &[Box<dyn Checker>],
     history: &History,
 ) -> Result<AnyVerdict, CheckError> {
+    let timeline = Timeline::new(history);
     let run = |checker: &dyn Checker| -> Result<AnyVerdict, CheckError> {
-        let mut verdict = checker.check(history)?;
+        let mut verdict = checker.check(history, &timeline)?;
         if let AnyVerdict::Model(verdict) = &mut verdict {
             discard_findings_if_harness_failed(verdict, history);
         }
@@ -180,7 +182,7 @@ pub fn check_all(
     let mut merged = run(first.as_ref())?;
     // The log and key-value checkers apply these rules themselves.
     if let AnyVerdict::Model(verdict) = &mut merged {
-        add_run_coverage(verdict, history);
+        add_run_coverage(verdict, history, &timeline);
     }
     for checker in rest {
         merged.merge(run(checker.as_ref())?);

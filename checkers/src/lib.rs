@@ -40,7 +40,7 @@ pub use plimsoll_checkers_key_value as key_value;
 pub use plimsoll_checkers_log::anomalies::by_severity as log_anomalies;
 pub use plimsoll_checkers_log::watch::other_topics;
 pub use plimsoll_checkers_log::{
-    Availability, Consistency, Downtime, Exposure, FaultWindowMeasures, Findings, Lag,
+    Availability, Consistency, Downtime, FaultRequests, FaultWindowMeasures, Findings, Lag,
     LocationAvailability, LogDetail, LogVerdict, LostRecord, LostSite, Measures, RemovedRecords,
     SideAvailability, SiteMeasures, SiteWrites, check, check_full, evaluate, mirror, realtime_lag,
     stream,

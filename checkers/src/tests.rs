@@ -11,7 +11,7 @@ use crate::history::History;
 const OVERDRAFT: Anomaly = Anomaly::Custom("overdraft");
 
 impl Checker for AnyVerdict {
-    fn check(&self, _: &History) -> Result<AnyVerdict, CheckError> {
+    fn check(&self, _: &History, _: &Timeline) -> Result<AnyVerdict, CheckError> {
         Ok(self.clone())
     }
 }

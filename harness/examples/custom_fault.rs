@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use plimsoll::{
     Anomaly, AnyVerdict, CheckError, Checker, Effect, FaultResult, FaultSpec, Finding, History,
-    NodeFault, PerNode, Signal, TargetNode, Test,
+    NodeFault, PerNode, Signal, TargetNode, Test, Timeline,
 };
 
 struct Abort;
@@ -45,7 +45,7 @@ struct LatencyLimit {
 }
 
 impl Checker for LatencyLimit {
-    fn check(&self, history: &History) -> Result<AnyVerdict, CheckError> {
+    fn check(&self, history: &History, _: &Timeline) -> Result<AnyVerdict, CheckError> {
         let sends: Vec<_> = history.ok_operations("send").collect();
         let findings = sends.iter().filter_map(|send| {
             let ms = send.latency_ns()? / 1_000_000;

@@ -32,7 +32,7 @@ pub use nix::sys::signal::Signal;
 pub use plimsoll_checkers::history::{History, Operation};
 pub use plimsoll_checkers::models::Model;
 pub use plimsoll_checkers::{
-    self as checkers, Anomaly, AnyVerdict, CheckError, Checker, Finding, Validity,
+    self as checkers, Anomaly, AnyVerdict, CheckError, Checker, Finding, Timeline, Validity,
 };
 pub use plimsoll_clusters::{self as clusters, Cluster};
 pub use plimsoll_engine::system::{DataDir, Layout, Node, NodeSpec, Ports};

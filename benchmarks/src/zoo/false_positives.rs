@@ -57,7 +57,7 @@ pub fn real(runner: &Runner, runs: u64) -> anyhow::Result<Vec<VerdictCounts>> {
             Ok(runner
                 .run_real(options, seed)
                 .ok()
-                .map(|verdict| verdict.valid))
+                .map(|verdict| verdict.valid()))
         })
     };
     REAL_OPTIONS.into_iter().map(measure).collect()

@@ -1,5 +1,6 @@
 //! Parses the entries that all pipeline workloads record.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use plimsoll_checkers_core::finding::{Anomaly, Decision, Finding, Permitted};
@@ -55,7 +56,7 @@ pub struct Facts<'h> {
     /// Whether the subject finished its input.
     pub drained: bool,
 
-    pub(super) timeline: Timeline,
+    pub(super) timeline: Cow<'h, Timeline>,
     pub(super) expected: Expected,
     /// Whether the brokers were permitted to lose committed records, if they may have lost some.
     pub broker_loss: Option<Decision>,
@@ -106,6 +107,14 @@ impl<'h> Facts<'h> {
     /// # Errors
     /// Returns an error if another workload recorded it, or if an observation is malformed.
     pub fn new(history: &'h History) -> Result<Self, HistoryError> {
+        Self::with_timeline(history, Cow::Owned(Timeline::new(history)))
+    }
+
+    /// Like [`Self::new`], for a history that is already indexed.
+    pub(crate) fn with_timeline(
+        history: &'h History,
+        timeline: Cow<'h, Timeline>,
+    ) -> Result<Self, HistoryError> {
         let missing = || HistoryError::new(1, "the header has no valid `pipeline` field");
         let header = history.header().ok_or_else(missing)?;
         let info = header.pipeline.clone().ok_or_else(missing)?;
@@ -113,7 +122,7 @@ impl<'h> Facts<'h> {
         let drain = Observed::<Drain>::all(history)?.pop();
         let consuming = Observed::<Consuming>::all(history)?;
         let mut facts = Self {
-            timeline: Timeline::new(history),
+            timeline,
             expected: Expected::read(history, &output_log.ids().collect())?,
             broker_loss: None,
             history,

@@ -40,9 +40,12 @@ pub use lag::lag_series;
 pub(crate) use observed::Observed;
 pub(crate) use verdict::PipelineVerdict;
 
+use std::borrow::Cow;
+
 use plimsoll_checkers_core::coverage::missing_features;
 use plimsoll_checkers_core::history::{History, HistoryError};
 use plimsoll_checkers_core::statistics::seconds;
+use plimsoll_checkers_core::timeline::Timeline;
 use plimsoll_checkers_core::verdict::{ModelVerdict, Unit};
 
 /// Checks a history against the workload and settings in its header.
@@ -51,8 +54,8 @@ use plimsoll_checkers_core::verdict::{ModelVerdict, Unit};
 ///
 /// # Errors
 /// Returns an error if another workload recorded the history, or if an observation is malformed.
-pub fn check(history: &History) -> Result<ModelVerdict, HistoryError> {
-    let facts = Facts::new(history)?;
+pub fn check(history: &History, timeline: &Timeline) -> Result<ModelVerdict, HistoryError> {
+    let facts = Facts::with_timeline(history, Cow::Borrowed(timeline))?;
     let mut verdict = PipelineVerdict::new(&facts.info.workload);
     if let Some(reason) = missing_features(history) {
         // A subject that did not get what it asked for may misbehave for that reason alone.
@@ -83,7 +86,7 @@ pub fn check(history: &History) -> Result<ModelVerdict, HistoryError> {
     verdict.totals.unavailable_ms = downtime::producer_ms(&facts);
     verdict.totals.reads_unavailable_ms = downtime::consumer_ms(&facts);
     verdict.metric("max lag", lag::max(history), Unit::Count);
-recommendation::add(&mut verdict.findings, &facts.header.guarantees);
+    recommendation::add(&mut verdict.findings, &facts.header.guarantees);
     Ok(verdict.finish())
 }
 

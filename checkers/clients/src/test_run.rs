@@ -9,6 +9,7 @@ use plimsoll_checkers_core::history::pipeline::{
 };
 use plimsoll_checkers_core::history::request_log::{Api, Fields, Request, RequestLog, Response};
 use plimsoll_checkers_core::history::{Header, History, Op, OpType, Process, SendMop, Value};
+use plimsoll_checkers_core::timeline::Timeline;
 use plimsoll_checkers_core::verdict::ModelVerdict;
 use serde_json::{Value as Json, json};
 
@@ -236,9 +237,10 @@ impl TestRun {
 
     pub fn check(&self) -> ModelVerdict {
         let history = History::new(Some(self.header.clone()), self.ops.clone()).unwrap();
-        let mut verdict = crate::check(&history).unwrap();
+        let timeline = Timeline::new(&history);
+        let mut verdict = crate::check(&history, &timeline).unwrap();
         discard_findings_if_harness_failed(&mut verdict, &history);
-        add_run_coverage(&mut verdict, &history);
+        add_run_coverage(&mut verdict, &history, &timeline);
         verdict
     }
 }

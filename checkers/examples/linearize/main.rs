@@ -93,12 +93,12 @@ fn valid(history: &plimsoll_checkers::history::History, model: Model) -> bool {
     };
     let verdict = check_model(history, model, &options).expect("the history should fit the model");
     assert_ne!(
-        verdict.valid,
+        verdict.valid(),
         plimsoll_checkers::Validity::Unknown,
         "{:?}",
-        verdict.reason
+        verdict.reason()
     );
-    verdict.valid == plimsoll_checkers::Validity::Valid
+    verdict.valid() == plimsoll_checkers::Validity::Valid
 }
 
 /// Checks each file repeatedly for about half a second, and prints the sum of the median times.

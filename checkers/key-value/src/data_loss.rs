@@ -41,14 +41,13 @@ impl Failures {
         if findings.stored.is_empty() {
             return failures;
         }
-        let timeline = &indexed.timeline;
+        let timeline = indexed.timeline;
         let quorum = Quorum {
             copies: store.copies.unwrap_or(indexed.nodes.len() / 2 + 1),
             replicas: &[],
             vulnerable_to: &store.vulnerable_to,
         };
-        let has_primary =
-            indexed.timeline.leaders.were_observed() && !store.mode.starts_with("quorum");
+        let has_primary = timeline.leaders.were_observed() && !store.mode.starts_with("quorum");
         for (index, (subject, finding)) in findings.stored.iter().enumerate() {
             let (from_ns, mut to_ns) = interval(indexed, finding);
             // A primary orders its writes, so one that accepted a later, surviving write had lost this one.

@@ -42,6 +42,7 @@ pub use windows::{Evidence, Lane, Series, ServiceStats, Side, SideStats, StoreWi
 
 use plimsoll_checkers_core::guarantees::Store;
 use plimsoll_checkers_core::history::{History, HistoryError, Model};
+use plimsoll_checkers_core::timeline::Timeline;
 
 use findings::FindingCollector;
 use indexed::HistoryIndex;
@@ -114,6 +115,7 @@ fn recorded_store(history: &History) -> Result<Option<Store>, HistoryError> {
 /// written twice.
 pub fn check_store(
     history: &History,
+    timeline: &Timeline,
     options: &StoreOptions,
 ) -> Result<StoreVerdict, HistoryError> {
     let mut store = recorded_store(history)?.unwrap_or_default();
@@ -126,7 +128,7 @@ pub fn check_store(
         .deadline_ms
         .or(store.deadline_ms)
         .unwrap_or(DEADLINE_MS);
-    let indexed = HistoryIndex::new(history)?;
+    let indexed = HistoryIndex::new(history, timeline)?;
     let mut analysis = match indexed.model {
         Model::SetFull => sets::analyze(&indexed)?,
         Model::Counter => counters::analyze(&indexed)?,
@@ -150,7 +152,12 @@ pub fn check_store(
         series,
     };
     Ok(verdict::check(
-        &indexed, store, &configured, analysis, measured, not_tested,
+        &indexed,
+        store,
+        &configured,
+        analysis,
+        measured,
+        not_tested,
     ))
 }
 

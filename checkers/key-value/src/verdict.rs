@@ -95,8 +95,8 @@ pub(super) fn check(
         agreed: measured.convergence.agreed,
     };
     for consistency in analysis.levels.values_mut() {
-consistency.update_level(data_state);
-}
+        consistency.update_level(data_state);
+    }
     let covered_reads = covered_reads(guarantees.level, &analysis.levels);
     let failed = harness_failure(indexed.history);
     let failures = Failures::new(indexed, &store, &analysis.findings);
@@ -112,15 +112,26 @@ consistency.update_level(data_state);
         None => decide_by(&guarantees, anomaly, subject),
     };
     let data_loss = failures.data_loss();
-    let needs_only_sync = data_loss.as_ref().is_some_and(|cause| cause.kind == CauseKind::PowerLoss);
+    let needs_only_sync = data_loss
+        .as_ref()
+        .is_some_and(|cause| cause.kind == CauseKind::PowerLoss);
     // `--strict` blames the store even for storage faults that it is not configured to survive.
     let ignores_storage_faults = store.vulnerable_to != configured.vulnerable_to
-        && indexed.timeline.faults.iter().any(|fault| fault.description.can_destroy_data());
+        && indexed
+            .timeline
+            .faults
+            .iter()
+            .any(|fault| fault.description.can_destroy_data());
     let recommend = |anomaly, subject, component| {
-        let is_guaranteed = permits(&configured.guarantees, anomaly, subject, covered_reads).is_none();
+        let is_guaranteed =
+            permits(&configured.guarantees, anomaly, subject, covered_reads).is_none();
         match component {
-            Component::Configuration if is_guaranteed && needs_only_sync => Some(Recommendation::SyncWrites),
-            Component::Broker if is_guaranteed && !ignores_storage_faults => Some(Recommendation::ReportServerBug),
+            Component::Configuration if is_guaranteed && needs_only_sync => {
+                Some(Recommendation::SyncWrites)
+            }
+            Component::Broker if is_guaranteed && !ignores_storage_faults => {
+                Some(Recommendation::ReportServerBug)
+            }
             _ => None,
         }
     };
@@ -153,8 +164,8 @@ consistency.update_level(data_state);
     ));
 
     let totals = totals::measure(indexed, &analysis, permits_loss);
-let counts = counts(indexed, &analysis);
-let mut verdict = Verdict::new(StoreDetail {
+    let counts = counts(indexed, &analysis);
+    let mut verdict = Verdict::new(StoreDetail {
         model: indexed.model,
         mode: store.mode,
         guarantees,
@@ -170,8 +181,8 @@ let mut verdict = Verdict::new(StoreDetail {
         series: measured.series,
     });
     verdict.totals = totals;
-verdict.counts = counts;
-verdict.findings = findings;
+    verdict.counts = counts;
+    verdict.findings = findings;
     verdict.stopped = stopped(indexed.history);
     verdict.seed = indexed.history.header().map(|header| header.seed);
     for (anomaly, definition) in anomalies::checked_for(indexed.model) {

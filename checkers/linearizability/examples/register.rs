@@ -16,7 +16,7 @@ const HISTORY: &str = "
 fn main() -> Result<(), HistoryError> {
     let history = formats::read(HISTORY.as_bytes())?;
     let verdict = check_model(&history, Model::Register, &ModelOptions::default())?;
-    println!("{:?}", verdict.valid);
+    println!("{:?}", verdict.valid());
     for finding in &verdict.findings {
         println!("{}: {}", finding.anomaly, finding.message);
     }

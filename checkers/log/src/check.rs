@@ -6,14 +6,15 @@ use plimsoll_checkers_core::coverage::{
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
 use plimsoll_checkers_core::history::events::Unchecked;
 use plimsoll_checkers_core::history::{History, Process};
+use plimsoll_checkers_core::timeline::Timeline;
 use plimsoll_checkers_core::verdict::ModelVerdict;
 
 use crate::anomalies::{CHECKS, FindingSink, TRANSACTION_CHECKS, changing_topics};
 use crate::causes::{ComponentEvidence, LossEvidence};
 use crate::check_result::Findings;
 use crate::consistency;
-use crate::exposure::Exposure;
 use crate::facts::Facts;
+use crate::fault_requests::FaultRequests;
 use crate::measures::{Measures, fault_coverage, measure};
 use crate::stream::{Accuracy, Excerpts, LogStream};
 use crate::watch::other_topics::OtherTopics;
@@ -24,6 +25,11 @@ use crate::watch::own_topic;
 /// Runs the streaming checker first, and falls back to [`check_full`] if that is not conclusive.
 pub fn check(history: &History) -> Findings {
     check_streaming(history).unwrap_or_else(|| check_full(history))
+}
+
+/// Like [`check`], for a caller that already has the `timeline` of `history`.
+pub fn check_with_timeline(history: &History, timeline: &Timeline) -> Findings {
+    check_streaming(history).unwrap_or_else(|| find_all(history, timeline))
 }
 
 /// Returns the streaming checker's result, or `None` if a full check is needed.
@@ -46,28 +52,30 @@ fn check_streaming(history: &History) -> Option<Findings> {
 ///
 /// [`check`] returns the same result and is much faster on histories without anomalies.
 pub fn check_full(history: &History) -> Findings {
-    let facts = Facts::new(history);
+    find_all(history, &Timeline::new(history))
+}
+
+fn find_all(history: &History, timeline: &Timeline) -> Findings {
+    let facts = Facts::new(history, timeline);
     let mut sink = FindingSink::default();
     for checker in &CHECKS {
         checker.run(&facts, &mut sink);
     }
-    let topic_gaps = changing_topics::check(history, &mut sink);
+    let untested_topics = changing_topics::check(history, &mut sink);
     let loss_evidence = LossEvidence::collect(&facts, &sink.findings);
     let mut measures = measure(&facts);
-    let duplicates = sink
-        .findings
-        .iter()
-        .filter(|f| f.anomaly == Anomaly::Duplicate);
-    measures.duplicates = duplicates.count() as u64;
-    let reordered = sink
-        .findings
-        .iter()
-        .filter(|f| f.anomaly == Anomaly::ProducerOrder);
+    let count = |anomaly| {
+        let findings = sink.findings.iter();
+        findings
+            .filter(|finding| finding.anomaly == anomaly)
+            .count() as u64
+    };
+    measures.duplicates = count(Anomaly::Duplicate);
     measures.reordered = facts
         .has_producer_instances
-        .then(|| reordered.count() as u64);
+        .then(|| count(Anomaly::ProducerOrder));
     let mut not_tested = not_tested(&facts, &measures);
-    not_tested.extend(topic_gaps.iter().flatten().cloned());
+    not_tested.extend(untested_topics.iter().flatten().cloned());
     not_tested.extend(sink.unverified());
     Findings {
         consistency: consistency::measure(&facts, &sink.findings),
@@ -76,7 +84,7 @@ pub fn check_full(history: &History) -> Findings {
         findings: sink.findings,
         excerpts: Excerpts::default(),
         other_topics: OtherTopics::check(history),
-        has_changing_topics: topic_gaps.is_some(),
+        has_changing_topics: untested_topics.is_some(),
         not_tested_by_watch: own_topic::not_tested(history, &measures),
         not_tested: not_tested.into_iter().map(NotTested::from).collect(),
         measures,
@@ -93,11 +101,12 @@ pub fn check_full(history: &History) -> Findings {
 /// supplies the last record of a final read that is known to be complete.
 pub fn check_transactions(
     history: &History,
+    timeline: &Timeline,
     includes: &dyn Fn(&str) -> bool,
     last_offset: &dyn Fn(&str) -> Option<i64>,
     verdict: &mut ModelVerdict,
 ) -> Vec<Finding> {
-    let facts = Facts::of_partitions(history, includes, last_offset);
+    let facts = Facts::of_partitions(history, timeline, includes, last_offset);
     let mut sink = FindingSink::default();
     for check in &TRANSACTION_CHECKS {
         verdict.checked(check.anomaly, check.definition);
@@ -135,8 +144,8 @@ fn not_tested(facts: &Facts<'_>, measures: &Measures) -> Vec<String> {
         ));
     }
     if measures.is_from_proxy {
-        let gaps = Exposure::not_tested_in(facts.history);
-        not_tested.extend(gaps.iter().map(ToString::to_string));
+        let untested = FaultRequests::not_tested_in(facts.history, facts.timeline);
+        not_tested.extend(untested.iter().map(ToString::to_string));
     }
     if facts.has_final_reads {
         not_tested.extend(unread(facts, measures));

@@ -10,6 +10,7 @@
 //! | [`anomalies`] | Finds each anomaly, one per file. A lost record is in `lost_write.rs` |
 //! | `causes` | Finds the cause of each finding, and decides whether it is permitted |
 //! | `measures`, `consistency` | Count records, downtime and latency, and find the consistency level |
+//! | `fault_requests` | Says whether the user's own clients sent anything that a fault could affect |
 //! | `verdict` | Puts these together |
 //! | [`watch`], [`mirror`] | Check the other topics of a live cluster, and the copy of a topic |
 //!
@@ -25,18 +26,18 @@ mod causes;
 mod check;
 mod check_result;
 mod consistency;
-mod exposure;
 mod facts;
+mod fault_requests;
 mod measures;
 pub mod mirror;
 pub mod stream;
 mod verdict;
 pub mod watch;
 
-pub use check::{check, check_full, check_transactions};
+pub use check::{check, check_full, check_transactions, check_with_timeline};
 pub use check_result::Findings;
 pub use consistency::Consistency;
-pub use exposure::Exposure;
+pub use fault_requests::FaultRequests;
 pub use measures::{
     Availability, Downtime, FaultWindowMeasures, Lag, LocationAvailability, LostRecord, LostSite,
     Measures, RemovedRecords, SideAvailability, SiteMeasures, SiteWrites, realtime_lag,

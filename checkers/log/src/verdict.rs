@@ -67,7 +67,7 @@ pub fn evaluate(mut findings: Findings, guarantees: &Guarantees) -> LogVerdict {
         ),
         measures: findings.measures,
         loss_prevented_by: None,
-unmeasured: Vec::new(),
+        unmeasured: Vec::new(),
         other_topics: findings.other_topics.map(|topics| topics.followed),
         guarantees: guarantees.clone(),
     });
@@ -88,10 +88,10 @@ unmeasured: Vec::new(),
     verdict.counts = shared_counts(&verdict.measures, &verdict.findings);
     verdict.totals = totals(&verdict.measures, guarantees, worst_loss(&verdict.findings));
     if verdict.has_permitted_loss() {
- let causes = Vec::from_iter(verdict.measures.causes.iter().map(|cause| cause.kind));
- verdict.loss_prevented_by = guarantees.settings_against_loss(&causes);
- }
- verdict.stopped = findings.stopped;
+        let causes = Vec::from_iter(verdict.measures.causes.iter().map(|cause| cause.kind));
+        verdict.loss_prevented_by = guarantees.settings_against_loss(&causes);
+    }
+    verdict.stopped = findings.stopped;
     verdict.seed = findings.seed;
     verdict
 }

@@ -25,12 +25,10 @@ const OPS: [(Model, &str, &str); 14] = [
 fn validity(text: &str, model: Model) -> Validity {
     let history = formats::read(text.as_bytes()).unwrap();
     match model {
-        Model::Log => evaluate(check(&history), &Guarantees::unspecified()).valid,
-        model => {
-            check_model(&history, model, &ModelOptions::default())
-                .unwrap()
-                .valid
-        }
+        Model::Log => evaluate(check(&history), &Guarantees::unspecified()).valid(),
+        model => check_model(&history, model, &ModelOptions::default())
+            .unwrap()
+            .valid(),
     }
 }
 

@@ -104,7 +104,11 @@ fn a_permitted_loss_has_the_settings_that_forbid_it() {
         let settings = setting.map(|setting| SaferSettings::from(vec![setting]));
         assert_eq!(verdict.loss_prevented_by, settings, "{name}");
         let expected = settings.map(Recommendation::from);
-        assert_eq!(recommendation(&verdict, Anomaly::LostWrite), expected, "{name}");
+        assert_eq!(
+            recommendation(&verdict, Anomaly::LostWrite),
+            expected,
+            "{name}"
+        );
 
         let json = serde_json::to_string(&verdict).unwrap();
         let stored: StoredVerdict = serde_json::from_str(&json).unwrap();
@@ -126,7 +130,9 @@ fn strict_does_not_change_a_recommendation() {
 
 #[test]
 fn a_duplicate_after_a_retry_needs_idempotence() {
-    let verdict = verdict_of(&named("duplicate-permitted-when-sent-twice-without-idempotence"));
+    let verdict = verdict_of(&named(
+        "duplicate-permitted-when-sent-twice-without-idempotence",
+    ));
     let found = recommendation(&verdict, Anomaly::Duplicate).unwrap();
     assert_eq!(found.to_string(), "Set enable.idempotence=true.");
 }
@@ -139,7 +145,11 @@ fn a_violation_is_to_be_reported_only_if_its_component_is_known() {
         ("lost-write-unknown-after-a-harness-failure", None),
     ] {
         let verdict = verdict_of(&named(name));
-        assert_eq!(recommendation(&verdict, Anomaly::LostWrite), expected, "{name}");
+        assert_eq!(
+            recommendation(&verdict, Anomaly::LostWrite),
+            expected,
+            "{name}"
+        );
     }
 }
 

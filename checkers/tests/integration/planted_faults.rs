@@ -158,7 +158,7 @@ fn check(mut ops: Vec<Op>, model: Model) -> ModelVerdict {
 
 fn assert_valid(ops: &[Op], model: Model) {
     let verdict = check(ops.to_vec(), model);
-    assert_eq!(verdict.valid, Validity::Valid, "{:?}", verdict.findings);
+    assert_eq!(verdict.valid(), Validity::Valid, "{:?}", verdict.findings);
     assert_eq!(verdict.level, Level::Linearizable);
 }
 
@@ -182,10 +182,10 @@ fn assert_detected(ops: &[Op], at: usize, value: Json, model: Model) {
     ops[at].value = Value::Other(value);
     let verdict = check(ops, model);
     assert_eq!(
-        verdict.valid,
+        verdict.valid(),
         Validity::Invalid,
         "{at}: {:?}",
-        verdict.reason
+        verdict.reason()
     );
     let proof = &verdict.findings[0].ops;
     assert!(
@@ -297,7 +297,7 @@ fn a_lock_taken_twice_is_found() {
         ops.insert(at, line(7, kind, "acquire", Json::Null, None));
     }
     let verdict = check(ops.clone(), Model::Mutex);
-    assert_eq!(verdict.valid, Validity::Invalid);
+    assert_eq!(verdict.valid(), Validity::Invalid);
     assert!(
         verdict.findings[0].ops.contains(&(within as u64 + 1)),
         "{:?}",
@@ -305,7 +305,7 @@ fn a_lock_taken_twice_is_found() {
     );
     // Without a completion, the acquire may not have taken effect.
     ops.remove(within + 1);
-    assert_eq!(check(ops, Model::Mutex).valid, Validity::Valid);
+    assert_eq!(check(ops, Model::Mutex).valid(), Validity::Valid);
 }
 
 #[test]
@@ -332,7 +332,7 @@ fn exhausted_budget_is_unknown_and_reports_the_step_count() {
     let mut options = ModelOptions::default();
     options.budget.steps = 10;
     let verdict = check_model(&history.unwrap(), Model::CasRegister, &options).unwrap();
-    assert_eq!(verdict.valid, Validity::Unknown);
-    assert!(verdict.reason.unwrap().contains("steps"));
+    assert_eq!(verdict.valid(), Validity::Unknown);
+    assert!(verdict.reason().unwrap().contains("steps"));
     assert!(verdict.counts["steps_count"] > 0);
 }

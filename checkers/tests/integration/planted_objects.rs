@@ -128,7 +128,7 @@ fn end_of(ops: &[Op], f: &str, wanted: &Json) -> usize {
 #[track_caller]
 fn assert_finding(ops: Vec<Op>, model: Model, kind: Anomaly, at: usize) {
     let verdict = check(ops, model);
-    assert_eq!(verdict.valid, Validity::Invalid, "{:?}", verdict.reason);
+    assert_eq!(verdict.valid(), Validity::Invalid, "{:?}", verdict.reason());
     let names_it = |ops: &[u64]| ops.contains(&(at as u64)) && ops.len() <= 30;
     let mut anomalies = verdict.findings.iter();
     assert!(
@@ -149,10 +149,10 @@ fn with(ops: &[Op], at: usize, value: Json) -> Vec<Op> {
 fn assert_valid(ops: &[Op], model: Model) {
     let verdict = check(ops.to_vec(), model);
     assert_eq!(
-        verdict.valid,
+        verdict.valid(),
         Validity::Valid,
         "{:?} {:?}",
-        verdict.reason,
+        verdict.reason(),
         verdict.findings
     );
 }

@@ -9,7 +9,8 @@ use plimsoll_checkers::models::{
     Model, ModelOptions, ModelSelection, SettingSource, check_model, require_log_ops,
 };
 use plimsoll_checkers::{
-    AnyVerdict, Checker, MirrorChecker, ModelChecker, PipelineChecker, check, check_all, evaluate,
+    AnyVerdict, Checker, MirrorChecker, ModelChecker, PipelineChecker, Timeline, check, check_all,
+    evaluate,
 };
 use plimsoll_engine::run_dir;
 use plimsoll_engine::usage::UsageError;
@@ -93,7 +94,8 @@ fn verdict(
             strict: args.strict,
             ..StoreOptions::default()
         };
-        return Ok(check_store(history, &options).map_err(malformed)?.into());
+        let verdict = check_store(history, &Timeline::new(history), &options);
+        return Ok(verdict.map_err(malformed)?.into());
     }
     if selection.model == Model::Log {
         // An empty history has no known model, so no option can conflict with it.

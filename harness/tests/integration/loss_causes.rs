@@ -159,13 +159,13 @@ fn assert_correct_broker_passes(seeds: Range<u64>, unknown_max: u64) {
         let verdict = checked_run(&format!("{ALL_FAULTS} {settings}"), seed);
         let causes = &verdict.measures.causes;
         assert_ne!(
-            verdict.valid,
+            verdict.valid(),
             Validity::Invalid,
             "{settings} seed={seed}: {:?} {causes:?}",
             verdict.violations
         );
         kinds.extend(causes.iter().map(|cause| cause.kind));
-        unknown += u64::from(verdict.valid == Validity::Unknown);
+        unknown += u64::from(verdict.valid() == Validity::Unknown);
     }
     assert!(kinds.len() >= 2, "only {kinds:?} were exercised");
     assert!(unknown <= unknown_max, "{unknown} runs are unknown");
@@ -215,7 +215,7 @@ fn nightly_no_fault_or_setting_hides_a_bug_that_loses_records() {
                 // One run reports every wrong cause.
                 match std::panic::catch_unwind(|| checked_run(&format!("{settings} {more}"), seed))
                 {
-                    Ok(verdict) => violations += usize::from(verdict.valid == Validity::Invalid),
+                    Ok(verdict) => violations += usize::from(verdict.valid() == Validity::Invalid),
                     Err(_) => wrong += 1,
                 }
             }
@@ -242,7 +242,7 @@ fn overlapping_power_losses_and_unclean_elections_cause_no_violation() {
             verdict.measures.lost_acked > 0,
             "the schedule has changed: {trap}"
         );
-        assert_ne!(verdict.valid, Validity::Invalid, "{trap}");
+        assert_ne!(verdict.valid(), Validity::Invalid, "{trap}");
     }
 }
 

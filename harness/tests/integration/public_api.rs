@@ -12,8 +12,8 @@ use plimsoll::session::Phase;
 use plimsoll::{
     Anomaly, AnyVerdict, AsyncWorkload, CheckError, Checker, Client, ClientError, Effect,
     FaultResult, FaultSpec, Finding, GeneratedWorkload, History, Layout, LocalFuture, Model, Node,
-    NodeFault, NodeSpec, PerNode, Ports, Request, System, TargetNode, TaskContext, Test, Validity,
-    Value,
+    NodeFault, NodeSpec, PerNode, Ports, Request, System, TargetNode, TaskContext, Test, Timeline,
+    Validity, Value,
 };
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -192,7 +192,7 @@ impl NodeFault for Erase {
 struct SourceAddresses(usize);
 
 impl Checker for SourceAddresses {
-    fn check(&self, history: &History) -> Result<AnyVerdict, CheckError> {
+    fn check(&self, history: &History, _: &Timeline) -> Result<AnyVerdict, CheckError> {
         let ops: Vec<_> = history.ok_operations("source").collect();
         let addrs: std::collections::BTreeSet<_> =
             ops.iter().map(|op| op.output().to_string()).collect();

@@ -98,10 +98,10 @@ fn without(records: &Records, index: usize) -> Records {
 fn assert_verdict(run: &TestRun, valid: Validity, violations: &[Anomaly]) {
     let verdict = run.check();
     assert_eq!(
-        (verdict.valid, &verdict.violations[..]),
+        (verdict.valid(), &verdict.violations[..]),
         (valid, violations),
         "{:?}",
-        verdict.reason
+        verdict.reason()
     );
 }
 
@@ -116,10 +116,11 @@ fn an_application_that_asked_for_a_missing_feature_neither_passes_nor_fails() {
     };
     for (records, otherwise) in [(copies(), Valid), (without(&copies(), 4), Invalid)] {
         let mut run = run("at-least-once", &control_runs, &records);
-        assert_eq!(run.check().valid, otherwise);
+        assert_eq!(run.check().valid(), otherwise);
         run.push(feature.to_op());
         assert_verdict(&run, Unknown, &[]);
-        let reason = run.check().reason.unwrap();
+        let verdict = run.check();
+        let reason = verdict.reason().unwrap();
         assert!(reason.contains("(Fetch version 3)"), "{reason}");
         assert!(reason.contains("--system kafka:3"), "{reason}");
     }
@@ -141,7 +142,7 @@ fn a_loss_is_found_in_every_shape_and_the_control_runs_themselves_pass() {
         assert_verdict(&run("exactly-once", &control_runs, &records), Valid, &[]);
         let verdict = run("at-least-once", &control_runs, &without(&records, 3)).check();
         assert_eq!(
-            (verdict.valid, verdict.totals.lost_acked),
+            (verdict.valid(), verdict.totals.lost_acked),
             (Invalid, Some(1)),
             "{shape:?}"
         );
@@ -219,7 +220,7 @@ fn an_update_that_only_a_later_input_replaced_is_in_doubt() {
     ] {
         let mut run = run("at-least-once", &control_runs, &records);
         run.play("start").play(script).play("send 9 10; commit 10");
-        assert_eq!(run.check().valid, valid, "{script}");
+        assert_eq!(run.check().valid(), valid, "{script}");
     }
 }
 
@@ -373,7 +374,7 @@ fn redelivery_excuses_only_a_total_that_moved_on_in_its_own_direction() {
             &levels(error),
         )
         .check();
-        assert_eq!(verdict.valid == Valid, is_valid, "{step} {error}");
+        assert_eq!(verdict.valid() == Valid, is_valid, "{step} {error}");
     }
 }
 
@@ -802,7 +803,7 @@ fn an_input_that_waits_in_an_earlier_stage_is_not_excused_unless_that_holds_retr
             unrecognized: 0,
         };
         let mut run = run("at-least-once", &control_runs, &without(&copies(), 4));
-        assert_eq!(run.push(stage.to_op()).check().valid, valid, "{role:?}");
+        assert_eq!(run.push(stage.to_op()).check().valid(), valid, "{role:?}");
     }
 }
 
@@ -813,6 +814,6 @@ fn the_outputs_of_inputs_that_preceded_the_start_may_differ() {
     for (first_id, valid) in [(4, Valid), (3, Invalid)] {
         let mut run = run("at-least-once", &control_runs, &phases(4));
         run.ops[0] = Consuming { first_id }.to_op();
-        assert_eq!(run.check().valid, valid);
+        assert_eq!(run.check().valid(), valid);
     }
 }

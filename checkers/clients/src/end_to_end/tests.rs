@@ -42,7 +42,7 @@ fn each_guarantee_permits_only_its_own_anomaly() {
     ] {
         for ((output, lost, duplicates), valid) in outputs.into_iter().zip(results) {
             let verdict = run(expect).finish(IDS, output).check();
-            assert_eq!(verdict.valid, valid, "{expect} {output:?}");
+            assert_eq!(verdict.valid(), valid, "{expect} {output:?}");
             assert_eq!(verdict.totals.acked, Some(5));
             assert_eq!(verdict.totals.lost_acked, Some(lost));
             assert_eq!(verdict.totals.duplicates, Some(duplicates));
@@ -157,18 +157,18 @@ fn missing_output_is_unknown_without_proof_of_loss() {
         ),
     ] {
         assert_eq!(
-            (verdict.valid, verdict.totals.lost_acked),
+            (verdict.valid(), verdict.totals.lost_acked),
             (Unknown, None),
             "{reason}"
         );
-        assert!(verdict.reason.unwrap().contains(reason), "{reason}");
+        assert!(verdict.reason().unwrap().contains(reason), "{reason}");
     }
 }
 
 #[test]
 fn a_skipped_probe_is_not_a_loss() {
     let verdict = run("exactly-once").finish(IDS, &IDS[1..]).check();
-    assert_eq!(verdict.valid, Valid);
+    assert_eq!(verdict.valid(), Valid);
     assert!(verdict.summary.as_ref().unwrap().contains("0 of 4 inputs"));
 }
 
@@ -222,7 +222,10 @@ fn an_indeterminate_input_needs_an_output_only_if_it_was_stored() {
         let mut run = run("exactly-once");
         run.feed(&[5]).ops.last_mut().unwrap().kind = OpType::Info;
         let verdict = run.finish(input, IDS).check();
-        assert_eq!((verdict.valid, verdict.totals.lost_acked), (valid, Some(0)));
+        assert_eq!(
+            (verdict.valid(), verdict.totals.lost_acked),
+            (valid, Some(0))
+        );
     }
 }
 
@@ -254,7 +257,7 @@ fn a_harness_failure_discards_the_findings() {
         .finish(IDS, &[1, 1])
         .push(failure)
         .check();
-    assert_eq!(verdict.valid, Unknown);
+    assert_eq!(verdict.valid(), Unknown);
     assert!(verdict.checked_anomalies.is_empty() && verdict.permitted.is_empty());
 }
 
@@ -288,7 +291,7 @@ fn a_valid_run_reports_only_the_exits_that_no_fault_caused() {
             .iter()
             .find(|metric| metric.label == "unexpected exits");
         assert_eq!(
-            (verdict.valid, metric.and_then(|metric| metric.value)),
+            (verdict.valid(), metric.and_then(|metric| metric.value)),
             (Valid, reported)
         );
     }
@@ -299,7 +302,7 @@ fn a_run_whose_faults_missed_the_instances_is_unknown() {
     for (target, valid) in [("n1", Unknown), ("app-1", Valid)] {
         let mut run = run_with_fault_goal();
         let verdict = run.fault("kill", target).finish(IDS, IDS).check();
-        assert_eq!(verdict.valid, valid);
+        assert_eq!(verdict.valid(), valid);
     }
 }
 
@@ -313,7 +316,7 @@ fn a_valid_run_with_few_faults_on_instances_has_a_caveat() {
             .notes
             .iter()
             .find(|note| note.contains("weak evidence"));
-        assert_eq!((verdict.valid, caveat.is_some()), (Valid, has_caveat));
+        assert_eq!((verdict.valid(), caveat.is_some()), (Valid, has_caveat));
     }
 }
 
@@ -347,6 +350,11 @@ fn order_is_unknown_if_all_ids_are_in_one_output() {
     let read = run.ops.iter_mut().rfind(|op| op.value.polled().is_some());
     let records = [("output-0".to_owned(), vec![(0, 4), (0, 3), (0, 2), (0, 1)])];
     read.unwrap().value = Value::Poll(Some(records.into_iter().collect()));
-    assert!(run.check().reason.unwrap().contains("order was not tested"));
+    assert!(
+        run.check()
+            .reason()
+            .unwrap()
+            .contains("order was not tested")
+    );
     assert!(!run.check().summary.clone().unwrap().contains("reordered"));
 }

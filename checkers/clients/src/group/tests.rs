@@ -228,7 +228,7 @@ fn clean_handover_is_valid_and_measured() {
         .commit(B, 9)
         .observe("n1", 9)
         .expect(&[], &[]);
-    assert_eq!(verdict.valid, Validity::Valid, "{:?}", verdict.reason);
+    assert_eq!(verdict.valid(), Validity::Valid, "{:?}", verdict.reason());
     assert_eq!(
         (verdict.totals.lost_acked, verdict.totals.duplicates),
         (Some(0), Some(0))
@@ -568,8 +568,8 @@ fn a_wait_for_a_member_that_hangs_before_its_first_poll_is_not_valid() {
     // The run stays unknown although the group catches up afterwards.
     let run = run.consume(A, 3..9).commit(A, 9).observe("n1", 9);
     let verdict = run.expect(&[], &[]);
-    assert_eq!(verdict.valid, Validity::Unknown);
-    let reason = verdict.reason.unwrap();
+    assert_eq!(verdict.valid(), Validity::Unknown);
+    let reason = verdict.reason().unwrap();
     assert!(reason.contains(&end.reason), "{reason}");
 }
 
@@ -589,9 +589,9 @@ fn a_fenced_owner_may_wait_until_a_newer_epoch_is_observed() {
             .epoch(epoch);
         let mut run = run.wait(6).poll(A, 0..0).0;
         let verdict = run.drain(false).read(KEY, &IDS).check();
-        assert_eq!(verdict.valid, expected, "{error} {partition} {epoch}");
+        assert_eq!(verdict.valid(), expected, "{error} {partition} {epoch}");
         let is_excused = expected == Validity::Unknown;
-        let reason = verdict.reason.clone().unwrap_or_default();
+        let reason = verdict.reason().unwrap_or_default();
         assert_eq!(reason.contains(FENCED), is_excused, "{reason}");
         let is_counted = verdict.counts.contains_key(crate::FENCED_COUNT);
         assert_eq!(is_counted, is_excused);
@@ -609,7 +609,7 @@ fn only_a_member_that_may_have_been_fenced_may_wait() {
         run.0.epoch(3).reject(client, "FENCED_LEADER_EPOCH", 0);
         let mut run = run.wait(6).poll(A, 0..0).0;
         let verdict = run.drain(false).read(KEY, &IDS).check();
-        assert_eq!(verdict.valid, expected, "{client:?}");
+        assert_eq!(verdict.valid(), expected, "{client:?}");
     }
 }
 
@@ -652,7 +652,7 @@ fn a_failed_drain_names_a_member_that_is_blocked_in_its_library() {
         run.0.ops.pop();
         let verdict = run.wait(seconds).0.drain(false).read(KEY, &IDS).check();
         assert_eq!(verdict.counts.contains_key(crate::BLOCKED_COUNT), is_named);
-        let reason = verdict.reason.unwrap();
+        let reason = verdict.reason().unwrap();
         assert_eq!(
             reason.contains("app-1 had been waiting"),
             is_named,

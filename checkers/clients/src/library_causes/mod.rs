@@ -124,10 +124,10 @@ pub fn refine(findings: &mut [Finding], history: &History, request_log: &Request
     let analysis = Analysis::new(history, request_log);
     for violation in findings.iter_mut().filter(|finding| finding.is_violation()) {
         let cause = analysis.cause_of(violation);
- if cause.component != violation.cause.component {
- violation.recommendation = Recommendation::bug_report(cause.component);
- }
- violation.cause = cause;
+        if cause.component != violation.cause.component {
+            violation.recommendation = Recommendation::bug_report(cause.component);
+        }
+        violation.cause = cause;
     }
 }
 

@@ -17,7 +17,13 @@ pub(super) fn check(facts: &Facts<'_>, verdict: &mut PipelineVerdict) {
         Some(facts.output_log.partitions.get(key)?.last()?.offset)
     };
     let is_output = |key: &str| !facts.info.is_input(key);
-    for finding in check_transactions(facts.history, &is_output, &last_offset, verdict) {
+    for finding in check_transactions(
+        facts.history,
+        &facts.timeline,
+        &is_output,
+        &last_offset,
+        verdict,
+    ) {
         // Without a final read the run is already unknown, and such findings are only guesses.
         if finding.scope != Scope::Unconfirmed {
             verdict.add(evaluate(facts, finding));

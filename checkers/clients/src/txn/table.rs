@@ -203,7 +203,7 @@ mod tests {
         let mut verdict = PipelineVerdict::new("txn");
         check(&Facts::new(&history).unwrap(), &mut verdict).unwrap();
         let verdict = verdict.finish();
-        (verdict.valid, verdict.violations)
+        (verdict.valid(), verdict.violations)
     }
 
     fn replica(value: Option<u32>) -> TableRead {

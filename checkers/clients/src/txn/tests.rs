@@ -117,7 +117,7 @@ impl TxnRun {
 
 #[track_caller]
 fn assert_valid(verdict: &ModelVerdict) {
-    assert_eq!(verdict.valid, Validity::Valid, "{verdict:?}");
+    assert_eq!(verdict.valid(), Validity::Valid, "{verdict:?}");
 }
 
 #[test]
@@ -161,8 +161,8 @@ fn an_indeterminate_commit_may_take_effect_but_proves_nothing_alone() {
             .finish(&FIRST, &[]),
     );
     let verdict = TxnRun::new().txn(Info, &FIRST).finish(&FIRST, &[]);
-    assert_eq!(verdict.valid, Validity::Unknown);
-    assert!(verdict.reason.unwrap().contains("no commit"));
+    assert_eq!(verdict.valid(), Validity::Unknown);
+    assert!(verdict.reason().unwrap().contains("no commit"));
 }
 
 #[test]
@@ -190,7 +190,7 @@ fn a_failed_final_read_or_retention_proves_no_loss() {
         },
     ] {
         assert_eq!(
-            TxnRun::new().txn(Ok, &FIRST).final_read(&[], read).valid,
+            TxnRun::new().txn(Ok, &FIRST).final_read(&[], read).valid(),
             Validity::Unknown
         );
     }
@@ -206,7 +206,10 @@ fn unsafe_settings_permit_a_lost_commit_only_after_a_broker_fault() {
             reason: "unclean election".to_owned(),
         });
         run.0.fault("kill", target);
-        assert_eq!(run.txn(Ok, &FIRST).finish(&FIRST[..1], &[]).valid, validity);
+        assert_eq!(
+            run.txn(Ok, &FIRST).finish(&FIRST[..1], &[]).valid(),
+            validity
+        );
     }
 }
 
@@ -315,7 +318,7 @@ fn a_reader_that_stays_behind_makes_the_run_unknown() {
         .final_read(&FIRST, PartitionRead::default());
     assert!(
         verdict
-            .reason
+            .reason()
             .unwrap()
             .contains("the read_committed consumer did not reach")
     );
@@ -358,8 +361,8 @@ fn a_transaction_hangs_only_after_a_healthy_cluster_had_time_to_abort_it() {
             .final_read(&[], read)
     };
     assert_eq!(check(true, 35).violations, [Anomaly::HangingTransaction]);
-    assert_eq!(check(true, 30).valid, Validity::Unknown);
-    assert_eq!(check(false, 35).valid, Validity::Unknown);
+    assert_eq!(check(true, 30).valid(), Validity::Unknown);
+    assert_eq!(check(false, 35).valid(), Validity::Unknown);
 }
 
 #[test]

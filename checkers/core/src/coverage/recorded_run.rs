@@ -22,21 +22,21 @@ pub fn discard_findings_if_harness_failed(verdict: &mut ModelVerdict, history: &
 }
 
 /// Fills in the totals, and makes the verdict unknown if the run could not have shown a violation.
-pub fn add_run_coverage(verdict: &mut ModelVerdict, history: &History) {
+pub fn add_run_coverage(verdict: &mut ModelVerdict, history: &History, timeline: &Timeline) {
     let Timeline {
         faults, leaders, ..
-    } = Timeline::new(history);
+    } = timeline;
     verdict.seed = history.header().map(|header| header.seed);
     verdict.stopped = stopped(history);
     verdict.totals.faults = Some(faults.len() as u64);
     verdict.totals.leader_changes = measured(leaders.changes, leaders.were_observed());
-    measure_operations(verdict, history, &faults);
+    measure_operations(verdict, history, faults);
 
     let working_faults = faults.iter().filter(|fault| fault.injection.was_working);
     let exercised = FaultCoverage {
-        instance_faults: count_instance_faults(history, &faults),
+        instance_faults: count_instance_faults(history, faults),
         working_faults: working_faults.count() as u64,
-        ..FaultCoverage::new(&faults, &leaders)
+        ..FaultCoverage::new(faults, leaders)
     };
     let reason = faults_incomplete(history)
         .or_else(|| stopped(history))
@@ -49,7 +49,7 @@ pub fn add_run_coverage(verdict: &mut ModelVerdict, history: &History) {
     {
         verdict.add_not_tested(reason);
     }
-    match verdict.valid {
+    match verdict.valid() {
         Validity::Unknown => verdict.level = Level::Unknown,
         Validity::Valid => verdict.notes.extend(exercised.caveat(history.header())),
         Validity::Invalid => {}

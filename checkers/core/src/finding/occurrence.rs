@@ -143,7 +143,10 @@ impl Finding {
     }
 
     /// Sets the change that fixes it. `None` means that none is known.
-    pub fn with_recommendation(mut self, recommendation: impl Into<Option<Recommendation>>) -> Self {
+    pub fn with_recommendation(
+        mut self,
+        recommendation: impl Into<Option<Recommendation>>,
+    ) -> Self {
         self.recommendation = recommendation.into();
         self
     }
@@ -231,7 +234,9 @@ mod tests {
     #[test]
     fn a_recommendation_is_stored_with_its_text_and_read_back() {
         let settings = vec![SaferSetting::AcksAll, SaferSetting::Flush].into();
-        let application = Recommendation::FixApplication { cause: CauseKind::WeakAcks };
+        let application = Recommendation::FixApplication {
+            cause: CauseKind::WeakAcks,
+        };
         for (recommendation, expected) in [
             (
                 Recommendation::ChangeSettings { settings },

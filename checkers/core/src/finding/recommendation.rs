@@ -108,7 +108,9 @@ impl fmt::Display for Recommendation {
             Self::KeepUnconsumedRecords => {
                 "Alert on the group's lag, and let it catch up before retention or an operator deletes records."
             }
-            Self::ResetGroupOffsets => "Reset the group's offset to the one at which the log was truncated.",
+            Self::ResetGroupOffsets => {
+                "Reset the group's offset to the one at which the log was truncated."
+            }
             Self::AlertOnMirrorLag => {
                 "The primary acknowledges a record before the mirror has copied it. Alert on the mirror's lag. Only a cluster whose acks=all spans two sites avoids the loss."
             }

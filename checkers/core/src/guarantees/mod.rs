@@ -130,12 +130,12 @@ impl Guarantees {
     /// separately.
     pub fn permits(&self, anomaly: Anomaly, scope: Scope) -> Option<&str> {
         match scope {
- Scope::Lost => return Some(permitted::AFTER_A_LOSS),
- Scope::Expected => return Some(permitted::EXPECTED),
- Scope::Expired => return Some(permitted::EXPIRED),
- _ => {}
- }
- if anomaly == Anomaly::ProducerOrder {
+            Scope::Lost => return Some(permitted::AFTER_A_LOSS),
+            Scope::Expected => return Some(permitted::EXPECTED),
+            Scope::Expired => return Some(permitted::EXPIRED),
+            _ => {}
+        }
+        if anomaly == Anomaly::ProducerOrder {
             return order::permits(self, scope);
         }
         self.permitted

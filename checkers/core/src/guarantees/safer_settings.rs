@@ -280,7 +280,8 @@ mod tests {
     #[test]
     fn suggests_nothing_for_a_loss_whose_cause_is_unknown() {
         let guarantees = guarantees(NO_STORAGE_FAULTS, acks_1);
-        let needed = guarantees.settings_against(Anomaly::LostWrite, Scope::Any, CauseKind::Unknown);
+        let needed =
+            guarantees.settings_against(Anomaly::LostWrite, Scope::Any, CauseKind::Unknown);
         assert_eq!(needed, None);
     }
 

@@ -9,7 +9,7 @@ use std::ops::Range;
 use serde::{Deserialize, Serialize};
 
 use super::events::topic_of;
-use super::observation::observations;
+use super::observation::{Observation, observations};
 use super::op::Outcome;
 use super::{History, error_code};
 
@@ -28,13 +28,22 @@ observations! {
 }
 
 impl RequestLog {
-    /// Joins the events of `history`. Returns `None` if it has none.
+    /// Joins the events of `history`. A malformed event is a gap in the log.
+    ///
+    /// `None` means that no requests were recorded, and not that none were sent. A run with a request
+    /// log has at least one event, unless it was cut short.
     pub fn read(history: &History) -> Option<Self> {
-        let mut events = history.observations::<Self>().map(|(_, event)| event);
-        let mut log = events.next()?;
-        for event in events {
-            log.requests.extend(event.requests);
-            log.has_gaps |= event.has_gaps;
+        let mut events = history.ops().iter().filter(|op| Self::is(op)).peekable();
+        events.peek()?;
+        let mut log = Self::default();
+        for op in events {
+            match Self::from_op(op) {
+                Some(event) => {
+                    log.requests.extend(event.requests);
+                    log.has_gaps |= event.has_gaps;
+                }
+                None => log.has_gaps = true,
+            }
         }
         log.requests.sort_by_key(|request| request.sent_ns);
         Some(log)
@@ -310,7 +319,6 @@ mod error_name {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::history::Observation;
 
     fn fetch(asked: Option<i64>, returned: Range<i64>) -> Request {
         let mut response = Response::default();

@@ -19,7 +19,9 @@ const PROPAGATION_NS: u64 = 3_000_000_000;
 
 /// What happened under each topic name.
 #[derive(Debug, Clone, Default)]
-pub struct Topics(BTreeMap<String, Topic>);
+pub struct Topics {
+    by_name: BTreeMap<String, Topic>,
+}
 
 #[derive(Debug, Clone, Default)]
 struct Topic {
@@ -64,17 +66,17 @@ impl Topics {
     /// Processes one operation. Returns the name of a topic whose leader epochs start over with it.
     pub(super) fn observe(&mut self, op: &Op) -> Option<String> {
         if let Some(TopicDeleted { topic }) = TopicDeleted::from_op(op) {
-            self.0.entry(topic.clone()).or_default().request(op);
+            self.by_name.entry(topic.clone()).or_default().request(op);
             return Some(topic);
         }
         let change = TopicChange::from_op(op)?;
-        let topic = self.0.entry(change.topic.clone()).or_default();
+        let topic = self.by_name.entry(change.topic.clone()).or_default();
         topic.apply(&change, op).then_some(change.topic)
     }
 
     /// Returns the ends of the topics that had the partition `key`, in order.
     pub fn deletions(&self, key: &str) -> &[Deletion] {
-        self.0
+        self.by_name
             .get(topic_of(key))
             .map_or(&[], |topic| &topic.deletions)
     }
@@ -84,6 +86,16 @@ impl Topics {
         self.deletions(key)
             .iter()
             .find(|deletion| time_ns <= deletion.seen_ns)
+    }
+
+    /// Iterates over the topics that a client asked to delete at or after `since_ns`, by name.
+    pub fn deleted_by_clients(&self, since_ns: u64) -> impl Iterator<Item = &str> {
+        let counts =
+            move |deletion: &Deletion| deletion.is_requested && deletion.from_ns >= since_ns;
+        self.by_name
+            .iter()
+            .filter(move |(_, topic)| topic.deletions.iter().any(counts))
+            .map(|(name, _)| name.as_str())
     }
 
     /// Returns the weakest settings that the partition `key` can have had in an interval.
@@ -131,7 +143,7 @@ impl Topics {
     }
 
     fn periods(&self, key: &str) -> &[Period] {
-        self.0
+        self.by_name
             .get(topic_of(key))
             .map_or(&[], |topic| &topic.periods)
     }

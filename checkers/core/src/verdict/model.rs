@@ -56,13 +56,13 @@ impl ModelDetail {
 impl ModelVerdict {
     /// Returns an empty, valid verdict of the checker named `checker`, which has its own model.
     pub fn named(model: Model, checker: &str) -> Self {
-        let mut verdict = Self::valid(model);
+        let mut verdict = Self::of(model);
         verdict.details.insert("checker", checker.into());
         verdict
     }
 
     /// Returns a valid verdict with no counts.
-    pub fn valid(model: Model) -> Self {
+    pub fn of(model: Model) -> Self {
         Self::new(ModelDetail {
             model,
             level: Level::Unknown,
@@ -76,35 +76,40 @@ impl ModelVerdict {
         })
     }
 
-    /// Adds a finding that rests only on what clients reported, unless it names a cause.
-    pub fn add_violation(&mut self, mut finding: Finding) {
+    /// Adds what a checker found. A finding without evidence for its cause rests only on what the clients
+    /// reported.
+    ///
+    /// A checker that declares its [checked](Self::checked) anomalies has a count for each, so only the
+    /// first of many similar findings are listed. Returns the index in `findings`, if this one is.
+    pub fn add(&mut self, mut finding: Finding) -> Option<usize> {
+        // Only a listed finding can say why the result is undecided.
+        if self.count_similar(&finding) >= MAX_LISTED && finding.permitted != Permitted::Undecided {
+            self.count_findings(finding.anomaly, finding.permitted, 1);
+            return None;
+        }
         if finding.cause.evidence.is_empty() {
             finding.cause = Cause::for_third_party_history().through(finding.cause.kind);
         }
         self.add_finding(finding);
+        Some(self.findings.len() - 1)
     }
 
-    /// Counts a finding of a [checked](Self::checked) anomaly, and lists it unless many like it are.
-    ///
-    /// Returns its index in `findings`, if it is listed.
-    pub fn add(&mut self, finding: Finding) -> Option<usize> {
-        let mut summaries = self.checked_anomalies.iter();
-        let summary = summaries.find(|summary| summary.anomaly == finding.anomaly);
-        let similar = match summary {
-            Some(summary) if finding.is_violation() => summary.violations,
-            Some(summary) => summary.found - summary.violations,
-            None => {
-                self.checked(finding.anomaly, "");
-                0
-            }
-        };
-        // Only a listed finding can say why the result is undecided.
-        if similar >= MAX_LISTED && finding.permitted != Permitted::Undecided {
-            self.count_findings(finding.anomaly, finding.permitted, 1);
-            return None;
+    /// Returns the count of the declared anomaly that `finding` adds to, or 0 if none are declared.
+    fn count_similar(&mut self, finding: &Finding) -> u64 {
+        if self.checked_anomalies.is_empty() {
+            return 0;
         }
-        self.add_violation(finding);
-        Some(self.findings.len() - 1)
+        let mut summaries = self.checked_anomalies.iter();
+        let Some(summary) = summaries.find(|summary| summary.anomaly == finding.anomaly) else {
+            // Reports show only the declared anomalies.
+            self.checked(finding.anomaly, "");
+            return 0;
+        };
+        if finding.is_violation() {
+            summary.violations
+        } else {
+            summary.found - summary.violations
+        }
     }
 
     /// Adds a measurement to the reports. `None` means not measured.
@@ -125,7 +130,7 @@ impl ModelVerdict {
             (!finding.is_violation(), !is_broker_loss, finding.time_ns)
         });
         self.add_undecided();
-        if self.valid == Validity::Invalid {
+        if self.valid() == Validity::Invalid {
             let not_tested = self.not_tested.iter().map(ToString::to_string);
             self.detail.notes.extend(not_tested);
         }
@@ -135,7 +140,7 @@ impl ModelVerdict {
     /// Derives the totals that all workloads share from the model's counts.
     pub fn summarize(&mut self) {
         let count = |name: &str| self.counts.get(name).copied();
-        let conclusive = self.valid != Validity::Unknown;
+        let conclusive = self.valid() != Validity::Unknown;
         // In a truncated history, elements can be missing without being proved lost.
         let is_proved = |lost: &u64| *lost == 0 || self.violations.contains(&Anomaly::LostWrite);
         let found = |name: &str| measured(count(name)?, conclusive);

@@ -30,17 +30,15 @@ pub type StoredVerdict<D = ()> = Verdict<D>;
 /// The result of checking one history of any workload: the contents of `verdict.json`.
 ///
 /// A checker adds findings and what it could not test. Each method that does so applies the rule for
-/// a pass again, so no checker sets `valid` or `reason` itself.
+/// a pass again, and nothing else can set [`Self::valid`] or [`Self::reason`].
 ///
 /// The fields of the workload's detail `D` are at the top level of the JSON object. They are reachable
 /// the same way in Rust, through `Deref`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Verdict<D> {
-    /// The overall result.
-    pub valid: Validity,
-    /// The reason for an unknown result: `not_tested` as one text.
+    valid: Validity,
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub reason: Option<String>,
+    reason: Option<String>,
     /// What the verdict does not cover. Without a violation, any entry makes the result unknown.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub not_tested: Vec<NotTested>,
@@ -104,6 +102,16 @@ impl<D> Verdict<D> {
         }
     }
 
+    /// Returns the overall result.
+    pub fn valid(&self) -> Validity {
+        self.valid
+    }
+
+    /// Returns the reason for an unknown result: `not_tested` as one text.
+    pub fn reason(&self) -> Option<&str> {
+        self.reason.as_deref()
+    }
+
     /// Returns whether the run is valid although it lost acknowledged writes.
     pub fn has_permitted_loss(&self) -> bool {
         self.valid == Validity::Valid && self.totals.lost_acked.is_some_and(|lost| lost > 0)
@@ -122,7 +130,7 @@ impl<D> Verdict<D> {
         }
     }
 
-    /// Counts and lists `finding`.
+    /// Counts and lists `finding` as it is. A model calls [`add`](super::ModelVerdict::add) instead.
     pub fn add_finding(&mut self, finding: Finding) {
         let (anomaly, permitted) = (finding.anomaly, finding.permitted);
         self.findings.push(finding);
@@ -184,7 +192,7 @@ impl<D> Verdict<D> {
     }
 
     /// Removes the findings of the anomalies that `is_unproven` selects, and returns their number.
-    pub fn withdraw_findings(&mut self, is_unproven: impl Fn(Anomaly) -> bool) -> u64 {
+    pub(crate) fn withdraw_findings(&mut self, is_unproven: impl Fn(Anomaly) -> bool) -> u64 {
         let before: u64 = self.anomaly_counts.values().sum();
         self.findings
             .retain(|finding| !is_unproven(finding.anomaly));
@@ -308,9 +316,12 @@ mod tests {
     fn what_was_not_tested_outlasts_a_violation_that_is_withdrawn() {
         let mut verdict = verdict_with(Permitted::No);
         verdict.add_not_tested("the set was never read");
-        assert_eq!((verdict.valid, &verdict.reason), (Validity::Invalid, &None));
+        assert_eq!(
+            (verdict.valid(), verdict.reason()),
+            (Validity::Invalid, None)
+        );
         assert_eq!(verdict.withdraw_findings(|_| true), 1);
-        assert_eq!(verdict.valid, Validity::Unknown);
-        assert_eq!(verdict.reason.as_deref(), Some("the set was never read"));
+        assert_eq!(verdict.valid(), Validity::Unknown);
+        assert_eq!(verdict.reason(), Some("the set was never read"));
     }
 }

@@ -101,7 +101,7 @@ fn check_order(
         .details
         .get("exact")
         .is_none_or(|exact| exact == true);
-    Ok(match (verdict.valid, exact && verdict.notes.is_empty()) {
+    Ok(match (verdict.valid(), exact && verdict.notes.is_empty()) {
         (Validity::Valid, false) => Validity::Unknown,
         (valid, _) => valid,
     })

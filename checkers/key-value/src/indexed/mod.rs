@@ -114,15 +114,14 @@ pub(super) struct HistoryIndex<'h> {
     pub accesses: Vec<Access>,
     pub replicas: Replicas,
     pub faults: Vec<Fault>,
-    /// Leaders as the monitor saw them.
-    pub timeline: Timeline,
+    pub timeline: &'h Timeline,
 }
 
 impl<'h> HistoryIndex<'h> {
-    pub fn new(history: &'h History) -> Result<Self, HistoryError> {
+    pub fn new(history: &'h History, timeline: &'h Timeline) -> Result<Self, HistoryError> {
         let model = model_of(history)?;
         require_known_ops(history, model)?;
-        let timeline = Timeline::new(history);
+
         let mut indexed = Self {
             history,
             model,
@@ -131,7 +130,7 @@ impl<'h> HistoryIndex<'h> {
             nodes: Interner::default(),
             accesses: Vec::with_capacity(history.ops().len() / 2),
             replicas: Replicas::default(),
-            faults: faults::read(history, &timeline),
+            faults: faults::read(history, timeline),
             timeline,
         };
         for node in history

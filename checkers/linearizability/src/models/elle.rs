@@ -101,7 +101,7 @@ mod tests {
         let check =
             |fields| check_model(&edn(fields), Model::MultiRegister, &ModelOptions::default());
         assert_eq!(
-            check(":f :txn :value [[:w 3 1]]").unwrap().valid,
+            check(":f :txn :value [[:w 3 1]]").unwrap().valid(),
             Validity::Valid
         );
         let error = check(":f :txn :value [[:append 3 1]]").unwrap_err();

@@ -97,7 +97,7 @@ pub(super) fn check_each_key(
     for (at, op) in ops(history) {
         keys.entry(key_of(op)).or_default().push(at as u32);
     }
-    let mut all = ModelVerdict::valid(model);
+    let mut all = ModelVerdict::of(model);
     let (mut failed, mut unknown) = (Vec::new(), Vec::new());
     let mut is_linearizable = true;
     for (key, positions) in &keys {
@@ -105,20 +105,20 @@ pub(super) fn check_each_key(
         let name = key.clone().unwrap_or_else(|| "none".to_owned());
         is_linearizable &= verdict.level == Level::Linearizable;
         all.refutable_reads += verdict.refutable_reads;
-        all.counts.add(verdict.counts);
-        for note in verdict.detail.notes {
+        for note in &verdict.notes {
             all.notes.push(format!("key {name}: {note}"));
         }
-        match verdict.valid {
+        match verdict.valid() {
             Validity::Valid => {}
             Validity::Invalid => failed.push(name),
             Validity::Unknown => {
-                let reason = verdict.reason.unwrap_or_default();
+                let reason = verdict.reason().unwrap_or_default();
                 unknown.push(format!("key {name}: {reason}"));
             }
         }
+        all.counts.add(verdict.counts);
         for finding in verdict.findings {
-            all.add_violation(finding.with_key(key.as_deref().unwrap_or_default()));
+            all.add(finding.with_key(key.as_deref().unwrap_or_default()));
         }
     }
     if let Some(first) = unknown.first() {
@@ -128,7 +128,7 @@ pub(super) fn check_each_key(
         };
         all.add_not_tested(reason);
     }
-    if is_linearizable && all.valid == Validity::Valid {
+    if is_linearizable && all.valid() == Validity::Valid {
         all.level = Level::Linearizable;
     }
     all.counts.insert("keys_count", keys.len() as u64);

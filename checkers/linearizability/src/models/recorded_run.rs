@@ -47,7 +47,7 @@ fn was_drained(history: &History) -> bool {
 ///
 /// Retrying an add that was not acknowledged is allowed.
 pub fn require_unique_elements(verdict: &mut ModelVerdict, history: &History) {
-    if !matches!(verdict.model, Model::Set | Model::SetFull) || verdict.valid != Validity::Valid {
+    if !matches!(verdict.model, Model::Set | Model::SetFull) || verdict.valid() != Validity::Valid {
         return;
     }
     let mut acked = BTreeSet::new();

@@ -36,7 +36,7 @@ pub(super) fn check(history: &History) -> Result<ModelVerdict, HistoryError> {
     // Adding an element more than once has no further effect.
     let once = |set: Multiset| -> Multiset { set.into_keys().map(|name| (name, 1)).collect() };
     let (attempts, added) = (once(attempts), once(added));
-    let mut verdict = ModelVerdict::valid(Model::Set);
+    let mut verdict = ModelVerdict::of(Model::Set);
     verdict.counts.insert("attempt_count", size(&attempts));
     verdict.counts.insert("acknowledged_count", size(&added));
     let Some((began, read)) = last_read else {
@@ -62,11 +62,11 @@ pub(super) fn check(history: &History) -> Result<ModelVerdict, HistoryError> {
         let at = acked_at.get(name).copied();
         let message =
             format!("Element {name} was acknowledged, but is missing from the final read.");
-        verdict.add_violation(anomaly(history, Anomaly::LostWrite, at, read, message));
+        verdict.add(anomaly(history, Anomaly::LostWrite, at, read, message));
     }
     for name in unexpected.keys() {
         let message = format!("The final read contains {name}, which was never added.");
-        verdict.add_violation(anomaly(history, Anomaly::PhantomRead, None, read, message));
+        verdict.add(anomaly(history, Anomaly::PhantomRead, None, read, message));
     }
     let recovered = minus(&ok, &added);
     for (count, name, set) in [

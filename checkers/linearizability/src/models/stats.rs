@@ -19,7 +19,7 @@ struct Counts {
 }
 
 pub(super) fn check(history: &History) -> ModelVerdict {
-    let mut verdict = ModelVerdict::valid(Model::Stats);
+    let mut verdict = ModelVerdict::of(Model::Stats);
     let mut all = Counts::default();
     let mut by_f: BTreeMap<&str, Counts> = BTreeMap::new();
     for (position, op) in ops(history) {
@@ -38,7 +38,7 @@ pub(super) fn check(history: &History) -> ModelVerdict {
     }
     for (f, counts) in &by_f {
         if counts.ok == 0 {
-            verdict.add_violation(never_succeeded(history, f, counts));
+            verdict.add(never_succeeded(history, f, counts));
         }
     }
     verdict.counts.extend([

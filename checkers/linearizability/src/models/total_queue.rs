@@ -43,9 +43,9 @@ pub(super) fn check(history: &History) -> Result<ModelVerdict, HistoryError> {
     let duplicated = minus(&minus(&summary.dequeued, &summary.attempts), &unexpected);
     let lost = minus(&summary.enqueued, &summary.dequeued);
     let recovered = minus(&ok, &summary.enqueued);
-    let mut verdict = ModelVerdict::valid(Model::TotalQueue);
+    let mut verdict = ModelVerdict::of(Model::TotalQueue);
     for name in unexpected.keys() {
-        verdict.add_violation(unexpected_element(history, &summary, name));
+        verdict.add(unexpected_element(history, &summary, name));
     }
     let taken = match summary.open_drains {
         0 => summary.open_dequeues,
@@ -53,7 +53,7 @@ pub(super) fn check(history: &History) -> Result<ModelVerdict, HistoryError> {
     };
     if size(&lost) > taken {
         for name in lost.keys() {
-            verdict.add_violation(lost_element(history, &summary, name));
+            verdict.add(lost_element(history, &summary, name));
         }
     } else if !lost.is_empty() {
         verdict.add_not_tested(format!(

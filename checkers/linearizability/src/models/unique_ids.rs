@@ -11,7 +11,7 @@ use super::client_ops::{is_ok, name, ops, require_known_ops, value};
 
 pub(super) fn check(history: &History) -> Result<ModelVerdict, HistoryError> {
     require_known_ops(history, Model::UniqueIds)?;
-    let mut verdict = ModelVerdict::valid(Model::UniqueIds);
+    let mut verdict = ModelVerdict::of(Model::UniqueIds);
     let mut positions_by_id: BTreeMap<String, Vec<usize>> = BTreeMap::new();
     let mut order: Vec<Json> = Vec::new();
     let mut attempted = 0;
@@ -29,7 +29,7 @@ pub(super) fn check(history: &History) -> Result<ModelVerdict, HistoryError> {
             // Strip the quotes of string IDs for use as JSON keys.
             let key = id.trim_matches('"').to_owned();
             duplicated.insert(key, json!(positions.len()));
-            verdict.add_violation(duplicate(history, id, positions));
+            verdict.add(duplicate(history, id, positions));
         }
     }
     let counts = [

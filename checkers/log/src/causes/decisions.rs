@@ -46,7 +46,9 @@ impl Decisions {
             }
         }
         // The sort is stable, so each group stays in order of severity.
-        decisions.listed.sort_by_key(|finding| std::cmp::Reverse(finding.permitted));
+        decisions
+            .listed
+            .sort_by_key(|finding| std::cmp::Reverse(finding.permitted));
         decisions
     }
 
@@ -73,7 +75,11 @@ impl Decisions {
             lost.append(&mut measures.lost);
         }
         lost.sort_unstable_by_key(|record| record.op);
-        let severity = |finding: &Finding| CHECKS.iter().position(|check| check.anomaly == finding.anomaly);
+        let severity = |finding: &Finding| {
+            CHECKS
+                .iter()
+                .position(|check| check.anomaly == finding.anomaly)
+        };
         self.listed.sort_by_cached_key(severity);
     }
 
@@ -87,7 +93,7 @@ impl Decisions {
         let rules = evidence.under(guarantees);
         rules.explain_losses(measures);
         let configured = guarantees.without_strict();
-let mut recommender = Recommender::new(&configured);
+        let mut recommender = Recommender::new(&configured);
         for (index, finding) in findings.into_iter().enumerate() {
             if self.has_harness_failed {
                 if self.count(&finding, Permitted::Yes) {
@@ -104,8 +110,8 @@ let mut recommender = Recommender::new(&configured);
                 let cause =
                     component_evidence.cause_of(&finding, &configured, &by_settings, loss.as_ref());
                 let mut finding = finding.decided(decision).with_cause(cause);
- finding.recommendation = recommender.recommend(&finding, by_settings.permitted);
- self.listed.push(finding);
+                finding.recommendation = recommender.recommend(&finding, by_settings.permitted);
+                self.listed.push(finding);
             }
         }
     }

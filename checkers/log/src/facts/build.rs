@@ -15,10 +15,10 @@ use super::{Facts, Partition, holes};
 
 pub(super) fn facts<'h>(
     history: &'h History,
+    timeline: &'h Timeline,
     includes: &dyn Fn(&str) -> bool,
     last_offset: &dyn Fn(&str) -> Option<i64>,
 ) -> Facts<'h> {
-    let timeline = Timeline::new(history);
     let mut builder = Builder {
         history,
         includes,

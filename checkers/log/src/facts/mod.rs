@@ -31,7 +31,7 @@ pub(crate) struct Facts<'h> {
     pub partitions: Vec<Partition<'h>>,
     /// The nemesis operations, in order.
     pub nemesis: Vec<&'h Op>,
-    pub timeline: Timeline,
+    pub timeline: &'h Timeline,
     /// Positions of `assign` and `subscribe` completions.
     pub assigns: Vec<u32>,
 
@@ -49,18 +49,19 @@ pub(crate) struct Facts<'h> {
 }
 
 impl<'h> Facts<'h> {
-    pub(crate) fn new(history: &'h History) -> Self {
-        Self::of_partitions(history, &|_| true, &|_| None)
+    pub(crate) fn new(history: &'h History, timeline: &'h Timeline) -> Self {
+        Self::of_partitions(history, timeline, &|_| true, &|_| None)
     }
 
     /// Indexes only the partitions that `includes` accepts. For a partition without a barrier,
     /// `last_offset` can supply the last record of a final read that is known to be complete.
     pub(crate) fn of_partitions(
         history: &'h History,
+        timeline: &'h Timeline,
         includes: &dyn Fn(&str) -> bool,
         last_offset: &dyn Fn(&str) -> Option<i64>,
     ) -> Self {
-        build::facts(history, includes, last_offset)
+        build::facts(history, timeline, includes, last_offset)
     }
 
     /// Returns the operation at `position`.

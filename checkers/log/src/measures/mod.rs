@@ -137,7 +137,7 @@ pub(crate) fn measure(facts: &Facts<'_>) -> Measures {
     if !measures.is_from_proxy {
         measures.latency_ms = latency(facts);
     }
-    measures.lost = lost::list(facts, &facts.timeline);
+    measures.lost = lost::list(facts, facts.timeline);
     measures.lost_acked = measures.lost.len() as u64;
     measures.unavailable = availability;
     let acks = ack_times(facts);

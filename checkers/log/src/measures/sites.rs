@@ -61,13 +61,13 @@ pub struct SiteWrites {
 
 impl SiteMeasures {
     /// Measures the faults of a log's history that targeted a site.
-    pub fn measure(history: &History) -> Self {
+    pub fn measure(history: &History, timeline: &Timeline) -> Self {
         let mut measures = Self::default();
         let Some((header, racks)) = history.header().and_then(with_racks) else {
             return measures;
         };
         let has_site_clients = header.clients.values().any(|client| client.site.is_some());
-        for window in Timeline::new(history).faults.iter() {
+        for window in timeline.faults.iter() {
             let Some(site) = target_site(window, racks) else {
                 continue;
             };
@@ -269,7 +269,8 @@ mod tests {
             op.index = index;
         }
         let header = Header::parse(&header.to_string()).unwrap();
-        SiteMeasures::measure(&History::new(Some(header), ops).unwrap())
+        let history = History::new(Some(header), ops).unwrap();
+        SiteMeasures::measure(&history, &Timeline::new(&history))
     }
 
     fn figures(writes: Option<SiteWrites>) -> Option<(u64, u64, Option<u64>)> {

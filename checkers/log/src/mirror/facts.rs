@@ -8,7 +8,7 @@ use plimsoll_checkers_core::history::mirror::{
     SourceRecreated, SourceTrimmed,
 };
 use plimsoll_checkers_core::history::{History, HistoryError, Observation, Op};
-use plimsoll_checkers_core::timeline::{Faults, Timeline};
+use plimsoll_checkers_core::timeline::Faults;
 
 /// A place in a source partition: how often the topic had been recreated, and the offset.
 pub(super) type Position = (usize, i64);
@@ -49,7 +49,7 @@ impl Record<'_> {
 
 pub(super) struct Facts<'h> {
     pub history: &'h History,
-    pub faults: Faults,
+    pub faults: &'h Faults,
     pub found: Option<MirrorFound>,
     /// The records by value.
     pub records: BTreeMap<i64, Record<'h>>,
@@ -85,11 +85,11 @@ fn all<T: Observation>(history: &History) -> Result<Vec<(&Op, T)>, HistoryError>
 }
 
 impl<'h> Facts<'h> {
-    pub fn new(history: &'h History) -> Result<Self, HistoryError> {
+    pub fn new(history: &'h History, faults: &'h Faults) -> Result<Self, HistoryError> {
         let changed_keys = all::<KeysChanged>(history)?.into_iter();
         let mut facts = Self {
             history,
-            faults: Timeline::new(history).faults,
+            faults,
             found: all::<MirrorFound>(history)?.pop().map(|(_, found)| found),
             records: BTreeMap::new(),
             copied: BTreeMap::new(),

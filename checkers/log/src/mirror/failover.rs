@@ -107,5 +107,5 @@ fn finding(facts: &Facts<'_>, moved: &Op, key: &str, offset: i64, count: u64) ->
     Finding::from_events(Anomaly::SkippedRecord, message, [moved])
         .with_key(key)
         .caused_by(Component::Application, "The mirror translated this offset.")
-.with_recommendation(Recommendation::AvoidTranslatedOffsets)
+        .with_recommendation(Recommendation::AvoidTranslatedOffsets)
 }

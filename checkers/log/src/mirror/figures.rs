@@ -125,7 +125,6 @@ impl GapFigures {
         }
     }
 
-
     /// Returns the number of records that the mirror missed.
     pub fn size(&self) -> u64 {
         self.deleted + self.skipped

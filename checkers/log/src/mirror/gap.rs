@@ -96,7 +96,11 @@ fn is_stale((old_topic, last_copied): Position, (topic, resumed): Position) -> b
 }
 
 /// Gives the findings about holes a recommendation, if the gap explains every one of them.
-pub(super) fn recommend_for_holes(gap: &GapFigures, missing: &[Missing<'_>], findings: &mut [Finding]) {
+pub(super) fn recommend_for_holes(
+    gap: &GapFigures,
+    missing: &[Missing<'_>],
+    findings: &mut [Finding],
+) {
     if gap.skipped != losses::count(missing, Loss::Hole) {
         return;
     }
@@ -113,10 +117,12 @@ pub(super) fn check(facts: &Facts<'_>, gap: &GapFigures, verdict: &mut ModelVerd
         "the mirror continued after a gap in its source, without a warning",
     );
     if gap.size() == 0 {
- verdict.add_not_tested("the mirror had copied every record that was deleted, so no gap was tested");
- return;
- }
- match gap.alarm {
+        verdict.add_not_tested(
+            "the mirror had copied every record that was deleted, so no gap was tested",
+        );
+        return;
+    }
+    match gap.alarm {
  Alarm::Exited | Alarm::Logged(_) => {}
         Alarm::Restarted | Alarm::Unclear(_) => verdict.add_not_tested(
             "the mirror exited or warned after the gap, but perhaps for another reason. A warning counts if it names the topic and the offset at which the gap starts or ends, and a restart alone does not cause it",

@@ -130,11 +130,13 @@ fn find<'h>(facts: &Facts<'h>, verdict: &mut ModelVerdict) -> Vec<Missing<'h>> {
     let mut missing = Vec::new();
     for (&value, record) in &facts.records {
         if record.copies > 0 {
-continue;
-}
-let Some(ack) = record.ack else { continue; };
+            continue;
+        }
+        let Some(ack) = record.ack else {
+            continue;
+        };
         let key = record.key;
-let Some(position) = record.position() else {
+        let Some(position) = record.position() else {
             verdict.add_not_tested(
                 "a record is not in the backup, and the client reported no offset for it",
             );
@@ -185,12 +187,16 @@ fn finding(facts: &Facts<'_>, range: &[Missing<'_>], alarm: Option<&Alarm>) -> O
     let (first, last) = range.first().zip(range.last())?;
     let (name, definition) = first.loss.anomaly();
     let (_, offset) = first.position;
- let message = format!("The backup lacks {} of {}, starting at offset {offset}: {definition}.", records(range.len() as u64), first.key);
-let mut finding = Finding::from_events(name, message, [first.ack, last.ack])
+    let message = format!(
+        "The backup lacks {} of {}, starting at offset {offset}: {definition}.",
+        records(range.len() as u64),
+        first.key
+    );
+    let mut finding = Finding::from_events(name, message, [first.ack, last.ack])
         .with_key(first.key)
         .permitted_if(permitted_because(facts, first.loss, alarm));
     finding.values = range.iter().map(|record| record.value).collect();
-finding.recommendation = recommendation(facts, first.loss, alarm);
+    finding.recommendation = recommendation(facts, first.loss, alarm);
     Some(match first.loss {
         Loss::Primary => finding.caused_by(
             Component::Broker,
@@ -215,7 +221,9 @@ finding.recommendation = recommendation(facts, first.loss, alarm);
 fn recommendation(facts: &Facts<'_>, loss: Loss, alarm: Option<&Alarm>) -> Option<Recommendation> {
     match loss {
         Loss::Tail => Some(Recommendation::AlertOnMirrorLag),
-        Loss::Deleted if alarm == Some(&Alarm::Silent) => Some(Recommendation::MirrorBeforeDeleting),
+        Loss::Deleted if alarm == Some(&Alarm::Silent) => {
+            Some(Recommendation::MirrorBeforeDeleting)
+        }
         Loss::Primary => {
             let configured = facts.history.header()?.guarantees.without_strict();
             let forbids_loss = configured.settings.is_some()

@@ -18,6 +18,7 @@ pub use figures::{Alarm, FAILOVER_NOTE, GapFigures, GroupFigures, MirrorFigures}
 
 use plimsoll_checkers_core::history::{History, HistoryError, Model};
 use plimsoll_checkers_core::statistics::with_separators;
+use plimsoll_checkers_core::timeline::Timeline;
 use plimsoll_checkers_core::verdict::{ModelVerdict, Unit};
 
 use self::facts::Facts;
@@ -29,8 +30,8 @@ use self::losses::Loss;
 ///
 /// # Errors
 /// Returns an error if another workload recorded the history, or if an observation is malformed.
-pub fn check(history: &History) -> Result<ModelVerdict, HistoryError> {
-    let facts = Facts::new(history)?;
+pub fn check(history: &History, timeline: &Timeline) -> Result<ModelVerdict, HistoryError> {
+    let facts = Facts::new(history, &timeline.faults)?;
     let mut verdict = ModelVerdict::named(Model::Mirror, Model::Mirror.name());
     let figures = if facts.read.is_some() {
         check_backup(&facts, &mut verdict)
@@ -60,7 +61,7 @@ fn check_backup(facts: &Facts<'_>, verdict: &mut ModelVerdict) -> MirrorFigures 
     };
     if let Some(found) = &figures.gap {
         gap::check(facts, found, verdict);
-gap::recommend_for_holes(found, &missing, &mut verdict.findings);
+        gap::recommend_for_holes(found, &missing, &mut verdict.findings);
     }
     measure(&figures, verdict);
     verdict.summary = Some(summary(facts));

@@ -1,5 +1,6 @@
 //! Small histories of one source partition, in which record N is at offset 100 + N.
 
+use plimsoll_checkers_core::timeline::Timeline;
 use std::num::NonZeroU32;
 
 use plimsoll_checkers_core::coverage::add_run_coverage;
@@ -119,8 +120,9 @@ impl Run {
             ..Header::new("test", 1)
         };
         let history = History::new(Some(header), self.0.clone()).unwrap();
-        let mut verdict = super::check(&history).unwrap();
-        add_run_coverage(&mut verdict, &history);
+        let timeline = Timeline::new(&history);
+        let mut verdict = super::check(&history, &timeline).unwrap();
+        add_run_coverage(&mut verdict, &history, &timeline);
         verdict
     }
 }
@@ -131,15 +133,15 @@ fn figures(verdict: &ModelVerdict) -> MirrorFigures {
 
 #[track_caller]
 fn assert_unknown(verdict: &ModelVerdict, reason: &str) {
-    assert_eq!(verdict.valid, Validity::Unknown, "{verdict:#?}");
-    let found = verdict.reason.as_deref().unwrap();
+    assert_eq!(verdict.valid(), Validity::Unknown, "{verdict:#?}");
+    let found = verdict.reason().unwrap();
     assert!(found.contains(reason), "{found}");
 }
 
 #[test]
 fn duplicates_are_counted_and_permitted() {
     let verdict = Run::new(3).end(&[1, 2, 3], &[1, 2, 1, 2, 3]);
-    assert_eq!(verdict.valid, Validity::Valid, "{verdict:#?}");
+    assert_eq!(verdict.valid(), Validity::Valid, "{verdict:#?}");
     let totals = verdict.totals;
     assert_eq!((totals.acked, totals.duplicates), (Some(3), Some(2)));
     assert_eq!((totals.lost_acked, totals.lost_ms), (Some(0), Some(0)));
@@ -150,7 +152,7 @@ fn a_producers_retry_is_neither_a_duplicate_nor_a_reordering() {
     let mut run = Run::new(2);
     run.heal().read_backup(&[2, 1, 2]);
     let verdict = run.read_primary(vec![(100, 2), (101, 1), (102, 2)]).check();
-    assert_eq!(verdict.valid, Validity::Valid, "{verdict:#?}");
+    assert_eq!(verdict.valid(), Validity::Valid, "{verdict:#?}");
     assert_eq!(verdict.totals.duplicates, Some(0));
 }
 
@@ -175,7 +177,7 @@ fn destroyed(backup: &[i64]) -> ModelVerdict {
 #[test]
 fn the_tail_of_a_destroyed_primary_may_be_lost() {
     let verdict = destroyed(&[1, 2]);
-    assert_eq!(verdict.valid, Validity::Valid, "{verdict:#?}");
+    assert_eq!(verdict.valid(), Validity::Valid, "{verdict:#?}");
     assert_eq!(verdict.permitted, [Anomaly::LostTail]);
     let totals = verdict.totals;
     assert_eq!((totals.lost_acked, totals.lost_ms), (Some(2), Some(2000)));
@@ -256,8 +258,8 @@ fn a_group_may_repeat_records_but_not_skip_them() {
         let group = figures(&verdict).group.unwrap();
         assert_eq!((group.skipped, group.repeated), (skipped, repeated));
         assert_eq!(group.resumed_ms, Some(5000));
-        assert_eq!(verdict.valid == Validity::Valid, skipped == 0);
-        assert_eq!(verdict.valid == Validity::Invalid, skipped > 0);
+        assert_eq!(verdict.valid() == Validity::Valid, skipped == 0);
+        assert_eq!(verdict.valid() == Validity::Invalid, skipped > 0);
     }
     assert_unknown(&moved(None, None), "neither synced");
 }
@@ -284,7 +286,7 @@ fn log(lines: u64, number: Option<i64>) -> MirrorLog {
 fn a_gap_must_not_be_silent() {
     let verdict = |log: MirrorLog| trimmed().observe(log).end(&[4], &[1, 4]);
     let reported = verdict(log(9, Some(102)));
-    assert_eq!(reported.valid, Validity::Valid, "{reported:#?}");
+    assert_eq!(reported.valid(), Validity::Valid, "{reported:#?}");
     assert_eq!(figures(&reported).gap.unwrap().deleted, 2);
     assert_eq!(verdict(log(9, None)).violations, [Anomaly::SilentGap]);
     assert_unknown(&verdict(log(0, None)), "printed no log");
@@ -297,7 +299,10 @@ fn a_gap_must_not_be_silent() {
 #[test]
 fn a_silent_gap_and_a_skipping_group_have_their_own_recommendations() {
     let silent = trimmed().observe(log(9, None)).end(&[4], &[1, 4]);
-    assert_eq!(silent.findings[0].recommendation, Some(Recommendation::MirrorBeforeDeleting));
+    assert_eq!(
+        silent.findings[0].recommendation,
+        Some(Recommendation::MirrorBeforeDeleting)
+    );
     let reported = trimmed().observe(log(9, Some(102))).end(&[4], &[1, 4]);
     assert_eq!(reported.findings[0].recommendation, None);
     assert_eq!(
@@ -329,7 +334,7 @@ fn a_warning_reports_a_gap_if_it_is_new_and_has_an_offset_of_the_gap() {
         let mut log = log(9, Some(number));
         log.warnings[0].is_routine = is_routine;
         let verdict = trimmed().observe(log).end(&[4], &[1, 4]);
-        assert_eq!(verdict.valid, expected, "{number}, {is_routine}");
+        assert_eq!(verdict.valid(), expected, "{number}, {is_routine}");
     }
 }
 
@@ -342,7 +347,7 @@ fn a_mirror_that_stops_with_an_unclear_warning_does_not_fail() {
 #[test]
 fn a_mirror_may_stop_at_a_gap() {
     let verdict = trimmed().see(&[1], false).observe(exit()).end(&[4], &[1]);
-    assert_eq!(verdict.valid, Validity::Valid, "{verdict:#?}");
+    assert_eq!(verdict.valid(), Validity::Valid, "{verdict:#?}");
     assert_eq!(figures(&verdict).gap.unwrap().alarm, Alarm::Exited);
     // Records 2 and 3 were deleted, but record 4 waits in the primary.
     let totals = verdict.totals;

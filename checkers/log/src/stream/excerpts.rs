@@ -10,6 +10,7 @@ use plimsoll_checkers_core::finding::Finding;
 use plimsoll_checkers_core::history::{
     Header, History, Op, OpType, Process, ReadInfo, SendMop, Value,
 };
+use plimsoll_checkers_core::timeline::Timeline;
 
 use super::event::{Event, EventKind, FetchResponse};
 use super::survey::{Places, State};
@@ -145,7 +146,10 @@ impl Excerpts {
     /// Removes and checks an excerpt, and points `evidence` at its findings. `None` indicates a bug.
     pub(crate) fn check(&mut self, id: (u32, i64), evidence: &mut LossEvidence) -> Option<Checked> {
         let history = self.take(id)?;
-        let (facts, mut sink) = (Facts::new(&history), FindingSink::default());
+        // An excerpt has only the operations of clients, so its own timeline is empty.
+        let timeline = Timeline::default();
+        let facts = Facts::new(&history, &timeline);
+        let mut sink = FindingSink::default();
         for check in &LOSS_CHECKS {
             check.run(&facts, &mut sink);
         }

@@ -104,7 +104,7 @@ fn a_record_is_synced_if_the_setting_said_so_when_it_was_acknowledged() {
 fn the_records_of_a_recreated_topic_were_deleted_with_it() {
     let run = || Run::new(json!({}), ALL).recreated(20).leads(23, 2, 0, ALL);
     let verdict = run().watched().assert(2, Unknown, TopicDeleted);
-    let reason = verdict.reason.as_ref().unwrap();
+    let reason = verdict.reason().unwrap();
     assert!(
         reason.contains("log was deleted by 20.0 s, and created again by 22.0 s"),
         "{reason}"

@@ -125,10 +125,10 @@ impl Run {
         let verdict = self.finish(leader, 0);
         let causes = &verdict.measures.causes;
         assert_eq!(
-            (verdict.valid, causes[0].kind),
+            (verdict.valid(), causes[0].kind),
             (valid, kind),
             "{causes:?} {:?}",
-            verdict.reason
+            verdict.reason()
         );
         verdict
     }
@@ -230,7 +230,7 @@ fn a_replaced_record_that_returns_with_its_leader_is_lost_only_at_a_later_electi
             .fault(30, "kill", &["n1"])
             .leads(35, 3, 3, &[3])
             .finish(3, 0);
-        assert_eq!(verdict.valid, valid, "{:?}", verdict.measures.causes);
+        assert_eq!(verdict.valid(), valid, "{:?}", verdict.measures.causes);
     }
 }
 
@@ -371,13 +371,7 @@ fn without_a_monitor_the_verdict_is_unknown() {
     let mut run = Run::new(json!({"unclean_elections": true}), ALL);
     run.ops.remove(0);
     let verdict = run.assert(2, Validity::Unknown, Unknown);
-    assert!(
-        verdict
-            .reason
-            .as_ref()
-            .unwrap()
-            .contains("were not observed")
-    );
+    assert!(verdict.reason().unwrap().contains("were not observed"));
     assert_eq!(verdict.totals.loss_permitted, None);
 }
 
@@ -398,7 +392,7 @@ fn records_below_the_log_start_offset_were_deleted_and_not_truncated() {
         );
         let verdict = Run { extra, ..run }.finish(2, 1);
         let found = (
-            verdict.valid,
+            verdict.valid(),
             verdict.measures.causes[0].kind,
             verdict.findings[0].cause.component,
         );

@@ -78,7 +78,7 @@ fn every_etcd_log_gets_its_verdict_and_an_explanation() {
         } else {
             Validity::Invalid
         };
-        assert_eq!(verdict.valid, validity, "{name}: {verdict:?}");
+        assert_eq!(verdict.valid(), validity, "{name}: {verdict:?}");
         if valid != "true" {
             assert_explained(&verdict);
         }
@@ -101,10 +101,10 @@ fn every_knossos_history_gets_its_verdict() {
                 .all(|op| op.process == Process::Nemesis)
             {
                 // Knossos labels one empty history as good.
-                assert_eq!(verdict.valid, Validity::Unknown, "{}", file.display());
+                assert_eq!(verdict.valid(), Validity::Unknown, "{}", file.display());
                 continue;
             }
-            assert_eq!(verdict.valid, validity, "{}: {verdict:?}", file.display());
+            assert_eq!(verdict.valid(), validity, "{}: {verdict:?}", file.display());
             if validity == Validity::Invalid {
                 assert_explained(&verdict);
             }
@@ -124,7 +124,7 @@ fn every_kv_history_gets_its_verdict_and_an_explanation() {
         } else {
             Validity::Invalid
         };
-        assert_eq!(verdict.valid, validity, "{name}: {verdict:?}");
+        assert_eq!(verdict.valid(), validity, "{name}: {verdict:?}");
         if validity == Validity::Invalid {
             assert_explained(&verdict);
         }
@@ -151,7 +151,7 @@ fn knossos_cases_match_in_verdict_and_violating_op() {
             model,
             initial,
         );
-        let valid = verdict.valid == Validity::Valid;
+        let valid = verdict.valid() == Validity::Valid;
         assert_eq!(json!(valid), expected["valid"], "{case}\n{verdict:?}");
         if let Some(op) = expected["op_index"].as_u64() {
             assert_eq!(verdict.findings[0].details["op"], json!(op), "{verdict:?}");

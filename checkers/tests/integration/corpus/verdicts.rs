@@ -60,11 +60,11 @@ impl Comparison {
         };
         let verdict = check_model(&history, self.model, &self.options)
             .unwrap_or_else(|error| panic!("{}: {error}", path.display()));
-        if verdict.valid == expected {
+        if verdict.valid() == expected {
             self.right += 1;
         } else {
-            let reason = verdict.reason.unwrap_or_default();
-            let line = format!("{}: {:?} {reason}", path.display(), verdict.valid);
+            let reason = verdict.reason().unwrap_or_default();
+            let line = format!("{}: {:?} {reason}", path.display(), verdict.valid());
             self.wrong.push(line);
         }
     }

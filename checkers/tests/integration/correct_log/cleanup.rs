@@ -74,7 +74,7 @@ impl Log {
         let mut reader = StreamReader::new();
         reader.push_bytes(text.as_bytes()).unwrap();
         let would_stop = reader.stream().unwrap().violation(&guarantees).is_some();
-        assert!(!would_stop || verdict.valid == Validity::Invalid);
+        assert!(!would_stop || verdict.valid() == Validity::Invalid);
         verdict
     }
 }
@@ -96,14 +96,17 @@ fn lost(verdict: &LogVerdict) -> Vec<i64> {
 fn expired_records_are_not_lost_and_unread_ones_are_counted() {
     let log = Log::expiring().consume(&[(0, 10)]);
     let verdict = log.finish(&[(2, &[(2, 12), (3, 13), BARRIER]), (5, &[])]);
-    assert_eq!(verdict.valid, Validity::Valid, "{verdict:#?}");
+    assert_eq!(verdict.valid(), Validity::Valid, "{verdict:#?}");
     assert_eq!(verdict.measures.removed.by_retention, 2);
     assert_eq!(verdict.measures.unverified, 1);
 }
 
 #[test]
 fn a_run_whose_records_all_expired_unread_is_unknown() {
-    assert_eq!(Log::expiring().finish(&[(5, &[])]).valid, Validity::Unknown);
+    assert_eq!(
+        Log::expiring().finish(&[(5, &[])]).valid(),
+        Validity::Unknown
+    );
 }
 
 #[test]
@@ -148,7 +151,7 @@ fn replicas_may_be_compacted_differently() {
         (0, &[(1, 11), (2, 12), (3, 13), BARRIER]),
         (0, &[(2, 12), (3, 13), BARRIER]),
     ]);
-    assert_eq!(verdict.valid, Validity::Valid, "{verdict:#?}");
+    assert_eq!(verdict.valid(), Validity::Valid, "{verdict:#?}");
     assert_eq!(verdict.measures.removed.by_compaction, 1);
 }
 

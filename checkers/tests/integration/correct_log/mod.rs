@@ -39,10 +39,10 @@ fn correct_log_has_no_findings_with_acks_all() {
             .collect();
         if verdict.measures.acked > 0 {
             assert_eq!(
-                verdict.valid,
+                verdict.valid(),
                 Validity::Valid,
                 "seed {seed}: {messages:?} {:?}",
-                verdict.reason
+                verdict.reason()
             );
         }
         assert!(messages.is_empty(), "seed {seed}: {messages:?}");
@@ -77,7 +77,8 @@ fn correct_log_has_only_permitted_findings_with_acks_one() {
 
 #[test]
 fn detects_acknowledgment_before_replication() {
-    let found = (0..200).filter(|&seed| verdict(seed, Acks::All, true).valid == Validity::Invalid);
+    let found =
+        (0..200).filter(|&seed| verdict(seed, Acks::All, true).valid() == Validity::Invalid);
     let found = found.count();
     assert!(found > 60, "found in {found} of 200 schedules");
 }

@@ -307,7 +307,7 @@ fn every_mutation_is_reported_with_its_operations() {
                 let changed = renumbered(header, ops);
                 let verdict = evaluate(check(&changed), &guarantees);
                 let case = format!("seed {seed} try {attempt}: {name}");
-                assert_eq!(verdict.valid, Validity::Invalid, "{case}");
+                assert_eq!(verdict.valid(), Validity::Invalid, "{case}");
                 let is_expected = |anomaly: Anomaly| anomaly == expected.anomaly;
                 let found = verdict.findings.iter().any(|entry| {
                     let has = |op: &usize| entry.ops.contains(&(*op as u64));

@@ -200,7 +200,7 @@ fn detects_violations_before_the_run_ends() {
     for seed in 0..200 {
         let history = Model::new(seed, Acks::All, true).run(300);
         let guarantees = history.header().unwrap().guarantees.clone();
-        if evaluate(check(&history), &guarantees).valid != Validity::Invalid {
+        if evaluate(check(&history), &guarantees).valid() != Validity::Invalid {
             continue;
         }
         let mut stream = LogStream::new(history.header().cloned());

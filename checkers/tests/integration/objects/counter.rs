@@ -71,8 +71,8 @@ proptest! {
         // The fallback for an exhausted budget must not produce false positives.
         let low_budget = ModelOptions { budget: Budget { steps: 3, bytes: 1 << 20 }, ..ModelOptions::default() };
         let low_budget = check_model(&history(&ops), Model::Counter, &low_budget).unwrap();
-        let valid = verdict.valid == Validity::Valid;
-        prop_assert!(!valid || low_budget.valid == Validity::Valid, "{:?}\n{:?}", low_budget, ops);
+        let valid = verdict.valid() == Validity::Valid;
+        prop_assert!(!valid || low_budget.valid() == Validity::Valid, "{:?}\n{:?}", low_budget, ops);
     }
 
     #[test]
@@ -166,7 +166,7 @@ fn long_history_is_valid_until_a_read_is_corrupted() {
         let mut ops = simulate(seed, 3_000, 3, numbers);
         let verdict = run_checker(&ops, Model::Counter);
         assert_eq!(
-            verdict.valid,
+            verdict.valid(),
             Validity::Valid,
             "{numbers:?} {:?}",
             verdict.findings
@@ -174,7 +174,7 @@ fn long_history_is_valid_until_a_read_is_corrupted() {
         let last = ops.iter().rposition(|op| op.f == "read").unwrap();
         ops[last].result = json!(ops[last].result.as_i64().unwrap() + 1_000_003);
         assert_eq!(
-            run_checker(&ops, Model::Counter).valid,
+            run_checker(&ops, Model::Counter).valid(),
             Validity::Invalid,
             "{numbers:?}"
         );

@@ -108,7 +108,7 @@ fn compare<O: Oracle>(
                 continue;
             }
             assert!(agrees(&verdict, fits), "{fits} {verdict:?}\n{ops:?}");
-            match verdict.valid {
+            match verdict.valid() {
                 Validity::Valid => counts.valid += 1,
                 _ => counts.invalid += 1,
             }

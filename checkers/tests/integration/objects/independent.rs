@@ -72,7 +72,7 @@ proptest! {
         for key in 0..3 {
             let ops: Vec<TestOp> = for_key(key).collect();
             if !ops.is_empty() {
-                alone.push((key, run_checker(&ops, model).valid));
+                alone.push((key, run_checker(&ops, model).valid()));
             }
         }
         let together: Vec<TestOp> = ops.iter().map(|(key, op)| paired(*key, op.clone())).collect();
@@ -84,7 +84,7 @@ proptest! {
         reported.sort();
         reported.dedup();
         prop_assert_eq!(&reported, &failed, "{:?}", verdict);
-        prop_assert_eq!(verdict.valid == Validity::Valid, failed.is_empty());
+        prop_assert_eq!(verdict.valid() == Validity::Valid, failed.is_empty());
     }
 }
 

@@ -54,8 +54,8 @@ pub fn run_checker(ops: &[TestOp], model: Model) -> models::ModelVerdict {
 /// Returns whether the verdict matches the oracle. An unknown verdict never matches.
 pub fn agrees(verdict: &models::ModelVerdict, fits: bool) -> bool {
     if fits {
-        verdict.valid == Validity::Valid
+        verdict.valid() == Validity::Valid
     } else {
-        verdict.valid == Validity::Invalid
+        verdict.valid() == Validity::Invalid
     }
 }

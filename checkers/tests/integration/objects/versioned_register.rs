@@ -96,9 +96,9 @@ fn build_ops(raw: &[Raw]) -> Vec<TestOp> {
 
 /// Returns whether the verdict is unknown because of an ambiguous indeterminate write.
 pub fn is_expected_unknown(verdict: &ModelVerdict) -> bool {
-    let reason = verdict.reason.as_deref().unwrap_or_default();
+    let reason = verdict.reason().unwrap_or_default();
     let is_expected = reason.contains("cas may follow") || reason.contains("indeterminate ops");
-    verdict.valid == Validity::Unknown && is_expected
+    verdict.valid() == Validity::Unknown && is_expected
 }
 
 proptest! {

@@ -125,16 +125,16 @@ fn random_kv_histories_match_the_oracle() {
         let mut ends: Vec<u32> = ops.iter().filter_map(|op| op.ret).collect();
         ends.sort_unstable();
         if ends.is_empty() {
-            assert_eq!(verdict.valid, Validity::Unknown, "{ops:?}");
+            assert_eq!(verdict.valid(), Validity::Unknown, "{ops:?}");
             continue;
         }
         let first = ends
             .into_iter()
             .find(|end| !linearizable(&ops, *end, "", 0));
         match first {
-            None => assert_eq!(verdict.valid, Validity::Valid, "{ops:?} {verdict:?}"),
+            None => assert_eq!(verdict.valid(), Validity::Valid, "{ops:?} {verdict:?}"),
             Some(end) => {
-                assert_eq!(verdict.valid, Validity::Invalid, "{ops:?} {verdict:?}");
+                assert_eq!(verdict.valid(), Validity::Invalid, "{ops:?} {verdict:?}");
                 let anomaly = &verdict.findings[0];
                 assert_eq!(
                     anomaly.details["op"],

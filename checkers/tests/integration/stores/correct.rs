@@ -27,7 +27,7 @@ fn check(mode: Mode, load: Load, guarantees: Json, seed: u64) -> StoreVerdict {
 fn summary(verdict: &StoreVerdict) -> String {
     let first = verdict.findings.iter().take(3);
     let first: Vec<&str> = first.map(|item| item.message.as_str()).collect();
-    format!("{:?} {:?} {first:?}", verdict.reason, verdict.violations)
+    format!("{:?} {:?} {first:?}", verdict.reason(), verdict.violations)
 }
 
 #[test]
@@ -39,7 +39,7 @@ fn replicated_log_is_valid_despite_stale_local_reads() {
     for seed in 0..cases(50) {
         let verdict = check(Mode::Log, load, guarantees.clone(), seed);
         assert_eq!(
-            verdict.valid,
+            verdict.valid(),
             Validity::Valid,
             "{seed}: {}",
             summary(&verdict)
@@ -62,7 +62,7 @@ fn async_primary_is_valid_and_its_stale_reads_are_counted() {
     for seed in 0..cases(50) {
         let verdict = check(Mode::AsyncPrimary, load, guarantees.clone(), seed);
         assert_eq!(
-            verdict.valid,
+            verdict.valid(),
             Validity::Valid,
             "{seed}: {}",
             summary(&verdict)
@@ -82,7 +82,7 @@ fn last_write_wins_loses_nothing_as_long_as_clocks_agree() {
     for seed in 0..cases(20) {
         let verdict = check(Mode::LastWriteWins, LOAD, guarantees.clone(), seed);
         assert_eq!(
-            verdict.valid,
+            verdict.valid(),
             Validity::Valid,
             "{seed}: {}",
             summary(&verdict)
@@ -97,7 +97,7 @@ fn siblings_are_counted_and_lose_nothing() {
     for seed in 0..cases(20) {
         let verdict = check(Mode::Siblings, LOAD, guarantees.clone(), seed);
         assert_eq!(
-            verdict.valid,
+            verdict.valid(),
             Validity::Valid,
             "{seed}: {}",
             summary(&verdict)

@@ -31,12 +31,12 @@ fn run_with_last_report(last_report: Json) -> Recorder {
 fn incomplete_replica_report_is_unknown() {
     let report = json!({"node": NODES[2], "round": 2, "values": {}, "incomplete": true});
     let verdict = run_with_last_report(report).check();
-    assert_eq!(verdict.valid, Validity::Unknown, "{verdict:?}");
+    assert_eq!(verdict.valid(), Validity::Unknown, "{verdict:?}");
 }
 
 #[test]
 fn complete_report_with_a_missing_key_is_invalid() {
     let report = json!({"node": NODES[2], "round": 2, "values": {}});
     let verdict = run_with_last_report(report).check();
-    assert_eq!(verdict.valid, Validity::Invalid, "{verdict:?}");
+    assert_eq!(verdict.valid(), Validity::Invalid, "{verdict:?}");
 }

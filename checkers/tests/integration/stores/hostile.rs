@@ -1,7 +1,7 @@
 //! A history with arbitrary field values produces a verdict or an error, never a panic.
 
-use plimsoll_checkers::formats;
 use plimsoll_checkers::key_value::{StoreOptions, check_store};
+use plimsoll_checkers::{Timeline, formats};
 use serde_json::{Value as Json, json};
 
 use super::Rng;
@@ -117,7 +117,7 @@ fn corrupted_fields_never_cause_a_panic() {
         let Ok(history) = formats::read(text.join("\n").as_bytes()) else {
             continue;
         };
-        match check_store(&history, &StoreOptions::default()) {
+        match check_store(&history, &Timeline::new(&history), &StoreOptions::default()) {
             Ok(verdict) => {
                 serde_json::to_string(&verdict).unwrap();
                 checked += 1;

@@ -84,10 +84,10 @@ fn assert_finds(anomaly: Anomaly, level: &str, actions: &[Action], stored: [&[i6
     for seed in 0..25 {
         let verdict = run_checker(level, actions, stored, seed);
         assert_eq!(
-            verdict.valid,
+            verdict.valid(),
             Validity::Invalid,
             "{anomaly}: {:?}",
-            verdict.reason
+            verdict.reason()
         );
         assert!(
             verdict.violations.contains(&anomaly),
@@ -129,7 +129,7 @@ fn valid_injected_ops_produce_no_violation() {
     ];
     for seed in 0..25 {
         let verdict = run_checker("linearizable", &actions, [&[B]; 3], seed);
-        assert_eq!(verdict.valid, Validity::Valid, "{:?}", verdict.violations);
+        assert_eq!(verdict.valid(), Validity::Valid, "{:?}", verdict.violations);
     }
 }
 
@@ -185,7 +185,7 @@ fn stale_read_violates_linearizability() {
         [&[B]; 3],
     );
     let verdict = run_checker("sequential", &actions, [&[B]; 3], 1);
-    assert_eq!(verdict.valid, Validity::Valid, "{:?}", verdict.violations);
+    assert_eq!(verdict.valid(), Validity::Valid, "{:?}", verdict.violations);
     assert!(verdict.permitted.contains(&Anomaly::StaleRead));
 }
 
@@ -256,7 +256,7 @@ fn reordered_writes_on_a_node_violate_the_write_guarantees() {
         local("q@n3", B),
         local("r@n1", A),
     ];
-    assert_eq!(check(&elsewhere).valid, Validity::Valid);
+    assert_eq!(check(&elsewhere).valid(), Validity::Valid);
 }
 
 #[test]

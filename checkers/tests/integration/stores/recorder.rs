@@ -1,5 +1,6 @@
 //! A builder for key-value histories.
 
+use plimsoll_checkers::Timeline;
 use std::collections::BTreeMap;
 
 use plimsoll_checkers::history::{Header, History, Op, OpType, Process, Value};
@@ -100,6 +101,7 @@ impl Recorder {
     }
 
     pub fn check(&self) -> StoreVerdict {
-        check_store(&self.history(), &StoreOptions::default()).unwrap()
+        let history = self.history();
+        check_store(&history, &Timeline::new(&history), &StoreOptions::default()).unwrap()
     }
 }

@@ -57,7 +57,7 @@ fn set_with_current_reads_is_linearizable() {
         &actions,
         ["[1,2]", "[2,1]", "[1,2]"],
     );
-    assert_eq!(verdict.valid, Validity::Valid, "{:?}", verdict.reason);
+    assert_eq!(verdict.valid(), Validity::Valid, "{:?}", verdict.reason());
     assert_eq!(verdict.level, Level::Linearizable);
 }
 
@@ -116,7 +116,7 @@ fn set_reads_reveal_all_four_session_anomalies() {
 fn counter_distinguishes_lost_updates_from_stale_reads() {
     let actions = [add("p", 5), add("q", 3), read("r", json!(5))];
     let verdict = check("counter", "eventual", &actions, ["8"; 3]);
-    assert_eq!(verdict.valid, Validity::Valid, "{:?}", verdict.reason);
+    assert_eq!(verdict.valid(), Validity::Valid, "{:?}", verdict.reason());
     assert_eq!(verdict.staleness[&ReadLevel::Newest].stale, 1);
     let verdict = check("counter", "eventual", &actions, ["5"; 3]);
     assert_eq!(verdict.violations, [Anomaly::LostUpdate]);

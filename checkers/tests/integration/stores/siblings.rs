@@ -36,7 +36,7 @@ fn temporary_sibling_does_not_violate_monotonic_reads() {
     let stored = BTreeMap::from([("k".to_owned(), vec!["1".to_owned()])]);
     recorder.round(1, &[stored.clone(), stored.clone(), stored]);
     let verdict = recorder.check();
-    assert_eq!(verdict.valid, Validity::Valid, "{verdict:?}");
+    assert_eq!(verdict.valid(), Validity::Valid, "{verdict:?}");
     assert!(
         !verdict
             .anomaly_counts

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use plimsoll_checkers::Timeline;
 use plimsoll_checkers::Validity;
 use plimsoll_checkers::history::OpType;
 use plimsoll_checkers::key_value::{
@@ -115,10 +116,10 @@ fn each_side_is_measured_before_during_and_after_a_partition() {
 #[test]
 fn linearizability_is_unknown_with_only_local_reads() {
     let verdict = recorded().check();
-    assert_eq!(verdict.valid, Validity::Unknown);
+    assert_eq!(verdict.valid(), Validity::Unknown);
     assert!(
         verdict
-            .reason
+            .reason()
             .unwrap()
             .contains("guarantee of linearizable reads")
     );
@@ -130,7 +131,8 @@ fn response_after_the_deadline_counts_as_unavailable() {
         deadline_ms: Some(1),
         ..StoreOptions::default()
     };
-    let verdict = check_store(&recorded().history(), &options).unwrap();
+    let history = recorded().history();
+    let verdict = check_store(&history, &Timeline::new(&history), &options).unwrap();
     let before = &verdict.windows[0].sides[0];
     assert_eq!(
         (before.writes.yielded, before.reads.yielded),
@@ -144,7 +146,7 @@ fn run_without_a_final_read_is_unknown() {
     let mut recorder = recorded();
     recorder.lines.retain(|op| op.f != "replica");
     let verdict = recorder.check();
-    assert!(verdict.reason.unwrap().contains("replicas were not read"));
+    assert!(verdict.reason().unwrap().contains("replicas were not read"));
 }
 
 #[test]
@@ -157,7 +159,7 @@ fn incomplete_final_read_reports_no_violation() {
     let verdict = recorder.check();
     assert_eq!(verdict.violations, []);
     assert_eq!(verdict.convergence.agreed, None);
-    assert!(verdict.reason.unwrap().contains("did not finish"));
+    assert!(verdict.reason().unwrap().contains("did not finish"));
 }
 
 /// Returns the windows of a run with these nemesis events and writes to n1. Times are in

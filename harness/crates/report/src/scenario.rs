@@ -12,7 +12,7 @@ pub(crate) fn result(scenario: &ScenarioSummary, verdict: &LogVerdict) -> Option
     let expects_loss = scenario.expect_loss? == ExpectedLoss::Some;
     let lost = verdict.measures.lost_acked + verdict.measures.missing_unacknowledged;
     let skipped = scenario.faults.saturating_sub(verdict.measures.faults);
-    let is_unknown = verdict.valid == Validity::Unknown;
+    let is_unknown = verdict.valid() == Validity::Unknown;
     let loss_is_decisive = lost > 0 && !(expects_loss && is_unknown);
     if !loss_is_decisive && (skipped > 0 || is_unknown) {
         let faults = counted(scenario.faults, "fault");

@@ -71,7 +71,7 @@ pub fn conclude(
         stopped.push_str(&at);
     }
     if verdict.totals.acked == Some(0)
-        && verdict.valid == Validity::Unknown
+        && verdict.valid() == Validity::Unknown
         && let Some(error) = most_common_send_error(&history)
     {
         verdict.add_not_tested(format!("the most common send error was: {error}"));
@@ -142,6 +142,7 @@ pub fn finished(
 
     let request_log = library_requests(run, history, report.verdict());
 
+    let timeline = report.timeline();
     let upgrade = run.cluster.system.upgrade.as_ref();
     Ok(Box::new(Finished {
         verdict: serde_json::from_str(&report.json())?,
@@ -153,15 +154,15 @@ pub fn finished(
         client: ClientFacts::new(run),
         examples: report.verdict().explain(history, request_log.as_ref()),
         facts: ClusterFacts::new(run),
-        site_map: site_map(run, history),
+        site_map: site_map(run, history, timeline),
         tests_application: applies(run, Key::Expect),
         tests_producer: applies(run, Key::Idempotent),
         settings: settings(run).into_iter().collect(),
         services: run.cluster.services.clone(),
         missing_features: history.observations().map(|(_, feature)| feature).collect(),
         situations: crate::situation::reached(history),
-        fault_kinds: fault_kinds(history),
-        scenario: has_steps.then(|| ScenarioMeasures::new(history)),
+        fault_kinds: fault_kinds(history, &timeline.faults),
+        scenario: has_steps.then(|| ScenarioMeasures::new(history, &timeline.faults)),
     }))
 }
 

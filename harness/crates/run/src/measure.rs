@@ -7,7 +7,6 @@ use plimsoll_checkers::history::History;
 use plimsoll_checkers::history::events::{
     AfterExit, NodeExit, Phase, Stall, StepDone, StepOutcome,
 };
-use plimsoll_checkers::timeline::Timeline;
 use plimsoll_checkers::{FaultWindow, Latency, quantile};
 use plimsoll_nemesis::faults::FaultKind;
 use plimsoll_nemesis::schedule::script::{Condition, NodeGroup};
@@ -41,7 +40,7 @@ pub struct ScenarioMeasures {
 }
 
 impl ScenarioMeasures {
-    pub(crate) fn new(history: &History) -> Self {
+    pub(crate) fn new(history: &History, faults: &[FaultWindow]) -> Self {
         Self {
             healthy_latency_ms: healthy_latency(history),
             writes_stalled_ms: stalled_ms(history, Condition::awaits_writes),
@@ -51,7 +50,7 @@ impl ScenarioMeasures {
             stalled_rack: stalled_rack(history),
             incident_ms: until_recovery_ms(history, first_fault_ns(history)),
             active_ms: until_recovery_ms(history, first_action_ns(history)),
-            is_wipe_fatal: is_wipe_fatal(history),
+            is_wipe_fatal: is_wipe_fatal(history, faults),
             step_ends: history
                 .observations::<StepDone>()
                 .filter_map(|(op, done)| Some((done.step.parse().ok()?, (op.time, op.index))))
@@ -75,8 +74,7 @@ impl ScenarioMeasures {
     }
 }
 
-fn is_wipe_fatal(history: &History) -> bool {
-    let faults = Timeline::new(history).faults;
+fn is_wipe_fatal(history: &History, faults: &[FaultWindow]) -> bool {
     let mut exits = history.observations::<NodeExit>();
     exits.any(|(op, exit)| {
         let last_damage = faults.iter().rfind(|fault| {
@@ -104,11 +102,11 @@ pub(crate) fn injected_kinds(
 }
 
 /// Returns whether each kind of random fault in the header was injected.
-pub(crate) fn fault_kinds(history: &History) -> BTreeMap<String, bool> {
+pub(crate) fn fault_kinds(history: &History, faults: &[FaultWindow]) -> BTreeMap<String, bool> {
     let requested = history
         .header()
         .map_or(&[][..], |header| &header.fault_kinds);
-    injected_kinds(requested, &Timeline::new(history).faults)
+    injected_kinds(requested, faults)
 }
 
 /// Returns the longest wait that `is_awaited` and timed out during a fault. A timeout before the

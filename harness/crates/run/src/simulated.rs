@@ -9,6 +9,7 @@ use plimsoll_checkers::clients::library_causes::distinct_violations;
 use plimsoll_checkers::history::{Header, History, Op};
 use plimsoll_checkers::key_value::{StoreOptions, StoreVerdict, check_store};
 use plimsoll_checkers::stream::{Accuracy, LogStream};
+use plimsoll_checkers::timeline::Timeline;
 use plimsoll_checkers::{
     Anomaly, Finding, LogVerdict, LossCause, Totals, Validity, Verdict, check, evaluate,
 };
@@ -127,7 +128,8 @@ impl<'a> Simulation<'a> {
     /// The same as [`Self::run_log`].
     pub fn run_key_value(&self, canceled: &AtomicBool) -> anyhow::Result<StoreVerdict> {
         let history = self.record_history(Observer::until(canceled))?;
-        Ok(check_store(&history, &StoreOptions::default())?)
+        let timeline = Timeline::new(&history);
+        Ok(check_store(&history, &timeline, &StoreOptions::default())?)
     }
 
     /// Simulates and checks any workload. A panic or a harness failure becomes [`Outcome::Failed`].
@@ -190,9 +192,10 @@ impl<'a> Simulation<'a> {
     /// Keeps the history in memory, because key-value workloads have no streaming checker.
     fn check_key_value(&self, observer: Observer<'_>) -> anyhow::Result<RunSummary> {
         let history = self.record_history(observer)?;
-        let verdict = check_store(&history, &StoreOptions::default())?;
+        let timeline = Timeline::new(&history);
+        let verdict = check_store(&history, &timeline, &StoreOptions::default())?;
         Ok(RunSummary {
-            fault_kinds: fault_kinds(&history),
+            fault_kinds: fault_kinds(&history, &timeline.faults),
             ..summarize_verdict(verdict, reached(&history))
         })
     }
@@ -235,10 +238,10 @@ impl Journal for StreamingJournal {
 }
 
 fn summarize_verdict<D>(verdict: Verdict<D>, situations: BTreeSet<Situation>) -> RunSummary {
-    let outcome = match verdict.valid {
+    let outcome = match verdict.valid() {
         Validity::Valid => Outcome::Valid,
         Validity::Invalid => Outcome::Invalid(verdict.violations),
-        Validity::Unknown => Outcome::Unknown(verdict.reason.unwrap_or_default()),
+        Validity::Unknown => Outcome::Unknown(verdict.reason().unwrap_or_default().to_owned()),
     };
     RunSummary {
         totals: verdict.totals,

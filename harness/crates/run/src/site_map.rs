@@ -18,13 +18,13 @@ type Replicas = BTreeMap<(String, String), bool>;
 const PRIMARY_SITE: &str = "primary";
 
 /// Returns the map of `run` without its spares, or `None` if it has neither a site nor a backup.
-pub fn site_map(run: Run<'_>, history: &History) -> Option<SiteMap> {
+pub fn site_map(run: Run<'_>, history: &History, timeline: &Timeline) -> Option<SiteMap> {
     let (layout, backup) = (&run.cluster.layout, run.cluster.backup.as_ref());
     let has_sites = layout.site_count() > 0;
     if !has_sites && backup.is_none() {
         return None;
     }
-    let mut replicas = replicas_before_faults(history);
+    let mut replicas = replicas_before_faults(timeline);
     replicas.extend(remote_replicas(run, history));
     let mut map = SiteMap {
         latency_ms: run.options.site_latency.ms,
@@ -76,8 +76,7 @@ fn remote_replicas(run: Run<'_>, history: &History) -> Replicas {
 }
 
 /// A node reports only the partitions of which it has a replica.
-fn replicas_before_faults(history: &History) -> Replicas {
-    let timeline = Timeline::new(history);
+fn replicas_before_faults(timeline: &Timeline) -> Replicas {
     let first_fault = timeline.faults.first();
     let healthy_ns = first_fault.map_or(u64::MAX, |fault| fault.from_ns);
     let mut replicas = Replicas::new();

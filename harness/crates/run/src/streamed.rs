@@ -108,7 +108,7 @@ mod tests {
             ),
         ] {
             let verdict = streamed_verdict(options);
-            assert_eq!(verdict.valid, valid, "{options}");
+            assert_eq!(verdict.valid(), valid, "{options}");
             assert!(verdict.anomaly_counts.contains_key(&anomaly), "{options}");
         }
     }

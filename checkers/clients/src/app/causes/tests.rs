@@ -303,7 +303,7 @@ fn outputs_that_a_restart_brings_were_stalled_and_not_lost() {
             .to_op(),
         );
         assert_eq!(diagnoses(&mut run, outputs), expected);
-        assert_eq!(run.check().valid, valid);
+        assert_eq!(run.check().valid(), valid);
     }
 }
 

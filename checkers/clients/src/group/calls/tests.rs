@@ -167,7 +167,7 @@ fn a_correct_program_is_valid_and_lists_what_it_left_out() {
     let run = subscribed(&["pause"]).event("assigned").poll(0..3);
     let run = run.on_partition("pause").on_partition("resume");
     let verdict = run.poll(3..6).expect(&[]);
-    assert_eq!(verdict.valid, Validity::Valid, "{:?}", verdict.reason);
+    assert_eq!(verdict.valid(), Validity::Valid, "{:?}", verdict.reason());
     let notes = verdict.notes.concat();
     assert!(notes.contains("assign, seek") && notes.contains("full_seek"));
     assert!(!notes.contains("pause"), "{notes}");
@@ -181,7 +181,7 @@ fn a_run_without_calls_or_records_or_with_a_pending_partition_is_unknown() {
         subscribed(&[]).on_partition("pause"),
         start().seek(1).push(ProgramsEnded { pending }.to_op()),
     ] {
-        assert_eq!(run.expect(&[]).valid, Validity::Unknown);
+        assert_eq!(run.expect(&[]).valid(), Validity::Unknown);
     }
 }
 
@@ -502,8 +502,8 @@ fn a_fenced_partition_whose_epochs_are_not_observed_must_deliver_once_every_node
         run.run.reject(Some(A), "FENCED_LEADER_EPOCH", 0);
         run.restart("n1")
     };
-    assert_eq!(fenced().poll(3..4).expect(&[]).valid, Validity::Valid);
-    assert_eq!(fenced().starve().expect(&[]).valid, Validity::Unknown);
+    assert_eq!(fenced().poll(3..4).expect(&[]).valid(), Validity::Valid);
+    assert_eq!(fenced().starve().expect(&[]).valid(), Validity::Unknown);
     let released = fenced().restart("n2").starve();
     released.expect(&["stuck-partition after-seek"]);
 }

@@ -55,7 +55,7 @@ pub(super) fn check(history: &History, counter: &Counter, verdict: &mut ModelVer
             let mut anomaly = violation.into_finding(history);
             let bounds = json!([number(lower_bound), number(upper_bound)]);
             anomaly.details.insert("bounds".to_owned(), bounds);
-            verdict.add_violation(anomaly);
+            verdict.add(anomaly);
         }
         reads.push(entry);
     }

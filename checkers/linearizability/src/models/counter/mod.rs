@@ -32,7 +32,7 @@ pub(super) fn check(
     options: &ModelOptions,
 ) -> Result<ModelVerdict, HistoryError> {
     require_known_ops(history, Model::Counter)?;
-    let mut verdict = ModelVerdict::valid(Model::Counter);
+    let mut verdict = ModelVerdict::of(Model::Counter);
     let initial = match &options.initial {
         None | Some(Json::Null) => 0,
         Some(initial) => initial.as_i64().ok_or_else(|| {
@@ -50,7 +50,7 @@ pub(super) fn check(
         exact = check_order(history, &counter, options, &mut steps, &mut verdict);
     }
     verdict.details.insert("exact", Json::from(exact));
-    verdict.level = match verdict.valid {
+    verdict.level = match verdict.valid() {
         Validity::Valid if exact && verdict.refutable_reads > 0 => Level::Linearizable,
         _ => Level::Unknown,
     };
@@ -88,7 +88,7 @@ fn check_order(
         }
     }
     for violation in violations {
-        verdict.add_violation(violation.into_finding(history));
+        verdict.add(violation.into_finding(history));
     }
     if at.is_none() && verdict.findings.is_empty() {
         let by_sums = match sums.unchecked {

@@ -28,16 +28,16 @@ pub(super) fn check(
 ) -> Result<ModelVerdict, HistoryError> {
     require_known_ops(history, Model::Queue)?;
     let queue = parse::read(history)?;
-    let mut verdict = ModelVerdict::valid(Model::Queue);
+    let mut verdict = ModelVerdict::of(Model::Queue);
     verdict.counts.extend(queue.counts());
     verdict.refutable_reads = queue.dequeues() as u64;
     for violation in unwritten_values(&queue) {
-        verdict.add_violation(violation.into_finding(history));
+        verdict.add(violation.into_finding(history));
     }
     if verdict.findings.is_empty() {
         check_order(history, &queue, options, &mut verdict);
     }
-    verdict.level = match verdict.valid {
+    verdict.level = match verdict.valid() {
         plimsoll_checkers_core::verdict::Validity::Valid if verdict.refutable_reads > 0 => {
             Level::Linearizable
         }
@@ -56,7 +56,7 @@ fn check_order(
     if both && !queue.repeats {
         // Violations among acknowledged ops can be found without a search.
         for violation in order::violations(queue) {
-            verdict.add_violation(violation.into_finding(history));
+            verdict.add(violation.into_finding(history));
         }
         if !verdict.findings.is_empty() {
             return;
@@ -69,7 +69,7 @@ fn check_order(
                 let message = "The history up to this op has no linearization.";
                 let violation =
                     Counterexample::new(Anomaly::NotLinearizable, vec![at], message.to_owned());
-                verdict.add_violation(violation.into_finding(history));
+                verdict.add(violation.into_finding(history));
             }
             search::SearchOutcome::OutOfBudget { steps } => {
                 verdict.add_not_tested(format!("the search budget ran out after {steps} steps"))
@@ -82,7 +82,7 @@ fn check_order(
     violations.extend(order::missing(queue));
     violations.extend(empties::covered(queue));
     for violation in violations {
-        verdict.add_violation(violation.into_finding(history));
+        verdict.add(violation.into_finding(history));
     }
 }
 

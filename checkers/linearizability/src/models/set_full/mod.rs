@@ -91,7 +91,7 @@ impl SetTracker {
     }
 
     fn verdict(self, history: &History) -> ModelVerdict {
-        let mut verdict = ModelVerdict::valid(Model::SetFull);
+        let mut verdict = ModelVerdict::of(Model::SetFull);
         let all: Vec<(&Element, Outcome)> = self
             .elements
             .iter()
@@ -105,7 +105,7 @@ impl SetTracker {
         let never_read = select(|outcome| matches!(outcome, Outcome::NeverRead));
         let mut stale = select(|outcome| matches!(outcome, Outcome::Stable { latency_ms: 1.. }));
         for (element, _) in &lost {
-            verdict.add_violation(element.lost(history));
+            verdict.add(element.lost(history));
         }
         self.report_invalid_reads(history, &mut verdict);
         let unread = never_read
@@ -169,11 +169,11 @@ impl SetTracker {
         };
         for (name, (count, position)) in &self.duplicated {
             let message = format!("A read contains {name} {count} times.");
-            verdict.add_violation(read_anomaly(Anomaly::Duplicate, *position, message));
+            verdict.add(read_anomaly(Anomaly::Duplicate, *position, message));
         }
         for (name, position) in &self.unexpected {
             let message = format!("A read contains {name}, but no add of it had been invoked.");
-            verdict.add_violation(read_anomaly(Anomaly::PhantomRead, *position, message));
+            verdict.add(read_anomaly(Anomaly::PhantomRead, *position, message));
         }
     }
 }

@@ -85,7 +85,7 @@ pub fn check_subhistories(
     outcomes: OutcomeCounts,
     options: &ModelOptions,
 ) -> ModelVerdict {
-    let mut verdict = ModelVerdict::valid(model);
+    let mut verdict = ModelVerdict::of(model);
     let mut left = options.budget.steps;
     let (mut steps, mut too_large) = (0, 0);
     let mut waiting: Vec<usize> = (0..subhistories.len()).collect();
@@ -121,9 +121,9 @@ pub fn check_subhistories(
     let explainer = Explainer { history, values };
     for (at, explanation) in &found {
         if explanation.verified {
-            verdict.add_violation(explainer.finding(*at, &subhistories[*at], explanation))
+            verdict.add(explainer.finding(*at, &subhistories[*at], explanation));
         } else {
-            verdict.add_not_tested(explainer.unverified(&subhistories[*at]))
+            verdict.add_not_tested(explainer.unverified(&subhistories[*at]));
         }
     }
     if undecided > 0 {
@@ -171,10 +171,10 @@ fn count(
 ///
 /// Sequential consistency is not local, so it is reported only for a history with a single key.
 fn level(verdict: &ModelVerdict, history: &History, subhistories: &[Subhistory]) -> Level {
-    if verdict.refutable_reads == 0 || verdict.valid == Validity::Unknown {
+    if verdict.refutable_reads == 0 || verdict.valid() == Validity::Unknown {
         return Level::Unknown;
     }
-    if verdict.valid == Validity::Valid {
+    if verdict.valid() == Validity::Valid {
         return Level::Linearizable;
     }
     let [subhistory] = subhistories else {

@@ -31,7 +31,7 @@ pub(super) fn check(
 ) -> Result<ModelVerdict, HistoryError> {
     require_known_ops(history, Model::VersionedRegister)?;
     let initial = options.initial.clone().unwrap_or(Json::Null);
-    let mut verdict = ModelVerdict::valid(Model::VersionedRegister);
+    let mut verdict = ModelVerdict::of(Model::VersionedRegister);
     let subhistories = parse::read(history)?;
     verdict
         .counts
@@ -39,7 +39,7 @@ pub(super) fn check(
     for subhistory in &subhistories {
         check_key(history, subhistory, &initial, &mut verdict);
     }
-    verdict.level = match verdict.valid {
+    verdict.level = match verdict.valid() {
         Validity::Valid if verdict.refutable_reads > 0 => Level::Linearizable,
         _ => Level::Unknown,
     };
@@ -64,7 +64,7 @@ fn check_key(
         }
     }
     for violation in violations {
-        verdict.add_violation(Finding {
+        verdict.add(Finding {
             key: subhistory.key.clone().unwrap_or_default(),
             ..violation.into_finding(history)
         });

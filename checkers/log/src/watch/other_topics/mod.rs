@@ -119,7 +119,7 @@ struct Assessment {
     evidence: String,
     permitted: Permitted,
     component: Component,
-recommendation: Option<Recommendation>,
+    recommendation: Option<Recommendation>,
 }
 
 /// Returns the finding that `event` proves, if any.
@@ -137,7 +137,7 @@ pub fn evaluate_event(event: &PartitionEvent) -> Option<Finding> {
     if event.topic_id.is_none() && assessment.permitted == Permitted::No {
         assessment.permitted = Permitted::Undecided;
         assessment.component = Component::Unknown;
-assessment.recommendation = None;
+        assessment.recommendation = None;
         assessment.evidence =
             "The brokers report no topic ids, so the topic may have been recreated.".to_owned();
     }
@@ -145,7 +145,7 @@ assessment.recommendation = None;
         key,
         offset: assessment.offset,
         time_ns: event.seen_ns,
-recommendation: assessment.recommendation,
+        recommendation: assessment.recommendation,
         message: format!("At {}, {}.", seconds(event.seen_ns), assessment.clause),
         ..Finding::of(assessment.anomaly)
     };
@@ -173,22 +173,22 @@ fn commit(key: &str, group: &str, offset: i64, bound: LogBound) -> Option<Assess
             format!("the log starts at {start}"),
             "Retention or DeleteRecords removed records that the group had not committed.",
             Permitted::Yes,
-Component::Configuration,
-Some(Recommendation::KeepUnconsumedRecords),
+            Component::Configuration,
+            Some(Recommendation::KeepUnconsumedRecords),
         ),
         LogBound::End(end) if offset > end => (
             format!("the log ends at {end}"),
             "Either the log was truncated, or a client committed an offset that it had not read.",
             Permitted::Undecided,
-Component::Unknown,
-None,
+            Component::Unknown,
+            None,
         ),
         LogBound::Truncation(end) if offset > end => (
             format!("the log was truncated at {end}"),
             "This follows from the truncation. Reset the group's offsets, or it can skip new records.",
             Permitted::No,
-Component::Unknown,
-Some(Recommendation::ResetGroupOffsets),
+            Component::Unknown,
+            Some(Recommendation::ResetGroupOffsets),
         ),
         _ => return None,
     };
@@ -198,7 +198,7 @@ Some(Recommendation::ResetGroupOffsets),
         clause: format!("group {group} had committed offset {offset} of {key}, but {place}"),
         evidence: evidence.to_owned(),
         permitted,
-component,
-recommendation,
-})
+        component,
+        recommendation,
+    })
 }

@@ -25,8 +25,8 @@ pub(super) fn assess(key: &str, log: &ShortLog) -> Option<Assessment> {
         evidence,
         permitted: Permitted::No,
         component,
-recommendation,
-})
+        recommendation,
+    })
 }
 
 fn extent(log: &ShortLog) -> String {
@@ -56,7 +56,11 @@ fn cause(log: &ShortLog) -> (Component, String, Option<Recommendation>) {
     };
     if !epochs.is_empty() && epochs.iter().all(|epoch| epoch.replicas == [leader]) {
         let text = format!("n{leader}, the only replica, returned with {disk}.");
-        return (Component::Configuration, text, Some(Recommendation::AddReplicas));
+        return (
+            Component::Configuration,
+            text,
+            Some(Recommendation::AddReplicas),
+        );
     }
     let pairs = || epochs.iter().zip(epochs.iter().skip(1));
     let was_in_sync = epochs
@@ -66,11 +70,11 @@ fn cause(log: &ShortLog) -> (Component, String, Option<Recommendation>) {
     let saw_all = pairs().all(|(one, next)| one.epoch.checked_add(1) == Some(next.epoch));
     let unclean = pairs().find(|(one, next)| one.was_eligible(next) == Some(false));
     let mut recommendation = None;
-let text = if was_in_sync && saw_no_other && saw_all {
+    let text = if was_in_sync && saw_no_other && saw_all {
         format!("n{leader} was in the ISR and returned with {disk}.")
     } else if let Some(winner) = unclean.and_then(|(_, next)| next.leader) {
         recommendation = Some(Recommendation::AvoidUncleanElections);
-format!("n{winner} was elected from outside the ISR.")
+        format!("n{winner} was elected from outside the ISR.")
     } else if !was_in_sync && saw_no_other {
         format!("n{leader} was last seen outside the ISR, and became leader without these records.")
     } else {

@@ -122,8 +122,8 @@ impl Figures {
             read_ms: median(|side| side.reads.p50_ms),
             write_ms: median(|side| side.writes.p50_ms),
             level: store.level.clone(),
-            valid: verdict.valid,
-            reason: verdict.reason.clone(),
+            valid: verdict.valid(),
+            reason: verdict.reason().map(str::to_owned),
             changed_timers: store.changed_timers.clone(),
         })
     }

@@ -67,14 +67,13 @@ pub(crate) fn measure(
         replace(&scenario, delay_scenario(rtt_ms).as_bytes())?;
         let verdict = run_row(options, row, &scenario, interrupted)
             .with_context(|| format!("{} at {rtt_ms} ms", row.label))?;
-        if verdict.valid != Validity::Valid {
+        if verdict.valid() != Validity::Valid {
             let reason = verdict
-                .reason
-                .clone()
-                .unwrap_or_else(|| join(&verdict.violations, ", "));
+                .reason()
+                .map_or_else(|| join(&verdict.violations, ", "), str::to_owned);
             say!("cap: {} at {rtt_ms} ms is not VALID: {reason}", row.label);
         }
-        Ok((point(rtt_ms, &verdict), verdict.valid))
+        Ok((point(rtt_ms, &verdict), verdict.valid()))
     })?;
     let (points, statuses): (Vec<_>, Vec<_>) = results.into_iter().unzip();
     let curves = points

@@ -145,6 +145,8 @@ impl Measurements {
                 finding.message.trim_end_matches('.')
             )
         });
+        let valid = verdict.valid();
+        let reason = verdict.reason().map(str::to_owned);
         let (mut totals, mut detail) = (verdict.totals, verdict.detail);
         detail.malformed_count = verdict.counts.get(MALFORMED_COUNT).copied();
         detail.missed_count = verdict.counts.get(MISSED_COUNT).copied();
@@ -163,8 +165,8 @@ impl Measurements {
             totals.lost_ms = None;
         }
         Ok(Self {
-            valid: verdict.valid,
-            reason: verdict.reason,
+            valid,
+            reason,
             not_tested: None,
             violations: verdict.violations,
             finding,

@@ -151,7 +151,7 @@ fn save_and_run(
     command.stdout(Stdio::inherit()).stderr(Stdio::inherit());
     let result = child.run_one(command, interrupted)?;
     match result.finished().and_then(|run| run.verdict::<()>()) {
-        Ok(verdict) => Ok(Exit::from_validity(verdict.valid)),
+        Ok(verdict) => Ok(Exit::from_validity(verdict.valid())),
         Err(_) if interrupted.load(Ordering::Relaxed) => Ok(Exit::Unknown),
         Err(reason) => Err(anyhow::Error::msg(reason).context("running the scenario")),
     }

@@ -56,7 +56,7 @@ impl Evidence {
         let sentences = anomalies
             .iter()
             .map(|anomaly| format!("{}: {}", anomaly.anomaly, anomaly.message));
-        let reason = verdict.reason.clone().into_iter();
+        let reason = verdict.reason().map(str::to_owned).into_iter();
         let example =
             |(name, position): (String, usize)| Some((name, run.examples.get(position)?.clone()));
         let violated = verdict.checked_anomalies.iter();
@@ -68,7 +68,7 @@ impl Evidence {
         let narrative = run.verdict["loss_report"]["narrative"].as_str();
         let decision = join([run.headline.as_str(), narrative.unwrap_or_default()], " ");
         Self {
-            decision: text_if(verdict.valid != Validity::Unknown, decision),
+            decision: text_if(verdict.valid() != Validity::Unknown, decision),
             cited_logs: (examples.iter())
                 .map(|(name, example)| (name.clone(), logs.condensed(&example.requests)))
                 .collect(),

@@ -264,7 +264,7 @@ impl Record {
         self.apply_totals(verdict.totals);
         self.removed = verdict.counts.get("removed_count").copied();
         self.violations = violations(verdict);
-        (self.status, self.finding) = match verdict.valid {
+        (self.status, self.finding) = match verdict.valid() {
             Validity::Valid if verdict.has_permitted_loss() => {
                 (RunStatus::PermittedLoss, String::new())
             }
@@ -272,7 +272,7 @@ impl Record {
             Validity::Invalid => (RunStatus::Invalid, finding(verdict)),
             Validity::Unknown => (
                 RunStatus::Unknown,
-                verdict.reason.clone().unwrap_or_default(),
+                verdict.reason().unwrap_or_default().to_owned(),
             ),
         };
     }

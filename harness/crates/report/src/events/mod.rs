@@ -5,7 +5,7 @@ mod polls;
 
 use plimsoll_checkers::history::events::NodePoll;
 use plimsoll_checkers::history::{History, Observation, Op, Process};
-use plimsoll_checkers::timeline::{FaultWindow, Leaders, Nodes, Timeline};
+use plimsoll_checkers::timeline::{FaultWindow, Timeline};
 
 pub(crate) use faults::{fault_label, halts, summarize_faults};
 pub(crate) use polls::{Poll, ReplicaState};
@@ -16,9 +16,7 @@ pub(crate) struct RunEvents<'h> {
     pub ops: Vec<&'h Op>,
     /// The faults of the timeline, and those of Jepsen's nemeses in a third-party history.
     pub faults: Vec<FaultWindow>,
-    /// Who led each partition when.
-    pub leaders: Leaders,
-    pub nodes: Nodes,
+    pub timeline: Timeline,
     /// The polls themselves, for plots of log sizes and offsets.
     pub observations: Vec<Poll>,
     /// The end of the run, in nanoseconds. At least one millisecond.
@@ -32,8 +30,7 @@ impl<'h> RunEvents<'h> {
         let timeline = Timeline::new(history);
         Self {
             faults: faults::windows(&timeline.faults, &ops, history.header().is_none()),
-            leaders: timeline.leaders,
-            nodes: timeline.nodes,
+            timeline,
             observations: history.observations::<NodePoll>().map(Poll::new).collect(),
             end_ns: history.ops().last().map_or(0, |op| op.time).max(1_000_000),
             ops,

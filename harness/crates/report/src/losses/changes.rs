@@ -213,7 +213,7 @@ fn partition_changes(leaders: &Leaders) -> Vec<Change> {
 /// Returns the changes after setup, in order of time.
 pub(super) fn observed(events: &RunEvents<'_>) -> Vec<Change> {
     let mut changes = node_changes(events);
-    changes.extend(partition_changes(&events.leaders));
+    changes.extend(partition_changes(&events.timeline.leaders));
     changes.extend(events.all().filter_map(membership_change));
     changes.extend(topic_changes(events));
     let mut phases = events.all::<PhaseStart>();

@@ -100,7 +100,7 @@ impl LossReport {
             report.narrative = narrative::with_loss(&verdict.measures);
             return report;
         }
-        report.smallest_isr = smallest_isr(&events.leaders);
+        report.smallest_isr = smallest_isr(&events.timeline.leaders);
         report.recoveries = recovery::measure(history, events, verdict);
         report.by_kind = recovery::by_kind(&report.recoveries);
         report.uninjected = uninjected_faults(history, events);

@@ -108,7 +108,7 @@ pub(super) fn measure(
     events: &RunEvents<'_>,
     verdict: &LogVerdict,
 ) -> Vec<Recovery> {
-    let leaders = &events.leaders;
+    let leaders = &events.timeline.leaders;
     let replicas = replication_factor(history, leaders);
     let faults = &verdict.measures.fault_windows;
     let starts = Vec::from_iter(events.all::<NodeStart>());

@@ -29,6 +29,7 @@ pub fn event_sequence(history: &History, verdict: &LogVerdict, anomaly: Anomaly)
     let step = |time_ns: u64, text: String| (time_ns, format!("{text} at {}", timestamp(time_ns)));
     let mut steps = Vec::new();
     for (leader, state) in events
+        .timeline
         .leaders
         .of(key)
         .into_iter()

@@ -17,7 +17,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use plimsoll_checkers::history::{ChangedTimer, History};
-use plimsoll_checkers::{AnyVerdict, SiteMeasures};
+use plimsoll_checkers::{AnyVerdict, SiteMeasures, Timeline};
 use serde::Serialize;
 use thiserror::Error;
 
@@ -96,7 +96,7 @@ impl<'h> RunReport<'h> {
             _ => LossReport::default(),
         };
         let sites = match &verdict {
-            AnyVerdict::Log(_) => SiteMeasures::measure(history),
+            AnyVerdict::Log(_) => SiteMeasures::measure(history, &events.timeline),
             _ => SiteMeasures::default(),
         };
         Self {
@@ -113,6 +113,11 @@ impl<'h> RunReport<'h> {
     /// Returns the verdict.
     pub fn verdict(&self) -> &AnyVerdict {
         &self.verdict
+    }
+
+    /// Returns the timeline of the history, so that other measurements need not index it again.
+    pub fn timeline(&self) -> &Timeline {
+        &self.events.timeline
     }
 
     /// Returns the verdict as JSON, without a trailing newline.

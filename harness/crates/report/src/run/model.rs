@@ -37,7 +37,7 @@ fn headline(context: &Context<'_>, verdict: &ModelVerdict) -> Headline {
     use Model::{
         CasRegister, Counter, Kv, MultiRegister, Mutex, Queue, Register, VersionedRegister,
     };
-    match verdict.valid {
+    match verdict.valid() {
         // The findings can come from any of the test's checkers, so none is named.
         Validity::Invalid => {
             let mut headline = headline::invalid(context, "Violations found");

@@ -52,7 +52,10 @@ fn store_report(history: &History, strict: bool) -> RunReport<'_> {
         strict,
         ..StoreOptions::default()
     };
-    report(history, check_store(history, &options).unwrap())
+    report(
+        history,
+        check_store(history, &Timeline::new(history), &options).unwrap(),
+    )
 }
 
 #[test]

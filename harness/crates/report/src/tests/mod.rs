@@ -12,7 +12,7 @@ pub(crate) mod script;
 use std::collections::BTreeMap;
 
 use plimsoll_checkers::history::History;
-use plimsoll_checkers::{AnyVerdict, Checker, LogChecker, LogVerdict, formats};
+use plimsoll_checkers::{AnyVerdict, Checker, LogChecker, LogVerdict, Timeline, formats};
 
 use crate::{RunMeta, RunReport, Screen};
 
@@ -34,7 +34,7 @@ fn golden(name: &str) -> History {
 }
 
 pub(crate) fn log_verdict(history: &History) -> LogVerdict {
-    match LogChecker::default().check(history) {
+    match LogChecker::default().check(history, &Timeline::new(history)) {
         Ok(AnyVerdict::Log(verdict)) => verdict,
         other => panic!("expected a log verdict: {other:?}"),
     }

@@ -12,7 +12,7 @@ use super::*;
 struct Overdrafts(usize);
 
 impl Checker for Overdrafts {
-    fn check(&self, history: &History) -> Result<AnyVerdict, CheckError> {
+    fn check(&self, history: &History, _: &Timeline) -> Result<AnyVerdict, CheckError> {
         let finding = |op| {
             Finding::new(
                 Anomaly::Custom("overdraft"),
@@ -111,7 +111,9 @@ fn merged_findings_appear_in_the_headline_and_every_format() {
 #[test]
 fn dequeue_is_shown_with_its_result() {
     let history = golden("queue/invalid-elements-out-of-order");
-    let verdict = ModelChecker::new(Model::Queue).check(&history).unwrap();
+    let verdict = ModelChecker::new(Model::Queue)
+        .check(&history, &Timeline::new(&history))
+        .unwrap();
     assert_contains(
         &unwrapped(&report(&history, verdict)),
         &["│ ok │ dequeue │ 1 │", "enqueues attempted"],

@@ -30,6 +30,7 @@ pub(super) fn collect<'e>(events: &'e RunEvents<'e>) -> BTreeMap<&'e str, Partit
     for observation in &events.observations {
         for state in &observation.replicas {
             let current = events
+                .timeline
                 .leaders
                 .of(&state.key)
                 .and_then(|leaders| leaders.at(state.time_ns));
@@ -50,6 +51,7 @@ pub(super) fn collect<'e>(events: &'e RunEvents<'e>) -> BTreeMap<&'e str, Partit
     partitions.retain(|_, curves| !curves.log_ends.is_empty());
     for (key, curves) in &mut partitions {
         curves.leaders = events
+            .timeline
             .leaders
             .of(key)
             .map_or_else(Vec::new, PartitionLeaders::elections);

@@ -117,11 +117,11 @@ impl<'e> NodeHistory<'e> {
     }
 
     fn role(&self, name: &str, events: &RunEvents<'_>, time_ns: u64) -> NodeState {
-        let current = |key: &str| events.leaders.of(key)?.at(time_ns);
+        let current = |key: &str| events.timeline.leaders.of(key)?.at(time_ns);
         let claims = || self.replicas.values().filter(|state| state.is_leader());
         let stale =
             claims().filter(|claim| current(&claim.key).is_some_and(|now| claim.epoch < now.epoch));
-        let id = events.nodes.id(name);
+        let id = events.timeline.nodes.id(name);
         let is_in_isr = |key: &&str| {
             current(key)
                 .zip(id)

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::num::{NonZeroU8, NonZeroU16};
 
 use plimsoll_checkers::history::events::StepOutcome;
-use plimsoll_checkers::{Exposure, FaultEffect, LostRecord, Validity};
+use plimsoll_checkers::{FaultEffect, FaultRequests, LostRecord, Validity};
 use plimsoll_engine::session::PartitionState;
 use plimsoll_nemesis::faults::{ClusterView, TargetRole};
 use plimsoll_nemesis::schedule::script::{Action, Step};
@@ -213,7 +213,7 @@ pub fn lost_record(record: &LostRecord) -> Option<Value> {
 }
 
 /// Returns one line per fault, with the requests that met it. Produce requests count only for checked topics.
-pub fn timeline(faults: &[Exposure], is_checked: &dyn Fn(&str) -> bool) -> Vec<String> {
+pub fn timeline(faults: &[FaultRequests], is_checked: &dyn Fn(&str) -> bool) -> Vec<String> {
     let seconds = |ns| {
         format!(
             "{:6.2} s",

@@ -9,8 +9,8 @@ use anyhow::bail;
 use plimsoll_checkers::history::events::{Unchecked, topic_of};
 use plimsoll_checkers::history::{Header, History, HistoryError, Observation, Op};
 use plimsoll_checkers::{
-    AnyVerdict, Checker, Conclusion, Exposure, LogChecker, LogVerdict, LostRecord, NotTested,
-    Permitted, Validity,
+    AnyVerdict, Checker, Conclusion, FaultRequests, LogChecker, LogVerdict, LostRecord, NotTested,
+    Permitted, Timeline, Validity,
 };
 use plimsoll_report::{RunMeta, RunReport, Screen};
 use serde_json::{Value, json};
@@ -120,7 +120,7 @@ pub fn log_verdict<'r>(report: &'r RunReport<'_>) -> anyhow::Result<&'r LogVerdi
 #[derive(Default)]
 pub struct Results {
     earlier: Vec<RunFindings>,
-    faults: Vec<Exposure>,
+    faults: Vec<FaultRequests>,
     /// The partitions that clients have written to, even if they are deleted now.
     written: BTreeSet<String>,
 }
@@ -141,7 +141,7 @@ impl Results {
         run: Run<'_>,
     ) -> anyhow::Result<(Validity, Value)> {
         let mut findings = RunFindings::new(report)?;
-        let faults = Exposure::measure(history);
+        let faults = FaultRequests::measure(history, report.timeline());
         let timeline = protocol::timeline(&faults, &|topic| scope.has_topic(topic));
         self.faults.extend(faults);
         let sends = history.ops().iter().flat_map(|op| op.value.sends());
@@ -150,7 +150,7 @@ impl Results {
             self.answer(history, report, scope)?
         } else {
             let history = scope.limit(history, run)?;
-            let verdict = LogChecker::default().check(&history)?;
+            let verdict = LogChecker::default().check(&history, &Timeline::new(&history))?;
             let meta = RunMeta::from_history(&history, "");
             let report = RunReport::new(&history, verdict, meta);
             findings.add_violations(RunFindings::new(&report)?);
@@ -162,12 +162,12 @@ impl Results {
             (_, left_out) => warnings.extend(left_out),
         }
         // A check that fails says enough, and a reset speaks only of the faults since the last check.
-        let needs_doubt = match ending {
+        let warns_of_idle_faults = match ending {
             Ending::Reset { .. } => !timeline.is_empty(),
             Ending::Check | Ending::Close => valid == Validity::Valid,
         };
-        if needs_doubt && findings.lost.is_empty() {
-            warnings.extend(self.doubt(scope));
+        if warns_of_idle_faults && findings.lost.is_empty() {
+            warnings.extend(self.idle_faults(scope));
         }
         if ending == Ending::Check && valid == Validity::Valid {
             warnings.extend(self.erased(scope));
@@ -180,8 +180,8 @@ impl Results {
     }
 
     /// Warns if no fault tested anything in `scope`, where no check was inconclusive for that reason.
-    fn doubt(&self, scope: &Scope) -> Option<String> {
-        Exposure::doubt(&self.faults, &|topic| scope.has_topic(topic))
+    fn idle_faults(&self, scope: &Scope) -> Option<String> {
+        FaultRequests::none_tested(&self.faults, &|topic| scope.has_topic(topic))
             .map(|sentence| format!("{sentence}."))
     }
 
@@ -220,26 +220,26 @@ impl Results {
             (self.earlier.iter())
                 .filter(|run| run.has_violation_in(scope) || run.lost_in(scope).next().is_some()),
         );
-        let has_violation = verdict.valid == Validity::Invalid
+        let has_violation = verdict.valid() == Validity::Invalid
             || earlier.iter().any(|run| run.has_violation_in(scope));
         let mut lost = Vec::from_iter(earlier.iter().flat_map(|run| run.lost_in(scope)));
-        let mut gaps = unwritten_topics(history, scope, &lost);
-        match &verdict.reason {
-            Some(reason) if gaps.is_empty() => gaps.push(reason.clone().into()),
+        let mut not_tested = unwritten_topics(history, scope, &lost);
+        match verdict.reason() {
+            Some(reason) if not_tested.is_empty() => not_tested.push(reason.into()),
             Some(_) => {}
-            None => gaps.extend(Exposure::not_tested(&self.faults, &|topic| {
+            None => not_tested.extend(FaultRequests::not_tested(&self.faults, &|topic| {
                 scope.has_topic(topic)
             })),
         }
-        let conclusion = Conclusion::of_run(has_violation, gaps);
+        let conclusion = Conclusion::of_run(has_violation, not_tested);
 
         let reason = conclusion.reason();
         let label = |run: &&RunFindings| format!("From an earlier check:\n{}", run.summary);
         let mut summary = Vec::from_iter(earlier.iter().map(label));
         // The verdict of a run without findings would contradict one that has another source.
-        let stands_alone = reason == verdict.reason && earlier.is_empty();
+        let stands_alone = reason.as_deref() == verdict.reason() && earlier.is_empty();
         let has_loss = !current.lost.is_empty() || current.missing > 0;
-        if stands_alone || has_loss || verdict.valid == Validity::Invalid {
+        if stands_alone || has_loss || verdict.valid() == Validity::Invalid {
             summary.push(current.summary.clone());
         }
         if !stands_alone {
@@ -259,7 +259,7 @@ impl Results {
     }
 }
 
-/// Returns a gap for each topic that a check names, and that has no record in `history` or among those
+/// Returns an entry for each topic that a check names, and that has no record in `history` or among those
 /// that were `lost` in earlier runs.
 fn unwritten_topics(history: &History, scope: &Scope, lost: &[&LostRecord]) -> Vec<NotTested> {
     let sends = history.ops().iter().flat_map(|op| op.value.sends());
@@ -271,11 +271,11 @@ fn unwritten_topics(history: &History, scope: &Scope, lost: &[&LostRecord]) -> V
         .0
         .iter()
         .filter(|topic| !written.contains(topic.as_str()));
-    let gap = |name| {
+    let untested = |name| {
         NotTested::new(
             format!("the topic {name} has no record to check"),
             "Check its name, and flush its producer",
         )
     };
-    unwritten.map(gap).collect()
+    unwritten.map(untested).collect()
 }

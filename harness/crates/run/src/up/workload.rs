@@ -325,13 +325,13 @@ impl Server {
             }
             Action::Inject { fault, .. } => {
                 let (name, refusal) = (fault.name(), self.capabilities.refusal(fault.kind()));
-                let advice = match enabled {
+                let recommendation = match enabled {
                     [] => "the option faults=none forbids it; remove that".to_owned(),
                     _ => format!("start the cluster with the option enable-faults={name}"),
                 };
                 Err(format!(
                     "cannot inject {name}: {}",
-                    refusal.unwrap_or(&advice)
+                    refusal.unwrap_or(&recommendation)
                 ))
             }
             Action::Operate { .. }

@@ -19,7 +19,7 @@ pub(crate) fn for_mirror(summary: &Summary) -> Option<String> {
     }
     if let Some(gap) = &figures.gap {
         needed.extend(gap.recommendation_for_skipped());
-if gap.deleted > 0 && gap.alarm == Alarm::Silent {
+        if gap.deleted > 0 && gap.alarm == Alarm::Silent {
             needed.push(Recommendation::MirrorBeforeDeleting);
         }
     }

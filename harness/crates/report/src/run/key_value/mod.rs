@@ -52,7 +52,7 @@ fn headline(context: &Context<'_>, verdict: &StoreVerdict) -> Headline {
     if verdict.levels.keys().next() == Some(&ReadLevel::Local) {
         store += " with local reads";
     }
-    let status = match verdict.valid {
+    let status = match verdict.valid() {
         Validity::Unknown => return headline::unknown(context),
         Validity::Invalid => {
             let failure = match headline::responsible_component(context) {

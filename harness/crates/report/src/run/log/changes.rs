@@ -1,8 +1,8 @@
 //! The sections for a cluster that the harness did not start: what changed, and what was not read.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
-use plimsoll_checkers::history::events::{ReplicaUnread, TopicDeleted};
+use plimsoll_checkers::history::events::ReplicaUnread;
 
 use crate::document::{NarrowLayout, Section, Table};
 use crate::numbers::counted;
@@ -36,10 +36,7 @@ pub(super) fn section(context: &Context<'_>) -> Section {
 
 /// Names the topics that clients deleted before the final read, if there are any.
 pub(super) fn deleted_topics(context: &Context<'_>) -> String {
-    let deleted = context.events.all::<TopicDeleted>();
-    let names = Vec::from_iter(BTreeSet::from_iter(
-        deleted.map(|(_, deletion)| deletion.topic),
-    ));
+    let names = Vec::from_iter(context.events.timeline.topics.deleted_by_clients(0));
     let text = format!(
         "A client deleted {}, so the records before that were not checked.",
         and_list(&names)

@@ -16,7 +16,7 @@ use crate::row;
 use crate::run::context::Context;
 use crate::text::join;
 
-const HEADER: &str = "fate,partition,offset,value,at_s,acked_by,cause,fault,evidence,\
+const HEADER: &str = "finding,partition,offset,value,at_s,acked_by,cause,fault,evidence,\
                       last_seen_on,now_at_that_offset,permitted,op,message";
 const PERMITTED_COLUMN: usize = 11;
 

@@ -5,7 +5,6 @@ use plimsoll_checkers::{
     Anomaly, CauseKind, Component, LogVerdict, Measures, Permitted, Validity, log_anomalies,
 };
 
-
 use crate::document::{Headline, Status};
 use crate::numbers::{count, counted};
 use crate::run::context::Context;
@@ -17,7 +16,7 @@ use crate::text::{and_list, capitalize, join, text_if, was_or_were};
 pub(super) fn headline(context: &Context<'_>, verdict: &LogVerdict) -> Headline {
     let measures = &verdict.measures;
     let has_loss = measures.lost_acked > 0;
-    let mut headline = match verdict.valid {
+    let mut headline = match verdict.valid() {
         Validity::Unknown if verdict.anomaly_counts.contains_key(&Anomaly::FailedRestart) => {
             failed_restart(context, measures)
         }
@@ -49,7 +48,7 @@ pub(super) fn headline(context: &Context<'_>, verdict: &LogVerdict) -> Headline 
         }
     };
     let other_topics = super::other_topics::summary(verdict);
-    let needs_narrative = headline.explanation.is_empty() || verdict.valid == Validity::Valid;
+    let needs_narrative = headline.explanation.is_empty() || verdict.valid() == Validity::Valid;
     let narrative = text_if(needs_narrative, &context.losses.narrative);
     let unread = counted(measures.removed.unread, "record");
     let caveat = format!("{unread} could not be verified because of retention or compaction.");
@@ -152,7 +151,7 @@ fn violated_guarantee(context: &Context<'_>) -> String {
 
 /// Names the settings that permit the observed causes.
 fn why_permitted(context: &Context<'_>, verdict: &LogVerdict) -> String {
-let guarantees = &verdict.guarantees;
+    let guarantees = &verdict.guarantees;
     let Some(settings) = &guarantees.settings else {
         return "The guarantees permit this.".to_owned();
     };
@@ -180,7 +179,8 @@ let guarantees = &verdict.guarantees;
     } else {
         "; syncing every write prevents it"
     };
-    let text = format!("{} permit{} this{recommendation}.",
+    let text = format!(
+        "{} permit{} this{recommendation}.",
         and_list(&names),
         text_if(names.len() == 1, "s")
     );
@@ -211,8 +211,13 @@ fn why_forbidden(verdict: &LogVerdict) -> String {
 
 /// Says how many of the losses have no cause that the settings permit.
 fn no_event_permits(measures: &Measures) -> String {
-    let causes = measures.lost.iter().map(|record| &measures.causes[record.cause]);
-    let forbidden = causes.filter(|cause| cause.permitted == Permitted::No).count() as u64;
+    let causes = measures
+        .lost
+        .iter()
+        .map(|record| &measures.causes[record.cause]);
+    let forbidden = causes
+        .filter(|cause| cause.permitted == Permitted::No)
+        .count() as u64;
     if forbidden < measures.lost_acked {
         format!("No observed event permits {} of them.", count(forbidden))
     } else {

@@ -20,7 +20,7 @@ fn orders(replicas: &[i32]) -> Cluster {
 fn assert_no_alarm(mut watch: Watch) -> TopicsFollowed {
     let verdict = watch.verdict();
     assert_eq!(verdict.findings, []);
-    assert_eq!(verdict.valid, Validity::Valid, "{:?}", verdict.reason);
+    assert_eq!(verdict.valid(), Validity::Valid, "{:?}", verdict.reason());
     verdict.detail.other_topics.unwrap()
 }
 
@@ -40,7 +40,7 @@ fn finding(verdict: &LogVerdict, anomaly: Anomaly) -> String {
 #[track_caller]
 fn assert_truncated(mut watch: Watch, cause: &str) -> LogVerdict {
     let verdict = watch.verdict();
-    assert_eq!(verdict.valid, Validity::Invalid);
+    assert_eq!(verdict.valid(), Validity::Invalid);
     let text = finding(&verdict, Anomaly::LogTruncation);
     assert!(text.contains(cause), "{text}");
     verdict
@@ -80,10 +80,10 @@ fn a_killed_watch_keeps_its_findings_and_never_passes() {
     let mut watch = Watch::start(orders(&[1]));
     watch.step(|log| log.elect(1, &[1]));
     let verdict = watch.verdict_so_far();
-    assert_eq!(verdict.valid, Validity::Unknown);
-    assert!(verdict.reason.unwrap().contains("before its final check"));
+    assert_eq!(verdict.valid(), Validity::Unknown);
+    assert!(verdict.reason().unwrap().contains("before its final check"));
     watch.step(|log| log.elect_with_log_end(1, &[1], 0));
-    assert_eq!(watch.verdict_so_far().valid, Validity::Invalid);
+    assert_eq!(watch.verdict_so_far().valid(), Validity::Invalid);
 }
 
 #[test]
@@ -154,7 +154,8 @@ fn a_partition_without_first_offsets_prevents_a_pass_only_after_an_election() {
     cluster.orders().elect(-1, &[]);
     let mut watch = Watch::start(cluster);
     watch.step(|log| log.elect_with_log_end(1, &[1], 0));
-    let reason = watch.verdict().reason.unwrap();
+    let verdict = watch.verdict();
+    let reason = verdict.reason().unwrap();
     assert!(reason.contains("offline at the start"), "{reason}");
 }
 
@@ -188,7 +189,7 @@ fn election_after_outage(cluster: Cluster, isr: &[i32], elr: &[i32], log_end: i6
 fn an_election_from_outside_the_isr_is_reported_and_explains_a_truncation() {
     for (isr, elr) in [(&[1][..], &[][..]), (&[], &[1])] {
         let verdict = election_after_outage(orders(&[1, 2]), isr, elr, 300).verdict();
-        assert_eq!(verdict.valid, Validity::Unknown);
+        assert_eq!(verdict.valid(), Validity::Unknown);
         assert!(finding(&verdict, Anomaly::UncleanElection).contains("n2 had become leader"));
         let watch = election_after_outage(orders(&[1, 2]), isr, elr, 250);
         assert_truncated(watch, "n2 was elected from outside the ISR");
@@ -271,7 +272,7 @@ fn a_group_that_retention_overtakes_is_reported_once_and_permitted() {
     watch.rounds(2);
     watch.step(|log| log.start = 300);
     let verdict = watch.verdict();
-    assert_eq!(verdict.valid, Validity::Valid);
+    assert_eq!(verdict.valid(), Validity::Valid);
     assert!(finding(&verdict, Anomaly::OffsetOutOfLog).contains("the log starts at 250"));
 }
 
@@ -280,7 +281,7 @@ fn a_commit_beyond_the_log_end_makes_the_verdict_unknown() {
     let mut watch = Watch::start(orders(&[1]));
     watch.cluster.commit("billing", 301);
     let verdict = watch.verdict();
-    assert_eq!(verdict.valid, Validity::Unknown);
+    assert_eq!(verdict.valid(), Validity::Unknown);
     assert!(finding(&verdict, Anomaly::OffsetOutOfLog).contains("the log ends at 300"));
 }
 
@@ -310,7 +311,7 @@ fn without_topic_ids_a_shorter_log_may_be_a_recreated_topic() {
     let mut watch = Watch::start(cluster);
     watch.step(|log| *log = Log::new(&[1], 5));
     let verdict = watch.verdict();
-    assert_eq!(verdict.valid, Validity::Unknown);
+    assert_eq!(verdict.valid(), Validity::Unknown);
     assert!(finding(&verdict, Anomaly::LogTruncation).contains("may have been recreated"));
 }
 
@@ -332,8 +333,8 @@ fn a_deposed_leader_does_not_vouch_for_a_partition_without_a_leader() {
     watch.stale.insert(1, watch.cluster.clone());
     watch.step(|log| log.elect(-1, &[]));
     let verdict = watch.verdict();
-    assert_eq!(verdict.valid, Validity::Unknown);
-    let reason = verdict.reason.unwrap();
+    assert_eq!(verdict.valid(), Validity::Unknown);
+    let reason = verdict.reason().unwrap();
     assert!(reason.contains("could not check orders"), "{reason}");
 }
 
@@ -342,14 +343,15 @@ fn a_new_leader_that_cannot_be_asked_for_the_epoch_end_prevents_a_pass() {
     let mut watch = Watch::start(orders(&[1, 2]));
     watch.cluster.unsupported.push(Api::OffsetForLeaderEpoch);
     watch.step(|log| log.elect(2, &[2]));
-    assert_eq!(watch.verdict().valid, Validity::Unknown);
+    assert_eq!(watch.verdict().valid(), Validity::Unknown);
 }
 
 #[test]
 fn groups_that_no_broker_lists_prevent_a_pass() {
     let mut cluster = orders(&[1]);
     cluster.unsupported.push(Api::ListGroups);
-    let reason = Watch::start(cluster).verdict().reason.unwrap();
+    let verdict = Watch::start(cluster).verdict();
+    let reason = verdict.reason().unwrap();
     assert!(reason.contains("no broker listed its groups"), "{reason}");
 }
 

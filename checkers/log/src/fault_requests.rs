@@ -9,11 +9,15 @@
 //!
 //! Any other fault can also test earlier records, or a client that waits for a leader and so sends only
 //! Metadata requests. While every broker is down, the proxy sees no requests, even if a client is waiting.
+//!
+//! If the request log is missing or has gaps, the absence of a request proves nothing. A fault that is
+//! not seen to meet a request still counts as not tested, but the reason is then the log.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeBounds;
 
 use plimsoll_checkers_core::coverage::NotTested;
-use plimsoll_checkers_core::history::events::{TopicDeleted, topic_of};
+use plimsoll_checkers_core::history::events::topic_of;
 use plimsoll_checkers_core::history::request_log::{Api, Request, RequestLog};
 use plimsoll_checkers_core::history::{FaultEffect, History, Op, OpType};
 use plimsoll_checkers_core::timeline::{FaultWindow, Leaders, PartitionLeaders, Timeline};
@@ -40,7 +44,7 @@ struct ProduceSent {
 
 /// A fault, and the requests that were sent while it was in effect.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Exposure {
+pub struct FaultRequests {
     /// The fault.
     pub window: FaultWindow,
     /// The number of Fetch requests to each broker.
@@ -51,6 +55,8 @@ pub struct Exposure {
     has_waiting_client: bool,
     /// Whether a client had needed a target for such a request by the heal, as it needs its coordinator.
     has_used_target: bool,
+    /// Whether the request log may lack some requests.
+    is_log_incomplete: bool,
     /// Whether every broker was down at some time, so that the proxy could see no client.
     is_blackout: bool,
     /// The clients' topics of which a target led a partition when the fault began.
@@ -69,31 +75,17 @@ pub struct Exposure {
     sent_since_start: BTreeSet<String>,
 }
 
-impl Exposure {
+impl FaultRequests {
     /// Returns the faults of a history that a proxy recorded, ordered by start time.
-    pub fn measure(history: &History) -> Vec<Self> {
-        let Timeline {
-            faults: windows,
-            leaders,
-            ..
-        } = Timeline::new(history);
-        let written = written_topics(history, u64::MAX);
-        let mut faults = Vec::from_iter(windows.iter().cloned().map(|window| Self {
-            led: &led_topics(&leaders, &window) & &written,
-            hosted: &hosted_topics(&leaders, &window) & &written,
-            sent_before: written_topics(history, window.from_ns),
-            deleted_after: deleted_topics(history, window.end_ns()),
-            is_blackout: is_blackout(&leaders, &windows, &window),
-            window,
-            has_waiting_client: false,
-            has_used_target: false,
-            fetches: BTreeMap::new(),
-            requests: BTreeMap::new(),
-            sent_to_target: BTreeSet::new(),
-            sent_last: BTreeSet::new(),
-            sent_since_start: BTreeSet::new(),
-        }));
-        let log = RequestLog::read(history).unwrap_or_default();
+    pub fn measure(history: &History, timeline: &Timeline) -> Vec<Self> {
+        let log = RequestLog::read(history).unwrap_or(RequestLog {
+            requests: Vec::new(),
+            has_gaps: true,
+        });
+        let written = written_topics(history, ..);
+        let new =
+            |window| Self::without_requests(history, timeline, window, &written, log.has_gaps);
+        let mut faults = Vec::from_iter(timeline.faults.iter().map(new));
         for (time_ns, request) in produce_requests(history, &log) {
             for fault in &mut faults {
                 fault.count(time_ns, &request);
@@ -112,6 +104,42 @@ impl Exposure {
             }
         }
         faults
+    }
+
+    /// Returns what is known about the fault `window` apart from the request log.
+    fn without_requests(
+        history: &History,
+        timeline: &Timeline,
+        window: &FaultWindow,
+        written: &BTreeSet<String>,
+        is_log_incomplete: bool,
+    ) -> Self {
+        let leaders = &timeline.leaders;
+        let deleted_after = timeline
+            .topics
+            .deleted_by_clients(window.end_ns().saturating_add(1));
+        // A gap in the log must not make a test that writes too late look like one that only consumes.
+        let sent_since_start = if is_log_incomplete {
+            written_topics(history, window.from_ns..)
+        } else {
+            BTreeSet::new()
+        };
+        Self {
+            window: window.clone(),
+            led: &led_topics(leaders, window) & written,
+            hosted: &hosted_topics(leaders, window) & written,
+            sent_before: written_topics(history, ..window.from_ns),
+            deleted_after: deleted_after.map(str::to_owned).collect(),
+            is_blackout: is_blackout(timeline, window),
+            is_log_incomplete,
+            sent_since_start,
+            has_waiting_client: false,
+            has_used_target: false,
+            fetches: BTreeMap::new(),
+            requests: BTreeMap::new(),
+            sent_to_target: BTreeSet::new(),
+            sent_last: BTreeSet::new(),
+        }
     }
 
     /// Counts a Produce request.
@@ -151,13 +179,15 @@ impl Exposure {
             .sum()
     }
 
-    /// Returns the [gaps](Self::gaps) of a history, for the topics whose records it has.
-    pub(crate) fn not_tested_in(history: &History) -> Vec<NotTested> {
-        let written = written_topics(history, u64::MAX);
-        Self::not_tested(&Self::measure(history), &|topic| written.contains(topic))
+    /// Returns what the faults of a history did [not test](Self::not_tested), for the topics whose records it has.
+    pub(crate) fn not_tested_in(history: &History, timeline: &Timeline) -> Vec<NotTested> {
+        let written = written_topics(history, ..);
+        Self::not_tested(&Self::measure(history, timeline), &|topic| {
+            written.contains(topic)
+        })
     }
 
-    /// Returns a gap for each network fault that tested none of the topics that are checked, or else one
+    /// Returns an entry for each network fault that tested none of the topics that are checked, or else one
     /// if no fault at all did.
     ///
     /// A fault that the test held until it healed it must have met a request. Faults that end by
@@ -167,21 +197,28 @@ impl Exposure {
             .iter()
             .filter(|fault| fault.window.description.affects_links())
             .partition(|fault| fault.window.injection.lasts_ms.is_none());
-        let untested = |fault: &&Self| fault.untested(is_checked);
+        let untested = |fault: &&Self| {
+            let reason = fault.missed_writes(is_checked)?;
+            Some(fault.unless_log_is_incomplete(reason))
+        };
         let mut not_tested = Vec::from_iter(held.iter().filter_map(untested));
         if timed.iter().all(|fault| untested(fault).is_some()) {
             not_tested.extend(timed.first().and_then(untested));
         }
         if not_tested.is_empty() && !faults.iter().any(|fault| fault.is_blackout) {
-            not_tested.extend(Self::doubt(faults, is_checked));
+            not_tested.extend(Self::none_tested(faults, is_checked));
         }
         not_tested
     }
 
     /// Explains why the first of the `faults` tested nothing that the proxy can see, if none of them did.
-    pub fn doubt(faults: &[Self], is_checked: &dyn Fn(&str) -> bool) -> Option<NotTested> {
-        let misses: Option<Vec<_>> = faults.iter().map(|fault| fault.miss(is_checked)).collect();
-        misses?.into_iter().next()
+    pub fn none_tested(faults: &[Self], is_checked: &dyn Fn(&str) -> bool) -> Option<NotTested> {
+        let missed = |fault: &Self| fault.missed_everything(is_checked);
+        if !faults.iter().all(|fault| missed(fault).is_some()) {
+            return None;
+        }
+        let first = faults.first()?;
+        Some(first.unless_log_is_incomplete(missed(first)?))
     }
 
     /// Names a checked topic whose leader this fault hit, and whose deletion then hid what that did.
@@ -194,9 +231,28 @@ impl Exposure {
         ))
     }
 
-    fn miss(&self, is_checked: &dyn Fn(&str) -> bool) -> Option<NotTested> {
-        let (window, description) = (&self.window, &self.window.description);
-        let fault = format!("the {} of {}", description.label, window.targets.join(", "));
+    /// Returns `reason`, which says that clients sent nothing, only if the request log can show that.
+    fn unless_log_is_incomplete(&self, reason: NotTested) -> NotTested {
+        if !self.is_log_incomplete {
+            return reason;
+        }
+        NotTested::from(format!(
+            "the request log is incomplete, so it is unknown whether {} met a request",
+            self.describe()
+        ))
+    }
+
+    /// Names the fault, as in "the partition of n1".
+    fn describe(&self) -> String {
+        let targets = self.window.targets.join(", ");
+        format!("the {} of {targets}", self.window.description.label)
+    }
+
+    /// Explains why this fault tested neither a request nor an earlier record, if that is so.
+    fn missed_everything(&self, is_checked: &dyn Fn(&str) -> bool) -> Option<NotTested> {
+        let window = &self.window;
+        let description = &window.description;
+        let fault = self.describe();
         // A request fault begins after its first hit, so the last request before it or a retry shows the topic.
         if description.effect == FaultEffect::Other {
             let written = &self.sent_since_start | &self.sent_last;
@@ -240,11 +296,9 @@ impl Exposure {
         })
     }
 
-    fn untested(&self, is_checked: &dyn Fn(&str) -> bool) -> Option<NotTested> {
-        let (fault, targets) = (
-            &self.window.description.label,
-            self.window.targets.join(", "),
-        );
+    /// Explains why this network fault met no write, or no read of a test that only consumes, if that is so.
+    fn missed_writes(&self, is_checked: &dyn Fn(&str) -> bool) -> Option<NotTested> {
+        let fault = self.describe();
         let has_checked = |topics: &BTreeSet<String>| topics.iter().any(|topic| is_checked(topic));
         let only_consumes = !self.fetches.is_empty() && !has_checked(&self.sent_since_start);
         if !only_consumes && self.requests(is_checked) == 0 {
@@ -257,7 +311,7 @@ impl Exposure {
                 )
             };
             let missing = format!(
-                "no client sent a record{topic} during the {fault} of {targets}, so that fault tested no write"
+                "no client sent a record{topic} during {fault}, so that fault tested no write"
             );
             return Some(NotTested::new(missing, recommendation));
         }
@@ -272,9 +326,7 @@ impl Exposure {
         }
         let topic = self.led.iter().find(|topic| is_checked(topic))?;
         Some(NotTested::new(
-            format!(
-                "during the {fault} of {targets}, clients sent {requests} only to other brokers"
-            ),
+            format!("during {fault}, clients sent {requests} only to other brokers"),
             format!("Before the failover, {action} a partition of {topic} that the target leads"),
         ))
     }
@@ -311,15 +363,12 @@ fn produce_requests(history: &History, log: &RequestLog) -> Vec<(u64, ProduceSen
     invoked.filter_map(first_attempt).collect()
 }
 
-/// Returns whether `window` and the `faults` that overlap it stopped every broker that has a replica.
-fn is_blackout(leaders: &Leaders, faults: &[FaultWindow], window: &FaultWindow) -> bool {
-    let overlaps =
-        |other: &&FaultWindow| other.from_ns <= window.end_ns() && window.from_ns <= other.end_ns();
-    let stops = faults
-        .iter()
-        .filter(overlaps)
-        .filter(|fault| fault.description.stops_node());
-    let mut brokers = leaders
+/// Returns whether `window` and the faults that overlap it stopped every broker that has a replica.
+fn is_blackout(timeline: &Timeline, window: &FaultWindow) -> bool {
+    let overlapping = timeline.faults.during(window.from_ns, window.end_ns());
+    let stops = overlapping.filter(|fault| fault.description.stops_node());
+    let mut brokers = timeline
+        .leaders
         .partitions
         .values()
         .flat_map(PartitionLeaders::replicas);
@@ -359,17 +408,11 @@ fn topics_of_targets(
     topics
 }
 
-/// Returns the topics that a client deleted after `since_ns`.
-fn deleted_topics(history: &History, since_ns: u64) -> BTreeSet<String> {
-    let deletions = history.observations::<TopicDeleted>();
-    let later = deletions.filter(|(op, _)| op.time > since_ns);
-    later.map(|(_, deletion)| deletion.topic).collect()
-}
-
-/// Returns the topics to which a record was sent before `until_ns`.
-fn written_topics(history: &History, until_ns: u64) -> BTreeSet<String> {
-    let earlier = history.ops().iter().filter(|op| op.time < until_ns);
-    let sends = earlier.flat_map(|op| op.value.sends());
+/// Returns the topics to which a record was sent in `period_ns`.
+fn written_topics(history: &History, period_ns: impl RangeBounds<u64>) -> BTreeSet<String> {
+    let ops = history.ops().iter();
+    let invoked = ops.filter(|op| op.kind == OpType::Invoke && period_ns.contains(&op.time));
+    let sends = invoked.flat_map(|op| op.value.sends());
     let topics = BTreeSet::from_iter(sends.map(|send| topic_of(&send.key)));
     topics.into_iter().map(str::to_owned).collect()
 }
@@ -409,17 +452,17 @@ mod tests {
     }
 
     /// Measures consecutive faults, each with requests for these topics, and one request between them.
-    fn measure(name: &str, lasts_ms: Option<u64>, faults: &[&[&str]]) -> Vec<Exposure> {
+    fn measure(name: &str, lasts_ms: Option<u64>, faults: &[&[&str]]) -> Vec<FaultRequests> {
         let mut ops = Vec::new();
         for (topics, id) in faults.iter().zip(1..) {
             ops.extend([request("a"), fault(name, "installed", id, lasts_ms)]);
             ops.extend(topics.iter().map(|topic| request(topic)));
             ops.extend([fault(name, "healed", id, lasts_ms), request("a")]);
         }
-        Exposure::measure(&history(ops))
+        measure_ops(ops)
     }
 
-    fn history(mut ops: Vec<Op>) -> History {
+    fn measure_ops(mut ops: Vec<Op>) -> Vec<FaultRequests> {
         for (op, index) in ops.iter_mut().zip(0..) {
             if let Some(mut log) = RequestLog::from_op(op) {
                 for part in &mut log.requests {
@@ -429,31 +472,31 @@ mod tests {
             }
             (op.index, op.time) = (index, index);
         }
-        History::new(None, ops).unwrap()
+        let history = History::new(None, ops).unwrap();
+        FaultRequests::measure(&history, &Timeline::new(&history))
     }
 
     fn fetch(node: &str) -> Op {
         logged(vec![sent_to(node, Api::Fetch)])
     }
 
-    /// Returns the gaps of one partition of n1, which leads a partition of the topic `a`.
-    fn gaps_around(before: &[Op], during: &[Op], after: &[Op]) -> Vec<NotTested> {
+    /// Returns what a partition of n1, which leads a partition of the topic `a`, did not test.
+    fn not_tested_around(before: &[Op], during: &[Op], after: &[Op]) -> Vec<NotTested> {
         let [start, end] =
             ["installed", "healed"].map(|phase| [fault("partition", phase, 1, None)]);
         let ops = [before, &start[..], during, &end[..], after].concat();
-        let mut faults = Exposure::measure(&history(ops));
+        let mut faults = measure_ops(ops);
         faults[0].led.insert("a".to_owned());
-        Exposure::not_tested(&faults, &|_| true)
+        FaultRequests::not_tested(&faults, &|_| true)
     }
 
-    #[test]
-    fn a_history_without_requests_is_judged_by_its_records() {
+    fn send() -> [Op; 2] {
         let record = SendMop {
             key: "a-0".to_owned(),
             offset: None,
             value: 1,
         };
-        let send = [OpType::Invoke, OpType::Info].map(|kind| Op {
+        [OpType::Invoke, OpType::Info].map(|kind| Op {
             node: Some("n1".to_owned()),
             ..Op::new(
                 Process::Client(0),
@@ -461,9 +504,48 @@ mod tests {
                 "send",
                 Value::Send(vec![record.clone()]),
             )
-        });
-        assert_eq!(gaps_around(&[], &send, &[]), []);
-        let not_tested = gaps_around(&send, &[], &[]);
+        })
+    }
+
+    #[test]
+    fn a_log_that_may_lack_requests_does_not_show_that_none_was_sent() {
+        let with_gaps = RequestLog {
+            requests: Vec::new(),
+            has_gaps: true,
+        };
+        let value = Value::Other(json!({"requests": 7}));
+        let malformed = Op::new(Process::Nemesis, OpType::Info, RequestLog::NAME, value);
+        for log in [
+            vec![],
+            vec![with_gaps.to_op()],
+            vec![request("a"), malformed],
+        ] {
+            let not_tested = not_tested_around(&send(), &[], &log);
+            assert_eq!(
+                not_tested[0].missing,
+                "the request log is incomplete, so it is unknown whether the partition of n1 met a request"
+            );
+        }
+    }
+
+    #[test]
+    fn a_gap_in_the_log_does_not_hide_that_a_record_was_sent_too_late() {
+        let with_gaps = RequestLog {
+            requests: Vec::new(),
+            has_gaps: true,
+        };
+        let after = [&send()[..], &[with_gaps.to_op()]].concat();
+        assert_eq!(
+            not_tested_around(&[request("a")], &[fetch("n1")], &after).len(),
+            1
+        );
+    }
+
+    #[test]
+    fn a_history_without_requests_is_checked_by_its_records() {
+        let empty_log = [logged(Vec::new())];
+        assert_eq!(not_tested_around(&[], &send(), &empty_log), []);
+        let not_tested = not_tested_around(&send(), &[], &empty_log);
         assert!(
             not_tested[0].missing.contains("no client sent"),
             "{not_tested:?}"
@@ -472,8 +554,8 @@ mod tests {
 
     #[test]
     fn a_test_that_only_consumes_must_fetch_from_the_target() {
-        assert_eq!(gaps_around(&[request("a")], &[fetch("n1")], &[]), []);
-        let not_tested = gaps_around(&[request("a")], &[fetch("n2")], &[fetch("n1")]);
+        assert_eq!(not_tested_around(&[request("a")], &[fetch("n1")], &[]), []);
+        let not_tested = not_tested_around(&[request("a")], &[fetch("n2")], &[fetch("n1")]);
         assert!(
             not_tested[0].missing.contains("Fetch requests only"),
             "{not_tested:?}"
@@ -482,7 +564,7 @@ mod tests {
 
     #[test]
     fn a_consumer_does_not_hide_that_a_record_was_sent_too_late() {
-        let not_tested = gaps_around(&[], &[fetch("n1")], &[request("a")]);
+        let not_tested = not_tested_around(&[], &[fetch("n1")], &[request("a")]);
         assert!(
             not_tested[0].missing.contains("no client sent"),
             "{not_tested:?}"
@@ -494,31 +576,34 @@ mod tests {
         let faults = measure("partition", None, &[&["a", "b"], &[]]);
         let counts = Vec::from_iter(faults.iter().map(|fault| fault.requests(&|_| true)));
         assert_eq!(counts, [2, 0]);
-        assert_eq!(Exposure::not_tested(&faults, &|_| true).len(), 1);
-        assert_eq!(Exposure::not_tested(&faults[..1], &|_| true), []);
+        assert_eq!(FaultRequests::not_tested(&faults, &|_| true).len(), 1);
+        assert_eq!(FaultRequests::not_tested(&faults[..1], &|_| true), []);
     }
 
     #[test]
     fn a_request_for_an_unchecked_topic_does_not_count() {
         let faults = measure("delay", None, &[&["b"]]);
-        let not_tested = Exposure::not_tested(&faults, &|topic| topic == "a");
+        let not_tested = FaultRequests::not_tested(&faults, &|topic| topic == "a");
         assert!(
             not_tested[0].missing.contains("to a checked topic"),
             "{not_tested:?}"
         );
-        assert_eq!(Exposure::not_tested(&faults, &|topic| topic == "b"), []);
+        assert_eq!(
+            FaultRequests::not_tested(&faults, &|topic| topic == "b"),
+            []
+        );
     }
 
     #[test]
     fn one_of_the_random_faults_must_meet_a_request() {
         let faults = measure("partition", Some(500), &[&[], &[], &["a"]]);
-        assert_eq!(Exposure::not_tested(&faults, &|_| true), []);
-        assert_eq!(Exposure::not_tested(&faults[..2], &|_| true).len(), 1);
+        assert_eq!(FaultRequests::not_tested(&faults, &|_| true), []);
+        assert_eq!(FaultRequests::not_tested(&faults[..2], &|_| true).len(), 1);
     }
 
     /// Returns one fault on a follower of `a`, which has earlier records, with requests to the leader.
-    fn on_follower(name: &str, during: &[&str]) -> Exposure {
-        Exposure {
+    fn on_follower(name: &str, during: &[&str]) -> FaultRequests {
+        FaultRequests {
             hosted: ["a".to_owned()].into(),
             sent_before: ["a".to_owned()].into(),
             sent_to_target: BTreeSet::new(),
@@ -527,12 +612,12 @@ mod tests {
         }
     }
 
-    /// Returns the number of gaps, and whether there is a doubt.
-    fn assess(faults: &[Exposure]) -> (usize, bool) {
-        let doubt = Exposure::doubt(faults, &|_| true);
+    /// Returns the number of entries that were not tested, and whether no fault tested anything.
+    fn assess(faults: &[FaultRequests]) -> (usize, bool) {
+        let none_tested = FaultRequests::none_tested(faults, &|_| true);
         (
-            Exposure::not_tested(faults, &|_| true).len(),
-            doubt.is_some(),
+            FaultRequests::not_tested(faults, &|_| true).len(),
+            none_tested.is_some(),
         )
     }
 
@@ -549,7 +634,7 @@ mod tests {
     }
 
     #[test]
-    fn a_crash_of_every_broker_hides_the_clients_and_is_only_a_doubt() {
+    fn a_crash_of_every_broker_hides_the_clients_and_is_only_a_warning() {
         let mut crash = on_follower("kill", &[]);
         crash.sent_before.clear();
         crash.is_blackout = true;
