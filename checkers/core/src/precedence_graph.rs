@@ -90,9 +90,9 @@ impl PrecedenceGraph {
     }
 
     fn after(&self, node: u32) -> &[(u32, u32)] {
-        let from = self.edges.partition_point(|edge| edge.0 < node);
+        let from = self.edges.partition_point(|&(source, _)| source < node);
         let rest = &self.edges[from..];
-        &rest[..rest.partition_point(|edge| edge.0 == node)]
+        &rest[..rest.partition_point(|&(source, _)| source == node)]
     }
 
     /// Returns the nodes of a short cycle in order, or an empty list if the graph is acyclic.
@@ -124,8 +124,11 @@ impl PrecedenceGraph {
             .collect();
         while let Some(node) = sinks.pop() {
             in_degree[node as usize] = 0;
-            let from = before.partition_point(|edge| edge.0 < node);
-            for &(_, from) in before[from..].iter().take_while(|edge| edge.0 == node) {
+            let from = before.partition_point(|&(target, _)| target < node);
+            for &(_, from) in before[from..]
+                .iter()
+                .take_while(|(target, _)| *target == node)
+            {
                 out_degree[from as usize] -= 1;
                 if out_degree[from as usize] == 0 {
                     sinks.push(from);

@@ -75,7 +75,7 @@ fn record(processes: usize, count: usize) -> Vec<TestOp> {
                 (usize::MAX, None)
             };
         } else if begin != usize::MAX {
-            open[process].1 = Some(step(&mut rng, &mut state));
+            open[process] = (begin, Some(step(&mut rng, &mut state)));
         }
     }
     done

@@ -29,7 +29,7 @@ const MARGIN_NS: u64 = DEADLINE_MS * 1_000_000;
 /// The observed causes of a run's findings.
 #[derive(Default)]
 pub(super) struct Failures {
-    /// For each kind of finding, the explanation by storage faults of the one that they explain least.
+    /// For each kind of finding, the cause of the one that storage faults permit least.
     storage: BTreeMap<(Anomaly, Subject), LossCause>,
     /// Whether a write was lost although no primary failed. Only a leaderless store may do that.
     has_loss_without_failover: bool,
@@ -59,7 +59,7 @@ impl Failures {
             let cause = match permits(&AFTER_DATA_LOSS, finding.anomaly, *subject, None) {
                 Some(_) => Some(timeline.explain_quorum_loss(quorum, from_ns, to_ns)),
                 None if finding.anomaly == Anomaly::Diverged && store.mode == "raft" => {
-                    timeline.doubt_consistency(quorum, to_ns)
+                    timeline.possible_inconsistency(quorum, to_ns)
                 }
                 None => None,
             };
@@ -83,14 +83,14 @@ impl Failures {
         subject: Subject,
         by_guarantees: Option<String>,
     ) -> Decision {
-        let by_guarantees =
-            by_guarantees.filter(|_| !(is_loss(anomaly) && self.has_loss_without_failover));
-        let (permitted, reason) = match (by_guarantees, self.storage.get(&(anomaly, subject))) {
-            (Some(reason), _) => (Permitted::Yes, reason),
-            (None, Some(cause)) => (cause.permitted, cause.evidence.clone()),
-            (None, None) => (Permitted::No, String::new()),
-        };
-        Decision { permitted, reason }
+        let lacks_failover = is_loss(anomaly) && self.has_loss_without_failover;
+        if !lacks_failover && let Some(reason) = by_guarantees {
+            return Decision::new(Permitted::Yes, reason);
+        }
+        match self.storage.get(&(anomaly, subject)) {
+            Some(cause) => cause.decision(),
+            None => Decision::new(Permitted::No, ""),
+        }
     }
 
     /// Returns a storage fault that permits findings. One that syncing would not survive comes first.
@@ -111,27 +111,20 @@ pub(super) fn is_loss(anomaly: Anomaly) -> bool {
 
 /// Returns the interval in which a failure must have happened to explain `finding`.
 fn interval(indexed: &HistoryIndex<'_>, finding: &Finding) -> (u64, u64) {
-    let ops = indexed.history.ops();
-    let positions = finding
-        .ops
-        .iter()
-        .filter_map(|index| ops.binary_search_by_key(index, |op| op.index).ok());
-    let times = positions
-        .flat_map(|at| [at, indexed.history.partner(at).unwrap_or(at)])
-        .map(|at| ops[at].time);
+    let (first_ns, last_ns) = finding
+        .span_ns(indexed.history)
+        .unwrap_or(0..=0)
+        .into_inner();
     // A counter does not show which adds it lost, and stays short of them for good.
-    let first_ns = times
-        .clone()
-        .min()
-        .filter(|_| indexed.model != Model::Counter);
-    let last_ns = times.max();
+    let first_ns = if indexed.model == Model::Counter {
+        0
+    } else {
+        first_ns
+    };
     match finding.anomaly {
         // A write is known to be lost only at the end of the run.
         Anomaly::LostWrite => (finding.time_ns.saturating_sub(MARGIN_NS), u64::MAX),
-        Anomaly::LostUpdate => (first_ns.unwrap_or(0), u64::MAX),
-        _ => (
-            first_ns.unwrap_or(0),
-            last_ns.unwrap_or(0).max(finding.time_ns),
-        ),
+        Anomaly::LostUpdate => (first_ns, u64::MAX),
+        _ => (first_ns, last_ns.max(finding.time_ns)),
     }
 }

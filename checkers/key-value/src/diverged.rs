@@ -78,7 +78,8 @@ fn took_ms(indexed: &HistoryIndex<'_>) -> Option<u64> {
     let rounds = indexed.replicas.rounds.iter().rev();
     let complete = rounds.filter(|round| indexed.replicas.is_complete(round));
     let agree = complete.take_while(|round| round.differing().is_empty());
-    let agreed_ns = indexed.op(agree.last()?.span().1).time;
+    let (_, end) = agree.last()?.span();
+    let agreed_ns = indexed.op(end).time;
     let healed = indexed.faults.iter().filter_map(|fault| fault.window.to_ns);
     let healed_ns = healed.filter(|healed| *healed <= agreed_ns).max()?;
     Some((agreed_ns - healed_ns) / 1_000_000)

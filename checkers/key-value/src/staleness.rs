@@ -45,15 +45,14 @@ pub(super) fn measure(
     let mut all: BTreeMap<ReadLevel, (u64, Vec<u64>)> = BTreeMap::new();
     for access in indexed.accesses.iter().filter(|access| access.is_served()) {
         if let Some(level) = access.read {
-            all.entry(level).or_default().0 += 1;
+            let (reads, _) = all.entry(level).or_default();
+            *reads += 1;
         }
     }
     for entry in stale {
         if let Some(level) = indexed.accesses[entry.access as usize].read {
-            all.entry(level)
-                .or_default()
-                .1
-                .push(entry.age_ns / 1_000_000);
+            let (_, ages_ms) = all.entry(level).or_default();
+            ages_ms.push(entry.age_ns / 1_000_000);
         }
     }
     let summarize = |(reads, mut ages): (u64, Vec<u64>)| {

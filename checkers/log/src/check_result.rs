@@ -24,7 +24,7 @@ pub struct Findings {
     pub(crate) has_changing_topics: bool,
     /// What a watch could not test in its own topic.
     pub(crate) not_tested_by_watch: Vec<NotTested>,
-    /// The evidence for attributing the findings.
+    /// The evidence for naming the component of each finding.
     pub(crate) component_evidence: ComponentEvidence,
     /// The evidence for deciding whether a failure permits them.
     pub(crate) loss_evidence: LossEvidence,

@@ -203,6 +203,6 @@ proptest! {
             sentences,
             ops
         );
-        prop_assert!(!found.not_tested.iter().any(|gap| gap.missing.contains("bug")), "{:?}", found.not_tested);
+        prop_assert!(!found.not_tested.iter().any(|untested| untested.missing.contains("bug")), "{:?}", found.not_tested);
     }
 }

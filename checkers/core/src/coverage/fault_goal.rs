@@ -109,7 +109,8 @@ impl FaultCoverage {
                 "Check that a majority of the voting nodes remains without the leader. If the report marks the timers as assumed, set `broker-session-timeout` and `replica-lag-time-max`. Otherwise run with {longer}"
             )
         };
-        let (longest, expected) = (seconds(self.longest_fault_ms), seconds(goal.detection_ms));
+        let longest = seconds(self.longest_fault_ms);
+        let expected = seconds(goal.detection_ms);
         Some(format!(
             "faults targeted leaders, but no {missing} happened. The longest fault lasted {longest}, and the cluster needs about {expected} to detect one. {recommendation}"
         ))

@@ -91,11 +91,15 @@ fn untested(verdict: &ModelVerdict, history: &History) -> Option<String> {
             | Model::UniqueIds
             | Model::TotalQueue
     );
-    let (kind, is_relevant): (_, fn(&str) -> bool) = match verdict.totals.acked {
-        Some(0) if counts_reads => ("write", |f| !is_read(f)),
-        Some(0) => ("operation", |_| true),
-        _ if counts_reads && verdict.refutable_reads == 0 => ("read", is_read),
-        _ => return None,
+    let has_no_ack = verdict.totals.acked == Some(0);
+    let (kind, is_relevant): (_, fn(&str) -> bool) = if has_no_ack && counts_reads {
+        ("write", |f| !is_read(f))
+    } else if has_no_ack {
+        ("operation", |_| true)
+    } else if counts_reads && verdict.refutable_reads == 0 {
+        ("read", is_read)
+    } else {
+        return None;
     };
     let last_error = history
         .operations()

@@ -48,8 +48,11 @@ pub fn faults_incomplete(history: &History) -> Option<String> {
 /// Random faults are a sample, so a kind whose turn never came is not one of them.
 pub fn failed_fault_kinds(history: &History) -> Option<String> {
     let header = history.header()?;
-    header.fault_goal.filter(|goal| goal.needs_each_kind)?;
-    let (mut skipped, mut installed) = (BTreeMap::new(), BTreeSet::new());
+    if !header.fault_goal?.needs_each_kind {
+        return None;
+    }
+    let mut skipped = BTreeMap::new();
+    let mut installed = BTreeSet::new();
     for op in history.ops() {
         match FaultEvent::from_op(op).map(|event| event.phase) {
             Some(FaultPhase::Skipped { reason }) => _ = skipped.entry(&op.f).or_insert(reason),

@@ -10,6 +10,6 @@ mod permitted;
 mod recommendation;
 
 pub use anomaly::Anomaly;
-pub use occurrence::{Details, Finding, LISTED_IN_JSON};
+pub use occurrence::{Details, Finding, LISTED_IN_JSON, serialize_first};
 pub use permitted::{Decision, Permitted};
 pub use recommendation::Recommendation;

@@ -1,6 +1,7 @@
 //! One occurrence of an anomaly, with its evidence.
 
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
@@ -178,9 +179,23 @@ impl Finding {
 
     /// Returns the events of `history` that prove it.
     pub fn events<'h>(&self, history: &'h History) -> impl Iterator<Item = &'h Op> {
-        let ops = history.ops();
-        let find = |index: &u64| ops.get(ops.binary_search_by_key(index, |op| op.index).ok()?);
-        self.ops.iter().filter_map(find)
+        let positions = self
+            .ops
+            .iter()
+            .filter_map(|index| history.position_of(*index));
+        positions.map(|position| &history.ops()[position])
+    }
+
+    /// Returns the time from the first invocation to the last completion of the operations that prove it.
+    pub fn span_ns(&self, history: &History) -> Option<RangeInclusive<u64>> {
+        let cited = self
+            .ops
+            .iter()
+            .filter_map(|index| history.position_of(*index));
+        let both_ends =
+            cited.flat_map(|position| history.partner(position).into_iter().chain([position]));
+        let times = both_ends.map(|position| history.ops()[position].time);
+        Some(times.clone().min()?..=times.max()?)
     }
 
     /// Returns the first and the last of its events, which may be the same one.
@@ -197,6 +212,17 @@ impl Finding {
     pub fn is_violation(&self) -> bool {
         self.permitted == Permitted::No && !self.anomaly.is_about_progress()
     }
+}
+
+/// Writes the first [`LISTED_IN_JSON`] of `items`, for use in `#[serde(serialize_with)]`.
+///
+/// # Errors
+/// If the serializer fails.
+pub fn serialize_first<T: Serialize, S: Serializer>(
+    items: &[T],
+    serializer: S,
+) -> Result<S::Ok, S::Error> {
+    serializer.collect_seq(items.iter().take(LISTED_IN_JSON))
 }
 
 fn write_values<S: Serializer>(values: &[i64], serializer: S) -> Result<S::Ok, S::Error> {

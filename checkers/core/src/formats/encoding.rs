@@ -8,7 +8,7 @@ const BOM: &[u8] = b"\xef\xbb\xbf";
 /// The number of leading bytes to inspect.
 const PROBE_BYTES: usize = 512;
 
-/// Magic numbers of files that can be mistaken for a history, each with advice for the user.
+/// Magic numbers of files that can be mistaken for a history, each with a recommendation for the user.
 const MAGIC_NUMBERS: [(&[u8], &str); 8] = [
     (b"PK\x03\x04", "a ZIP archive; unpack it first"),
     (
@@ -69,8 +69,7 @@ fn describe_unsupported(head: &[u8]) -> Option<&'static str> {
     match head {
         // In UTF-16, every other byte of ASCII text is zero.
         [0, b' '..=b'~', ..] | [b' '..=b'~', 0, ..] => Some(UTF_16),
-        _ if head.contains(&0) => Some("binary data"),
-        _ => None,
+        _ => head.contains(&0).then_some("binary data"),
     }
 }
 

@@ -5,10 +5,11 @@
 //! `:timed-out`, instead of its value.
 
 use serde_json::Value as Json;
+use thiserror::Error;
 
-use super::edn::parse_value;
+use super::edn::{ParseError, parse_value};
 use crate::history::{
-    History, HistoryError, HistoryReader, Lines, ParsedOp, Process, ProcessId, Value,
+    FieldError, History, HistoryError, HistoryReader, Lines, ParsedOp, Process, ProcessId, Value,
 };
 
 /// The logger prefixes of operations in older and newer Jepsen versions.
@@ -80,10 +81,12 @@ impl JepsenTextReader {
             Err(error) if self.reader.is_empty() => return Err(error),
             Err(error) => Some(error.line),
             // The line may be an operation that was torn inside its logger prefix.
-            Ok(()) if is_other => self.last_skipped.filter(|_| !rest.trim_ascii().is_empty()),
+            Ok(()) if is_other && !rest.trim_ascii().is_empty() => self.last_skipped,
             Ok(()) => None,
         };
-        if let (true, Some(line)) = (self.reader.is_empty(), self.last_skipped) {
+        if self.reader.is_empty()
+            && let Some(line) = self.last_skipped
+        {
             let reason = format!(
                 "the log contains no operations; expected lines like \"... {}PROCESS :type :f VALUE\"",
                 LOGGER_PREFIXES[0]
@@ -112,9 +115,8 @@ impl JepsenTextReader {
     }
 
     fn take(&mut self, number: u64, line: &[u8]) -> Result<(), HistoryError> {
-        let at_line = |reason| HistoryError::new(number, reason);
-        let text =
-            std::str::from_utf8(line).map_err(|error| at_line(format!("not UTF-8: {error}")))?;
+        let at_line = |error: LineError| HistoryError::new(number, error);
+        let text = std::str::from_utf8(line).map_err(|error| at_line(error.into()))?;
         let op = if self.is_log {
             logged_op(text)
         } else {
@@ -151,12 +153,29 @@ pub(super) fn is_op(line: &str) -> bool {
     kind.is_some_and(|kind| [":invoke", ":ok", ":fail", ":info"].contains(&kind))
 }
 
-fn read_op(text: &str) -> Result<ParsedOp, String> {
+/// The reason that a line is not an operation.
+#[derive(Debug, Error)]
+enum LineError {
+    #[error("not UTF-8: {0}")]
+    Encoding(#[from] std::str::Utf8Error),
+    #[error("the op has no {0}")]
+    Missing(&'static str),
+    #[error("expected one form, found a second")]
+    SecondForm,
+    #[error(transparent)]
+    Syntax(#[from] ParseError),
+    #[error(transparent)]
+    Field(#[from] FieldError),
+    #[error("the value cannot be read: {0}")]
+    Value(Box<LineError>),
+}
+
+fn read_op(text: &str) -> Result<ParsedOp, LineError> {
     let by_tabs = text.contains('\t');
     let (process, rest) = next_field(text, by_tabs);
-    let (kind, rest) = next_field(rest.ok_or("the op has no type")?, by_tabs);
-    let (f, rest) = next_field(rest.ok_or("the op has no f")?, by_tabs);
-    let rest = rest.ok_or("the op has no value")?;
+    let (kind, rest) = next_field(rest.ok_or(LineError::Missing("type"))?, by_tabs);
+    let (f, rest) = next_field(rest.ok_or(LineError::Missing("f"))?, by_tabs);
+    let rest = rest.ok_or(LineError::Missing("value"))?;
     let mut line = ParsedOp::new();
     match process.parse() {
         Ok(number) => line.set_process(ProcessId::Known(Process::Client(number))),
@@ -185,10 +204,10 @@ fn next_field(text: &str, by_tabs: bool) -> (&str, Option<&str>) {
 }
 
 /// Parses a field that must contain exactly one EDN form.
-fn single_form(field: &str) -> Result<Json, String> {
+fn single_form(field: &str) -> Result<Json, LineError> {
     match parse_value(field)? {
         (value, "") => Ok(value),
-        _ => Err("expected one form, found a second".to_owned()),
+        _ => Err(LineError::SecondForm),
     }
 }
 
@@ -196,23 +215,27 @@ fn value_and_error(
     rest: &str,
     by_tabs: bool,
     failed: bool,
-) -> Result<(Json, Option<&str>), String> {
+) -> Result<(Json, Option<&str>), LineError> {
     let (value, error) = match next_field(rest, true) {
         (value, error) if by_tabs => (value, error.map(str::trim)),
         _ => (rest, None),
     };
-    match parse_value(value) {
+    let may_be_error = failed && error.is_none();
+    let problem = match parse_value(value) {
         // An error keyword replaces the value.
-        Ok((Json::String(_), "")) if failed && error.is_none() && value.starts_with(':') => {
-            Ok((Json::Null, Some(value)))
+        Ok((Json::String(_), "")) if may_be_error && value.starts_with(':') => {
+            return Ok((Json::Null, Some(value)));
         }
-        Ok((parsed, "")) => Ok((parsed, error)),
-        Ok((parsed, more)) if !by_tabs => Ok((parsed, Some(more))),
-        // An exception message is not valid EDN.
-        _ if failed && error.is_none() => Ok((Json::Null, Some(value))),
-        Ok(_) => Err("the value cannot be read: expected one form, found a second".to_owned()),
-        Err(reason) => Err(format!("the value cannot be read: {reason}")),
+        Ok((parsed, "")) => return Ok((parsed, error)),
+        Ok((parsed, more)) if !by_tabs => return Ok((parsed, Some(more))),
+        Ok(_) => LineError::SecondForm,
+        Err(syntax) => LineError::Syntax(syntax),
+    };
+    // An exception message is not valid EDN.
+    if may_be_error {
+        return Ok((Json::Null, Some(value)));
     }
+    Err(LineError::Value(Box::new(problem)))
 }
 
 #[cfg(test)]

@@ -68,11 +68,11 @@ impl ObjectsReader {
             let reason = "unterminated array; the file is truncated, so restore it or close the array after its last complete object";
             return Err(HistoryError::new(line, reason));
         }
-        let torn = (self.depth > 0).then_some(self.start_line);
-        match torn.filter(|_| self.reader.is_empty()) {
-            Some(line) => Err(HistoryError::new(line, "unterminated object")),
-            None => self.reader.end(torn),
+        let is_torn = self.depth > 0;
+        if is_torn && self.reader.is_empty() {
+            return Err(HistoryError::new(self.start_line, "unterminated object"));
         }
+        self.reader.end(is_torn.then_some(self.start_line))
     }
 
     /// Consumes a byte between objects, where only whitespace and array punctuation are allowed.
@@ -104,8 +104,11 @@ impl ObjectsReader {
             return Err(HistoryError::new(self.start_line, reason));
         }
         self.object.push(byte);
+        if std::mem::take(&mut self.is_escaped) {
+            // Only a string has escapes, so the object goes on.
+            return Ok(());
+        }
         match byte {
-            _ if self.is_escaped => self.is_escaped = false,
             b'\\' if self.in_string => self.is_escaped = true,
             b'"' => self.in_string = !self.in_string,
             b'{' | b'[' if !self.in_string => self.depth += 1,

@@ -22,9 +22,19 @@ pub(super) fn sniff(head: &[u8]) -> Format {
         },
         Some(b'(' | b';' | b'#' | b'^') => Format::Edn,
         // Neither a JSON nor an EDN history can start with a bare word.
-        _ if is_log(text) => Format::EtcdLog,
-        _ if jepsen_text::is_op(&first_line(text)) => Format::Text,
-        _ => Format::JsonLines,
+        _ => sniff_words(text),
+    }
+}
+
+/// Returns the format of a `text` that starts with a bare word. It is JSON lines if nothing fits, so
+/// that the error names the usual format.
+fn sniff_words(text: &[u8]) -> Format {
+    if is_log(text) {
+        Format::EtcdLog
+    } else if jepsen_text::is_op(&first_line(text)) {
+        Format::Text
+    } else {
+        Format::JsonLines
     }
 }
 

@@ -9,7 +9,7 @@ use crate::finding::Anomaly;
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Scope {
-    /// No special circumstances. As a permission, it covers every scope.
+    /// No special circumstances. In a [`PermittedAnomaly`], it covers every scope.
     #[default]
     Any,
     /// The finding depends on records that may have been lost: an acknowledgment that no read
@@ -33,7 +33,7 @@ pub enum Scope {
 }
 
 impl Scope {
-    /// Returns whether a permission with this scope covers a finding with scope `other`.
+    /// Returns whether a permitted anomaly with this scope covers a finding with scope `other`.
     pub fn covers(self, other: Scope) -> bool {
         self == other || self == Scope::Any
     }
@@ -44,10 +44,10 @@ impl Scope {
 pub struct PermittedAnomaly {
     /// The anomaly.
     pub anomaly: Anomaly,
-    /// The findings that the permission covers.
+    /// The findings that are permitted.
     #[serde(default)]
     pub scope: Scope,
-    /// A human-readable explanation.
+    /// Why they are permitted.
     pub reason: String,
 }
 
@@ -66,15 +66,19 @@ pub(super) fn resolve(settings: &Settings, classes: FaultClasses) -> Vec<Permitt
 }
 
 fn acked_loss(settings: &Settings, classes: FaultClasses, permitted: &mut Vec<PermittedAnomaly>) {
-    let reason = match settings.effective_acks() {
-        // Nothing is acknowledged, so nothing acknowledged can be lost.
-        Acks::None => return,
-        _ if settings.allows_unclean_election() || classes.forced_election => UNCLEAN_ELECTION,
-        Acks::Leader => {
-            "with acks=1 the leader acknowledges before replication, so a leader change can lose records that no follower has"
-        }
-        Acks::All if classes.disk => DISK_FAULT,
-        Acks::All => return,
+    let acks = settings.effective_acks();
+    // Nothing is acknowledged, so nothing acknowledged can be lost.
+    if acks == Acks::None {
+        return;
+    }
+    let reason = if settings.allows_unclean_election() || classes.forced_election {
+        UNCLEAN_ELECTION
+    } else if acks == Acks::Leader {
+        "with acks=1 the leader acknowledges before replication, so a leader change can lose records that no follower has"
+    } else if classes.disk {
+        DISK_FAULT
+    } else {
+        return;
     };
     add(permitted, Anomaly::LostWrite, Scope::Any, reason);
     add(

@@ -38,24 +38,22 @@ mod value;
 pub mod words;
 
 pub use cleanup::{Cleanup, record_key};
-pub use error::HistoryError;
+pub use error::{HistoryError, OpError};
 pub use fault_description::{DataLoss, FaultAction, FaultDescription, FaultEffect};
 pub use header::{
-    ChangedTimer, ClientInfo, ExpectedLoss, FailedCas, FaultGoal, Header, Model, Requirement,
-    ScenarioSummary, Setup, TopicInfo,
+    ChangedTimer, ClientInfo, ExpectedLoss, FailedCas, FaultGoal, Header, HeaderError, Model,
+    Requirement, ScenarioSummary, Setup, TopicInfo, UnknownModel,
 };
-pub use lines::Lines;
-pub use lines::MAX_LINE_BYTES;
+pub use lines::{Lines, MAX_LINE_BYTES};
 pub use observation::Observation;
-pub(crate) use op::ParsedOp;
 pub use op::{Attempt, Op, OpType, Outcome, key_of};
+pub(crate) use op::{FieldError, ParsedOp};
 pub use operation::Operation;
 pub use partition_map::PartitionMap;
 pub use process::Process;
 pub(crate) use process::ProcessId;
 pub use read_info::ReadInfo;
-pub use reader::HistoryReader;
-pub use reader::{estimated_size, looks_like_header, read_header, read_op};
+pub use reader::{HistoryReader, estimated_size, looks_like_header, read_header, read_op};
 pub use stored_batch::StoredBatch;
 pub use value::{Mop, Records, SendMop, Txn, Value};
 
@@ -259,6 +257,11 @@ impl History {
             return u64::from(*line);
         }
         1 + u64::from(self.header.is_some()) + position as u64
+    }
+
+    /// Returns the position of the event whose `index` field is `index`.
+    pub fn position_of(&self, index: u64) -> Option<usize> {
+        self.ops.binary_search_by_key(&index, |op| op.index).ok()
     }
 
     /// Returns the position of the completion or invocation that matches the event at `position`.

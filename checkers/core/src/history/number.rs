@@ -4,19 +4,24 @@
 //! is treated as missing. An index identifies its operation, so an invalid index is an error.
 
 use serde_json::Value as Json;
+use thiserror::Error;
 
 /// Converts floating-point times, which are in seconds.
 const NS_PER_SECOND: f64 = 1e9;
 
+/// The value of an `index` field that is not an index.
+#[derive(Debug, Error)]
+#[error("an op's index must be a non-negative integer, found {0}")]
+pub(crate) struct InvalidIndex(Json);
+
 /// Parses an index. Null and -1 mean that it is missing.
-pub(super) fn index(value: &Json) -> Result<Option<u64>, String> {
-    match (value.as_u64(), value.as_i64()) {
-        (Some(index), _) => Ok(Some(index)),
-        (None, Some(-1)) => Ok(None),
-        _ if value.is_null() => Ok(None),
-        _ => Err(format!(
-            "an op's index must be a non-negative integer, found {value}"
-        )),
+pub(super) fn index(value: &Json) -> Result<Option<u64>, InvalidIndex> {
+    if let Some(index) = value.as_u64() {
+        Ok(Some(index))
+    } else if value.is_null() || value.as_i64() == Some(-1) {
+        Ok(None)
+    } else {
+        Err(InvalidIndex(value.clone()))
     }
 }
 

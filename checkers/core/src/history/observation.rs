@@ -22,7 +22,10 @@ pub trait Observation: Serialize + DeserializeOwned {
 
     /// Returns `None` if `op` is another kind of event or is malformed.
     fn from_op(op: &Op) -> Option<Self> {
-        Self::deserialize(fields(op).filter(|_| Self::is(op))?).ok()
+        if !Self::is(op) {
+            return None;
+        }
+        Self::deserialize(fields(op)?).ok()
     }
 
     /// Returns the event. The journal adds its index and time.

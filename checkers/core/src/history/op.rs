@@ -7,6 +7,7 @@ use serde::de::{self, MapAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::value::RawValue;
 use serde_json::{Map, Value as Json};
+use thiserror::Error;
 
 use super::partition_map::{PartitionMap, compact};
 use super::process::ProcessId;
@@ -172,8 +173,11 @@ impl ParsedOp {
     }
 
     /// Sets a field that was parsed from a format other than JSON lines.
-    pub(crate) fn set(&mut self, name: &str, value: Json) -> Result<(), String> {
-        let malformed = |error: serde_json::Error| format!("invalid field {name}: {error}");
+    pub(crate) fn set(&mut self, name: &str, value: Json) -> Result<(), FieldError> {
+        let malformed = |error| FieldError::Malformed {
+            name: name.to_owned(),
+            error,
+        };
         let op = &mut self.op;
         match name {
             "index" => self.index = number::index(&value)?,
@@ -184,15 +188,9 @@ impl ParsedOp {
             }
             "type" => {
                 let kind = value.as_str().and_then(OpType::from_name);
-                self.set_kind(kind.ok_or_else(|| {
-                    format!("an op's type must be invoke, ok, fail or info, found {value}")
-                })?);
+                self.set_kind(kind.ok_or(FieldError::Type(value))?);
             }
-            "f" => {
-                op.f = serde_json::from_value::<OpName>(value)
-                    .map_err(malformed)?
-                    .0
-            }
+            "f" => OpName(op.f) = serde_json::from_value(value).map_err(malformed)?,
             "value" => op.value = Value::from_parsed(value),
             "error" => op.error = error_text(value),
             "node" => op.node = serde_json::from_value(value).map_err(malformed)?,
@@ -242,6 +240,20 @@ impl ParsedOp {
     }
 }
 
+/// A value that its field of an operation cannot have.
+#[derive(Debug, Error)]
+pub(crate) enum FieldError {
+    #[error(transparent)]
+    Index(#[from] number::InvalidIndex),
+    #[error("an op's type must be invoke, ok, fail or info, found {0}")]
+    Type(Json),
+    #[error("invalid field {name}: {error}")]
+    Malformed {
+        name: String,
+        error: serde_json::Error,
+    },
+}
+
 impl<'de> Deserialize<'de> for ParsedOp {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         deserializer.deserialize_map(OpVisitor)
@@ -267,7 +279,7 @@ impl<'de> Visitor<'de> for OpVisitor {
                 "time" => line.time = number::time(&map.next_value()?),
                 "process" => line.set_process(map.next_value()?),
                 "type" => line.set_kind(map.next_value()?),
-                "f" => line.op.f = map.next_value::<OpName>()?.0,
+                "f" => OpName(line.op.f) = map.next_value()?,
                 "value" => line.op.value = read_value(&mut map)?,
                 "error" => line.op.error = error_text(map.next_value()?),
                 "node" => line.op.node = map.next_value()?,

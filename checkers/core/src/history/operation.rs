@@ -35,6 +35,11 @@ impl<'h> Operation<'h> {
         self.outcome() == Outcome::Ok
     }
 
+    /// Returns the completion, if it is `ok`.
+    pub fn acknowledgment(&self) -> Option<&'h Op> {
+        self.completion.filter(|op| op.kind == OpType::Ok)
+    }
+
     /// Returns the `key` field of the invocation, if it has one.
     pub fn key(&self) -> Option<&'h Json> {
         self.invocation.extra.get("key")

@@ -46,11 +46,14 @@ impl ProcessId {
     fn from_name(name: &str) -> Option<Self> {
         let name = name.strip_prefix(':').unwrap_or(name);
         let digits = name.strip_prefix(['-', '+']).unwrap_or(name);
-        match (name, name.parse()) {
-            ("nemesis", _) => Some(ProcessId::Known(Process::Nemesis)),
-            (_, Ok(number)) => Some(ProcessId::Known(Process::Client(number))),
-            _ if digits.bytes().all(|byte| byte.is_ascii_digit()) => None,
-            _ => Some(ProcessId::Named(name.to_owned())),
+        if name == "nemesis" {
+            Some(ProcessId::Known(Process::Nemesis))
+        } else if let Ok(number) = name.parse() {
+            Some(ProcessId::Known(Process::Client(number)))
+        } else if digits.bytes().all(|byte| byte.is_ascii_digit()) {
+            None
+        } else {
+            Some(ProcessId::Named(name.to_owned()))
         }
     }
 }

@@ -4,10 +4,11 @@
 
 use std::collections::BTreeMap;
 
+use super::error::OpError;
 use super::{Header, NONE, Op, OpType, Process, SendMop, Value, events, words};
 
 /// The position of an invalid event, and the reason.
-pub(super) type InvalidOp = (usize, String);
+pub(super) type InvalidOp = (usize, OpError);
 
 /// Returns the position of each event's matching invocation or completion.
 pub(super) fn pair(header: Option<&Header>, ops: &[Op]) -> Result<Vec<u32>, InvalidOp> {
@@ -18,8 +19,7 @@ pub(super) fn pair(header: Option<&Header>, ops: &[Op]) -> Result<Vec<u32>, Inva
         partner: vec![NONE; ops.len()],
     };
     if u32::try_from(ops.len()).is_err() {
-        let reason = "more than 4,294,967,295 ops; split the history by partition";
-        return Err((0, reason.to_owned()));
+        return Err((0, OpError::TooMany));
     }
     let mut sent = SentValues::default();
     for (position, op) in ops.iter().enumerate() {
@@ -34,12 +34,12 @@ pub(super) fn pair(header: Option<&Header>, ops: &[Op]) -> Result<Vec<u32>, Inva
     }
 }
 
-fn check_index(before: Option<&Op>, op: &Op) -> Result<(), String> {
+fn check_index(before: Option<&Op>, op: &Op) -> Result<(), OpError> {
     match before {
-        Some(before) if op.index <= before.index => Err(format!(
-            "index {} does not follow index {}",
-            op.index, before.index
-        )),
+        Some(before) if op.index <= before.index => Err(OpError::IndexOutOfOrder {
+            index: op.index,
+            before: before.index,
+        }),
         _ => Ok(()),
     }
 }
@@ -60,7 +60,7 @@ enum ProcessState {
 }
 
 impl Pairing {
-    fn step(&mut self, ops: &[Op], position: usize) -> Result<(), String> {
+    fn step(&mut self, ops: &[Op], position: usize) -> Result<(), OpError> {
         let op = &ops[position];
         let Process::Client(process) = op.process else {
             return events::validate(op);
@@ -75,12 +75,9 @@ impl Pairing {
             return Ok(());
         }
         let ProcessState::Invoked(invoke) = *state else {
-            return Err(format!(
-                "process {process} completes an op that it did not invoke; is the beginning of the history missing?"
-            ));
+            return Err(OpError::NotInvoked { process });
         };
-        let is_native = self.is_native;
-        check_completion(is_native, &ops[invoke as usize], op)?;
+        check_completion(self.is_native, process, &ops[invoke as usize], op)?;
         *state = match op.kind {
             OpType::Info => ProcessState::Crashed,
             _ => ProcessState::Idle,
@@ -93,7 +90,7 @@ impl Pairing {
 
 /// Rejects malformed sends and polls. Ignoring an acknowledged send would hide the loss of its
 /// record.
-fn check_value(op: &Op) -> Result<(), String> {
+fn check_value(op: &Op) -> Result<(), OpError> {
     let known = match (op.f.as_str(), &op.value) {
         ("send" | "barrier", Value::Send(_)) | ("poll", Value::Poll(_) | Value::None) => true,
         ("send" | "barrier", Value::None) => op.kind != OpType::Ok,
@@ -107,10 +104,7 @@ fn check_value(op: &Op) -> Result<(), String> {
     if known {
         return Ok(());
     }
-    Err(format!(
-        "the value of this \"{}\" cannot be read: it must be a list of micro-ops with 64-bit integer offsets, and values that are 64-bit integers or strings of at most seven bytes",
-        op.f
-    ))
+    Err(OpError::UnreadableValue { f: op.f.clone() })
 }
 
 /// Returns whether an unparsed transaction is empty or contains a send or a poll.
@@ -125,28 +119,30 @@ fn has_log_mops(value: &serde_json::Value) -> bool {
     list.is_empty() || list.iter().any(is_log_mop)
 }
 
-fn check_invocation(is_native: bool, process: u64, state: ProcessState) -> Result<(), String> {
+fn check_invocation(is_native: bool, process: u64, state: ProcessState) -> Result<(), OpError> {
     match state {
-        ProcessState::Invoked(_) => Err(format!(
-            "process {process} invokes an op while its previous op is still open"
-        )),
-        ProcessState::Crashed if is_native => Err(format!(
-            "process {process} continues after an indeterminate op"
-        )),
+        ProcessState::Invoked(_) => Err(OpError::StillOpen { process }),
+        ProcessState::Crashed if is_native => Err(OpError::AfterIndeterminate { process }),
         _ => Ok(()),
     }
 }
 
-fn check_completion(is_native: bool, invoke: &Op, completion: &Op) -> Result<(), String> {
+fn check_completion(
+    is_native: bool,
+    process: u64,
+    invoke: &Op,
+    completion: &Op,
+) -> Result<(), OpError> {
     if invoke.f != completion.f {
-        return Err(format!(
-            "process {} completes \"{}\" but its open op is \"{}\"",
-            completion.process, completion.f, invoke.f
-        ));
+        return Err(OpError::OtherFunction {
+            process,
+            completed: completion.f.clone(),
+            open: invoke.f.clone(),
+        });
     }
     let (invoked, completed) = (invoke.value.sends(), completion.value.sends());
     if is_native && !completed.is_empty() && !same_sends(invoked, completed) {
-        Err("the completion's keys or values do not match its invocation".to_owned())
+        Err(OpError::OtherRecords)
     } else {
         Ok(())
     }
@@ -178,18 +174,19 @@ impl<'h> SentValues<'h> {
 
     /// Returns the first operation that repeats a value. Sorting once is much faster than
     /// maintaining a set.
-    fn repeated(self) -> Option<(usize, String)> {
-        let mut first: Option<(usize, String)> = None;
+    fn repeated(self) -> Option<(usize, OpError)> {
+        let mut first: Option<(usize, OpError)> = None;
         for (key, mut values) in self.values {
             values.sort_unstable();
             for pair in values.windows(2) {
+                let (previous, _) = pair[0];
                 let (value, position) = pair[1];
                 let is_earlier = first.as_ref().is_none_or(|(found, _)| position < *found);
-                if pair[0].0 == value && is_earlier {
-                    let reason = format!(
-                        "value {} is sent to {key} a second time; values must be unique",
-                        words::display(value)
-                    );
+                if previous == value && is_earlier {
+                    let reason = OpError::RepeatedValue {
+                        value: words::display(value).to_string(),
+                        key: key.to_owned(),
+                    };
                     first = Some((position, reason));
                 }
             }

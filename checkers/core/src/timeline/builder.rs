@@ -181,7 +181,8 @@ impl TimelineBuilder {
     }
 
     fn update_terms(&mut self, node: &str, view: View) {
-        let (nodes, state) = (&self.timeline.nodes, &view.state);
+        let nodes = &self.timeline.nodes;
+        let state = &view.state;
         let leader = state.leader_id.map(|id| nodes.name(id));
         let id = nodes.id(node);
         let terms = self.timeline.terms.entry(state.key.clone()).or_default();

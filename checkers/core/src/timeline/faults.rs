@@ -81,7 +81,7 @@ impl FaultWindow {
     }
 
     /// Returns whether the fault blocked or degraded a link between the two nodes.
-    pub fn separates(&self, a: &str, b: &str) -> bool {
+    pub(crate) fn separates(&self, a: &str, b: &str) -> bool {
         let mut links = self.injection.cuts.iter().chain(&self.injection.impaired);
         links.any(|(from, to)| (from == a && to == b) || (from == b && to == a))
     }

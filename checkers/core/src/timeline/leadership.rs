@@ -89,7 +89,7 @@ impl PartitionLeaders {
     }
 
     /// Notes that the topic was deleted. The leader epochs of the next one with its name begin at 0.
-    pub fn end_topic(&mut self) {
+    pub(super) fn end_topic(&mut self) {
         self.first_of_topic = self.states.len();
     }
 

@@ -68,7 +68,7 @@ impl Nodes {
     }
 
     /// Returns the last time in `span_ns` at which `node` stopped responding.
-    pub fn outage_in(&self, node: &str, span_ns: RangeInclusive<u64>) -> Option<u64> {
+    pub(crate) fn outage_in(&self, node: &str, span_ns: RangeInclusive<u64>) -> Option<u64> {
         let mut times = self.down_ns.get(node)?.iter().copied();
         times.rfind(|time_ns| span_ns.contains(time_ns))
     }

@@ -143,10 +143,8 @@ impl Terms {
                 self.all[index].add(&view, is_news);
             }
             let term = &mut self.all[index];
-            if let Some(sample) = view
-                .sample()
-                .filter(|_| !view.state.is_leader() && view.requested_ns >= term.closed_ns)
-            {
+            let is_orphan = !view.state.is_leader() && view.requested_ns >= term.closed_ns;
+            if is_orphan && let Some(sample) = view.sample() {
                 term.orphans.entry(node.to_owned()).or_insert(sample);
             }
         }
@@ -157,8 +155,9 @@ impl Terms {
     fn begin_term(&mut self, leader: Option<&str>, view: &View) -> usize {
         let earlier = leader.and_then(|leader| self.views.get(leader));
         let not_yet_ns = earlier.map_or(0, |earlier| earlier.requested_ns);
-        self.open
-            .extend(view.state.leader_id.map(|_| self.all.len()));
+        if view.state.leader_id.is_some() {
+            self.open.push(self.all.len());
+        }
         self.all.push(Term {
             epoch: view.state.epoch,
             leader: view.state.leader_id,
@@ -229,8 +228,9 @@ impl Term {
                 may_be_stale,
             }),
         }
-        self.samples
-            .extend(view.sample().filter(|_| view.state.is_leader()));
+        if view.state.is_leader() {
+            self.samples.extend(view.sample());
+        }
     }
 
     /// Returns whether the leader began with a log that was too short to contain `offset`.

@@ -237,7 +237,14 @@ fn changed<T: PartialEq>(
 /// Returns the policy under `config`, given the `header`'s policy under the `first` configuration.
 fn cleanup(header: Cleanup, first: &TopicConfig, config: &TopicConfig) -> Cleanup {
     let deletes = (config.cleanup_policy.as_ref()).is_none_or(|policy| policy.contains("delete"));
-    let limit = |value: Option<i64>| u64::try_from(value?).ok().filter(|_| deletes);
+    // A limit of -1 is none, and only the policy `delete` applies the limits.
+    let limit = |value: Option<i64>| {
+        if deletes {
+            u64::try_from(value?).ok()
+        } else {
+            None
+        }
+    };
     let has_same_policy = config.cleanup_policy == first.cleanup_policy;
     let mut cleanup = header;
     if !has_same_policy || config.retention_ms != first.retention_ms {

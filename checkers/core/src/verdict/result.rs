@@ -5,11 +5,11 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::ops::{Deref, DerefMut};
 
-use serde::{Deserialize, Serialize, Serializer};
+use serde::{Deserialize, Serialize};
 
 use super::{Counts, Totals, Validity};
 use crate::coverage::{Conclusion, NotTested};
-use crate::finding::{Anomaly, Finding, LISTED_IN_JSON, Permitted};
+use crate::finding::{Anomaly, Finding, LISTED_IN_JSON, Permitted, serialize_first};
 
 /// The result of checking for one anomaly.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -30,7 +30,7 @@ pub type StoredVerdict<D = ()> = Verdict<D>;
 /// The result of checking one history of any workload: the contents of `verdict.json`.
 ///
 /// A checker adds findings and what it could not test. Each method that does so applies the rule for
-/// a pass again, and nothing else can set [`Self::valid`] or [`Self::reason`].
+/// a pass again, and nothing else can set [`Self::valid()`] or [`Self::reason()`].
 ///
 /// The fields of the workload's detail `D` are at the top level of the JSON object. They are reachable
 /// the same way in Rust, through `Deref`.
@@ -132,7 +132,8 @@ impl<D> Verdict<D> {
 
     /// Counts and lists `finding` as it is. A model calls [`add`](super::ModelVerdict::add) instead.
     pub fn add_finding(&mut self, finding: Finding) {
-        let (anomaly, permitted) = (finding.anomaly, finding.permitted);
+        let anomaly = finding.anomaly;
+        let permitted = finding.permitted;
         self.findings.push(finding);
         self.count_findings(anomaly, permitted, 1);
     }
@@ -284,10 +285,6 @@ fn insert_sorted(anomalies: &mut Vec<Anomaly>, anomaly: Anomaly) {
     if let Err(position) = anomalies.binary_search(&anomaly) {
         anomalies.insert(position, anomaly);
     }
-}
-
-fn serialize_first<S: Serializer>(findings: &[Finding], serializer: S) -> Result<S::Ok, S::Error> {
-    serializer.collect_seq(findings.iter().take(LISTED_IN_JSON))
 }
 
 #[cfg(test)]

@@ -95,7 +95,7 @@ fn verify(
     let adds: BTreeSet<u32> = adds
         .map(|add| indexed.accesses[add.access as usize].inv)
         .collect();
-    let mut sums = (0_i64, 0_i64);
+    let (mut lowest, mut highest) = (0_i64, 0_i64);
     for &begin in adds.range(..last) {
         let end = indexed.history.partner(begin as usize);
         let completion = end
@@ -104,13 +104,13 @@ fn verify(
         let is_acknowledged = completion.is_some_and(|op| op.kind == OpType::Ok);
         let amount = json(indexed.op(begin)).and_then(Json::as_i64).unwrap_or(0);
         if is_acknowledged || amount < 0 {
-            sums.0 = sums.0.saturating_add(amount);
+            lowest = lowest.saturating_add(amount);
         }
         if is_acknowledged || amount > 0 {
-            sums.1 = sums.1.saturating_add(amount);
+            highest = highest.saturating_add(amount);
         }
     }
-    sums == (lower_bound, upper_bound)
+    (lowest, highest) == (lower_bound, upper_bound)
         && counter
             .final_values
             .iter()

@@ -40,13 +40,13 @@ pub(super) fn find(
             if read.value >= lower_bound {
                 continue;
             }
-            let verified = match before.filter(|_| guarantee == SessionGuarantee::MonotonicReads) {
-                Some(before) => before.ret < read.inv,
-                None => counter.acknowledged_before(read.inv, Some(read.client)) == lower_bound,
+            let verified = match (guarantee, before) {
+                (SessionGuarantee::MonotonicReads, Some(before)) => before.ret < read.inv,
+                _ => counter.acknowledged_before(read.inv, Some(read.client)) == lower_bound,
             };
             results.add_violation(guarantee, verified, || {
                 let key = indexed.key_name(counter.key);
-                let explanation = match guarantee {
+                let contradiction = match guarantee {
                     SessionGuarantee::ReadYourWrites => {
                         format!("although its own adds sum to {lower_bound}")
                     }
@@ -59,7 +59,7 @@ pub(super) fn find(
                     values: vec![read.value, lower_bound],
                     ops: before.into_iter().chain([op.index]).collect(),
                     time_ns: op.time,
-                    message: format!("{client} read {} from {key}, {explanation}.", read.value),
+                    message: format!("{client} read {} from {key}, {contradiction}.", read.value),
                 }
             });
         }

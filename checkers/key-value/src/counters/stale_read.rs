@@ -15,10 +15,10 @@ pub(super) fn find(
 ) {
     for read in counter.reads.iter().filter(|read| read.level == level) {
         let sum = sums.before(read.inv, None);
-        let Some(since) = sums
-            .first_exceeding(read.value)
-            .filter(|_| read.value < sum)
-        else {
+        if read.value >= sum {
+            continue;
+        }
+        let Some(since) = sums.first_exceeding(read.value) else {
             continue;
         };
         let verified = counter.acknowledged_before(read.inv, None) == sum;

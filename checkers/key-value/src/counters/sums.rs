@@ -51,7 +51,7 @@ impl Sums {
         };
         let totals = totals.map_or(&[][..], Vec::as_slice);
         let before = totals.partition_point(|(at, _)| *at < moment);
-        before.checked_sub(1).map_or(0, |last| totals[last].1)
+        totals[..before].last().map_or(0, |&(_, total)| total)
     }
 
     /// Returns the position at which the total first exceeded `value`.

@@ -91,7 +91,7 @@ impl Counter {
     pub fn acknowledged_before(&self, moment: u32, client: Option<u32>) -> i64 {
         let sums = self.sums.get(&client).map_or(&[][..], Vec::as_slice);
         let before = sums.partition_point(|(ret, _)| *ret < moment);
-        before.checked_sub(1).map_or(0, |last| sums[last].1)
+        sums[..before].last().map_or(0, |&(_, sum)| sum)
     }
 
     fn sum_up(&mut self) {

@@ -30,12 +30,15 @@ pub(super) fn read(history: &History, timeline: &Timeline) -> Vec<Fault> {
         let restart = starts
             .iter()
             .find(|(op, start)| window.contains(op.time) && window.has_target(&start.node));
-        let (lasts_ms, plane) = (window.injection.lasts_ms, &window.injection.plane);
+        let plane = &window.injection.plane;
+        let lasts_ms = window.injection.lasts_ms;
         let due_ns = lasts_ms.map(|ms| window.from_ns.saturating_add(ms.saturating_mul(1_000_000)));
         let heal_starts = due_ns.into_iter().chain(final_heal.map(|op| op.time));
-        // A network fault outlasts a restart that belongs to an overlapping fault.
-        let restart = restart.filter(|_| plane.is_none());
-        let lifted_ns = restart.map(|(op, _)| op.time).or(window.to_ns);
+        let lifted_ns = match restart {
+            // A network fault outlasts a restart that belongs to an overlapping fault.
+            Some((op, _)) if plane.is_none() => Some(op.time),
+            _ => window.to_ns,
+        };
         Fault {
             lifted_ns,
             is_partial: plane.as_ref().is_some_and(|plane| plane != "all"),

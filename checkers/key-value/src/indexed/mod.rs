@@ -154,7 +154,7 @@ impl<'h> HistoryIndex<'h> {
         let completion = end.map(|end| &self.history.ops()[end]);
         let is_read = op.f == "read";
         let read = if is_read {
-            Some(level_of(op, completion).map_err(|reason| self.error(position, reason))?)
+            Some(self.level_of(position, op, completion)?)
         } else {
             None
         };
@@ -176,6 +176,27 @@ impl<'h> HistoryIndex<'h> {
         Ok(())
     }
 
+    fn level_of(
+        &self,
+        position: usize,
+        op: &Op,
+        completion: Option<&Op>,
+    ) -> Result<ReadLevel, HistoryError> {
+        match op
+            .extra
+            .get("level")
+            .or_else(|| completion?.extra.get("level"))
+        {
+            None | Some(Json::Null) => Ok(ReadLevel::Newest),
+            Some(Json::String(level)) if level == "newest" => Ok(ReadLevel::Newest),
+            Some(Json::String(level)) if level == "local" => Ok(ReadLevel::Local),
+            Some(other) => {
+                let reason = format!("the level of a read must be newest or local, not {other}");
+                Err(self.error(position, reason))
+            }
+        }
+    }
+
     fn key(&mut self, op: &Op) -> u32 {
         match op.extra.get("key") {
             None | Some(Json::Null) => self.keys.number(""),
@@ -185,8 +206,8 @@ impl<'h> HistoryIndex<'h> {
     }
 
     /// Returns an error that points to the line of the op at `position`.
-    pub fn error(&self, position: usize, reason: impl Into<String>) -> HistoryError {
-        HistoryError::new(self.history.line_of(position), reason.into())
+    pub fn error(&self, position: usize, reason: impl std::fmt::Display) -> HistoryError {
+        HistoryError::new(self.history.line_of(position), reason)
     }
 
     /// Splits `accesses` into reads and writes, each with its index.
@@ -200,7 +221,8 @@ impl<'h> HistoryIndex<'h> {
     /// Returns each replica's values for `key` in the final read, or nothing if that read is
     /// incomplete. A replica has several values if there are siblings.
     pub fn final_values(&self, key: u32) -> Vec<Vec<Json>> {
-        let (round, key) = (self.replicas.last(), self.keys.name(key));
+        let round = self.replicas.last();
+        let key = self.keys.name(key);
         let reports = round.into_iter().flat_map(|round| round.reports.values());
         reports
             .map(|report| report.siblings(key).collect())
@@ -262,18 +284,6 @@ fn model_of(history: &History) -> Result<Model, HistoryError> {
                 "a key-value store's model must be cas-register, set-full or counter, not {}; use --model to ignore the store's guarantees",
                 other.name()
             ),
-        )),
-    }
-}
-
-fn level_of(op: &Op, completion: Option<&Op>) -> Result<ReadLevel, String> {
-    let named = |op: &Op| op.extra.get("level").cloned();
-    match named(op).or_else(|| completion.and_then(named)) {
-        None | Some(Json::Null) => Ok(ReadLevel::Newest),
-        Some(Json::String(level)) if level == "newest" => Ok(ReadLevel::Newest),
-        Some(Json::String(level)) if level == "local" => Ok(ReadLevel::Local),
-        Some(other) => Err(format!(
-            "the level of a read must be newest or local, not {other}"
         )),
     }
 }

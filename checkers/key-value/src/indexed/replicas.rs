@@ -48,10 +48,8 @@ pub(super) fn read(
             position: position as u32,
             values: replica.values,
         };
-        let (node, round) = (
-            nodes.number(&replica.node),
-            rounds.entry(replica.round).or_default(),
-        );
+        let node = nodes.number(&replica.node);
+        let round = rounds.entry(replica.round).or_default();
         if !replica.incomplete {
             round.reports.insert(node, report);
         }

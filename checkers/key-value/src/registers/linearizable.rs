@@ -113,20 +113,15 @@ impl ValueSemantics for RegisterValues<'_, '_> {
 
     fn describe_op(&self, subhistory: usize, op: &RegisterOp, position: usize) -> String {
         let event = &self.indexed.history.ops()[position];
-        match (op.is_blind(), event.f.as_str()) {
-            _ if event.process == Process::Nemesis => {
-                format!(
-                    "final read of {} from every replica",
-                    self.format_value(subhistory, op.from)
-                )
-            }
-            (true, _) => format!("write of {}", self.format_value(subhistory, op.to)),
-            (false, "cas") => format!(
-                "cas from {} to {}",
-                self.format_value(subhistory, op.from),
-                self.format_value(subhistory, op.to)
-            ),
-            (false, _) => format!("read of {}", self.format_value(subhistory, op.from)),
+        let value = |value| self.format_value(subhistory, value);
+        if event.process == Process::Nemesis {
+            format!("final read of {} from every replica", value(op.from))
+        } else if op.is_blind() {
+            format!("write of {}", value(op.to))
+        } else if event.f == "cas" {
+            format!("cas from {} to {}", value(op.from), value(op.to))
+        } else {
+            format!("read of {}", value(op.from))
         }
     }
 }

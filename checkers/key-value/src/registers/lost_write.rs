@@ -104,7 +104,7 @@ pub(super) fn find(
         .iter()
         .map(|&version| Lineage::new(indexed, register, &order, version));
     let lineages: Vec<Lineage> = lineages.collect();
-    let final_read_start = round.span().0;
+    let (final_read_start, _) = round.span();
     let is_lost = |write: &&Write| {
         let outcome = write.ret != NEVER && write.ret < final_read_start;
         outcome

@@ -89,7 +89,7 @@ fn check_orders(
     let invalid_registers: Vec<&Register> = invalid.iter().map(|&at| &registers[at]).collect();
     let invalid_subhistories: Vec<Subhistory> =
         invalid.iter().map(|&at| subhistories[at].clone()).collect();
-    // Local reads are not expected to be linearizable, so they need no explanation.
+    // Local reads are not expected to be linearizable, so they need no witness.
     let verified = match level {
         ReadLevel::Newest => linearizable::explain(
             indexed,

@@ -43,8 +43,9 @@ impl Siblings {
             let op = indexed.op(read.ret);
             self.reads += 1;
             self.max_values = self.max_values.max(versions.len() as u64);
-            let span = spans.entry(versions).or_insert((op.time, op.time));
-            *span = (span.0.min(op.time), span.1.max(op.time));
+            let (first_ns, last_ns) = spans.entry(versions).or_insert((op.time, op.time));
+            *first_ns = op.time.min(*first_ns);
+            *last_ns = op.time.max(*last_ns);
             let names: Vec<_> = versions
                 .iter()
                 .map(|&version| register.name(version))

@@ -26,7 +26,8 @@ impl Outdated {
             .zip(&register.writes)
             .filter(|(_, write)| write.ret != NEVER);
         let mut by_cas = vec![(NEVER, NONE); register.names.len()];
-        let (mut started, mut first_end) = (Vec::new(), Vec::new());
+        let mut started = Vec::new();
+        let mut first_end = Vec::new();
         for (at, write) in acked {
             started.push(write.inv + 1);
             first_end.push((write.ret, at));

@@ -60,17 +60,18 @@ pub(super) fn check(
             .map(|final_values| (final_values.as_slice(), NONE)),
     );
     chain.sort_by_key(|(members, _)| members.len());
-    let incomparable = chain.windows(2).find_map(|pair| {
-        let missing = first_missing(pair[0].0, pair[1].0)?;
-        Some((pair[0], pair[1], missing))
-    });
-    if let Some((first, other, missing)) = incomparable {
-        let more = first_missing(other.0, first.0);
+    for pair in chain.windows(2) {
+        let (smaller, first_read) = pair[0];
+        let (larger, other_read) = pair[1];
+        let Some(missing) = first_missing(smaller, larger) else {
+            continue;
+        };
+        let more = first_missing(larger, smaller);
         return report_incomparable_reads(
             indexed,
             set,
             (level, before),
-            [first.1, other.1],
+            [first_read, other_read],
             [Some(missing), more],
             findings,
         );

@@ -13,7 +13,7 @@ pub(super) fn find(indexed: &HistoryIndex<'_>, set: &Set, findings: &mut Finding
     let Some(round) = indexed.replicas.last() else {
         return 0;
     };
-    let final_read_start = round.span().0;
+    let (final_read_start, _) = round.span();
     let mut is_stored = vec![false; set.elements.len()];
     for &element in set.final_values.iter().flatten() {
         is_stored[element as usize] = true;

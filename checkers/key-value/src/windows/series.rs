@@ -97,7 +97,8 @@ pub(super) fn build(indexed: &HistoryIndex<'_>, locations: &[String], is_stale: 
 
 impl Lane {
     fn new(sides: &[Side], count: usize) -> Self {
-        let (first, others) = (sides.first(), sides.get(1..).unwrap_or_default());
+        let first = sides.first();
+        let others = sides.get(1..).unwrap_or_default();
         let zeros = vec![0; count];
         Self {
             locations: Vec::new(),

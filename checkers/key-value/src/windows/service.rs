@@ -167,7 +167,11 @@ impl Tally {
             service.failed += u64::from(access.outcome == AccessOutcome::Fail);
             service.indeterminate += u64::from(access.outcome == AccessOutcome::Unknown);
         }
-        let response = end.filter(|_| access.is_served() && !outlived_fault);
+        let response = if access.is_served() && !outlived_fault {
+            end
+        } else {
+            None
+        };
         let took = response.map(|end| end - begin);
         let in_time = took.is_some_and(|took| took <= deadline_ns);
         service.answered += u64::from(in_time);
@@ -205,7 +209,11 @@ impl Tally {
         } = self.service;
         let is_undecided = answered == attempted && 10 * undecided > attempted + undecided;
         ServiceStats {
-            yielded: share(answered, attempted).filter(|_| !is_undecided),
+            yielded: if is_undecided {
+                None
+            } else {
+                share(answered, attempted)
+            },
             availability: share(served, self.service.slices),
             p50_ms: quantile(&self.took_ns, 0.5).map(in_ms),
             p99_ms: quantile(&self.took_ns, 0.99).map(in_ms),

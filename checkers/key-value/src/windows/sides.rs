@@ -100,10 +100,12 @@ impl Sides {
     }
 
     pub fn side_of(&self, location: &str) -> Side {
-        match () {
-            () if !self.nodes.contains(location) => Side::Everywhere,
-            () if self.majority.contains(location) => Side::Majority,
-            () => Side::Minority,
+        if !self.nodes.contains(location) {
+            Side::Everywhere
+        } else if self.majority.contains(location) {
+            Side::Majority
+        } else {
+            Side::Minority
         }
     }
 }

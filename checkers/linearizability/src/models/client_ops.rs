@@ -40,6 +40,12 @@ pub(super) fn ops_of(model: Model) -> &'static [&'static str] {
     entry.map_or(&[], |(_, ops)| ops)
 }
 
+/// Returns the position of the completion of the op that begins at `position`, if it is `ok`.
+pub(super) fn acknowledgment(history: &History, position: usize) -> Option<usize> {
+    let end = history.partner(position)?;
+    (history.ops()[end].kind == OpType::Ok).then_some(end)
+}
+
 /// Rejects client ops that `model` does not accept. The error suggests models that do.
 ///
 /// # Errors
@@ -157,9 +163,4 @@ pub(super) fn list(history: &History, position: usize) -> Result<Vec<Json>, Hist
             format!("the value must be a list, not {other}"),
         )),
     }
-}
-
-/// Returns whether `op` is a successful completion of `f`.
-pub(super) fn is_ok(op: &Op, f: &str) -> bool {
-    op.kind == OpType::Ok && op.f == f
 }

@@ -29,7 +29,7 @@ pub(super) fn has_key_value_pairs(history: &History) -> bool {
         is_unambiguous |= value.is_null() || op.f == "txn";
         let ended = history.partner(at).map(|end| &history.ops()[end]);
         let is_same = |end: &Op| {
-            end.value == Value::None || pair(end).is_some_and(|completed| completed.0 == key)
+            end.value == Value::None || pair(end).is_some_and(|(completed, _)| completed == key)
         };
         ended.is_none_or(is_same)
     });
@@ -55,9 +55,11 @@ pub(super) fn keyed(history: &History) -> Result<History, HistoryError> {
     for (at, op) in ops(history) {
         let Some((key, value)) = pair(op) else {
             let started = history.partner(at).and_then(|begin| keys.remove(&begin));
-            match started.filter(|_| op.value == Value::None) {
-                Some(key) => _ = changed[at].extra.insert("key".to_owned(), key),
-                None => return Err(HistoryError::new(history.line_of(at), no_pair(op))),
+            match started {
+                Some(key) if op.value == Value::None => {
+                    changed[at].extra.insert("key".to_owned(), key);
+                }
+                _ => return Err(HistoryError::new(history.line_of(at), no_pair(op))),
             }
             continue;
         };

@@ -16,9 +16,7 @@ pub fn require_final_read(verdict: &mut ModelVerdict, history: &History) {
     let reason = unfinished(history)
         .or(is_undrained
             .then_some("the queue was not drained; pass a `drain` request to `finally`"));
-    if let Some(reason) =
-        reason.filter(|_| is_recorded && verdict.anomaly_counts.contains_key(&Anomaly::LostWrite))
-    {
+    if is_recorded && let Some(reason) = reason {
         verdict.withdraw(
             Anomaly::LostWrite,
             &format!("{reason}, so elements that seem lost may still be stored"),

@@ -147,29 +147,31 @@ fn infer_model(history: &History) -> Result<Option<Model>, HistoryError> {
     let within = |known: &[&str]| names.iter().all(|name| known.contains(name));
     let any_op = |wanted: fn(&Op) -> bool| ops(history).any(|(_, op)| wanted(op));
     let is_log = |op: &Op| matches!(op.value, Value::Send(_) | Value::Poll(_) | Value::Txn(_));
-    let inferred = match () {
-        () if within(&["txn"]) && !any_op(is_log) => Model::MultiRegister,
-        () if within(ops_of(Model::Log)) => Model::Log,
-        () if within(&["read", "write", "cas"]) && has_revisions(history) => {
-            Model::VersionedRegister
-        }
-        () if within(&["read", "write"]) => Model::Register,
-        () if within(&["read", "write", "cas"]) => Model::CasRegister,
-        () if within(&["add", "read"]) => counter_or_set(history),
-        // Only a drained queue must have returned every element.
-        () if within(ops_of(Model::Queue)) => {
-            if names.contains("drain") {
-                Model::TotalQueue
-            } else {
-                Model::Queue
-            }
-        }
-        () if within(ops_of(Model::UniqueIds)) => Model::UniqueIds,
-        () if within(ops_of(Model::Mutex)) => Model::Mutex,
-        () if within(ops_of(Model::Kv)) => Model::Kv,
-        () => return Err(unknown(history, &names)),
+    // A transaction of a log has sends and polls, and one of registers has reads and writes.
+    if within(&["txn"]) && !any_op(is_log) {
+        return Ok(Some(Model::MultiRegister));
+    }
+    // The first model that accepts every op is the simplest one.
+    let candidates = [
+        Model::Log,
+        Model::Register,
+        Model::CasRegister,
+        Model::Set,
+        Model::Queue,
+        Model::UniqueIds,
+        Model::Mutex,
+        Model::Kv,
+    ];
+    let Some(simplest) = candidates.into_iter().find(|model| within(ops_of(*model))) else {
+        return Err(unknown(history, &names));
     };
-    Ok(Some(inferred))
+    Ok(Some(match simplest {
+        Model::Register | Model::CasRegister if has_revisions(history) => Model::VersionedRegister,
+        Model::Set => counter_or_set(history),
+        // Only a drained queue must have returned every element.
+        Model::Queue if names.contains("drain") => Model::TotalQueue,
+        model => model,
+    }))
 }
 
 /// Returns whether every invocation has the form `[null, value]`, where null stands for the

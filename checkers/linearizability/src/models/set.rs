@@ -9,8 +9,7 @@ use plimsoll_checkers_core::history::{History, HistoryError, Model, OpType};
 use plimsoll_checkers_core::verdict::ModelVerdict;
 
 use super::client_ops::{
-    Multiset, add, intersect, is_ok, list, minus, name, ops, require_known_ops, size,
-    to_json_array, value,
+    Multiset, add, intersect, list, minus, name, ops, require_known_ops, size, to_json_array, value,
 };
 
 pub(super) fn check(history: &History) -> Result<ModelVerdict, HistoryError> {
@@ -25,7 +24,7 @@ pub(super) fn check(history: &History) -> Result<ModelVerdict, HistoryError> {
                 acked_at.entry(name(&value(op))).or_insert(position);
                 add(&mut added, &value(op));
             }
-            _ if is_ok(op, "read") => {
+            ("read", OpType::Ok) => {
                 // The final read is the one that was invoked last.
                 let began = history.partner(position).unwrap_or(position);
                 last_read = last_read.max(Some((began, position)));

@@ -12,8 +12,7 @@ use plimsoll_checkers_core::history::{History, HistoryError, Model, OpType};
 use plimsoll_checkers_core::verdict::ModelVerdict;
 
 use super::client_ops::{
-    Multiset, add, intersect, is_ok, list, minus, name, ops, require_known_ops, size,
-    to_json_array, value,
+    Multiset, add, intersect, list, minus, name, ops, require_known_ops, size, to_json_array, value,
 };
 
 #[derive(Default)]
@@ -99,12 +98,11 @@ fn summarize(history: &History) -> Result<QueueSummary, HistoryError> {
             }
             _ => {}
         }
-        let taken = match () {
+        let taken = match (op.f.as_str(), op.kind) {
             // A null result means that the queue was empty.
-            () if is_ok(op, "dequeue") && value(op).is_null() => continue,
-            () if is_ok(op, "dequeue") => vec![value(op)],
-            () if is_ok(op, "drain") => list(history, position)?,
-            () => continue,
+            ("dequeue", OpType::Ok) if !value(op).is_null() => vec![value(op)],
+            ("drain", OpType::Ok) => list(history, position)?,
+            _ => continue,
         };
         summary.last_dequeue = Some(position);
         for element in taken {

@@ -7,7 +7,7 @@ use plimsoll_checkers_core::history::{History, HistoryError, Model, OpType};
 use plimsoll_checkers_core::verdict::ModelVerdict;
 use serde_json::{Value as Json, json};
 
-use super::client_ops::{is_ok, name, ops, require_known_ops, value};
+use super::client_ops::{name, ops, require_known_ops, value};
 
 pub(super) fn check(history: &History) -> Result<ModelVerdict, HistoryError> {
     require_known_ops(history, Model::UniqueIds)?;
@@ -17,7 +17,7 @@ pub(super) fn check(history: &History) -> Result<ModelVerdict, HistoryError> {
     let mut attempted = 0;
     for (position, op) in ops(history) {
         attempted += u64::from(op.kind == OpType::Invoke);
-        if is_ok(op, "generate") {
+        if op.f == "generate" && op.kind == OpType::Ok {
             let id = value(op);
             positions_by_id.entry(name(&id)).or_default().push(position);
             order.push(id);

@@ -40,7 +40,7 @@ fn find(facts: &Facts<'_>, partition: &Partition<'_>, sink: &mut FindingSink) {
             proved,
             Finding {
                 key: partition.key.to_owned(),
-                offset: send.read_offsets.map(|at| at.0),
+                offset: send.lowest_read_offset(),
                 values: vec![send.value],
                 ops: vec![failed.index, poll.index],
                 time_ns: poll.time,

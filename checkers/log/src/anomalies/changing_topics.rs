@@ -49,11 +49,16 @@ type Writes<'h> = BTreeMap<i64, (&'h Op, TopicWrite)>;
 pub(crate) fn check(history: &History, sink: &mut FindingSink) -> Option<Vec<String>> {
     let writes = history.observations::<TopicWrite>();
     let writes = Writes::from_iter(writes.map(|(op, write)| (write.value, (op, write))));
-    let header = history.header().filter(|_| !writes.is_empty())?;
-    let (guarantees, mut topics) = (&header.guarantees, header.topics.values());
+    if writes.is_empty() {
+        return None;
+    }
+    let header = history.header()?;
+    let guarantees = &header.guarantees;
+    let mut topics = header.topics.values();
     let producer_expiration_ms = topics.find_map(|topic| topic.cleanup?.producer_expiration_ms);
     let can_send = !has_lost_producer(history);
-    let (mut gaps, mut is_probed) = (Vec::new(), false);
+    let mut not_tested = Vec::new();
+    let mut is_probed = false;
     for (op, read) in history.observations::<TopicRead>() {
         let mut check = ReadCheck {
             op,
@@ -67,13 +72,13 @@ pub(crate) fn check(history: &History, sink: &mut FindingSink) -> Option<Vec<Str
         check.order(guarantees);
         is_probed |= read.is_probed;
         if read.is_probed && can_send {
-            gaps.extend(check.progress());
+            not_tested.extend(check.progress());
         }
     }
     if !is_probed {
-        gaps.push("no changing topic could be read after the faults".to_owned());
+        not_tested.push("no changing topic could be read after the faults".to_owned());
     }
-    Some(gaps)
+    Some(not_tested)
 }
 
 /// Returns whether a producer crashed or reported a fatal error. Other checks report both.
@@ -107,7 +112,8 @@ impl<'a> ReadCheck<'a> {
 
     /// Iterates over the sends to the partition that began once every broker had its topic.
     fn sends(&self) -> impl Iterator<Item = &'a TopicWrite> + use<'a> {
-        let (read, writes) = (self.read, self.writes.values().map(|(_, write)| write));
+        let read = self.read;
+        let writes = self.writes.values().map(|(_, write)| write);
         writes.filter(move |write| write.key == read.key && write.from_ns >= read.from_ns)
     }
 
@@ -123,7 +129,8 @@ impl<'a> ReadCheck<'a> {
     }
 
     fn records(&mut self, guarantees: &Guarantees) {
-        let (read, mut offsets) = (self.read, BTreeMap::new());
+        let read = self.read;
+        let mut offsets = BTreeMap::new();
         let may_repeat = guarantees
             .permits(Anomaly::Duplicate, Scope::Retried)
             .is_some();
@@ -137,7 +144,8 @@ impl<'a> ReadCheck<'a> {
                     (write.outcome == Outcome::Fail).then(|| "was refused".to_owned())
                 }
             };
-            let (key, record) = (&read.key, display(value));
+            let key = &read.key;
+            let record = display(value);
             if let Some(problem) = problem {
                 let message =
                     format!("{key} has record {record} at offset {offset}, which {problem}.");
@@ -221,10 +229,8 @@ impl<'a> ReadCheck<'a> {
         if self.sends().any(|send| send.outcome == Outcome::Ok) {
             return None;
         }
-        let (key, limit_ns) = (
-            &self.read.key,
-            self.read.from_ns.saturating_add(FOLLOW_LIMIT_NS),
-        );
+        let key = &self.read.key;
+        let limit_ns = self.read.from_ns.saturating_add(FOLLOW_LIMIT_NS);
         let mut writes = self.writes.values().map(|(_, write)| write);
         let control = writes.find(|write| {
             write.outcome == Outcome::Ok
@@ -304,13 +310,13 @@ mod tests {
         header.guarantees.settings = settings;
         let history = History::new(Some(header), ops.collect()).unwrap();
         let mut sink = FindingSink::default();
-        let gaps = check(&history, &mut sink).unwrap().len();
+        let not_tested = check(&history, &mut sink).unwrap().len();
         (
             sink.findings
                 .iter()
                 .map(|finding| finding.anomaly)
                 .collect(),
-            gaps,
+            not_tested,
         )
     }
 

@@ -7,7 +7,7 @@ use super::{AnomalyCheck, Detector};
 use crate::anomalies::FindingSink;
 use crate::facts::Facts;
 
-/// Why a crash is attributed to the client.
+/// Why the client is responsible for a crash.
 pub const EVIDENCE: &str =
     "The process aborted or crashed, which no response of a broker justifies.";
 

@@ -43,14 +43,13 @@ fn compare(
     let start = left.start.max(right.start);
     // The comparison includes the barrier record.
     let end = left.end.min(right.end).min(barrier.saturating_add(1));
-    let within = |record: &(i64, i64)| {
-        let is_covered = left.covers(record.0) && right.covers(record.0);
-        record.0 >= start && record.0 < end && is_covered
+    let within = |&(offset, _): &(i64, i64)| {
+        (start..end).contains(&offset) && left.covers(offset) && right.covers(offset)
     };
     let mut left = left.records(&partition.reads).filter(within).peekable();
     let mut right = right.records(&partition.reads).filter(within).peekable();
     let compacted = |&(offset, value): &(i64, i64), other: Option<&(i64, i64)>| {
-        other.is_none_or(|other| other.0 > offset)
+        other.is_none_or(|&(next, _)| next > offset)
             && partition.cleanup.is_compacted()
             && partition.is_removable(offset, value)
     };
@@ -76,10 +75,13 @@ fn difference(left: Option<(i64, i64)>, right: Option<(i64, i64)>) -> Difference
     let offset = left
         .into_iter()
         .chain(right)
-        .map(|record| record.0)
+        .map(|(offset, _)| offset)
         .min()
         .unwrap_or(0);
-    let at = |record: Option<(i64, i64)>| record.filter(|r| r.0 == offset).map(|r| r.1);
+    let at = |record: Option<(i64, i64)>| {
+        let (found, value) = record?;
+        (found == offset).then_some(value)
+    };
     Difference {
         offset,
         left: at(left),
@@ -103,7 +105,7 @@ fn report(
     let ops = [first, other].map(|row| facts.op(partition.reads[row as usize].completion));
     let agrees = |op, value: Option<i64>| match value {
         Some(value) => witness::reads_at(op, partition.key, offset, value),
-        None => !witness::records(op, partition.key).any(|record| record.0 == offset),
+        None => !witness::records(op, partition.key).any(|(found, _)| found == offset),
     };
     let proved = difference.left != difference.right
         && agrees(ops[0], difference.left)

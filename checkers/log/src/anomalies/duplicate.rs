@@ -49,7 +49,7 @@ fn duplicates_in_ok_ops(partition: &Partition<'_>) -> impl Iterator<Item = i64> 
 /// Returns the lowest and highest offset at which the record was acknowledged or read.
 fn observed_range(send: &Send) -> Option<(i64, i64)> {
     let mut span = send.read_offsets;
-    if let Some(offset) = send.offset.filter(|_| send.acked()) {
+    if let Some(offset) = send.acked_offset() {
         crate::facts::records::widen(&mut span, offset);
     }
     span
@@ -92,10 +92,10 @@ fn observers_at(
     observers: &[(usize, i64, u32)],
     index: usize,
 ) -> impl Iterator<Item = (i64, u32)> + '_ {
-    let first = observers.partition_point(|observer| observer.0 < index);
+    let first = observers.partition_point(|&(send, ..)| send < index);
     observers[first..]
         .iter()
-        .take_while(move |observer| observer.0 == index)
+        .take_while(move |&&(send, ..)| send == index)
         .map(|&(_, offset, position)| (offset, position))
 }
 
@@ -112,22 +112,35 @@ fn report(
             || witness::sends_at(op, partition.key, offset, send.value)
     };
     let proved = observers.len() > 1 && observers.iter().all(confirms);
-    let offsets: Vec<String> = observers.iter().map(|seen| seen.0.to_string()).collect();
+    let offsets: Vec<String> = observers
+        .iter()
+        .map(|(offset, _)| offset.to_string())
+        .collect();
     let attempts = match send.attempts {
         0 => String::new(),
         1 => " It was sent once.".to_owned(),
         attempts => format!(" It was sent {attempts} times."),
     };
-    let mut ops: Vec<u64> = observers.iter().map(|seen| facts.index(seen.1)).collect();
+    let mut ops: Vec<u64> = observers
+        .iter()
+        .map(|&(_, position)| facts.index(position))
+        .collect();
     ops.dedup();
     let follows_expiry = |&(offset, position): &(i64, u32)| {
         partition.may_have_forgotten(facts.history, send, (offset, facts.op(position).time))
+    };
+    let scope = if !was_resent(facts, send, observers.len()) {
+        Scope::Any
+    } else if observers.iter().skip(1).all(follows_expiry) {
+        Scope::Expired
+    } else {
+        Scope::Retried
     };
     sink.add(
         proved,
         Finding {
             key: partition.key.to_owned(),
-            offset: observers.first().map(|seen| seen.0),
+            offset: observers.first().map(|&(offset, _)| offset),
             values: vec![send.value],
             ops,
             time_ns: facts.op(send.invoke).time,
@@ -137,11 +150,7 @@ fn report(
                 partition.key,
                 offsets.join(", "),
             ),
-            scope: match was_resent(facts, send, observers.len()) {
-                true if observers.iter().skip(1).all(follows_expiry) => Scope::Expired,
-                true => Scope::Retried,
-                false => Scope::Any,
-            },
+            scope,
             ..Finding::of(CHECK.anomaly)
         },
     );

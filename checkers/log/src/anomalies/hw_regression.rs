@@ -21,8 +21,32 @@ pub(super) const CHECK: AnomalyCheck = AnomalyCheck {
     find: Detector::Partition(find),
 };
 
-/// (replica, incarnation, leader epoch): the scope in which a high watermark is monotonic.
-pub(super) type ReplicaEpoch = (i32, u64, i32);
+/// The scope in which a high watermark is monotonic.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct ReplicaEpoch {
+    replica: i32,
+    incarnation: u64,
+    leader_epoch: i32,
+}
+
+impl ReplicaEpoch {
+    /// Returns the scope of a successful read whose response names its replica and leader epoch.
+    pub(super) fn of(read: &Read<'_>) -> Option<Self> {
+        let info = read.info?;
+        let is_known = read.ok && info.replica >= 0 && info.leader_epoch >= 0;
+        is_known.then_some(Self {
+            replica: info.replica,
+            incarnation: info.incarnation,
+            leader_epoch: info.leader_epoch,
+        })
+    }
+
+    /// Returns whether the replica can have been the leader of `partition` in this epoch.
+    pub(super) fn may_lead(self, facts: &Facts<'_>, partition: &Partition<'_>) -> bool {
+        let leaders = &facts.timeline.leaders;
+        leaders.may_lead(partition.key, self.leader_epoch.into(), self.replica.into())
+    }
+}
 
 fn find(facts: &Facts<'_>, partition: &Partition<'_>, sink: &mut FindingSink) {
     let mut highest: BTreeMap<ReplicaEpoch, (i64, u32)> = BTreeMap::new();
@@ -40,13 +64,9 @@ fn find(facts: &Facts<'_>, partition: &Partition<'_>, sink: &mut FindingSink) {
                 let Some((epoch, hw)) = epoch(read) else {
                     continue;
                 };
-                if let Some((floor, earlier_row)) =
-                    floors[row as usize].filter(|floor| floor.0 > hw)
-                    && facts.timeline.leaders.may_lead(
-                        partition.key,
-                        i64::from(epoch.2),
-                        i64::from(epoch.0),
-                    )
+                if let Some((floor, earlier_row)) = floors[row as usize]
+                    && floor > hw
+                    && epoch.may_lead(facts, partition)
                 {
                     let before = facts.op(partition.reads[earlier_row as usize].completion);
                     report(
@@ -58,9 +78,8 @@ fn find(facts: &Facts<'_>, partition: &Partition<'_>, sink: &mut FindingSink) {
                         sink,
                     );
                 }
-                let newest = highest.entry(epoch).or_insert((hw, row));
-                if hw > newest.0 {
-                    *newest = (hw, row);
+                if highest.get(&epoch).is_none_or(|&(highest, _)| hw > highest) {
+                    highest.insert(epoch, (hw, row));
                 }
             }
             Event::SendInvoked(_) | Event::SendReturned(_) => {}
@@ -69,9 +88,9 @@ fn find(facts: &Facts<'_>, partition: &Partition<'_>, sink: &mut FindingSink) {
 }
 
 fn epoch(read: &Read<'_>) -> Option<(ReplicaEpoch, i64)> {
-    let info = read.info.filter(|_| read.ok)?;
-    let proved = info.hw >= 0 && info.replica >= 0 && info.leader_epoch >= 0;
-    proved.then_some(((info.replica, info.incarnation, info.leader_epoch), info.hw))
+    let epoch = ReplicaEpoch::of(read)?;
+    let hw = read.info?.hw;
+    (hw >= 0).then_some((epoch, hw))
 }
 
 fn report(
@@ -103,6 +122,6 @@ fn report(
                 partition.key, first.replica, first.leader_epoch,
             ),
             ..Finding::of(CHECK.anomaly)
-},
+        },
     );
 }

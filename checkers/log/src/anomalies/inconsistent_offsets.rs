@@ -40,8 +40,8 @@ fn find(facts: &Facts<'_>, partition: &Partition<'_>, sink: &mut FindingSink) {
     index_acks(partition, &mut acked, &mut conflicts);
     index_reads(partition, &mut polled, &mut conflicts);
     for (rank, (ack, read)) in acked.iter().zip(&polled).enumerate() {
-        if let (Some(ack), Some(read)) = (ack, read)
-            && ack.0 != read.0
+        if let (Some((acked_value, _)), Some((read_value, _))) = (ack, read)
+            && acked_value != read_value
         {
             conflicts.entry(partition.offsets.number(rank)).or_default();
         }
@@ -61,14 +61,14 @@ fn index_acks(
     conflicts: &mut BTreeMap<i64, Conflict>,
 ) {
     for (row, send) in partition.sends.iter().enumerate() {
-        let Some(offset) = send.offset.filter(|_| send.acked()) else {
+        let Some(offset) = send.acked_offset() else {
             continue;
         };
         let Some(rank) = partition.offsets.rank(offset) else {
             continue;
         };
-        let first = acked[rank].get_or_insert((send.value, row as u32));
-        if first.0 != send.value {
+        let (first, _) = *acked[rank].get_or_insert((send.value, row as u32));
+        if first != send.value {
             let conflict = conflicts.entry(offset).or_default();
             conflict.acks.entry(send.value).or_insert(row as u32);
         }
@@ -93,8 +93,8 @@ fn index_reads(
             let Some(rank) = partition.offsets.rank(offset) else {
                 continue;
             };
-            let first = polled[rank].get_or_insert((value, row as u32));
-            if first.0 != value {
+            let (first, _) = *polled[rank].get_or_insert((value, row as u32));
+            if first != value {
                 let conflict = conflicts.entry(offset).or_default();
                 conflict.reads.entry(value).or_insert(row as u32);
             }
@@ -127,8 +127,14 @@ fn report(
             || witness::sends_at(op, partition.key, offset, value)
     };
     let proved = values.len() > 1 && observers.len() > 1 && observers.iter().all(observed);
-    let time_ns = observers.iter().map(|seen| facts.op(seen.1).time).min();
-    let mut ops: Vec<u64> = observers.iter().map(|seen| facts.index(seen.1)).collect();
+    let time_ns = observers
+        .iter()
+        .map(|&(_, position)| facts.op(position).time)
+        .min();
+    let mut ops: Vec<u64> = observers
+        .iter()
+        .map(|&(_, position)| facts.index(position))
+        .collect();
     ops.sort_unstable();
     sink.add(
         proved,

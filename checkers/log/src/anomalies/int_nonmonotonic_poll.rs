@@ -21,7 +21,9 @@ fn find(facts: &Facts<'_>, partition: &Partition<'_>, sink: &mut FindingSink) {
             continue;
         }
         for pair in read.records.windows(2) {
-            if pair[0].0 >= pair[1].0 {
+            if let [(earlier, _), (later, _)] = pair
+                && earlier >= later
+            {
                 report(facts, partition, read.completion, pair[0], pair[1], sink);
             }
         }
@@ -39,17 +41,19 @@ fn report(
     let op = facts.op(position);
     let mut records = witness::records(op, partition.key).skip_while(|&record| record != before);
     let proved = records.next() == Some(before) && records.any(|record| record == after);
+    let (earlier_offset, earlier_value) = before;
+    let (later_offset, later_value) = after;
     sink.add(
         proved,
         Finding {
             key: partition.key.to_owned(),
-            offset: Some(after.0),
-            values: vec![before.1, after.1],
+            offset: Some(later_offset),
+            values: vec![earlier_value, later_value],
             ops: vec![op.index],
             time_ns: op.time,
             message: format!(
-                "One poll of {} returned offset {} followed by offset {}.",
-                partition.key, before.0, after.0,
+                "One poll of {} returned offset {earlier_offset} followed by offset {later_offset}.",
+                partition.key,
             ),
             ..Finding::of(CHECK.anomaly)
         },

@@ -37,8 +37,8 @@ pub(super) fn skipped(
     for hole in &partition.holes {
         if hole.inner == inner && is_skip(partition, hole) {
             let records = partition.reads[hole.read as usize].records;
-            let above = records.partition_point(|record| record.0 < hole.offset);
-            let gap = records.get(above).map_or(i64::MAX, |record| record.0);
+            let above = records.partition_point(|&(offset, _)| offset < hole.offset);
+            let gap = records.get(above).map_or(i64::MAX, |&(offset, _)| offset);
             gaps.entry((hole.read, gap)).or_default().push(hole);
         }
     }

@@ -39,15 +39,15 @@ fn find(facts: &Facts<'_>, partition: &Partition<'_>, sink: &mut FindingSink) {
         writer.extend(txn.values.iter().map(|&value| (value, index)));
     }
     for read in partition.reads.iter().filter(|read| read.ok) {
-        let Some(&record) = read.records.last() else {
+        let Some(&(offset, value)) = read.records.last() else {
             continue;
         };
-        let Some(txn) = writer.get(&record.1).map(|&index| &transactions[index]) else {
+        let Some(txn) = writer.get(&value).map(|&index| &transactions[index]) else {
             continue;
         };
         let last = txn.values.last().copied();
-        if last != Some(record.1) && txn.invoke != read.invoke {
-            report(facts, partition, read, txn, record, sink);
+        if last != Some(value) && txn.invoke != read.invoke {
+            report(facts, partition, read, txn, (offset, value), sink);
         }
     }
 }

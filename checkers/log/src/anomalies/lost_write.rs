@@ -29,7 +29,8 @@ pub(super) const CHECK: AnomalyCheck = AnomalyCheck {
 
 fn find(facts: &Facts<'_>, partition: &Partition<'_>, sink: &mut FindingSink) {
     if partition.has_final_log() {
-        let (sends, mut values) = (partition.sends.iter(), witness::ReadValues::default());
+        let sends = partition.sends.iter();
+        let mut values = witness::ReadValues::default();
         for send in sends.filter(|send| partition.is_lost(send)) {
             if let Some(log) = partition.covering_log(send, send.offset) {
                 report_missing(facts, partition, log, send, &mut values, sink);
@@ -215,8 +216,8 @@ fn below_highest_read<'p>(partition: &'p Partition<'_>) -> impl Iterator<Item = 
         .sends
         .iter()
         .filter_map(|send| {
-            let first = send.read_offsets?.0;
-            let acked = send.offset.filter(|_| send.acked());
+            let first = send.lowest_read_offset()?;
+            let acked = send.acked_offset();
             Some((
                 acked.map_or(first, |acked| acked.min(first)),
                 send.first_read,

@@ -56,30 +56,30 @@ fn report(
             let record = right.iter().find(|record| lacks(left, record))?;
             Some((*record, other, first))
         });
-    let Some((record, present_in, absent_from)) = difference else {
+    let Some(((offset, value), present_in, absent_from)) = difference else {
         return;
     };
     let covering_op = |log: &FinalLog<'_>| {
-        let row = log.covering(record.0)?;
+        let row = log.covering(offset)?;
         Some(facts.op(partition.reads[row as usize].completion))
     };
     let (Some(present), Some(missing)) = (covering_op(present_in), covering_op(absent_from)) else {
         return;
     };
-    let proved = witness::reads_at(present, partition.key, record.0, record.1)
-        && !witness::reads_at(missing, partition.key, record.0, record.1);
+    let proved = witness::reads_at(present, partition.key, offset, value)
+        && !witness::reads_at(missing, partition.key, offset, value);
     sink.add(
         proved,
         Finding {
             key: partition.key.to_owned(),
-            offset: Some(record.0),
-            values: vec![record.1],
+            offset: Some(offset),
+            values: vec![value],
             ops: vec![present.index, missing.index],
             time_ns: missing.time,
             message: format!(
                 "After writes stopped, {} has a record at offset {} of {} that {} does not have.",
                 present_in.name(),
-                record.0,
+                offset,
                 partition.key,
                 absent_from.name(),
             ),

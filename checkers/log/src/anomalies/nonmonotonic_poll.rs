@@ -56,7 +56,8 @@ pub(super) fn report(
     sink: &mut FindingSink,
 ) {
     let (before, after) = (facts.op(step.before), facts.op(step.after));
-    let (from, to) = (step.last.0, step.first.0);
+    let (from, last_value) = step.last;
+    let (to, first_value) = step.first;
     let (is_jump, jump) = match direction {
         Direction::Backward => (from >= to, format!("then went back to offset {to}")),
         Direction::Forward => (
@@ -64,15 +65,15 @@ pub(super) fn report(
             format!("continued at offset {to}, skipping existing records"),
         ),
     };
-    let proved = witness::reads_at(before, partition.key, step.last.0, step.last.1)
-        && witness::reads_at(after, partition.key, step.first.0, step.first.1)
+    let proved = witness::reads_at(before, partition.key, from, last_value)
+        && witness::reads_at(after, partition.key, to, first_value)
         && is_jump;
     sink.add(
         proved,
         Finding {
             key: partition.key.to_owned(),
-            offset: Some(step.first.0),
-            values: vec![step.last.1, step.first.1],
+            offset: Some(to),
+            values: vec![last_value, first_value],
             ops: vec![before.index, after.index],
             time_ns: after.time,
             message: format!(
@@ -119,12 +120,14 @@ pub(super) fn steps(facts: &Facts<'_>, partition: &Partition<'_>) -> Vec<PollTra
                     continue;
                 };
                 if let Some(&(before, record)) = last.get(&read.process) {
+                    let (from, _) = record;
+                    let (to, _) = first;
                     steps.push(PollTransition {
                         before,
                         last: record,
                         after: read.completion,
                         first,
-                        delta: index(first.0) - index(record.0),
+                        delta: index(to) - index(from),
                     });
                 }
                 if read.ok {
@@ -153,8 +156,8 @@ fn events<'p, 'h>(facts: &Facts<'h>, partition: &'p Partition<'h>) -> Vec<Consum
             events.push((position, ConsumerEvent::Revoked(process)));
         }
     }
-    events.sort_by_key(|event| event.0);
-    events.into_iter().map(|event| event.1).collect()
+    events.sort_by_key(|&(position, _)| position);
+    events.into_iter().map(|(_, event)| event).collect()
 }
 
 /// Returns the process of `op` if `op` completes an assignment that excludes partition `key`.

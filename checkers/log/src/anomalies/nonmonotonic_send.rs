@@ -64,8 +64,8 @@ fn events(facts: &Facts<'_>, partition: &Partition<'_>) -> Vec<ProducerEvent> {
             events.push((position, ProducerEvent::Revoked(process)));
         }
     }
-    events.sort_by_key(|event| event.0);
-    events.into_iter().map(|event| event.1).collect()
+    events.sort_by_key(|&(position, _)| position);
+    events.into_iter().map(|(_, event)| event).collect()
 }
 
 fn report(

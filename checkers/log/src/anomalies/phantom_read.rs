@@ -23,9 +23,16 @@ fn find(facts: &Facts<'_>, partition: &Partition<'_>, sink: &mut FindingSink) {
     let mut reported = BTreeSet::new();
     for &(row, index) in &partition.phantoms {
         let read = &partition.reads[row as usize];
-        let record = read.records[index as usize];
-        if reported.insert(record.1) {
-            report(facts, partition, read.completion, None, record, sink);
+        let (offset, value) = read.records[index as usize];
+        if reported.insert(value) {
+            report(
+                facts,
+                partition,
+                read.completion,
+                None,
+                (offset, value),
+                sink,
+            );
         }
     }
     for send in &partition.sends {
@@ -36,7 +43,7 @@ fn find(facts: &Facts<'_>, partition: &Partition<'_>, sink: &mut FindingSink) {
         if send.barrier || send.first_read == NEVER || read.completion > send.invoke {
             continue;
         }
-        if let Some(&record) = read.records.iter().find(|record| record.1 == send.value) {
+        if let Some(&record) = read.records.iter().find(|(_, value)| *value == send.value) {
             report(
                 facts,
                 partition,

@@ -74,7 +74,7 @@ fn find_own_reads(facts: &Facts<'_>, sink: &mut FindingSink) {
         }
         for (key, list) in op.value.polled().into_iter().flatten() {
             let mut sends = op.value.sends().iter().filter(|send| send.key == *key);
-            let own = |value: i64| list.iter().find(|record| record.1 == value);
+            let own = |value: i64| list.iter().find(|(_, read)| *read == value);
             if let Some(&record) = sends.find_map(|send| own(send.value)) {
                 report(op, key, record, sink);
             }

@@ -94,9 +94,10 @@ fn inversions<'p>(partition: &'p Partition<'_>) -> Vec<Inversion<'p>> {
 /// Returns the lowest offset at which a record was read, unless that copy was later truncated.
 /// Offsets from before and after a truncation cannot be compared.
 fn first_offset(partition: &Partition<'_>, send: &Send) -> Option<i64> {
-    let (offset, _) = send
-        .read_offsets
-        .filter(|_| !send.barrier && send.outcome != Outcome::Fail)?;
+    if send.barrier || send.outcome == Outcome::Fail {
+        return None;
+    }
+    let offset = send.lowest_read_offset()?;
     let survived = match partition.known[partition.offsets.rank(offset)?] {
         Some(value) => value == send.value,
         // Retention and compaction leave an offset empty, whereas truncation reuses it or ends
@@ -127,7 +128,7 @@ impl Coverage {
             .iter()
             .filter(|read| read.ok)
             .flat_map(|read| read.records);
-        for rank in records.filter_map(|record| partition.offsets.rank(record.0)) {
+        for rank in records.filter_map(|&(offset, _)| partition.offsets.rank(offset)) {
             is_read[rank] = true;
         }
         let ranks = (0..is_read.len()).filter(|&rank| is_read[rank]);
@@ -146,13 +147,16 @@ impl Coverage {
 }
 
 fn floors(partition: &Partition<'_>) -> Vec<i64> {
-    let (mut floors, mut free) = (vec![0; partition.sends.len()], 0);
+    let mut floors = vec![0; partition.sends.len()];
+    let mut free = 0;
     for &event in &partition.events {
         match event {
             Event::SendInvoked(row) => floors[row as usize] = free,
             Event::SendReturned(row) => {
                 let send = &partition.sends[row as usize];
-                if let Some(offset) = first_offset(partition, send).filter(|_| is_confirmed(send)) {
+                if is_confirmed(send)
+                    && let Some(offset) = first_offset(partition, send)
+                {
                     free = offset.saturating_add(1).max(free);
                 }
             }

@@ -30,30 +30,34 @@ fn find(facts: &Facts<'_>, partition: &Partition<'_>, sink: &mut FindingSink) {
     for &event in &partition.events {
         match event {
             Event::ReadInvoked(row) => {
-                let epoch = epoch(&partition.reads[row as usize]);
+                let epoch = ReplicaEpoch::of(&partition.reads[row as usize]);
                 floors[row as usize] = epoch.and_then(|epoch| highest.get(&epoch).copied());
             }
             Event::ReadReturned(row) => {
                 let read = &partition.reads[row as usize];
-                let Some(epoch) = epoch(read) else { continue };
+                let Some(epoch) = ReplicaEpoch::of(read) else {
+                    continue;
+                };
                 let hw = read.info.map_or(-1, |info| info.hw);
-                if let Some((record, earlier_row)) = floors[row as usize]
-                    && hw >= 0
-                    && record.0 >= hw
-                    && facts.timeline.leaders.may_lead(
-                        partition.key,
-                        i64::from(epoch.2),
-                        i64::from(epoch.0),
-                    )
+                if let Some(((offset, value), earlier_row)) = floors[row as usize]
+                    && (0..=offset).contains(&hw)
+                    && epoch.may_lead(facts, partition)
                 {
                     let before = &partition.reads[earlier_row as usize];
-                    report(facts, partition, (before, record), (read, hw), sink);
+                    report(
+                        facts,
+                        partition,
+                        (before, (offset, value)),
+                        (read, hw),
+                        sink,
+                    );
                 }
-                if let Some(&last) = read.records.last() {
-                    let entry = highest.entry(epoch).or_insert((last, row));
-                    if last.0 > entry.0.0 {
-                        *entry = (last, row);
-                    }
+                if let Some(&(last, value)) = read.records.last()
+                    && highest
+                        .get(&epoch)
+                        .is_none_or(|&((offset, _), _)| last > offset)
+                {
+                    highest.insert(epoch, ((last, value), row));
                 }
             }
             Event::SendInvoked(_) | Event::SendReturned(_) => {}
@@ -61,41 +65,35 @@ fn find(facts: &Facts<'_>, partition: &Partition<'_>, sink: &mut FindingSink) {
     }
 }
 
-fn epoch(read: &Read<'_>) -> Option<ReplicaEpoch> {
-    let info = read.info.filter(|_| read.ok)?;
-    let proved = info.replica >= 0 && info.leader_epoch >= 0;
-    proved.then_some((info.replica, info.incarnation, info.leader_epoch))
-}
-
 fn report(
     facts: &Facts<'_>,
     partition: &Partition<'_>,
-    (before, record): (&Read<'_>, (i64, i64)),
+    (before, (offset, value)): (&Read<'_>, (i64, i64)),
     (after, hw): (&Read<'_>, i64),
     sink: &mut FindingSink,
 ) {
     let (first, second) = (facts.op(before.completion), facts.op(after.completion));
     let proved = before.completion < after.invoke
-        && witness::reads_at(first, partition.key, record.0, record.1)
+        && witness::reads_at(first, partition.key, offset, value)
         && second
             .reads
             .get(partition.key)
             .is_some_and(|info| info.hw == hw)
-        && epoch(before) == epoch(after);
+        && ReplicaEpoch::of(before) == ReplicaEpoch::of(after);
     let replica = after.info.map_or(-1, |info| info.replica);
     sink.add(
         proved,
         Finding {
             key: partition.key.to_owned(),
-            offset: Some(record.0),
-            values: vec![record.1],
+            offset: Some(offset),
+            values: vec![value],
             ops: vec![first.index, second.index],
             time_ns: first.time,
             message: format!(
-                "A read of {} from replica {replica} returned offset {}, but the replica later reported high watermark {hw} in the same leader epoch.",
-                partition.key, record.0,
+                "A read of {} from replica {replica} returned offset {offset}, but the replica later reported high watermark {hw} in the same leader epoch.",
+                partition.key,
             ),
             ..Finding::of(CHECK.anomaly)
-},
+        },
     );
 }

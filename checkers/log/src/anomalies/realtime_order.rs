@@ -35,28 +35,47 @@ enum KeySource {
     Read(u32),
 }
 
+/// The highest order key so far, and the operation that has it.
+struct Newest {
+    key: i128,
+    source: KeySource,
+}
+
+impl Newest {
+    fn raise(&mut self, key: i128, source: KeySource) {
+        if key > self.key {
+            *self = Self { key, source };
+        }
+    }
+}
+
 fn find(facts: &Facts<'_>, partition: &Partition<'_>, sink: &mut FindingSink) {
-    let mut newest = (0_i128, KeySource::None);
+    let mut newest = Newest {
+        key: 0,
+        source: KeySource::None,
+    };
     for &event in &partition.events {
         match event {
             Event::SendInvoked(row) => {
                 let send = &partition.sends[row as usize];
                 if let Some((_, high)) = partition.offset_range(send)
-                    && newest.0 > read_key(high)
+                    && newest.key > read_key(high)
                 {
-                    report(facts, partition, newest.1, send, high, sink);
+                    report(facts, partition, newest.source, send, high, sink);
                 }
             }
             Event::SendReturned(row) => {
                 let send = &partition.sends[row as usize];
                 if let Some(offset) = confirmed_offset(partition, send) {
-                    raise(&mut newest, append_key(offset), KeySource::Send(row));
+                    newest.raise(append_key(offset), KeySource::Send(row));
                 }
             }
             Event::ReadReturned(row) => {
                 let read = &partition.reads[row as usize];
-                if let Some(last) = last_known_offset(partition, read).filter(|_| read.ok) {
-                    raise(&mut newest, read_key(last), KeySource::Read(row));
+                if read.ok
+                    && let Some(last) = last_known_offset(partition, read)
+                {
+                    newest.raise(read_key(last), KeySource::Read(row));
                 }
             }
             Event::ReadInvoked(_) => {}
@@ -77,20 +96,16 @@ pub(crate) fn read_key(last: i64) -> i128 {
     append_key(last) + 1
 }
 
-fn raise(newest: &mut (i128, KeySource), key: i128, source: KeySource) {
-    if key > newest.0 {
-        *newest = (key, source);
-    }
-}
-
 /// Returns an offset at which an acknowledged record was already stored when its send completed.
 ///
 /// The surviving copy of a retried record may have been appended after the acknowledgment, so it
 /// counts only if it is at the acknowledged offset.
 pub(crate) fn confirmed_offset(partition: &Partition<'_>, send: &Send) -> Option<i64> {
     // An indeterminate send has no completion time, even if reads prove that it took effect.
-    let completed = send.acked() && send.outcome == Outcome::Ok;
-    let (low, high) = partition.offset_range(send).filter(|_| completed)?;
+    if !send.acked() || send.outcome != Outcome::Ok {
+        return None;
+    }
+    let (low, high) = partition.offset_range(send)?;
     let is_acked_copy = send
         .offset
         .is_some_and(|offset| offset == low || offset == high);
@@ -195,7 +210,7 @@ impl Proof<'_, '_> {
             None => witness::acknowledges(facts.op(self.late.completion), key, value),
         };
         let reaches = before.kind == OpType::Ok
-            && (witness::records(before, key).any(|record| record.0 == self.earlier_offset)
+            && (witness::records(before, key).any(|(offset, _)| offset == self.earlier_offset)
                 || sends_to(before, key));
         is_stored
             && reaches

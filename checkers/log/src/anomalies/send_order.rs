@@ -55,7 +55,7 @@ pub(super) fn groups(partition: &Partition<'_>) -> Vec<Group> {
 }
 
 fn located(partition: &Partition<'_>, dense: &[u32], row: u32, send: &Send) -> Option<LocatedSend> {
-    let read = send.read_offsets.map(|at| at.0);
+    let read = send.lowest_read_offset();
     let offset = send.offset.or(read)?;
     let rank = partition.offsets.rank(offset)?;
     Some(LocatedSend {

@@ -154,15 +154,15 @@ pub(crate) fn pairs(facts: &Facts<'_>, partition: &Partition<'_>, trust_hw: bool
             Event::SendReturned(row) => {
                 let send = &partition.sends[row as usize];
                 if let Some(at) = confirmed_offset(partition, send) {
-                    let floor = floors.entry(sessions.by_send[row as usize]).or_default();
-                    raise(&mut floor.0, append_key(at), at, Row::Send(row));
+                    let (appended, _) = floors.entry(sessions.by_send[row as usize]).or_default();
+                    raise(appended, append_key(at), at, Row::Send(row));
                 }
             }
             Event::ReadReturned(row) => {
                 let poll = &partition.reads[row as usize];
                 if poll.ok && !poll.is_final {
-                    let floor = floors.entry(sessions.by_read[row as usize]).or_default();
-                    raise_read(&mut floor.1, partition, poll, row, trust_hw);
+                    let (_, read) = floors.entry(sessions.by_read[row as usize]).or_default();
+                    raise_read(read, partition, poll, row, trust_hw);
                 }
             }
         }
@@ -306,7 +306,7 @@ fn end_of(partition: &Partition<'_>, op_row: Row) -> u32 {
 /// Returns whether the recorded operation supports that the partition had reached `offset`.
 fn reaches(op: &Op, key: &str, offset: i64) -> bool {
     let sent = op.value.sends().iter().any(|send| send.key == key);
-    let seen = witness::records(op, key).any(|record| record.0 >= offset);
+    let seen = witness::records(op, key).any(|(read, _)| read >= offset);
     let watermark = op.reads.get(key).is_some_and(|info| info.hw > offset);
     sent || seen || watermark
 }

@@ -51,10 +51,11 @@ fn sweep(partition: &Partition<'_>, mut visit: impl FnMut(&Send, u32)) {
             Event::ReadInvoked(row) => floors[row as usize] = newest,
             Event::SendReturned(row) => {
                 let send = &partition.sends[row as usize];
-                let offset = send
-                    .offset
-                    .filter(|_| send.acked() && partition.is_orderable(send));
-                if let Some(offset) = offset.filter(|&offset| offset > newest.0) {
+                let (newest_offset, _) = newest;
+                if let Some(offset) = send.acked_offset()
+                    && offset > newest_offset
+                    && partition.is_orderable(send)
+                {
                     newest = (offset, row);
                 }
             }

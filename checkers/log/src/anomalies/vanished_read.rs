@@ -100,8 +100,8 @@ fn find_skipped(facts: &Facts<'_>, partition: &Partition<'_>, sink: &mut Finding
 }
 
 fn offset_in(read: &Read<'_>, value: i64) -> Option<i64> {
-    let record = read.records.iter().find(|record| record.1 == value);
-    record.map(|record| record.0)
+    let record = read.records.iter().find(|(_, found)| *found == value);
+    record.map(|&(offset, _)| offset)
 }
 
 fn report(

@@ -33,8 +33,8 @@ pub(super) fn reads_at(op: &Op, key: &str, offset: i64, value: i64) -> bool {
 /// Returns the value that `op` read at `offset` of `key`, if its records are in order.
 pub(super) fn value_at(op: &Op, key: &str, offset: i64) -> Option<i64> {
     let list = list(op, key);
-    let record = list.get(list.partition_point(|record| record.0 < offset))?;
-    (record.0 == offset).then_some(record.1)
+    let &(found, value) = list.get(list.partition_point(|&(read, _)| read < offset))?;
+    (found == offset).then_some(value)
 }
 
 /// The values that reads of one partition returned, by the index of the read. Sorting them once keeps
@@ -46,7 +46,7 @@ impl ReadValues {
     /// Returns the same as [`reads_value`].
     pub(super) fn contains(&mut self, op: &Op, key: &str, value: i64) -> bool {
         let values = self.0.entry(op.index).or_insert_with(|| {
-            let mut values = Vec::from_iter(records(op, key).map(|record| record.1));
+            let mut values = Vec::from_iter(records(op, key).map(|(_, value)| value));
             values.sort_unstable();
             values
         });
@@ -56,18 +56,18 @@ impl ReadValues {
 
 /// Returns whether `op` read `value` at any offset of `key`.
 pub(super) fn reads_value(op: &Op, key: &str, value: i64) -> bool {
-    records(op, key).any(|record| record.1 == value)
+    records(op, key).any(|(_, read)| read == value)
 }
 
 /// Returns whether `op` read a range of `key` that includes `offset`, without a record at `offset`.
 pub(super) fn skips(op: &Op, key: &str, offset: i64) -> bool {
     let from = match op.reads.get(key) {
         Some(info) => Some(info.from),
-        None => records(op, key).map(|record| record.0).min(),
+        None => records(op, key).map(|(read, _)| read).min(),
     };
     from.is_some_and(|from| from <= offset)
-        && records(op, key).any(|record| record.0 > offset)
-        && !records(op, key).any(|record| record.0 == offset)
+        && records(op, key).any(|(read, _)| read > offset)
+        && !records(op, key).any(|(read, _)| read == offset)
 }
 
 /// Returns the (offset, value) pairs that `op` read from `key`.

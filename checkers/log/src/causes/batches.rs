@@ -1,4 +1,4 @@
-//! Attributes duplicates and reordering by the headers of the stored batches.
+//! Finds the cause of duplicates and reordering from the headers of the stored batches.
 //!
 //! The producer writes the producer id, epoch and sequence, and the batch CRC covers them. Within
 //! one id and epoch a broker must append each sequence once and in order, and it must reject older
@@ -14,7 +14,7 @@ use crate::facts::copies::StoredCopy;
 /// The maximum number of copies listed in the evidence.
 const COPIES_LISTED: usize = 4;
 
-/// Attributes a record with several `copies`. Returns `None` if fewer than two are known.
+/// Returns the cause of several `copies` of a record, or `None` if fewer than two are known.
 ///
 /// `follows_failure` is whether its producer had given up on a record, which is a client's own
 /// reason to bump its epoch.
@@ -74,46 +74,45 @@ pub(super) fn duplicate(copies: &[StoredCopy], follows_failure: bool) -> Option<
     Some(citing(component, conclusion, copies).through(cause_kind))
 }
 
-/// Attributes an inversion: the producer received `earlier` first, but it has the higher offset.
+/// Returns the cause of an inversion: the producer received `earlier` first, but it has the higher offset.
 pub(super) fn reordering(earlier: StoredCopy, later: StoredCopy) -> Cause {
-    let (component, cause_kind, conclusion) = match earlier.producer().zip(later.producer()) {
-        _ if earlier.batch == later.batch => (
-            Client,
-            Some(CauseKind::SameBatch),
-            "The client put both records into one batch in the wrong order",
-        ),
-        None => (
-            Unknown,
-            None,
-            "Without sequence numbers, the order in which the client sent the batches is not known",
-        ),
-        _ if later.was_produced_before(&earlier) => (
-            Client,
-            Some(CauseKind::MisnumberedRecords),
-            "The client assigned sequence numbers in the wrong order, and the broker followed them",
-        ),
-        _ if earlier.was_produced_before(&later) => (
-            Broker,
-            Some(CauseKind::OutOfSequence),
-            "The client numbered the records in order, and the broker appended them out of sequence",
-        ),
-        Some(((id, epoch), (later_id, later_epoch))) if id == later_id && epoch < later_epoch => (
-            Broker,
-            Some(CauseKind::StaleEpoch),
-            "The broker accepted an old producer epoch after a newer one",
-        ),
-        // A client also starts a new epoch when a broker has wrongly accepted a gap in the sequence.
-        Some(((id, _), (later_id, _))) => (
-            Unknown,
-            Some(if id == later_id {
-                CauseKind::NewEpoch
-            } else {
-                CauseKind::NewProducerId
-            }),
-            "The sequence numbers of these batches cannot be compared",
-        ),
+    let conclude = |component, kind: CauseKind, conclusion| {
+        citing(component, conclusion, &[later, earlier]).through(kind)
     };
-    citing(component, conclusion, &[later, earlier]).through(cause_kind)
+    if earlier.batch == later.batch {
+        let conclusion = "The client put both records into one batch in the wrong order";
+        return conclude(Client, CauseKind::SameBatch, conclusion);
+    }
+    let (Some((id, epoch)), Some((later_id, later_epoch))) = (earlier.producer(), later.producer())
+    else {
+        let conclusion =
+            "Without sequence numbers, the order in which the client sent the batches is not known";
+        return conclude(Unknown, CauseKind::Unknown, conclusion);
+    };
+    if later.was_produced_before(&earlier) {
+        let conclusion =
+            "The client assigned sequence numbers in the wrong order, and the broker followed them";
+        return conclude(Client, CauseKind::MisnumberedRecords, conclusion);
+    }
+    if earlier.was_produced_before(&later) {
+        let conclusion = "The client numbered the records in order, and the broker appended them out of sequence";
+        return conclude(Broker, CauseKind::OutOfSequence, conclusion);
+    }
+    if id == later_id && epoch < later_epoch {
+        let conclusion = "The broker accepted an old producer epoch after a newer one";
+        return conclude(Broker, CauseKind::StaleEpoch, conclusion);
+    }
+    // A client also starts a new epoch when a broker has wrongly accepted a gap in the sequence.
+    let kind = if id == later_id {
+        CauseKind::NewEpoch
+    } else {
+        CauseKind::NewProducerId
+    };
+    conclude(
+        Unknown,
+        kind,
+        "The sequence numbers of these batches cannot be compared",
+    )
 }
 
 fn citing(component: Component, conclusion: &str, copies: &[StoredCopy]) -> Cause {

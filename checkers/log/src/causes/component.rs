@@ -65,10 +65,9 @@ impl ComponentEvidence {
             let values = values.remove(partition.key)?.into_iter();
             Some((partition.key.to_owned(), copies::find(partition, values)))
         });
-        let ops = facts.history.ops();
         let is_send = |index: &u64| {
-            ops.binary_search_by_key(index, |op| op.index)
-                .is_ok_and(|at| ops[at].f == "send")
+            let position = facts.history.position_of(*index);
+            position.is_some_and(|position| facts.history.ops()[position].f == "send")
         };
         let cited = findings.iter().flat_map(|finding| &finding.ops);
         Self {
@@ -127,16 +126,18 @@ impl ComponentEvidence {
         if self.lacks_volume && CONFIGURABLE.contains(&finding.anomaly) {
             return Configuration.because("A container was replaced, and its data directory was not on a volume. Put the data of every broker and controller on a named volume.");
         }
-        match self.by_batches(finding) {
-            Some(cause) => cause,
-            None if self.sender == Sender::Unrecorded => Cause::for_third_party_history(),
-            None if guarantees.settings.is_none() && CONFIGURABLE.contains(&finding.anomaly) => {
-                Unknown.because(
-                    "The history does not record the settings, and some settings permit this.",
-                )
-            }
-            None => self.by_observers(finding),
+        if let Some(cause) = self.by_batches(finding) {
+            return cause;
         }
+        if self.sender == Sender::Unrecorded {
+            return Cause::for_third_party_history();
+        }
+        if guarantees.settings.is_none() && CONFIGURABLE.contains(&finding.anomaly) {
+            return Unknown.because(
+                "The history does not record the settings, and some settings permit this.",
+            );
+        }
+        self.by_observers(finding)
     }
 
     fn is_within_one_batch(&self, finding: &Finding) -> bool {
@@ -177,6 +178,12 @@ impl ComponentEvidence {
     }
 
     fn by_observers(&self, finding: &Finding) -> Cause {
+        if let Some(reason) = why_no_component(finding.anomaly) {
+            return Unknown.because(reason);
+        }
+        if self.sender == Sender::Raw {
+            return Cause::from_direct_observation();
+        }
         let read_offsets = |value| self.copies.get(&finding.key)?.get(value)?.keys().next();
         let all_read = finding
             .values
@@ -184,21 +191,46 @@ impl ComponentEvidence {
             .all(|value| read_offsets(value).is_some());
         let cites_send = finding.ops.iter().any(|op| self.sends.contains(op));
         match finding.anomaly {
-            Anomaly::FailedRestart => Unknown.because("The node exits at startup, and its log gives the reason. It may need an operator's repair."),
-            Anomaly::NotRecovered => Unknown.because("The cluster may be stuck, or it may need longer than the settle limit."),
-            name if changing_topics::ANOMALIES.iter().any(|entry| entry.0 == name) => Unknown.because("This depends on the client's delivery reports. Its log may show what it knew about the topic."),
-            Anomaly::PhantomRead => Unknown.because("The record may have been corrupted, or another producer may have written it."),
-            _ if self.sender == Sender::Raw => Cause::from_direct_observation(),
-            Anomaly::Duplicate | Anomaly::ProducerOrder => Unknown.because("No read recorded the batch headers at all of these offsets."),
-            Anomaly::LostWrite if all_read => Broker.because("A broker returned this record to a consumer, so it had been committed before it was lost."),
+            Anomaly::Duplicate | Anomaly::ProducerOrder => {
+                Unknown.because("No read recorded the batch headers at all of these offsets.")
+            }
+            Anomaly::LostWrite if all_read => Broker.because(
+                "A broker returned this record to a consumer, so it had been committed before it was lost.",
+            ),
             Anomaly::LostWrite => Unknown.because(
                 "Only the client's delivery report shows that a broker accepted this record. Repeat the run with --client raw to test the broker alone.",
             ),
-            _ if all_read && !cites_send => Cause::from_direct_observation(),
-            _ => Unknown.because(
-                "This depends on the client's delivery reports; the broker's responses to it were not recorded. Repeat the run with --client raw to test the broker alone.",
-            ),
+            _ => {
+                if all_read && !cites_send {
+                    return Cause::from_direct_observation();
+                }
+                Unknown.because(
+                    "This depends on the client's delivery reports; the broker's responses to it were not recorded. Repeat the run with --client raw to test the broker alone.",
+                )
+            }
         }
+    }
+}
+
+/// Explains why no observer can name the component for `anomaly`, if that is so.
+fn why_no_component(anomaly: Anomaly) -> Option<&'static str> {
+    let mut of_changing_topics = changing_topics::ANOMALIES.iter();
+    if of_changing_topics.any(|&(other, _)| other == anomaly) {
+        return Some(
+            "This depends on the client's delivery reports. Its log may show what it knew about the topic.",
+        );
+    }
+    match anomaly {
+        Anomaly::FailedRestart => Some(
+            "The node exits at startup, and its log gives the reason. It may need an operator's repair.",
+        ),
+        Anomaly::NotRecovered => {
+            Some("The cluster may be stuck, or it may need longer than the settle limit.")
+        }
+        Anomaly::PhantomRead => {
+            Some("The record may have been corrupted, or another producer may have written it.")
+        }
+        _ => None,
     }
 }
 
@@ -238,30 +270,29 @@ fn sender(facts: &Facts<'_>) -> Sender {
     let Some(header) = facts.history.header() else {
         return Sender::Unrecorded;
     };
-    // An empty list of attempts means that a library did the retrying.
-    let hides_attempts = || {
-        facts
-            .history
-            .ops()
-            .iter()
-            .any(|op| op.attempts.as_ref().is_some_and(Vec::is_empty))
-    };
-    match header
-        .setup
-        .as_ref()
-        .and_then(|setup| setup.uses_client_library)
+    if facts.has_producer_instances {
+        return Sender::Library;
+    }
+    let setup = header.setup.as_ref();
+    if let Some(is_library) = setup.and_then(|setup| setup.uses_client_library) {
+        return if is_library {
+            Sender::Library
+        } else {
+            Sender::Raw
+        };
+    }
+    if facts
+        .partitions
+        .iter()
+        .all(|partition| partition.is_third_party)
     {
-        _ if facts.has_producer_instances => Sender::Library,
-        Some(false) => Sender::Raw,
-        Some(true) => Sender::Library,
-        None if facts
-            .partitions
-            .iter()
-            .all(|partition| partition.is_third_party) =>
-        {
-            Sender::Unrecorded
-        }
-        None if hides_attempts() => Sender::Library,
-        None => Sender::Raw,
+        return Sender::Unrecorded;
+    }
+    // An empty list of attempts means that a library did the retrying.
+    let mut ops = facts.history.ops().iter();
+    if ops.any(|op| op.attempts.as_ref().is_some_and(Vec::is_empty)) {
+        Sender::Library
+    } else {
+        Sender::Raw
     }
 }

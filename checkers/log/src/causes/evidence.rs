@@ -89,13 +89,7 @@ impl Subject {
 
     /// Returns what a deleted topic held, if the finding compares operations before and after that.
     fn across_topics(facts: &Facts<'_>, timeline: &Timeline, finding: &Finding) -> Option<Self> {
-        let (history, ops) = (facts.history, facts.history.ops());
-        let cited = finding.ops.iter();
-        let cited = cited.filter_map(|index| ops.binary_search_by_key(index, |op| op.index).ok());
-        let both_ends =
-            cited.flat_map(|position| history.partner(position).into_iter().chain([position]));
-        let times = both_ends.map(|position| ops[position].time);
-        let first_ns = times.clone().min()?;
+        let (first_ns, last_ns) = finding.span_ns(facts.history)?.into_inner();
         let deletion = timeline.topics.deletion_after(&finding.key, first_ns)?;
         let missing = MissingRecord {
             offset: None,
@@ -105,7 +99,7 @@ impl Subject {
             committed_ns: None,
             offset_state: OffsetState::Missing,
         };
-        (deletion.from_ns <= times.max()?).then(|| Self::Records {
+        (deletion.from_ns <= last_ns).then(|| Self::Records {
             copies: vec![missing],
             has_survivor: false,
         })
@@ -118,9 +112,10 @@ impl Subject {
         sends: impl Iterator<Item = &'s Send>,
     ) -> Self {
         let rank = offset.and_then(|offset| partition.offsets.rank(offset));
-        let survivor = rank
-            .and_then(|rank| partition.known[rank])
-            .filter(|_| partition.has_final_log());
+        let survivor = match rank {
+            Some(rank) if partition.has_final_log() => partition.known[rank],
+            _ => None,
+        };
         let lost = sends.filter(|send| Some(send.value) != survivor);
         let copies =
             Vec::from_iter(lost.map(|send| missing_record(facts, partition, send, offset)));
@@ -151,7 +146,7 @@ impl LossEvidence {
         self.subjects = findings.iter().enumerate().filter_map(subject).collect();
     }
 
-    /// Returns the judge for these guarantees.
+    /// Returns the rules for these guarantees.
     pub(crate) fn under<'e>(&'e self, guarantees: &Guarantees) -> Rules<'e> {
         let settings = guarantees
             .settings
@@ -176,7 +171,7 @@ impl LossEvidence {
 pub(crate) struct Rules<'e> {
     evidence: &'e LossEvidence,
     settings: Settings,
-    /// What the settings permit. Any other permission was given by hand, and needs no evidence.
+    /// What the settings permit. Anything else was permitted by hand, and needs no evidence.
     derived: Option<Guarantees>,
     /// What would be permitted even if no record could be lost.
     unconditional: Option<Guarantees>,
@@ -185,16 +180,16 @@ pub(crate) struct Rules<'e> {
 impl Rules<'_> {
     /// Finds the cause of each lost record, and counts the losses of each fault.
     pub fn explain_losses(&self, measures: &mut Measures) {
-        let (mut indices, mut by_fault) = (BTreeMap::new(), BTreeMap::new());
+        let mut indices = BTreeMap::new();
+        let mut by_fault = BTreeMap::new();
         for record in &mut measures.lost {
             let cause =
                 self.evidence
                     .timeline
                     .explain(&self.settings, &record.key, &record.missing);
-            cause
-                .faults
-                .iter()
-                .for_each(|id| *by_fault.entry(*id).or_insert(0) += 1);
+            for id in &cause.faults {
+                *by_fault.entry(*id).or_insert(0) += 1;
+            }
             record.cause = *indices.entry(cause).or_insert_with_key(|cause| {
                 measures.causes.push(cause.clone());
                 measures.causes.len() - 1
@@ -217,7 +212,8 @@ impl Rules<'_> {
                 .find(|record| record.key == finding.key && finding.values == [record.value])?;
             return measures.causes.get(record.cause).cloned();
         }
-        let (timeline, settings) = (&self.evidence.timeline, &self.settings);
+        let timeline = &self.evidence.timeline;
+        let settings = &self.settings;
         match *self.evidence.subjects.get(&index)? {
             Subject::Records {
                 ref copies,
@@ -234,23 +230,21 @@ impl Rules<'_> {
                 from_ns,
                 to_ns,
                 hides_attempts,
-            } => match permits(&self.unconditional, finding) {
-                false => Some(timeline.explain_any(
-                    settings,
-                    from_ns,
-                    to_ns,
-                    finding.scope != Scope::Unconfirmed,
-                )),
-                true if finding.anomaly == Anomaly::Duplicate && hides_attempts => {
-                    self.doubt_retry(from_ns, to_ns)
+            } => {
+                if !permits(self.unconditional.as_ref(), finding) {
+                    let is_committed = finding.scope != Scope::Unconfirmed;
+                    Some(timeline.explain_any(settings, from_ns, to_ns, is_committed))
+                } else if finding.anomaly == Anomaly::Duplicate && hides_attempts {
+                    self.unexplained_retry(from_ns, to_ns)
+                } else {
+                    None
                 }
-                true => None,
-            },
+            }
         }
     }
 
     /// Returns an undecided cause if nothing gave a client library a reason to retry.
-    fn doubt_retry(&self, from_ns: u64, to_ns: u64) -> Option<LossCause> {
+    fn unexplained_retry(&self, from_ns: u64, to_ns: u64) -> Option<LossCause> {
         let timeline = &self.evidence.timeline;
         let had_reason = to_ns.saturating_sub(from_ns) >= SLOW_SEND_NS
             || timeline.faults.around(from_ns, to_ns).next().is_some()
@@ -259,16 +253,24 @@ impl Rules<'_> {
         (!had_reason).then(|| CauseKind::Unknown.because(Permitted::Undecided, evidence.to_owned()))
     }
 
-    fn doubt_log_matching(&self, finding: &Finding) -> Option<LossCause> {
-        (NEED_MATCHING_LOGS.contains(&finding.anomaly))
-            .then(|| (self.evidence.timeline).doubt_raft(&self.settings, finding.time_ns))?
+    /// Returns an undecided cause if a Raft majority may have lost data, so that logs need not match.
+    fn possible_log_mismatch(&self, finding: &Finding) -> Option<LossCause> {
+        if !NEED_MATCHING_LOGS.contains(&finding.anomaly) {
+            return None;
+        }
+        self.evidence
+            .timeline
+            .possible_raft_inconsistency(&self.settings, finding.time_ns)
     }
 
     /// Returns whether the topic was reconfigured so that it can permit what the header does not.
     fn is_permitted_by_change(&self, guarantees: &Guarantees, finding: &Finding) -> bool {
         let topics = &self.evidence.timeline.topics;
         let weakest = topics.weakest(&self.settings, &finding.key, (0, u64::MAX));
-        if weakest == self.settings || self.derived.is_none() || permits(&self.derived, finding) {
+        if weakest == self.settings
+            || self.derived.is_none()
+            || permits(self.derived.as_ref(), finding)
+        {
             return false;
         }
         let classes = FaultClasses {
@@ -276,7 +278,7 @@ impl Rules<'_> {
             ..guarantees.classes
         };
         permits(
-            &Some(Guarantees::resolve(&weakest, classes, false)),
+            Some(&Guarantees::resolve(&weakest, classes, false)),
             finding,
         )
     }
@@ -288,31 +290,46 @@ impl Rules<'_> {
         finding: &Finding,
         cause: Option<&LossCause>,
     ) -> Decision {
-        let listed = guarantees.permits(finding.anomaly, finding.scope);
-        match (listed, cause.filter(|_| finding.scope != Scope::Lost)) {
-            (_, Some(cause)) if cause.may_be_administrative() && !guarantees.strict => {
-                cause.decision()
-            }
-            (None, Some(cause))
-                if !guarantees.strict && self.is_permitted_by_change(guarantees, finding) =>
-            {
-                cause.decision()
-            }
-            (None, _) => match self
-                .doubt_log_matching(finding)
-                .filter(|_| !guarantees.strict)
-            {
-                Some(doubt) => doubt.decision(),
-                None => Decision::new(Permitted::No, ""),
-            },
-            (Some(_), Some(cause)) if permits(&self.derived, finding) => cause.decision(),
-            (Some(reason), _) => Decision::new(Permitted::Yes, reason),
+        // The consequence of a loss needs no cause, because the loss itself is decided separately.
+        let cause = if finding.scope == Scope::Lost {
+            None
+        } else {
+            cause
+        };
+        if let Some(cause) = cause
+            && self.depends_on_cause(guarantees, finding, cause)
+        {
+            return cause.decision();
         }
+        if let Some(reason) = guarantees.permits(finding.anomaly, finding.scope) {
+            return Decision::new(Permitted::Yes, reason);
+        }
+        if !guarantees.strict
+            && let Some(mismatch) = self.possible_log_mismatch(finding)
+        {
+            return mismatch.decision();
+        }
+        Decision::new(Permitted::No, "")
+    }
+
+    /// Returns whether `finding` is permitted exactly if its observed `cause` permits it.
+    fn depends_on_cause(
+        &self,
+        guarantees: &Guarantees,
+        finding: &Finding,
+        cause: &LossCause,
+    ) -> bool {
+        if !guarantees.strict && cause.may_be_administrative() {
+            return true;
+        }
+        if permits(Some(guarantees), finding) {
+            return permits(self.derived.as_ref(), finding);
+        }
+        !guarantees.strict && self.is_permitted_by_change(guarantees, finding)
     }
 }
 
-fn permits(guarantees: &Option<Guarantees>, finding: &Finding) -> bool {
+fn permits(guarantees: Option<&Guarantees>, finding: &Finding) -> bool {
     guarantees
-        .as_ref()
         .is_some_and(|guarantees| guarantees.permits(finding.anomaly, finding.scope).is_some())
 }

@@ -14,14 +14,18 @@ pub(crate) fn missing_record(
 ) -> MissingRecord {
     let ack = (send.acked() && send.offset == offset).then(|| facts.op(send.completion));
     let read_ns = read_time(facts, partition, send, offset);
-    let replicated = ack.filter(|_| !send.is_unreplicated());
     let acked_ns = ack.map(|ack| ack.time);
+    let replicated_ns = if send.is_unreplicated() {
+        None
+    } else {
+        acked_ns
+    };
     MissingRecord {
         offset,
         sent_ns: facts.op(send.invoke).time,
         stored_ns: acked_ns.or(read_ns).unwrap_or(u64::MAX),
         node: ack.and_then(|ack| ack.node.clone()),
-        committed_ns: replicated.map(|ack| ack.time).or(read_ns),
+        committed_ns: replicated_ns.or(read_ns),
         offset_state: offset_state(facts, partition, send, offset).unwrap_or(OffsetState::Missing),
     }
 }
@@ -55,7 +59,8 @@ fn offset_state(
     if !partition.has_final_log() {
         return Some(OffsetState::TopicGone(facts.op(partition.topic_gone?).time));
     }
-    let (offset, barrier) = (offset?, partition.barrier?);
+    let offset = offset?;
+    let barrier = partition.barrier?;
     if barrier.is_log_end() && offset > barrier.offset {
         let time_ns = facts.op(barrier.invoke?).time;
         return Some(OffsetState::Replaced {

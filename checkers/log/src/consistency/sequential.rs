@@ -31,7 +31,10 @@ pub(super) fn holds(facts: &Facts<'_>) -> bool {
 fn order_partition(partition: &Partition<'_>, graph: &mut PrecedenceGraph) {
     let appends = partition.sends.iter();
     let mut keyed: Vec<(i128, u32)> = appends
-        .filter_map(|send| Some((append_key(partition.offset_range(send)?.0), send.invoke)))
+        .filter_map(|send| {
+            let (lowest, _) = partition.offset_range(send)?;
+            Some((append_key(lowest), send.invoke))
+        })
         .collect();
     let mut open_ended: Vec<(i128, u32)> = Vec::new();
     for read in partition
@@ -43,7 +46,7 @@ fn order_partition(partition: &Partition<'_>, graph: &mut PrecedenceGraph) {
         let read_end = read
             .records
             .last()
-            .map_or(0, |record| record.0.saturating_add(1));
+            .map_or(0, |&(offset, _)| offset.saturating_add(1));
         // The high watermark may have been sampled before the records were read.
         let low = 2 * i128::from(hw.unwrap_or(0).max(read_end));
         match hw {
@@ -55,10 +58,11 @@ fn order_partition(partition: &Partition<'_>, graph: &mut PrecedenceGraph) {
     open_ended.sort_unstable();
     let mut open_ended = open_ended.into_iter().peekable();
     let mut before = graph.add_auxiliary();
-    for group in keyed.chunk_by(|left, right| left.0 == right.0) {
+    for group in keyed.chunk_by(|(left, _), (right, _)| left == right) {
         let after = graph.add_auxiliary();
         graph.add(before, after);
-        while let Some((_, read)) = open_ended.next_if(|read| read.0 < group[0].0) {
+        let (key, _) = group[0];
+        while let Some((_, read)) = open_ended.next_if(|&(low, _)| low < key) {
             graph.add(before, read);
         }
         for &(_, op) in group {

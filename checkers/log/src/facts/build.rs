@@ -39,7 +39,8 @@ pub(super) fn facts<'h>(
     }
     let nemesis = std::mem::take(&mut builder.nemesis);
     let assigns = std::mem::take(&mut builder.assigns);
-    let (may_cycle, subscribes) = (builder.may_cycle, builder.subscribes);
+    let may_cycle = builder.may_cycle;
+    let subscribes = builder.subscribes;
     let nemesis_ops = || nemesis.iter().copied();
     let topic_gone = history.ops().iter().zip(0..).find_map(|(op, position)| {
         let gone = TopicGone::from_op(op).filter(|gone| gone.is_whole_topic)?;
@@ -206,8 +207,7 @@ impl<'h> Builder<'h, '_> {
         let index = deletions
             .rfind(|deletion| deletion.recreated_ns.is_some())?
             .op;
-        let position = history.ops().binary_search_by_key(&index, |op| op.index);
-        position.ok()?.try_into().ok()
+        history.position_of(index)?.try_into().ok()
     }
 
     fn begin_polls(&mut self, position: usize, process: u64) {
@@ -343,7 +343,9 @@ fn read<'h>(
     let info = op.reads.get(key);
     if let Some(info) = info {
         // A fetch returns whole batches, which can start below the fetch offset.
-        let below = records.iter().take_while(|record| record.0 < info.from);
+        let below = records
+            .iter()
+            .take_while(|&&(offset, _)| offset < info.from);
         records = &records[below.count()..];
     }
     Read {

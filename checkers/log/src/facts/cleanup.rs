@@ -55,15 +55,19 @@ impl Partition<'_> {
         let settings = history
             .header()
             .and_then(|header| header.guarantees.settings.as_ref());
+        if !settings.is_some_and(|settings| settings.idempotent) {
+            return false;
+        }
         let CleanupBounds {
             policy, log_start, ..
         } = self.cleanup;
-        let retention_ms = policy.retention_ms.filter(|_| log_start > 0);
+        let retention_ms = if log_start > 0 {
+            policy.retention_ms
+        } else {
+            None
+        };
         let limits_ms = [policy.producer_expiration_ms, retention_ms];
-        let limit_ms = limits_ms.into_iter().flatten().min();
-        let Some(limit_ms) =
-            limit_ms.filter(|_| settings.is_some_and(|settings| settings.idempotent))
-        else {
+        let Some(limit_ms) = limits_ms.into_iter().flatten().min() else {
             return false;
         };
         let is_old = |time_ns: u64| {
@@ -158,8 +162,8 @@ impl Partition<'_> {
             .max();
         let policies = topics.cleanups(policy, self.key);
         let old_before = |(policy, until_ns): &(Cleanup, u64)| {
-            let (retention_ms, last_ns) =
-                (policy.retention_ms?, end_ns.unwrap_or(0).min(*until_ns));
+            let retention_ms = policy.retention_ms?;
+            let last_ns = end_ns.unwrap_or(0).min(*until_ns);
             let age_ms = |time_ns: u64| last_ns.saturating_sub(time_ns) / 1_000_000;
             Some(ops.partition_point(|op| {
                 op.time <= *until_ns && age_ms(op.time) + CLOCK_TOLERANCE_MS >= retention_ms
@@ -167,7 +171,7 @@ impl Partition<'_> {
         };
         let kept = policies
             .iter()
-            .filter_map(|policy| policy.0.retention_records);
+            .filter_map(|(policy, _)| policy.retention_records);
         let starts = finals().filter_map(|read| Some(read.info?.log_start));
         let last_rank = self.offsets.len().checked_sub(1);
         // Unlike `vanished-read`, this stays permitted under --strict.
@@ -287,7 +291,7 @@ impl Partition<'_> {
         let barrier = self.barrier.map_or(0, |barrier| barrier.offset);
         let read = self.reads.iter().flat_map(|read| read.records);
         let acked = self.sends.iter().filter_map(|send| send.offset);
-        let observed = read.map(|record| record.0).chain(acked);
+        let observed = read.map(|&(offset, _)| offset).chain(acked);
         let observed: BTreeSet<i64> = observed.collect();
         let CleanupBounds { policy, .. } = self.cleanup;
         let expires = self.cleanup.old_before > 0 || policy.retention_records.is_some();

@@ -76,7 +76,7 @@ impl<'h> FinalLog<'h> {
 
     fn append(&mut self, row: u32, read: &Read<'h>) {
         self.reads.push(row);
-        let last = read.records.last().map(|record| record.0);
+        let last = read.records.last().map(|&(offset, _)| offset);
         (self.reached).push(last.max(self.reached.last().copied().flatten()));
         if let Some(last) = last {
             self.end = self.end.max(last.saturating_add(1));
@@ -92,7 +92,7 @@ impl<'h> FinalLog<'h> {
 
     /// Returns whether a record at `offset` would have been returned.
     pub(crate) fn covers(&self, offset: i64) -> bool {
-        let in_gap = |gap: &(i64, i64)| gap.0 <= offset && offset < gap.1;
+        let in_gap = |&(from, to): &(i64, i64)| (from..to).contains(&offset);
         self.start <= offset && !self.gaps.iter().any(in_gap)
     }
 

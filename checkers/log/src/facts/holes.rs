@@ -50,11 +50,13 @@ fn known_within(
 /// Returns the inclusive offset range that a read covered. Trailing records that were later lost
 /// are excluded, because they are no evidence about the surviving log.
 fn covered(partition: &Partition<'_>, read: &Read<'_>) -> Option<(i64, i64)> {
-    let increasing = read.records.is_sorted_by(|a, b| a.0 < b.0);
+    let increasing = read
+        .records
+        .is_sorted_by(|(earlier, _), (later, _)| earlier < later);
     let last = last_known_offset(partition, read)?;
     let first = read
         .start_offset()
-        .or(read.records.first().map(|record| record.0))?;
+        .or(read.records.first().map(|&(offset, _)| offset))?;
     (increasing && first <= last).then_some((first, last))
 }
 
@@ -85,9 +87,10 @@ fn walk(
         if offset > last {
             return;
         }
-        while records.next_if(|record| record.0 < offset).is_some() {}
-        let returned = records.peek().is_some_and(|record| record.0 == offset);
-        if let Some(value) = partition.known[rank].filter(|_| !returned)
+        while records.next_if(|(read, _)| *read < offset).is_some() {}
+        let returned = records.peek().is_some_and(|(read, _)| *read == offset);
+        if !returned
+            && let Some(value) = partition.known[rank]
             && !partition.may_be_skipped(offset, value)
         {
             let inner = offset > first_read;

@@ -117,7 +117,7 @@ impl<'h> Partition<'h> {
             .sends
             .iter()
             .filter(|send| send.first_consumed != NEVER && send.absence.is_none());
-        let consumed = consumed.filter_map(|send| send.read_offsets.map(|at| (at.0, send.value)));
+        let consumed = consumed.filter_map(|send| Some((send.lowest_read_offset()?, send.value)));
         let kept = self.known.iter().enumerate();
         let kept = kept.filter_map(|(rank, value)| Some((self.offsets.number(rank), (*value)?)));
         let mut open = self.complete_finals().filter(|log| log.has_gaps());
@@ -156,8 +156,10 @@ impl<'h> Partition<'h> {
     /// In a cleaned partition, this is the reference log unless cleanup explains the record's
     /// absence.
     pub(crate) fn covering_log(&self, send: &Send, offset: Option<i64>) -> Option<&FinalLog<'h>> {
-        if let Some(absence) = send.absence {
-            return self.reference().filter(|_| absence == Absence::Unexplained);
+        match send.absence {
+            Some(Absence::Unexplained) => return self.reference(),
+            Some(_) => return None,
+            None => {}
         }
         self.complete_finals().find(|log| match offset {
             Some(offset) => log.covers(offset),
@@ -249,7 +251,8 @@ impl<'h> Partition<'h> {
         by_return.sort_by_key(|&row| self.reads[row as usize].completion);
         for row in by_return {
             let read = &self.reads[row as usize];
-            let (records, is_final) = (read.records, read.is_final);
+            let records = read.records;
+            let is_final = read.is_final;
             for (index, &(offset, value)) in records.iter().enumerate() {
                 match self.send_of(value) {
                     Some(_) if read.uncommitted => {}
@@ -323,8 +326,8 @@ impl<'h> Partition<'h> {
 
     fn infer_known(&self, known: &mut [Option<i64>]) {
         for send in &self.sends {
-            let committed = send.acked() && (self.is_third_party || !send.is_unreplicated());
-            if let Some(offset) = send.offset.filter(|_| committed) {
+            let proves_commit = self.is_third_party || !send.is_unreplicated();
+            if proves_commit && let Some(offset) = send.acked_offset() {
                 self.insert_known(known, offset, send.value);
             }
         }

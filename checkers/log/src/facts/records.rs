@@ -76,6 +76,16 @@ impl Send {
         (self.outcome == Outcome::Ok || self.known_committed) && self.acks != Some(0)
     }
 
+    /// Returns the offset at which the record was acknowledged, if it was.
+    pub(crate) fn acked_offset(&self) -> Option<i64> {
+        if self.acked() { self.offset } else { None }
+    }
+
+    /// Returns the lowest offset at which a read returned the record.
+    pub(crate) fn lowest_read_offset(&self) -> Option<i64> {
+        self.read_offsets.map(|(lowest, _)| lowest)
+    }
+
     /// Returns whether retention or compaction explains why the record is in no final log.
     pub(crate) fn is_removed(&self) -> bool {
         matches!(self.absence, Some(Absence::Expired | Absence::Compacted))

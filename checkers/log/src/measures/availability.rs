@@ -177,10 +177,10 @@ fn union<'h>(mut local: ByPartition<'h>, all: &ByPartition<'h>) -> ByPartition<'
     }
     for spans in local.values_mut() {
         spans.sort_unstable();
-        spans.dedup_by(|next, last| {
-            let overlaps = next.0 <= last.1;
+        spans.dedup_by(|&mut (from, to), (_, last_to)| {
+            let overlaps = from <= *last_to;
             if overlaps {
-                last.1 = last.1.max(next.1);
+                *last_to = to.max(*last_to);
             }
             overlaps
         });

@@ -114,7 +114,7 @@ fn late(partition: &Partition<'_>) -> u64 {
         .flat_map(|log| log.records(&partition.reads));
     let late: BTreeSet<i64> = records
         .filter(|&(offset, value)| offset > barrier.offset && !partition.is_barrier(value))
-        .map(|record| record.1)
+        .map(|(_, value)| value)
         .collect();
     late.len() as u64
 }

@@ -3,9 +3,8 @@
 use std::collections::BTreeMap;
 
 use plimsoll_checkers_core::cause::MissingRecord;
-use plimsoll_checkers_core::finding::LISTED_IN_JSON;
 use plimsoll_checkers_core::timeline::Timeline;
-use serde::{Serialize, Serializer};
+use serde::Serialize;
 
 use super::Measures;
 use crate::anomalies;
@@ -39,13 +38,6 @@ pub struct LostRecord {
     /// The evidence from which the cause is derived.
     #[serde(skip)]
     pub missing: MissingRecord,
-}
-
-pub(super) fn serialize_first<S: Serializer>(
-    lost: &[LostRecord],
-    to: S,
-) -> Result<S::Ok, S::Error> {
-    to.collect_seq(lost.iter().take(LISTED_IN_JSON))
 }
 
 pub(crate) fn list(facts: &Facts<'_>, timeline: &Timeline) -> Vec<LostRecord> {
@@ -112,13 +104,15 @@ pub(crate) fn lost_ms(measures: &Measures) -> Option<u64> {
 pub(crate) fn covered_ms<Loss: Ord>(acks: impl Iterator<Item = (Loss, u64)>) -> u64 {
     let mut spans: BTreeMap<Loss, (u64, u64)> = BTreeMap::new();
     for (loss, time_ns) in acks {
-        let span = spans.entry(loss).or_insert((time_ns, time_ns));
-        *span = (span.0.min(time_ns), span.1.max(time_ns));
+        let (first_ns, last_ns) = spans.entry(loss).or_insert((time_ns, time_ns));
+        *first_ns = time_ns.min(*first_ns);
+        *last_ns = time_ns.max(*last_ns);
     }
     let mut spans = Vec::from_iter(spans.into_values());
     spans.sort_unstable();
     let least_ms = u64::from(!spans.is_empty());
-    let (mut total_ns, mut counted_until_ns) = (0_u64, 0_u64);
+    let mut total_ns = 0_u64;
+    let mut counted_until_ns = 0_u64;
     for (from_ns, to_ns) in spans {
         total_ns += to_ns.saturating_sub(from_ns.max(counted_until_ns));
         counted_until_ns = to_ns.max(counted_until_ns);

@@ -12,6 +12,7 @@ mod sites;
 
 mod windows;
 
+use plimsoll_checkers_core::finding::serialize_first;
 use std::collections::BTreeSet;
 
 use plimsoll_checkers_core::measures::{Latency, LatencyHistogram};
@@ -114,7 +115,7 @@ pub struct Measures {
     /// The measurements for each fault.
     pub fault_windows: Vec<FaultWindowMeasures>,
     /// The lost records, ordered by acknowledgment time.
-    #[serde(serialize_with = "lost::serialize_first")]
+    #[serde(serialize_with = "serialize_first")]
     pub lost: Vec<LostRecord>,
     /// The distinct causes of those losses.
     pub causes: Vec<LossCause>,

@@ -158,7 +158,7 @@ impl<'h> OffsetTimes<'h> {
     /// Returns the first time that an offset above `offset` was observed.
     fn superseded(&self, key: &str, offset: i64) -> Option<u64> {
         let known = self.by_key.get(key)?;
-        let above = known.partition_point(|entry| entry.0 <= offset);
-        known.get(above).map(|entry| entry.1)
+        let above = known.partition_point(|&(observed, _)| observed <= offset);
+        known.get(above).map(|&(_, time)| time)
     }
 }

@@ -15,13 +15,16 @@ pub(super) fn availability(facts: &Facts<'_>) -> (Availability, Vec<Spans>) {
     let stale: BTreeMap<&str, BTreeSet<u32>> = (facts.partitions.iter())
         .map(|partition| (partition.key, stale_read_positions(partition)))
         .collect();
-    let (mut ids, mut keys) = (BTreeMap::new(), Vec::new());
+    let mut ids = BTreeMap::new();
+    let mut keys = Vec::new();
     let ops = facts.history.ops();
     for (position, op) in ops.iter().enumerate() {
+        if op.process == Process::Nemesis {
+            continue;
+        }
         let partner = facts.history.partner(position).map(|other| &ops[other]);
-        let (invocation, completion) = match (op.kind, partner) {
-            _ if op.process == Process::Nemesis => continue,
-            (OpType::Invoke, _) => (op, partner.unwrap_or(op)),
+        let (invocation, completion) = match op.kind {
+            OpType::Invoke => (op, partner.unwrap_or(op)),
             _ => (partner.unwrap_or(op), op),
         };
         let writes = written_keys(invocation, completion).filter(|key| stale.contains_key(key));
@@ -56,11 +59,13 @@ pub(super) fn availability(facts: &Facts<'_>) -> (Availability, Vec<Spans>) {
 fn written_keys<'h>(invocation: &'h Op, completion: &'h Op) -> impl Iterator<Item = &'h str> {
     let (invoked, completed) = (invocation.value.sends(), completion.value.sends());
     let acks = completion.acks.or(invocation.acks);
-    let sends = match invoked.len() == completed.len() {
-        _ if invocation.f == "barrier" || acks == Some(0) => &[][..],
+    let sends = if invocation.f == "barrier" || acks == Some(0) {
+        &[]
+    } else if invoked.len() == completed.len() {
         // Some third-party histories identify the record only in the completion.
-        true => completed,
-        false => invoked,
+        completed
+    } else {
+        invoked
     };
     sends.iter().map(|send| send.key.as_str())
 }

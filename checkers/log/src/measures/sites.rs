@@ -116,13 +116,16 @@ fn target_site<'r>(
     window: &FaultWindow,
     racks: &'r BTreeMap<String, String>,
 ) -> Option<&'r String> {
-    let is_rack = window.injection.role.split(':').next() == Some("rack");
-    racks.get(window.targets.first()?).filter(|_| is_rack)
+    if window.injection.role.split(':').next() != Some("rack") {
+        return None;
+    }
+    racks.get(window.targets.first()?)
 }
 
 /// Returns whether `window` blocked all traffic between its targets and the other nodes, and no other.
 fn isolates_targets(window: &FaultWindow, nodes: usize) -> bool {
-    let (cuts, inside) = (&window.injection.cuts, window.targets.len());
+    let cuts = &window.injection.cuts;
+    let inside = window.targets.len();
     window.injection.plane.as_deref() == Some("all")
         && cuts.len() == 2 * inside * nodes.saturating_sub(inside)
         && (cuts.iter()).all(|(from, to)| window.has_target(from) != window.has_target(to))
@@ -170,20 +173,25 @@ impl<'h> SiteFault<'h> {
     }
 
     fn writes(&self, is_measured: impl Fn(&str) -> bool) -> Option<SiteWrites> {
-        let (mut attempted, mut acked, mut first_acks) = (0, 0, BTreeMap::new());
+        let mut attempted = 0;
+        let mut acked = 0;
+        let mut first_acks = BTreeMap::new();
         for operation in self
             .history
             .operations()
             .filter(|operation| self.meets(operation))
         {
             let invocation = operation.invocation;
-            let is_own = invocation.client.as_deref().is_some_and(&is_measured);
-            let Some(send) = invocation.value.sends().first().filter(|_| is_own) else {
+            if !invocation.client.as_deref().is_some_and(&is_measured) {
+                continue;
+            }
+            let Some(send) = invocation.value.sends().first() else {
                 continue;
             };
             attempted += 1;
-            let end = operation.completion.filter(|_| operation.is_ok());
-            if let Some(ack) = end.filter(|ack| ack.time <= self.to_ns) {
+            if let Some(ack) = operation.acknowledgment()
+                && ack.time <= self.to_ns
+            {
                 acked += 1;
                 let first_ns = first_acks.entry(&send.key).or_insert(ack.time);
                 *first_ns = ack.time.min(*first_ns);

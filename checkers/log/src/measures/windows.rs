@@ -39,7 +39,8 @@ pub(crate) trait CumulativeCount {
         let spans = spans.map(|fault| (fault.from_ns, fault.to_ns.unwrap_or(u64::MAX)));
         let mut spans: Vec<(u64, u64)> = spans.collect();
         spans.sort_unstable();
-        let (mut within, mut counted_until) = (0, 0);
+        let mut within = 0;
+        let mut counted_until = 0;
         for (from, to) in spans {
             let until = self.until(to);
             let first = self.before(from).max(counted_until);

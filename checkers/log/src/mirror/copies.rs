@@ -80,10 +80,14 @@ fn check_order(
     let mut seen = BTreeSet::new();
     let mut latest: BTreeMap<&str, (Position, &Record<'_>)> = BTreeMap::new();
     for (offset, value) in partition {
-        let record = facts.records.get(value).filter(|_| seen.insert(*value));
-        let Some((position, record)) =
-            record.and_then(|record| Some((record.served_at()?, record)))
-        else {
+        // Only the first copy of a record has to be in order.
+        if !seen.insert(*value) {
+            continue;
+        }
+        let Some(record) = facts.records.get(value) else {
+            continue;
+        };
+        let Some(position) = record.served_at() else {
             continue;
         };
         let (later_position, later) = *latest.entry(record.key).or_insert((position, record));
@@ -91,9 +95,11 @@ fn check_order(
             latest.insert(record.key, (position, record));
             continue;
         }
+        let (_, source_offset) = position;
+        let (_, later_offset) = later_position;
         let message = format!(
-            "Offset {} of {} is at offset {offset} of {key}, after the copy of its offset {}.",
-            position.1, record.key, later_position.1
+            "Offset {source_offset} of {} is at offset {offset} of {key}, after the copy of its offset {later_offset}.",
+            record.key
         );
         let finding = Finding::from_events(
             Anomaly::ReorderedOutput,

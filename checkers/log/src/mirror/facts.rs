@@ -119,7 +119,8 @@ impl<'h> Facts<'h> {
     }
 
     fn add_sends(&mut self) {
-        let (history, read_index) = (self.history, self.read.map_or(u64::MAX, |read| read.index));
+        let history = self.history;
+        let read_index = self.read.map_or(u64::MAX, |read| read.index);
         for operation in history
             .operations()
             .filter(|operation| operation.f() == "send")
@@ -128,7 +129,7 @@ impl<'h> Facts<'h> {
             let Some(send) = invocation.value.sends().first() else {
                 continue;
             };
-            let ack = operation.completion.filter(|_| operation.is_ok());
+            let ack = operation.acknowledgment();
             let record = Record {
                 key: &send.key,
                 invocation,

@@ -15,7 +15,8 @@ use super::records;
 /// Returns the time from the primary's last acknowledgment until every partition of the backup had
 /// taken a write.
 pub(super) fn writes_resumed_ms(facts: &Facts<'_>) -> Option<u64> {
-    since_last_ack_ms(facts, facts.writes.last()?.0)
+    let (last_write, _) = facts.writes.last()?;
+    since_last_ack_ms(facts, last_write)
 }
 
 fn since_last_ack_ms(facts: &Facts<'_>, event: &Op) -> Option<u64> {

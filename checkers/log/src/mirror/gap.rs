@@ -123,7 +123,7 @@ pub(super) fn check(facts: &Facts<'_>, gap: &GapFigures, verdict: &mut ModelVerd
         return;
     }
     match gap.alarm {
- Alarm::Exited | Alarm::Logged(_) => {}
+        Alarm::Exited | Alarm::Logged(_) => {}
         Alarm::Restarted | Alarm::Unclear(_) => verdict.add_not_tested(
             "the mirror exited or warned after the gap, but perhaps for another reason. A warning counts if it names the topic and the offset at which the gap starts or ends, and a restart alone does not cause it",
         ),

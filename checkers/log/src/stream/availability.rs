@@ -39,7 +39,7 @@ impl StreamAvailability {
     /// Discards a poll that turned out to be a final read. Returns `false` if it is too late.
     pub(super) fn discard(&mut self, process: u32) -> bool {
         let count = self.deferred.len();
-        self.deferred.retain(|poll| poll.0 != process);
+        self.deferred.retain(|&(poller, ..)| poller != process);
         self.deferred.len() < count
     }
 }

@@ -71,13 +71,13 @@ impl AckCounter {
 
 impl CumulativeCount for AckCounter {
     fn before(&self, ns: u64) -> u64 {
-        self.snapshots.get(&ns).map_or(0, |snapshot| snapshot.0)
+        self.snapshots.get(&ns).map_or(0, |&(before, _)| before)
     }
 
     fn until(&self, ns: u64) -> u64 {
         self.snapshots
             .get(&ns)
-            .map_or(self.count, |snapshot| snapshot.1)
+            .map_or(self.count, |&(_, until)| until)
     }
 }
 

@@ -54,8 +54,10 @@ impl Event {
     /// Returns the request that this event invokes, if it counts for availability.
     #[inline]
     pub(super) fn request(&self) -> Option<Request> {
+        if self.barrier {
+            return None;
+        }
         let access = match self.kind {
-            _ if self.barrier => return None,
             EventKind::SendInvoked if self.acks != Some(0) => Access::Write,
             EventKind::ReadInvoked if !self.any_replica => Access::Read,
             _ => return None,

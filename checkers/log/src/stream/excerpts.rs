@@ -73,7 +73,8 @@ impl Excerpts {
     ) {
         match (event.kind, read) {
             (_, Some((response, records))) => {
-                let is_relevant = |record: &&(i64, i64)| places.get(record.1).state != State::Kept;
+                let is_relevant =
+                    |&&(_, value): &&(i64, i64)| places.get(value).state != State::Kept;
                 let records = Vec::from_iter(records.iter().filter(is_relevant).copied());
                 if let Some(&invoked) = self.invoked.get(&event.process) {
                     let lines = [invoked, self.line(index, event, node)];
@@ -87,10 +88,12 @@ impl Excerpts {
             (EventKind::ReadOk | EventKind::ReadFailed, _) => {}
             _ => {
                 let place = places.get(event.value);
-                let range = match place.state {
-                    _ if event.barrier => EVERY_RANGE,
-                    State::Missing | State::Replacing => range_of(place.offset.into()),
-                    _ => return,
+                let range = if event.barrier {
+                    EVERY_RANGE
+                } else if matches!(place.state, State::Missing | State::Replacing) {
+                    range_of(place.offset.into())
+                } else {
+                    return;
                 };
                 let line = self.line(index, event, node);
                 let lines = self.lines.entry((event.partition, range)).or_default();
@@ -116,13 +119,14 @@ impl Excerpts {
         response: FetchResponse,
         records: &[(i64, i64)],
     ) {
-        let has_barrier =
-            (records.iter()).any(|record| places.get(record.1).state == State::Unsent);
-        let range = |record: &(i64, i64)| {
+        let has_barrier = records
+            .iter()
+            .any(|&(_, value)| places.get(value).state == State::Unsent);
+        let range = |&(offset, _): &(i64, i64)| {
             if has_barrier {
                 EVERY_RANGE
             } else {
-                range_of(record.0)
+                range_of(offset)
             }
         };
         for records in records.chunk_by(|a, b| range(a) == range(b)) {
@@ -188,7 +192,7 @@ impl Excerpts {
         for poll in own.polls.iter().chain(&shared.polls) {
             let records = poll.records.iter().copied();
             let records =
-                records.filter(|record| range_of(record.0) == range || is_barrier(record.1));
+                records.filter(|&(offset, value)| range_of(offset) == range || is_barrier(value));
             let polled = [(key.clone(), records.collect())].into_iter().collect();
             ops.push(self.op(&poll.lines[0], "poll", Value::Poll(None)));
             ops.push(Op {
@@ -207,7 +211,10 @@ impl Excerpts {
             EventKind::SendFailed | EventKind::ReadFailed => OpType::Fail,
             EventKind::SendUnknown => OpType::Info,
         };
-        let node = self.nodes.iter().find(|entry| Some(*entry.1) == *node);
+        let node = self
+            .nodes
+            .iter()
+            .find(|(_, number)| Some(**number) == *node);
         Op {
             index: *index,
             time: event.time,

@@ -84,26 +84,38 @@ impl LogStream {
         let refutable_reads = self.tally.refutable_reads;
         let has_loss = matches!(self.pass, Pass::Excerpt(_));
         let unknown = self.tally.refuted || has_loss || !self.suspicions.is_empty();
-        let held = SessionGuarantee::ALL.iter().filter(|_| !unknown);
+        let held: &[SessionGuarantee] = if unknown { &[] } else { &SessionGuarantee::ALL };
         let settled = self.cluster.settled.filter(|(_, settled)| *settled);
         let settled_ns = settled.map(|(settled_ns, _)| settled_ns);
+        let level = if refutable_reads == 0 {
+            Level::Unknown
+        } else if has_loss && settled.is_some() {
+            Level::Eventual
+        } else if has_loss {
+            Level::None
+        } else if unknown {
+            Level::Unknown
+        } else {
+            Level::Linearizable
+        };
         Consistency {
-            level: match has_loss {
-                _ if refutable_reads == 0 => Level::Unknown,
-                true if settled.is_some() => Level::Eventual,
-                true => Level::None,
-                false if unknown => Level::Unknown,
-                false => Level::Linearizable,
-            },
+            level,
             refutable_reads,
-            session_guarantees: held.map(|guarantee| (guarantee.name(), true)).collect(),
+            session_guarantees: held
+                .iter()
+                .map(|guarantee| (guarantee.name(), true))
+                .collect(),
             convergence_ms: convergence_ms(self.cluster.timeline.faults(), settled_ns),
         }
     }
 
     fn measures(self, timeline: &Timeline) -> Measures {
         let worst = self.lags.worst.map(|worst| lag(worst, &self.names));
-        let (windows, leaders) = (&timeline.faults, &timeline.leaders);
+        let Timeline {
+            faults: windows,
+            leaders,
+            ..
+        } = timeline;
         let acks = self.tally.acks.clone();
         let mut recovered = BTreeSet::new();
         for (partition, key) in self.partitions.into_iter().zip(&self.names) {

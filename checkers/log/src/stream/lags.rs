@@ -55,13 +55,13 @@ impl LagTracker {
             self.consumers.resize_with(number + 1, Consumer::default);
         }
         let consumer = &mut self.consumers[number];
-        let entry = consumer.positions.iter_mut();
-        match entry.into_iter().find(|entry| entry.0 == poll.partition) {
-            Some(entry) => {
-                if poll.position < entry.1 {
+        let mut positions = consumer.positions.iter_mut();
+        match positions.find(|(partition, _)| *partition == poll.partition) {
+            Some((_, position)) => {
+                if poll.position < *position {
                     consumer.not_before = 0;
                 }
-                entry.1 = poll.position;
+                *position = poll.position;
             }
             None => {
                 consumer.not_before = 0;

@@ -48,7 +48,7 @@ pub use reader::{StreamReader, check_lines};
 pub use result::{Accuracy, StreamResult, Suspicion};
 
 use plimsoll_checkers_core::guarantees::{Guarantees, Scope};
-use plimsoll_checkers_core::history::{Header, HistoryError, Op, words};
+use plimsoll_checkers_core::history::{Header, HistoryError, Op, OpError, words};
 
 use self::availability::StreamAvailability;
 use self::client::{Activity, Client};
@@ -180,7 +180,7 @@ impl LogStream {
             return self.suspicions.iter().find(|suspicion| {
                 suspicion
                     .anomaly
-                    .is_some_and(|a| unrelated_to_loss.contains(&a))
+                    .is_some_and(|anomaly| unrelated_to_loss.contains(&anomaly))
             });
         }
         self.suspicions.iter().find(|suspicion| {
@@ -224,7 +224,7 @@ impl LogStream {
     #[inline]
     fn collect(
         &mut self,
-        line: (u64, &Event, Option<&str>),
+        (index, event, node): (u64, &Event, Option<&str>),
         read: Option<(&FetchResponse, &[(i64, i64)])>,
     ) {
         let read = read.map(|(response, all)| (response, trim_to_fetch_offset(response, all)));
@@ -232,11 +232,13 @@ impl LogStream {
             Pass::Plain => {}
             Pass::Survey(survey) => {
                 let records = read.map_or(&[][..], |(_, records)| records);
-                if survey.record(line.1, records).is_none() {
+                if survey.record(event, records).is_none() {
                     self.require_full_check("an anomaly other than a loss");
                 }
             }
-            Pass::Excerpt(excerpts) => excerpts.record(&self.values.places, line, read),
+            Pass::Excerpt(excerpts) => {
+                excerpts.record(&self.values.places, (index, event, node), read)
+            }
         }
     }
 
@@ -246,10 +248,11 @@ impl LogStream {
     }
 
     /// Records the index and time of the next event. The index must increase.
-    fn advance(&mut self, index: u64, time: u64) -> Result<(), String> {
-        if self.index.is_some_and(|before| index <= before) {
-            let before = self.index.unwrap_or(0);
-            return Err(format!("index {index} does not follow index {before}"));
+    fn advance(&mut self, index: u64, time: u64) -> Result<(), OpError> {
+        if let Some(before) = self.index
+            && index <= before
+        {
+            return Err(OpError::IndexOutOfOrder { index, before });
         }
         if time < self.time {
             self.require_full_check("timestamps that go backward");
@@ -266,7 +269,7 @@ impl LogStream {
     /// Returns an error if the process cannot invoke an operation now, or if a completion does not
     /// match its open operation.
     #[inline]
-    pub fn step(&mut self, event: &Event, index: u64) -> Result<(), String> {
+    pub fn step(&mut self, event: &Event, index: u64) -> Result<(), OpError> {
         self.stamp += 1;
         if event.process as usize >= self.clients.len() && !self.track_process(event.process) {
             return Ok(());
@@ -295,7 +298,7 @@ impl LogStream {
     }
 
     #[inline]
-    fn begin(&mut self, event: &Event, index: u64) -> Result<(), String> {
+    fn begin(&mut self, event: &Event, index: u64) -> Result<(), OpError> {
         let client = &mut self.clients[event.process as usize];
         if client.activity != Activity::Idle {
             return Err(invocation_error(event.process, client.activity));
@@ -311,7 +314,7 @@ impl LogStream {
         client.read_offset = -1;
         client.barrier = event.barrier;
         client.acks_zero = event.acks == Some(0);
-        client.producer = event.producer.filter(|_| !event.barrier);
+        client.producer = if event.barrier { None } else { event.producer };
         client.invoked = self.stamp;
         client.time = event.time;
         self.tally.attempted += u64::from(sends && !event.barrier);
@@ -335,13 +338,13 @@ impl LogStream {
     }
 
     #[inline]
-    fn end_send(&mut self, event: &Event, index: u64) -> Result<(), String> {
+    fn end_send(&mut self, event: &Event, index: u64) -> Result<(), OpError> {
         let client = &mut self.clients[event.process as usize];
         if client.activity != Activity::Sending || client.barrier != event.barrier {
             return Err(completion_error(event.process, client.activity));
         }
         if client.partition != event.partition || client.value != event.value {
-            return Err("the completion's keys or values do not match its invocation".to_owned());
+            return Err(OpError::OtherRecords);
         }
         client.activity = match event.kind {
             EventKind::SendUnknown => Activity::Crashed,
@@ -371,7 +374,7 @@ impl LogStream {
         Ok(())
     }
 
-    fn fail_read(&mut self, event: &Event, index: u64) -> Result<(), String> {
+    fn fail_read(&mut self, event: &Event, index: u64) -> Result<(), OpError> {
         let requested = self.end_read(event)?;
         if let Some(request) = self.take_poll(event.process, event.barrier) {
             let tracker = self.availability.flush();
@@ -398,7 +401,7 @@ impl LogStream {
 
     /// Completes the open read of a process, and returns the partition that it requested.
     #[inline]
-    fn end_read(&mut self, event: &Event) -> Result<u32, String> {
+    fn end_read(&mut self, event: &Event) -> Result<u32, OpError> {
         let client = &mut self.clients[event.process as usize];
         if client.activity != Activity::Reading {
             return Err(completion_error(event.process, client.activity));
@@ -418,7 +421,7 @@ impl LogStream {
         index: u64,
         response: &FetchResponse,
         records: &[(i64, i64)],
-    ) -> Result<(), String> {
+    ) -> Result<(), OpError> {
         self.stamp += 1;
         if event.process as usize >= self.clients.len() && !self.track_process(event.process) {
             return Ok(());
@@ -518,19 +521,21 @@ impl LogStream {
     }
 }
 
-fn invocation_error(process: u32, activity: Activity) -> String {
+#[cold]
+fn invocation_error(process: u32, activity: Activity) -> OpError {
+    let process = process.into();
     match activity {
-        Activity::Crashed => format!("process {process} continues after an indeterminate op"),
-        _ => format!("process {process} invokes an op while its previous op is still open"),
+        Activity::Crashed => OpError::AfterIndeterminate { process },
+        _ => OpError::StillOpen { process },
     }
 }
 
-fn completion_error(process: u32, activity: Activity) -> String {
+#[cold]
+fn completion_error(process: u32, activity: Activity) -> OpError {
+    let process = process.into();
     match activity {
-        Activity::Idle | Activity::Crashed => {
-            format!("process {process} completes an op that it did not invoke")
-        }
-        _ => format!("process {process} completes a different kind of op than it invoked"),
+        Activity::Idle | Activity::Crashed => OpError::NotInvoked { process },
+        _ => OpError::OtherKind { process },
     }
 }
 
@@ -539,7 +544,7 @@ fn client_number(process: u64) -> u32 {
     u32::try_from(process).unwrap_or(u32::MAX)
 }
 
-/// Returns a function that attaches `line` to an error message.
-fn at_line(line: u64) -> impl Fn(String) -> HistoryError {
+/// Returns a function that attaches `line` to an error.
+fn at_line(line: u64) -> impl Fn(OpError) -> HistoryError {
     move |reason| HistoryError::new(line, reason)
 }

@@ -18,7 +18,7 @@ impl OffsetTimes {
         if offset < next {
             return;
         }
-        let base = self.bases.last().map_or(0, |base| base.1);
+        let base = self.bases.last().map_or(0, |&(_, base)| base);
         // Saturating is safe because a history whose times go backward gets a full check.
         match u32::try_from(time.saturating_sub(base)) {
             Ok(_) if self.bases.is_empty() => self.start_segment(offset, time),
@@ -46,11 +46,11 @@ impl OffsetTimes {
         let at = (offset.saturating_add(1)).saturating_sub(self.start).max(0) as usize;
         let delta = *self.deltas.get(at)?;
         let segment = match self.bases.last() {
-            Some(last) if last.0 <= at => self.bases.len(),
-            _ => self.bases.partition_point(|base| base.0 <= at),
+            Some(&(first, _)) if first <= at => self.bases.len(),
+            _ => self.bases.partition_point(|&(first, _)| first <= at),
         };
-        let base = self.bases.get(segment.checked_sub(1)?)?;
-        Some(base.1 + u64::from(delta))
+        let &(_, base) = self.bases.get(segment.checked_sub(1)?)?;
+        Some(base + u64::from(delta))
     }
 }
 
@@ -75,8 +75,8 @@ mod tests {
             offset_times.record(offset, time);
         }
         for offset in -1..23 {
-            let above = known.iter().filter(|entry| entry.0 > offset);
-            let expected = above.map(|entry| entry.1).min();
+            let above = known.iter().filter(|(observed, _)| *observed > offset);
+            let expected = above.map(|&(_, time)| time).min();
             assert_eq!(offset_times.above(offset), expected, "{offset}");
         }
     }

@@ -200,7 +200,8 @@ impl Offsets {
             return 0;
         }
         let end = (at + count).min(BLOCK as usize);
-        let (mut fresh, mut at) = (0, at);
+        let mut fresh = 0;
+        let mut at = at;
         while at < end {
             let (word, low) = (at / 64, at % 64);
             let high = (end - word * 64).min(64);

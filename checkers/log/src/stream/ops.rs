@@ -6,7 +6,7 @@ use plimsoll_checkers_core::history::events::{
     FaultEvent, FaultPhase, HarnessFailed, InstanceExit, MissingFeature, ProducerFailed,
     ScenarioIncomplete, Settled, Stopped, TopicChange, TopicDeleted, TopicWrite,
 };
-use plimsoll_checkers_core::history::{Observation, Op, OpType, Process};
+use plimsoll_checkers_core::history::{Observation, Op, OpError, OpType, Process};
 
 use super::event::{Event, EventKind, FetchResponse};
 use super::{LogStream, NO_PARTITION, client_number};
@@ -17,7 +17,7 @@ impl LogStream {
     /// # Errors
     /// Returns an error if the index does not increase, if the process cannot invoke an operation
     /// now, or if a completion does not match its open operation.
-    pub fn push(&mut self, op: &Op) -> Result<(), String> {
+    pub fn push(&mut self, op: &Op) -> Result<(), OpError> {
         self.advance(op.index, op.time)?;
         let Process::Client(process) = op.process else {
             self.nemesis(op);
@@ -35,7 +35,7 @@ impl LogStream {
         }
     }
 
-    fn push_send(&mut self, op: &Op, process: u64) -> Result<(), String> {
+    fn push_send(&mut self, op: &Op, process: u64) -> Result<(), OpError> {
         let Some(send) = op.value.sends().first() else {
             return Ok(());
         };
@@ -65,7 +65,7 @@ impl LogStream {
         self.step(&event, op.index)
     }
 
-    fn push_poll(&mut self, op: &Op, process: u64) -> Result<(), String> {
+    fn push_poll(&mut self, op: &Op, process: u64) -> Result<(), OpError> {
         let fetch = op.reads.iter().next();
         let mut event = Event {
             time: op.time,
@@ -89,7 +89,13 @@ impl LogStream {
             self.collect((op.index, &event, None), None);
             return self.step(&event, op.index);
         }
-        let (Some((key, info)), false) = (fetch, op.extra.contains_key("rebalance-log")) else {
+        // A rebalance during the poll may have moved its position.
+        let known_fetch = if op.extra.contains_key("rebalance-log") {
+            None
+        } else {
+            fetch
+        };
+        let Some((key, info)) = known_fetch else {
             self.require_full_check("a read without a known fetch offset");
             event.kind = EventKind::ReadFailed;
             return self.step(&event, op.index);

@@ -5,8 +5,8 @@
 
 use plimsoll_checkers_core::history::events::NodePoll;
 use plimsoll_checkers_core::history::{
-    HistoryError, Lines, Observation, Op, Process, estimated_size, looks_like_header, read_header,
-    read_op,
+    HistoryError, Lines, Observation, Op, OpError, Process, estimated_size, looks_like_header,
+    read_header, read_op,
 };
 
 use super::scan::{self, ScannedLine};
@@ -123,7 +123,8 @@ impl StreamReader {
 
     /// Processes a last line without a newline. Returns its number if it is torn.
     fn flush(&mut self) -> Option<u64> {
-        let (rest, feed) = (self.lines.take_rest(), &mut self.feed);
+        let rest = self.lines.take_rest();
+        let feed = &mut self.feed;
         let mut line = |number, line: &[u8]| feed.line(number, line);
         let last = self.lines.push_line(&rest, &mut line);
         last.err().map(|error| error.line)
@@ -182,7 +183,7 @@ fn feed(
     stream: &mut LogStream,
     scanned: &ScannedLine<'_>,
     records: &[(i64, i64)],
-) -> Result<(), String> {
+) -> Result<(), OpError> {
     stream.advance(scanned.index, scanned.event.time)?;
     let mut event = scanned.event;
     if let Some(key) = scanned.key {

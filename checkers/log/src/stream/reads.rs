@@ -59,7 +59,11 @@ impl Partition {
     ) -> Result<i64, Escalation> {
         let response = read.response;
         let records = trim_to_fetch_offset(response, read.records);
-        if response.from < 0 || records.last().is_some_and(|record| record.0 > MAX_OFFSET) {
+        if response.from < 0
+            || records
+                .last()
+                .is_some_and(|&(offset, _)| offset > MAX_OFFSET)
+        {
             return Err(Escalation::Unsupported("an offset that is out of range"));
         }
         let is_compacted = self
@@ -75,9 +79,9 @@ impl Partition {
         }
         let kept = self.without_missing(records, &shared.values.places)?;
         self.compare(read, kept, shared)?;
-        let last_returned = records.last().map_or(-1, |record| record.0);
+        let last_returned = records.last().map_or(-1, |&(offset, _)| offset);
         self.check_watermark(read, last_returned, shared.leaders)?;
-        let last = kept.last().map_or(-1, |record| record.0);
+        let last = kept.last().map_or(-1, |&(offset, _)| offset);
         self.floors.reached = self.floors.reached.max(last);
         self.floors.key = self.floors.key.max(2 * (last + 1));
         if !response.is_final {
@@ -91,7 +95,7 @@ impl Partition {
             }
         }
         // Records below the fetch offset still count as observed for real-time lag.
-        let returned = read.records.last().map(|record| record.0);
+        let returned = read.records.last().map(|&(offset, _)| offset);
         if let Some(returned) = returned {
             self.offset_times.record(returned, read.time);
         }
@@ -110,8 +114,8 @@ impl Partition {
             return Ok(kept);
         }
         self.allow_missing()?;
-        let is_tail = rest.iter().all(|record| places.is_missing(record.1));
-        if is_tail && records.is_sorted_by(|a, b| a.0 < b.0) {
+        let is_tail = rest.iter().all(|&(_, value)| places.is_missing(value));
+        if is_tail && records.is_sorted_by(|(earlier, _), (later, _)| earlier < later) {
             Ok(kept)
         } else {
             Err(Escalation::Unsupported("a loss in the middle of a read"))
@@ -136,7 +140,10 @@ impl Partition {
         });
         // As in the full checker, a follower's high watermark may fall when it truncates its log.
         let (epoch, replica) = (response.leader_epoch.into(), response.replica.into());
-        match contradiction.filter(|_| !leaders.is_follower(read.name, epoch, replica)) {
+        if contradiction.is_some() && leaders.is_follower(read.name, epoch, replica) {
+            return Ok(());
+        }
+        match contradiction {
             None => Ok(()),
             Some(Contradiction::HwRegression(_)) => {
                 Err(Escalation::Anomaly(Anomaly::HwRegression, response.hw, 0))
@@ -172,13 +179,14 @@ impl Partition {
         let Some(&(first, _)) = records.first() else {
             return Ok(());
         };
-        let (mut rest, from) = (records, read.response.from);
+        let mut rest = records;
+        let from = read.response.from;
         if from < self.offsets.open_from() {
             rest = self.compare_closed(read.process, from, records)?;
         } else if first > from {
             self.mark_skipped(from, first)?;
         }
-        let mut expected = rest.first().map_or(first, |record| record.0);
+        let mut expected = rest.first().map_or(first, |&(offset, _)| offset);
         while let Some(&(offset, value)) = rest.first() {
             if offset != expected {
                 if offset < expected {
@@ -309,7 +317,7 @@ impl Partition {
         let open = self.offsets.open_from();
         let mut last = from - 1;
         let mut read = 0;
-        for &(offset, value) in records.iter().take_while(|record| record.0 < open) {
+        for &(offset, value) in records.iter().take_while(|&&(offset, _)| offset < open) {
             if offset <= last {
                 return Err(Escalation::Anomaly(
                     Anomaly::IntNonmonotonicPoll,
@@ -337,7 +345,7 @@ impl Partition {
 
 fn has_gaps(from: i64, records: &[(i64, i64)]) -> bool {
     let last = records.last();
-    last.is_some_and(|last| last.0.abs_diff(from) >= records.len() as u64)
+    last.is_some_and(|&(offset, _)| offset.abs_diff(from) >= records.len() as u64)
 }
 
 /// Drops the records below the fetch offset, which a fetch returns as part of a whole batch.
@@ -347,8 +355,10 @@ pub(super) fn trim_to_fetch_offset<'r>(
     records: &'r [(i64, i64)],
 ) -> &'r [(i64, i64)] {
     match records.first() {
-        Some(first) if first.0 < response.from => {
-            let below = records.iter().take_while(|record| record.0 < response.from);
+        Some(&(first, _)) if first < response.from => {
+            let below = records
+                .iter()
+                .take_while(|&&(offset, _)| offset < response.from);
             &records[below.count()..]
         }
         _ => records,
@@ -366,7 +376,8 @@ fn matching_prefix(run: &[i64], offset: i64, records: &[(i64, i64)]) -> usize {
         let mut differs = 0;
         for step in 0..WIDTH {
             let at = offset + (equal + step) as i64;
-            differs |= (known[step] ^ returned[step].1) | (at ^ returned[step].0);
+            let (returned_offset, returned_value) = returned[step];
+            differs |= (known[step] ^ returned_value) | (at ^ returned_offset);
         }
         if differs != 0 {
             break;

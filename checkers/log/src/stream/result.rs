@@ -69,14 +69,19 @@ impl StreamResult {
             return None;
         }
         let history = History::new(self.header.clone(), self.nemesis_ops).ok()?;
-        let (mut excerpts, mut loss_evidence) = (Excerpts::default(), LossEvidence::default());
+        let mut excerpts = Excerpts::default();
+        let mut loss_evidence = LossEvidence::default();
         if let Some(missing) = self.missing {
             (excerpts, loss_evidence.timeline) = *missing;
             excerpts.header.clone_from(&self.header);
             excerpts.lacks_volume = lacks_volume(&loss_evidence.timeline.faults);
         }
-        let missed_goal = fault_coverage(&self.measures).missed_goal(self.header.as_ref());
-        let missed_goal = missed_goal.filter(|_| self.measures.lost_acked == 0);
+        // A loss shows that the faults had an effect.
+        let missed_goal = if self.measures.lost_acked == 0 {
+            fault_coverage(&self.measures).missed_goal(self.header.as_ref())
+        } else {
+            None
+        };
         let findings = Findings {
             findings: Vec::new(),
             excerpts,

@@ -249,7 +249,7 @@ impl<'l> Scanner<'l> {
         }
     }
 
-    /// Validates and skips batch headers, which only attribution needs.
+    /// Validates and skips batch headers, which only the search for causes needs.
     fn skip_batches(&mut self) -> Option<()> {
         loop {
             self.skip(b"[")?;

@@ -61,7 +61,9 @@ impl Places {
         let first = if self.0.is_empty() {
             None
         } else {
-            records.iter().position(|record| self.is_missing(record.1))
+            records
+                .iter()
+                .position(|&(_, value)| self.is_missing(value))
         };
         records.split_at(first.unwrap_or(records.len())).into()
     }
@@ -86,11 +88,19 @@ pub(super) struct Survey {
 impl Survey {
     /// Processes an event, with its records if it is a read. `None` means that the survey gives up.
     pub(super) fn record(&mut self, event: &Event, records: &[(i64, i64)]) -> Option<()> {
+        if event.kind == EventKind::ReadOk {
+            return self.read(event, records);
+        }
+        if event.barrier {
+            if event.kind == EventKind::SendInvoked {
+                self.barriers.insert(event.value);
+            }
+            return Some(());
+        }
+        if event.attempts > 1 {
+            return None;
+        }
         match event.kind {
-            EventKind::ReadOk => self.read(event, records)?,
-            EventKind::SendInvoked if event.barrier => _ = self.barriers.insert(event.value),
-            _ if event.barrier => {}
-            _ if event.attempts > 1 => return None,
             EventKind::SendInvoked => self.send(event)?,
             EventKind::SendOk if event.offset >= 0 => {
                 self.observe(event.partition, (event.offset, event.value), false)?;
@@ -126,19 +136,24 @@ impl Survey {
                 self.barrier_places.insert((event.partition, offset));
             }
         }
-        if let Some(&(last, _)) = records.last().filter(|_| is_final) {
+        if is_final && let Some(&(last, _)) = records.last() {
             let end = self.ends.entry(event.partition).or_insert(last);
             *end = last.max(*end);
         }
         Some(())
     }
 
-    fn observe(&mut self, partition: u32, record: (i64, i64), is_final: bool) -> Option<()> {
-        let place = self.places.get_mut(record.1)?;
+    fn observe(
+        &mut self,
+        partition: u32,
+        (offset, value): (i64, i64),
+        is_final: bool,
+    ) -> Option<()> {
+        let place = self.places.get_mut(value)?;
         if place.state == State::Sent {
-            (place.offset, place.state) = (record.0.try_into().ok()?, State::Missing);
+            (place.offset, place.state) = (offset.try_into().ok()?, State::Missing);
         }
-        if place.state == State::Unsent || place.id() != (partition, record.0) {
+        if place.state == State::Unsent || place.id() != (partition, offset) {
             return None;
         }
         if is_final {

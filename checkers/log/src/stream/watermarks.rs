@@ -99,7 +99,7 @@ impl EpochState {
     /// Returns -1 for both if that state has been evicted, which cannot cause a false positive.
     fn before(&self, invoked: u64) -> (i64, i64) {
         let steps = &self.steps[..self.used];
-        match steps.iter().rev().find(|step| step.0 < invoked) {
+        match steps.iter().rev().find(|&&(stamp, ..)| stamp < invoked) {
             Some(&(_, hw, max_offset)) => (hw, max_offset),
             None => (-1, -1),
         }

@@ -72,7 +72,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unread_replica_is_a_gap_only_if_its_broker_stayed_offline() {
+    fn an_unread_replica_is_not_tested_only_if_its_broker_stayed_offline() {
         use MemberChange::{Joined, Left};
         let member = |change: &MemberChange| Membership {
             node: "n2".to_owned(),

@@ -117,7 +117,7 @@ fn the_records_of_a_recreated_topic_were_deleted_with_it() {
 }
 
 #[test]
-fn a_deletion_excuses_neither_an_earlier_nor_a_later_loss() {
+fn a_deletion_permits_neither_an_earlier_nor_a_later_loss() {
     killed(json!({}), ALL)
         .watched()
         .leads(15, 2, 1, &[2, 3])

@@ -235,7 +235,7 @@ fn a_replaced_record_that_returns_with_its_leader_is_lost_only_at_a_later_electi
 }
 
 #[test]
-fn allowing_unclean_elections_does_not_excuse_a_clean_one() {
+fn allowing_unclean_elections_does_not_permit_a_clean_one() {
     let run = || killed(json!({"unclean_elections": true}), ALL);
     run()
         .leads(15, 2, 1, &[2, 3])
@@ -289,7 +289,7 @@ fn a_replica_that_rejoined_the_isr_must_have_recovered() {
 }
 
 #[test]
-fn a_record_that_was_acknowledged_before_its_commit_is_never_excused() {
+fn a_record_that_was_acknowledged_before_its_commit_is_never_permitted() {
     let run = Run::new(json!({}), ALL)
         .has_record(11, 0, ALL)
         .fault(12, "power", EVERY_NODE);
@@ -297,7 +297,7 @@ fn a_record_that_was_acknowledged_before_its_commit_is_never_excused() {
 }
 
 #[test]
-fn a_wipe_does_not_excuse_a_record_that_an_in_sync_replica_never_had() {
+fn a_wipe_does_not_permit_a_record_that_an_in_sync_replica_never_had() {
     for (log_end, valid, kind) in [(0, Invalid, LeaderChange), (1, Valid, DiskLoss)] {
         let follower = json!({"key": "log-0", "role": "follower", "leader": 1, "leader_epoch": 0, "isr": [1, 2], "leo": log_end});
         Run::new(json!({}), &[1, 2])

@@ -36,7 +36,7 @@ fn log_findings_match_jepsen() {
         if found
             .not_tested
             .iter()
-            .any(|gap| gap.missing.contains("bug"))
+            .any(|untested| untested.missing.contains("bug"))
         {
             mismatches.push(format!("{}: {:?}", case["id"], found.not_tested));
         }

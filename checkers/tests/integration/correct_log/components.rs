@@ -1,4 +1,4 @@
-//! Tests of the component that each finding is attributed to.
+//! Tests of the component that is responsible for each finding.
 
 use plimsoll_checkers::Component::{self, Broker, Client, Configuration, Unknown};
 use plimsoll_checkers::guarantees::{Acks, Guarantees};
@@ -21,7 +21,7 @@ fn component(verdict: &LogVerdict, anomaly: Anomaly) -> Component {
 }
 
 #[test]
-fn a_duplicate_is_attributed_by_producer_id_epoch_and_sequence() {
+fn the_component_of_a_duplicate_follows_from_producer_id_epoch_and_sequence() {
     for (fields, expected) in [
         (&[(7, 0, 4), (7, 0, 4)][..], Broker),
         // No send failed, so the broker may have forced the epoch bump.
@@ -45,7 +45,7 @@ fn a_duplicate_is_attributed_by_producer_id_epoch_and_sequence() {
 }
 
 #[test]
-fn an_epoch_bump_after_a_timeout_is_attributed_to_the_client_with_evidence() {
+fn an_epoch_bump_after_a_timeout_is_due_to_the_client_with_evidence() {
     let mut run = LibraryRun::new(&[1, 2]);
     run.batches = vec![(0, 1, 7, 0, 40).into(), (2, 2, 7, 1, 0).into()];
     let verdict = run
@@ -65,7 +65,7 @@ fn an_epoch_bump_after_a_timeout_is_attributed_to_the_client_with_evidence() {
 }
 
 #[test]
-fn reordering_is_attributed_by_producer_id_epoch_and_sequence() {
+fn the_component_of_a_reordering_follows_from_producer_id_epoch_and_sequence() {
     for (fields, expected) in [
         (&[(7, 0, 0), (7, 0, 1)][..], Client),
         (&[(7, 0, i32::MAX), (7, 0, 0)], Client),
@@ -127,7 +127,7 @@ fn a_delivery_report_alone_is_no_evidence_against_the_broker() {
 }
 
 #[test]
-fn a_loss_with_the_raw_client_is_attributed_by_the_settings_even_under_strict() {
+fn the_component_of_a_loss_with_the_raw_client_follows_the_settings_even_under_strict() {
     for (acks, bug, expected) in [
         (Acks::All, true, Broker),
         (Acks::Leader, false, Configuration),

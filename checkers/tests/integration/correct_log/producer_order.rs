@@ -167,7 +167,7 @@ fn a_lost_acknowledged_copy_explains_reordering_only_where_loss_is_permitted() {
 }
 
 #[test]
-fn unclean_elections_do_not_excuse_a_client_that_numbers_records_wrongly() {
+fn unclean_elections_do_not_permit_a_client_that_numbers_records_wrongly() {
     for (fields, violation) in [
         ([(7, 0, 1), (7, 1, 0)], false),
         ([(7, 0, 0), (7, 0, 1)], true),

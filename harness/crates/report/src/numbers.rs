@@ -59,10 +59,10 @@ pub fn median(ordered: &[u64]) -> Option<u64> {
 /// Formats milliseconds in a suitable unit.
 pub fn duration_ms(ms: f64) -> String {
     match ms {
-        _ if ms >= 100_000.0 => format!("{:.0} s", ms / 1000.0),
-        _ if ms >= 1000.0 => format!("{:.1} s", ms / 1000.0),
-        _ if ms >= 10.0 => format!("{ms:.0} ms"),
-        _ if ms == 0.0 => "0 ms".to_owned(),
+        100_000.0.. => format!("{:.0} s", ms / 1000.0),
+        1000.0.. => format!("{:.1} s", ms / 1000.0),
+        10.0.. => format!("{ms:.0} ms"),
+        0.0 => "0 ms".to_owned(),
         _ => format!("{ms:.1} ms"),
     }
 }

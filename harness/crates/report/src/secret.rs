@@ -93,7 +93,8 @@ fn is_in_name(c: char) -> bool {
 
 /// Returns the positions of the secrets, in order.
 fn find(text: &str) -> Vec<Range<usize>> {
-    let (mut found, mut at) = (Vec::new(), 0);
+    let mut found = Vec::new();
+    let mut at = 0;
     while let Some(offset) = text[at..].find(is_in_name) {
         let start = at + offset;
         at = text.len() - text[start..].trim_start_matches(is_in_name).len();
@@ -133,7 +134,8 @@ fn url_password(url: &str) -> Option<Range<usize>> {
     let (user, rest) = url.split_once(':')?;
     let after_port = rest.trim_start_matches(|c: char| c.is_ascii_digit());
     let is_port = after_port.len() < rest.len() && after_port.starts_with(['/', '?', ',', ';']);
-    let (start, first) = (user.len() + 1, rest.find('@')?);
+    let start = user.len() + 1;
+    let first = rest.find('@')?;
     let host = rest[first..].split(['?', ',', '"', '\'']).next()?;
     let end = start + first + host.rfind('@')?;
     (!is_port && !user.contains(['/', '?', '[', '"', '\''])).then_some(start..end)
@@ -170,14 +172,15 @@ fn value_of<'a>(name: &str, rest: &'a str, is_quoted: bool) -> Option<&'a str> {
 
 /// Iterates over the characters that are not escaped, each with the shell quote that is open after it.
 fn quoting(text: &str) -> impl Iterator<Item = (usize, char, Option<char>)> {
-    let (mut open, mut is_escaped) = (None, false);
+    let mut open = None;
+    let mut is_escaped = false;
     text.char_indices().filter_map(move |(at, c)| {
         if std::mem::take(&mut is_escaped) {
             return None;
         }
         match c {
             '\\' if open != Some('\'') => is_escaped = true,
-            _ if open == Some(c) => open = None,
+            '"' | '\'' if open == Some(c) => open = None,
             '"' | '\'' if open.is_none() => open = Some(c),
             _ => {}
         }
@@ -186,7 +189,8 @@ fn quoting(text: &str) -> impl Iterator<Item = (usize, char, Option<char>)> {
 }
 
 fn open_quote(text: &str) -> Option<char> {
-    quoting(text).last()?.2
+    let (.., open) = quoting(text).last()?;
+    open
 }
 
 /// Returns the length of the value that starts `text`, inside the quote `enclosing`.

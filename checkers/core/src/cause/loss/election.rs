@@ -37,7 +37,7 @@ impl Election<'_> {
     pub fn explain(&self) -> Option<LossCause> {
         let eligible = self.eligible()?;
         let observed = self.explain_observed(eligible);
-        let skipped = self.doubt_skipped_epoch(eligible, observed.is_some());
+        let skipped = self.possible_skipped_leader(eligible, observed.is_some());
         let causes = observed.into_iter().chain(skipped);
         let mut cause = causes.min_by_key(|cause| cause.permitted)?;
         if self.term.is_deduced {
@@ -88,7 +88,7 @@ impl Election<'_> {
     }
 
     /// Returns an undecided cause if a leader that nobody saw may have been entitled to lack the record.
-    fn doubt_skipped_epoch(&self, eligible: &Isr, is_explained: bool) -> Option<LossCause> {
+    fn possible_skipped_leader(&self, eligible: &Isr, is_explained: bool) -> Option<LossCause> {
         let last_led = self.before.iter().rposition(|term| term.leader.is_some())?;
         let terms = &self.before[last_led..];
         let mut pairs = terms.iter().zip(terms[1..].iter().chain([self.term]));
@@ -123,10 +123,8 @@ impl Election<'_> {
 
     /// Returns the new leader's log if it shrank in an outage after the send, and has not recovered.
     pub fn shortened_log(&self) -> Option<&ShortenedLog> {
-        let (name, first) = (
-            self.timeline.nodes.name(self.leader),
-            self.term.samples.first(),
-        );
+        let name = self.timeline.nodes.name(self.leader);
+        let first = self.term.samples.first();
         let began_ns = first.map_or(self.term.seen_ns, |sample| sample.time_ns);
         self.timeline.nodes.shortened.iter().rfind(|log| {
             (log.node.as_str(), log.key.as_str()) == (name.as_str(), self.key)
@@ -149,10 +147,8 @@ impl Election<'_> {
 
     /// Formats the election as in "n2 became leader of log-0 at 2.5 s".
     pub fn summary(&self) -> String {
-        let (name, time) = (
-            self.timeline.nodes.name(self.leader),
-            seconds(self.term.seen_ns),
-        );
+        let name = self.timeline.nodes.name(self.leader);
+        let time = seconds(self.term.seen_ns);
         format!("{name} became leader of {} at {time}", self.key)
     }
 
@@ -220,7 +216,8 @@ impl Election<'_> {
     /// Returns whether the winner of a clean election lacked `offset` when the old leader stopped, and
     /// no fault can have destroyed its copy by then.
     pub fn never_had(&self, offset: Option<i64>) -> bool {
-        let (name, origin) = (self.timeline.nodes.name(self.leader), self.since.first());
+        let name = self.timeline.nodes.name(self.leader);
+        let origin = self.since.first();
         let Some((origin, sample)) =
             origin.and_then(|leadership| Some((leadership, leadership.orphans.get(&name)?)))
         else {
@@ -268,7 +265,8 @@ impl Election<'_> {
             return self.damaged(damage, eligible, Permitted::Yes);
         }
         let forced = self.forced_by();
-        let (faults, seen_ns) = (&self.timeline.faults, self.term.seen_ns);
+        let faults = &self.timeline.faults;
+        let seen_ns = self.term.seen_ns;
         let hits_member = |fault: &&FaultWindow| {
             eligible
                 .members
@@ -299,7 +297,8 @@ impl Election<'_> {
 
     /// Decides whether the controller was entitled to elect a replica that had lost data.
     fn has_no_intact_candidate(&self, damage: &FaultWindow, eligible: &Isr) -> Permitted {
-        let (faults, seen_ns) = (&self.timeline.faults, self.term.seen_ns);
+        let faults = &self.timeline.faults;
+        let seen_ns = self.term.seen_ns;
         if eligible
             .members
             .iter()
@@ -307,7 +306,12 @@ impl Election<'_> {
         {
             return Permitted::Yes;
         }
-        let Some(minimum) = self.elr_minimum().filter(|_| !self.may_be_unclean()) else {
+        let elr_minimum = if self.may_be_unclean() {
+            None
+        } else {
+            self.elr_minimum()
+        };
+        let Some(minimum) = elr_minimum else {
             // Without ELR, any ISR member is elected if another fault keeps the others away.
             let mut others = faults.around(damage.from_ns, seen_ns);
             return Permitted::from(
@@ -326,14 +330,15 @@ impl Election<'_> {
         let crashed =
             std::collections::BTreeSet::from_iter(crashes.flat_map(|fault| &fault.targets));
         let members = eligible.members.iter();
-        match members
-            .filter(|id| crashed.contains(&self.timeline.nodes.name(**id)))
-            .count()
-        {
-            count if count >= minimum => Permitted::Yes,
+        let crashed_members =
+            members.filter(|id| crashed.contains(&self.timeline.nodes.name(**id)));
+        if crashed_members.count() >= minimum {
+            Permitted::Yes
+        } else if crashed.len() >= minimum {
             // A later ISR may have been missed.
-            _ if crashed.len() >= minimum => Permitted::Undecided,
-            _ => Permitted::No,
+            Permitted::Undecided
+        } else {
+            Permitted::No
         }
     }
 
@@ -343,7 +348,8 @@ impl Election<'_> {
             .iter()
             .filter_map(|node| self.damage(*node));
         let faults = Vec::from_iter(others.chain([damage]));
-        let (election, isr) = (self.summary(), self.names(eligible));
+        let election = self.summary();
+        let isr = self.names(eligible);
         let evidence = after(
             &faults,
             format!("{election} without having recovered its data. The ISR had been {isr}."),

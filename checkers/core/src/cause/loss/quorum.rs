@@ -57,18 +57,20 @@ impl Timeline {
             damage.from_ns <= sent_ns.saturating_add(FAULT_MARGIN_NS)
                 || quorum.targets(observed) >= quorum.copies
         });
-        let doubt = match may_have_lagged {
-            true => "It is not known whether the other replicas had caught up.",
-            false if self.doubt_consistency(quorum, sent_ns).is_some() => INCONSISTENT,
-            false => return self.unknown_cause(sent_ns, gone_ns, None),
+        let undecided_because = if may_have_lagged {
+            Some("It is not known whether the other replicas had caught up.")
+        } else if self.possible_inconsistency(quorum, sent_ns).is_some() {
+            Some(INCONSISTENT)
+        } else {
+            None
         };
-        self.unknown_cause(sent_ns, gone_ns, Some(doubt))
+        self.unknown_cause(sent_ns, gone_ns, undecided_because)
     }
 
     /// Returns an undecided cause if a quorum may have lost data before `time_ns`.
     ///
     /// Such a quorum can elect two leaders for one term, after which nothing repairs the logs.
-    pub fn doubt_consistency(&self, quorum: Quorum<'_>, time_ns: u64) -> Option<LossCause> {
+    pub fn possible_inconsistency(&self, quorum: Quorum<'_>, time_ns: u64) -> Option<LossCause> {
         let damage = self.quorum_damage(quorum, (0, time_ns), FAULT_MARGIN_NS)?;
         let evidence = format!("{} {INCONSISTENT}", damage.evidence);
         Some(CauseKind::Unknown.because(Permitted::Undecided, evidence))
@@ -102,21 +104,28 @@ impl Timeline {
             })
     }
 
-    /// Lists what was observed in an interval. With a `doubt`, the loss may still be permitted.
-    pub(super) fn unknown_cause(&self, from_ns: u64, to_ns: u64, doubt: Option<&str>) -> LossCause {
+    /// Lists what was observed in an interval. The loss is a violation, unless there is a reason why
+    /// that is undecided.
+    pub(super) fn unknown_cause(
+        &self,
+        from_ns: u64,
+        to_ns: u64,
+        undecided_because: Option<&str>,
+    ) -> LossCause {
         let faults = Vec::from_iter(self.faults.during(from_ns, to_ns).take(LISTED_MAX + 1));
-        let observed = match faults.is_empty() {
-            true if doubt.is_some() => String::new(),
-            true => "No fault was injected between the write and its loss.".to_owned(),
-            false => format!("Observed: {}.", describe(&faults)),
-        };
-        match doubt {
-            Some(doubt) => CauseKind::Unknown.because(
-                Permitted::Undecided,
-                format!("{observed} {doubt}").trim_start().to_owned(),
+        let observed = (!faults.is_empty()).then(|| format!("Observed: {}.", describe(&faults)));
+        let (permitted, evidence) = match (observed, undecided_because) {
+            (Some(observed), Some(reason)) => {
+                (Permitted::Undecided, format!("{observed} {reason}"))
+            }
+            (None, Some(reason)) => (Permitted::Undecided, reason.to_owned()),
+            (Some(observed), None) => (Permitted::No, observed),
+            (None, None) => (
+                Permitted::No,
+                "No fault was injected between the write and its loss.".to_owned(),
             ),
-            None => CauseKind::Unknown.because(Permitted::No, observed),
-        }
+        };
+        CauseKind::Unknown.because(permitted, evidence)
     }
 }
 
@@ -152,20 +161,31 @@ fn describe(faults: &[&FaultWindow]) -> String {
             .map(|fault| ((fault.from_ns, fault.id), fault)),
     );
     let each = ordered.values().take(LISTED_MAX).map(|fault| {
-        let (verb, time) = (&fault.description.past_tense, seconds(fault.from_ns));
-        match fault.targets.len() {
-            0 => format!("{} began at {time}", fault.description.label),
-            1 => format!("{} {verb} at {time}", fault.targets[0]),
-            _ => {
-                let verb = verb
-                    .replacen("was ", "were ", 1)
-                    .replacen("its disk", "their disks", 1);
-                format!("{} {verb} at {time}", and_list(&fault.targets))
-            }
+        let time = seconds(fault.from_ns);
+        let description = &fault.description;
+        match &fault.targets[..] {
+            [] => format!("{} began at {time}", description.label),
+            [target] => format!("{target} {} at {time}", description.past_tense),
+            targets => format!(
+                "{} {} at {time}",
+                and_list(targets),
+                plural(&description.past_tense)
+            ),
         }
     });
     let more = (ordered.len() > LISTED_MAX).then(|| "more faults followed".to_owned());
     and_list(&Vec::from_iter(each.chain(more)))
+}
+
+/// Says of several nodes what `past_tense` says of one. A history records only the singular.
+fn plural(past_tense: &str) -> String {
+    if let Some(participle) = past_tense.strip_prefix("was ") {
+        format!("were {participle}")
+    } else if let Some(verb) = past_tense.strip_suffix(" its disk") {
+        format!("{verb} their disks")
+    } else {
+        past_tense.to_owned()
+    }
 }
 
 /// Puts the `faults` that preceded an event, if there are any, before its `message`.

@@ -51,10 +51,10 @@ impl Timeline {
                 .iter()
                 .filter_map(|index| search.terms[*index].leader),
         );
-        leaders
-            .first()
-            .filter(|_| leaders.len() == 1)
-            .map(|id| self.nodes.name(*id))
+        if leaders.len() != 1 {
+            return None;
+        }
+        leaders.first().map(|id| self.nodes.name(*id))
     }
 
     /// Explains the loss of a record of the partition `key`.
@@ -117,7 +117,7 @@ impl Timeline {
         deleted_topic(key, deletion)
     }
 
-    /// Returns the best explanation for any record that was lost in an interval, in any partition.
+    /// Returns the most permissive cause for any record that was lost in an interval, in any partition.
     /// Unless `is_committed`, the record need not have been replicated.
     pub fn explain_any(
         &self,
@@ -155,15 +155,22 @@ impl Timeline {
                 }
             }
         }
-        let doubt = self.terms.is_empty().then_some(UNOBSERVED);
+        let undecided_because = self.terms.is_empty().then_some(UNOBSERVED);
         (causes.into_iter().min_by_key(|cause| cause.permitted))
-            .unwrap_or_else(|| self.unknown_cause(from_ns, to_ns, doubt))
+            .unwrap_or_else(|| self.unknown_cause(from_ns, to_ns, undecided_because))
     }
 
     /// Returns an undecided cause if a Raft majority may have lost data before `time_ns`.
-    pub fn doubt_raft(&self, settings: &Settings, time_ns: u64) -> Option<LossCause> {
+    pub fn possible_raft_inconsistency(
+        &self,
+        settings: &Settings,
+        time_ns: u64,
+    ) -> Option<LossCause> {
+        if settings.mode != Replication::Raft {
+            return None;
+        }
         let quorum = majority(settings, &[], vulnerable_to(settings));
-        (settings.mode == Replication::Raft).then(|| self.doubt_consistency(quorum, time_ns))?
+        self.possible_inconsistency(quorum, time_ns)
     }
 
     /// Returns whether a node stopped, or a leader that was replaced still led, in an interval.
@@ -251,8 +258,17 @@ fn majority<'a>(
 }
 
 impl Window {
+    /// Returns the term by which the record is known to have been gone.
+    fn bound(&self) -> Option<usize> {
+        if self.is_bounded {
+            self.terms.last().copied()
+        } else {
+            None
+        }
+    }
+
     fn is_proof(&self) -> bool {
-        self.is_bounded && !self.terms.is_empty()
+        self.bound().is_some()
     }
 }
 
@@ -322,7 +338,8 @@ impl Search<'_> {
         let (Some(leader), Some(first)) = (term.leader, term.samples.first()) else {
             return false;
         };
-        let (name, sent_ns) = (self.timeline.nodes.name(leader), self.missing.sent_ns);
+        let name = self.timeline.nodes.name(leader);
+        let sent_ns = self.missing.sent_ns;
         let mut faults = self.timeline.faults.during(sent_ns, first.time_ns);
         faults.any(|fault| {
             fault.from_ns >= sent_ns && fault.description.stops_node() && fault.has_target(&name)
@@ -424,7 +441,8 @@ impl Search<'_> {
     /// Returns when the record was first known to be on every in-sync replica.
     fn committed_ns(&self, origin: usize) -> Option<u64> {
         self.missing.committed_ns.or_else(|| {
-            let (samples, offset) = (&self.terms[origin].samples, self.missing.offset?);
+            let offset = self.missing.offset?;
+            let samples = &self.terms[origin].samples;
             let later = &samples[samples.partition_point(|sample| sample.log_end <= offset)..];
             let commit = later
                 .iter()
@@ -434,13 +452,11 @@ impl Search<'_> {
     }
 
     fn explain(&self, settings: &Settings, origin: usize) -> LossCause {
-        let (window, missing) = (self.window(origin), self.missing);
+        let window = self.window(origin);
+        let missing = self.missing;
         let premature = self.premature_acknowledgment(settings, origin);
         let is_premature = premature.is_some();
-        let explained = self
-            .explain_in(settings, origin, &window.terms)
-            .filter(|_| !is_premature);
-        if let Some(mut cause) = explained {
+        if !is_premature && let Some(mut cause) = self.explain_in(settings, origin, &window.terms) {
             let is_older =
                 !window.is_bounded && matches!(missing.offset_state, OffsetState::Replaced { .. });
             if is_older && cause.kind.is_storage() {
@@ -448,13 +464,13 @@ impl Search<'_> {
             }
             return cause;
         }
-        let last = window.terms.last().filter(|_| window.is_bounded);
+        let last = window.bound();
         let gone_ns = last.map_or(missing.gone_ns(), |index| {
-            self.terms[*index].seen_ns.max(missing.stored_ns)
+            self.terms[index].seen_ns.max(missing.stored_ns)
         });
         // A leader can have come and gone between two observations.
-        let observed = &self.terms[origin..=last.copied().unwrap_or(origin)];
-        let has_gap = observed
+        let observed = &self.terms[origin..=last.unwrap_or(origin)];
+        let has_skipped_epoch = observed
             .windows(2)
             .all(|pair| pair[0].leader == pair[1].leader)
             && observed
@@ -470,11 +486,11 @@ impl Search<'_> {
             self.timeline.unknown_cause(
                 missing.sent_ns,
                 gone_ns,
-                (has_gap && !is_premature).then_some(UNOBSERVED),
+                (has_skipped_epoch && !is_premature).then_some(UNOBSERVED),
             )
         });
         cause.evidence.extend(premature);
-        let election = last.and_then(|index| self.election(settings, origin, *index));
+        let election = last.and_then(|index| self.election(settings, origin, index));
         let shortened = election.as_ref().and_then(Election::shortened_log);
         (cause.evidence).extend(shortened.map(|log| format!(" {}", log.describe())));
         cause
@@ -570,7 +586,8 @@ impl Search<'_> {
             self.timeline.nodes.name(old),
             self.timeline.nodes.name(election.leader),
         );
-        let (faults, seen_ns) = (&self.timeline.faults, election.term.seen_ns);
+        let faults = &self.timeline.faults;
+        let seen_ns = election.term.seen_ns;
         let stops_replication = |fault: &&FaultWindow| {
             let effect = fault.description.effect;
             fault.from_ns <= seen_ns

@@ -4,9 +4,27 @@
 //! distinct.
 
 use serde_json::{Number, Value as Json};
+use thiserror::Error;
 
 /// The number of decimal digits that always survive a round trip through `f64`.
 const EXACT_DIGITS: usize = 15;
+
+/// A token that is not a keyword, a symbol or a number.
+#[derive(Debug, PartialEq, Eq, Error)]
+pub(super) enum AtomError {
+    #[error("unexpected character")]
+    Empty,
+    #[error("expected a keyword name after the colon")]
+    EmptyKeyword,
+    #[error("\"{0}\" is code, not data")]
+    Code(String),
+    #[error("{} is not a number", quote(.0))]
+    NotANumber(String),
+    #[error("{} is not a ratio", quote(.0))]
+    NotARatio(String),
+    #[error("{} has a leading zero", quote(.0))]
+    LeadingZero(String),
+}
 
 /// Returns whether `c` ends a token.
 pub(super) fn delimits(c: char) -> bool {
@@ -40,28 +58,28 @@ pub(super) fn special(name: &str) -> bool {
 }
 
 /// Returns `:name` or `:namespace/name` without the leading colon.
-pub(super) fn keyword(token: &str) -> Result<&str, String> {
+pub(super) fn keyword(token: &str) -> Result<&str, AtomError> {
     match &token[1..] {
-        "" | ":" => Err("expected a keyword name after the colon".to_owned()),
+        "" | ":" => Err(AtomError::EmptyKeyword),
         name => Ok(name),
     }
 }
 
-pub(super) fn symbol(token: &str) -> Result<Json, String> {
+pub(super) fn symbol(token: &str) -> Result<Json, AtomError> {
     match token {
         "nil" => Ok(Json::Null),
         "true" => Ok(Json::Bool(true)),
         "false" => Ok(Json::Bool(false)),
-        "'" | "~" => Err(format!("\"{token}\" is code, not data")),
+        "'" | "~" => Err(AtomError::Code(token.to_owned())),
         name => Ok(Json::from(name)),
     }
 }
 
 /// Parses an integer, float, ratio or exact decimal.
-pub(super) fn number(token: &str) -> Result<Json, String> {
+pub(super) fn number(token: &str) -> Result<Json, AtomError> {
     let unsigned = token.trim_start_matches(['+', '-']);
     if token.len() > unsigned.len() + 1 {
-        return Err(format!("{} is not a number", quote(token)));
+        return Err(AtomError::NotANumber(token.to_owned()));
     }
     if let Some(hex) = unsigned.strip_prefix("0x") {
         return hexadecimal(token, hex);
@@ -70,7 +88,7 @@ pub(super) fn number(token: &str) -> Result<Json, String> {
         return if all_digits(numerator) && all_digits(denominator) {
             Ok(Json::from(token))
         } else {
-            Err(format!("{} is not a ratio", quote(token)))
+            Err(AtomError::NotARatio(token.to_owned()))
         };
     }
     let whole = unsigned.strip_suffix('N').unwrap_or(unsigned);
@@ -80,9 +98,9 @@ pub(super) fn number(token: &str) -> Result<Json, String> {
     decimal(token, unsigned)
 }
 
-fn integer(token: &str, digits: &str) -> Result<Json, String> {
+fn integer(token: &str, digits: &str) -> Result<Json, AtomError> {
     if digits.len() > 1 && digits.starts_with('0') {
-        return Err(format!("{} has a leading zero", quote(token)));
+        return Err(AtomError::LeadingZero(token.to_owned()));
     }
     let signed = token.trim_end_matches('N').trim_start_matches('+');
     if let Ok(number) = signed.parse::<i64>() {
@@ -94,16 +112,17 @@ fn integer(token: &str, digits: &str) -> Result<Json, String> {
     }
 }
 
-fn hexadecimal(token: &str, hex: &str) -> Result<Json, String> {
-    let digits = !hex.is_empty() && hex.bytes().all(|byte| byte.is_ascii_hexdigit());
+fn hexadecimal(token: &str, hex: &str) -> Result<Json, AtomError> {
+    if hex.is_empty() || !hex.bytes().all(|byte| byte.is_ascii_hexdigit()) {
+        return Err(AtomError::NotANumber(token.to_owned()));
+    }
     match u64::from_str_radix(hex, 16) {
-        Ok(number) if digits && !token.starts_with('-') => Ok(Json::from(number)),
-        _ if digits => Ok(Json::from(token)),
-        _ => Err(format!("{} is not a number", quote(token))),
+        Ok(number) if !token.starts_with('-') => Ok(Json::from(number)),
+        _ => Ok(Json::from(token)),
     }
 }
 
-fn decimal(token: &str, unsigned: &str) -> Result<Json, String> {
+fn decimal(token: &str, unsigned: &str) -> Result<Json, AtomError> {
     let (text, exact) = match token.strip_suffix('M') {
         Some(text) => (text, true),
         None => (token, false),
@@ -115,7 +134,7 @@ fn decimal(token: &str, unsigned: &str) -> Result<Json, String> {
         None
     };
     let Some(float) = float else {
-        return Err(format!("{} is not a number", quote(token)));
+        return Err(AtomError::NotANumber(token.to_owned()));
     };
     let digits = text.bytes().filter(u8::is_ascii_digit).count();
     match Number::from_f64(float) {

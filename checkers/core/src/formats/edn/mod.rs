@@ -32,7 +32,7 @@ mod write;
 pub use reader::EdnReader;
 pub use write::{write_header, write_op};
 
-pub(super) use parse::parse_value;
+pub(super) use parse::{ParseError, parse_value};
 
 /// The maximum nesting depth. It is below the limit of `serde_json`, so converted histories can be
 /// read back.

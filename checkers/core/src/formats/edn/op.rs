@@ -73,9 +73,9 @@ impl<'t> Parser<'t> {
         };
         let mut line = ParsedOp::new();
         for (name, value) in fields {
-            line.set(&name, value).map_err(|reason| ParseError {
+            line.set(&name, value).map_err(|error| ParseError {
                 at: from,
-                reason,
+                reason: error.to_string(),
                 incomplete: false,
             })?;
         }

@@ -3,14 +3,16 @@
 //! Collections, discards, tags and metadata all count toward the same depth limit.
 
 use serde_json::{Map, Value as Json};
+use thiserror::Error;
 
 use super::MAX_DEPTH;
-use super::atom::{self, number, quote, special};
+use super::atom::{self, AtomError, number, quote, special};
 use crate::history::ParsedOp;
 
 /// An EDN syntax error.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct ParseError {
+#[derive(Debug, Clone, PartialEq, Eq, Error)]
+#[error("{reason}")]
+pub(in crate::formats) struct ParseError {
     /// The byte offset of the error.
     pub at: usize,
     /// A description of the error.
@@ -40,9 +42,9 @@ pub(super) fn parse_op(text: &str) -> Result<Option<(usize, ParsedOp)>, ParseErr
 }
 
 /// Parses the first value in `text`, and returns it with the remaining text.
-pub(in crate::formats) fn parse_value(text: &str) -> Result<(Json, &str), String> {
+pub(in crate::formats) fn parse_value(text: &str) -> Result<(Json, &str), ParseError> {
     let mut parser = Parser { text, at: 0 };
-    let value = parser.form(0).map_err(|error| error.reason)?;
+    let value = parser.form(0)?;
     Ok((value, text[parser.at..].trim()))
 }
 
@@ -152,7 +154,10 @@ impl<'t> Parser<'t> {
             let at = self.at;
             let qualifies = self.peek() == Some(b':');
             let mut key = key_text(self.form(depth + 1)?);
-            if let Some(namespace) = namespace.filter(|_| qualifies && !key.contains('/')) {
+            if let Some(namespace) = namespace
+                && qualifies
+                && !key.contains('/')
+            {
                 key = format!("{namespace}/{key}");
             }
             self.skip(depth)?;
@@ -226,14 +231,14 @@ impl<'t> Parser<'t> {
         let from = self.at;
         let token = self.token();
         let read = match token.as_bytes() {
-            [] => Err("unexpected character".to_owned()),
+            [] => Err(AtomError::Empty),
             [b':', ..] => atom::keyword(token).map(Json::from),
             [b'0'..=b'9', ..] | [b'+' | b'-', b'0'..=b'9', ..] => number(token),
             _ => atom::symbol(token),
         };
-        read.map_err(|reason| ParseError {
+        read.map_err(|error| ParseError {
             at: from,
-            reason,
+            reason: error.to_string(),
             incomplete: false,
         })
     }

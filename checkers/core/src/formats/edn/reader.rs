@@ -139,7 +139,7 @@ impl EdnReader {
     }
 
     fn at(&self, error: &ParseError) -> HistoryError {
-        HistoryError::new(self.line_at(error.at), error.reason.clone())
+        HistoryError::new(self.line_at(error.at), error)
     }
 
     /// Returns the line number of a byte offset in the buffered form.

@@ -3,6 +3,8 @@
 //! The splitter tracks only brackets, strings, characters and comments. It strips one vector or
 //! list that wraps all operations, and buffers a single form of at most [`MAX_LINE_BYTES`].
 
+use thiserror::Error;
+
 use super::MAX_DEPTH;
 use crate::history::MAX_LINE_BYTES;
 
@@ -42,6 +44,17 @@ pub(super) enum SplitEvent {
     Comment,
 }
 
+/// The reason that the input cannot be split into forms.
+#[derive(Debug, Error)]
+pub(super) enum SplitError {
+    #[error("an op, comment or line is longer than the limit of {MAX_LINE_BYTES} bytes")]
+    TooLong,
+    #[error("forms nest deeper than {MAX_DEPTH}")]
+    TooDeep,
+    #[error("unmatched \"{0}\"")]
+    Unmatched(char),
+}
+
 /// An incremental splitter that buffers the current form.
 #[derive(Debug)]
 pub(super) struct Splitter {
@@ -75,7 +88,7 @@ impl Splitter {
     }
 
     /// Consumes the leading bytes that cannot change the state, and returns their number.
-    pub fn take_run(&mut self, bytes: &[u8]) -> Result<usize, String> {
+    pub fn take_run(&mut self, bytes: &[u8]) -> Result<usize, SplitError> {
         let run = match self.state {
             LexerState::String => bytes.iter().position(|byte| b"\"\\\n".contains(byte)),
             LexerState::Plain if !self.form.is_empty() => {
@@ -90,7 +103,7 @@ impl Splitter {
     }
 
     /// Consumes one byte. An error refers to the current line.
-    pub fn take(&mut self, byte: u8) -> Result<SplitEvent, String> {
+    pub fn take(&mut self, byte: u8) -> Result<SplitEvent, SplitError> {
         self.check_length()?;
         let split = match self.state {
             LexerState::String => self.inside(byte, string_state(byte)),
@@ -117,18 +130,16 @@ impl Splitter {
         self.depth > 0 || !matches!(self.state, LexerState::Plain | LexerState::Comment)
     }
 
-    fn check_length(&self) -> Result<(), String> {
+    fn check_length(&self) -> Result<(), SplitError> {
         let longest = self.form.len().max(self.idle).max(self.comment.len());
         if longest >= MAX_LINE_BYTES {
-            Err(format!(
-                "an op, comment or line is longer than the limit of {MAX_LINE_BYTES} bytes"
-            ))
+            Err(SplitError::TooLong)
         } else {
             Ok(())
         }
     }
 
-    fn inside(&mut self, byte: u8, next: LexerState) -> Result<SplitEvent, String> {
+    fn inside(&mut self, byte: u8, next: LexerState) -> Result<SplitEvent, SplitError> {
         self.form.push(byte);
         self.state = next;
         Ok(SplitEvent::More)
@@ -136,7 +147,7 @@ impl Splitter {
 
     /// Consumes a byte of a comment. Inside a form, only the newline is kept, to preserve line
     /// numbers.
-    fn comment(&mut self, byte: u8) -> Result<SplitEvent, String> {
+    fn comment(&mut self, byte: u8) -> Result<SplitEvent, SplitError> {
         if byte != b'\n' {
             self.idle += 1;
             if self.form.is_empty() {
@@ -152,7 +163,7 @@ impl Splitter {
         Ok(SplitEvent::More)
     }
 
-    fn plain(&mut self, byte: u8) -> Result<SplitEvent, String> {
+    fn plain(&mut self, byte: u8) -> Result<SplitEvent, SplitError> {
         match byte {
             b';' => {
                 self.state = LexerState::Comment;
@@ -189,7 +200,7 @@ impl Splitter {
         }
     }
 
-    fn open(&mut self, byte: u8) -> Result<SplitEvent, String> {
+    fn open(&mut self, byte: u8) -> Result<SplitEvent, SplitError> {
         if byte != b'{' && self.depth == 0 && !self.begun && self.is_prefix() {
             let close = if byte == b'[' { b']' } else { b')' };
             self.outer = OuterVector::Open {
@@ -204,7 +215,7 @@ impl Splitter {
         self.form.push(byte);
         self.depth += 1;
         if self.depth > MAX_DEPTH {
-            Err(format!("forms nest deeper than {MAX_DEPTH}"))
+            Err(SplitError::TooDeep)
         } else {
             Ok(SplitEvent::More)
         }
@@ -222,7 +233,7 @@ impl Splitter {
         }
     }
 
-    fn close(&mut self, byte: u8) -> Result<SplitEvent, String> {
+    fn close(&mut self, byte: u8) -> Result<SplitEvent, SplitError> {
         if self.depth > 0 {
             self.form.push(byte);
             self.depth -= 1;
@@ -237,7 +248,7 @@ impl Splitter {
                 self.outer = OuterVector::Closed;
                 Ok(SplitEvent::End)
             }
-            _ => Err(format!("unmatched \"{}\"", char::from(byte))),
+            _ => Err(SplitError::Unmatched(char::from(byte))),
         }
     }
 }

@@ -109,7 +109,7 @@ fn depth_limit_applies_to_every_kind_of_nesting() {
         ("#^a ", ""),
     ] {
         let deep = format!("{}1{}", open.repeat(100_000), close.repeat(100_000));
-        let error = parse_value(&deep).expect_err(open);
+        let error = parse_value(&deep).expect_err(open).to_string();
         assert!(error.contains("deeper"), "{open}: {error}");
         let op = format!("{OPS}{{:process 1, :type :invoke, :f :a, :value {deep}}}\n");
         let error = read_error(&op);

@@ -97,12 +97,11 @@ impl Parser<'_> {
             "return" => Some('\r'),
             "backspace" => Some('\u{8}'),
             "formfeed" => Some('\u{c}'),
-            _ if more == 0 => Some(first),
             _ => match name.strip_prefix('u') {
                 Some(hex) if hex.len() == 4 => {
                     u32::from_str_radix(hex, 16).ok().and_then(char::from_u32)
                 }
-                _ => None,
+                _ => (more == 0).then_some(first),
             },
         };
         match read {

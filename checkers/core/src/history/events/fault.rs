@@ -32,7 +32,7 @@ pub enum FaultPhase {
     Started,
     /// It was not injected.
     Skipped {
-        /// The explanation.
+        /// Why, in words.
         reason: String,
     },
     /// It is in effect and verified.

@@ -40,14 +40,14 @@ impl MissingFeature {
             _ => feature.name.clone(),
         }));
         let is_removed = |feature: &Self| feature.kind == FeatureKind::RemovedVersion;
-        let advice = if features.iter().any(is_removed) {
+        let recommendation = if features.iter().any(is_removed) {
             "Kafka 4 has no such old versions either, so set a newer Kafka version in the client, or use --system kafka:3.9.2"
         } else {
             "use --system kafka"
         };
         (!names.is_empty()).then(|| {
             let names = names.join(", ");
-            format!("a client asked for what the built-in broker lacks ({names}); {advice}")
+            format!("a client asked for what the built-in broker lacks ({names}); {recommendation}")
         })
     }
 }

@@ -24,6 +24,7 @@ pub use progress::*;
 pub use proxy::*;
 pub use topic::*;
 
+use super::error::OpError;
 use super::observation::{Observation, fields};
 use super::op::Op;
 
@@ -32,7 +33,7 @@ use super::op::Op;
 ///
 /// Other events need no check: they count by their name alone, are checked where they are read, or
 /// can only leave a verdict unknown.
-pub(super) fn validate(op: &Op) -> Result<(), String> {
+pub(super) fn validate(op: &Op) -> Result<(), OpError> {
     let Some(fields) = fields(op) else {
         return Ok(());
     };
@@ -57,9 +58,13 @@ pub(super) fn validate(op: &Op) -> Result<(), String> {
         RecordsRemoved::NAME => RecordsRemoved::deserialize(fields).err(),
         _ => FaultEvent::parse(op).and_then(Result::err),
     };
-    error.map_or(Ok(()), |error| {
-        Err(format!("malformed \"{}\" event: {error}", op.f))
-    })
+    match error {
+        Some(error) => Err(OpError::MalformedEvent {
+            f: op.f.clone(),
+            error,
+        }),
+        None => Ok(()),
+    }
 }
 
 super::observation::observations! {

@@ -81,7 +81,7 @@ pub enum StepOutcome {
     Skipped {
         /// The operation's name.
         operation: String,
-        /// The explanation.
+        /// Why, in words.
         skipped: String,
     },
     /// It healed faults.
@@ -147,7 +147,7 @@ pub struct Stopped {}
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 
 pub struct ScenarioIncomplete {
-    /// The explanation.
+    /// Why, in words.
     pub reason: String,
     /// What a step waited for in vain although no fault was left, if that ended the scenario.
     pub stall: Option<Stall>,
@@ -178,6 +178,6 @@ pub struct Unchecked {
     /// Their partition, unless they may be in any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<String>,
-    /// The explanation.
+    /// Why, in words.
     pub reason: String,
 }

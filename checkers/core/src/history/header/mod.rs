@@ -9,8 +9,9 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
+use thiserror::Error;
 
-pub use self::model::{FailedCas, Model};
+pub use self::model::{FailedCas, Model, UnknownModel};
 pub use self::run::{ChangedTimer, ExpectedLoss, FaultGoal, Requirement, ScenarioSummary, Setup};
 use super::member::GroupSettings;
 use super::pipeline::{AppSettings, PipelineInfo};
@@ -151,25 +152,26 @@ impl Header {
     /// Another tool may use one of our field names for something else. Such a field goes to `extra`.
     ///
     /// # Errors
-    /// Returns the reason if the line is not a JSON object, or if its version, guarantees, topics,
+    /// Returns an error if the line is not a JSON object, or if its version, guarantees, topics,
     /// clients, system or seed are malformed.
-    pub fn parse(line: &str) -> Result<Self, String> {
-        let malformed = |error: serde_json::Error| format!("malformed header: {error}");
-        let fields: Map<String, Value> = serde_json::from_str(line).map_err(malformed)?;
+    pub fn parse(line: &str) -> Result<Self, HeaderError> {
+        let fields: Map<String, Value> = serde_json::from_str(line)?;
         if !fields.contains_key("plimsoll") {
-            return Err(malformed(serde::de::Error::missing_field("plimsoll")));
+            return Err(HeaderError::Malformed(serde::de::Error::missing_field(
+                "plimsoll",
+            )));
         }
         let (mut own, mut third_party) = (Map::new(), Map::new());
         for (name, value) in fields {
             match parse_field(&name, &value) {
                 Ok(_) => own.insert(name, value),
                 Err(error) if ESSENTIAL.contains(&&*name) => {
-                    return Err(format!("malformed header: field `{name}`: {error}"));
+                    return Err(HeaderError::Field { name, error });
                 }
                 Err(_) => third_party.insert(name, value),
             };
         }
-        let mut header = Self::deserialize(own).map_err(malformed)?;
+        let mut header = Self::deserialize(own)?;
         header.extra.extend(third_party);
 
         Ok(header)
@@ -204,6 +206,22 @@ impl Header {
     pub fn producer_of(&self, client: &str) -> Option<&str> {
         self.clients.get(client)?.producer.as_deref()
     }
+}
+
+/// The reason that a line is not a header.
+#[derive(Debug, Error)]
+pub enum HeaderError {
+    /// It is not a JSON object, or it lacks the version.
+    #[error("malformed header: {0}")]
+    Malformed(#[from] serde_json::Error),
+    /// A field that every check depends on is malformed.
+    #[error("malformed header: field `{name}`: {error}")]
+    Field {
+        /// The name of the field.
+        name: String,
+        /// What is wrong with its value.
+        error: serde_json::Error,
+    },
 }
 
 fn parse_field(name: &str, value: &Value) -> serde_json::Result<Header> {

@@ -4,6 +4,7 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 use strum::{Display, EnumString, IntoStaticStr, VariantNames};
+use thiserror::Error;
 
 use crate::choice::UnknownChoice;
 
@@ -76,21 +77,23 @@ impl Model {
     }
 }
 
-impl FromStr for Model {
-    type Err = String;
+/// A name that no model has.
+#[derive(Debug, Error)]
+#[error("unknown model \"{name}\"; available models: {}", Model::NAMES.map(|(known, _)| known).join(", "))]
+pub struct UnknownModel {
+    name: String,
+}
 
-    fn from_str(text: &str) -> Result<Self, String> {
-        let mut names = Self::NAMES.iter();
-        let found = names
-            .find(|(name, _)| *name == text)
-            .map(|(_, model)| *model);
-        found.ok_or_else(|| {
-            let known: Vec<&str> = Self::NAMES.iter().map(|(name, _)| *name).collect();
-            format!(
-                "unknown model \"{text}\"; available models: {}",
-                known.join(", ")
-            )
-        })
+impl FromStr for Model {
+    type Err = UnknownModel;
+
+    fn from_str(text: &str) -> Result<Self, UnknownModel> {
+        match Self::NAMES.iter().find(|(name, _)| *name == text) {
+            Some(&(_, model)) => Ok(model),
+            None => Err(UnknownModel {
+                name: text.to_owned(),
+            }),
+        }
     }
 }
 

@@ -35,6 +35,6 @@ fn a_malformed_client_is_an_error_instead_of_disabling_the_checks_of_all() {
     let mut fields = json!({"plimsoll": 1, "clients": {"c1": {"producer": "p1"}}});
     assert_eq!(parse(fields.clone()).producer_of("c1"), Some("p1"));
     fields["clients"]["c2"] = json!({"producer": 2});
-    let error = Header::parse(&fields.to_string()).unwrap_err();
+    let error = Header::parse(&fields.to_string()).unwrap_err().to_string();
     assert!(error.contains("field `clients`: invalid type"), "{error}");
 }

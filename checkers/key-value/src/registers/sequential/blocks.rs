@@ -63,9 +63,10 @@ impl Blocks {
                 .filter(|(block, ..)| *block != NONE)
                 .collect();
             rows.sort_unstable();
-            for block in rows.chunk_by(|left, right| left.0 == right.0) {
+            for block in rows.chunk_by(|(left, ..), (right, ..)| left == right) {
                 let bounds = add_block(block, steps, graph);
-                all.bounds.insert((subhistory, block[0].0), bounds);
+                let (id, ..) = block[0];
+                all.bounds.insert((subhistory, id), bounds);
             }
             all.block_ids.extend(block_ids);
             all.begin_with(subhistory, ops.initial, graph);
@@ -104,8 +105,10 @@ impl Blocks {
             .collect();
         blocks.sort_unstable_by_key(|(subhistory, rank, _)| (*subhistory, *rank));
         for pair in blocks.windows(2) {
-            if pair[0].0 == pair[1].0 {
-                graph.add(pair[0].2.end, pair[1].2.begin);
+            if let [(subhistory, _, earlier), (next_subhistory, _, later)] = pair
+                && subhistory == next_subhistory
+            {
+                graph.add(earlier.end, later.begin);
             }
         }
     }
@@ -116,7 +119,7 @@ fn add_block(block: &[(u32, u32, u32)], steps: &[ClientOp], graph: &mut Preceden
     let ends = block.iter().map(|(.., step)| steps[*step as usize].op.ret);
     let begin = graph.add_ranked(ends.min().unwrap_or(NEVER));
     let mut before = begin;
-    for rank in block.chunk_by(|left, right| left.1 == right.1) {
+    for rank in block.chunk_by(|(_, left, _), (_, right, _)| left == right) {
         let after = graph.add_auxiliary();
         for &(.., step) in rank {
             graph.add(before, step);

@@ -32,7 +32,9 @@ pub(super) fn with_writers(steps: &[ClientOp], witness: Vec<u32>) -> Vec<u32> {
         let step = &steps[at as usize];
         let writer = writers.get(&(step.subhistory, step.op.from));
         // A read always needs its write, whereas a cas can be treated as a blind write.
-        if let Some(&writer) = writer.filter(|_| all.len() < MAX_EXPANDED_OPS || step.op.is_read())
+        let needs_writer = all.len() < MAX_EXPANDED_OPS || step.op.is_read();
+        if needs_writer
+            && let Some(&writer) = writer
             && all.insert(writer)
         {
             open.push(writer);
@@ -121,7 +123,8 @@ impl Search {
                 if op.from != NONE && op.from != values[op.subhistory] {
                     continue;
                 }
-                let (mut done, mut values) = (done.clone(), values.clone());
+                let mut done = done.clone();
+                let mut values = values.clone();
                 done[at] += 1;
                 if op.to != NONE {
                     values[op.subhistory] = op.to;

@@ -84,12 +84,12 @@ fn report(
     let verified = session.is_one_client(&accesses) && verify(session, witness, read);
     let version = read.observed.all()[0];
     results.add_violation(SessionGuarantee::MonotonicReads, verified, || {
-        let explanation = match witness.len() {
+        let contradiction = match witness.len() {
             1 => "which is older than its previous read",
             _ => "although it had already seen that value replaced",
         };
         let message = format!(
-            "{} read {} from {}, {explanation}.",
+            "{} read {} from {}, {contradiction}.",
             indexed.clients.name(read.client),
             register.name(version),
             indexed.key_name(register.key),

@@ -31,10 +31,11 @@ pub(super) fn check(history: &History, counter: &Counter, verdict: &mut ModelVer
     let (mut lowest, mut highest) = (SuffixMinimum::default(), SuffixMinimum::default());
     lowest.push(0, first);
     highest.push(0, -first);
-    let (mut reads, mut errors) = (Vec::new(), Vec::new());
+    let mut reads = Vec::new();
+    let mut errors = Vec::new();
     for at in by_end {
         let read = &counter.reads[at];
-        while let Some((moment, less, more)) = changes.next_if(|change| change.0 < read.ret) {
+        while let Some((moment, less, more)) = changes.next_if(|&(moment, ..)| moment < read.ret) {
             (lower, upper) = (lower + less, upper + more);
             lowest.push(moment, lower);
             highest.push(moment, -upper);
@@ -85,7 +86,7 @@ impl SuffixMinimum {
 
     fn since(&self, moment: u32) -> i128 {
         let held = self.all.partition_point(|(at, _)| *at <= moment);
-        let held = self.all[held.saturating_sub(1)].1;
+        let (_, held) = self.all[held.saturating_sub(1)];
         let from = self.rising.partition_point(|(at, _)| *at <= moment);
         let later = self.rising.get(from).map(|(_, value)| *value);
         later.map_or(held, |later| later.min(held))

@@ -101,10 +101,10 @@ pub(super) fn witness(
 /// Cross-checks a witness with the general search. Returns false if that search runs out of budget.
 fn general_search_accepts(counter: &Counter, until: u32) -> bool {
     let sums = CounterSpec::new(counter, until);
-    let spans: Vec<Span> = sums.0.iter().map(|(span, _)| *span).collect();
+
     let mut meter = Meter::new(VERIFICATION_STEPS, 1 << 28);
     matches!(
-        search(&sums, &spans, &mut meter),
+        search(&sums, &sums.spans, &mut meter),
         SearchResult::Linearizable(_)
     )
 }
@@ -116,7 +116,12 @@ enum Action {
     Read(i128),
 }
 
-struct CounterSpec(Vec<(Span, Action)>, i128);
+struct CounterSpec {
+    spans: Vec<Span>,
+    /// The action of the op with each span.
+    actions: Vec<Action>,
+    initial: i128,
+}
 
 impl CounterSpec {
     fn new(counter: &Counter, until: u32) -> Self {
@@ -130,7 +135,12 @@ impl CounterSpec {
             let (inv, ret) = (read.inv, read.ret);
             (Span { inv, ret }, Action::Read(read.value.into()))
         });
-        Self(adds.chain(reads).collect(), counter.initial.into())
+        let (spans, actions) = adds.chain(reads).unzip();
+        Self {
+            spans,
+            actions,
+            initial: counter.initial.into(),
+        }
     }
 }
 
@@ -138,22 +148,22 @@ impl Sequential for CounterSpec {
     type State = i128;
 
     fn initial(&self) -> Vec<i128> {
-        vec![self.1]
+        vec![self.initial]
     }
 
     fn step(&self, state: &i128, op: usize) -> Option<i128> {
-        match self.0[op].1 {
+        match self.actions[op] {
             Action::Add(amount) => Some(state + amount),
             Action::Read(sum) => (sum == *state).then_some(*state),
         }
     }
 
     fn is_read_only(&self, op: usize) -> bool {
-        matches!(self.0[op].1, Action::Read(_))
+        matches!(self.actions[op], Action::Read(_))
     }
 
     fn are_equivalent(&self, first: usize, other: usize) -> bool {
-        self.0[first].1 == self.0[other].1
+        self.actions[first] == self.actions[other]
     }
 }
 
@@ -312,7 +322,7 @@ impl Search<'_> {
     /// Returns the most promising successor of `node`.
     fn first_choice(&mut self, node: Node) -> Option<Node> {
         self.window.seek(node.event as usize);
-        match self.window.events.all[node.event as usize].1 {
+        match self.window.events.at(node.event as usize) {
             Event::Add { at, .. } => self.with_add(node, at),
             Event::Read { at, .. } => {
                 let mut first = None;
@@ -329,7 +339,7 @@ impl Search<'_> {
     /// Pushes every successor of `node`, the least promising first.
     fn push_all(&mut self, node: Node) {
         self.window.seek(node.event as usize);
-        if let Event::Add { at, .. } = self.window.events.all[node.event as usize].1 {
+        if let Event::Add { at, .. } = self.window.events.at(node.event as usize) {
             let next = self.with_add(node, at);
             self.stack.extend(next.map(|next| (next, false)));
         }

@@ -124,6 +124,6 @@ impl PrefixSums {
 
     fn before(&self, moment: u32) -> i128 {
         let at = self.0.partition_point(|(other, _)| *other < moment);
-        at.checked_sub(1).map_or(0, |last| self.0[last].1)
+        self.0[..at].last().map_or(0, |&(_, sum)| sum)
     }
 }

@@ -2,7 +2,7 @@
 
 use plimsoll_checkers_core::history::{History, HistoryError, OpType};
 
-use crate::models::client_ops::{integer, invocations};
+use crate::models::client_ops::{acknowledgment, integer, invocations};
 use crate::search::register::NEVER;
 
 /// An add that did not fail.
@@ -38,7 +38,7 @@ pub(super) fn read(history: &History, initial: i64) -> Result<Counter, HistoryEr
     for (position, op) in invocations(history) {
         let end = history.partner(position);
         let kind = end.map_or(OpType::Info, |end| history.ops()[end].kind);
-        let response = end.filter(|_| kind == OpType::Ok);
+        let response = acknowledgment(history, position);
         let (inv, ret) = (position as u32, response.map_or(NEVER, |end| end as u32));
         match (op.f.as_str(), kind) {
             (_, OpType::Fail) => {}

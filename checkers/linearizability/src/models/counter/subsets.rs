@@ -123,7 +123,8 @@ impl<'a> SubsetSearch<'a> {
         // Prefer an acknowledged add of the same amount, because it must be applied anyway.
         let mut acknowledged = self.open.iter().filter(|open| open.amount == amount);
         let has_better = acknowledged.any(|open| bits_of(&open.slots) & !taken.slots != 0);
-        let (mut next, mut left) = (taken, target);
+        let mut next = taken;
+        let mut left = target;
         loop {
             if !self.from(at + 1, left, next, found) {
                 return false;

@@ -39,9 +39,10 @@ pub(super) fn unreachable(counter: &Counter, until: u32, steps: &mut u64, bytes:
         if ends && !waiting.is_empty() {
             // The pending set only grows between completions, so it is enough to check here.
             let sums = sums_of(&open, steps);
-            let known = sums
-                .as_ref()
-                .filter(|_| !matches!(indeterminate, ReachableSums::Unknown));
+            let known = match indeterminate {
+                ReachableSums::Unknown => None,
+                _ => sums.as_ref(),
+            };
             waiting.retain(|&at| {
                 let remainder = i128::from(counter.reads[at as usize].value) - base;
                 let Some(sums) = known.filter(|sums| *steps > sums.len() as u64) else {

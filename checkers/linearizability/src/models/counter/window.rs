@@ -39,6 +39,12 @@ pub(super) struct Events {
 }
 
 impl Events {
+    /// Returns the event with this index in `all`.
+    pub fn at(&self, index: usize) -> Event {
+        let (_, event) = self.all[index];
+        event
+    }
+
     /// Collects the events up to `until`. Pending adds become indeterminate and pending reads are
     /// dropped.
     pub fn new(counter: &Counter, until: u32) -> Self {
@@ -134,11 +140,11 @@ impl<'c> Window<'c> {
     }
 
     fn pass(&mut self, back: bool) {
-        let (list, at, ends) = match self.events.all[self.next].1 {
+        let (list, at, ends) = match self.events.at(self.next) {
             Event::Add { at, ends } => (&mut self.adds, at, ends),
             Event::Read { at, ends } => (&mut self.reads, at, ends),
             Event::Indeterminate { class } => {
-                let started = &mut self.classes[class as usize].1;
+                let (_, started) = &mut self.classes[class as usize];
                 *started = if back { *started - 1 } else { *started + 1 };
                 return;
             }

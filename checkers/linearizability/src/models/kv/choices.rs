@@ -21,8 +21,9 @@ impl Choices {
         if self.next == self.picked.len() {
             self.picked.push((0, options));
         }
+        let (choice, _) = self.picked[self.next];
         self.next += 1;
-        self.picked[self.next - 1].0
+        choice
     }
 
     /// Advances to the next combination. Returns false after the last one.

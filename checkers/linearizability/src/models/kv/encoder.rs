@@ -111,7 +111,7 @@ impl<'a, 'h> Encoder<'a, 'h> {
         let prefix = chain
             .prefixes
             .binary_search_by_key(&length, |(length, _)| *length);
-        let value = chain.prefixes[prefix.ok()?].1;
+        let (_, value) = chain.prefixes[prefix.ok()?];
         chain.latest_begin = chain.latest_begin.max(self.ops[get].inv);
         Some(value)
     }

@@ -37,12 +37,15 @@ impl<'h> Fragments<'h> {
             puts: puts.map(|(at, _)| at).collect(),
         };
         for (text, at) in pieces {
+            if text.is_empty() {
+                return None;
+            }
             match fragments.texts.last() {
                 Some(last) if *last == text => {
                     fragments.writers.last_mut()?.push(at);
                 }
                 Some(last) if text.starts_with(last) => return None,
-                _ if text.is_empty() => return None,
+
                 _ => {
                     fragments.texts.push(text);
                     fragments.writers.push(vec![at]);

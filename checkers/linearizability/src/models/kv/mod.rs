@@ -75,9 +75,10 @@ impl<'h> Key<'h> {
             .and_then(|fragments| interpretations(fragments, &read.entries, u32::MAX));
         let ops = interpretations.and_then(|mut all| all.interpretations.pop());
         let is_register = ops.is_some() && initial.is_empty();
-        let ops = ops
-            .filter(|_| is_register)
-            .unwrap_or_else(|| strings::placeholders(&read.entries));
+        let ops = match ops {
+            Some(ops) if is_register => ops,
+            _ => strings::placeholders(&read.entries),
+        };
         Self {
             name: read.name,
             entries: read.entries,
@@ -104,13 +105,15 @@ struct Keys<'k, 'h> {
 
 impl ValueSemantics for Keys<'_, '_> {
     fn format_value(&self, subhistory: usize, value: u32) -> String {
+        if value == fragments::EMPTY {
+            return quote(self.initial);
+        }
         let key = &self.keys[subhistory];
         let holds = |(op, _): &(&RegisterOp, &Entry<'_>)| {
             (op.from == value && op.is_read()) || op.to == value
         };
         let source_entry = key.ops.iter().zip(&key.entries).find(holds);
         match source_entry {
-            _ if value == fragments::EMPTY => quote(self.initial),
             Some((_, entry)) if entry.kind != Kind::Append => quote(entry.text),
             Some((_, entry)) => format!("a string that ends with {}", quote(entry.text)),
             None => "another string".to_owned(),

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use plimsoll_checkers_core::history::{History, HistoryError, Model, Op, OpType, Value, key_of};
 use serde_json::Value as Json;
 
-use super::super::client_ops::{invocations, require_known_ops};
+use super::super::client_ops::{acknowledgment, invocations, require_known_ops};
 use super::super::subhistories::OutcomeCounts;
 use crate::search::register::NEVER;
 
@@ -97,7 +97,7 @@ fn entry<'h>(
         let reason = format!("the value of this \"{}\" must be a string", op.f);
         (source_position, reason)
     })?;
-    let acknowledged = ends.filter(|_| outcome == OpType::Ok);
+    let acknowledged = acknowledgment(history, position);
     let entry = Entry {
         kind,
         invoked: position as u32,

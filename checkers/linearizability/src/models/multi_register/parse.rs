@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use plimsoll_checkers_core::history::{History, HistoryError, Model, OpType};
 use serde_json::{Value as Json, json};
 
-use super::super::client_ops::{ops, require_known_ops, value};
+use super::super::client_ops::{acknowledgment, ops, require_known_ops, value};
 use super::super::subhistories::OutcomeCounts;
 use crate::search::register::NEVER;
 use crate::search::sequential::Span;
@@ -144,11 +144,11 @@ impl Reader<'_> {
             OpType::Fail => self.outcomes.fail += 1,
             _ => self.outcomes.info += 1,
         }
-        let acknowledged = end.filter(|_| kind == OpType::Ok);
+        let acknowledged = acknowledgment(history, at);
         let source = acknowledged.unwrap_or(at);
         let mops = self
             .mops(&value(&history.ops()[source]), acknowledged.is_some())
-            .map_err(|reason| HistoryError::new(history.line_of(source), reason))?;
+            .map_err(|part| HistoryError::new(history.line_of(source), malformed(part)))?;
         let is_relevant = kind != OpType::Fail && !mops.is_empty();
         Ok(is_relevant.then(|| Txn {
             span: Span {
@@ -162,13 +162,13 @@ impl Reader<'_> {
         }))
     }
 
-    /// Parses the micro-ops, omitting reads that constrain nothing.
-    fn mops(&mut self, value: &Json, acknowledged: bool) -> Result<Vec<Mop>, String> {
-        let list = value.as_array().ok_or_else(|| malformed(value))?;
+    /// Parses the micro-ops, omitting reads that constrain nothing. The error is the malformed part.
+    fn mops<'v>(&mut self, value: &'v Json, acknowledged: bool) -> Result<Vec<Mop>, &'v Json> {
+        let list = value.as_array().ok_or(value)?;
         let mut mops = Vec::with_capacity(list.len());
         for mop in list {
             let Some([name, register, value]) = mop.as_array().map(Vec::as_slice) else {
-                return Err(malformed(mop));
+                return Err(mop);
             };
             let register_name = match register {
                 Json::String(name) => name.clone(),
@@ -176,7 +176,7 @@ impl Reader<'_> {
             };
             let is_read = is_read(name);
             if !is_read && name != "write" && name != "w" {
-                return Err(malformed(mop));
+                return Err(mop);
             }
             let first = match self.initial {
                 Json::Object(each) => each.get(&register_name).unwrap_or(&Json::Null),

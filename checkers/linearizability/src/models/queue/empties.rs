@@ -2,8 +2,9 @@
 
 use plimsoll_checkers_core::finding::Anomaly;
 
-use super::parse::{Element, Queue, Span};
+use super::parse::{Element, Queue};
 use super::{Counterexample, NEVER};
+use crate::search::sequential::Span;
 
 /// Reports each empty dequeue during which the queue always contained an element.
 ///
@@ -15,11 +16,11 @@ pub(super) fn covered(queue: &Queue) -> Vec<Counterexample> {
     let intervals = merge(&present);
     let mut violations = Vec::new();
     for &empty in &queue.empties {
-        let after = intervals.partition_point(|(interval, _)| interval.0 < empty.0);
+        let after = intervals.partition_point(|(interval, _)| interval.inv < empty.inv);
         let Some((interval, first)) = after.checked_sub(1).map(|at| intervals[at]) else {
             continue;
         };
-        if interval.1 > empty.1 {
+        if interval.ret > empty.ret {
             violations.push(violation(empty, &present[first..]));
         }
     }
@@ -27,19 +28,21 @@ pub(super) fn covered(queue: &Queue) -> Vec<Counterexample> {
 }
 
 fn presence(element: &Element) -> Option<(Span, &Element)> {
-    let end = element.enqueue().1;
-    let out = element.dequeue().map_or(NEVER, |(begin, _)| begin);
-    (end != NEVER && end < out).then_some(((end, out), element))
+    let end = element.enqueue().ret;
+    let out = element.dequeue().map_or(NEVER, |dequeue| dequeue.inv);
+    (end != NEVER && end < out).then_some((Span { inv: end, ret: out }, element))
 }
 
 /// Merges overlapping spans, and returns each result with the index of its first element. Spans
 /// that only touch are not merged.
 fn merge(present: &[(Span, &Element)]) -> Vec<(Span, usize)> {
     let mut intervals: Vec<(Span, usize)> = Vec::new();
-    for (at, &((from, to), _)) in present.iter().enumerate() {
+    for (at, &(span, _)) in present.iter().enumerate() {
         match intervals.last_mut() {
-            Some((interval, _)) if from < interval.1 => interval.1 = interval.1.max(to),
-            _ => intervals.push(((from, to), at)),
+            Some((interval, _)) if span.inv < interval.ret => {
+                interval.ret = interval.ret.max(span.ret)
+            }
+            _ => intervals.push((span, at)),
         }
     }
     intervals
@@ -47,21 +50,21 @@ fn merge(present: &[(Span, &Element)]) -> Vec<(Span, usize)> {
 
 /// Builds the finding from a minimal set of elements that covers the dequeue, chosen greedily.
 fn violation(empty: Span, present: &[(Span, &Element)]) -> Counterexample {
-    let mut ops = vec![empty.0, empty.1];
+    let mut ops = vec![empty.inv, empty.ret];
     let mut names = Vec::new();
-    let mut covered = empty.0;
-    while covered <= empty.1 {
+    let mut covered = empty.inv;
+    while covered <= empty.ret {
         // Each span must start strictly inside the time covered so far.
-        let begins = present.iter().filter(|(span, _)| span.0 < covered);
-        let Some((span, element)) = begins.max_by_key(|(span, _)| span.1) else {
+        let begins = present.iter().filter(|(span, _)| span.inv < covered);
+        let Some((span, element)) = begins.max_by_key(|(span, _)| span.ret) else {
             break;
         };
-        if span.1 <= covered {
+        if span.ret <= covered {
             break;
         }
-        ops.extend([span.0, span.1]);
+        ops.extend([span.inv, span.ret]);
         names.push(element.name.clone());
-        covered = span.1;
+        covered = span.ret;
     }
     let message = format!(
         "A dequeue found the queue empty, although it contained {} the whole time.",

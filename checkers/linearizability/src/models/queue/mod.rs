@@ -14,13 +14,14 @@ mod search;
 
 use plimsoll_checkers_core::finding::Anomaly;
 use plimsoll_checkers_core::history::{History, HistoryError, Model};
-use plimsoll_checkers_core::verdict::{Level, ModelVerdict};
+use plimsoll_checkers_core::verdict::{Level, ModelVerdict, Validity};
 
 use self::parse::Queue;
 use super::ModelOptions;
 use super::client_ops::require_known_ops;
 use super::counterexample::Counterexample;
 use crate::search::register::NEVER;
+use crate::search::sequential::Span;
 
 pub(super) fn check(
     history: &History,
@@ -38,9 +39,7 @@ pub(super) fn check(
         check_order(history, &queue, options, &mut verdict);
     }
     verdict.level = match verdict.valid() {
-        plimsoll_checkers_core::verdict::Validity::Valid if verdict.refutable_reads > 0 => {
-            Level::Linearizable
-        }
+        Validity::Valid if verdict.refutable_reads > 0 => Level::Linearizable,
         _ => Level::Unknown,
     };
     Ok(verdict)
@@ -90,7 +89,7 @@ fn check_order(
 fn unwritten_values(queue: &Queue) -> Vec<Counterexample> {
     let mut violations = Vec::new();
     for element in &queue.elements {
-        let Some(&(_, ret)) = element.dequeues.first() else {
+        let Some(Span { ret, .. }) = element.dequeue() else {
             continue;
         };
         let name = &element.name;
@@ -105,14 +104,14 @@ fn unwritten_values(queue: &Queue) -> Vec<Counterexample> {
                 vec![element.failed, ret],
                 message,
             ));
-        } else if !queue.repeats && ret < element.enqueues[0].0 {
+        } else if !queue.repeats && ret < element.enqueues[0].inv {
             let message = format!("Element {name} was dequeued before its enqueue began.");
-            let ops = vec![ret, element.enqueues[0].0];
+            let ops = vec![ret, element.enqueues[0].inv];
             violations.push(Counterexample::new(Anomaly::PhantomRead, ops, message));
         }
         if element.dequeues.len() > element.enqueues.len().max(1) {
             let message = format!("Element {name} was dequeued more often than it was enqueued.");
-            let taken = element.dequeues.iter().map(|dequeue| dequeue.1).collect();
+            let taken = element.dequeues.iter().map(|dequeue| dequeue.ret).collect();
             violations.push(Counterexample::new(Anomaly::Duplicate, taken, message));
         }
     }

@@ -12,24 +12,24 @@ pub(super) fn violations(queue: &Queue) -> Vec<Counterexample> {
     let taken = |element: &&Element| !queue.open_dequeues.is_empty() && element.dequeue().is_none();
     // `missing` handles elements that an indeterminate dequeue may have removed.
     ended.retain(|element| !taken(element));
-    ended.sort_by_key(|element| element.enqueue().1);
+    ended.sort_by_key(|element| element.enqueue().ret);
     let mut started: Vec<&Element> = queue
         .elements
         .iter()
         .filter(|element| element.dequeue().is_some())
         .collect();
-    started.sort_by_key(|element| element.enqueue().0);
+    started.sort_by_key(|element| element.enqueue().inv);
     let mut ended = ended.into_iter().peekable();
     let mut last_out: Option<&Element> = None;
     let mut violations = Vec::new();
     for b in started {
-        while let Some(a) = ended.next_if(|a| a.enqueue().1 < b.enqueue().0) {
+        while let Some(a) = ended.next_if(|a| a.enqueue().ret < b.enqueue().inv) {
             if last_out.is_none_or(|last| begin_out(a) > begin_out(last)) {
                 last_out = Some(a);
             }
         }
-        if let (Some(a), Some((_, out))) = (last_out, b.dequeue())
-            && out < begin_out(a)
+        if let (Some(a), Some(dequeue)) = (last_out, b.dequeue())
+            && dequeue.ret < begin_out(a)
         {
             violations.push(wrong_order(a, b));
         }
@@ -38,16 +38,16 @@ pub(super) fn violations(queue: &Queue) -> Vec<Counterexample> {
 }
 
 fn is_acked(element: &&Element) -> bool {
-    element.enqueue().1 != NEVER
+    element.enqueue().ret != NEVER
 }
 
 fn begin_out(element: &Element) -> u32 {
-    element.dequeue().map_or(NEVER, |(begin, _)| begin)
+    element.dequeue().map_or(NEVER, |dequeue| dequeue.inv)
 }
 
 fn wrong_order(a: &Element, b: &Element) -> Counterexample {
     let (in_a, in_b) = (a.enqueue(), b.enqueue());
-    let out_b = b.dequeue().map_or(NEVER, |dequeue| dequeue.1);
+    let out_b = b.dequeue().map_or(NEVER, |dequeue| dequeue.ret);
     let message = match a.dequeue() {
         Some(_) => format!(
             "{} was enqueued before {}, but dequeued after it.",
@@ -62,8 +62,8 @@ fn wrong_order(a: &Element, b: &Element) -> Counterexample {
         Some(_) => Anomaly::RealtimeOrder,
         None => Anomaly::LostWrite,
     };
-    let out_a = a.dequeue().map_or(NEVER, |dequeue| dequeue.0);
-    Counterexample::new(kind, vec![in_a.1, in_b.0, out_b, out_a], message)
+    let out_a = begin_out(a);
+    Counterexample::new(kind, vec![in_a.ret, in_b.inv, out_b, out_a], message)
 }
 
 /// Finds elements that are out of order within a single drain.
@@ -73,15 +73,17 @@ pub(super) fn within_drains(queue: &Queue) -> Vec<Counterexample> {
         let mut first_in: Option<&Element> = None;
         for &index in order.iter().rev() {
             let element = &queue.elements[index];
-            if let Some(later) = first_in.filter(|later| later.enqueue().1 < element.enqueue().0) {
+            if let Some(later) =
+                first_in.filter(|later| later.enqueue().ret < element.enqueue().inv)
+            {
                 let message = format!(
                     "{} was enqueued before {}, but a drain returned them in the opposite order.",
                     later.name, element.name
                 );
-                let ops = vec![later.enqueue().1, element.enqueue().0, *end];
+                let ops = vec![later.enqueue().ret, element.enqueue().inv, *end];
                 violations.push(Counterexample::new(Anomaly::RealtimeOrder, ops, message));
             }
-            if first_in.is_none_or(|later| element.enqueue().1 < later.enqueue().1) {
+            if first_in.is_none_or(|later| element.enqueue().ret < later.enqueue().ret) {
                 first_in = Some(element);
             }
         }
@@ -114,7 +116,9 @@ pub(super) fn missing(queue: &Queue) -> Vec<Counterexample> {
             );
             let missing = deadlines[..=count].iter();
             let mut ops: Vec<u32> = missing
-                .flat_map(|(deadline, missing)| [missing.enqueue().1, deadline.since, deadline.at])
+                .flat_map(|(deadline, missing)| {
+                    [missing.enqueue().ret, deadline.since, deadline.at]
+                })
                 .collect();
             ops.extend(&open[..in_time]);
             return vec![Counterexample::new(Anomaly::LostWrite, ops, message)];
@@ -135,9 +139,9 @@ fn deadline(queue: &Queue, a: &Element) -> Option<Deadline> {
     let later = queue
         .elements
         .iter()
-        .filter(|b| a.enqueue().1 < b.enqueue().0);
+        .filter(|b| a.enqueue().ret < b.enqueue().inv);
     let each = later.filter_map(|b| {
-        let (at, since) = (b.dequeue()?.1, b.enqueue().0);
+        let (at, since) = (b.dequeue()?.ret, b.enqueue().inv);
         Some(Deadline { at, since })
     });
     each.min_by_key(|deadline| deadline.at)

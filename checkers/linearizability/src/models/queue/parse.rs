@@ -6,10 +6,8 @@ use plimsoll_checkers_core::history::{History, HistoryError, OpType};
 use serde_json::Value as Json;
 
 use super::NEVER;
-use crate::models::client_ops::{invocations, list, value};
-
-/// The positions of an op's invocation and completion. An indeterminate op completes at [`NEVER`].
-pub(super) type Span = (u32, u32);
+use crate::models::client_ops::{acknowledgment, invocations, list, value};
+use crate::search::sequential::Span;
 
 /// The ops on one value.
 #[derive(Debug, Default)]
@@ -26,7 +24,10 @@ pub(super) struct Element {
 impl Element {
     /// Returns the span of the first enqueue.
     pub(super) fn enqueue(&self) -> Span {
-        self.enqueues.first().copied().unwrap_or((NEVER, NEVER))
+        self.enqueues.first().copied().unwrap_or(Span {
+            inv: NEVER,
+            ret: NEVER,
+        })
     }
 
     /// Returns the span of the first dequeue.
@@ -73,10 +74,11 @@ pub(super) fn read(history: &History) -> Result<Queue, HistoryError> {
     for (position, op) in invocations(history) {
         let end = history.partner(position);
         let kind = end.map_or(OpType::Info, |end| history.ops()[end].kind);
-        let response = end
-            .filter(|_| kind == OpType::Ok)
-            .map_or(NEVER, |end| end as u32);
-        let span = (position as u32, response);
+        let response = acknowledgment(history, position).map_or(NEVER, |end| end as u32);
+        let span = Span {
+            inv: position as u32,
+            ret: response,
+        };
         match (op.f.as_str(), kind) {
             ("enqueue", _) => {
                 let element = queue.element(&mut by_name, &value(op));
@@ -140,7 +142,7 @@ impl Queue {
         }
         for element in &mut self.elements {
             if element.dequeues.is_empty() {
-                element.enqueues.retain(|enqueue| enqueue.1 != NEVER);
+                element.enqueues.retain(|enqueue| enqueue.ret != NEVER);
             }
         }
     }

@@ -6,8 +6,9 @@
 use std::collections::BTreeSet;
 
 use super::NEVER;
-use super::parse::{Queue, Span};
+use super::parse::Queue;
 use crate::models::Budget;
+use crate::search::sequential::Span;
 
 /// The result of the search.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -51,7 +52,7 @@ pub(super) fn some_order_fits(queue: &Queue, budget: Budget) -> SearchOutcome {
 fn earliest(ops: &[Op], budget: Budget) -> u32 {
     let mut ends: Vec<u32> = ops
         .iter()
-        .map(|op| op.span.1)
+        .map(|op| op.span.ret)
         .filter(|&end| end != NEVER)
         .collect();
     ends.sort_unstable();
@@ -83,7 +84,10 @@ fn actions(queue: &Queue) -> Vec<Op> {
     }));
     let open = queue.open_dequeues.iter();
     ops.extend(open.map(|&begin| Op {
-        span: (begin, NEVER),
+        span: Span {
+            inv: begin,
+            ret: NEVER,
+        },
         action: Action::Open,
     }));
     ops.sort_by_key(|op| op.span);
@@ -94,7 +98,7 @@ fn actions(queue: &Queue) -> Vec<Op> {
 fn search(ops: &[Op], until: u32, budget: Budget, steps: &mut u64) -> Option<bool> {
     let ops: Vec<Op> = ops
         .iter()
-        .filter(|op| op.span.0 < until)
+        .filter(|op| op.span.inv < until)
         .map(|op| truncate(op, until))
         .collect();
     let mut seen: BTreeSet<(Vec<u64>, Vec<u32>)> = BTreeSet::new();
@@ -110,13 +114,13 @@ fn search(ops: &[Op], until: u32, budget: Budget, steps: &mut u64) -> Option<boo
         let open = (0..ops.len()).filter(|&index| !is_done(index));
         let first_end = open
             .clone()
-            .map(|index| ops[index].span.1)
+            .map(|index| ops[index].span.ret)
             .min()
             .unwrap_or(NEVER);
         if first_end == NEVER {
             return Some(true);
         }
-        for index in open.take_while(|&index| ops[index].span.0 <= first_end) {
+        for index in open.take_while(|&index| ops[index].span.inv <= first_end) {
             if let Some(after) = apply(ops[index].action, &queue) {
                 let mut done = done.clone();
                 done[index / 64] |= 1 << (index % 64);
@@ -131,7 +135,7 @@ fn search(ops: &[Op], until: u32, budget: Budget, steps: &mut u64) -> Option<boo
 
 /// Returns the op as of position `until`. If it is still pending, it becomes indeterminate.
 fn truncate(op: &Op, until: u32) -> Op {
-    if op.span.1 <= until {
+    if op.span.ret <= until {
         return Op {
             span: op.span,
             action: op.action,
@@ -142,7 +146,10 @@ fn truncate(op: &Op, until: u32) -> Op {
         _ => Action::Open,
     };
     Op {
-        span: (op.span.0, NEVER),
+        span: Span {
+            ret: NEVER,
+            ..op.span
+        },
         action,
     }
 }

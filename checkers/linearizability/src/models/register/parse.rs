@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use plimsoll_checkers_core::history::{History, HistoryError, Model, Op, OpType, Value, key_of};
 use serde_json::Value as Json;
 
-use super::super::client_ops::{invocations, require_known_ops};
+use super::super::client_ops::{acknowledgment, invocations, require_known_ops};
 use super::super::subhistories::{OutcomeCounts, Subhistory};
 use crate::search::register::{NEVER, NONE, OTHER, RegisterOp};
 
@@ -114,9 +114,10 @@ impl<'h> ParsedHistory<'h> {
         let at = self.subhistory(op, initial);
         let (from, to) = match op.f.as_str() {
             "read" => {
-                let Some((end, at_end)) = end.zip(ends).filter(|_| outcome == OpType::Ok) else {
+                let Some(at_end) = acknowledgment(self.history, position) else {
                     return Ok(());
                 };
+                let end = &self.history.ops()[at_end];
                 let seen = json(&end.value).ok_or_else(|| (at_end, unreadable(end)))?;
                 // A null read carries no information if the register was never null.
                 if seen.is_null() && !initial.is_null() {

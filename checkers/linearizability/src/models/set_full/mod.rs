@@ -18,7 +18,7 @@ use plimsoll_checkers_core::verdict::{Level, ModelVerdict};
 use serde_json::{Value as Json, json};
 
 use self::element::{Element, Outcome};
-use super::client_ops::{is_ok, list, name, ops, require_known_ops, value};
+use super::client_ops::{list, name, ops, require_known_ops, value};
 
 /// The number of stale elements that are reported in detail.
 const WORST_STALE: usize = 8;
@@ -30,7 +30,7 @@ pub(super) fn check(history: &History) -> Result<ModelVerdict, HistoryError> {
         match (op.f.as_str(), op.kind) {
             ("add", OpType::Invoke) => tracker.add(value(op)),
             ("add", OpType::Ok) => tracker.acknowledge(&value(op), position),
-            _ if is_ok(op, "read") => tracker.read(history, position)?,
+            ("read", OpType::Ok) => tracker.read(history, position)?,
             _ => {}
         }
     }
@@ -69,11 +69,11 @@ impl SetTracker {
         }
         for (element, &count) in &contents {
             if count > 1 {
-                let seen = self
+                let (most, _) = self
                     .duplicated
                     .entry(element.clone())
                     .or_insert((count, position));
-                seen.0 = seen.0.max(count);
+                *most = count.max(*most);
             }
             if !self.by_name.contains_key(element) {
                 self.unexpected.entry(element.clone()).or_insert(position);

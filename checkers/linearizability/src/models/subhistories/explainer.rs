@@ -7,7 +7,7 @@ use serde_json::Value as Json;
 
 use super::supporting_ops::{self, SupportingOps};
 use super::{Subhistory, ValueSemantics};
-use crate::search::register::{Conflict, Explanation, NONE, RegisterOp};
+use crate::search::register::{Conflict, NONE, Refutation, RegisterOp};
 
 /// Builds findings from the results of the search.
 pub(super) struct Explainer<'a, V> {
@@ -32,20 +32,15 @@ impl<V: ValueSemantics> Explainer<'_, V> {
     }
 
     /// Returns the finding for the subhistory with index `at`.
-    pub fn finding(
-        &self,
-        at: usize,
-        subhistory: &Subhistory,
-        explanation: &Explanation,
-    ) -> Finding {
-        let reported_position = self.reported_position(subhistory, explanation.op);
-        let order = explanation.order.as_deref();
-        let rejection_reason = self.values.rejection_reason(at, explanation.op, order);
+    pub fn finding(&self, at: usize, subhistory: &Subhistory, refutation: &Refutation) -> Finding {
+        let reported_position = self.reported_position(subhistory, refutation.op);
+        let order = refutation.order.as_deref();
+        let rejection_reason = self.values.rejection_reason(at, refutation.op, order);
         let supporting_ops = match rejection_reason {
             Some(_) => None,
-            None => self.supporting_ops(subhistory, explanation),
+            None => self.supporting_ops(subhistory, refutation),
         };
-        let mut ops: Vec<u64> = explanation
+        let mut ops: Vec<u64> = refutation
             .witness
             .iter()
             .copied()
@@ -56,14 +51,14 @@ impl<V: ValueSemantics> Explainer<'_, V> {
         ops.sort_unstable();
         ops.dedup();
         let rejection_reason =
-            rejection_reason.unwrap_or_else(|| self.rejection_reason(at, subhistory, explanation));
+            rejection_reason.unwrap_or_else(|| self.rejection_reason(at, subhistory, refutation));
         let (cause, message) = match supporting_ops {
             Some(supporting_ops) => {
-                self.describe_overwrite(at, subhistory, explanation.op, supporting_ops)
+                self.describe_overwrite(at, subhistory, refutation.op, supporting_ops)
             }
-            None => self.describe(at, subhistory, explanation),
+            None => self.describe(at, subhistory, refutation),
         };
-        let prefix = explanation.order.as_ref().map_or(Json::Null, |order| {
+        let prefix = refutation.order.as_ref().map_or(Json::Null, |order| {
             let order = order.iter().map(|&op| self.index(subhistory, op));
             Json::from(order.collect::<Vec<u64>>())
         });
@@ -75,17 +70,13 @@ impl<V: ValueSemantics> Explainer<'_, V> {
             ..Finding::of(Anomaly::NotLinearizable)
         }
         .through(cause)
-        .with_detail("op", self.index(subhistory, explanation.op))
+        .with_detail("op", self.index(subhistory, refutation.op))
         .with_detail("prefix", prefix)
         .with_detail("refused", rejection_reason)
     }
 
     /// Returns the overwriting ops if the witness consists of the violating op alone.
-    fn supporting_ops(
-        &self,
-        subhistory: &Subhistory,
-        found: &Explanation,
-    ) -> Option<SupportingOps> {
+    fn supporting_ops(&self, subhistory: &Subhistory, found: &Refutation) -> Option<SupportingOps> {
         let alone = found.conflict.is_none() && found.witness == [found.op];
         alone
             .then(|| supporting_ops::find(&subhistory.ops, subhistory.initial, found.op))
@@ -143,11 +134,11 @@ impl<V: ValueSemantics> Explainer<'_, V> {
         &self,
         at: usize,
         subhistory: &Subhistory,
-        explanation: &Explanation,
+        refutation: &Refutation,
     ) -> String {
-        let op = &subhistory.ops[explanation.op as usize];
+        let op = &subhistory.ops[refutation.op as usize];
         let mut state = subhistory.initial;
-        for &step in explanation.order.iter().flatten() {
+        for &step in refutation.order.iter().flatten() {
             let to = subhistory.ops[step as usize].to;
             state = if to == NONE { state } else { to };
         }
@@ -160,7 +151,7 @@ impl<V: ValueSemantics> Explainer<'_, V> {
         } else {
             self.values.format_value(at, op.from)
         };
-        match (op.is_blind(), &explanation.order) {
+        match (op.is_blind(), &refutation.order) {
             (true, _) => {
                 "ops that follow this write in real time observed values that precede it".to_owned()
             }
@@ -178,7 +169,7 @@ impl<V: ValueSemantics> Explainer<'_, V> {
         &self,
         at: usize,
         subhistory: &Subhistory,
-        found: &Explanation,
+        found: &Refutation,
     ) -> (CauseKind, String) {
         let name = |op: u32| self.op(at, subhistory, op);
         let op = &subhistory.ops[found.op as usize];
@@ -267,10 +258,10 @@ impl<V: ValueSemantics> Explainer<'_, V> {
                 cause_of(op.is_read()),
                 format!(
                     "an overwritten value reappeared: {} ended before {} began, and {} ended before {} began",
-                    name(first.0),
-                    name(other.1),
-                    name(other.0),
-                    name(first.1)
+                    name(first.first_to_end),
+                    name(other.last_to_begin),
+                    name(other.first_to_end),
+                    name(first.last_to_begin)
                 ),
             ),
         }

@@ -1,6 +1,6 @@
 //! Checks an object with the general search and reduces a violation to a small witness.
 
-use crate::search::register::{CheckResult, Explanation, Meter, NEVER};
+use crate::search::register::{CheckResult, Meter, NEVER, Refutation};
 use crate::search::sequential::{SearchResult, Sequential, Span, search, search_depth_first};
 
 /// Step limits for one reduction attempt and for all attempts together.
@@ -39,7 +39,7 @@ pub(in crate::models) fn check<O: Reducible>(
         Some(order.into_iter().map(|at| indices[at as usize]).collect())
     });
     let (witness, verified) = witness(object, spans, end, explain_meter);
-    CheckResult::Violation(Explanation {
+    CheckResult::Violation(Refutation {
         op,
         order,
         witness,

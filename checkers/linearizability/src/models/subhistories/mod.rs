@@ -12,7 +12,7 @@ use plimsoll_checkers_core::history::{History, Model, Process};
 use plimsoll_checkers_core::verdict::{Counts, Level, ModelVerdict, Validity};
 
 use super::ModelOptions;
-use crate::search::register::{CheckResult, Explanation, Meter, RegisterOp, check, sequential};
+use crate::search::register::{CheckResult, Meter, Refutation, RegisterOp, check, sequential};
 use explainer::Explainer;
 
 pub(super) use general_search::{Reducible, check as check_by_search};
@@ -42,7 +42,7 @@ pub trait ValueSemantics {
     fn format_value(&self, subhistory: usize, value: u32) -> String;
     /// Describes an op, for example "write of 3".
     fn describe_op(&self, subhistory: usize, op: &RegisterOp, position: usize) -> String;
-    /// Returns the cause and the explanation for a read of a value that no op produced.
+    /// Returns the cause and the description of a read of a value that no op produced.
     fn unwritten(&self, _cell: usize, _read: u32, value: &str) -> (CauseKind, String) {
         (CauseKind::PhantomRead, format!("{value} was never written"))
     }
@@ -87,10 +87,11 @@ pub fn check_subhistories(
 ) -> ModelVerdict {
     let mut verdict = ModelVerdict::of(model);
     let mut left = options.budget.steps;
-    let (mut steps, mut too_large) = (0, 0);
+    let mut steps = 0;
+    let mut too_large = 0;
     let mut waiting: Vec<usize> = (0..subhistories.len()).collect();
     let mut round = FIRST_ROUND;
-    let mut found: Vec<(usize, Explanation)> = Vec::new();
+    let mut found: Vec<(usize, Refutation)> = Vec::new();
     while !waiting.is_empty() && left > 0 {
         waiting.retain(|&at| {
             let subhistory = &subhistories[at];
@@ -102,8 +103,8 @@ pub fn check_subhistories(
             left = left.saturating_sub(spent.max(1));
             match result {
                 CheckResult::Linearizable => false,
-                CheckResult::Violation(explanation) => {
-                    found.push((at, explanation));
+                CheckResult::Violation(refutation) => {
+                    found.push((at, refutation));
                     false
                 }
                 // The search hit the memory limit, so more steps would not help.
@@ -119,9 +120,9 @@ pub fn check_subhistories(
     let undecided = waiting.len() + too_large;
     found.sort_by_key(|(at, _)| *at);
     let explainer = Explainer { history, values };
-    for (at, explanation) in &found {
-        if explanation.verified {
-            verdict.add(explainer.finding(*at, &subhistories[*at], explanation));
+    for (at, refutation) in &found {
+        if refutation.verified {
+            verdict.add(explainer.finding(*at, &subhistories[*at], refutation));
         } else {
             verdict.add_not_tested(explainer.unverified(&subhistories[*at]));
         }

@@ -47,14 +47,14 @@ pub(super) fn find(ops: &[RegisterOp], initial: u32, violating: u32) -> Option<S
         let after = last.is_none() || other.inv > since;
         !other.is_read() && other.to != op.from && other.ret < op.inv && after
     };
-    let overwrite = ops.iter().enumerate().rfind(|entry| overwrites(&entry))?;
+    let (overwrite, _) = ops.iter().enumerate().rfind(|entry| overwrites(&entry))?;
     let position = |wanted: &RegisterOp| {
         let same = ops.iter().position(|entry| std::ptr::eq(entry, wanted));
         same.map(|at| at as u32)
     };
     Some(SupportingOps {
         last_write: last.and_then(|write| position(write)),
-        overwrite: overwrite.0 as u32,
+        overwrite: overwrite as u32,
     })
 }
 

@@ -123,7 +123,7 @@ impl Revisions {
             let entry = Entry {
                 value: write.value.clone(),
                 write: index,
-                observation: write.span.1,
+                observation: write.span.ret,
                 ambiguous: false,
             };
             if let Some(other) = self.entries.get(&revision) {
@@ -145,7 +145,7 @@ impl Revisions {
             let observation = Entry {
                 value: read.value.clone(),
                 write: NEVER,
-                observation: read.span.1,
+                observation: read.span.ret,
                 ambiguous: false,
             };
             match self.entries.get(&read.revision) {
@@ -257,7 +257,7 @@ fn unwritten_value(revision: u64, entry: &Entry, writes: &[Write]) -> Counterexa
     Counterexample {
         kind,
         ops: vec![
-            failed.map_or(NEVER, |write| write.span.1),
+            failed.map_or(NEVER, |write| write.span.ret),
             entry.observation,
         ],
         message: format!(

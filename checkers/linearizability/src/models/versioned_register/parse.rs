@@ -7,9 +7,7 @@ use serde_json::Value as Json;
 
 use super::{NEVER, Revisions};
 use crate::models::client_ops::{invocations, value};
-
-/// The positions of an op's invocation and completion. An indeterminate op completes at [`NEVER`].
-pub(super) type Span = (u32, u32);
+use crate::search::sequential::Span;
 
 /// A write, or a cas that succeeded or may have.
 #[derive(Debug)]
@@ -44,7 +42,7 @@ pub(super) struct Subhistory {
 impl Subhistory {
     /// Acknowledged writes without a revision that no read placed.
     pub(super) fn unplaced(&self, revisions: &Revisions) -> usize {
-        let acked = |index: &&u32| self.writes[**index as usize].span.1 != NEVER;
+        let acked = |index: &&u32| self.writes[**index as usize].span.ret != NEVER;
         revisions.unseen.iter().filter(acked).count()
     }
 }
@@ -86,14 +84,21 @@ impl Subhistory {
         request: Pair,
         response: Option<(usize, OpType, Pair)>,
     ) {
-        let begin = position as u32;
+        let (_, argument) = request;
         let kind = response.as_ref().map_or(OpType::Info, |(_, kind, _)| *kind);
-        let ended = response.as_ref().map_or(NEVER, |(end, ..)| *end as u32);
+        let ret = match &response {
+            Some((end, OpType::Ok | OpType::Fail, _)) => *end as u32,
+            _ => NEVER,
+        };
+        let span = Span {
+            inv: position as u32,
+            ret,
+        };
         let (revision, result) = response.map_or((None, Json::Null), |(_, _, pair)| pair);
         if op.f == "read" {
             if kind == OpType::Ok {
                 self.reads.push(Read {
-                    span: (begin, ended),
+                    span,
                     revision: revision.unwrap_or(0),
                     value: result,
                     has_value: revision.is_some(),
@@ -105,7 +110,7 @@ impl Subhistory {
             // A failed cas reveals only the current revision.
             if let Some(revision) = revision {
                 self.reads.push(Read {
-                    span: (begin, ended),
+                    span,
                     revision,
                     value: Json::Null,
                     has_value: false,
@@ -113,7 +118,7 @@ impl Subhistory {
             }
             return;
         }
-        let (from, value) = match (op.f.as_str(), request.1) {
+        let (from, value) = match (op.f.as_str(), argument) {
             ("cas", Json::Array(mut both)) if both.len() == 2 => {
                 let to = both.pop().unwrap_or(Json::Null);
                 (both.pop(), to)
@@ -121,11 +126,8 @@ impl Subhistory {
             (_, value) => (None, value),
         };
         self.writes.push(Write {
-            span: match kind {
-                OpType::Info | OpType::Invoke => (begin, NEVER),
-                _ => (begin, ended),
-            },
-            revision: revision.filter(|_| kind == OpType::Ok),
+            span,
+            revision: if kind == OpType::Ok { revision } else { None },
             value,
             from,
             failed: kind == OpType::Fail,

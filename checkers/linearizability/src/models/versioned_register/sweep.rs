@@ -45,14 +45,16 @@ pub(super) fn violations(subhistory: &Subhistory, revisions: &Revisions) -> Vec<
 fn ranked_ops(subhistory: &Subhistory, revisions: &Revisions) -> Vec<RankedOp> {
     let mut ops = Vec::new();
     for (&revision, entry) in &revisions.entries {
-        let write = subhistory.writes.get(entry.write as usize);
-        let Some(write) = write.filter(|_| !entry.ambiguous) else {
+        if entry.ambiguous {
+            continue;
+        }
+        let Some(write) = subhistory.writes.get(entry.write as usize) else {
             continue;
         };
         let key = 2 * revision + 1;
         ops.push(RankedOp {
-            begin: write.span.0,
-            end: write.span.1,
+            begin: write.span.inv,
+            end: write.span.ret,
             low: key,
             high: key,
             revision,
@@ -61,8 +63,8 @@ fn ranked_ops(subhistory: &Subhistory, revisions: &Revisions) -> Vec<RankedOp> {
     }
     for read in &subhistory.reads {
         ops.push(RankedOp {
-            begin: read.span.0,
-            end: read.span.1,
+            begin: read.span.inv,
+            end: read.span.ret,
             low: 2 * read.revision + 2,
             high: revisions
                 .next(read.revision)

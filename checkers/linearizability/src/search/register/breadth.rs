@@ -187,7 +187,8 @@ impl<'p, 'o, const W: usize> BreadthFirst<'p, 'o, W> {
             if !self.visited.insert(0, &config) {
                 continue;
             }
-            let (queue, passed) = (&mut self.queue, &mut self.passed);
+            let queue = &mut self.queue;
+            let passed = &mut self.passed;
             self.stepper.each_step(&config, at, |next, _| {
                 let ends = next.done.has(slot) || (goal.is_read() && goal.fits(next.state));
                 if ends {

@@ -88,7 +88,8 @@ impl<'p, 'o, const W: usize> DepthFirst<'p, 'o, W> {
     /// Pushes every successor of `config`, with the most promising on top.
     fn branch(&mut self, config: &Config<W>, at: usize, path: u32) {
         let event = self.stepper.window.next as u32;
-        let (stack, steps) = (&mut self.stack, &mut self.steps);
+        let stack = &mut self.stack;
+        let steps = &mut self.steps;
         self.stepper.each_step(config, at, |next, op| {
             let step = PathStep {
                 before: path,

@@ -6,20 +6,20 @@ use super::problem::{NEVER, NONE, RegisterOp};
 use super::zones::{Conflict, ZoneResult, unique};
 use super::{Decision, Meter, decide, order, witness};
 
-/// The result of a linearizability check, with an explanation of any violation.
+/// The result of a linearizability check, with the evidence for any violation.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum CheckResult {
     /// A linearization exists.
     Linearizable,
     /// No linearization exists.
-    Violation(Explanation),
+    Violation(Refutation),
     /// The budget ran out.
     OutOfBudget,
 }
 
 /// The evidence that a history is not linearizable. Ops are indices into the input.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Explanation {
+pub struct Refutation {
     /// The op whose completion ends the shortest non-linearizable prefix.
     pub op: u32,
     /// A linearization of the history before that completion, if one was found within the budget.
@@ -56,9 +56,10 @@ pub fn check(
 }
 
 /// Tries to explain the violation without failed compare-and-sets. If the remaining writes are
-/// unique, the polynomial algorithm gives a clearer explanation.
-fn explain_without_failed_cas(ops: &[RegisterOp], initial: u32) -> Option<Explanation> {
-    let (mut indices, mut kept) = (Vec::with_capacity(ops.len()), Vec::with_capacity(ops.len()));
+/// unique, the polynomial algorithm gives a clearer refutation.
+fn explain_without_failed_cas(ops: &[RegisterOp], initial: u32) -> Option<Refutation> {
+    let mut indices = Vec::with_capacity(ops.len());
+    let mut kept = Vec::with_capacity(ops.len());
     for (at, op) in (0..).zip(ops).filter(|(_, op)| !op.is_failed_cas()) {
         indices.push(at);
         kept.push(*op);
@@ -69,7 +70,7 @@ fn explain_without_failed_cas(ops: &[RegisterOp], initial: u32) -> Option<Explan
     Some(explain_unique(&kept, initial).reindexed(|at| indices[at as usize]))
 }
 
-impl Explanation {
+impl Refutation {
     fn reindexed(self, map_index: impl Fn(u32) -> u32) -> Self {
         let all = |ops: Vec<u32>| ops.into_iter().map(&map_index).collect();
         Self {
@@ -82,7 +83,7 @@ impl Explanation {
     }
 }
 
-fn explain_unique(ops: &[RegisterOp], initial: u32) -> Explanation {
+fn explain_unique(ops: &[RegisterOp], initial: u32) -> Refutation {
     let mut ends: Vec<u32> = ops.iter().map(|op| op.ret).collect();
     ends.retain(|end| *end != NEVER);
     let found = explain_prefixes(ends, initial, |moment| {
@@ -113,7 +114,7 @@ pub fn explain_prefixes(
     mut ends: Vec<u32>,
     initial: u32,
     view: impl Fn(u32) -> View,
-) -> Option<Explanation> {
+) -> Option<Refutation> {
     ends.sort_unstable();
     let find_conflict = |ops: &Vec<RegisterOp>| match unique(ops, initial) {
         ZoneResult::Violation(conflict) => Some(conflict),
@@ -157,7 +158,7 @@ pub fn explain_prefixes(
             };
             Some(order.into_iter().map(|at| indices[at as usize]).collect())
         });
-    Some(Explanation {
+    Some(Refutation {
         op: map_index(last as u32),
         order: order.or_else(|| (end == 0).then(Vec::new)),
         witness,
@@ -166,9 +167,9 @@ pub fn explain_prefixes(
     })
 }
 
-/// Returns an unverified explanation. This happens only if a bug makes two algorithms disagree.
-fn unverified(op: u32) -> Explanation {
-    Explanation {
+/// Returns an unverified refutation. This happens only if a bug makes two algorithms disagree.
+fn unverified(op: u32) -> Refutation {
+    Refutation {
         op,
         order: None,
         witness: vec![op],
@@ -177,7 +178,7 @@ fn unverified(op: u32) -> Explanation {
     }
 }
 
-fn explain_repeated(ops: &[RegisterOp], initial: u32, op: u32, meter: &mut Meter) -> Explanation {
+fn explain_repeated(ops: &[RegisterOp], initial: u32, op: u32, meter: &mut Meter) -> Refutation {
     let end = ops.get(op as usize).map_or(NONE, |op| op.ret);
     let order = end.checked_sub(1).and_then(|before| {
         let (truncated, ids) = prefix(ops, before);
@@ -185,7 +186,7 @@ fn explain_repeated(ops: &[RegisterOp], initial: u32, op: u32, meter: &mut Meter
         Some(order.into_iter().map(|at| ids[at as usize]).collect())
     });
     let (witness, verified) = witness::shrink(ops, initial, end, meter);
-    Explanation {
+    Refutation {
         op,
         order,
         witness,

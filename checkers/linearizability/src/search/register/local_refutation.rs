@@ -29,7 +29,8 @@ impl<const W: usize> BreadthFirst<'_, '_, W> {
             return false;
         }
         let limit = limit.min(self.stepper.steps + STEPS.max(self.stepper.steps / SHARE));
-        let (width, is_exhaustive) = (self.width, self.is_exhaustive);
+        let width = self.width;
+        let is_exhaustive = self.is_exhaustive;
         self.width = usize::MAX;
         self.stepper.window.seek(problem, from);
         self.overapproximate();

@@ -23,10 +23,10 @@ mod zones;
 pub(super) use mask::Mask;
 pub(crate) use usage::{UNUSED, Usages};
 
-pub(crate) use explain::{CheckResult, Explanation, check, explain_prefixes};
+pub(crate) use explain::{CheckResult, Refutation, check, explain_prefixes};
 pub use problem::{NEVER, NONE, OTHER, RegisterOp};
 pub use zones::{BlockError, blocks};
-pub use zones::{Conflict, ZoneResult, sequential, unique};
+pub use zones::{Conflict, Zone, ZoneResult, sequential, unique};
 
 use breadth::BreadthFirst;
 use depth::DepthFirst;

@@ -78,7 +78,9 @@ impl OrderBuilder<'_, '_> {
     }
 
     fn take(&mut self, wanted: impl Fn(&RegisterOp) -> bool) {
-        let (problem, stepped, order) = (self.problem, &self.stepped, &mut self.order);
+        let problem = self.problem;
+        let stepped = &self.stepped;
+        let order = &mut self.order;
         self.open.retain(|&at| {
             let takes = !stepped[at as usize] && wanted(&problem.ops[at as usize]);
             if takes {

@@ -57,7 +57,10 @@ impl Usages {
         }
         let mut counts = self.counts[usage as usize].clone();
         match counts.binary_search_by_key(&class, |(key, _)| *key) {
-            Ok(at) => counts[at].1 += 1,
+            Ok(at) => {
+                let (_, count) = &mut counts[at];
+                *count += 1;
+            }
             Err(at) => counts.insert(at, (class, 1)),
         }
         let number = self.number(counts);

@@ -30,7 +30,7 @@ pub trait Sequential {
 }
 
 /// The interval during which an op was in flight.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Span {
     /// The position of the invocation.
     pub inv: u32,

@@ -162,7 +162,7 @@ impl Tarjan {
         while let Some((node, edge)) = stack.pop() {
             let edges = &graph.edges[node as usize];
             let Some(&(to, kind)) = edges.get(edge) else {
-                self.leave(node, stack.last().map(|frame| frame.0));
+                self.leave(node, stack.last().map(|&(parent, _)| parent));
                 continue;
             };
             stack.push((node, edge + 1));

@@ -86,7 +86,7 @@ fn find(
     let graph = nodes.graph(facts, kinds);
     let requires_read = kinds.contains(&Edge::WriteRead);
     for cycle in graph.cycles(kinds, through) {
-        let has = |edge: Edge| cycle.iter().any(|step| step.1 == edge);
+        let has = |edge: Edge| cycle.iter().any(|&(_, kind)| kind == edge);
         // A cycle without a write-read edge is reported as G0.
         if requires_read && !has(Edge::WriteRead) {
             continue;
@@ -206,7 +206,8 @@ impl Nodes {
                         .for_each(|&completed| graph.add(completed, node, Edge::Realtime));
                     before.insert(node, frontier.clone());
                 }
-            } else if let Some(node) = self.node(position as u32).filter(|_| op.kind == OpType::Ok)
+            } else if op.kind == OpType::Ok
+                && let Some(node) = self.node(position as u32)
             {
                 let implied = before.remove(&node).unwrap_or_default();
                 frontier.retain(|completed| !implied.contains(completed));
@@ -231,7 +232,7 @@ fn report(
 ) {
     let ends: Vec<u32> = cycle
         .iter()
-        .map(|step| nodes.ends[step.0 as usize])
+        .map(|&(node, _)| nodes.ends[node as usize])
         .collect();
     let mut proved = true;
     let mut keys = Vec::new();

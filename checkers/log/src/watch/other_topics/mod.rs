@@ -163,8 +163,8 @@ fn election(key: &str, before: &Leadership, after: &Leadership) -> Option<Assess
         evidence: "An election from outside the ISR can lose records that were committed after the last poll.".to_owned(),
         permitted: Permitted::Undecided,
         component: Component::Unknown,
-recommendation: Some(Recommendation::AvoidUncleanElections),
-})
+        recommendation: Some(Recommendation::AvoidUncleanElections),
+    })
 }
 
 fn commit(key: &str, group: &str, offset: i64, bound: LogBound) -> Option<Assessment> {
@@ -201,4 +201,27 @@ fn commit(key: &str, group: &str, offset: i64, bound: LogBound) -> Option<Assess
         component,
         recommendation,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_an_offset_whose_cause_is_known_has_a_recommendation() {
+        for (bound, expected) in [
+            (
+                LogBound::Start(9),
+                Some(Recommendation::KeepUnconsumedRecords),
+            ),
+            (
+                LogBound::Truncation(3),
+                Some(Recommendation::ResetGroupOffsets),
+            ),
+            (LogBound::End(3), None),
+        ] {
+            let assessment = commit("orders-0", "billing", 5, bound).unwrap();
+            assert_eq!(assessment.recommendation, expected);
+        }
+    }
 }

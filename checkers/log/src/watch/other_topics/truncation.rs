@@ -49,7 +49,8 @@ fn extent(log: &ShortLog) -> String {
 /// A leader lacks committed records only if it never had them, its disk lost them, or it followed
 /// another leader that lacked them.
 fn cause(log: &ShortLog) -> (Component, String, Option<Recommendation>) {
-    let (leader, epochs) = (log.leader, &log.epochs);
+    let leader = log.leader;
+    let epochs = &log.epochs;
     let disk = match log.epoch_end {
         0 => "an empty log, so its disk lost the partition",
         _ => "a shorter log, so its disk lost data",

@@ -31,7 +31,8 @@ impl Deref for ReplicaState {
 
 impl Poll {
     pub(super) fn new((op, poll): (&Op, NodePoll)) -> Self {
-        let (node, time_ns) = (poll.node, op.time);
+        let node = poll.node;
+        let time_ns = op.time;
         let state = |poll| ReplicaState {
             node: node.clone(),
             time_ns,

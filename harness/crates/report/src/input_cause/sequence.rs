@@ -57,7 +57,8 @@ fn place(row: usize, from: usize, to: usize) -> String {
 fn message(event: &LifeEvent, id: i64, actors: &[&str], row: usize) -> Markup {
     let name = event.instance.as_deref().unwrap_or(CLUSTER);
     let own = lifeline(actors.iter().position(|actor| *actor == name).unwrap_or(0));
-    let (arrow, note) = ((lifeline(0), own), (own - 1, own + 1));
+    let arrow = (lifeline(0), own);
+    let note = (own - 1, own + 1);
     let (class, (from, to)) = match event.step {
         Step::Fetched(..) | Step::Replied(Reply::Ok) => ("arrow inward", arrow),
         Step::Replied(_) => ("arrow inward bad", arrow),

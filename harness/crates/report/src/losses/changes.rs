@@ -76,7 +76,8 @@ impl Change {
     }
 
     pub fn describe(&self) -> String {
-        let (node, partitions) = (&self.node, self.describe_partitions());
+        let node = &self.node;
+        let partitions = self.describe_partitions();
         match self.kind {
             ChangeKind::Unresponsive => format!("{node} stopped responding"),
             ChangeKind::Responsive => format!("{node} responded again"),
@@ -166,7 +167,8 @@ impl Changes {
 }
 
 fn partition_number(key: &str) -> Option<u32> {
-    key.rsplit_once('-')?.1.parse().ok()
+    let (_, number) = key.rsplit_once('-')?;
+    number.parse().ok()
 }
 
 /// Returns the times at which a node stopped or resumed responding.
@@ -241,7 +243,8 @@ fn membership_change((time_ns, member): (u64, Membership)) -> Option<Change> {
 
 /// Lists what happened to each topic after it was first seen.
 fn topic_changes(events: &RunEvents<'_>) -> Vec<Change> {
-    let (mut changes, mut known) = (Vec::new(), BTreeSet::new());
+    let mut changes = Vec::new();
+    let mut known = BTreeSet::new();
     for (time_ns, change) in events.all::<TopicChange>() {
         let mut add = |kind, setting| {
             changes.push(Change {

@@ -112,7 +112,8 @@ impl DiskAnalysis {
     }
 
     fn compare_replicas(&mut self, key: &str, replicas: &[(&str, &[DiskRecord])]) {
-        if replicas.windows(2).all(|pair| pair[0].1 == pair[1].1) {
+        let mut pairs = replicas.iter().zip(replicas.iter().skip(1));
+        if pairs.all(|((_, one), (_, other))| one == other) {
             return;
         }
         let mut offsets: BTreeMap<i64, BTreeMap<&str, i64>> = BTreeMap::new();

@@ -106,8 +106,11 @@ impl LossReport {
         report.uninjected = uninjected_faults(history, events);
         report.disks = disks.map(|disks| DiskAnalysis::new(history, verdict, disks));
         report.observed_changes = is_external(history).then(|| changes::observed(events));
-        let watched = report.observed_changes.as_deref();
-        let watched = watched.filter(|_| events.faults.is_empty());
+        let watched = if events.faults.is_empty() {
+            report.observed_changes.as_deref()
+        } else {
+            None
+        };
         let measures = &verdict.measures;
         report.narrative = match (watched, lost.is_empty()) {
             (Some(all), true) => {

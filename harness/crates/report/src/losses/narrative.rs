@@ -15,7 +15,10 @@ const MAX_CAUSES: usize = 2;
 /// Describes the causes of violations first, and then those that lost the most records.
 pub(super) fn with_loss(measures: &Measures) -> String {
     let mut causes = Vec::from_iter(measures.causes.iter().map(|cause| (cause, 0)));
-    (measures.lost.iter()).for_each(|record| causes[record.cause].1 += 1);
+    for record in &measures.lost {
+        let (_, records) = &mut causes[record.cause];
+        *records += 1;
+    }
     causes.sort_by_key(|(cause, records)| Reverse((cause.permitted, *records)));
     let (main, rest) = causes.split_at(causes.len().min(MAX_CAUSES));
     let describe = |(cause, records): &(&LossCause, u64)| {
@@ -27,10 +30,8 @@ pub(super) fn with_loss(measures: &Measures) -> String {
         join([&count, &unknown, &cause.evidence], " ")
     };
     let records = rest.iter().map(|(_, records)| records).sum();
-    let (more, events) = (
-        counted(records, "more record"),
-        counted(rest.len() as u64, "other event"),
-    );
+    let more = counted(records, "more record");
+    let events = counted(rest.len() as u64, "other event");
     let ending = text_if(
         records > 0,
         format!("{more} {} lost in {events}.", was_or_were(records)),

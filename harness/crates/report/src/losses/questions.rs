@@ -111,6 +111,12 @@ fn rolling_restart(measures: &Measures) -> Option<String> {
         ));
     }
     let outage = shutdowns.clone().map(|fault| fault.unavailable_ms).max()?;
+    // With acks=0, no outage can be measured.
+    let outage = if measures.unacknowledged == 0 {
+        outage
+    } else {
+        None
+    };
     Some(format!(
         "{} lost {}. Longest write outage: {}.",
         counted(shutdowns.clone().count() as u64, "controlled shutdown"),
@@ -118,7 +124,7 @@ fn rolling_restart(measures: &Measures) -> Option<String> {
             shutdowns.map(|fault| fault.lost).sum(),
             "acknowledged record"
         ),
-        outage_ms(outage.filter(|_| measures.unacknowledged == 0))
+        outage_ms(outage)
     ))
 }
 
@@ -133,7 +139,8 @@ fn overlap(shutdown: &FaultWindow, measures: &Measures) -> Option<String> {
     let other = faults.find(|other| {
         other.id != shutdown.id && reaches(other, shutdown) && reaches(shutdown, other)
     })?;
-    let (label, targets) = (&other.description.label, and_list(&other.targets));
+    let label = &other.description.label;
+    let targets = and_list(&other.targets);
     Some(format!("{nodes} was down during the {label} of {targets}"))
 }
 

@@ -70,7 +70,9 @@ impl DurationSummary {
 
     /// Formats the summary as "2.5 s (max 4.0 s; 2 of 3)", omitting the redundant parts.
     pub fn describe(self, faults: u64, format: fn(u64) -> String) -> String {
-        let (measured, median, max) = (self.measured, format(self.median), format(self.max));
+        let measured = self.measured;
+        let median = format(self.median);
+        let max = format(self.max);
         let max = text_if(max != median, format!("max {max}"));
         let coverage = text_if(measured != faults, format!("{measured} of {faults}"));
         let notes = join([max, coverage], "; ");

@@ -43,7 +43,8 @@ pub fn event_sequence(history: &History, verdict: &LogVerdict, anomaly: Anomaly)
     }
     let mut result = first.message.trim_end_matches('.').to_owned();
     if let Some(record) = lost {
-        let (node, value) = (record.node.as_deref().unwrap_or("a leader"), record.value);
+        let node = record.node.as_deref().unwrap_or("a leader");
+        let value = record.value;
         steps.push(step(
             record.acked_ns,
             format!("{node} acknowledged record {value}"),
@@ -58,7 +59,8 @@ pub fn event_sequence(history: &History, verdict: &LogVerdict, anomaly: Anomaly)
     // Faults after the acknowledgment and the last leader change are irrelevant.
     let last_ns = steps.iter().map(|(time_ns, _)| *time_ns).max().unwrap_or(0);
     for fault in &events.faults {
-        let (nodes, label) = (and_list(&fault.targets), &fault.description.label);
+        let nodes = and_list(&fault.targets);
+        let label = &fault.description.label;
         if fault.from_ns <= last_ns.saturating_add(FAULT_MARGIN_NS) {
             let text = match fault.targets.len() {
                 1 => format!("{nodes} {}", fault.description.past_tense),

@@ -68,7 +68,7 @@ pub(crate) fn page(title: &str, stylesheet: &'static str, body: &Markup) -> Stri
         "\n"
     };
     // Templates escape markup, but not control characters.
-    printable(&page.0)
+    printable(&page.into_string())
 }
 
 /// Returns the CSS class that selects the color of `status`.
@@ -114,8 +114,10 @@ fn blocks(blocks: &[Block]) -> Markup {
 
 impl Render for Block {
     fn render(&self) -> Markup {
+        if self.is_empty() {
+            return Markup::default();
+        }
         match self {
-            _ if self.is_empty() => Markup::default(),
             Self::Heading(item) => html! { h3.heading { (item) } },
             Self::Paragraph(text) => html! { p.text { (text) } },
             Self::Note(text) => html! { p.cap { (text) } },

@@ -24,7 +24,8 @@ impl Screen {
 
     /// Describes stderr. `COLUMNS` overrides the width, and `NO_COLOR` disables color.
     pub fn stderr() -> Self {
-        let detected = terminal_size::terminal_size_of(stderr()).map(|(width, _)| width.0.into());
+        let detected = terminal_size::terminal_size_of(stderr())
+            .map(|(terminal_size::Width(width), _)| width.into());
         let no_color = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty());
         Self {
             columns: columns(std::env::var("COLUMNS").ok().as_deref(), detected),

@@ -37,7 +37,8 @@ pub(super) fn facts(pairs: &[(String, String)]) -> Vec<Fact> {
 
 /// Builds the section. `dir` is the run directory, if the page is written there.
 pub(super) fn section(context: &Context<'_>, dir: Option<&Path>) -> Section {
-    let (meta, seed) = (context.meta, context.verdict.seed());
+    let meta = context.meta;
+    let seed = context.verdict.seed();
     let mut run = facts(&[("system".to_owned(), meta.header.system.clone())]);
     run.extend(
         meta.header

@@ -71,7 +71,7 @@ fn heading(context: &Context<'_>, kind: &AnomalySummary) -> Block {
 
 fn as_text(context: &Context<'_>, found: &[&AnomalySummary]) -> Vec<Block> {
     let mut blocks = Vec::new();
-    // The permitted anomalies, grouped by their explanation.
+    // The permitted anomalies, grouped by their reason.
     let mut permitted: Vec<(String, Vec<String>)> = Vec::new();
     for kind in found {
         let findings = context.findings_of(kind.anomaly).into_iter();
@@ -90,7 +90,7 @@ fn as_text(context: &Context<'_>, found: &[&AnomalySummary]) -> Vec<Block> {
                 kind.anomaly,
                 count(kind.found - kind.violations - undecided)
             );
-            let reason = permission(context, &allowed);
+            let reason = why_permitted(context, &allowed);
             match permitted.iter_mut().find(|(other, _)| *other == reason) {
                 Some((_, names)) => names.push(name),
                 None => permitted.push((reason, vec![name])),
@@ -154,7 +154,7 @@ fn with_figures(context: &Context<'_>, found: &[&AnomalySummary]) -> Vec<Block> 
         if kind.violations > 0 {
             blocks.extend(evidence);
         } else {
-            blocks.push(Block::Note(permission(context, &findings)));
+            blocks.push(Block::Note(why_permitted(context, &findings)));
             blocks.push(Block::Details(Section::new("Evidence", evidence)));
         }
     }
@@ -187,7 +187,7 @@ fn message_with_ops(found: &Finding) -> String {
 }
 
 /// Explains why `findings` are permitted.
-fn permission(context: &Context<'_>, findings: &[&Finding]) -> String {
+fn why_permitted(context: &Context<'_>, findings: &[&Finding]) -> String {
     let Some(reason) = findings.first().and_then(|found| found.reason.as_ref()) else {
         return String::new();
     };
@@ -195,14 +195,16 @@ fn permission(context: &Context<'_>, findings: &[&Finding]) -> String {
     if !context.losses.ranges.is_empty() && findings.iter().all(follows_loss) {
         return "This is a consequence of the lost records.".to_owned();
     }
-    // An observed cause is in complete sentences, and may begin with the name of a node.
-    let reason = match findings
+    let is_shared = findings
         .iter()
-        .all(|finding| finding.reason.as_ref() == Some(reason))
-    {
-        true if reason.ends_with('.') => reason.clone(),
-        true => sentence(reason),
-        false => format!("For example: {}.", reason.trim_end_matches('.')),
+        .all(|finding| finding.reason.as_ref() == Some(reason));
+    let reason = if !is_shared {
+        format!("For example: {}.", reason.trim_end_matches('.'))
+    } else if reason.ends_with('.') {
+        // An observed cause is in complete sentences, and may begin with the name of a node.
+        reason.clone()
+    } else {
+        sentence(reason)
     };
     let components = by_component(findings).into_keys().map(Component::name);
     let components = join(components, ", ");
@@ -213,8 +215,10 @@ fn permission(context: &Context<'_>, findings: &[&Finding]) -> String {
 fn by_component<'a>(findings: &[&'a Finding]) -> BTreeMap<Component, (&'a str, usize)> {
     let mut groups = BTreeMap::new();
     for Finding { cause, .. } in findings {
-        let group = groups.entry(cause.component);
-        group.or_insert((cause.evidence.as_str(), 0)).1 += 1;
+        let (_, count) = groups
+            .entry(cause.component)
+            .or_insert((cause.evidence.as_str(), 0));
+        *count += 1;
     }
     groups
 }

@@ -66,7 +66,7 @@ pub(super) fn violation_list<'a>(anomalies: impl Iterator<Item = &'a AnomalySumm
     join(entries, ", ")
 }
 
-/// Returns the component to which every violation is attributed, if there is one.
+/// Returns the component that is responsible for every violation, if there is one.
 pub(super) fn responsible_component(context: &Context<'_>) -> Option<Component> {
     let mut components = context
         .findings

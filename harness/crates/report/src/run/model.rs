@@ -20,11 +20,11 @@ pub(super) fn document(context: &Context<'_>, verdict: &ModelVerdict) -> Documen
     let mut document = Document::new(headline(context, verdict));
     let notes = verdict.notes.iter().map(|note| format!("Note: {note}."));
     document.summary.extend(notes.map(Block::Note));
-    let diagnoses = verdict.input_causes.iter();
-    let diagnoses = diagnoses.flat_map(|cause| input_cause::of_run(cause, context.is_page()));
+    let causes = verdict.input_causes.iter();
+    let causes = causes.flat_map(|cause| input_cause::of_run(cause, context.is_page()));
     document.sections = vec![
         Section::new("", vec![Block::Metrics(metrics(context, verdict))]),
-        Section::new("Diagnosis", diagnoses.collect()),
+        Section::new("Causes", causes.collect()),
         context.timeline(String::new()),
         operations(context),
         faults(context),
@@ -183,11 +183,12 @@ fn operations(context: &Context<'_>) -> Section {
     for (name, stats) in by_name.iter_mut().take(context.max_rows(20)) {
         stats.latencies_ns.sort_unstable();
         let is_event = context.is_pipeline() && member::EVENTS.contains(name);
-        let [p50, p99, max] = [0.5, 0.99, 1.0].map(|q| match quantile(&stats.latencies_ns, q) {
-            _ if is_event => String::new(),
+        let latency = |q| match quantile(&stats.latencies_ns, q) {
             Some(ns) => duration_ms(ns as f64 / 1e6),
             None => NOT_MEASURED.to_owned(),
-        });
+        };
+        // An event takes no time.
+        let [p50, p99, max] = [0.5, 0.99, 1.0].map(|q| text_if(!is_event, latency(q)));
         let ok = count(stats.latencies_ns.len() as u64);
         let (failed, indeterminate) = (count(stats.failed), count(stats.indeterminate));
         table.push(row![*name, ok, failed, indeterminate, p50, p99, max]);

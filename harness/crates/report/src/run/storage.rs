@@ -39,16 +39,22 @@ pub(super) fn clocks(context: &Context<'_>) -> Section {
 
 /// Lists the evidence for the faults with this effect, such as the file in which a bit was flipped.
 fn effects(context: &Context<'_>, effect: FaultEffect) -> [Block; 2] {
-    let faults = context.events.faults.iter();
-    let faults = faults.filter(|fault| fault.description.effect == effect);
+    // A simulated fault has no evidence beyond its name.
+    let is_measured = !context.meta.setup().is_simulated;
+    let faults = if is_measured {
+        &context.events.faults[..]
+    } else {
+        &[]
+    };
+    let faults = faults
+        .iter()
+        .filter(|fault| fault.description.effect == effect);
     let lines = faults.filter_map(|fault| {
         let evidence = Some(&fault.injection.proof).filter(|proof| !proof.is_empty())?;
         let time = timestamp(fault.from_ns);
         Some(format!("At {time}, {}: {evidence}", fault.fault).into())
     });
-    // A simulated fault has no evidence beyond its name.
-    let is_measured = !context.meta.setup().is_simulated;
-    let mut lines = Vec::from_iter(lines.filter(|_| is_measured));
+    let mut lines = Vec::from_iter(lines);
     let total = lines.len();
     lines.truncate(context.max_rows(TERMINAL_EFFECTS_MAX));
     let note = omission_note(total, lines.len(), "fault", "the history");
@@ -94,7 +100,8 @@ fn exits(context: &Context<'_>) -> [Block; 2] {
             AfterExit::AwaitsHeal => "down until the disk was healed",
             AfterExit::Restarted => "restarted",
         };
-        let (node, cause) = (exit.node.as_str(), exit.cause.as_str());
+        let node = exit.node.as_str();
+        let cause = exit.cause.as_str();
         let time = timestamp(*time_ns);
         lines.push(format!("{node} exited at {time} ({outcome}): {cause}").into());
         table.push(row![node, time_link(*time_ns), outcome, cause]);

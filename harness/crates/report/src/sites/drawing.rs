@@ -128,7 +128,7 @@ mod tests {
     fn page(map: &SiteMap) -> String {
         map.drawing()
             .iter()
-            .map(|drawing| drawing.render().0)
+            .map(|drawing| drawing.render().into_string())
             .collect()
     }
 

@@ -108,7 +108,8 @@ impl SiteMap {
         let latency = format!("Between sites: {}.", self.latency());
         let latency = text_if(self.sites.len() > 1, latency);
         let mirror = self.mirror.as_ref().map(|mirror| {
-            let (name, site) = (&mirror.name, &mirror.backup_site);
+            let name = &mirror.name;
+            let site = &mirror.backup_site;
             format!("Site {site} is a separate cluster, to which {name} copies the records.")
         });
         let note = join([latency, mirror.unwrap_or_default(), self.omissions()], " ");

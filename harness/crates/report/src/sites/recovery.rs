@@ -111,8 +111,10 @@ impl<'a> SiteRecovery<'a> {
         if let Some(ms) = writes.resumed_ms {
             return format!("after {}", after_ms(ms));
         }
+        if writes.acked > 0 {
+            return format!("not on every partition ({})", after_ms(writes.fault_ms));
+        }
         let never = match self.fault {
-            _ if writes.acked > 0 => "not on every partition",
             Fault::Down => "not while the site was down",
             Fault::CutOff(_) => "not during the cut",
             Fault::Destroyed => "not until replaced",

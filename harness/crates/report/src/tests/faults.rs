@@ -102,8 +102,8 @@ fn a_requested_fault_that_always_failed_prevents_a_pass_and_one_without_a_turn_i
         assert_eq!(check(&history).not_tested, check_full(&history).not_tested);
         unwrapped(&log_report(&history))
     };
-    let gap = "could not be injected: pause (no leader).";
-    assert_contains(&report(true, "kill"), &["UNKNOWN", gap]);
+    let reason = "could not be injected: pause (no leader).";
+    assert_contains(&report(true, "kill"), &["UNKNOWN", reason]);
     assert_contains(
         &report(true, "pause"),
         &["VALID", "did not run: kill, delay."],

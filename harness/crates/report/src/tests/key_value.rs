@@ -85,7 +85,7 @@ fn availability_is_claimed_only_if_the_partition_could_refute_it() {
 }
 
 #[test]
-fn guarantees_determine_the_status_and_attribution_of_a_loss() {
+fn guarantees_determine_the_status_and_component_of_a_loss() {
     for (is_durable, strict, headline, component) in [
         (
             true,

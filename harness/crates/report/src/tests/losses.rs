@@ -34,7 +34,7 @@ fn narrative(script: Script) -> String {
 }
 
 #[test]
-fn a_loss_is_attributed_to_the_fault_that_stopped_its_leader() {
+fn the_cause_of_a_loss_names_the_fault_that_stopped_its_leader() {
     let history = Script::leader_killed()
         .observe(1200, 2, 1, 1, 1, &[1, 2])
         .fail_over()

@@ -34,8 +34,8 @@ impl Activity {
             _ => (false, &[][..]),
         };
         let lost: BTreeSet<u64> = lost.iter().map(|record| record.op).collect();
-        let bin_ns = (round_step((axis.0 / MAX_BINS) as f64) as u64).max(MIN_BIN_NS);
-        let bins = (axis.0 / bin_ns) as usize + 1;
+        let bin_ns = (round_step((axis.end_ns / MAX_BINS) as f64) as u64).max(MIN_BIN_NS);
+        let bins = (axis.end_ns / bin_ns) as usize + 1;
         let mut activity = Self {
             bin_ns,
             ok: vec![0; bins],
@@ -51,7 +51,10 @@ impl Activity {
         for operation in history.operations() {
             let is_send =
                 operation.f() != "barrier" && !operation.invocation.value.sends().is_empty();
-            let Some(op) = operation.completion.filter(|_| is_send || !is_log) else {
+            if is_log && !is_send {
+                continue;
+            }
+            let Some(op) = operation.completion else {
                 continue;
             };
             let counts = match op.kind {
@@ -61,11 +64,13 @@ impl Activity {
                 OpType::Fail => &mut activity.failed,
                 OpType::Info | OpType::Invoke => &mut activity.indeterminate,
             };
-            let bin = (op.time.min(axis.0) / bin_ns) as usize;
-            counts[bin] += match op.client.as_deref() {
-                _ if !is_pipeline => 1,
-                Some(FEEDER) => operation.invocation.value.sends().len() as u64,
-                _ => continue,
+            let bin = (op.time.min(axis.end_ns) / bin_ns) as usize;
+            counts[bin] += if !is_pipeline {
+                1
+            } else if op.client.as_deref() == Some(FEEDER) {
+                operation.invocation.value.sends().len() as u64
+            } else {
+                continue;
             };
             if op.kind == OpType::Ok && op.acks != Some(0) {
                 activity.latencies_ns[bin].extend(operation.latency_ns());

@@ -22,10 +22,14 @@ pub(super) struct BarChart<'a> {
     pub below: Vec<Series<'a>>,
 }
 
+fn bin_count(stack: &[Series<'_>]) -> usize {
+    stack.first().map_or(0, |(.., counts)| counts.len())
+}
+
 /// Returns the height of the tallest stack, in operations.
 pub(super) fn peak(stack: &[Series<'_>]) -> u64 {
     let total = |bin| stack.iter().map(|(.., counts)| counts[bin]).sum();
-    (0..stack[0].2.len()).map(total).max().unwrap_or(0)
+    (0..bin_count(stack)).map(total).max().unwrap_or(0)
 }
 
 impl BarChart<'_> {
@@ -59,7 +63,7 @@ impl BarChart<'_> {
         Lane {
             title: title.to_owned(),
             subtitle: "errors below zero".to_owned(),
-            readout: (0..self.above[0].2.len()).map(readout).collect(),
+            readout: (0..bin_count(&self.above)).map(readout).collect(),
             plot: html! { div.plot style="--h:92px" { (axis.chart(&label, HEIGHT, &ticks, &paths)) } },
             legend: Vec::from_iter(used.iter().map(|&&(class, name, _)| (class, name))),
             ..Lane::default()
@@ -74,7 +78,7 @@ impl BarChart<'_> {
         axis: TimeAxis,
     ) -> Vec<(&'static str, String)> {
         let bin_ms = millis(self.bin_ns);
-        let mut edges = vec![BASELINE; stack[0].2.len()];
+        let mut edges = vec![BASELINE; bin_count(stack)];
         let draw = |&(class, _, counts): &Series<'_>| {
             let mut path = String::new();
             for (bin, count) in counts.iter().enumerate().filter(|(_, count)| **count > 0) {

@@ -3,6 +3,7 @@
 //! Rows are assigned for three screen widths, and the stylesheet selects one assignment.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 
 use maud::{Markup, html};
 use plimsoll_checkers::{FaultEffect, FaultWindow};
@@ -29,7 +30,7 @@ pub(super) struct Placement {
     /// The text of that label.
     pub label: String,
     /// The horizontal extent of the bar and its label, in pixels.
-    pub extent: (f64, f64),
+    pub extent: Range<f64>,
 }
 
 fn symbol(fault: &FaultWindow) -> (&'static str, &'static str) {
@@ -107,26 +108,30 @@ fn pack(
     let mut rows: Vec<(&str, f64)> = Vec::new();
     let mut placements = Vec::new();
     for fault in faults {
-        let (label, (texture, _)) = (label(fault), symbol(fault));
+        let label = label(fault);
+        let (texture, _) = symbol(fault);
         let from = x(fault.from_ns);
-        let to = x(fault.to_ns.unwrap_or(axis.0)).max(from + MIN_BAR_PX);
+        let to = x(fault.to_ns.unwrap_or(axis.end_ns)).max(from + MIN_BAR_PX);
         let fits_inside = to - from >= labels::width_px(&full_label(fault));
-        let (side, extent) = match labels::width_px(&label) {
-            _ if fits_inside || label.is_empty() => ("off", (from, to)),
-            width if to + width <= plot_px => ("right", (from, to + width)),
-            width if width <= from => ("left", (from - width, to)),
-            _ => ("off", (from, to)),
+        let needs_label = !fits_inside && !label.is_empty();
+        let width = labels::width_px(&label);
+        let (side, left, right) = if needs_label && to + width <= plot_px {
+            ("right", from, to + width)
+        } else if needs_label && width <= from {
+            ("left", from - width, to)
+        } else {
+            ("off", from, to)
         };
-        let is_free = |&(kind, free): &(&str, f64)| kind == texture && free <= extent.0;
+        let is_free = |&(kind, free): &(&str, f64)| kind == texture && free <= left;
         let row = rows.iter().position(is_free).unwrap_or(rows.len());
         let placement = Placement {
             row,
             side,
             label,
-            extent,
+            extent: left..right,
         };
         rows.resize(rows.len().max(row + 1), (texture, 0.0));
-        rows[row].1 = placement.extent.1 + SPACING_PX;
+        rows[row] = (texture, placement.extent.end + SPACING_PX);
         placements.push(placement);
     }
     placements
@@ -137,10 +142,11 @@ fn bar(fault: &FaultWindow, placements: [(&char, &Placement); 3], axis: TimeAxis
     let end = fault.to_ns.map_or("the end".to_owned(), timestamp);
     let period = format!("{} to {end}", timestamp(fault.from_ns));
     let title = join([&fault_label(fault), &fault.detail, &period], ", ");
-    let span = axis.span(fault.from_ns, fault.to_ns.unwrap_or(axis.0));
+    let span = axis.span(fault.from_ns, fault.to_ns.unwrap_or(axis.end_ns));
     let rows = placements.map(|(screen, bar)| format!(";--{screen}:{}", bar.row));
+    let (texture, _) = symbol(fault);
     html! {
-        div.(symbol(fault).0) style={ (span) (rows.concat()) } title=(title) {
+        div.(texture) style={ (span) (rows.concat()) } title=(title) {
             (labels::longest_fitting(&label, ""))
             @for (screen, bar) in placements.iter().filter(|(_, bar)| bar.side != "off") {
                 span class={ "beside on-" (screen) " " (bar.side) " lt" (labels::steps(&label)) } {

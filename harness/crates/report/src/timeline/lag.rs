@@ -27,7 +27,8 @@ pub(super) fn lanes(
     verdict: &AnyVerdict,
     axis: TimeAxis,
 ) -> Vec<Lane> {
-    let (mut ends, mut outputs) = (BTreeMap::new(), Vec::new());
+    let mut ends = BTreeMap::new();
+    let mut outputs = Vec::new();
     for op in history.ops() {
         let observed = EndOffsets::from_op(op).into_iter().flat_map(|ends| ends.hw);
         for (key, end) in observed.filter(|(key, _)| !info.is_input(key)) {
@@ -69,7 +70,8 @@ pub(super) fn lanes(
 
 /// Sums `counts` for every second of the run, unless there are none.
 fn per_second(counts: Vec<(u64, u64)>, axis: TimeAxis) -> Vec<(u64, u64)> {
-    let seconds = (0..=axis.0 / SECOND_NS).take(if counts.is_empty() { 0 } else { MAX_SECONDS });
+    let seconds =
+        (0..=axis.end_ns / SECOND_NS).take(if counts.is_empty() { 0 } else { MAX_SECONDS });
     let mut sums = BTreeMap::from_iter(seconds.map(|second| (second * SECOND_NS, 0_u64)));
     for (time_ns, count) in counts {
         sums.entry(time_ns - time_ns % SECOND_NS)
@@ -82,9 +84,12 @@ fn per_second(counts: Vec<(u64, u64)>, axis: TimeAxis) -> Vec<(u64, u64)> {
 fn lane(title: &str, subtitle: &str, series: &[(u64, u64)], axis: TimeAxis) -> Option<Lane> {
     let peak = series.iter().map(|(_, lag)| *lag).max()?;
     let top = round_step(peak.max(1) as f64);
-    let (mut area, mut line, mut readout) = (String::new(), String::new(), Vec::new());
+    let mut area = String::new();
+    let mut line = String::new();
+    let mut readout = Vec::new();
     for segment in segments(series, axis) {
-        let (from_ns, to_ns) = (segment.first()?.0, segment.last()?.0);
+        let &(from_ns, _) = segment.first()?;
+        let &(to_ns, _) = segment.last()?;
         let y = |lag: u64| HEIGHT * (1.0 - lag as f64 / top);
         let point = |&(ns, lag): &(u64, u64)| format!(" {:.0} {:.1}", millis(ns), y(lag));
         let points = String::from_iter(segment.iter().map(point));
@@ -111,14 +116,15 @@ fn lane(title: &str, subtitle: &str, series: &[(u64, u64)], axis: TimeAxis) -> O
 
 /// Splits the series at its gaps, and keeps the highest point of each time bin.
 fn segments(series: &[(u64, u64)], axis: TimeAxis) -> Vec<Vec<(u64, u64)>> {
-    let bin_ns = (axis.0 / MAX_POINTS).max(1);
+    let bin_ns = (axis.end_ns / MAX_POINTS).max(1);
     let peaks = |segment: &[(u64, u64)]| {
-        let bins = segment.chunk_by(|a, b| a.0 / bin_ns == b.0 / bin_ns);
+        let bins = segment
+            .chunk_by(|(earlier_ns, _), (later_ns, _)| earlier_ns / bin_ns == later_ns / bin_ns);
         bins.filter_map(|bin| bin.iter().copied().max_by_key(|(_, lag)| *lag))
             .collect()
     };
     series
-        .chunk_by(|a, b| a.0.abs_diff(b.0) <= GAP_NS)
+        .chunk_by(|(earlier_ns, _), (later_ns, _)| earlier_ns.abs_diff(*later_ns) <= GAP_NS)
         .map(peaks)
         .collect()
 }
@@ -131,7 +137,7 @@ mod tests {
     fn keeps_peaks_and_does_not_bridge_gaps() {
         let series = [(0, 1), (1, 9), (2, 3), (2 * GAP_NS, 4)];
         assert_eq!(
-            segments(&series, TimeAxis(3 * GAP_NS)),
+            segments(&series, TimeAxis { end_ns: 3 * GAP_NS }),
             [[(1, 9)], [(2 * GAP_NS, 4)]]
         );
     }

@@ -7,17 +7,19 @@ use crate::numbers::round_step;
 
 const MAX_TICKS: f64 = 13.0;
 
-/// An axis from the start of the run to this time, in nanoseconds.
+/// An axis from the start of the run to its end.
 #[derive(Clone, Copy)]
-pub(super) struct TimeAxis(pub u64);
+pub(super) struct TimeAxis {
+    pub end_ns: u64,
+}
 
 impl TimeAxis {
     pub fn end_ms(self) -> f64 {
-        millis(self.0)
+        millis(self.end_ns)
     }
 
     pub fn percent(self, time_ns: u64) -> f64 {
-        (time_ns as f64 / self.0 as f64 * 100.0).min(100.0)
+        (time_ns as f64 / self.end_ns as f64 * 100.0).min(100.0)
     }
 
     /// Returns the CSS position of an instant.
@@ -33,7 +35,7 @@ impl TimeAxis {
 
     /// Returns the times of the ticks, leaving room for the last label.
     pub fn ticks(self) -> impl Iterator<Item = u64> {
-        (0..self.0 / 100 * 97).step_by(round_step(self.0 as f64 / MAX_TICKS) as usize)
+        (0..self.end_ns / 100 * 97).step_by(round_step(self.end_ns as f64 / MAX_TICKS) as usize)
     }
 
     /// Wraps `paths` in an SVG element whose x unit is a millisecond and whose y axis runs down

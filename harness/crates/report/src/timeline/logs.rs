@@ -58,7 +58,7 @@ pub(super) fn lane(events: &RunEvents<'_>, lost: &[LostRecord]) -> Option<Lane> 
                 }
             }
         },
-        plot: html! { div { @for plot in &plots { (plot.draw(TimeAxis(events.end_ns))) } } },
+        plot: html! { div { @for plot in &plots { (plot.draw(TimeAxis { end_ns: events.end_ns })) } } },
         legend: vec![
             ("log-end", "log end offset"),
             ("high-watermark", "high watermark"),
@@ -91,7 +91,7 @@ impl PartitionPlot<'_> {
             div.plot.log-plot.has-loss[!self.lost.is_empty()] data-top=(top) data-scale=(scale) {
                 (axis.chart(&format!("Log offsets of {}", self.key), y(0), &ticks, &paths))
                 b.partition-name { (self.key) }
-                @for ((leader, state), to_ns) in curves.leaders.iter().zip(ends.chain([axis.0])) {
+                @for ((leader, state), to_ns) in curves.leaders.iter().zip(ends.chain([axis.end_ns])) {
                     @let label = format!("{leader} epoch {}", state.epoch);
                     span.epoch style=(axis.span(state.since_ns, to_ns)) title=(label) {
                         span { (longest_fitting(&label, leader)) }
@@ -105,7 +105,10 @@ impl PartitionPlot<'_> {
     /// Outlines each range of lost records, from its first acknowledgment to its last.
     fn lost_path(&self, y: &dyn Fn(i64) -> f64) -> String {
         let mut path = String::new();
-        for range in self.lost.chunk_by(|a, b| a.0.abs_diff(b.0) <= 1) {
+        for range in self
+            .lost
+            .chunk_by(|(offset, _), (next, _)| offset.abs_diff(*next) <= 1)
+        {
             let (first, first_ns) = range[0];
             path += &format!("M{:.0} {}", millis(first_ns), y(first));
             let stride = range.len().div_ceil(MAX_POINTS_PER_RANGE);
@@ -152,7 +155,7 @@ pub(super) fn curve_path(curve: &Curve, y: &dyn Fn(i64) -> f64) -> String {
         path += &match (previous, offset) {
             (_, None) => String::new(),
             (None, Some(offset)) => format!("M{x} {}", y(offset)),
-            _ if previous == offset => format!("H{x}"),
+            (Some(before), Some(offset)) if before == offset => format!("H{x}"),
             (Some(before), Some(offset)) if before > offset => format!("H{x}V{}", y(offset)),
             (Some(_), Some(offset)) => format!("L{x} {}", y(offset)),
         };

@@ -28,10 +28,12 @@ pub(super) fn lane(lost: &[LostRecord], ranges: &[LostRange], axis: TimeAxis) ->
     let top = |key: &str| rows.binary_search(&key).unwrap_or(0) * ROW_PX;
     let mut marks = BTreeMap::new();
     for record in lost {
-        let time_ns = record.acked_ns - record.acked_ns % (axis.0 / RESOLUTION);
+        let time_ns = record.acked_ns - record.acked_ns % (axis.end_ns / RESOLUTION);
         *marks.entry((time_ns, top(&record.key))).or_insert(0) += 1;
     }
-    let (mut path, mut readout, mut total) = (String::new(), Vec::new(), 0);
+    let mut path = String::new();
+    let mut readout = Vec::new();
+    let mut total = 0;
     for ((time_ns, y), records) in marks {
         total += records;
         path += &format!("M{:.1} {}v9", millis(time_ns), y + 3);

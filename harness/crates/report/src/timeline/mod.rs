@@ -41,7 +41,9 @@ pub(crate) fn figure(
     verdict: &AnyVerdict,
     ranges: &[LostRange],
 ) -> Markup {
-    let axis = TimeAxis(events.end_ns);
+    let axis = TimeAxis {
+        end_ns: events.end_ns,
+    };
     let mut lanes = vec![faults::lane(&events.faults, axis)];
     let pipeline = history.header().and_then(|header| header.pipeline.as_ref());
     let is_mirror = history
@@ -114,7 +116,9 @@ fn zoom_buttons(axis: TimeAxis, losses: Option<(u64, u64)>) -> Markup {
 }
 
 fn canvas(events: &RunEvents<'_>, lanes: &[Lane]) -> Markup {
-    let axis = TimeAxis(events.end_ns);
+    let axis = TimeAxis {
+        end_ns: events.end_ns,
+    };
     let phases = phases(events);
     let setup = phases.iter().rfind(|(name, ..)| name == "setup");
     let setup_end = setup.map(|(.., to_ns)| *to_ns as f64 / 1e9);
@@ -126,7 +130,7 @@ fn canvas(events: &RunEvents<'_>, lanes: &[Lane]) -> Markup {
                 div.over aria-hidden="true" {
                     div #grid { @for ns in axis.ticks() { i.gridline style=(axis.left(ns)) {} } }
                     @for fault in &events.faults {
-                        i.shade style=(axis.span(fault.from_ns, fault.to_ns.unwrap_or(axis.0))) {}
+                        i.shade style=(axis.span(fault.from_ns, fault.to_ns.unwrap_or(axis.end_ns))) {}
                     }
                 }
                 div.lane.axis aria-hidden="true" {

@@ -78,7 +78,8 @@ pub(super) fn track<'e>(
             NodeEvent::Poll(poll) => nodes.entry(poll.node.clone()).or_default().observe(poll),
             NodeEvent::Instance(name, is_running) => {
                 let node = nodes.entry(name).or_default();
-                (node.is_up, node.has_exited) = (Some(is_running), !is_running);
+                node.is_up = Some(is_running);
+                node.has_exited = !is_running;
             }
         }
         for (name, node) in &mut nodes {
@@ -88,11 +89,13 @@ pub(super) fn track<'e>(
             let state = match (halt, node.is_up) {
                 (Some(fault), _) if fault.description.stops_node() => NodeState::Down,
                 (Some(_), _) => NodeState::Paused,
-                _ if node.has_exited => NodeState::Down,
+                (None, _) if node.has_exited => NodeState::Down,
                 (None, None) => NodeState::Unobserved,
                 (None, Some(false)) => NodeState::Unresponsive,
-                _ if !with_roles || node.replicas.is_empty() => NodeState::Up,
-                _ => node.role(name, events, time_ns),
+                (None, Some(true)) if with_roles && !node.replicas.is_empty() => {
+                    node.role(name, events, time_ns)
+                }
+                (None, Some(true)) => NodeState::Up,
             };
             node.changes.pop_if(|(since_ns, _)| *since_ns == time_ns);
             if node.changes.last().is_none_or(|(_, last)| *last != state) {

@@ -34,7 +34,10 @@ fn labels(state: NodeState) -> (String, String) {
     match state {
         NodeState::Leader(led) => (format!("leads {led}"), led.to_string()),
         NodeState::StaleLeader(led) => (format!("stale leader of {led}"), "stale".to_owned()),
-        _ => (symbol(state).1.to_owned(), String::new()),
+        _ => {
+            let (_, meaning) = symbol(state);
+            (meaning.to_owned(), String::new())
+        }
     }
 }
 
@@ -56,8 +59,20 @@ pub(super) fn lanes(events: &RunEvents<'_>, with_roles: bool) -> Vec<Lane> {
             class: "node",
             title: name.clone(),
             subtitle: disk_summary(node),
-            readout: changes().map(|(ns, state)| (ns, labels(state).0)).collect(),
-            plot: plot(name, &node.changes, max_led, TimeAxis(events.end_ns)),
+            readout: changes()
+                .map(|(ns, state)| {
+                    let (long, _) = labels(state);
+                    (ns, long)
+                })
+                .collect(),
+            plot: plot(
+                name,
+                &node.changes,
+                max_led,
+                TimeAxis {
+                    end_ns: events.end_ns,
+                },
+            ),
             legend: changes().map(|(_, state)| symbol(state)).collect(),
             ..Lane::default()
         }
@@ -75,7 +90,11 @@ fn disk_summary(node: &NodeHistory<'_>) -> String {
 }
 
 fn plot(node: &str, changes: &[(u64, NodeState)], max_led: usize, axis: TimeAxis) -> Markup {
-    let ends = changes.iter().skip(1).map(|(ns, _)| *ns).chain([axis.0]);
+    let ends = changes
+        .iter()
+        .skip(1)
+        .map(|(ns, _)| *ns)
+        .chain([axis.end_ns]);
     let leader_style = |led: usize| {
         let height = (MAX_LEADER_PX * led / max_led).max(MIN_LEADER_PX);
         let is_inside = height > MAX_LABEL_RISE_PX;
@@ -90,7 +109,8 @@ fn plot(node: &str, changes: &[(u64, NodeState)], max_led: usize, axis: TimeAxis
                 div.state style={ (axis.span(from_ns, to_ns)) (heights) }
                     title={ (node) " " (long) ", " (timestamp(from_ns)) " to " (timestamp(to_ns)) }
                 {
-                    i.(symbol(state).0) {}
+                    @let (class, _) = symbol(state);
+                    i.(class) {}
                     span.state-label { (longest_fitting(&long, &short)) }
                 }
             }

@@ -24,7 +24,9 @@ pub(super) fn lanes(header: &Header, info: &PipelineInfo, events: &RunEvents<'_>
     if states.is_empty() {
         return Vec::new();
     }
-    let axis = TimeAxis(events.end_ns);
+    let axis = TimeAxis {
+        end_ns: events.end_ns,
+    };
     let coordinators = events
         .all::<Coordinator>()
         .filter(|(_, coordinator)| !coordinator.transactional);
@@ -59,16 +61,24 @@ fn owner(state: &GroupState, partition: &String) -> (Symbol, String) {
         owners.map(|member| member.instance.as_deref().unwrap_or("a member")),
         ", ",
     );
-    match state.state.as_str() {
-        _ if !names.is_empty() => (OWNED, names),
-        "Stable" | "Empty" => (UNOWNED, UNOWNED.1.to_owned()),
-        _ => (REBALANCING, REBALANCING.1.to_owned()),
+    if !names.is_empty() {
+        return (OWNED, names);
     }
+    let symbol = match state.state.as_str() {
+        "Stable" | "Empty" => UNOWNED,
+        _ => REBALANCING,
+    };
+    let (_, meaning) = symbol;
+    (symbol, meaning.to_owned())
 }
 
 fn lane(title: String, mut changes: Vec<(u64, (Symbol, String))>, axis: TimeAxis) -> Lane {
-    changes.dedup_by(|a, b| a.1 == b.1);
-    let ends = changes.iter().skip(1).map(|(ns, _)| *ns).chain([axis.0]);
+    changes.dedup_by(|(_, state), (_, previous)| state == previous);
+    let ends = changes
+        .iter()
+        .skip(1)
+        .map(|(ns, _)| *ns)
+        .chain([axis.end_ns]);
     let plot = html! {
         div.plot style="--h:24px" {
             @for ((from_ns, ((class, _), text)), to_ns) in changes.iter().zip(ends) {

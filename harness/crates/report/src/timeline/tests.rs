@@ -149,7 +149,9 @@ fn layout(kinds: &[&str], plot_px: f64) -> Vec<faults::Placement> {
     let events = RunEvents::new(&history);
     faults::layout(
         &Vec::from_iter(&events.faults),
-        TimeAxis(events.end_ns),
+        TimeAxis {
+            end_ns: events.end_ns,
+        },
         plot_px,
     )
 }
@@ -160,11 +162,11 @@ fn twenty_faults_keep_their_labels_without_overlap() {
         let bars = layout(&["pause"; 20], plot_px);
         for (index, bar) in bars.iter().enumerate() {
             assert!(bar.label == "pause n1" && bar.side != "off");
-            assert!(bar.extent.0 >= 0.0 && bar.extent.1 <= plot_px);
+            assert!(bar.extent.start >= 0.0 && bar.extent.end <= plot_px);
             assert!(
                 bars[..index]
                     .iter()
-                    .all(|other| other.row != bar.row || other.extent.1 <= bar.extent.0)
+                    .all(|other| other.row != bar.row || other.extent.end <= bar.extent.start)
             );
         }
     }

@@ -140,7 +140,8 @@ fn split(times: &[f64]) -> Vec<&[f64]> {
                 share >= threshold && (gap >= total * MIN_SHARE_OF_AXIS || share >= DOMINANT_SHARE);
             breaks.then_some((index, at, share))
         });
-        let Some((index, at, _)) = widest.max_by(|a, b| a.2.total_cmp(&b.2)) else {
+        let Some((index, at, _)) = widest.max_by(|(.., one), (.., other)| one.total_cmp(other))
+        else {
             break;
         };
         let (head, tail) = parts[index].split_at(at);
@@ -154,7 +155,7 @@ fn widest_gap(part: &[f64]) -> Option<(usize, f64)> {
     let span = last(part) - part.first()?;
     let gaps = part.windows(2).enumerate();
     let gaps = gaps.map(|(index, pair)| (index + 1, (pair[1] - pair[0]) / span));
-    gaps.max_by(|a, b| a.1.total_cmp(&b.1))
+    gaps.max_by(|(_, one), (_, other)| one.total_cmp(other))
 }
 
 /// Returns the shortest nonzero duration among `parts`.

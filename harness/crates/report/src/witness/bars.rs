@@ -42,7 +42,8 @@ pub(super) fn draw(scene: &Scene<'_>, lane: &Lane) -> Markup {
             None => rows.push(vec![bar]),
         }
     }
-    let (mut placed, mut height) = (Vec::new(), 3);
+    let mut placed = Vec::new();
+    let mut height = 3;
     for row in &rows {
         let has_witness = row.iter().any(|bar| bar.role.is_witness());
         height += if has_witness { WITNESS_ROW_PX } else { ROW_PX };
@@ -68,12 +69,15 @@ impl Bar {
     fn new(scene: &Scene<'_>, span: Span, role: Role) -> Self {
         let (invoke, completion) = (span.invoke(scene.history), span.completion(scene.history));
         let from = scene.x(span.from);
-        let end = match (span.to, span.outcome(scene.history)) {
-            _ if invoke.process == Process::Nemesis => from,
-            // An indeterminate operation can take effect at any later time.
-            (Some(to), OpType::Info) => scene.axis.segment_end(scene.time(to)),
-            (Some(to), _) => scene.x(to),
-            (None, _) => 100.0,
+        let end = if invoke.process == Process::Nemesis {
+            from
+        } else {
+            match (span.to, span.outcome(scene.history)) {
+                // An indeterminate operation can take effect at any later time.
+                (Some(to), OpType::Info) => scene.axis.segment_end(scene.time(to)),
+                (Some(to), _) => scene.x(to),
+                (None, _) => 100.0,
+            }
         };
         let to = end.max(from + MIN_WIDTH);
         let label = label(invoke, completion, scene.focus, MAX_LABEL_CHARS);
@@ -93,7 +97,9 @@ impl Bar {
 
     fn can_follow(&self, earlier: &Self) -> bool {
         let both_labeled = self.role.is_witness() && earlier.role.is_witness();
-        let labels_overlap = both_labeled && earlier.label_extent.1 > self.label_extent.0;
+        let (_, earlier_label_end) = earlier.label_extent;
+        let (label_start, _) = self.label_extent;
+        let labels_overlap = both_labeled && earlier_label_end > label_start;
         earlier.to <= self.from + 0.05 && !labels_overlap
     }
 
@@ -144,8 +150,10 @@ impl Bar {
         let input = excerpt(&invoke.value, scene.focus, MAX_TOOLTIP_CHARS);
         let (index, process, f) = (invoke.index, invoke.process, &invoke.f);
         let request = format!("op {index}, process {process}: {f} {input}");
+        if process == Process::Nemesis {
+            return request;
+        }
         match self.span.to.zip(self.span.completion(scene.history)) {
-            _ if process == Process::Nemesis => request,
             None => format!("{request}; never completed"),
             Some((to, op)) => {
                 let result = match &op.error {

@@ -222,7 +222,8 @@ fn records_excerpt(list: &[(i64, i64)], focus: Focus<'_>) -> String {
         show_around(&mut shown, list.len() - 1);
     }
     let positions = Vec::from_iter((0..list.len()).filter(|at| shown[*at]).take(MAX_RECORDS));
-    let (mut text, mut next) = (String::new(), 0);
+    let mut text = String::new();
+    let mut next = 0;
     for &at in &positions {
         let (gap, (offset, value)) = (text_if(at > next, "\u{2026} "), list[at]);
         text += &format!("{gap}[{offset},{}] ", words::display(value));

@@ -75,7 +75,8 @@ fn ticks(scene: &Scene<'_>) -> Vec<(f64, &'static str, String)> {
             } else {
                 format!("{time:.0}")
             };
-            let (x, width) = (scene.axis.x(time), text_width(&label));
+            let x = scene.axis.x(time);
+            let width = text_width(&label);
             let (anchor, left) = match width / 2.0 {
                 half if x < half => ("start", x),
                 half if x > 100.0 - half => ("end", x - width),

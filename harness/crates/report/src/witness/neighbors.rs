@@ -57,10 +57,14 @@ fn around(history: &History, witness: Span, focus: Focus<'_>) -> Vec<Span> {
     let mut groups = [const { BTreeSet::new() }; 3];
     for position in positions.filter(|at| ops[*at].process != Process::Nemesis) {
         let span = Span::at(history, position);
-        let (group, distance) = match span.to {
-            Some(to) if to < witness.from => (1, witness.from - to),
-            _ if span.from > end => (2, span.from - end),
-            _ => (0, span.from.abs_diff(witness.from)),
+        let (group, distance) = if let Some(to) = span.to
+            && to < witness.from
+        {
+            (1, witness.from - to)
+        } else if span.from > end {
+            (2, span.from - end)
+        } else {
+            (0, span.from.abs_diff(witness.from))
         };
         let result = span.completion(history).filter(|op| op.kind == OpType::Ok);
         let same_key = focus.touches(&ops[span.from]) || result.is_some_and(|op| focus.touches(op));

@@ -76,8 +76,8 @@ impl<'h> Scene<'h> {
         ops: &[u64],
         focus: Focus<'h>,
     ) -> Option<Self> {
-        let find = |index| history.ops().binary_search_by_key(index, |op| op.index);
-        let positions: BTreeSet<usize> = ops.iter().flat_map(find).collect();
+        let find = |index: &u64| history.position_of(*index);
+        let positions: BTreeSet<usize> = ops.iter().filter_map(find).collect();
         let shown = || positions.iter().copied().take(MAX_WITNESSES);
         let spans: BTreeSet<Span> = shown().map(|at| Span::at(history, at)).collect();
         let number = |position| spans.range(..=Span::at(history, position)).count();
@@ -178,7 +178,7 @@ impl<'h> Scene<'h> {
                 distance => in_gaps.extend(distance.map(|distance| (distance, fault))),
             }
         }
-        in_gaps.sort_by(|a, b| a.0.total_cmp(&b.0));
+        in_gaps.sort_by(|(one, _), (other, _)| one.total_cmp(other));
         in_gaps.truncate(MAX_FAULTS_IN_GAPS);
         self.faults.extend(in_gaps.iter().map(|(_, fault)| fault));
         self.faults.sort_by_key(|fault| fault.from_ns);
@@ -200,8 +200,10 @@ impl<'h> Scene<'h> {
 
     /// Formats a distance on the axis.
     pub fn format_length(&self, length: f64) -> String {
+        if !self.has_times {
+            return format!("{length:.0} ops");
+        }
         let (number, unit) = match length {
-            _ if !self.has_times => return format!("{length:.0} ops"),
             ..1e3 => return format!("{length:.0} ns"),
             ..1e6 => (length / 1e3, "µs"),
             ..1e9 => (length / 1e6, "ms"),

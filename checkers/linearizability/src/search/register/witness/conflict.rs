@@ -50,14 +50,20 @@ pub(in super::super) fn verify(ops: &[RegisterOp], initial: u32, conflict: &Conf
             precedes(*late, *early) && writes.comes_before(*early, *late)
         }
         Conflict::Zones { first, other } => {
-            let roots = [first.0, first.1, other.0, other.1].map(|at| writes.root(at));
+            let roots = [
+                first.first_to_end,
+                first.last_to_begin,
+                other.first_to_end,
+                other.last_to_begin,
+            ]
+            .map(|at| writes.root(at));
             roots[0].is_some()
                 && roots[0] == roots[1]
                 && roots[2].is_some()
                 && roots[2] == roots[3]
                 && roots[0] != roots[2]
-                && precedes(first.0, other.1)
-                && precedes(other.0, first.1)
+                && precedes(first.first_to_end, other.last_to_begin)
+                && precedes(other.first_to_end, first.last_to_begin)
         }
         Conflict::InitialReturned { read, before } => {
             writes.root(*read) == Some(NONE)
@@ -81,7 +87,7 @@ impl<'o> WriteIndex<'o> {
         let values = named.max().map_or(0, |value| value as usize + 1);
         let mut written = vec![(0, NONE); values];
         if initial != NONE {
-            written[initial as usize].0 = 1;
+            written[initial as usize] = (1, NONE);
         }
         for (at, op) in (0..).zip(ops).filter(|(_, op)| !op.is_read()) {
             let (count, writer) = &mut written[op.to as usize];
@@ -101,7 +107,8 @@ impl<'o> WriteIndex<'o> {
     }
 
     fn occurs_once(&self, value: u32) -> bool {
-        self.written[value as usize].0 == 1
+        let (count, _) = self.written[value as usize];
+        count == 1
     }
 
     /// Returns whether the op completed or was observed by an op that took effect.

@@ -153,7 +153,7 @@ fn without(kept: &Witness, run: &[usize]) -> Witness {
     while !settled {
         settled = true;
         for at in 0..kept.len() {
-            let removed = kept[at].0;
+            let (removed, _) = kept[at];
             if !is_removed[at] || removed.is_read() {
                 continue;
             }

@@ -7,10 +7,17 @@ use super::conflict::Conflict;
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Block {
     pub root: u32,
-    /// The position and op of the earliest completion.
-    pub first_end: (u32, u32),
-    /// The position and op of the latest invocation.
-    pub last_begin: (u32, u32),
+    /// The earliest completion.
+    pub first_end: Bound,
+    /// The latest invocation.
+    pub last_begin: Bound,
+}
+
+/// The invocation or completion at one end of a block's zone. Bounds are ordered by position.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Bound {
+    pub position: u32,
+    pub op: u32,
 }
 
 pub(super) struct Clusters<'o> {
@@ -150,8 +157,14 @@ impl<'o> Clusters<'o> {
     fn block(&self, value: u32, writer: u32, walked: &mut usize) -> Result<Block, Conflict> {
         let mut block = Block {
             root: value,
-            first_end: (NEVER, NONE),
-            last_begin: (0, NONE),
+            first_end: Bound {
+                position: NEVER,
+                op: NONE,
+            },
+            last_begin: Bound {
+                position: 0,
+                op: NONE,
+            },
         };
         let (mut value, mut writer) = (value, writer);
         loop {
@@ -162,10 +175,10 @@ impl<'o> Clusters<'o> {
             // other.
             let before = block.last_begin;
             for &read in self.reads_of(value) {
-                let late = self.ops[read as usize].ret < before.0;
+                let late = self.ops[read as usize].ret < before.position;
                 if late {
                     return Err(Conflict::Order {
-                        early: before.1,
+                        early: before.op,
                         late: read,
                     });
                 }
@@ -182,15 +195,21 @@ impl<'o> Clusters<'o> {
 
     fn add_to_block(&self, block: &mut Block, at: u32, checked: bool) -> Result<(), Conflict> {
         let op = &self.ops[at as usize];
-        if checked && op.ret < block.last_begin.0 {
-            let early = block.last_begin.1;
+        if checked && op.ret < block.last_begin.position {
+            let early = block.last_begin.op;
             return Err(Conflict::Order { early, late: at });
         }
-        if op.ret < block.first_end.0 {
-            block.first_end = (op.ret, at);
+        if op.ret < block.first_end.position {
+            block.first_end = Bound {
+                position: op.ret,
+                op: at,
+            };
         }
-        if block.last_begin.1 == NONE || op.inv > block.last_begin.0 {
-            block.last_begin = (op.inv, at);
+        if block.last_begin.op == NONE || op.inv > block.last_begin.position {
+            block.last_begin = Bound {
+                position: op.inv,
+                op: at,
+            };
         }
         Ok(())
     }
@@ -225,7 +244,7 @@ impl<'o> Clusters<'o> {
     /// Returns a linearization by sorting the blocks by zone.
     pub fn order(&self, mut blocks: Vec<Block>) -> Vec<u32> {
         blocks.sort_unstable_by_key(|block| {
-            let (end, begin) = (block.first_end.0, block.last_begin.0);
+            let (end, begin) = (block.first_end.position, block.last_begin.position);
             (end.min(begin), begin > end, block.root)
         });
         let mut order = Vec::with_capacity(self.ops.len());
@@ -245,7 +264,9 @@ impl<'o> Clusters<'o> {
         let blind = (0..self.ops.len()).filter(|&at| self.ops[at].is_blind() && self.kept[at]);
         let roots = blind.map(|at| self.ops[at].to).chain([self.initial]);
         for root in roots {
-            let (mut value, mut writer, mut rank) = (root, self.writer[root as usize], 0);
+            let mut value = root;
+            let mut writer = self.writer[root as usize];
+            let mut rank = 0;
             loop {
                 if writer != NONE {
                     (block_of[writer as usize], position[writer as usize]) = (root, rank);

@@ -29,10 +29,10 @@ pub enum Conflict {
     },
     /// Two blocks that each must precede the other.
     Zones {
-        /// The first op to complete and the last op to be invoked in one block.
-        first: (u32, u32),
-        /// The same two ops of the other block.
-        other: (u32, u32),
+        /// One block.
+        first: Zone,
+        /// The other block.
+        other: Zone,
     },
     /// The initial value was observed after it had been overwritten.
     InitialReturned {
@@ -43,6 +43,24 @@ pub enum Conflict {
     },
 }
 
+/// The two ops that bound the zone of a block.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Zone {
+    /// The first op of the block to complete.
+    pub first_to_end: u32,
+    /// The last op of the block to be invoked.
+    pub last_to_begin: u32,
+}
+
+impl Zone {
+    fn reindexed(self, map_index: impl Fn(u32) -> u32) -> Self {
+        Self {
+            first_to_end: map_index(self.first_to_end),
+            last_to_begin: map_index(self.last_to_begin),
+        }
+    }
+}
+
 impl Conflict {
     /// Returns the ops involved.
     pub fn ops(&self) -> Vec<u32> {
@@ -51,7 +69,12 @@ impl Conflict {
             Conflict::TwoSuccessors { first, second } => vec![*first, *second],
             Conflict::Cycle { ops } => ops.clone(),
             Conflict::Order { early, late } => vec![*early, *late],
-            Conflict::Zones { first, other } => vec![first.0, first.1, other.0, other.1],
+            Conflict::Zones { first, other } => vec![
+                first.first_to_end,
+                first.last_to_begin,
+                other.first_to_end,
+                other.last_to_begin,
+            ],
             Conflict::InitialReturned { read, before } => vec![*read, *before],
         }
     }
@@ -74,8 +97,8 @@ impl Conflict {
                 late: map_index(*late),
             },
             Conflict::Zones { first, other } => Conflict::Zones {
-                first: (map_index(first.0), map_index(first.1)),
-                other: (map_index(other.0), map_index(other.1)),
+                first: first.reindexed(&map_index),
+                other: other.reindexed(&map_index),
             },
             Conflict::InitialReturned { read, before } => Conflict::InitialReturned {
                 read: map_index(*read),

@@ -10,7 +10,7 @@ mod clusters;
 mod conflict;
 mod sequential;
 
-pub use conflict::Conflict;
+pub use conflict::{Conflict, Zone};
 pub use sequential::{BlockError, blocks, sequential};
 
 use super::problem::RegisterOp;
@@ -50,10 +50,12 @@ pub fn unique(ops: &[RegisterOp], initial: u32) -> ZoneResult {
 /// Finds two blocks that must each precede the other in real time.
 fn find_zone_conflict(initial_block: Block, blocks: &[Block]) -> Option<Conflict> {
     let soonest = blocks.iter().min_by_key(|block| block.first_end)?;
-    if initial_block.last_begin.1 != NONE && initial_block.last_begin.0 > soonest.first_end.0 {
+    if initial_block.last_begin.op != NONE
+        && initial_block.last_begin.position > soonest.first_end.position
+    {
         return Some(Conflict::InitialReturned {
-            read: initial_block.last_begin.1,
-            before: soonest.first_end.1,
+            read: initial_block.last_begin.op,
+            before: soonest.first_end.op,
         });
     }
     let mut sorted: Vec<&Block> = blocks.iter().collect();
@@ -61,26 +63,33 @@ fn find_zone_conflict(initial_block: Block, blocks: &[Block]) -> Option<Conflict
     // For each prefix of `sorted`, record the two blocks with the latest invocations.
     let mut best: Vec<(usize, usize)> = Vec::with_capacity(sorted.len());
     for at in 0..sorted.len() {
-        let begin = |index: usize| sorted[index].last_begin.0;
+        let begin = |index: usize| sorted[index].last_begin.position;
         let (first, second) = best.last().copied().unwrap_or((at, at));
-        best.push(match () {
-            () if at == first => (at, at),
-            () if begin(at) > begin(first) => (at, first),
-            () if first == second || begin(at) > begin(second) => (first, at),
-            () => (first, second),
+        best.push(if at == first {
+            (at, at)
+        } else if begin(at) > begin(first) {
+            (at, first)
+        } else if first == second || begin(at) > begin(second) {
+            (first, at)
+        } else {
+            (first, second)
         });
     }
     for (at, block) in sorted.iter().enumerate() {
-        let within = sorted.partition_point(|other| other.first_end.0 < block.last_begin.0);
+        let within =
+            sorted.partition_point(|other| other.first_end.position < block.last_begin.position);
         let Some(&(first, second)) = within.checked_sub(1).and_then(|last| best.get(last)) else {
             continue;
         };
         let rival = if first == at { second } else { first };
-        if rival != at && sorted[rival].last_begin.0 > block.first_end.0 {
-            let span = |block: &Block| (block.first_end.1, block.last_begin.1);
+        if rival != at && sorted[rival].last_begin.position > block.first_end.position {
+            let zone = |block: &Block| Zone {
+                first_to_end: block.first_end.op,
+                last_to_begin: block.last_begin.op,
+            };
             return Some(Conflict::Zones {
-                first: span(block),
-                other: span(sorted[rival]),
+                first: zone(block),
+                other: zone(sorted[rival]),
             });
         }
     }

@@ -64,22 +64,27 @@ fn headline(context: &Context<'_>, verdict: &StoreVerdict) -> Headline {
         Validity::Valid if has_notable_anomalies(verdict) => Status::Permitted,
         Validity::Valid => Status::Valid,
     };
-    let text = match guarantee_list(&verdict.guarantees).as_str() {
-        "" => format!("{store} makes no guarantees."),
-        list => format!("{store} met its guarantees: {list}."),
+    let text = if status == Status::Permitted
+        && let Some(cause) = &verdict.data_loss
+    {
+        after_data_loss(&store, verdict, cause)
+    } else {
+        match guarantee_list(&verdict.guarantees).as_str() {
+            "" => format!("{store} makes no guarantees."),
+            list => format!("{store} met its guarantees: {list}."),
+        }
     };
-    let destructive = verdict
-        .data_loss
-        .as_ref()
-        .filter(|_| status == Status::Permitted);
-    let text = destructive.map_or(text, |cause| after_data_loss(&store, verdict, cause));
     let mut headline = Headline::new(status, text);
     if verdict.has_permitted_loss() {
         headline.label = headline::LOSS_PERMITTED;
     }
     // The built-in broker reports a leader even for quorum replication, which does not use it.
     let has_leaders = !(is_built_in && verdict.mode.starts_with("quorum"));
-    let leader_changes = verdict.totals.leader_changes.filter(|_| has_leaders);
+    let leader_changes = if has_leaders {
+        verdict.totals.leader_changes
+    } else {
+        None
+    };
     headline.explanation = summarize_faults(&context.events.faults, leader_changes);
     headline
 }

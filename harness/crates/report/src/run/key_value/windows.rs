@@ -47,7 +47,10 @@ pub(super) fn section(context: &Context<'_>, verdict: &StoreVerdict) -> Section 
         return Section::default();
     }
     table.rows.truncate(context.max_rows(18));
-    let table = table.select(&|column| context.is_page() || COLUMNS[column].1);
+    let table = table.select(&|column| {
+        let (_, is_in_text) = COLUMNS[column];
+        context.is_page() || is_in_text
+    });
     rows.truncate(table.rows.len());
     let has_external = rows
         .iter()

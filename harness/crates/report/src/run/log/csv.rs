@@ -56,7 +56,8 @@ pub(in crate::run) fn write_lost_csv(
 
 fn finding_row(finding: &Finding) -> Vec<Cell> {
     let values = join(finding.values.iter().map(i64::to_string), " ");
-    let (offset, time) = (optional(finding.offset), seconds(finding.time_ns));
+    let offset = optional(finding.offset);
+    let time = seconds(finding.time_ns);
     let mut row = row![finding.anomaly.name(), &finding.key, offset, values, time];
     row.resize_with(PERMITTED_COLUMN, Cell::default);
     let op = optional(finding.ops.first());

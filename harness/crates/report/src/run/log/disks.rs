@@ -32,7 +32,9 @@ pub(super) fn section(context: &Context<'_>) -> Section {
     let items = lines.iter().map(|(name, text)| format!("{name}: {text}."));
     let mut differences = Vec::new();
     for divergence in disks.divergent.iter().take(MAX_DIVERGENT_OFFSETS) {
-        let (key, offset, values) = (&divergence.key, divergence.offset, divergence.values.iter());
+        let key = &divergence.key;
+        let offset = divergence.offset;
+        let values = divergence.values.iter();
         let values = values.map(|(node, value)| format!("{node} has {value}"));
         differences.push(format!("{key} at offset {offset}: {}", join(values, ", ")).into());
     }

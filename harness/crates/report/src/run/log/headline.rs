@@ -68,7 +68,8 @@ pub(super) fn headline(context: &Context<'_>, verdict: &LogVerdict) -> Headline 
 }
 
 fn loss(status: Status, measures: &Measures, comment: &str) -> Headline {
-    let (lost, verb) = (count(measures.lost_acked), was_or_were(measures.lost_acked));
+    let lost = count(measures.lost_acked);
+    let verb = was_or_were(measures.lost_acked);
     let highlight = format!("{lost} of {}", count(measures.acked));
     let text = format!("{highlight} acknowledged records {verb} lost. {comment}");
     Headline {
@@ -111,18 +112,19 @@ fn no_loss(verdict: &LogVerdict) -> String {
     // A watch knows the acknowledgments of no other topic.
     let scope = text_if(verdict.other_topics.is_some(), " in the probe topic");
     let acked = count(measures.acked);
-    match measures.acked {
-        0 if measures.unacknowledged == 0 => "Nothing was acknowledged.".to_owned(),
-        0 => format!(
-            "With acks=0, nothing is acknowledged. {} went missing.",
-            counted(measures.missing_unacknowledged, "record")
-        ),
-        _ if measures.missing_unacknowledged > 0 => format!(
-            "{} sent with acks=0 went missing. None of the {acked} acknowledged was found to be lost.",
-            counted(measures.missing_unacknowledged, "record")
-        ),
-        _ if measures.unverified > 0 => format!("No loss was found{scope} ({acked} acknowledged)."),
-        _ => format!("No acknowledged record was lost{scope} ({acked} acknowledged)."),
+    let missing = counted(measures.missing_unacknowledged, "record");
+    if measures.acked == 0 && measures.unacknowledged == 0 {
+        "Nothing was acknowledged.".to_owned()
+    } else if measures.acked == 0 {
+        format!("With acks=0, nothing is acknowledged. {missing} went missing.")
+    } else if measures.missing_unacknowledged > 0 {
+        format!(
+            "{missing} sent with acks=0 went missing. None of the {acked} acknowledged was found to be lost."
+        )
+    } else if measures.unverified > 0 {
+        format!("No loss was found{scope} ({acked} acknowledged).")
+    } else {
+        format!("No acknowledged record was lost{scope} ({acked} acknowledged).")
     }
 }
 

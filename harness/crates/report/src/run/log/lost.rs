@@ -21,7 +21,8 @@ const UNKNOWN: &str = "unknown";
 type ByPartition<'v> = BTreeMap<&'v str, Vec<usize>>;
 
 pub(super) fn section(context: &Context<'_>, measures: &Measures) -> Section {
-    let (lost, causes) = (&measures.lost, &measures.causes);
+    let lost = &measures.lost;
+    let causes = &measures.causes;
     let ranges = &context.losses.ranges;
     if ranges.is_empty() {
         return Section::default();

@@ -19,7 +19,8 @@ pub const ORDER_ANOMALIES: [Anomaly; 6] = [
 ];
 
 pub(super) fn metrics(verdict: &LogVerdict) -> Vec<Fact> {
-    let (measures, totals) = (&verdict.measures, &verdict.totals);
+    let measures = &verdict.measures;
+    let totals = &verdict.totals;
     let status = |anomaly| {
         if verdict.violations.contains(&anomaly) {
             "violation".to_owned()

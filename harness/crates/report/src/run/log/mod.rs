@@ -46,7 +46,8 @@ fn acks_during_faults(measures: &Measures) -> String {
         return String::new();
     };
     let acks = counted(measures.acks_in_fault_windows, "acknowledgment");
-    let (label, time) = (fault_label(&worst.window), timestamp(worst.window.from_ns));
+    let label = fault_label(&worst.window);
+    let time = timestamp(worst.window.from_ns);
     let comment = format!(" The fault that lost the most records was {label} at {time}.");
     format!(
         "{acks} arrived during faults.{}",

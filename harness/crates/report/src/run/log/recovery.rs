@@ -103,7 +103,8 @@ fn individual_faults(context: &Context<'_>) -> Block {
 }
 
 fn fault_row(context: &Context<'_>, recovery: &Recovery) -> Vec<Cell> {
-    let (measures, fault) = (&recovery.measures, &recovery.measures.window);
+    let measures = &recovery.measures;
+    let fault = &recovery.measures.window;
     let (led, changed) = (recovery.led, recovery.changed_leader);
     let delay = |ms: Option<u64>, absent| ms.map_or(text_if(led > 0, absent), after_ms);
     let partial = text_if(
