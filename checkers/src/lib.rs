@@ -27,7 +27,7 @@ pub use checker::{
 pub use plimsoll_checkers_clients as clients;
 pub use plimsoll_checkers_core::cause::{Cause, CauseKind, CauseSummary, Component, LossCause};
 pub use plimsoll_checkers_core::coverage::{Conclusion, Coverage, NotTested, missing_features};
-pub use plimsoll_checkers_core::finding::{Anomaly, Decision, Finding, Permitted};
+pub use plimsoll_checkers_core::finding::{Anomaly, Decision, Finding, Permitted, Recommendation};
 pub use plimsoll_checkers_core::history::{DataLoss, FaultAction, FaultDescription, FaultEffect};
 pub use plimsoll_checkers_core::measures::Latency;
 pub use plimsoll_checkers_core::statistics::{and_list, quantile, with_separators};
@@ -40,7 +40,7 @@ pub use plimsoll_checkers_key_value as key_value;
 pub use plimsoll_checkers_log::anomalies::by_severity as log_anomalies;
 pub use plimsoll_checkers_log::watch::other_topics;
 pub use plimsoll_checkers_log::{
-    Availability, Consistency, Downtime, Exposure, FaultWindowMeasures, Findings, Lag,
+    Availability, Consistency, Downtime, FaultRequests, FaultWindowMeasures, Findings, Lag,
     LocationAvailability, LogDetail, LogVerdict, LostRecord, LostSite, Measures, RemovedRecords,
     SideAvailability, SiteMeasures, SiteWrites, check, check_full, evaluate, mirror, realtime_lag,
     stream,

@@ -5,10 +5,8 @@ use std::path::{Path, PathBuf};
 use plimsoll_checkers::history::events::PhaseStart;
 use plimsoll_checkers::history::{History, HistoryError, Observation};
 use plimsoll_checkers::key_value::{StoreOptions, check_store, is_store};
-use plimsoll_checkers::models::{
-    Model, ModelOptions, ModelSelection, SettingSource, check_model, require_log_ops,
-};
-use plimsoll_checkers::{AnyVerdict, ModelChecker, check, check_all, evaluate, workload_checker};
+use plimsoll_checkers::models::{Model, ModelOptions, ModelSelection, SettingSource, check_model, require_log_ops};
+use plimsoll_checkers::{AnyVerdict, ModelChecker, check, check_all, evaluate, workload_checker, Timeline};
 use plimsoll_engine::run_dir;
 use plimsoll_engine::usage::UsageError;
 use plimsoll_report::escape::printable;
@@ -92,7 +90,8 @@ fn verdict(
             strict: args.strict,
             ..StoreOptions::default()
         };
-        return Ok(check_store(history, &options).map_err(malformed)?.into());
+        let verdict = check_store(history, &Timeline::new(history), &options);
+        return Ok(verdict.map_err(malformed)?.into());
     }
     if selection.model == Model::Log {
         // An empty history has no known model, so no option can conflict with it.

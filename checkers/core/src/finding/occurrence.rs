@@ -1,10 +1,12 @@
 //! One occurrence of an anomaly, with its evidence.
 
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::{Anomaly, Decision, Permitted};
+use super::recommendation::write_with_text;
+use super::{Anomaly, Decision, Permitted, Recommendation};
 use crate::cause::{Cause, CauseKind, Component};
 use crate::guarantees::Scope;
 use crate::history::words::RecordValue;
@@ -44,9 +46,10 @@ pub struct Finding {
     pub reason: Option<String>,
     /// How it came about, and in which component.
     pub cause: Cause,
-    /// The change that fixes it, in complete sentences, if one is known.
+    /// The change that fixes it, if one is known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub recommendation: Option<String>,
+    #[serde(serialize_with = "write_with_text")]
+    pub recommendation: Option<Recommendation>,
     /// The circumstances that determine whether the guarantees permit it.
     #[serde(skip)]
     pub scope: Scope,
@@ -140,6 +143,15 @@ impl Finding {
         self
     }
 
+    /// Sets the change that fixes it. `None` means that none is known.
+    pub fn with_recommendation(
+        mut self,
+        recommendation: impl Into<Option<Recommendation>>,
+    ) -> Self {
+        self.recommendation = recommendation.into();
+        self
+    }
+
     /// Records whether it is permitted, and why.
     pub fn decide(&mut self, decision: Decision) {
         self.permitted = decision.permitted;
@@ -167,9 +179,23 @@ impl Finding {
 
     /// Returns the events of `history` that prove it.
     pub fn events<'h>(&self, history: &'h History) -> impl Iterator<Item = &'h Op> {
-        let ops = history.ops();
-        let find = |index: &u64| ops.get(ops.binary_search_by_key(index, |op| op.index).ok()?);
-        self.ops.iter().filter_map(find)
+        let positions = self
+            .ops
+            .iter()
+            .filter_map(|index| history.position_of(*index));
+        positions.map(|position| &history.ops()[position])
+    }
+
+    /// Returns the time from the first invocation to the last completion of the operations that prove it.
+    pub fn span_ns(&self, history: &History) -> Option<RangeInclusive<u64>> {
+        let cited = self
+            .ops
+            .iter()
+            .filter_map(|index| history.position_of(*index));
+        let both_ends =
+            cited.flat_map(|position| history.partner(position).into_iter().chain([position]));
+        let times = both_ends.map(|position| history.ops()[position].time);
+        Some(times.clone().min()?..=times.max()?)
     }
 
     /// Returns the first and the last of its events, which may be the same one.
@@ -188,6 +214,17 @@ impl Finding {
     }
 }
 
+/// Writes the first [`LISTED_IN_JSON`] of `items`, for use in `#[serde(serialize_with)]`.
+///
+/// # Errors
+/// If the serializer fails.
+pub fn serialize_first<T: Serialize, S: Serializer>(
+    items: &[T],
+    serializer: S,
+) -> Result<S::Ok, S::Error> {
+    serializer.collect_seq(items.iter().take(LISTED_IN_JSON))
+}
+
 fn write_values<S: Serializer>(values: &[i64], serializer: S) -> Result<S::Ok, S::Error> {
     serializer.collect_seq(values.iter().map(|&value| RecordValue(value)))
 }
@@ -202,6 +239,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::guarantees::SaferSetting;
     use crate::history::words;
 
     #[test]
@@ -217,6 +255,34 @@ mod tests {
         assert_eq!(json["permitted"], json!(null));
         assert_eq!(json["cause"]["kind"], "leader-change");
         assert_eq!(Finding::deserialize(json).unwrap(), finding);
+    }
+
+    #[test]
+    fn a_recommendation_is_stored_with_its_text_and_read_back() {
+        let settings = vec![SaferSetting::AcksAll, SaferSetting::Flush].into();
+        let application = Recommendation::FixApplication {
+            cause: CauseKind::WeakAcks,
+        };
+        for (recommendation, expected) in [
+            (
+                Recommendation::ChangeSettings { settings },
+                json!({"kind": "change-settings", "settings": ["acks-all", "flush"], "text": "Set acks=all and flush.messages=1."}),
+            ),
+            (
+                application,
+                json!({"kind": "fix-application", "cause": "weak-acks", "text": "Set acks=all."}),
+            ),
+            (
+                Recommendation::SyncWrites,
+                json!({"kind": "sync-writes", "text": Recommendation::SyncWrites.to_string()}),
+            ),
+        ] {
+            let finding = Finding::of(Anomaly::LostWrite).with_recommendation(recommendation);
+            let json = json!(finding);
+            assert_eq!(json["recommendation"], expected);
+            assert_eq!(Finding::deserialize(json).unwrap(), finding);
+        }
+        assert!(size_of::<Option<Recommendation>>() <= 2);
     }
 
     #[test]

@@ -5,11 +5,11 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::ops::{Deref, DerefMut};
 
-use serde::{Deserialize, Serialize, Serializer};
+use serde::{Deserialize, Serialize};
 
 use super::{Counts, Totals, Validity};
 use crate::coverage::{Conclusion, NotTested};
-use crate::finding::{Anomaly, Finding, LISTED_IN_JSON, Permitted};
+use crate::finding::{Anomaly, Finding, LISTED_IN_JSON, Permitted, serialize_first};
 
 /// The result of checking for one anomaly.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -30,17 +30,15 @@ pub type StoredVerdict<D = ()> = Verdict<D>;
 /// The result of checking one history of any workload: the contents of `verdict.json`.
 ///
 /// A checker adds findings and what it could not test. Each method that does so applies the rule for
-/// a pass again, so no checker sets `valid` or `reason` itself.
+/// a pass again, and nothing else can set [`Self::valid()`] or [`Self::reason()`].
 ///
 /// The fields of the workload's detail `D` are at the top level of the JSON object. They are reachable
 /// the same way in Rust, through `Deref`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Verdict<D> {
-    /// The overall result.
-    pub valid: Validity,
-    /// The reason for an unknown result: `not_tested` as one text.
+    valid: Validity,
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub reason: Option<String>,
+    reason: Option<String>,
     /// What the verdict does not cover. Without a violation, any entry makes the result unknown.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub not_tested: Vec<NotTested>,
@@ -104,6 +102,16 @@ impl<D> Verdict<D> {
         }
     }
 
+    /// Returns the overall result.
+    pub fn valid(&self) -> Validity {
+        self.valid
+    }
+
+    /// Returns the reason for an unknown result: `not_tested` as one text.
+    pub fn reason(&self) -> Option<&str> {
+        self.reason.as_deref()
+    }
+
     /// Returns whether the run is valid although it lost acknowledged writes.
     pub fn has_permitted_loss(&self) -> bool {
         self.valid == Validity::Valid && self.totals.lost_acked.is_some_and(|lost| lost > 0)
@@ -122,9 +130,10 @@ impl<D> Verdict<D> {
         }
     }
 
-    /// Counts and lists `finding`.
+    /// Counts and lists `finding` as it is. A model calls [`add`](super::ModelVerdict::add) instead.
     pub fn add_finding(&mut self, finding: Finding) {
-        let (anomaly, permitted) = (finding.anomaly, finding.permitted);
+        let anomaly = finding.anomaly;
+        let permitted = finding.permitted;
         self.findings.push(finding);
         self.count_findings(anomaly, permitted, 1);
     }
@@ -184,7 +193,7 @@ impl<D> Verdict<D> {
     }
 
     /// Removes the findings of the anomalies that `is_unproven` selects, and returns their number.
-    pub fn withdraw_findings(&mut self, is_unproven: impl Fn(Anomaly) -> bool) -> u64 {
+    pub(crate) fn withdraw_findings(&mut self, is_unproven: impl Fn(Anomaly) -> bool) -> u64 {
         let before: u64 = self.anomaly_counts.values().sum();
         self.findings
             .retain(|finding| !is_unproven(finding.anomaly));
@@ -278,10 +287,6 @@ fn insert_sorted(anomalies: &mut Vec<Anomaly>, anomaly: Anomaly) {
     }
 }
 
-fn serialize_first<S: Serializer>(findings: &[Finding], serializer: S) -> Result<S::Ok, S::Error> {
-    serializer.collect_seq(findings.iter().take(LISTED_IN_JSON))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -308,9 +313,12 @@ mod tests {
     fn what_was_not_tested_outlasts_a_violation_that_is_withdrawn() {
         let mut verdict = verdict_with(Permitted::No);
         verdict.add_not_tested("the set was never read");
-        assert_eq!((verdict.valid, &verdict.reason), (Validity::Invalid, &None));
+        assert_eq!(
+            (verdict.valid(), verdict.reason()),
+            (Validity::Invalid, None)
+        );
         assert_eq!(verdict.withdraw_findings(|_| true), 1);
-        assert_eq!(verdict.valid, Validity::Unknown);
-        assert_eq!(verdict.reason.as_deref(), Some("the set was never read"));
+        assert_eq!(verdict.valid(), Validity::Unknown);
+        assert_eq!(verdict.reason(), Some("the set was never read"));
     }
 }

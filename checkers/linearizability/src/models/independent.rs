@@ -29,7 +29,7 @@ pub(super) fn has_key_value_pairs(history: &History) -> bool {
         is_unambiguous |= value.is_null() || op.f == "txn";
         let ended = history.partner(at).map(|end| &history.ops()[end]);
         let is_same = |end: &Op| {
-            end.value == Value::None || pair(end).is_some_and(|completed| completed.0 == key)
+            end.value == Value::None || pair(end).is_some_and(|(completed, _)| completed == key)
         };
         ended.is_none_or(is_same)
     });
@@ -55,9 +55,11 @@ pub(super) fn keyed(history: &History) -> Result<History, HistoryError> {
     for (at, op) in ops(history) {
         let Some((key, value)) = pair(op) else {
             let started = history.partner(at).and_then(|begin| keys.remove(&begin));
-            match started.filter(|_| op.value == Value::None) {
-                Some(key) => _ = changed[at].extra.insert("key".to_owned(), key),
-                None => return Err(HistoryError::new(history.line_of(at), no_pair(op))),
+            match started {
+                Some(key) if op.value == Value::None => {
+                    changed[at].extra.insert("key".to_owned(), key);
+                }
+                _ => return Err(HistoryError::new(history.line_of(at), no_pair(op))),
             }
             continue;
         };
@@ -97,7 +99,7 @@ pub(super) fn check_each_key(
     for (at, op) in ops(history) {
         keys.entry(key_of(op)).or_default().push(at as u32);
     }
-    let mut all = ModelVerdict::valid(model);
+    let mut all = ModelVerdict::of(model);
     let (mut failed, mut unknown) = (Vec::new(), Vec::new());
     let mut is_linearizable = true;
     for (key, positions) in &keys {
@@ -105,20 +107,20 @@ pub(super) fn check_each_key(
         let name = key.clone().unwrap_or_else(|| "none".to_owned());
         is_linearizable &= verdict.level == Level::Linearizable;
         all.refutable_reads += verdict.refutable_reads;
-        all.counts.add(verdict.counts);
-        for note in verdict.detail.notes {
+        for note in &verdict.notes {
             all.notes.push(format!("key {name}: {note}"));
         }
-        match verdict.valid {
+        match verdict.valid() {
             Validity::Valid => {}
             Validity::Invalid => failed.push(name),
             Validity::Unknown => {
-                let reason = verdict.reason.unwrap_or_default();
+                let reason = verdict.reason().unwrap_or_default();
                 unknown.push(format!("key {name}: {reason}"));
             }
         }
+        all.counts.add(verdict.counts);
         for finding in verdict.findings {
-            all.add_violation(finding.with_key(key.as_deref().unwrap_or_default()));
+            all.add(finding.with_key(key.as_deref().unwrap_or_default()));
         }
     }
     if let Some(first) = unknown.first() {
@@ -128,7 +130,7 @@ pub(super) fn check_each_key(
         };
         all.add_not_tested(reason);
     }
-    if is_linearizable && all.valid == Validity::Valid {
+    if is_linearizable && all.valid() == Validity::Valid {
         all.level = Level::Linearizable;
     }
     all.counts.insert("keys_count", keys.len() as u64);

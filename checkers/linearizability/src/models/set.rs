@@ -9,8 +9,7 @@ use plimsoll_checkers_core::history::{History, HistoryError, Model, OpType};
 use plimsoll_checkers_core::verdict::ModelVerdict;
 
 use super::client_ops::{
-    Multiset, add, intersect, is_ok, list, minus, name, ops, require_known_ops, size,
-    to_json_array, value,
+    Multiset, add, intersect, list, minus, name, ops, require_known_ops, size, to_json_array, value,
 };
 
 pub(super) fn check(history: &History) -> Result<ModelVerdict, HistoryError> {
@@ -25,7 +24,7 @@ pub(super) fn check(history: &History) -> Result<ModelVerdict, HistoryError> {
                 acked_at.entry(name(&value(op))).or_insert(position);
                 add(&mut added, &value(op));
             }
-            _ if is_ok(op, "read") => {
+            ("read", OpType::Ok) => {
                 // The final read is the one that was invoked last.
                 let began = history.partner(position).unwrap_or(position);
                 last_read = last_read.max(Some((began, position)));
@@ -36,7 +35,7 @@ pub(super) fn check(history: &History) -> Result<ModelVerdict, HistoryError> {
     // Adding an element more than once has no further effect.
     let once = |set: Multiset| -> Multiset { set.into_keys().map(|name| (name, 1)).collect() };
     let (attempts, added) = (once(attempts), once(added));
-    let mut verdict = ModelVerdict::valid(Model::Set);
+    let mut verdict = ModelVerdict::of(Model::Set);
     verdict.counts.insert("attempt_count", size(&attempts));
     verdict.counts.insert("acknowledged_count", size(&added));
     let Some((began, read)) = last_read else {
@@ -62,11 +61,11 @@ pub(super) fn check(history: &History) -> Result<ModelVerdict, HistoryError> {
         let at = acked_at.get(name).copied();
         let message =
             format!("Element {name} was acknowledged, but is missing from the final read.");
-        verdict.add_violation(anomaly(history, Anomaly::LostWrite, at, read, message));
+        verdict.add(anomaly(history, Anomaly::LostWrite, at, read, message));
     }
     for name in unexpected.keys() {
         let message = format!("The final read contains {name}, which was never added.");
-        verdict.add_violation(anomaly(history, Anomaly::PhantomRead, None, read, message));
+        verdict.add(anomaly(history, Anomaly::PhantomRead, None, read, message));
     }
     let recovered = minus(&ok, &added);
     for (count, name, set) in [

@@ -12,8 +12,7 @@ use plimsoll_checkers_core::history::{History, HistoryError, Model, OpType};
 use plimsoll_checkers_core::verdict::ModelVerdict;
 
 use super::client_ops::{
-    Multiset, add, intersect, is_ok, list, minus, name, ops, require_known_ops, size,
-    to_json_array, value,
+    Multiset, add, intersect, list, minus, name, ops, require_known_ops, size, to_json_array, value,
 };
 
 #[derive(Default)]
@@ -43,9 +42,9 @@ pub(super) fn check(history: &History) -> Result<ModelVerdict, HistoryError> {
     let duplicated = minus(&minus(&summary.dequeued, &summary.attempts), &unexpected);
     let lost = minus(&summary.enqueued, &summary.dequeued);
     let recovered = minus(&ok, &summary.enqueued);
-    let mut verdict = ModelVerdict::valid(Model::TotalQueue);
+    let mut verdict = ModelVerdict::of(Model::TotalQueue);
     for name in unexpected.keys() {
-        verdict.add_violation(unexpected_element(history, &summary, name));
+        verdict.add(unexpected_element(history, &summary, name));
     }
     let taken = match summary.open_drains {
         0 => summary.open_dequeues,
@@ -53,7 +52,7 @@ pub(super) fn check(history: &History) -> Result<ModelVerdict, HistoryError> {
     };
     if size(&lost) > taken {
         for name in lost.keys() {
-            verdict.add_violation(lost_element(history, &summary, name));
+            verdict.add(lost_element(history, &summary, name));
         }
     } else if !lost.is_empty() {
         verdict.add_not_tested(format!(
@@ -99,12 +98,11 @@ fn summarize(history: &History) -> Result<QueueSummary, HistoryError> {
             }
             _ => {}
         }
-        let taken = match () {
+        let taken = match (op.f.as_str(), op.kind) {
             // A null result means that the queue was empty.
-            () if is_ok(op, "dequeue") && value(op).is_null() => continue,
-            () if is_ok(op, "dequeue") => vec![value(op)],
-            () if is_ok(op, "drain") => list(history, position)?,
-            () => continue,
+            ("dequeue", OpType::Ok) if !value(op).is_null() => vec![value(op)],
+            ("drain", OpType::Ok) => list(history, position)?,
+            _ => continue,
         };
         summary.last_dequeue = Some(position);
         for element in taken {

@@ -7,17 +7,17 @@ use plimsoll_checkers_core::history::{History, HistoryError, Model, OpType};
 use plimsoll_checkers_core::verdict::ModelVerdict;
 use serde_json::{Value as Json, json};
 
-use super::client_ops::{is_ok, name, ops, require_known_ops, value};
+use super::client_ops::{name, ops, require_known_ops, value};
 
 pub(super) fn check(history: &History) -> Result<ModelVerdict, HistoryError> {
     require_known_ops(history, Model::UniqueIds)?;
-    let mut verdict = ModelVerdict::valid(Model::UniqueIds);
+    let mut verdict = ModelVerdict::of(Model::UniqueIds);
     let mut positions_by_id: BTreeMap<String, Vec<usize>> = BTreeMap::new();
     let mut order: Vec<Json> = Vec::new();
     let mut attempted = 0;
     for (position, op) in ops(history) {
         attempted += u64::from(op.kind == OpType::Invoke);
-        if is_ok(op, "generate") {
+        if op.f == "generate" && op.kind == OpType::Ok {
             let id = value(op);
             positions_by_id.entry(name(&id)).or_default().push(position);
             order.push(id);
@@ -29,7 +29,7 @@ pub(super) fn check(history: &History) -> Result<ModelVerdict, HistoryError> {
             // Strip the quotes of string IDs for use as JSON keys.
             let key = id.trim_matches('"').to_owned();
             duplicated.insert(key, json!(positions.len()));
-            verdict.add_violation(duplicate(history, id, positions));
+            verdict.add(duplicate(history, id, positions));
         }
     }
     let counts = [

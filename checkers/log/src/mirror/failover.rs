@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use plimsoll_checkers_core::cause::Component;
-use plimsoll_checkers_core::finding::{Anomaly, Finding};
+use plimsoll_checkers_core::finding::{Anomaly, Finding, Recommendation};
 use plimsoll_checkers_core::history::Op;
 use plimsoll_checkers_core::history::mirror::{GroupResumed, Offsets};
 use plimsoll_checkers_core::verdict::ModelVerdict;
@@ -15,7 +15,8 @@ use super::records;
 /// Returns the time from the primary's last acknowledgment until every partition of the backup had
 /// taken a write.
 pub(super) fn writes_resumed_ms(facts: &Facts<'_>) -> Option<u64> {
-    since_last_ack_ms(facts, facts.writes.last()?.0)
+    let (last_write, _) = facts.writes.last()?;
+    since_last_ack_ms(facts, last_write)
 }
 
 fn since_last_ack_ms(facts: &Facts<'_>, event: &Op) -> Option<u64> {
@@ -107,4 +108,5 @@ fn finding(facts: &Facts<'_>, moved: &Op, key: &str, offset: i64, count: u64) ->
     Finding::from_events(Anomaly::SkippedRecord, message, [moved])
         .with_key(key)
         .caused_by(Component::Application, "The mirror translated this offset.")
+        .with_recommendation(Recommendation::AvoidTranslatedOffsets)
 }

@@ -14,13 +14,14 @@ mod search;
 
 use plimsoll_checkers_core::finding::Anomaly;
 use plimsoll_checkers_core::history::{History, HistoryError, Model};
-use plimsoll_checkers_core::verdict::{Level, ModelVerdict};
+use plimsoll_checkers_core::verdict::{Level, ModelVerdict, Validity};
 
 use self::parse::Queue;
 use super::ModelOptions;
 use super::client_ops::require_known_ops;
 use super::counterexample::Counterexample;
 use crate::search::register::NEVER;
+use crate::search::sequential::Span;
 
 pub(super) fn check(
     history: &History,
@@ -28,19 +29,17 @@ pub(super) fn check(
 ) -> Result<ModelVerdict, HistoryError> {
     require_known_ops(history, Model::Queue)?;
     let queue = parse::read(history)?;
-    let mut verdict = ModelVerdict::valid(Model::Queue);
+    let mut verdict = ModelVerdict::of(Model::Queue);
     verdict.counts.extend(queue.counts());
     verdict.refutable_reads = queue.dequeues() as u64;
     for violation in unwritten_values(&queue) {
-        verdict.add_violation(violation.into_finding(history));
+        verdict.add(violation.into_finding(history));
     }
     if verdict.findings.is_empty() {
         check_order(history, &queue, options, &mut verdict);
     }
-    verdict.level = match verdict.valid {
-        plimsoll_checkers_core::verdict::Validity::Valid if verdict.refutable_reads > 0 => {
-            Level::Linearizable
-        }
+    verdict.level = match verdict.valid() {
+        Validity::Valid if verdict.refutable_reads > 0 => Level::Linearizable,
         _ => Level::Unknown,
     };
     Ok(verdict)
@@ -56,7 +55,7 @@ fn check_order(
     if both && !queue.repeats {
         // Violations among acknowledged ops can be found without a search.
         for violation in order::violations(queue) {
-            verdict.add_violation(violation.into_finding(history));
+            verdict.add(violation.into_finding(history));
         }
         if !verdict.findings.is_empty() {
             return;
@@ -69,7 +68,7 @@ fn check_order(
                 let message = "The history up to this op has no linearization.";
                 let violation =
                     Counterexample::new(Anomaly::NotLinearizable, vec![at], message.to_owned());
-                verdict.add_violation(violation.into_finding(history));
+                verdict.add(violation.into_finding(history));
             }
             search::SearchOutcome::OutOfBudget { steps } => {
                 verdict.add_not_tested(format!("the search budget ran out after {steps} steps"))
@@ -82,7 +81,7 @@ fn check_order(
     violations.extend(order::missing(queue));
     violations.extend(empties::covered(queue));
     for violation in violations {
-        verdict.add_violation(violation.into_finding(history));
+        verdict.add(violation.into_finding(history));
     }
 }
 
@@ -90,7 +89,7 @@ fn check_order(
 fn unwritten_values(queue: &Queue) -> Vec<Counterexample> {
     let mut violations = Vec::new();
     for element in &queue.elements {
-        let Some(&(_, ret)) = element.dequeues.first() else {
+        let Some(Span { ret, .. }) = element.dequeue() else {
             continue;
         };
         let name = &element.name;
@@ -105,14 +104,14 @@ fn unwritten_values(queue: &Queue) -> Vec<Counterexample> {
                 vec![element.failed, ret],
                 message,
             ));
-        } else if !queue.repeats && ret < element.enqueues[0].0 {
+        } else if !queue.repeats && ret < element.enqueues[0].inv {
             let message = format!("Element {name} was dequeued before its enqueue began.");
-            let ops = vec![ret, element.enqueues[0].0];
+            let ops = vec![ret, element.enqueues[0].inv];
             violations.push(Counterexample::new(Anomaly::PhantomRead, ops, message));
         }
         if element.dequeues.len() > element.enqueues.len().max(1) {
             let message = format!("Element {name} was dequeued more often than it was enqueued.");
-            let taken = element.dequeues.iter().map(|dequeue| dequeue.1).collect();
+            let taken = element.dequeues.iter().map(|dequeue| dequeue.ret).collect();
             violations.push(Counterexample::new(Anomaly::Duplicate, taken, message));
         }
     }

@@ -18,7 +18,7 @@ use plimsoll_checkers_core::verdict::{Level, ModelVerdict};
 use serde_json::{Value as Json, json};
 
 use self::element::{Element, Outcome};
-use super::client_ops::{is_ok, list, name, ops, require_known_ops, value};
+use super::client_ops::{list, name, ops, require_known_ops, value};
 
 /// The number of stale elements that are reported in detail.
 const WORST_STALE: usize = 8;
@@ -30,7 +30,7 @@ pub(super) fn check(history: &History) -> Result<ModelVerdict, HistoryError> {
         match (op.f.as_str(), op.kind) {
             ("add", OpType::Invoke) => tracker.add(value(op)),
             ("add", OpType::Ok) => tracker.acknowledge(&value(op), position),
-            _ if is_ok(op, "read") => tracker.read(history, position)?,
+            ("read", OpType::Ok) => tracker.read(history, position)?,
             _ => {}
         }
     }
@@ -69,11 +69,11 @@ impl SetTracker {
         }
         for (element, &count) in &contents {
             if count > 1 {
-                let seen = self
+                let (most, _) = self
                     .duplicated
                     .entry(element.clone())
                     .or_insert((count, position));
-                seen.0 = seen.0.max(count);
+                *most = count.max(*most);
             }
             if !self.by_name.contains_key(element) {
                 self.unexpected.entry(element.clone()).or_insert(position);
@@ -91,7 +91,7 @@ impl SetTracker {
     }
 
     fn verdict(self, history: &History) -> ModelVerdict {
-        let mut verdict = ModelVerdict::valid(Model::SetFull);
+        let mut verdict = ModelVerdict::of(Model::SetFull);
         let all: Vec<(&Element, Outcome)> = self
             .elements
             .iter()
@@ -105,7 +105,7 @@ impl SetTracker {
         let never_read = select(|outcome| matches!(outcome, Outcome::NeverRead));
         let mut stale = select(|outcome| matches!(outcome, Outcome::Stable { latency_ms: 1.. }));
         for (element, _) in &lost {
-            verdict.add_violation(element.lost(history));
+            verdict.add(element.lost(history));
         }
         self.report_invalid_reads(history, &mut verdict);
         let unread = never_read
@@ -169,11 +169,11 @@ impl SetTracker {
         };
         for (name, (count, position)) in &self.duplicated {
             let message = format!("A read contains {name} {count} times.");
-            verdict.add_violation(read_anomaly(Anomaly::Duplicate, *position, message));
+            verdict.add(read_anomaly(Anomaly::Duplicate, *position, message));
         }
         for (name, position) in &self.unexpected {
             let message = format!("A read contains {name}, but no add of it had been invoked.");
-            verdict.add_violation(read_anomaly(Anomaly::PhantomRead, *position, message));
+            verdict.add(read_anomaly(Anomaly::PhantomRead, *position, message));
         }
     }
 }

@@ -31,7 +31,7 @@ pub(super) fn check(
 ) -> Result<ModelVerdict, HistoryError> {
     require_known_ops(history, Model::VersionedRegister)?;
     let initial = options.initial.clone().unwrap_or(Json::Null);
-    let mut verdict = ModelVerdict::valid(Model::VersionedRegister);
+    let mut verdict = ModelVerdict::of(Model::VersionedRegister);
     let subhistories = parse::read(history)?;
     verdict
         .counts
@@ -39,7 +39,7 @@ pub(super) fn check(
     for subhistory in &subhistories {
         check_key(history, subhistory, &initial, &mut verdict);
     }
-    verdict.level = match verdict.valid {
+    verdict.level = match verdict.valid() {
         Validity::Valid if verdict.refutable_reads > 0 => Level::Linearizable,
         _ => Level::Unknown,
     };
@@ -64,7 +64,7 @@ fn check_key(
         }
     }
     for violation in violations {
-        verdict.add_violation(Finding {
+        verdict.add(Finding {
             key: subhistory.key.clone().unwrap_or_default(),
             ..violation.into_finding(history)
         });
@@ -123,7 +123,7 @@ impl Revisions {
             let entry = Entry {
                 value: write.value.clone(),
                 write: index,
-                observation: write.span.1,
+                observation: write.span.ret,
                 ambiguous: false,
             };
             if let Some(other) = self.entries.get(&revision) {
@@ -145,7 +145,7 @@ impl Revisions {
             let observation = Entry {
                 value: read.value.clone(),
                 write: NEVER,
-                observation: read.span.1,
+                observation: read.span.ret,
                 ambiguous: false,
             };
             match self.entries.get(&read.revision) {
@@ -257,7 +257,7 @@ fn unwritten_value(revision: u64, entry: &Entry, writes: &[Write]) -> Counterexa
     Counterexample {
         kind,
         ops: vec![
-            failed.map_or(NEVER, |write| write.span.1),
+            failed.map_or(NEVER, |write| write.span.ret),
             entry.observation,
         ],
         message: format!(

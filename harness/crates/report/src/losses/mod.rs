@@ -100,14 +100,17 @@ impl LossReport {
             report.narrative = narrative::with_loss(&verdict.measures);
             return report;
         }
-        report.smallest_isr = smallest_isr(&events.leaders);
+        report.smallest_isr = smallest_isr(&events.timeline.leaders);
         report.recoveries = recovery::measure(history, events, verdict);
         report.by_kind = recovery::by_kind(&report.recoveries);
         report.uninjected = uninjected_faults(history, events);
         report.disks = disks.map(|disks| DiskAnalysis::new(history, verdict, disks));
         report.observed_changes = is_external(history).then(|| changes::observed(events));
-        let watched = report.observed_changes.as_deref();
-        let watched = watched.filter(|_| events.faults.is_empty());
+        let watched = if events.faults.is_empty() {
+            report.observed_changes.as_deref()
+        } else {
+            None
+        };
         let measures = &verdict.measures;
         report.narrative = match (watched, lost.is_empty()) {
             (Some(all), true) => {

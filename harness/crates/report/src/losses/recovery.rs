@@ -70,7 +70,9 @@ impl DurationSummary {
 
     /// Formats the summary as "2.5 s (max 4.0 s; 2 of 3)", omitting the redundant parts.
     pub fn describe(self, faults: u64, format: fn(u64) -> String) -> String {
-        let (measured, median, max) = (self.measured, format(self.median), format(self.max));
+        let measured = self.measured;
+        let median = format(self.median);
+        let max = format(self.max);
         let max = text_if(max != median, format!("max {max}"));
         let coverage = text_if(measured != faults, format!("{measured} of {faults}"));
         let notes = join([max, coverage], "; ");
@@ -108,7 +110,7 @@ pub(super) fn measure(
     events: &RunEvents<'_>,
     verdict: &LogVerdict,
 ) -> Vec<Recovery> {
-    let leaders = &events.leaders;
+    let leaders = &events.timeline.leaders;
     let replicas = replication_factor(history, leaders);
     let faults = &verdict.measures.fault_windows;
     let starts = Vec::from_iter(events.all::<NodeStart>());

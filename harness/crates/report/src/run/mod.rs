@@ -17,7 +17,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use plimsoll_checkers::history::{ChangedTimer, History};
-use plimsoll_checkers::{AnyVerdict, SiteMeasures};
+use plimsoll_checkers::{AnyVerdict, SiteMeasures, Timeline};
 use serde::Serialize;
 use thiserror::Error;
 
@@ -94,7 +94,7 @@ impl<'h> RunReport<'h> {
         let (losses, sites) = match &verdict {
             AnyVerdict::Log(log) => (
                 LossReport::new(history, &events, log, meta.disks.as_ref()),
-                SiteMeasures::measure(history),
+                SiteMeasures::measure(history, &events.timeline),
             ),
             _ => Default::default(),
         };
@@ -112,6 +112,11 @@ impl<'h> RunReport<'h> {
     /// Returns the verdict.
     pub fn verdict(&self) -> &AnyVerdict {
         &self.verdict
+    }
+
+    /// Returns the timeline of the history, so that other measurements need not index it again.
+    pub fn timeline(&self) -> &Timeline {
+        &self.events.timeline
     }
 
     /// Returns the verdict as JSON, without a trailing newline.
