@@ -168,7 +168,10 @@ impl Report {
             monotonic_offset_ms: self.monotonic_offset_ns.load(SeqCst) / NS_PER_MS,
             rate_per_mille: (rate * TRUE_RATE as f64).round() as u32,
         };
-        (self.pid.load(SeqCst) == pid).then_some((i32::try_from(pid).ok()?, reading))
+        if self.pid.load(SeqCst) != pid {
+            return None;
+        }
+        Some((i32::try_from(pid).ok()?, reading))
     }
 }
 

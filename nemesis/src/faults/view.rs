@@ -141,7 +141,10 @@ impl ClusterView {
                 .any(|node| self.voters.contains(node))
         };
         let position = self.partitions.values().position(has_voting_leader)?;
-        (position > 0).then(|| self.partitions.keys().nth(position))?
+        if position == 0 {
+            return None;
+        }
+        self.partitions.keys().nth(position)
     }
 }
 

@@ -23,7 +23,10 @@ impl LinkMap {
         let nodes = LinkMap::from_nodes(namespaces.map(|netns| (netns, ports.clone()))).nodes;
         let clients = nodes
             .keys()
-            .filter_map(|node| Some((node.clone(), nodes.get(&pinned_netns(node))?.0)))
+            .filter_map(|node| {
+                let (addr, _) = nodes.get(&pinned_netns(node))?;
+                Some((node.clone(), *addr))
+            })
             .collect();
         LinkMap { nodes, clients }
     }

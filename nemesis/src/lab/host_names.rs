@@ -26,7 +26,11 @@ pub(super) fn publish(nodes: &[(&str, Ipv4Addr)]) -> io::Result<()> {
 
 /// A resolver may return every matching line, so the machine's own `n1` must not remain.
 fn hosts_file(nodes: &[(&str, Ipv4Addr)], inherited: &str) -> String {
-    let is_node = |word: &str| nodes.iter().any(|node| node.0.eq_ignore_ascii_case(word));
+    let is_node = |word: &str| {
+        nodes
+            .iter()
+            .any(|(name, _)| name.eq_ignore_ascii_case(word))
+    };
     let kept = inherited.lines().filter_map(|line| {
         let words = line.split('#').next()?.split_whitespace();
         let words = Vec::from_iter(words.filter(|word| !is_node(word)));

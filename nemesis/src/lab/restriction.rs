@@ -128,23 +128,32 @@ impl Host {
     /// Returns the restriction that explains `errno`, if any does. `is_clone` says whether the
     /// namespaces could not be created, rather than not be used.
     pub fn explain(self, errno: Errno, is_clone: bool) -> Option<Restriction> {
+        if errno == Errno::ENOSPC && is_clone {
+            return Some(Restriction::Limit(self.zero_limit.unwrap_or(LIMITS[0])));
+        }
+        if !matches!(errno, Errno::EPERM | Errno::EACCES) {
+            return None;
+        }
         let is_user = !self.is_root;
-        Some(match errno {
-            Errno::ENOSPC if is_clone => Restriction::Limit(self.zero_limit.unwrap_or(LIMITS[0])),
-            _ if !matches!(errno, Errno::EPERM | Errno::EACCES) => return None,
-            _ if is_user && is_clone && self.forbids_unprivileged_clone => {
-                Restriction::UnprivilegedClone
-            }
-            _ if self.is_pod => Restriction::Pod,
+        // Several restrictions can be in force, so the most specific one comes first.
+        if is_user && is_clone && self.forbids_unprivileged_clone {
+            Some(Restriction::UnprivilegedClone)
+        } else if self.is_pod {
+            Some(Restriction::Pod)
+        } else if is_user && !is_clone && self.has_apparmor_restriction {
             // AppArmor lets `clone` succeed.
-            _ if is_user && !is_clone && self.has_apparmor_restriction => Restriction::AppArmor,
-            _ if self.is_container => Restriction::Container {
+            Some(Restriction::AppArmor)
+        } else if self.is_container {
+            Some(Restriction::Container {
                 is_root: self.is_root,
-            },
-            _ if self.has_seccomp_filter && is_clone => Restriction::Seccomp,
-            _ if self.is_root => Restriction::Capabilities,
-            _ => return None,
-        })
+            })
+        } else if self.has_seccomp_filter && is_clone {
+            Some(Restriction::Seccomp)
+        } else if self.is_root {
+            Some(Restriction::Capabilities)
+        } else {
+            None
+        }
     }
 }
 

@@ -59,11 +59,14 @@ impl Model {
             Some(file) => file.metadata()?,
             None => self.inodes.path(ino)?.symlink_metadata()?,
         };
-        let nlink = match inode.removed_links().count() as u64 {
+        let removed = inode.removed_links().count() as u64;
+        let nlink = if ino == ROOT {
             // The undo directory does not count. On btrfs, directories always have one link.
-            _ if ino == ROOT => metadata.nlink().saturating_sub(1).max(1),
-            1.. if inode.is_dir => 0,
-            removed => metadata.nlink().saturating_sub(removed),
+            metadata.nlink().saturating_sub(1).max(1)
+        } else if inode.is_dir && removed > 0 {
+            0
+        } else {
+            metadata.nlink().saturating_sub(removed)
         };
         Ok(Stat {
             ino,
@@ -161,15 +164,13 @@ impl Model {
 
     pub fn exchange(&mut self, first: &Link, second: &Link) -> io::Result<()> {
         let (first_ino, second_ino) = (self.resolve(first)?, self.resolve(second)?);
-        let paths = (
-            self.inodes.link_path(first)?,
-            self.inodes.link_path(second)?,
-        );
-        journal::exchange(&paths.0, &paths.1)?;
+        let first_path = self.inodes.link_path(first)?;
+        let second_path = self.inodes.link_path(second)?;
+        journal::exchange(&first_path, &second_path)?;
         self.inodes.relink(first_ino, first, second)?;
         self.inodes.relink(second_ino, second, first)?;
         let changed = [first.parent, second.parent, first_ino, second_ino];
-        self.log(&changed, [Change::Exchange(paths.0, paths.1)])
+        self.log(&changed, [Change::Exchange(first_path, second_path)])
     }
 
     pub fn set_permissions(
@@ -222,10 +223,11 @@ impl Model {
     }
 
     fn move_entry(&mut self, ino: Ino, from: &Link, to: &Link) -> io::Result<(PathBuf, PathBuf)> {
-        let paths = (self.inodes.link_path(from)?, self.inodes.link_path(to)?);
-        fs::rename(&paths.0, &paths.1)?;
+        let old_path = self.inodes.link_path(from)?;
+        let new_path = self.inodes.link_path(to)?;
+        fs::rename(&old_path, &new_path)?;
         self.inodes.relink(ino, from, to)?;
-        Ok(paths)
+        Ok((old_path, new_path))
     }
 
     fn move_to_undo_dir(&mut self, ino: Ino, link: &Link) -> io::Result<Change> {

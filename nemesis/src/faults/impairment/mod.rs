@@ -83,11 +83,13 @@ impl Impairment {
 
     /// Returns the corresponding fault kind.
     pub fn kind(&self) -> FaultKind {
-        self.parts().0
+        let (kind, _) = self.parts();
+        kind
     }
 
     pub(crate) fn behavior(&self) -> &dyn Behavior {
-        self.parts().1
+        let (_, behavior) = self.parts();
+        behavior
     }
 
     /// Returns the strengths that random schedules use. Empty if `kind` is not an impairment.

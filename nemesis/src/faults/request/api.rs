@@ -3,7 +3,6 @@
 use std::fmt;
 use std::str::FromStr;
 
-use serde::de::value::{Error, StrDeserializer};
 use serde::{Deserialize, Serialize};
 
 /// An API that producers or consumers use. The discriminant is its API key.
@@ -249,8 +248,11 @@ impl FromStr for Api {
     type Err = String;
 
     fn from_str(name: &str) -> Result<Self, String> {
-        Self::deserialize(StrDeserializer::<Error>::new(name))
-            .map_err(|error| error.to_string().replacen("variant", "API", 1))
+        let api = Self::ALL.into_iter().find(|api| api.to_string() == name);
+        api.ok_or_else(|| {
+            let known = Self::ALL.map(|api| format!("`{api}`")).join(", ");
+            format!("unknown API `{name}`, expected one of {known}")
+        })
     }
 }
 

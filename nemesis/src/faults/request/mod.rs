@@ -102,9 +102,11 @@ impl RequestFault {
 
     /// Returns the APIs to select. The default is commits for a kill, and otherwise all writes.
     pub fn selected_apis(&self) -> Vec<Api> {
+        if !self.apis.is_empty() {
+            return self.apis.clone();
+        }
         let writes = OTHER_WRITES.into_iter().chain(COMMITS);
         match self.action {
-            _ if !self.apis.is_empty() => self.apis.clone(),
             RequestAction::KillClient => COMMITS.into(),
             RequestAction::RejectRequest => vec![Api::Produce],
             RequestAction::StaleMetadata => vec![Api::Metadata],
