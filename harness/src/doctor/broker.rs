@@ -31,7 +31,7 @@ async fn query(name: &str, addr: SocketAddr) -> anyhow::Result<Exit> {
         topic: PLACEHOLDER_TOPIC.to_owned(),
         ..ConnectionContext::default()
     });
-    let mut connection = Connection::new(wiring, 0, 0);
+    let mut connection = Connection::new(wiring, 0);
     let offer = match connection.api_versions(TIMEOUT).await {
         Ok(offer) => offer,
         Err(reason) => bail!("{name} ({addr}) does not respond to Kafka requests: {reason}"),

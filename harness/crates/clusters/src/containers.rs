@@ -97,9 +97,9 @@ fn discovered_capabilities(spec: &RunSpec, compose: &ComposeCluster) -> Capabili
             "only network partitions reach the pinned clients of containers; remove client-placement",
         );
     }
-    let advise = |reason| format!("{reason}; change the compose file to include this fault");
+    let with_hint = |reason| format!("{reason}; change the compose file to include this fault");
     if !spares_nodes && let Some(reason) = compose.topology.volatile_storage() {
-        cluster.refuse_faults(FaultKind::stops_node, advise(reason));
+        cluster.refuse_faults(FaultKind::stops_node, with_hint(reason));
     }
     if compose.dependencies.is_empty() {
         let reason = "the application's service names no other running service; list any that it uses in depends_on";
@@ -107,7 +107,7 @@ fn discovered_capabilities(spec: &RunSpec, compose: &ComposeCluster) -> Capabili
         cluster.inapplicable_faults = FaultKind::affects_dependency;
     }
     if let Some(reason) = compose.topology.network_bypass() {
-        cluster.refuse_faults(FaultKind::affects_links, advise(reason));
+        cluster.refuse_faults(FaultKind::affects_links, with_hint(reason));
     }
     cluster
 }
@@ -196,10 +196,7 @@ pub fn open(request: OpenRequest<'_>) -> anyhow::Result<Opened> {
         &ClusterOptions {
             variables: &variables(options),
             overrides: &overrides,
-            security: security
-                .transpose()
-                .map_err(UsageError)?
-                .unwrap_or_default(),
+            security: security.transpose()?.unwrap_or_default(),
             service: options.app_service.as_deref().map(|name| AppService {
                 name,
                 instances: options.instance_count().unwrap_or(0),
@@ -229,7 +226,7 @@ pub fn open(request: OpenRequest<'_>) -> anyhow::Result<Opened> {
             compose
                 .dependencies
                 .iter()
-                .map(|dependency| dependency.0.clone()),
+                .map(|(service, _)| service.clone()),
         ),
         ..ClusterInfo::new(system, compose.layout(), "container network", capabilities)
     };
@@ -299,11 +296,8 @@ impl Cluster for Containers {
     fn adapt(&self, effective: &mut Effective<'_>) -> anyhow::Result<()> {
         let (spec, options, layout) = (effective.spec, &mut effective.options, &self.info.layout);
         let brokers = u16::try_from(layout.nodes.iter().filter(|node| node.is_broker).count())?;
-        let mismatch = |advice| {
-            UsageError(format!(
-                "the compose file has {brokers} broker(s); {advice}"
-            ))
-        };
+        let mismatch =
+            |hint| UsageError(format!("the compose file has {brokers} broker(s); {hint}"));
         if spec.given().contains(Key::Nodes) && options.nodes != brokers {
             bail!(mismatch("omit --nodes"));
         }

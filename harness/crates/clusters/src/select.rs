@@ -45,12 +45,16 @@ const EXCLUSIVE: [(&[Key], &[Kind], &str); 4] = [
 
 impl Kind {
     fn of(options: &Options) -> Kind {
-        match options.system.compose_file() {
-            _ if options.bootstrap_server.is_some() => Kind::Existing,
-            _ if options.simulate => Kind::Simulator,
-            _ if options.system == SystemChoice::EXISTING => Kind::Existing,
-            Some(_) => Kind::Containers,
-            None => Kind::Processes,
+        if options.bootstrap_server.is_some() {
+            Kind::Existing
+        } else if options.simulate {
+            Kind::Simulator
+        } else if options.system == SystemChoice::EXISTING {
+            Kind::Existing
+        } else if options.system.compose_file().is_some() {
+            Kind::Containers
+        } else {
+            Kind::Processes
         }
     }
 }

@@ -78,7 +78,7 @@ impl<'a> Admin<'a> {
             topic: topic.to_owned(),
             ..ConnectionContext::default()
         });
-        let connect = |node| Connection::new(Arc::clone(&shared), 0, node);
+        let connect = |node| Connection::new(Arc::clone(&shared), node);
         let connections = (0..names.len()).map(connect).collect();
         Ok(Self {
             runtime,
@@ -168,7 +168,7 @@ impl<'a> Admin<'a> {
 
     fn reconnect(&mut self) {
         for (node, connection) in self.connections.iter_mut().enumerate() {
-            *connection = Connection::new(Arc::clone(&self.shared), 0, node);
+            *connection = Connection::new(Arc::clone(&self.shared), node);
         }
     }
 

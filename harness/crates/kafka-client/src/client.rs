@@ -68,7 +68,7 @@ impl KafkaClient {
 
     /// Returns a connection that opens on first use.
     pub fn connection(&self, node: NodeIndex) -> Connection {
-        Connection::new(Arc::clone(&self.shared), 0, node)
+        Connection::new(Arc::clone(&self.shared), node)
     }
 }
 

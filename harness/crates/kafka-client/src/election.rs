@@ -31,18 +31,16 @@ impl ElectionNemesis {
 
     /// Tries the brokers in turn, because some are down, and with ZooKeeper only the controller can.
     async fn elect(&self, view: &ClusterView) -> Result<(), String> {
-        let request = Request::ForceElection(
-            view.offline_partitions()
-                .map(|partition| partition.1)
-                .collect(),
-        );
-        let (started, mut error) = (Instant::now(), String::new());
+        let partitions = view.offline_partitions().map(|(_, number)| number);
+        let request = Request::ForceElection(partitions.collect());
+        let started = Instant::now();
+        let mut error = String::new();
         let brokers =
             (0..self.client.nodes.len()).filter(|index| self.client.nodes[*index].is_broker);
-        for node in brokers
-            .cycle()
-            .take_while(|_| started.elapsed() < TIME_LIMIT)
-        {
+        for node in brokers.cycle() {
+            if started.elapsed() >= TIME_LIMIT {
+                break;
+            }
             let mut connection = self.client.connection(node);
             error = match connection.call(&request, REQUEST_TIMEOUT).await {
                 Ok(Response::Elected { code: 0 }) => return Ok(()),

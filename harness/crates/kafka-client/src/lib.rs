@@ -23,7 +23,6 @@ pub use client::KafkaClient;
 pub use connection::endpoint::Bootstrap;
 pub use connection::known_nodes::KnownNodes;
 pub use connection::security::{AclResource, Security};
-pub use connection::version_fallback::VersionFallback;
 pub use connection::{Connection, ConnectionContext};
 pub use election::ElectionNemesis;
 pub use remote::{RemoteCluster, broker_name};

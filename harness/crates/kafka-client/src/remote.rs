@@ -6,11 +6,10 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use anyhow::{Context, Result, anyhow, bail, ensure};
 use plimsoll_checkers::history::error_code::{self, UNKNOWN_TOPIC_OR_PARTITION};
-
-use plimsoll_engine::system::{Layout, NodeSpec};
-
 use plimsoll_engine::net::error::{TransportError, lost, not_sent};
+use plimsoll_engine::system::{Layout, NodeSpec};
 
 use super::admin::AdminError;
 use super::connection::directory::{Broker, Directory};
@@ -66,23 +65,23 @@ impl RemoteCluster {
         context: ConnectionContext,
     ) -> Result<RemoteCluster, AdminError> {
         let mut cluster = RemoteCluster::new(bootstrap, context);
-        block_on(cluster.discover()).map_err(AdminError::Failed)?;
+        block_on(cluster.discover()).map_err(|error| AdminError::Failed(error.to_string()))?;
         Ok(cluster)
     }
 
-    async fn discover(&mut self) -> Result<(), String> {
+    async fn discover(&mut self) -> Result<()> {
         let request = Request::Cluster { topics: false };
-        let response = self.call_any(&self.bootstrap.0, &request, "").await;
+        let response = self.call_any(&self.bootstrap.endpoints, &request, "").await;
         self.initial = cluster_metadata(response.map_err(|error| match error {
-            TransportError::Connection(_) => format!(
+            TransportError::Connection(_) => anyhow!(
                 "no bootstrap server responded ({error}); check --bootstrap-server and --command-config"
             ),
-            other => other.to_string(),
+            other => anyhow!("{other}"),
         })?)?;
         self.initial.brokers.sort_by_key(|broker| broker.id);
         for broker in &self.initial.brokers {
-            let unreachable = |reason: String| {
-                format!(
+            let unreachable = |reason: anyhow::Error| {
+                anyhow!(
                     "broker {} does not respond at the address that it advertises ({reason}); check that it is running, and that this machine can reach its advertised.listeners",
                     broker.id
                 )
@@ -90,8 +89,8 @@ impl RemoteCluster {
             let endpoint = advertised(broker).map_err(unreachable)?;
             let checked = self.call(&endpoint, &request, "").await;
             checked.map_err(|error| match error {
-                TransportError::Rejected(reason) => reason,
-                other => unreachable(other.to_string()),
+                TransportError::Rejected(reason) => anyhow!(reason),
+                other => unreachable(other.into()),
             })?;
             self.directory.set(Broker {
                 id: broker.id,
@@ -99,11 +98,11 @@ impl RemoteCluster {
                 endpoint: Some(endpoint),
             });
         }
-        if self.initial.brokers.is_empty() {
-            Err("the cluster lists no brokers; wait until it has started".to_owned())
-        } else {
-            Ok(())
-        }
+        ensure!(
+            !self.initial.brokers.is_empty(),
+            "the cluster lists no brokers; wait until it has started"
+        );
+        Ok(())
     }
 
     /// Returns the cluster's id, if it reports one.
@@ -150,7 +149,7 @@ impl RemoteCluster {
     ///
     /// # Errors
     /// If no broker responds.
-    pub fn describe(&self) -> Result<ClusterMetadata, String> {
+    pub fn describe(&self) -> Result<ClusterMetadata> {
         cluster_metadata(self.request(&self.endpoints(), &Request::Cluster { topics: true }, "")?)
     }
 
@@ -158,13 +157,13 @@ impl RemoteCluster {
     ///
     /// # Errors
     /// If no such broker responds.
-    pub fn metadata(&self, topic: &str, excluded: &[i32]) -> Result<Metadata, String> {
+    pub fn metadata(&self, topic: &str, excluded: &[i32]) -> Result<Metadata> {
         let mut brokers = self.directory.brokers();
         brokers.retain(|broker| !excluded.contains(&broker.id));
         let endpoints = Vec::from_iter(brokers.into_iter().filter_map(|broker| broker.endpoint));
         match self.request(&endpoints, &Request::Metadata, topic)? {
             Response::Metadata(metadata) => Ok(metadata),
-            _ => Err("unexpected response type".to_owned()),
+            _ => bail!("unexpected response type"),
         }
     }
 
@@ -172,7 +171,7 @@ impl RemoteCluster {
     ///
     /// # Errors
     /// The reason that it does not.
-    pub fn ping(&self, broker: &BrokerMetadata) -> Result<(), String> {
+    pub fn ping(&self, broker: &BrokerMetadata) -> Result<()> {
         let request = Request::Cluster { topics: false };
         self.request(&[advertised(broker)?], &request, "").map(drop)
     }
@@ -186,19 +185,19 @@ impl RemoteCluster {
         broker: &BrokerMetadata,
         request: &Request,
         topic: &str,
-    ) -> Result<Option<Response>, String> {
+    ) -> Result<Option<Response>> {
         block_on(async {
             match self.call(&advertised(broker)?, request, topic).await {
                 Err(TransportError::Unsupported(_)) => Ok(None),
-                result => result.map(Some).map_err(|error| error.to_string()),
+                result => result.map(Some).map_err(|error| anyhow!("{error}")),
             }
         })
     }
 
-    fn request(&self, to: &[Endpoint], request: &Request, topic: &str) -> Result<Response, String> {
+    fn request(&self, to: &[Endpoint], request: &Request, topic: &str) -> Result<Response> {
         block_on(async {
             let result = self.call_any(to, request, topic).await;
-            result.map_err(|error| error.to_string())
+            result.map_err(|error| anyhow!("{error}"))
         })
     }
 
@@ -207,8 +206,9 @@ impl RemoteCluster {
     ///
     /// # Errors
     /// If the cluster refuses, or does not confirm the deletion in time.
-    pub fn delete_topic(&self, name: &str) -> Result<(), String> {
-        let (started, mut endpoints) = (Instant::now(), self.endpoints());
+    pub fn delete_topic(&self, name: &str) -> Result<()> {
+        let started = Instant::now();
+        let mut endpoints = self.endpoints();
         block_on(async {
             loop {
                 let error = match self.call_any(&endpoints, &Request::DeleteTopic, name).await {
@@ -216,15 +216,15 @@ impl RemoteCluster {
                         code: 0 | UNKNOWN_TOPIC_OR_PARTITION,
                     }) => return Ok(()),
                     Ok(Response::TopicDeleted { code }) if NEVER_DELETED.contains(&code) => {
-                        return Err(error_code::name(code));
+                        bail!(error_code::name(code));
                     }
                     Ok(Response::TopicDeleted { code }) => error_code::name(code),
-                    Ok(_) => return Err("unexpected response type".to_owned()),
+                    Ok(_) => bail!("unexpected response type"),
                     Err(error @ TransportError::Connection(_)) => error.to_string(),
-                    Err(error) => return Err(error.to_string()),
+                    Err(error) => bail!("{error}"),
                 };
                 if started.elapsed() > DELETE_LIMIT {
-                    return Err(error);
+                    bail!(error);
                 }
                 endpoints.rotate_left(1);
                 tokio::time::sleep(DELETE_BACKOFF).await;
@@ -236,7 +236,7 @@ impl RemoteCluster {
     fn endpoints(&self) -> Vec<Endpoint> {
         let brokers = self.directory.brokers().into_iter();
         let mut endpoints = Vec::from_iter(brokers.filter_map(|broker| broker.endpoint));
-        let mut others = self.bootstrap.0.clone();
+        let mut others = self.bootstrap.endpoints.clone();
         others.retain(|endpoint| !endpoints.contains(endpoint));
         endpoints.extend(others);
         endpoints
@@ -267,9 +267,10 @@ impl RemoteCluster {
         request: &Request,
         topic: &str,
     ) -> Result<Response, TransportError> {
+        let addr = endpoint.resolve().await;
         let broker = Broker {
             id: -1,
-            addr: Some(endpoint.resolve().await.map_err(not_sent)?),
+            addr: Some(addr.map_err(|error| not_sent(error.to_string()))?),
             endpoint: Some(endpoint.clone()),
         };
         let context = ConnectionContext {
@@ -283,7 +284,7 @@ impl RemoteCluster {
             Request::Cluster { topics: true } => ALL_TOPICS_TIMEOUT,
             _ => REMOTE_TIMEOUT,
         };
-        let mut connection = Connection::new(Arc::new(context), 0, 0);
+        let mut connection = Connection::new(Arc::new(context), 0);
         let result = connection.call(request, timeout).await;
         result.map_err(|error| match error {
             TransportError::Connection(_) => lost(format!("{endpoint}: {error}")),
@@ -292,22 +293,22 @@ impl RemoteCluster {
     }
 }
 
-fn advertised(broker: &BrokerMetadata) -> Result<Endpoint, String> {
-    Endpoint::of(broker).ok_or_else(|| format!("{} is not a port", broker.port))
+fn advertised(broker: &BrokerMetadata) -> Result<Endpoint> {
+    Endpoint::of(broker).with_context(|| format!("{} is not a port", broker.port))
 }
 
-fn cluster_metadata(response: Response) -> Result<ClusterMetadata, String> {
+fn cluster_metadata(response: Response) -> Result<ClusterMetadata> {
     match response {
         Response::Cluster(metadata) => Ok(metadata),
-        _ => Err("unexpected response type".to_owned()),
+        _ => bail!("unexpected response type"),
     }
 }
 
-fn block_on<T>(future: impl Future<Output = Result<T, String>>) -> Result<T, String> {
+fn block_on<T>(future: impl Future<Output = Result<T>>) -> Result<T> {
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
-        .map_err(|error| format!("cannot start the async runtime: {error}"))?;
+        .map_err(|error| anyhow!("cannot start the async runtime: {error}"))?;
     let result = runtime.block_on(future);
     // Dropping the runtime would wait for a name lookup that has timed out.
     runtime.shutdown_background();

@@ -70,14 +70,14 @@ pub async fn write_frame(to: &mut (impl AsyncWrite + Unpin), frame: &[u8]) -> io
 }
 
 /// Returns the body of a response, unless it cannot be decoded.
-pub fn decode<R: Decodable + HeaderVersion>(frame: &Bytes, version: i16) -> Option<R> {
+pub(crate) fn decode<R: Decodable + HeaderVersion>(frame: &Bytes, version: i16) -> Option<R> {
     let mut body = Untrusted::new(frame);
     ResponseHeader::decode(&mut body, R::header_version(version)).ok()?;
     R::decode(&mut body, version).ok()
 }
 
 /// Returns the response with this `correlation` id and `body`, unless `version` cannot express it.
-pub fn encode<R: Encodable + HeaderVersion>(
+pub(crate) fn encode<R: Encodable + HeaderVersion>(
     correlation: i32,
     version: i16,
     body: &R,
@@ -90,7 +90,7 @@ pub fn encode<R: Encodable + HeaderVersion>(
 }
 
 /// Returns a response after `change`, or `None` if it cannot be decoded or `change` returns false.
-pub fn edit<R: Decodable + Encodable + HeaderVersion>(
+pub(crate) fn edit<R: Decodable + Encodable + HeaderVersion>(
     frame: &Bytes,
     version: i16,
     change: impl FnOnce(&mut R) -> bool,

@@ -33,7 +33,9 @@ const VARIABLE: &str = "PLIMSOLL_LAB_LISTENERS";
 static INHERITED: Mutex<Option<HostPorts>> = Mutex::new(None);
 
 /// Listening sockets on the host's loopback interface.
-pub struct HostPorts(Vec<TcpListener>);
+pub struct HostPorts {
+    listeners: Vec<TcpListener>,
+}
 
 impl HostPorts {
     /// Binds `count` free ports.
@@ -42,7 +44,9 @@ impl HostPorts {
     /// If a socket cannot be bound.
     pub fn bind(count: usize) -> io::Result<Self> {
         let listeners = (0..count).map(|_| socket::listen((Ipv4Addr::LOCALHOST, 0).into()));
-        listeners.collect::<Result<_, _>>().map(Self)
+        Ok(Self {
+            listeners: listeners.collect::<Result<_, _>>()?,
+        })
     }
 
     /// Lets child processes inherit the sockets, and returns the variable by which a lab finds them.
@@ -52,7 +56,7 @@ impl HostPorts {
     pub fn share(&self) -> io::Result<(OsString, OsString)> {
         self.set_flags(FdFlag::empty())?;
         let numbers = Vec::from_iter(
-            self.0
+            self.listeners
                 .iter()
                 .map(|listener| listener.as_raw_fd().to_string()),
         );
@@ -66,29 +70,26 @@ impl HostPorts {
     pub fn inherit() -> io::Result<()> {
         static ONCE: Once = Once::new();
         ONCE.call_once(|| {
-            let numbers = std::env::var(VARIABLE)
-                .ok()
-                .filter(|_| stage() == Stage::Runner);
-            *lock(&INHERITED) = numbers.map(|numbers| {
-                let numbers = numbers
+            if stage() == Stage::Runner
+                && let Ok(numbers) = std::env::var(VARIABLE)
+            {
+                let listeners = numbers
                     .split(',')
-                    .filter_map(|number| number.parse::<RawFd>().ok());
-                // SAFETY: the launcher passed these descriptors to this process, which takes them once.
-                Self(
-                    numbers
-                        .map(|fd| unsafe { TcpListener::from_raw_fd(fd) })
-                        .collect(),
-                )
-            });
+                    .filter_map(|number| number.parse::<RawFd>().ok())
+                    // SAFETY: the launcher passed these descriptors to this process, which takes them once.
+                    .map(|fd| unsafe { TcpListener::from_raw_fd(fd) })
+                    .collect();
+                *lock(&INHERITED) = Some(Self { listeners });
+            }
         });
         lock(&INHERITED)
             .iter()
-            .try_for_each(|listeners| listeners.set_flags(FdFlag::FD_CLOEXEC))
+            .try_for_each(|ports| ports.set_flags(FdFlag::FD_CLOEXEC))
     }
 
     fn set_flags(&self, flags: FdFlag) -> io::Result<()> {
         let set = |listener| fcntl(listener, FcntlArg::F_SETFD(flags)).map(drop);
-        Ok(self.0.iter().try_for_each(set)?)
+        Ok(self.listeners.iter().try_for_each(set)?)
     }
 }
 
@@ -129,7 +130,7 @@ impl HostProxy {
                 .nodes
                 .iter()
                 .filter(|node| node.is_broker)
-                .zip(ports.0),
+                .zip(ports.listeners),
         );
         let addresses = brokers
             .iter()

@@ -18,7 +18,7 @@ type Key = (i32, Option<TopicName>, [u8; 16]);
 
 /// What the Metadata responses on all connections of a proxy have said.
 #[derive(Clone, Default)]
-pub struct LeaderHistory(Arc<Mutex<Seen>>);
+pub(crate) struct LeaderHistory(Arc<Mutex<Seen>>);
 
 #[derive(Default)]
 struct Seen {

@@ -178,7 +178,8 @@ async fn serve(listener: TcpListener, broker: SocketAddr, endpoints: Endpoints, 
         // The client sees any error as a closed connection.
         tokio::spawn(async move {
             let broker = socket::connect(broker, CONNECT_TIMEOUT).await?;
-            relay::relay(client, broker, &shared.0, Some(&shared.1)).await
+            let (endpoints, tap) = &*shared;
+            relay::relay(client, broker, endpoints, Some(tap)).await
         });
     }
 }

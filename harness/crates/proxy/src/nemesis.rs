@@ -15,7 +15,7 @@ use super::rules::{Route, Rule, Rules};
 
 const RELEASE_POLL_INTERVAL: Duration = Duration::from_millis(5);
 
-pub struct RequestNemesis {
+pub(crate) struct RequestNemesis {
     rules: Rules,
     kills: KillNemesis,
 }

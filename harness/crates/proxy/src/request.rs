@@ -10,7 +10,7 @@ use plimsoll_broker::kafka::Untrusted;
 use plimsoll_nemesis::faults::Api;
 
 #[derive(Clone, Copy)]
-pub struct Request {
+pub(crate) struct Request {
     pub api_key: i16,
     pub version: i16,
     pub correlation: i32,

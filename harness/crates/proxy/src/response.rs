@@ -16,7 +16,7 @@ use super::request::Request;
 
 /// What the broker responded.
 #[derive(Default)]
-pub struct Outcome {
+pub(crate) struct Outcome {
     /// One error code per partition or response. Empty if the response was not decoded.
     codes: Vec<i16>,
     /// The partition and base offset of each produced batch.
@@ -110,7 +110,7 @@ impl Outcome {
 }
 
 /// Returns `response` with every result replaced by `error`, or `None` if it has no known results.
-pub fn with_error(request: &Request, response: &Bytes, error: ErrorCode) -> Option<Bytes> {
+pub(crate) fn with_error(request: &Request, response: &Bytes, error: ErrorCode) -> Option<Bytes> {
     Outcome::default().visit(request, response, Some(error))
 }
 

@@ -36,7 +36,7 @@ impl Endpoints {
 
     /// Directs clients to these addresses, and makes their Produce requests name the topics. From
     /// version 13 on, they would have only the topics' ids (KIP-516).
-    pub fn recorded(by_id: BTreeMap<i32, SocketAddr>) -> Self {
+    pub(crate) fn recorded(by_id: BTreeMap<i32, SocketAddr>) -> Self {
         Self {
             by_id,
             ids: BTreeMap::new(),
@@ -45,7 +45,7 @@ impl Endpoints {
     }
 
     /// Identifies brokers by these addresses first, and only then by id.
-    pub fn advertised_as(self, layout: &Layout, port: u16) -> Self {
+    pub(crate) fn advertised_as(self, layout: &Layout, port: u16) -> Self {
         let ids = layout
             .at_port(port)
             .map(|(id, addr)| (addr.to_string(), id))

@@ -14,13 +14,13 @@ use super::request::Request;
 
 /// The name shared by all clients that run outside the lab's network namespaces. They have no
 /// address of their own, so the proxy cannot identify them.
-pub const LOCAL_CLIENTS: &str = "local";
+pub(crate) const LOCAL_CLIENTS: &str = "local";
 /// The most hits of one fault that the history describes.
 const EVIDENCE_MAX: usize = 100;
 
 /// The rules by fault id, shared between the nemesis and all connections.
 #[derive(Clone, Default)]
-pub struct Rules(Arc<Mutex<BTreeMap<u64, Rule>>>);
+pub(crate) struct Rules(Arc<Mutex<BTreeMap<u64, Rule>>>);
 
 impl Rules {
     pub fn lock(&self) -> MutexGuard<'_, BTreeMap<u64, Rule>> {
@@ -30,13 +30,13 @@ impl Rules {
 
 /// The names of the two ends of a connection.
 #[derive(Clone)]
-pub struct Route {
+pub(crate) struct Route {
     pub client: String,
     pub broker: String,
 }
 
 /// Releases a held request. Its receiver drops it once the broker has responded.
-pub type Release = oneshot::Sender<()>;
+pub(crate) type Release = oneshot::Sender<()>;
 
 /// A request that is being held.
 struct Hold {
@@ -48,7 +48,7 @@ struct Hold {
 }
 
 /// One armed fault.
-pub struct Rule {
+pub(crate) struct Rule {
     pub fault: RequestFault,
     /// The connection of the first hit.
     pub first_hit: Option<Route>,
@@ -214,7 +214,10 @@ impl Rule {
             return None;
         }
         hold.awaited.pop_front();
-        let trigger = hold.trigger.take_if(|_| hold.awaited.is_empty())?;
+        if !hold.awaited.is_empty() {
+            return None;
+        }
+        let trigger = hold.trigger.take()?;
         let (release, delivered) = oneshot::channel();
         trigger.send(release).ok().map(|()| delivered)
     }
@@ -246,7 +249,7 @@ impl Rule {
 }
 
 /// A wait that ends early if its rule is healed or removed.
-pub struct Delay {
+pub(crate) struct Delay {
     duration: Duration,
     healed: watch::Receiver<bool>,
 }

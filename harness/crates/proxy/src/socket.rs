@@ -12,7 +12,7 @@ const BIND_ATTEMPTS: usize = 20;
 
 /// Listens on `addr` without blocking. A free port is bound by number too, so that the socket keeps it
 /// when it stops listening.
-pub fn listen(addr: SocketAddr) -> io::Result<std::net::TcpListener> {
+pub(crate) fn listen(addr: SocketAddr) -> io::Result<std::net::TcpListener> {
     let reservation = TcpSocket::new_v4()?;
     reservation.set_reuseaddr(true)?;
     reservation.bind(addr)?;

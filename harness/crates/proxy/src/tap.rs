@@ -21,7 +21,7 @@ use super::rules::{Delay, Release, Route, Rule, Rules};
 const DELIVERY_TIMEOUT: Duration = Duration::from_secs(5);
 
 #[derive(Clone)]
-pub struct Tap {
+pub(crate) struct Tap {
     pub rules: Rules,
     pub route: Route,
     pub leaders: LeaderHistory,
@@ -29,7 +29,7 @@ pub struct Tap {
 }
 
 /// The reason to reset the client's side of a connection.
-pub enum Interruption {
+pub(crate) enum Interruption {
     /// The broker's side is closed too.
     Reset,
     /// The broker's side stays open for this request.
@@ -253,7 +253,7 @@ impl Tap {
 }
 
 /// A request that has not reached the broker yet. Dropping it records what became of it.
-pub struct HeldRequest {
+pub(crate) struct HeldRequest {
     tap: Tap,
     fault_id: u64,
     hit: usize,

@@ -433,11 +433,11 @@ fn only_the_rejected_partition_of_a_write_is_known_to_have_failed() {
     link.broker.receive().unwrap();
     link.broker.send(&[&produced(1, 0)]);
     let parts = next_ended(&mut events);
-    let fates = parts
+    let outcomes = parts
         .iter()
         .map(|part| (part.outcome(), part.is_acknowledged()));
     assert_eq!(
-        Vec::from_iter(fates),
+        Vec::from_iter(outcomes),
         [(Outcome::Ok, true), (Outcome::Fail, false)]
     );
 }

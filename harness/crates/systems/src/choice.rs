@@ -48,6 +48,9 @@ impl SystemChoice {
     /// If the system is unknown, or its version or variables are invalid.
     pub fn parse(text: &str) -> Result<SystemChoice, String> {
         let (name, rest) = text.split_once(':').unwrap_or((text, ""));
+        let is_description_file = Path::new(text)
+            .extension()
+            .is_some_and(|extension| extension == "toml");
         let (properties, argument) = match (name, bundled::find(name)) {
             (_, Some(store)) if store.may_be_store => {
                 (store, Argument::Variables(BrokerConfig::parse(rest)?))
@@ -60,12 +63,7 @@ impl SystemChoice {
             ("compose", _) if !rest.is_empty() => {
                 (&bundled::COMPOSE, Argument::ComposeFile(rest.into()))
             }
-            _ if Path::new(text)
-                .extension()
-                .is_some_and(|extension| extension == "toml") =>
-            {
-                (&bundled::FILE, Argument::DescriptionFile(text.into()))
-            }
+            _ if is_description_file => (&bundled::FILE, Argument::DescriptionFile(text.into())),
             _ => return Err(unknown_system(text)),
         };
         Ok(Self::new(properties, argument))

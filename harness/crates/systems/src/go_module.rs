@@ -19,13 +19,14 @@ pub struct GoModule {
 
 impl GoModule {
     /// Parses `MODULE@vVERSION`.
-    pub(crate) fn parse(text: &str) -> Result<GoModule, String> {
-        let (path, version) = (text.split_once("@v"))
+    pub(crate) fn parse(text: &str) -> anyhow::Result<GoModule> {
+        let (path, version) = text
+            .split_once("@v")
             .filter(|(path, _)| path.starts_with(char::is_alphanumeric))
-            .ok_or("must have the form MODULE@vVERSION")?;
+            .context("must have the form MODULE@vVERSION")?;
         Ok(GoModule {
             path: path.to_owned(),
-            version: parse_version(version)?,
+            version: parse_version(version).map_err(anyhow::Error::msg)?,
         })
     }
 

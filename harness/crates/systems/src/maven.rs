@@ -21,7 +21,7 @@ pub struct JarSet {
     /// The name of the cache entry, unique per version.
     pub dir: String,
     pub artifacts: Vec<Artifact>,
-    /// Advice appended to the error if Maven is not installed.
+    /// The hint that is appended to the error if Maven is not installed.
     pub install_hint: &'static str,
 }
 
@@ -50,7 +50,7 @@ impl Artifact {
     ///
     /// # Errors
     /// Unless there are three non-empty parts that are safe to use in a path and in XML.
-    pub fn parse(text: &str) -> Result<Artifact, String> {
+    pub fn parse(text: &str) -> anyhow::Result<Artifact> {
         let plain = |part: &&str| {
             let is_safe_char = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '-' | '_');
             !part.is_empty() && !part.starts_with('.') && part.chars().all(is_safe_char)
@@ -60,9 +60,7 @@ impl Artifact {
             [group, name, version] if text.matches(':').count() == 2 => {
                 Ok(Artifact::new(group, name, version))
             }
-            _ => Err(format!(
-                "invalid Maven coordinates \"{text}\"; use GROUP:NAME:VERSION"
-            )),
+            _ => bail!("invalid Maven coordinates \"{text}\"; use GROUP:NAME:VERSION"),
         }
     }
 }

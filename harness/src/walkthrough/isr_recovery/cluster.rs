@@ -85,7 +85,7 @@ impl Cluster {
             .transpose()?;
         let wiring = Arc::new(ConnectionContext {
             nodes: KnownNodes::new(layout.at_port(ports.client)),
-            namespaces: vec![netns; 16],
+            netns,
             topic: TOPIC.to_owned(),
             ..ConnectionContext::default()
         });
@@ -121,7 +121,7 @@ impl Cluster {
         });
         let deadline = Instant::now() + SETUP_TIMEOUT;
         for node in (0..self.names.len()).cycle() {
-            let response = Connection::new(Arc::clone(&self.wiring), 0, node)
+            let response = Connection::new(Arc::clone(&self.wiring), node)
                 .call(&request, Duration::from_secs(3))
                 .await;
             if matches!(response, Ok(Response::TopicCreated { code: 0 | 36, .. })) {
@@ -169,7 +169,6 @@ impl Cluster {
     /// Sends a record to `replica` without waiting for the response.
     pub fn send(&self, replica: usize, value: i64, acks: i16) -> PendingSend {
         let node = self.order[replica];
-        let client = usize::try_from(value).unwrap_or(0) % 16;
         let request = Request::Produce(Produce {
             format: RecordFormat::default(),
             partition: 0,
@@ -178,7 +177,7 @@ impl Cluster {
             timeout_ms: 15_000,
             sequence: None,
         });
-        let mut connection = Connection::new(Arc::clone(&self.wiring), client, node);
+        let mut connection = Connection::new(Arc::clone(&self.wiring), node);
         PendingSend {
             value,
             response: tokio::spawn(async move { connection.call(&request, SEND_TIMEOUT).await }),

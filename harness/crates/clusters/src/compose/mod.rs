@@ -384,8 +384,10 @@ impl ComposeCluster {
 
     /// Returns the nemesis for network faults, which requires [`Self::build_overlay`].
     pub(crate) fn network_nemesis(&self) -> Box<dyn Nemesis> {
-        let kinds = FaultGroup::Network.kinds();
-        let nodes = Box::new(RemoteFaults(self.helper.clone(), kinds));
+        let nodes = Box::new(RemoteFaults {
+            helper: self.helper.clone(),
+            kinds: FaultGroup::Network.kinds(),
+        });
         self.client_cuts.following(nodes)
     }
 
@@ -398,10 +400,10 @@ impl ComposeCluster {
         let request = Request::Intercept(self.dependencies.clone());
         (self.helper.call::<()>(request))
             .context("preparing the application's dependencies for faults")?;
-        Ok(Box::new(RemoteFaults(
-            self.helper.clone(),
-            FaultGroup::Dependency.kinds(),
-        )))
+        Ok(Box::new(RemoteFaults {
+            helper: self.helper.clone(),
+            kinds: FaultGroup::Dependency.kinds(),
+        }))
     }
 
     /// Writes the end of each container's output to `NODE/broker.log` in `directory`.
@@ -440,11 +442,14 @@ impl Drop for ComposeCluster {
 impl ClusterOptions<'_> {
     /// Refuses what could damage a project that the user started.
     fn check_running(&self) -> anyhow::Result<()> {
-        let conflict = match (self.service, self.storage_fault) {
-            (Some(_), _) => "--app-service would feed test records to".to_owned(),
-            (_, Some(fault)) => format!("the {fault} fault could damage the data of"),
-            _ if !self.overrides.is_empty() => "--compose-override cannot change".to_owned(),
-            _ => return Ok(()),
+        let conflict = if self.service.is_some() {
+            "--app-service would feed test records to".to_owned()
+        } else if let Some(fault) = self.storage_fault {
+            format!("the {fault} fault could damage the data of")
+        } else if !self.overrides.is_empty() {
+            "--compose-override cannot change".to_owned()
+        } else {
+            return Ok(());
         };
         let message = format!(
             "{conflict} the running project; stop it, and plimsoll starts a disposable copy"

@@ -42,10 +42,10 @@ impl LiveCluster {
     pub fn read(bootstrap: &Bootstrap, command_config: Option<&Path>, topic: &str) -> Result<Self> {
         let remote = command_config::connect(bootstrap, command_config)?;
         let first = remote.brokers().first().context("no broker is online")?;
-        let ask = |broker, request| ask(&remote, broker, request, topic);
+        let ask = |broker, request| remote.ask(broker, &request, topic);
         // The list of all topics omits one that may not be described. This request names the ACL.
         ask(first, Request::Metadata)?;
-        let mut cluster = remote.describe().map_err(anyhow::Error::msg)?;
+        let mut cluster = remote.describe()?;
         let all_partitions = cluster.topics.values().flatten();
         let replica_hosts = all_partitions
             .flat_map(|partition| partition.replicas.clone())
@@ -113,18 +113,6 @@ pub fn fewest_replicas(partitions: &[PartitionMetadata]) -> Option<usize> {
         .min()
 }
 
-/// Returns `None` if the broker is too old for the request.
-fn ask(
-    remote: &RemoteCluster,
-    broker: &BrokerMetadata,
-    request: Request,
-    topic: &str,
-) -> Result<Option<Response>> {
-    remote
-        .ask(broker, &request, topic)
-        .map_err(anyhow::Error::msg)
-}
-
 fn levels(response: Option<Response>) -> BTreeMap<String, i16> {
     match response {
         Some(Response::Features(levels)) => levels,
@@ -139,7 +127,7 @@ fn settings(
     resource: ConfigResource,
     topic: &str,
 ) -> Result<Vec<ConfigEntry>> {
-    let reason = match ask(remote, broker, Request::DescribeConfigs(resource), topic)? {
+    let reason = match remote.ask(broker, &Request::DescribeConfigs(resource), topic)? {
         Some(Response::Configs { code: 0, entries }) => return Ok(entries),
         Some(Response::Configs {
             code: CLUSTER_AUTHORIZATION_FAILED,

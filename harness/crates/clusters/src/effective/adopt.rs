@@ -54,7 +54,7 @@ impl Effective<'_> {
 
     /// Adopts the cluster's timers, the longest if nodes differ, and sizes the run's limits from them.
     /// `configured_by_us` is true if the nodes were started with the timers from the options.
-    pub(crate) fn adopt_timers(&mut self, configured_by_us: bool) -> Result<(), String> {
+    pub(crate) fn adopt_timers(&mut self, configured_by_us: bool) -> Result<(), UsageError> {
         let session = if self.uses_zookeeper() {
             ZOOKEEPER_SESSION
         } else {
@@ -86,9 +86,9 @@ impl Effective<'_> {
                            guess_ms| {
             match reported {
                 Some(ms) if ms != requested.ms && self.spec.given().contains(option) => {
-                    Err(format!(
+                    Err(UsageError(format!(
                         "{option} {requested} conflicts with the cluster, which has {name}={ms}; remove the option, or change the cluster's configuration"
-                    ))
+                    )))
                 }
                 Some(ms) => Ok(Duration { ms }),
                 None => {

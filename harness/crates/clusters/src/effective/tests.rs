@@ -20,16 +20,13 @@ fn entries(pairs: &str) -> Vec<ConfigEntry> {
     pairs.split_whitespace().map(entry).collect()
 }
 
-fn adopted(options: &str, brokers: &str, controllers: &str) -> Result<Effective<'static>, String> {
+fn adopted(options: &str, brokers: &str, controllers: &str) -> anyhow::Result<Effective<'static>> {
     let given = format!("system=kafka {options}").parse().unwrap();
-    let spec = Box::leak(Box::new(
-        crate::resolve(&given).map_err(|error| error.to_string())?,
-    ));
+    let spec = Box::leak(Box::new(crate::resolve(&given)?));
     let mut effective =
         Effective::new(spec, 1, &crate::capabilities(spec.options()), false).unwrap();
     (effective.brokers, effective.controllers) = (entries(brokers), entries(controllers));
-    let checked = effective.check_config(Key::BrokerConfig);
-    checked.map_err(|error| error.to_string())?;
+    effective.check_config(Key::BrokerConfig)?;
     effective.adopt_timers(false)?;
     effective.inherit_topic_defaults();
     Ok(effective)
@@ -138,7 +135,9 @@ fn contradictions_are_usage_errors() {
             "conflicts with --unclean-elections=false",
         ),
     ] {
-        let error = adopted(options, KRAFT_DEFAULTS, "").unwrap_err();
+        let error = adopted(options, KRAFT_DEFAULTS, "")
+            .unwrap_err()
+            .to_string();
         assert!(error.contains(message), "{error}");
     }
     let consistent = "broker-session-timeout=9s broker-config=broker.session.timeout.ms=9000";
@@ -149,7 +148,7 @@ fn contradictions_are_usage_errors() {
 fn an_unrecognized_setting_is_rejected_unless_allowed() {
     let brokers = format!("{KRAFT_DEFAULTS} min.insync.replica");
     let typo = "broker-config=min.insync.replica=3";
-    let error = adopted(typo, &brokers, "").unwrap_err();
+    let error = adopted(typo, &brokers, "").unwrap_err().to_string();
     assert!(
         error.contains("did you mean min.insync.replicas?"),
         "{error}"

@@ -4,6 +4,7 @@
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
+use anyhow::{Context, Result, anyhow};
 use bytes::Bytes;
 use plimsoll_broker::record::batch::{BatchError, batches, check_crc};
 use plimsoll_broker::record::compression::DecompressedBatch;
@@ -75,8 +76,8 @@ fn segments(dir: &Path) -> io::Result<Vec<PathBuf>> {
     Ok(paths)
 }
 
-fn read_segment(path: &Path, records: &mut Vec<DiskRecord>) -> Result<(), String> {
-    let bytes = fs::read(path).map_err(|e| e.to_string())?;
+fn read_segment(path: &Path, records: &mut Vec<DiskRecord>) -> Result<()> {
+    let bytes = fs::read(path)?;
     read_batches(&Bytes::from(bytes), records)
 }
 
@@ -84,20 +85,20 @@ fn read_segment(path: &Path, records: &mut Vec<DiskRecord>) -> Result<(), String
 ///
 /// # Errors
 /// If a batch is malformed, fails its CRC check or cannot be decompressed.
-pub fn read_batches(segment: &Bytes, records: &mut Vec<DiskRecord>) -> Result<(), String> {
+pub fn read_batches(segment: &Bytes, records: &mut Vec<DiskRecord>) -> Result<()> {
     for batch in batches(segment) {
         let (header, batch) = match batch {
             Ok(batch) => batch,
             // The rest of the file is preallocated space.
             Err(BatchError::Length(0)) => return Ok(()),
-            Err(error) => return Err(error.to_string()),
+            Err(error) => return Err(error.into()),
         };
-        check_crc(&batch).map_err(|e| format!("the batch at {}: {e}", header.base_offset))?;
+        check_crc(&batch).map_err(|e| anyhow!("the batch at {}: {e}", header.base_offset))?;
         if header.attributes & CONTROL_BATCH_FLAG != 0 {
             continue;
         }
         let opened = DecompressedBatch::new(&header, &batch)
-            .ok_or_else(|| format!("the batch at {} cannot be read", header.base_offset))?;
+            .with_context(|| format!("the batch at {} cannot be read", header.base_offset))?;
         let read = opened.iter().map(|record| DiskRecord {
             offset: record.offset,
             // A tombstone has its number in its key.

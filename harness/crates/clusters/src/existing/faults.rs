@@ -30,7 +30,7 @@ impl Faults {
         let Some(path) = &options.fault_commands else {
             return Ok(None);
         };
-        let file = FaultFile::read(path).map_err(UsageError)?;
+        let file = FaultFile::read(path)?;
         check_target(&options.fault_target, &file)?;
         let store = HealStore::of_cluster(&file.cluster_id)?;
         if options.dry_run {
@@ -66,7 +66,7 @@ impl Faults {
         if options.dry_run {
             self.print(options);
         }
-        let health = Health::check(remote, &self.file).map_err(anyhow::Error::msg)?;
+        let health = Health::check(remote, &self.file)?;
         ensure!(
             health.problems.is_empty(),
             "the cluster is unhealthy, so no fault was injected: {}; try again when it has recovered",

@@ -174,12 +174,8 @@ impl Cluster for Existing {
             options.topic = format!("plimsoll-{:08x}", random_seed());
         }
         options.faults.kinds = self.faults.iter().flat_map(Faults::kinds).collect();
-        let (topic, described) = (&options.topic, self.remote.describe());
-        if described
-            .map_err(anyhow::Error::msg)?
-            .topics
-            .contains_key(topic)
-        {
+        let topic = &options.topic;
+        if self.remote.describe()?.topics.contains_key(topic) {
             bail!(UsageError(format!(
                 "the cluster already has a topic {topic}, and plimsoll writes only to a topic that it creates; choose another `topic`"
             )));
@@ -246,12 +242,20 @@ impl OwnTopic {
     /// Deletes the topic unless it is kept. A failure does not change the verdict.
     fn remove(self, remote: &RemoteCluster) {
         let name = &self.name;
+        if self.is_kept {
+            if self.was_created {
+                say!("kept the topic {name}");
+            }
+            return;
+        }
         // A request without a response may have created it too.
-        match (!self.is_kept).then(|| remote.delete_topic(name)) {
-            _ if !self.was_created => {}
-            None => say!("kept the topic {name}"),
-            Some(Ok(())) => say!("deleted the topic {name}"),
-            Some(Err(reason)) => {
+        let deleted = remote.delete_topic(name);
+        if !self.was_created {
+            return;
+        }
+        match deleted {
+            Ok(()) => say!("deleted the topic {name}"),
+            Err(reason) => {
                 say!("plimsoll: cannot delete the topic {name} ({reason}); delete it yourself")
             }
         }

@@ -40,7 +40,7 @@ pub(crate) fn preflight(
     read_nodes(info, effective, &mut admin, &ids)?;
     let reading_nodes = start.elapsed();
     effective.check_config(Key::BrokerConfig)?;
-    adopt_nodes(info, effective).map_err(UsageError)?;
+    adopt_nodes(info, effective)?;
     let is_shared = info.capabilities.is_shared;
     topics::create_all(effective, &mut admin, ids.len(), is_shared)?;
 
@@ -84,7 +84,7 @@ fn read_nodes(
     Ok(())
 }
 
-fn adopt_nodes(info: &ClusterInfo, effective: &mut Effective<'_>) -> Result<(), String> {
+fn adopt_nodes(info: &ClusterInfo, effective: &mut Effective<'_>) -> Result<(), UsageError> {
     let configured_by_us =
         !info.capabilities.is_discovered && info.system.description.uses("session_timeout_ms");
     effective.adopt_timers(configured_by_us)?;

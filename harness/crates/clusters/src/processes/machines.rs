@@ -23,7 +23,7 @@ const LOG_DIR: &str = "operations";
 pub fn prepare(spec: &RunSpec, system: &mut ResolvedSystem) -> anyhow::Result<()> {
     let (options, faults) = (spec.options(), spec.faults());
     if let Some(name) = faults.find(FaultKind::affects_storage) {
-        let advice = match &system.custom {
+        let hint = match &system.custom {
             Some(custom)
                 if faults
                     .layout(options)
@@ -37,9 +37,9 @@ pub fn prepare(spec: &RunSpec, system: &mut ResolvedSystem) -> anyhow::Result<()
             None if system.description.uses("data") => None,
             None => Some("its description must keep the data in {data}"),
         };
-        if let Some(advice) = advice {
+        if let Some(hint) = hint {
             let message = format!(
-                "{name} needs the data directory of each node, and this system declares none; {advice}"
+                "{name} needs the data directory of each node, and this system declares none; {hint}"
             );
             return Err(caused_by([name], unsupported(message)));
         }

@@ -67,13 +67,15 @@ pub fn open(mut request: OpenRequest<'_>) -> anyhow::Result<Opened> {
     let (spec, options) = (request.spec, request.spec.options());
     machines::prepare(spec, &mut request.system)?;
     let mut capabilities = capabilities(options);
-    let entered = match stage() {
-        _ if options.isolation == Isolation::None => Ok(None),
-        Stage::Runner => lab::build(spec).map(Some).map_err(anyhow::Error::from),
-        _ => match (request.relaunch)() {
+    let entered = if options.isolation == Isolation::None {
+        Ok(None)
+    } else if stage() == Stage::Runner {
+        lab::build(spec).map(Some).map_err(anyhow::Error::from)
+    } else {
+        match (request.relaunch)() {
             Ok(exit) => return Ok(Opened::Finished(exit)),
             Err(error) => Err(error),
-        },
+        }
     };
     let lab = entered.or_else(|error| fall_back(spec, &mut capabilities, error).map(|()| None))?;
     let layout = spec.faults().layout(options);

@@ -1,5 +1,6 @@
 //! The length prefix and header of a request.
 
+use anyhow::{Result, anyhow};
 use bytes::{Bytes, BytesMut};
 use kafka_protocol::messages::{ApiKey, RequestHeader};
 use kafka_protocol::protocol::{Encodable, StrBytes};
@@ -25,8 +26,8 @@ pub(super) fn framed(
     version: i16,
     correlation: i32,
     client: &str,
-    encode_body: impl FnOnce(&mut BytesMut) -> Result<(), anyhow::Error>,
-) -> Result<Bytes, String> {
+    encode_body: impl FnOnce(&mut BytesMut) -> Result<()>,
+) -> Result<Bytes> {
     let mut body = BytesMut::with_capacity(256);
     body.extend_from_slice(&[0; 4]);
     RequestHeader::default()
@@ -36,8 +37,8 @@ pub(super) fn framed(
         .with_client_id(Some(StrBytes::from_string(client.to_owned())))
         .encode(&mut body, key.request_header_version(version))
         .and_then(|()| encode_body(&mut body))
-        .map_err(|e| format!("cannot encode the request: {e}"))?;
-    let length = u32::try_from(body.len() - 4).map_err(|_| "a request is too long".to_owned())?;
+        .map_err(|e| anyhow!("cannot encode the request: {e}"))?;
+    let length = u32::try_from(body.len() - 4).map_err(|_| anyhow!("a request is too long"))?;
     body[..4].copy_from_slice(&length.to_be_bytes());
     Ok(body.freeze())
 }

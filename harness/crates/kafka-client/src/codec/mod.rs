@@ -15,6 +15,7 @@ mod framing;
 mod reader;
 mod response;
 
+use anyhow::Result;
 pub use apis::api_versions::{self, NodeApiVersions};
 pub(crate) use apis::sasl;
 pub use apis::{Api, Requirement};
@@ -33,11 +34,7 @@ const DEBUGGING_REPLICA_ID: i32 = -2;
 ///
 /// # Errors
 /// If the version is unsupported, the request is too large or compression fails.
-pub fn encode(
-    request: &Request,
-    version: i16,
-    context: RequestContext<'_>,
-) -> Result<Bytes, String> {
+pub fn encode(request: &Request, version: i16, context: RequestContext<'_>) -> Result<Bytes> {
     let key = Api::for_request(request).key();
     let (correlation, client) = (context.correlation, context.client);
     framing::framed(key, version, correlation, client, |body| {

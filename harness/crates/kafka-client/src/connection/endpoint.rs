@@ -4,6 +4,7 @@ use std::fmt;
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use anyhow::anyhow;
 use tokio::net::{TcpStream, lookup_host};
 use tokio::time::timeout;
 
@@ -42,16 +43,18 @@ impl Endpoint {
     }
 
     /// Returns the first address that accepts connections, or else the first one. IPv4 goes first.
-    pub async fn resolve(&self) -> Result<SocketAddr, String> {
-        let failed = |reason: &dyn fmt::Display| format!("cannot resolve {}: {reason}", self.host);
+    pub async fn resolve(&self) -> anyhow::Result<SocketAddr> {
+        let failed = |reason: &dyn fmt::Display| anyhow!("cannot resolve {}: {reason}", self.host);
         let found = timeout(LOOKUP_TIMEOUT, lookup_host((&*self.host, self.port))).await;
         let found = found.map_err(|e| failed(&e))?.map_err(|e| failed(&e))?;
         let mut addrs = Vec::from_iter(found);
         addrs.sort_unstable();
         addrs.dedup();
-        for addr in addrs.iter().filter(|_| addrs.len() > 1) {
-            if let Ok(Ok(_)) = timeout(PROBE_TIMEOUT, TcpStream::connect(addr)).await {
-                return Ok(*addr);
+        if addrs.len() > 1 {
+            for addr in &addrs {
+                if let Ok(Ok(_)) = timeout(PROBE_TIMEOUT, TcpStream::connect(addr)).await {
+                    return Ok(*addr);
+                }
             }
         }
         addrs.first().copied().ok_or_else(|| failed(&"no address"))
@@ -70,7 +73,9 @@ impl fmt::Display for Endpoint {
 
 /// The brokers to contact first, as in Kafka's `bootstrap.servers`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Bootstrap(pub(crate) Vec<Endpoint>);
+pub struct Bootstrap {
+    pub(crate) endpoints: Vec<Endpoint>,
+}
 
 impl Bootstrap {
     /// Parses `HOST:PORT,HOST:PORT`.
@@ -79,14 +84,16 @@ impl Bootstrap {
     /// If an entry lacks a host or a valid port.
     pub fn parse(text: &str) -> Result<Bootstrap, String> {
         let endpoints = text.split(',').map(|entry| Endpoint::parse(entry.trim()));
-        let endpoints = endpoints.collect::<Option<_>>().map(Bootstrap);
-        endpoints.ok_or_else(|| "expected HOST:PORT, such as kafka-1:9092,kafka-2:9092".to_owned())
+        match endpoints.collect() {
+            Some(endpoints) => Ok(Bootstrap { endpoints }),
+            None => Err("expected HOST:PORT, such as kafka-1:9092,kafka-2:9092".to_owned()),
+        }
     }
 }
 
 impl fmt::Display for Bootstrap {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&Vec::from_iter(self.0.iter().map(Endpoint::to_string)).join(","))
+        f.write_str(&Vec::from_iter(self.endpoints.iter().map(Endpoint::to_string)).join(","))
     }
 }
 

@@ -12,18 +12,18 @@ const FRAME_BYTES_MAX: usize = 64 * 1024 * 1024;
 struct InvalidLength(i32);
 
 /// Returns whether [`read_frame`] failed because of the length that the peer announced.
-pub fn is_invalid_length(error: &io::Error) -> bool {
+pub(crate) fn is_invalid_length(error: &io::Error) -> bool {
     error.get_ref().is_some_and(|e| e.is::<InvalidLength>())
 }
 
 /// Returns whether [`read_frame`] failed because the peer sent a TLS alert or handshake record.
-pub fn is_tls_record(error: &io::Error) -> bool {
+pub(crate) fn is_tls_record(error: &io::Error) -> bool {
     let length = error.get_ref().and_then(|inner| inner.downcast_ref());
     length.is_some_and(|InvalidLength(length)| matches!(length.to_be_bytes(), [21 | 22, 3, ..]))
 }
 
 /// Reads a length-prefixed Kafka frame into `frame`.
-pub async fn read_frame(
+pub(crate) async fn read_frame(
     stream: &mut (impl AsyncRead + Unpin),
     frame: &mut Vec<u8>,
 ) -> io::Result<()> {

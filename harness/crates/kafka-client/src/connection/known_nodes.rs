@@ -19,7 +19,7 @@ pub struct KnownNodes {
 }
 
 /// A map from broker-reported IDs to the node IDs used in the history.
-pub type BrokerIdMap = BTreeMap<i32, i32>;
+pub(crate) type BrokerIdMap = BTreeMap<i32, i32>;
 
 impl KnownNodes {
     /// Creates the list from `(ID, address)` pairs in node order.
@@ -43,12 +43,12 @@ impl KnownNodes {
     }
 
     /// Returns the host name that the node advertises, if it belongs to an existing cluster.
-    pub fn host(&self, node: usize) -> Option<String> {
+    pub(crate) fn host(&self, node: usize) -> Option<String> {
         Some(self.directory.as_ref()?.get(node)?.endpoint?.host)
     }
 
     /// Returns the address of the node at index `node`.
-    pub fn addr(&self, node: usize) -> Option<SocketAddr> {
+    pub(crate) fn addr(&self, node: usize) -> Option<SocketAddr> {
         match &self.directory {
             Some(directory) => directory.get(node)?.addr,
             None => self.nodes.get(node).map(|(_, addr)| *addr),
@@ -56,7 +56,7 @@ impl KnownNodes {
     }
 
     /// Matches `brokers` to nodes. Brokers outside the cluster get negative IDs.
-    pub fn match_brokers(&self, brokers: &[BrokerMetadata]) -> BrokerIdMap {
+    pub(crate) fn match_brokers(&self, brokers: &[BrokerMetadata]) -> BrokerIdMap {
         if self.directory.is_some() {
             return brokers
                 .iter()
@@ -100,7 +100,7 @@ fn socket_addr(broker: &BrokerMetadata) -> Option<SocketAddr> {
 }
 
 /// Replaces broker-reported IDs with node IDs and lists the brokers outside the cluster.
-pub fn translate_ids(metadata: &mut Metadata, ids: &BrokerIdMap) {
+pub(crate) fn translate_ids(metadata: &mut Metadata, ids: &BrokerIdMap) {
     // Keep unmapped IDs, which may belong to an offline node.
     let node_id = |id: i32| ids.get(&id).copied().unwrap_or(id);
     let unknown_brokers = metadata

@@ -8,7 +8,7 @@ mod frame;
 pub(crate) mod known_nodes;
 pub(crate) mod security;
 mod stream;
-pub(crate) mod version_fallback;
+mod version_fallback;
 
 use std::io;
 use std::net::{SocketAddr, TcpStream as StdStream};
@@ -19,7 +19,7 @@ use plimsoll_checkers::history::error_code::NOT_LEADER_OR_FOLLOWER;
 use plimsoll_engine::ClientError;
 use plimsoll_engine::net::error::{TransportError, io_error, lost, not_sent};
 use plimsoll_engine::net::socket::{CONNECT_MAX, connect};
-use plimsoll_engine::session::{ClientId, NodeIndex};
+use plimsoll_engine::session::NodeIndex;
 use plimsoll_nemesis::lab::Netns;
 use tokio::net::TcpSocket;
 use tokio::time::{Instant, timeout_at};
@@ -46,18 +46,17 @@ pub struct ConnectionContext {
     pub nodes: KnownNodes,
     /// API versions that the nodes turned out not to implement correctly.
     pub versions: VersionFallback,
-    /// The network namespace of each client, if it differs from that of the calling thread.
-    pub namespaces: Vec<Option<Netns>>,
+    /// The network namespace of the connections, if it differs from that of the calling thread.
+    pub netns: Option<Netns>,
     /// The topic of all requests.
     pub topic: String,
     /// The TLS and SASL settings.
     pub security: Security,
 }
 
-/// One client's connection to one node, opened when it is first used.
+/// A connection to one node, opened when it is first used.
 pub struct Connection {
     shared: Arc<ConnectionContext>,
-    client: ClientId,
     node: NodeIndex,
     stream: Option<Stream>,
     /// When to replace the stream, because its SASL session is about to expire.
@@ -74,10 +73,9 @@ pub struct Connection {
 
 impl Connection {
     /// Creates a connection without opening it.
-    pub fn new(shared: Arc<ConnectionContext>, client: ClientId, node: NodeIndex) -> Connection {
+    pub fn new(shared: Arc<ConnectionContext>, node: NodeIndex) -> Connection {
         Connection {
             shared,
-            client,
             node,
             stream: None,
             renew_at: None,
@@ -217,7 +215,7 @@ impl Connection {
     }
 
     /// Returns whether the node is known not to support `api`.
-    pub fn lacks(&self, api: Api) -> bool {
+    pub(crate) fn lacks(&self, api: Api) -> bool {
         !self.node_versions.is_empty() && self.node_versions.version(api).is_none()
     }
 
@@ -238,7 +236,8 @@ impl Connection {
             timestamp_ms: i64::try_from(since_epoch.as_millis()).unwrap_or(i64::MAX),
             follower_fetch_rejected: self.follower_fetch_rejected,
         };
-        codec::encode(request, version, context).map_err(ClientError::Failed)
+        codec::encode(request, version, context)
+            .map_err(|error| ClientError::Failed(error.to_string()))
     }
 
     /// Opens a socket unless the current one is reusable. Returns the deadline for the request.
@@ -276,7 +275,8 @@ impl Connection {
     /// Sends ApiVersions. Errors are definite, because the caller's request has not been sent.
     async fn negotiate_versions(&mut self, deadline: Instant) -> Result<(), TransportError> {
         self.correlation = self.correlation.wrapping_add(1);
-        let bytes = api_versions::encode(self.correlation, CLIENT).map_err(ClientError::Failed)?;
+        let bytes = api_versions::encode(self.correlation, CLIENT)
+            .map_err(|error| not_sent(error.to_string()))?;
         let framed = match self.exchange(&bytes, deadline).await {
             Err(error @ TransportError::Connection(_)) => {
                 return Err(not_sent(format!("ApiVersions handshake failed: {error}")));
@@ -295,12 +295,7 @@ impl Connection {
     }
 
     fn socket(&self, addr: SocketAddr) -> io::Result<TcpSocket> {
-        let netns = self
-            .shared
-            .namespaces
-            .get(self.client)
-            .and_then(Option::as_ref);
-        match netns {
+        match &self.shared.netns {
             None if addr.is_ipv6() => TcpSocket::new_v6(),
             None => TcpSocket::new_v4(),
             Some(netns) => {

@@ -3,8 +3,10 @@
 //! All connections of a run share this state, so each version costs one round of failed requests.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 
+use anyhow::{Context, Result, bail};
+use plimsoll_engine::mutex::lock;
 use plimsoll_engine::session::NodeIndex;
 
 use crate::codec::{Api, NodeApiVersions};
@@ -31,14 +33,18 @@ impl VersionFallback {
         node: NodeIndex,
         api: Api,
         node_versions: &NodeApiVersions,
-    ) -> Result<i16, String> {
-        let common = node_versions.version(api).zip(node_versions.versions(api));
-        let (newest, (oldest, _)) = common.ok_or_else(|| node_versions.describe_mismatch(api))?;
-        let oldest = oldest.max(api.supported_versions().0);
+    ) -> Result<i16> {
+        let (Some(newest), Some((node_oldest, _))) =
+            (node_versions.version(api), node_versions.versions(api))
+        else {
+            bail!(node_versions.describe_mismatch(api));
+        };
+        let (own_oldest, _) = api.supported_versions();
+        let oldest = node_oldest.max(own_oldest);
         self.with(node, api, |attempts| {
             let mut versions = (oldest..=newest).rev();
             let untried = versions.find(|version| !attempts.errors.contains_key(version));
-            untried.ok_or_else(|| {
+            untried.with_context(|| {
                 let errors = attempts.errors.iter().rev();
                 let errors =
                     errors.map(|(version, reason)| format!("{api:?} v{version}: {reason}"));
@@ -63,7 +69,7 @@ impl VersionFallback {
     }
 
     fn with<T>(&self, node: NodeIndex, api: Api, action: impl FnOnce(&mut Attempts) -> T) -> T {
-        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut all = lock(&self.0);
         action(all.entry((node, api)).or_default())
     }
 }

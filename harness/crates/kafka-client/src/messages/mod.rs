@@ -15,7 +15,33 @@ use std::collections::BTreeMap;
 
 use plimsoll_checkers::history::StoredBatch;
 use plimsoll_checkers::history::events::TopicConfig;
+use plimsoll_engine::session::key;
 pub use record_format::{Compression, RecordFormat, identify, parse_number};
+use serde::{Deserialize, Serialize};
+
+/// A partition of a topic.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub struct TopicPartition {
+    /// The topic name.
+    pub topic: String,
+    /// The partition index.
+    pub partition: i32,
+}
+
+impl TopicPartition {
+    /// Returns the partition with this index in `topic`.
+    pub fn new(topic: &str, partition: i32) -> Self {
+        Self {
+            topic: topic.to_owned(),
+            partition,
+        }
+    }
+
+    /// Returns the name in a history, such as `orders-0`.
+    pub fn key(&self) -> String {
+        key(&self.topic, self.partition)
+    }
+}
 
 /// A producer's identity and the sequence number of one batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

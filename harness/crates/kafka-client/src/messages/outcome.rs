@@ -8,19 +8,49 @@ use plimsoll_engine::ClientError;
 
 use super::Response;
 
+/// Why a batch was not acknowledged.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct SendError {
+    /// `Fail` only if the batch definitely had no effect.
+    pub outcome: Outcome,
+    /// The error for the history.
+    pub message: String,
+}
+
+impl SendError {
+    /// Returns the error of a batch that was never sent.
+    pub fn not_sent(message: impl Into<String>) -> Self {
+        Self {
+            outcome: Outcome::Fail,
+            message: message.into(),
+        }
+    }
+
+    /// Returns the error of a batch that may have taken effect.
+    pub fn indeterminate(message: impl Into<String>) -> Self {
+        Self {
+            outcome: Outcome::Info,
+            message: message.into(),
+        }
+    }
+}
+
 /// Returns the offset of a batch that was sent with `acks=all`.
 ///
 /// # Errors
-/// The outcome and the error of a batch that was not acknowledged.
-pub fn base_offset(result: Result<Response, ClientError>) -> Result<i64, (Outcome, String)> {
+/// If the batch was not acknowledged.
+pub fn base_offset(result: Result<Response, ClientError>) -> Result<i64, SendError> {
     match result {
         Ok(Response::Produced { code: 0, offset }) => Ok(offset),
-        Ok(Response::Produced { code, .. }) => Err((
-            error_code::produce_outcome(code, -1),
-            error_code::name(code),
-        )),
-        Ok(_) => Err((Outcome::Info, "unexpected response type".to_owned())),
-        Err(error) => Err((error.outcome(), error.message().to_owned())),
+        Ok(Response::Produced { code, .. }) => Err(SendError {
+            outcome: error_code::produce_outcome(code, -1),
+            message: error_code::name(code),
+        }),
+        Ok(_) => Err(SendError::indeterminate("unexpected response type")),
+        Err(error) => Err(SendError {
+            outcome: error.outcome(),
+            message: error.message().to_owned(),
+        }),
     }
 }
 

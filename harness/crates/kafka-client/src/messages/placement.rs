@@ -2,6 +2,7 @@
 
 use super::NewTopic;
 
+/// A broker's id and its rack.
 type Broker = (i32, String);
 
 impl NewTopic {
@@ -26,7 +27,8 @@ impl NewTopic {
 fn alternate_racks(brokers: &[Broker]) -> Vec<&Broker> {
     let mut ranked = Vec::new();
     for (index, broker) in brokers.iter().enumerate() {
-        let earlier_in_rack = brokers[..index].iter().filter(|other| other.1 == broker.1);
+        let (_, rack) = broker;
+        let earlier_in_rack = brokers[..index].iter().filter(|(_, other)| other == rack);
         ranked.push((earlier_in_rack.count(), broker));
     }
     ranked.sort_by_key(|(rank, _)| *rank);
@@ -38,17 +40,15 @@ fn choose(mut free: Vec<&Broker>, replicas: usize) -> Vec<i32> {
     let mut chosen: Vec<&Broker> = Vec::new();
     while chosen.len() < replicas {
         let in_rack = |index: &usize| {
-            chosen
-                .iter()
-                .filter(|other| other.1 == free[*index].1)
-                .count()
+            let (_, rack) = free[*index];
+            chosen.iter().filter(|(_, other)| other == rack).count()
         };
         let Some(next) = (0..free.len()).min_by_key(in_rack) else {
             break;
         };
         chosen.push(free.remove(next));
     }
-    chosen.iter().map(|broker| broker.0).collect()
+    chosen.iter().map(|(id, _)| *id).collect()
 }
 
 #[cfg(test)]

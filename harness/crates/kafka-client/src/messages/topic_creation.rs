@@ -47,7 +47,7 @@ impl TopicCreation {
     ///
     /// Even the first attempt can then find that it exists, because a broker repeats a request that
     /// it forwarded to a slow controller.
-    pub fn of_absent_topic() -> Self {
+    pub(crate) fn of_absent_topic() -> Self {
         Self {
             may_have_created: true,
         }

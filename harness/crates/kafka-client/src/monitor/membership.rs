@@ -71,10 +71,8 @@ impl Membership {
     }
 
     async fn ask_bootstrap_servers(&self) -> Option<Metadata> {
-        let (servers, request) = (
-            &self.cluster.bootstrap().0,
-            Request::Cluster { topics: false },
-        );
+        let servers = &self.cluster.bootstrap().endpoints;
+        let request = Request::Cluster { topics: false };
         match self.cluster.call_any(servers, &request, "").await {
             // The name may now belong to another cluster.
             Ok(Response::Cluster(found))

@@ -36,8 +36,6 @@ const REMOTE: Pace = Pace {
     timeout: REMOTE_TIMEOUT,
     slow_interval: Duration::from_secs(30),
 };
-/// A client ID without a network namespace, which is therefore never partitioned.
-pub(super) const MONITOR_CLIENT: usize = usize::MAX;
 
 /// Polls the replicas of one broker.
 pub(super) struct ReplicaProbe {
@@ -94,7 +92,7 @@ impl ReplicaProbe {
         id: i32,
         has_all_topics: bool,
     ) -> ReplicaProbe {
-        let connect = || Connection::new(Arc::clone(&shared), MONITOR_CLIENT, node);
+        let connect = || Connection::new(Arc::clone(&shared), node);
         ReplicaProbe {
             pace: shared.nodes.directory().map_or(LOCAL, |_| REMOTE),
             node,
@@ -241,10 +239,13 @@ impl ReplicaProbe {
     /// Refreshes the active controller, which becomes unknown if the request fails. A broker
     /// without DescribeQuorum, as in ZooKeeper mode, reports the controller in Metadata.
     async fn poll_controller(&mut self) {
-        self.controller = match self.send(Request::DescribeQuorum).await {
-            Some(Response::Quorum { leader }) => leader,
-            _ if self.slow_connection.lacks(Api::DescribeQuorum) => self.metadata_controller,
-            _ => None,
+        let response = self.send(Request::DescribeQuorum).await;
+        self.controller = if let Some(Response::Quorum { leader }) = response {
+            leader
+        } else if self.slow_connection.lacks(Api::DescribeQuorum) {
+            self.metadata_controller
+        } else {
+            None
         };
     }
 

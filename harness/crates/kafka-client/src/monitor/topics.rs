@@ -13,7 +13,6 @@ use plimsoll_engine::net::error::TransportError;
 use plimsoll_engine::runner::real::{Probe, Probed};
 use plimsoll_engine::session::{NodeIndex, TopicReport};
 
-use super::replicas::MONITOR_CLIENT;
 use crate::connection::{Connection, ConnectionContext, REMOTE_TIMEOUT};
 use crate::messages::{Request, Response};
 
@@ -46,7 +45,7 @@ impl Probe for TopicProbe {
 impl TopicProbe {
     pub fn new(shared: Arc<ConnectionContext>, node: NodeIndex, has_all_topics: bool) -> Self {
         Self {
-            connection: Connection::new(Arc::clone(&shared), MONITOR_CLIENT, node),
+            connection: Connection::new(Arc::clone(&shared), node),
             shared,
             has_all_topics,
             configs: BTreeMap::new(),

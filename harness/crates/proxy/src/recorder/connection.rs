@@ -14,7 +14,7 @@ use super::shared::Shared;
 use crate::request::Request;
 use crate::rules::Route;
 
-pub struct ConnectionRecorder {
+pub(crate) struct ConnectionRecorder {
     shared: Arc<Shared>,
     route: Route,
     fetch_offsets: FetchOffsets,

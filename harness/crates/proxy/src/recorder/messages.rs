@@ -1,5 +1,6 @@
 //! Reads the fields that the request log keeps from requests and responses.
 
+use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -15,12 +16,14 @@ use plimsoll_broker::record::batch::batches;
 use plimsoll_checkers::history::request_log::{Api, Fields};
 use plimsoll_engine::session::key;
 use plimsoll_kafka_client::codec::read_batches;
+use plimsoll_kafka_client::messages::TopicPartition;
 
 use super::scope::Scope;
 use super::topic_names::TopicNames;
 use crate::frame::decode;
 use crate::request::Request;
-use crate::request_log::{Batch, Records};
+use crate::request_log::Records;
+use crate::request_log::fingerprint::Batch;
 use crate::response::Outcome;
 
 /// The `resource_type` of a topic in a request that alters configurations.
@@ -28,7 +31,7 @@ const TOPIC_RESOURCE: i8 = 2;
 
 /// A message, or its part for one partition.
 #[derive(Clone, Default, PartialEq)]
-pub struct Part {
+pub(crate) struct Part {
     pub partition: Option<String>,
     /// The error code of a response.
     pub code: i16,
@@ -36,7 +39,7 @@ pub struct Part {
 }
 
 /// A part of a request, with its records.
-pub struct AskedPart {
+pub(crate) struct AskedPart {
     pub part: Part,
     pub records: Records,
 }
@@ -82,7 +85,7 @@ impl Part {
 }
 
 /// Returns the API of `request`, unless its key is unknown.
-pub fn api(request: &Request) -> Option<Api> {
+pub(crate) fn api(request: &Request) -> Option<Api> {
     Some(match request.api()? {
         ApiKey::Produce => Api::Produce,
         ApiKey::Fetch => Api::Fetch,
@@ -110,7 +113,7 @@ pub fn api(request: &Request) -> Option<Api> {
 }
 
 /// Returns the parts of a request, unless it cannot be decoded.
-pub fn request_parts(
+pub(crate) fn request_parts(
     api: Api,
     request: &Request,
     frame: &Bytes,
@@ -219,7 +222,7 @@ fn produce(request: ProduceRequest, names: &TopicNames, scope: Scope) -> Option<
             part.fields.acks = Some(request.acks);
             let records = match scope {
                 Scope::Fixture => {
-                    let batch = Batch::new((name.clone(), data.index), &encoded)?;
+                    let batch = Batch::new(TopicPartition::new(&name, data.index), &encoded)?;
                     Records::Hashed(Arc::new(batch))
                 }
                 Scope::Application => Records::Encoded(encoded),
@@ -285,7 +288,7 @@ fn altered(request: &Request, frame: &Bytes) -> Option<Vec<Part>> {
 }
 
 /// Returns the parts of a response, unless it cannot be decoded.
-pub fn response_parts(
+pub(crate) fn response_parts(
     api: Api,
     request: &Request,
     frame: &Bytes,
@@ -389,8 +392,12 @@ fn fetched(response: FetchResponse, names: &TopicNames) -> Option<Vec<Part>> {
             if range.is_some() || data.error_code != 0 {
                 let id = topic.topic_id.as_bytes();
                 let name = names.partition(&topic.topic, id, data.partition_index)?;
-                let mut part = Part::at(name, data.error_code, range.map_or(-1, |range| range.0));
-                part.fields.end_offset = range.map(|range| range.1);
+                let mut part = Part::at(
+                    name,
+                    data.error_code,
+                    range.as_ref().map_or(-1, |range| range.start),
+                );
+                part.fields.end_offset = range.map(|range| range.end);
                 parts.push(part);
             }
         }
@@ -432,12 +439,14 @@ fn failure(code: i16) -> Option<Part> {
     (code != 0).then(|| Part::whole(code, Fields::default()))
 }
 
-/// Returns the first offset of the complete batches in `records`, and the offset after the last.
-fn offset_range(records: &Bytes) -> Option<(i64, i64)> {
-    let mut headers = batches(records).map_while(|batch| Some(batch.ok()?.0));
+/// Returns the offsets of the complete batches in `records`.
+fn offset_range(records: &Bytes) -> Option<Range<i64>> {
+    let mut headers = batches(records)
+        .map_while(Result::ok)
+        .map(|(header, _)| header);
     let first = headers.next()?;
     let last = headers
         .last()
         .map_or(first.last_offset(), |header| header.last_offset());
-    Some((first.base_offset, last.saturating_add(1)))
+    Some(first.base_offset..last.saturating_add(1))
 }

@@ -14,7 +14,7 @@ use super::topic_names::TopicNames;
 /// The shortest time between two kept requests of a client, which may be asking in a tight loop.
 const REQUEST_INTERVAL: Duration = Duration::from_secs(1);
 
-pub struct MetadataFilter {
+pub(crate) struct MetadataFilter {
     /// The names of the nodes, by the address at which clients reach them.
     nodes: BTreeMap<SocketAddr, String>,
     names: TopicNames,

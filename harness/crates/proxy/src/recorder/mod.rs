@@ -19,15 +19,15 @@ use tokio::sync::mpsc::unbounded_channel;
 
 use crate::request_log::{RequestEvent, RequestEvents};
 
-pub use self::connection::ConnectionRecorder;
-pub use self::recording::Recording;
+pub(crate) use self::connection::ConnectionRecorder;
+pub(crate) use self::recording::Recording;
 pub use self::scope::Scope;
 use self::shared::Shared;
 use super::rules::Route;
 
 /// The recorder of all connections of a proxy. Clones share it.
 #[derive(Clone, Default)]
-pub struct Recorder(Arc<OnceLock<Arc<Shared>>>);
+pub(crate) struct Recorder(Arc<OnceLock<Arc<Shared>>>);
 
 impl Recorder {
     /// Starts to record new connections. `nodes` has the names of the brokers, by the address at which

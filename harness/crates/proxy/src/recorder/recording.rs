@@ -20,7 +20,7 @@ use crate::request_log::{Records, RequestEvent, RequestPart, Stage};
 pub(super) type FetchOffsets = Arc<Mutex<BTreeMap<String, i64>>>;
 
 /// A request that has not ended yet. Dropping it reports its end, with whatever is known by then.
-pub struct Recording {
+pub(crate) struct Recording {
     shared: Arc<Shared>,
     fetch_offsets: FetchOffsets,
     sent: Instant,
@@ -64,7 +64,8 @@ impl Recording {
             None => recording.mark_unreadable(),
         }
         recording.report(Stage::Sent, recording.entries.clone());
-        // If the run ends first, the report above is all that it logs, and must allow for either fate.
+        // If the run ends first, the report above is all that it logs, so it says that the request may
+        // have been forwarded.
         recording.common.is_forwarded = false;
         recording.update(None, |entry| entry.is_forwarded = false);
         recording

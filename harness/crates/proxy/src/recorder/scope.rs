@@ -3,14 +3,14 @@
 use plimsoll_checkers::history::request_log::Api;
 
 /// These change nothing, so they get entries only for the partitions in their responses.
-pub const READS: [Api; 4] = [
+pub(crate) const READS: [Api; 4] = [
     Api::Fetch,
     Api::ListOffsets,
     Api::OffsetFetch,
     Api::OffsetForLeaderEpoch,
 ];
 /// Only the arrival of these is recorded.
-pub const WITHOUT_RESPONSE: [Api; 4] = [
+pub(crate) const WITHOUT_RESPONSE: [Api; 4] = [
     Api::AlterConfigs,
     Api::ApiVersions,
     Api::FindCoordinator,

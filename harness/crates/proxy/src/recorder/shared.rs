@@ -18,7 +18,7 @@ const FORWARDED_MAX: usize = 250_000;
 
 type Subscriber = Box<dyn Fn(RequestEvent) + Send + Sync>;
 
-pub struct Shared {
+pub(crate) struct Shared {
     pub scope: Scope,
     pub names: TopicNames,
     pub metadata: Mutex<MetadataFilter>,

@@ -9,7 +9,7 @@ use plimsoll_engine::session::key;
 
 /// The ids in the Metadata responses to the clients. Clones share them.
 #[derive(Clone, Default)]
-pub struct TopicNames(Arc<Mutex<BTreeMap<[u8; 16], String>>>);
+pub(crate) struct TopicNames(Arc<Mutex<BTreeMap<[u8; 16], String>>>);
 
 impl TopicNames {
     pub fn learn(&self, response: &MetadataResponse) {

@@ -8,5 +8,5 @@ mod reads;
 mod tests;
 mod writes;
 
-pub use self::reads::reject_read;
-pub use self::writes::RejectedWrite;
+pub(crate) use self::reads::reject_read;
+pub(crate) use self::writes::RejectedWrite;

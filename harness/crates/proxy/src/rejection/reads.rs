@@ -21,7 +21,7 @@ const NO_BROKER: BrokerId = BrokerId(-1);
 
 /// Returns `response` with `error` for the partitions of `fault`, or `None` if that changes nothing or
 /// no broker could respond so to the request in `frame`.
-pub fn reject_read(
+pub(crate) fn reject_read(
     request: &Request,
     frame: &Bytes,
     response: &Bytes,
@@ -177,23 +177,17 @@ fn fail_groups(response: &mut OffsetFetchResponse, code: i16) -> bool {
 
 /// From version 4 on, a response has one entry per key (KIP-699).
 fn fail_lookups(response: &mut FindCoordinatorResponse, code: i16) -> bool {
-    let nobody = || (code, NO_BROKER, StrBytes::default(), -1);
     if response.coordinators.is_empty() {
-        let coordinator = &mut *response;
-        (
-            coordinator.error_code,
-            coordinator.node_id,
-            coordinator.host,
-            coordinator.port,
-        ) = nobody();
+        response.error_code = code;
+        response.node_id = NO_BROKER;
+        response.host = StrBytes::default();
+        response.port = -1;
     }
     for coordinator in &mut response.coordinators {
-        (
-            coordinator.error_code,
-            coordinator.node_id,
-            coordinator.host,
-            coordinator.port,
-        ) = nobody();
+        coordinator.error_code = code;
+        coordinator.node_id = NO_BROKER;
+        coordinator.host = StrBytes::default();
+        coordinator.port = -1;
     }
     true
 }

@@ -34,13 +34,13 @@ fn one<T: Default>(change: impl FnOnce(&mut T)) -> Vec<T> {
 }
 
 /// Asserts that `body` can get each error of its API in the newest version, and one in every version.
-fn assert_rejectable<R>(newest: i16, exchange: impl Fn(i16) -> (R, R::Response))
+fn assert_rejectable<R>(newest: i16, messages: impl Fn(i16) -> (R, R::Response))
 where
     R: protocol::Request,
     R::Response: std::fmt::Debug,
 {
     for version in R::VERSIONS.min..=newest {
-        let (body, success) = exchange(version);
+        let (body, success) = messages(version);
         let (request, frame) = sent(version, &body);
         let (api, success) = (
             request.fault_api().unwrap(),

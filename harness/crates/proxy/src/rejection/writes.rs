@@ -31,7 +31,7 @@ use crate::frame::{decode, edit, encode};
 use crate::request::Request;
 
 /// A write that a fault has rejected.
-pub struct RejectedWrite {
+pub(crate) struct RejectedWrite {
     /// The request that the broker gets instead.
     pub substitute: Bytes,
     purpose: Purpose,
@@ -190,7 +190,9 @@ fn error_response(
                 response.topics.push(results.with_name(topic.name));
             }
             response.topics.retain(|topic| !topic.partitions.is_empty());
-            response.topics.first()?;
+            if response.topics.is_empty() {
+                return None;
+            }
             encode(correlation, version, &response)
         }};
     }
@@ -268,7 +270,9 @@ fn failed_addition(
 ) -> Option<AddPartitionsToTxnResponse> {
     let topics = request.v3_and_below_topics;
     let mut indexes = topics.iter().flat_map(|topic| &topic.partitions);
-    indexes.find(|index| is_rejected(**index))?;
+    if !indexes.any(|index| is_rejected(*index)) {
+        return None;
+    }
     let result = |index: &i32| {
         AddPartitionsToTxnPartitionResult::default()
             .with_partition_index(*index)
@@ -298,7 +302,9 @@ fn remainder(request: &Request, frame: &Bytes, is_rejected: &dyn Fn(i32) -> bool
                     .retain(|partition| !is_rejected(partition.$index));
             }
             body.$topics.retain(|topic| !topic.$partitions.is_empty());
-            body.$topics.first()?;
+            if body.$topics.is_empty() {
+                return None;
+            }
             request.substitute(request.version, &body)
         }};
     }
@@ -347,7 +353,10 @@ fn eviction(request: &Request, frame: &Bytes) -> Option<Bytes> {
     macro_rules! sender {
         ($Request:ty, $generation:ident) => {{
             let body = request.body::<$Request>(frame)?;
-            (body.$generation > 0).then_some((body.group_id, body.member_id))?
+            if body.$generation <= 0 {
+                return None;
+            }
+            (body.group_id, body.member_id)
         }};
     }
     let (group, member) = match request.fault_api()? {

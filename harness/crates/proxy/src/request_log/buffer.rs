@@ -28,7 +28,7 @@ struct OpenRequest {
 
 impl RequestBuffer {
     /// Returns a buffer that drops the oldest entries beyond `limit`, and marks the log as incomplete.
-    pub fn with_limit(limit: usize) -> Self {
+    pub(crate) fn with_limit(limit: usize) -> Self {
         Self {
             limit: Some(limit),
             ..Self::default()

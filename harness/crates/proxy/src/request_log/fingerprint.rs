@@ -6,9 +6,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use bytes::Bytes;
 use plimsoll_broker::record::batch::batches;
 use plimsoll_broker::record::compression::DecompressedBatch;
-
-/// A topic and a partition index.
-pub type Partition = (String, i32);
+use plimsoll_kafka_client::messages::TopicPartition;
 
 /// What is kept of one copy of a record, to find it in a log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
@@ -28,7 +26,7 @@ pub struct Fingerprint {
 #[derive(Debug)]
 pub struct Batch {
     /// The partition.
-    pub partition: Partition,
+    pub partition: TopicPartition,
     /// Whether its producer has an id (KIP-98).
     pub is_idempotent: bool,
     /// The records in order.
@@ -37,7 +35,7 @@ pub struct Batch {
 
 impl Batch {
     /// Hashes the records in `bytes`. Returns `None` unless they are in the format of Kafka 0.11 (KIP-98).
-    pub fn new(partition: Partition, bytes: &Bytes) -> Option<Self> {
+    pub(crate) fn new(partition: TopicPartition, bytes: &Bytes) -> Option<Self> {
         let (header, _) = batches(bytes).next()?.ok()?;
         Some(Self {
             partition,

@@ -9,4 +9,3 @@ pub mod fingerprint;
 
 pub use self::buffer::RequestBuffer;
 pub use self::event::{Records, RequestEvent, RequestEvents, RequestPart, Stage};
-pub use self::fingerprint::Batch;

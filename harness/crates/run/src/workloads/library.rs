@@ -77,7 +77,7 @@ fn check_consumer(options: &Options, program: &AdapterProgram) -> anyhow::Result
             _ => Key::Client,
         };
         let support = ready.require(&[feature]);
-        support.map_err(|reason| caused_by([option.name()], unsupported(reason)))?;
+        support.map_err(|reason| caused_by([option.name()], unsupported(reason.to_string())))?;
     }
     Ok(())
 }

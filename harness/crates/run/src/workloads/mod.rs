@@ -23,7 +23,7 @@ use crate::context::Run;
 
 /// Builds the workload that `--workload` selects.
 pub fn bundled(run: Run<'_>) -> anyhow::Result<BoundWorkload> {
-    let codec = KafkaCodec::new(&run.options.topic).map_err(anyhow::Error::msg)?;
+    let codec = KafkaCodec::new(&run.options.topic)?;
     match run.options.workload {
         WorkloadChoice::Log => Ok(kafka_log(run, codec)),
         WorkloadChoice::Mirror => mirror::workload(run, codec),

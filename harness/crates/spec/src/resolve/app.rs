@@ -81,7 +81,7 @@ impl Options {
     /// If `--input-file` cannot be read, has no records, or lacks the ids that a sink needs.
     pub fn app_config(&self, dependencies: &[String]) -> Result<AppConfig, UsageError> {
         let samples = self.input_file.as_deref().map(read_samples).transpose();
-        let samples = samples.map_err(UsageError)?.unwrap_or_default();
+        let samples = samples?.unwrap_or_default();
         let output = self.output_choice().properties();
         if output.may_overwrite && !have_ids(&samples) {
             return Err(UsageError(format!(

@@ -3,13 +3,15 @@
 
 use std::path::{Component, Path};
 
+use anyhow::{Result, anyhow};
+
 /// Checks that `path` refers to an entry below its base directory.
 ///
 /// # Errors
 /// If `path` is empty or absolute, or contains `..` or NUL.
-pub(crate) fn check_node_path(path: &str) -> Result<(), String> {
+pub(crate) fn check_node_path(path: &str) -> Result<()> {
     let reject = |reason: &str| {
-        Err(format!(
+        Err(anyhow!(
             "\"{}\" {reason}; use a relative path inside the node directory",
             path.escape_debug()
         ))
@@ -40,7 +42,7 @@ mod tests {
     #[test]
     fn accepts_only_paths_below_the_base_directory() {
         for inside in ["data", "./data", "a/b.conf", "..data", "a//b"] {
-            assert_eq!(check_node_path(inside), Ok(()), "{inside}");
+            assert!(check_node_path(inside).is_ok(), "{inside}");
         }
         for outside in ["", ".", "./", "..", "a/../../b", "/data", "a\0b"] {
             assert!(check_node_path(outside).is_err(), "{outside:?}");

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use anyhow::{Result, bail};
+
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Part {
     Plain(String),
@@ -20,7 +22,7 @@ impl Template {
     ///
     /// # Errors
     /// If a brace is unmatched, or a name is not made of ASCII letters, digits and underscores.
-    pub fn parse(text: &str) -> Result<Template, String> {
+    pub fn parse(text: &str) -> Result<Template> {
         let (mut parts, mut plain) = (Vec::new(), String::new());
         let mut chars = text.chars().peekable();
         while let Some(c) = chars.next() {
@@ -33,15 +35,13 @@ impl Template {
                     let name = name_in_braces(&mut chars);
                     let is_name_char = |c: char| c.is_ascii_alphanumeric() || c == '_';
                     if name.is_empty() || !name.chars().all(is_name_char) {
-                        return Err(format!(
-                            "invalid variable {{{name}; double a brace to escape it"
-                        ));
+                        bail!("invalid variable {{{name}; double a brace to escape it");
                     }
                     parts.push(Part::Plain(std::mem::take(&mut plain)));
                     parts.push(Part::Name(name));
                 }
                 '}' => {
-                    return Err("unmatched closing brace; double a brace to escape it".to_owned());
+                    bail!("unmatched closing brace; double a brace to escape it");
                 }
                 other => plain.push(other),
             }
@@ -72,7 +72,7 @@ impl Template {
     ///
     /// # Errors
     /// If a variable is missing from `values`.
-    pub fn fill(&self, values: &Values) -> Result<String, String> {
+    pub fn fill(&self, values: &Values) -> Result<String> {
         let mut text = String::new();
         for part in &self.0 {
             match part {
@@ -80,9 +80,7 @@ impl Template {
                 Part::Name(name) => match values.get(name) {
                     Some(value) => text.push_str(value),
                     None => {
-                        return Err(format!(
-                            "variable {{{name}}} is not available in this field"
-                        ));
+                        bail!("variable {{{name}}} is not available in this field");
                     }
                 },
             }
@@ -114,7 +112,7 @@ mod tests {
         let values: Values = [("id", "1"), ("addr", "10.0.0.1")]
             .map(|(k, v)| (k.into(), v.into()))
             .into();
-        assert_eq!(template.fill(&values).as_deref(), Ok("%d{HH} 1@10.0.0.1"));
+        assert_eq!(template.fill(&values).unwrap(), "%d{HH} 1@10.0.0.1");
     }
 
     #[test]

@@ -213,8 +213,8 @@ fn store_variables_can_be_overridden() {
     };
     let read = with("min_replicas").expect("a variable");
     let var = read.vars.iter().find(|(name, _)| name == "min_replicas");
-    let value = var.map(|(_, template)| template.fill(&BTreeMap::new()));
-    assert_eq!(value, Some(Ok("{1}".to_owned())));
+    let value = var.map(|(_, template)| template.fill(&BTreeMap::new()).unwrap());
+    assert_eq!(value, Some("{1}".to_owned()));
     let error = with("maxmemory").expect_err("unknown variable").to_string();
     assert!(
         error.contains("maxmemory") && error.contains("fsync"),

@@ -57,13 +57,13 @@ impl<'a> Validator<'a> {
     }
 
     /// Applies `parse` to a value, and adds the value's location to its error.
-    pub(super) fn parse<T>(
+    pub(super) fn parse<T, E: std::fmt::Display>(
         &self,
         field: &str,
         text: &Spanned<String>,
-        parse: impl FnOnce(&str) -> Result<T, String>,
+        parse: impl FnOnce(&str) -> Result<T, E>,
     ) -> Validated<T> {
-        parse(text.get_ref()).or_else(|reason| self.error(field, text, &reason))
+        parse(text.get_ref()).or_else(|reason| self.error(field, text, &reason.to_string()))
     }
 
     /// Returns the choice that `name` names.

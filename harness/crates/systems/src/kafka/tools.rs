@@ -20,7 +20,7 @@ const TOOLS: [(&str, &str); 7] = [
 const JAVA_OPTIONS: &str = "-Xmx256m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -XX:-UsePerfData \
                             -Dorg.slf4j.simpleLogger.defaultLogLevel=off";
 
-/// Returns a directory with `kafka-topics.sh` and the other tools that an audit's recipe uses.
+/// Returns a directory with `kafka-topics.sh` and the other tools that an audit's recommendations use.
 ///
 /// # Errors
 /// If Java is missing or too old, or the download fails.

@@ -8,8 +8,11 @@ use serde_json::Value as Json;
 /// `value` returns the value of an input.
 pub(super) fn find_input(text: &str, value: &dyn Fn(i64) -> Vec<u8>) -> Option<i64> {
     // If inputs are plain numbers, a status code looks like one, and neither can be trusted.
-    let mut ids = find_all(&serde_json::from_str(text).ok()?, value);
-    ids.pop_first().filter(|_| ids.is_empty())
+    let ids = find_all(&serde_json::from_str(text).ok()?, value);
+    if ids.len() > 1 {
+        return None;
+    }
+    ids.first().copied()
 }
 
 fn find_all(json: &Json, value: &dyn Fn(i64) -> Vec<u8>) -> BTreeSet<i64> {

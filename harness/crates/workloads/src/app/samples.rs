@@ -3,43 +3,49 @@
 use std::path::Path;
 use std::{fs, io};
 
+use plimsoll_engine::usage::UsageError;
+
 const ID: &[u8] = b"{id}";
 
 /// Returns the lines of a file, or the contents of the files of a directory in order of their names.
 ///
 /// # Errors
 /// If `path` is unreadable or has no records.
-pub fn read_samples(path: &Path) -> Result<Vec<Vec<u8>>, String> {
-    let read = || -> io::Result<Vec<Vec<u8>>> {
-        if !path.is_dir() {
-            let text = fs::read(path)?;
-            let lines = text
-                .split(|byte| *byte == b'\n')
-                .map(|line| line.strip_suffix(b"\r").unwrap_or(line));
-            return Ok(lines
-                .filter(|line| !line.is_empty())
-                .map(Vec::from)
-                .collect());
-        }
-        let mut files: Vec<_> = path
-            .read_dir()?
-            .map(|entry| Ok(entry?.path()))
-            .collect::<io::Result<_>>()?;
-        files.sort();
-        files
-            .iter()
-            .filter(|file| file.is_file())
-            .map(fs::read)
-            .collect()
+pub fn read_samples(path: &Path) -> Result<Vec<Vec<u8>>, UsageError> {
+    let samples = if path.is_dir() {
+        read_files(path)
+    } else {
+        read_lines(path)
     };
-    match read() {
-        Ok(samples) if samples.is_empty() => {
-            Err(format!("--input-file {} has no records", path.display()))
-        }
-        samples => {
-            samples.map_err(|error| format!("cannot read --input-file {}: {error}", path.display()))
-        }
+    let name = path.display();
+    let samples =
+        samples.map_err(|error| UsageError(format!("cannot read --input-file {name}: {error}")))?;
+    if samples.is_empty() {
+        return Err(UsageError(format!("--input-file {name} has no records")));
     }
+    Ok(samples)
+}
+
+fn read_lines(file: &Path) -> io::Result<Vec<Vec<u8>>> {
+    let text = fs::read(file)?;
+    let lines = text
+        .split(|byte| *byte == b'\n')
+        .map(|line| line.strip_suffix(b"\r").unwrap_or(line))
+        .filter(|line| !line.is_empty());
+    Ok(lines.map(Vec::from).collect())
+}
+
+fn read_files(dir: &Path) -> io::Result<Vec<Vec<u8>>> {
+    let mut paths = Vec::new();
+    for entry in dir.read_dir()? {
+        paths.push(entry?.path());
+    }
+    paths.sort();
+    paths
+        .iter()
+        .filter(|path| path.is_file())
+        .map(fs::read)
+        .collect()
 }
 
 /// Returns the value of input `id`. The samples are used in turn, with the id in place of any `{id}`.

@@ -6,10 +6,10 @@ use std::time::Duration;
 use anyhow::{Context, Result, bail, ensure};
 use plimsoll_checkers::history::events::{LogEnd, ReplicaUnread, Settled, Unchecked};
 use plimsoll_checkers::history::{Observation, Op, OpType, Process, ReadInfo, Value};
-use plimsoll_engine::session::{Cluster, NodeIndex, NodeInfo, key};
-use plimsoll_kafka_client::messages::{ConfigResource, Fetch, Request, Response};
+use plimsoll_engine::session::{Cluster, NodeIndex, NodeInfo};
+use plimsoll_kafka_client::messages::{ConfigResource, Fetch, Request, Response, TopicPartition};
 use plimsoll_kafka_client::reader::{ReadError, ReplicaReader};
-use plimsoll_proxy::request_log::fingerprint::{Fingerprint, Partition, fingerprints};
+use plimsoll_proxy::request_log::fingerprint::{Fingerprint, fingerprints};
 use tokio::time::{Instant, sleep};
 
 use super::removal::FinalLogs;
@@ -49,13 +49,14 @@ pub async fn final_read(
         tasks.record(Unchecked { key: None, reason }.to_op());
     };
     let settled = move |cluster: &mut Cluster| {
-        let unsettled = cluster
-            .partitions()
-            .filter(|partition| !is_healthy && cluster.agreed(partition.0).is_none());
-        Settled {
-            unsettled: unsettled.map(|partition| partition.1).collect(),
-            ..Settled::new(is_healthy)
+        let mut settled = Settled::new(is_healthy);
+        if !is_healthy {
+            let unsettled = cluster
+                .partitions()
+                .filter(|(number, _)| cluster.agreed(*number).is_none());
+            settled.unsettled = unsettled.map(|(_, key)| key).collect();
         }
+        settled
     };
     tasks.record(tasks.with_cluster(settled).await.to_op());
     tasks.begin_final_read();
@@ -82,7 +83,7 @@ pub async fn final_read(
     };
     let lag_deadline = deadline.min(Instant::now() + LAG_TIMEOUT);
     for partition in partitions {
-        let name = key(&partition.0, partition.1);
+        let name = partition.key();
         let mut read = read_partition(topics, ledger, &partition, lag_deadline).await;
         // A client with old metadata can try a partition that does not exist.
         if read.is_err() && !ledger.expects_records(&partition) {
@@ -109,11 +110,12 @@ fn unchecked(key: &str, problem: &str) -> Op {
 async fn read_partition(
     topics: &Topics,
     ledger: &Ledger,
-    partition: &Partition,
+    partition: &TopicPartition,
     lag_deadline: Instant,
 ) -> Result<TopicSettings> {
     let can_wait = Instant::now() < lag_deadline;
-    let (topic, index) = partition.clone();
+    let topic = partition.topic.clone();
+    let index = partition.partition;
     let locate = move |cluster: &mut Cluster| {
         let agreed = cluster.agreed(cluster.number(&topic, index)?)?;
         let replicas = agreed
@@ -131,14 +133,16 @@ async fn read_partition(
     // With acks=1, acknowledged records can still be above the high watermark.
     let end = offset(topics, partition, leader, Request::LogEnds(vec![index])).await?;
     let start = offset(topics, partition, leader, Request::LogStart(index)).await?;
-    let (name, mut logs, mut unread) = (key(&partition.0, index), Vec::new(), Vec::new());
+    let name = partition.key();
+    let mut logs = Vec::new();
+    let mut unread = Vec::new();
     for node in replicas {
         let fetch = Fetch {
             leader_epoch,
             any_replica: node != leader,
             ..Fetch::new(index, start)
         };
-        let records = read_replica(topics, &partition.0, node, fetch, end).await?;
+        let records = read_replica(topics, &partition.topic, node, fetch, end).await?;
         ensure!(
             records.is_some() || (node != leader && !can_wait),
             "a replica has not reached offset {end}"
@@ -174,7 +178,7 @@ async fn read_partition(
         let polls = log.polls(&name, &ledger.identify(partition, &log.records));
         polls.into_iter().for_each(|op| topics.tasks.record(op));
     }
-    let configs = configs(topics, &partition.0, leader).await;
+    let configs = configs(topics, &partition.topic, leader).await;
     let policy = configs.get("cleanup.policy");
     let logs = FinalLogs {
         start,
@@ -214,14 +218,16 @@ async fn configs(topics: &Topics, topic: &str, node: NodeIndex) -> BTreeMap<Stri
 
 async fn offset(
     topics: &Topics,
-    partition: &Partition,
+    partition: &TopicPartition,
     node: NodeIndex,
     request: Request,
 ) -> Result<i64> {
-    match topics.call(&partition.0, node, request).await? {
-        Response::Offsets(offsets) if !offsets.is_empty() => Ok(offsets[0].1),
-        _ => bail!("its leader reported no offsets"),
+    if let Response::Offsets(offsets) = topics.call(&partition.topic, node, request).await?
+        && let Some((_, offset)) = offsets.first()
+    {
+        return Ok(*offset);
     }
+    bail!("its leader reported no offsets")
 }
 
 /// Returns the records below `end`, or `None` if the replica's high watermark hides some of them.
@@ -254,22 +260,22 @@ impl ReplicaLog {
     /// Returns polls of the `known` records. They do not cover offsets that compaction has emptied, and
     /// the last one is empty.
     fn polls(&self, name: &str, mut known: &[(i64, i64)]) -> Vec<Op> {
-        let (mut ops, mut from) = (Vec::new(), self.start);
-        for run in self.records.chunk_by(|a, b| a.0 + 1 == b.0) {
-            from = run[0].0;
+        let mut ops = Vec::new();
+        let mut from = self.start;
+        let offsets = Vec::from_iter(self.records.iter().map(|(offset, _)| *offset));
+        for consecutive in offsets.chunk_by(|offset, next| offset + 1 == *next) {
+            from = consecutive[0];
+            let last = consecutive[consecutive.len() - 1];
             let (inside, rest) =
-                known.split_at(known.partition_point(|record| record.0 <= run[run.len() - 1].0));
+                known.split_at(known.partition_point(|(offset, _)| *offset <= last));
             known = rest;
             for records in inside.chunks(RECORDS_PER_POLL) {
                 ops.extend(self.poll(name, from, records));
-                from = records[records.len() - 1].0 + 1;
+                let (last_polled, _) = records[records.len() - 1];
+                from = last_polled + 1;
             }
         }
-        if self
-            .records
-            .last()
-            .is_none_or(|record| record.0 + 1 < self.end)
-        {
+        if offsets.last().is_none_or(|last| last + 1 < self.end) {
             from = self.end;
         }
         ops.extend(self.poll(name, from, &[]));

@@ -10,8 +10,8 @@ use plimsoll_checkers::history::request_log::{Api, Request, Response};
 use plimsoll_checkers::history::{
     Attempt, Observation, Op, OpType, Outcome, Process, SendMop, Value, error_code,
 };
-use plimsoll_engine::session::key;
-use plimsoll_proxy::request_log::fingerprint::{Batch, Fingerprint, Partition};
+use plimsoll_kafka_client::messages::TopicPartition;
+use plimsoll_proxy::request_log::fingerprint::{Batch, Fingerprint};
 use plimsoll_proxy::request_log::{Records, RequestEvent, RequestPart, Stage};
 
 use super::removal::Written;
@@ -22,7 +22,7 @@ const NO_RESPONSE: &str = "no response reached the client";
 const UNCLEAN_ELECTIONS: &str = "unclean.leader.election.enable";
 
 struct Record {
-    partition: Partition,
+    partition: TopicPartition,
     /// That of the acknowledged attempt, or else of the first.
     fingerprint: Fingerprint,
     is_idempotent: bool,
@@ -39,8 +39,8 @@ impl Record {
     fn op(&self, number: i64, kind: OpType) -> Op {
         let is_completion = kind != OpType::Invoke;
         let send = SendMop {
-            key: key(&self.partition.0, self.partition.1),
-            offset: self.offset.filter(|_| is_completion),
+            key: self.partition.key(),
+            offset: if is_completion { self.offset } else { None },
             value: number,
         };
         let process = Process::Client(FIRST_PROCESS + number.unsigned_abs());
@@ -52,7 +52,9 @@ impl Record {
             .or(self.attempts.last())
         {
             op.node = Some(last.node.clone());
-            op.error = last.error.clone().filter(|_| is_completion);
+            if is_completion {
+                op.error.clone_from(&last.error);
+            }
         }
         op.attempts = (is_completion && self.attempts.len() > 1).then(|| self.attempts.clone());
         op
@@ -96,7 +98,7 @@ pub struct Ledger {
     requests: HashMap<u64, Vec<InFlight>>,
     /// The records of which another copy would be a retry. Without a sequence number, those are the
     /// ones whose last attempt has failed: two records can be equal in everything else.
-    retriable: HashMap<(Partition, u64, i16), VecDeque<i64>>,
+    retriable: HashMap<(TopicPartition, u64, i16), VecDeque<i64>>,
     /// The last topic that a client deleted after writing to it.
     pub(super) deleted: Option<String>,
     pub(super) has_undecodable: bool,
@@ -167,9 +169,10 @@ impl Ledger {
     /// Forgets the records of a deleted topic. A later retry of one of them is a new record.
     fn forget_topic(&mut self, topic: &str) {
         let count = self.records.len();
-        self.records.retain(|_, record| record.partition.0 != topic);
+        self.records
+            .retain(|_, record| record.partition.topic != topic);
         self.retriable
-            .retain(|(partition, ..), _| partition.0 != topic);
+            .retain(|(partition, ..), _| partition.topic != topic);
         if self.records.len() < count {
             self.deleted = Some(topic.to_owned());
         }
@@ -225,7 +228,7 @@ impl Ledger {
     fn complete(
         &mut self,
         sent: &InFlight,
-        received: &BTreeMap<&Partition, &Response>,
+        received: &BTreeMap<&TopicPartition, &Response>,
     ) -> Option<Op> {
         let record = self.records.get_mut(&sent.number)?;
         let attempt = record.attempts.get_mut(sent.attempt)?;
@@ -239,26 +242,23 @@ impl Ledger {
             attempt.outcome = error_code::produce_outcome(code, record.acks);
             attempt.error = (code != 0).then(|| error_code::name(code));
         }
-        match code {
-            Some(0) if !record.is_done => {
-                record.is_done = true;
-                record.fingerprint = record.sent[sent.attempt];
-                let base = response.and_then(|response| response.fields.offset);
-                record.offset = base.and_then(|base| base.checked_add(sent.index_in_batch));
-                return Some(record.op(sent.number, OpType::Ok));
-            }
-            _ if record.is_idempotent => {}
-            _ => {
-                let identity = (
-                    record.partition.clone(),
-                    record.fingerprint.contents,
-                    record.acks,
-                );
-                self.retriable
-                    .entry(identity)
-                    .or_default()
-                    .push_back(sent.number);
-            }
+        if code == Some(0) && !record.is_done {
+            record.is_done = true;
+            record.fingerprint = record.sent[sent.attempt];
+            let base = response.and_then(|response| response.fields.offset);
+            record.offset = base.and_then(|base| base.checked_add(sent.index_in_batch));
+            return Some(record.op(sent.number, OpType::Ok));
+        }
+        if !record.is_idempotent {
+            let identity = (
+                record.partition.clone(),
+                record.fingerprint.contents,
+                record.acks,
+            );
+            self.retriable
+                .entry(identity)
+                .or_default()
+                .push_back(sent.number);
         }
         None
     }
@@ -306,7 +306,7 @@ impl Ledger {
         let records = || {
             self.records
                 .values()
-                .filter(|record| is_checked(&record.partition.0))
+                .filter(|record| is_checked(&record.partition.topic))
         };
         Some(ProducerSettings {
             acks: records()
@@ -322,7 +322,7 @@ impl Ledger {
     /// Returns whether each record that was sent to `partition` with `acks=0` is in one of the `logs`.
     pub(super) fn has_arrived(
         &self,
-        partition: &Partition,
+        partition: &TopicPartition,
         logs: &[&[(i64, Fingerprint)]],
     ) -> bool {
         self.records.values().all(|record| record.acks != 0)
@@ -330,13 +330,13 @@ impl Ledger {
     }
 
     /// Returns whether a client takes any record of `partition` for written.
-    pub(super) fn expects_records(&self, partition: &Partition) -> bool {
+    pub(super) fn expects_records(&self, partition: &TopicPartition) -> bool {
         self.records
             .values()
             .any(|record| record.is_done && record.partition == *partition)
     }
 
-    pub(super) fn partitions(&self) -> BTreeSet<Partition> {
+    pub(super) fn partitions(&self) -> BTreeSet<TopicPartition> {
         let partitions = BTreeSet::from_iter(self.records.values().map(|record| &record.partition));
         partitions.into_iter().cloned().collect()
     }
@@ -345,7 +345,7 @@ impl Ledger {
     /// `acks=0` that are in none.
     pub(super) fn written(
         &self,
-        partition: &Partition,
+        partition: &TopicPartition,
         logs: &[&[(i64, Fingerprint)]],
     ) -> Vec<Written> {
         let mut written = Vec::new();
@@ -377,7 +377,7 @@ impl Ledger {
     /// Returns the offset and number of each record of `log` that is in the ledger.
     pub(super) fn identify(
         &self,
-        partition: &Partition,
+        partition: &TopicPartition,
         log: &[(i64, Fingerprint)],
     ) -> Vec<(i64, i64)> {
         let mut acknowledged = HashMap::new();
@@ -406,12 +406,20 @@ impl Ledger {
                     .insert((copy, *number));
             }
         }
-        let identify =
-            |entry: &(i64, Fingerprint)| match acknowledged.get(entry).or(unique.get(&entry.1)) {
-                Some(number) => Some((entry.0, *number)),
-                None => Some((entry.0, unplaced.get_mut(&entry.1)?.pop_first()?.1)),
-            };
-        log.iter().filter_map(identify).collect()
+        let mut identified = Vec::new();
+        for &(offset, fingerprint) in log {
+            let known = acknowledged
+                .get(&(offset, fingerprint))
+                .or(unique.get(&fingerprint));
+            if let Some(number) = known {
+                identified.push((offset, *number));
+            } else if let Some((_, number)) =
+                unplaced.get_mut(&fingerprint).and_then(BTreeSet::pop_first)
+            {
+                identified.push((offset, number));
+            }
+        }
+        identified
     }
 }
 

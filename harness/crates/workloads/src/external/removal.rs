@@ -77,7 +77,7 @@ impl FinalLogs<'_> {
                 }
         };
         // An offset belongs to the record that a replica has there. Otherwise it belongs to one that
-        // cleanup can have removed, and in doubt to the one whose loss would be a violation.
+        // cleanup can have removed, and if that does not decide, to the one whose loss would be a violation.
         let mut claims = Vec::from_iter(written);
         claims.sort_by_key(|&record| {
             (
@@ -112,7 +112,7 @@ impl FinalLogs<'_> {
         let mut replicas = self.replicas.iter();
         offset < self.end
             && replicas.any(|log| {
-                log.binary_search_by_key(&offset, |record| record.0)
+                log.binary_search_by_key(&offset, |(offset, _)| *offset)
                     .is_err()
             })
     }

@@ -5,13 +5,14 @@ use std::time::Instant;
 
 use plimsoll_checkers::history::request_log::{Api, Request, Response};
 use plimsoll_checkers::history::{Op, OpType};
-use plimsoll_proxy::request_log::fingerprint::{Batch, Fingerprint, Partition};
+use plimsoll_kafka_client::messages::TopicPartition;
+use plimsoll_proxy::request_log::fingerprint::{Batch, Fingerprint};
 use plimsoll_proxy::request_log::{Records, RequestEvent, RequestPart, Stage};
 
 use super::*;
 
-fn partition() -> Partition {
-    ("orders".to_owned(), 0)
+fn partition() -> TopicPartition {
+    TopicPartition::new("orders", 0)
 }
 
 /// The tens are the contents, and the units the timestamp.
@@ -24,7 +25,10 @@ fn fingerprint(code: u64) -> Fingerprint {
 }
 
 fn identify(ledger: &Ledger, log: &[(i64, u64)]) -> Vec<(i64, i64)> {
-    let log = Vec::from_iter(log.iter().map(|record| (record.0, fingerprint(record.1))));
+    let log = Vec::from_iter(
+        log.iter()
+            .map(|&(offset, code)| (offset, fingerprint(code))),
+    );
     ledger.identify(&partition(), &log)
 }
 
@@ -164,7 +168,7 @@ fn a_copy_that_no_client_sent_is_a_duplicate_only_with_a_sequence_number() {
 fn a_retry_after_the_deletion_of_its_topic_is_a_new_record() {
     let mut ledger = Ledger::default();
     produce(&mut ledger, true, &[70], Some((0, 0)));
-    administer(&mut ledger, Api::DeleteTopics, Some(partition().0));
+    administer(&mut ledger, Api::DeleteTopics, Some(partition().topic));
     assert!(ledger.begin_run().is_empty());
     produce(&mut ledger, true, &[70], Some((0, 0)));
     assert_eq!(identify(&ledger, &[(0, 70)]), [(0, 2)]);
@@ -174,7 +178,7 @@ fn a_retry_after_the_deletion_of_its_topic_is_a_new_record() {
 fn the_settings_of_a_topic_ignore_those_of_the_others() {
     let mut ledger = Ledger::default();
     produce(&mut ledger, false, &[70], Some((0, 0)));
-    administer(&mut ledger, Api::AlterConfigs, Some(partition().0));
+    administer(&mut ledger, Api::AlterConfigs, Some(partition().topic));
     for (topic, is_affected) in [("orders", true), ("payments", false)] {
         let is_checked = |name: &str| name == topic;
         assert_eq!(ledger.producer_settings(&is_checked).is_some(), is_affected);

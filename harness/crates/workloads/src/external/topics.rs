@@ -8,6 +8,7 @@ use plimsoll_checkers::history::error_code::{
     self, COORDINATOR_NOT_AVAILABLE, NOT_CONTROLLER, TOPIC_ALREADY_EXISTS,
     UNKNOWN_TOPIC_OR_PARTITION,
 };
+use plimsoll_checkers::history::events::topic_of;
 use plimsoll_engine::Client;
 use plimsoll_engine::session::{Cluster, NodeIndex, PartitionState};
 use plimsoll_engine::tasks::TaskContext;
@@ -56,7 +57,11 @@ impl Topics {
             sleep(POLL_INTERVAL).await;
             let find = find.clone();
             let fresh = move |cluster: &mut Cluster| {
-                cluster.was_polled_since(since_ns).then(|| find(cluster))?
+                if cluster.was_polled_since(since_ns) {
+                    find(cluster)
+                } else {
+                    None
+                }
             };
             if let Some(found) = self.tasks.with_cluster(fresh).await {
                 return Some(found);
@@ -65,13 +70,17 @@ impl Topics {
         None
     }
 
+    /// Like [`Self::observe`] for a condition. Returns whether it came to hold.
+    async fn wait_until(&self, holds: impl Fn(&Cluster) -> bool + Clone + Send + 'static) -> bool {
+        let find = move |cluster: &Cluster| if holds(cluster) { Some(()) } else { None };
+        self.observe(find).await.is_some()
+    }
+
     /// Waits until every broker serves and every ISR is full, and returns whether that happened.
     pub async fn await_health(&self) -> bool {
         let is_healthy =
             |cluster: &Cluster| cluster.are_all_serving() && cluster.first_not_in_sync().is_none();
-        self.observe(move |cluster| is_healthy(cluster).then_some(()))
-            .await
-            .is_some()
+        self.wait_until(is_healthy).await
     }
 
     /// Returns the partitions of a topic in order, or none if no broker has reported it.
@@ -128,7 +137,7 @@ impl Topics {
                 error_code::name(code)
             );
         }
-        let gone = self.observe(move |cluster| names(cluster).is_disjoint(&doomed).then_some(()));
+        let gone = self.wait_until(move |cluster| names(cluster).is_disjoint(&doomed));
         // A client that was left open can create a topic again at once.
         let _ = tokio::time::timeout(DELETION_TIMEOUT, gone).await;
         Ok(())
@@ -196,10 +205,10 @@ impl Topics {
         accept: impl Fn(Response) -> Option<T>,
     ) -> Option<T> {
         let (brokers, deadline) = (self.tasks.settings().brokers().count(), self.deadline());
-        for node in (0..brokers)
-            .cycle()
-            .take_while(|_| Instant::now() < deadline)
-        {
+        for node in (0..brokers).cycle() {
+            if Instant::now() >= deadline {
+                break;
+            }
             sleep(POLL_INTERVAL).await;
             if self.is_serving(node).await
                 && let Ok(response) = self.call(topic, node, request.clone()).await
@@ -219,7 +228,7 @@ impl Topics {
 
 /// A partition has no state while none of its brokers is running.
 fn states(cluster: &Cluster, topic: &str) -> Vec<Option<PartitionState>> {
-    let existing = BTreeSet::from_iter(cluster.partitions().map(|partition| partition.0));
+    let existing = BTreeSet::from_iter(cluster.partitions().map(|(number, _)| number));
     let exists = |number: &i32| existing.contains(number);
     let numbers = (0..).map_while(|index| cluster.number(topic, index).filter(exists));
     numbers
@@ -230,6 +239,6 @@ fn states(cluster: &Cluster, topic: &str) -> Vec<Option<PartitionState>> {
 fn names(cluster: &Cluster) -> BTreeSet<String> {
     cluster
         .partitions()
-        .filter_map(|(_, key)| Some(key.rsplit_once('-')?.0.to_owned()))
+        .map(|(_, key)| topic_of(&key).to_owned())
         .collect()
 }

@@ -1,5 +1,6 @@
 //! Runs the setup, generated and final operations in their phases.
 
+use anyhow::{Context as _, Result};
 use plimsoll_checkers::Checker;
 use plimsoll_checkers::history::events::Settled;
 use plimsoll_checkers::history::{Header, Observation, Op, OpType, Outcome};
@@ -73,8 +74,9 @@ impl GeneratedWorkload {
     fn invoke(&mut self, client: ClientId, request: Request, cx: &mut Cx) {
         let worker = &mut self.workers[client];
         let chosen = match chosen_node(&request, cx) {
-            Ok(node) => node.or_else(|| self.leader_only.then(|| leader(cx)).flatten()),
-            Err(reason) => return cx.fail(reason, None),
+            Ok(None) if self.leader_only => leader(cx),
+            Ok(node) => node,
+            Err(error) => return cx.fail(error.to_string(), None),
         };
         let node = match (chosen, worker.side) {
             (Some(node), _) | (None, Side::With(node)) => node,
@@ -121,7 +123,9 @@ impl GeneratedWorkload {
     fn invoke_in_order(&mut self, request: Option<Request>, cx: &mut Cx) {
         // The setup's connections have been idle since before the faults, which may have broken them.
         let client = cx.settings.clients.len() + usize::from(cx.phase() == Phase::FinalRead);
-        if let Some(request) = request.filter(|_| self.workers[client].is_free) {
+        if let Some(request) = request
+            && self.workers[client].is_free
+        {
             self.invoke(client, request, cx);
         }
     }
@@ -162,13 +166,13 @@ impl GeneratedWorkload {
 }
 
 /// Returns the node that `request` names, if any.
-fn chosen_node(request: &Request, cx: &Cx) -> Result<Option<NodeIndex>, String> {
+fn chosen_node(request: &Request, cx: &Cx) -> Result<Option<NodeIndex>> {
     let Some(name) = &request.node else {
         return Ok(None);
     };
     let names = || cx.settings.brokers().map(|node| node.name.as_str());
     let index = names().position(|known| known == name);
-    index.map(Some).ok_or_else(|| {
+    index.map(Some).with_context(|| {
         format!(
             "the request `{}` is for the unknown node \"{name}\"; pass one of {} to `Request::with_node`",
             request.f,

@@ -140,16 +140,18 @@ impl GroupConfig {
             .static_membership
             .then_some(("group.instance.id", instance));
         let texts = texts.into_iter().chain(instance_id);
-        let timers = EVERY_PROTOCOL
-            .iter()
-            .chain(timers)
-            .filter(|_| !self.default_timers);
-        let numbers = timers
-            .map(|&(name, ms, _)| (name, ms))
-            .chain([MAX_POLL_RECORDS]);
+        let mut numbers = vec![MAX_POLL_RECORDS];
+        if !self.default_timers {
+            let timers = EVERY_PROTOCOL.iter().chain(timers);
+            numbers.extend(timers.map(|&(name, ms, _)| (name, ms)));
+        }
         texts
             .map(|(name, value)| (name.to_owned(), value.to_owned()))
-            .chain(numbers.map(|(name, value)| (name.to_owned(), value.to_string())))
+            .chain(
+                numbers
+                    .into_iter()
+                    .map(|(name, value)| (name.to_owned(), value.to_string())),
+            )
             .collect()
     }
 
@@ -226,7 +228,8 @@ fn the_assignment_limit_follows_the_session_timeout_that_is_in_force() {
 fn a_member_that_waits_for_its_fetches_rejoins_in_half_the_rebalance_timeout() {
     let short_ms = |name: &str| {
         let mut timers = EVERY_PROTOCOL.iter().chain(&CLASSIC_PROTOCOL);
-        timers.find(|timer| timer.0 == name).unwrap().1
+        let (_, ms, _) = timers.find(|(timer, ..)| *timer == name).unwrap();
+        *ms
     };
     // One fetch delays the heartbeat that learns of the rebalance, and another the JoinGroup.
     let rejoin_ms = short_ms("heartbeat.interval.ms") + 2 * short_ms("fetch.max.wait.ms");

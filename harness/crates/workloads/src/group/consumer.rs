@@ -57,7 +57,7 @@ impl<'a> Consumer<'a> {
         self.member.subscribe().await?;
         loop {
             let has_records = !self.poll(POLL_TIMEOUT, None).await?.is_empty();
-            let action = has_records.then(|| self.due_action()).flatten();
+            let action = if has_records { self.due_action() } else { None };
             if action == Some(Action::Stall) {
                 self.stall().await;
             }

@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use crate::clients::library::{ConsumedRecord, PartitionOffset, TopicPartition};
+use plimsoll_kafka_client::messages::TopicPartition;
+
+use crate::clients::library::{ConsumedRecord, PartitionOffset};
 
 /// A member's position in each partition that it has read since the partition was last assigned.
 #[derive(Default)]

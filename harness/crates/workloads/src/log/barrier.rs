@@ -71,7 +71,7 @@ impl LogWorkload {
     ) {
         let (kind, offset, error) = match outcome::base_offset(result) {
             Ok(offset) => (OpType::Ok, Some(offset), None),
-            Err((outcome, error)) => (record::kind_of(outcome), None, Some(error)),
+            Err(error) => (record::kind_of(error.outcome), None, Some(error.message)),
         };
         let line = self.barrier_line(op, kind, offset, error, cx);
         cx.record(line);

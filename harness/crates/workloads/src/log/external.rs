@@ -62,6 +62,9 @@ impl LogWorkload {
         error: &str,
         cx: &mut Cx,
     ) -> bool {
+        if !self.is_external {
+            return false;
+        }
         let (partition, Some(node)) = self.final_client_target(client) else {
             return false;
         };
@@ -71,7 +74,7 @@ impl LogWorkload {
         let leader_was_read = leader
             .and_then(|leader| reads.get(&leader))
             .is_some_and(|read| read.done);
-        let Some(read) = reads.get_mut(&client).filter(|_| self.is_external) else {
+        let Some(read) = reads.get_mut(&client) else {
             return false;
         };
         let since_ns = *read.failing_since.get_or_insert(cx.now_ns);

@@ -24,8 +24,10 @@ impl LogWorkload {
         let worker = &self.workers[worker];
         let id = *worker.preferred_replicas.get(&partition)?;
         let known = self.sides[worker.side].partition(partition)?;
-        let is_usable = id != known.leader && known.isr.contains(&id);
-        cx.cluster.node_index(id).filter(|_| is_usable)
+        if id == known.leader || !known.isr.contains(&id) {
+            return None;
+        }
+        cx.cluster.node_index(id)
     }
 
     /// Returns whether `reply` sends the poll to another node, which `op` then has.
@@ -42,16 +44,18 @@ impl LogWorkload {
             Ok(Response::Fetched { code: 0, fetched }) => Some(fetched),
             _ => None,
         };
-        if let Some(leader) = op.fallback.filter(|_| fetched.is_none()) {
+        if fetched.is_none()
+            && let Some(leader) = op.fallback
+        {
             preferred.remove(&partition);
             (op.node, op.fallback) = (leader, None);
             return true;
         }
         // Only the first request of a poll names the rack, so a poll is redirected at most once.
-        let named_rack = op.read.fetch.rack.take().is_some();
-        let Some(id) =
-            fetched.and_then(|response| response.preferred_replica.filter(|_| named_rack))
-        else {
+        if op.read.fetch.rack.take().is_none() {
+            return false;
+        }
+        let Some(id) = fetched.and_then(|response| response.preferred_replica) else {
             return false;
         };
         // The leader serves the poll after all if it has named itself or an unknown broker.

@@ -92,7 +92,7 @@ impl LogWorkload {
         let side = &self.sides[self.workers[worker].side];
         let known = side.partition(partition)?;
         let id = match from {
-            ReadFrom::Leader => side.leader(partition)?.0,
+            ReadFrom::Leader => side.leader(partition).map(|(id, _)| id)?,
             ReadFrom::Any(pick) => {
                 let count = u64::try_from(known.replicas.len())
                     .ok()
@@ -171,10 +171,11 @@ impl LogWorkload {
         is_final: bool,
         cx: &Cx,
     ) -> ReadInfo {
-        let replica = cx
-            .cluster
-            .node(node)
-            .filter(|_| !fetched.is_replica_unknown);
+        let replica = if fetched.is_replica_unknown {
+            None
+        } else {
+            cx.cluster.node(node)
+        };
         ReadInfo {
             from: fetch.offset,
             hw: fetched.high_watermark,

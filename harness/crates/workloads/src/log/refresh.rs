@@ -47,7 +47,9 @@ impl LogWorkload {
         metadata.in_flight = false;
         let soon = match result {
             Ok(Response::Metadata(response)) => {
-                if let Some(id) = queried_id.filter(|_| response.partitions.is_empty()) {
+                if response.partitions.is_empty()
+                    && let Some(id) = queried_id
+                {
                     metadata.forget_led_by(id);
                 }
                 metadata.update(response.topic_id, response.partitions);

@@ -62,7 +62,7 @@ impl SeekingFetch {
                 }
             }
             Ok(Response::Offsets(offsets)) => {
-                let offset = offsets.first().map_or(-1, |first| first.1);
+                let offset = offsets.first().map_or(-1, |(_, offset)| *offset);
                 match self.rewind {
                     Rewind::AwaitingEnd => self.move_back(offset),
                     _ => self.seek(offset),

@@ -70,21 +70,19 @@ impl LogWorkload {
             .partitions
             .iter()
             .find(|partition| partition.leader < 0);
-        let mut summary = match leaderless {
-            _ if metadata.partitions.is_empty() => {
-                format!(
-                    "it has no partition of {topic} ({})",
-                    error_code::name(metadata.code)
-                )
-            }
-            Some(partition) => {
-                let key = key(topic, partition.partition);
-                format!("{key} has no leader ({})", error_code::name(partition.code))
-            }
-            None => format!(
+        let mut summary = if metadata.partitions.is_empty() {
+            format!(
+                "it has no partition of {topic} ({})",
+                error_code::name(metadata.code)
+            )
+        } else if let Some(partition) = leaderless {
+            let key = key(topic, partition.partition);
+            format!("{key} has no leader ({})", error_code::name(partition.code))
+        } else {
+            format!(
                 "it reports leaders for {} partitions",
                 metadata.partitions.len()
-            ),
+            )
         };
         if let Some(broker) = metadata.unknown_brokers.first() {
             summary.push_str(&format!(

@@ -64,7 +64,11 @@ impl FakeCluster {
             return self.respond(request);
         };
         let fetched = Fetched {
-            preferred_replica: self.preferred_replica.filter(|_| read.rack.is_some()),
+            preferred_replica: if read.rack.is_some() {
+                self.preferred_replica
+            } else {
+                None
+            },
             ..Fetched::default()
         };
         match self.follower_error {
@@ -139,7 +143,9 @@ impl FakeCluster {
                     .collect();
                 let end = i64::try_from(log.len()).expect("small");
                 let (high_watermark, mut next_offset) = (end, end.max(read.offset));
-                if let Some(next) = self.slow_reads.filter(|_| !records.is_empty()) {
+                if !records.is_empty()
+                    && let Some(next) = self.slow_reads
+                {
                     records.truncate(1);
                     next_offset = next(read.offset);
                 }

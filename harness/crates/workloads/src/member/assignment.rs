@@ -6,9 +6,10 @@ use plimsoll_checkers::history::Value;
 use plimsoll_checkers::history::member::{ASSIGNED, AssignmentChange, LOST, NO_OFFSET, REVOKED};
 use plimsoll_engine::session::key;
 use plimsoll_engine::tasks::ClientProcess;
+use plimsoll_kafka_client::messages::TopicPartition;
 use serde_json::json;
 
-use crate::clients::library::{Rebalance, RebalanceKind, TopicPartition};
+use crate::clients::library::{Rebalance, RebalanceKind};
 
 /// The partitions that a member considers its own.
 pub(super) struct Assignment {

@@ -13,14 +13,13 @@ use plimsoll_checkers::history::{Records, Value};
 use plimsoll_engine::session::key;
 use plimsoll_engine::system::Instance;
 use plimsoll_engine::tasks::{ClientProcess, OpenOp};
+use plimsoll_kafka_client::messages::TopicPartition;
 use rand::rngs::ChaCha8Rng;
 use tokio::time::{Instant, sleep_until, timeout};
 
 use self::assignment::Assignment;
 pub use self::supervisor::{MemberConfig, Supervisor};
-use crate::clients::library::{
-    Adapter, AdapterError, ConsumedRecord, Feature, Hello, TopicPartition,
-};
+use crate::clients::library::{Adapter, AdapterError, ConsumedRecord, Feature, Hello};
 use crate::pipeline::PipelineContext;
 
 const EXIT_CHECK_INTERVAL: Duration = Duration::from_millis(50);

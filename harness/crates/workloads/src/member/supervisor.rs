@@ -11,6 +11,7 @@ use plimsoll_checkers::history::Value;
 use plimsoll_checkers::history::member::{CONNECT, Connected, DISCONNECT};
 use plimsoll_engine::session::Phase;
 use plimsoll_engine::system::{Launch, Pipes};
+use plimsoll_kafka_client::messages::TopicPartition;
 use rand::SeedableRng;
 use rand::rngs::ChaCha8Rng;
 use serde_json::json;
@@ -18,9 +19,7 @@ use tokio::process::{ChildStdin, ChildStdout};
 use tokio::sync::Mutex;
 
 use super::{Assignment, Incarnation, Member, MemberLoop};
-use crate::clients::library::{
-    Adapter, AdapterError, ErrorKind, Feature, Hello, PROTOCOL, TopicPartition,
-};
+use crate::clients::library::{Adapter, AdapterError, ErrorKind, Feature, Hello, PROTOCOL};
 use crate::pipeline::PipelineContext;
 
 /// How long a process may outlive its client or its stdout.
@@ -123,10 +122,7 @@ impl Supervisor {
         };
         let mut features = member_loop.features();
         features.extend(cx.config.format.variation.map(|_| Feature::Headers));
-        adapter
-            .ready()
-            .require(&features)
-            .map_err(anyhow::Error::msg)?;
+        adapter.ready().require(&features)?;
         let mut rng = ChaCha8Rng::seed_from_u64(cx.tasks.settings().seed);
         rng.set_stream((incarnation.instance.number() as u64) << 32 | incarnation.number);
         let mut member = Member {

@@ -8,22 +8,19 @@ use std::collections::{BTreeMap, VecDeque};
 use plimsoll_checkers::history::Observation;
 use plimsoll_checkers::history::error_code::OFFSET_OUT_OF_RANGE;
 use plimsoll_checkers::history::mirror::{BackupRead, BackupRecords, KeysChanged, RemoteReplica};
-use plimsoll_engine::session::{NodeIndex, NodeInfo, key};
+use plimsoll_engine::session::{NodeIndex, NodeInfo};
 use plimsoll_kafka_client::messages::records::{Decided, LogEntry, LogSlice, OpenTransactions};
 use plimsoll_kafka_client::messages::{
-    PartitionMetadata, RecordFormat, Request, Response, identify,
+    PartitionMetadata, RecordFormat, Request, Response, TopicPartition, identify,
 };
 
 use super::arrivals::Arrivals;
 use super::{Call, Cx, Reply, fetch};
 
-/// A topic and the number of a partition.
-type Partition = (String, i32);
-
 enum Step {
     Metadata,
-    Fetch(Partition),
-    FindStart(Partition),
+    Fetch(TopicPartition),
+    FindStart(TopicPartition),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -70,7 +67,7 @@ pub(super) struct Backup {
     pub remote_topic: Option<String>,
     round: VecDeque<Step>,
     in_flight: Option<Step>,
-    cursors: BTreeMap<Partition, Cursor>,
+    cursors: BTreeMap<TopicPartition, Cursor>,
     mode: Mode,
 }
 
@@ -137,7 +134,7 @@ impl Backup {
     }
 
     /// Returns the partitions of the remote topic, or of the topics that may turn out to be it.
-    fn followed(&self) -> impl Iterator<Item = Partition> {
+    fn followed(&self) -> impl Iterator<Item = TopicPartition> {
         let topics = self
             .topics
             .iter()
@@ -147,17 +144,17 @@ impl Backup {
             });
         topics.flat_map(|(name, all)| {
             all.iter()
-                .map(move |metadata| (name.clone(), metadata.partition))
+                .map(move |metadata| TopicPartition::new(name, metadata.partition))
         })
     }
 
     pub fn remote_partitions(&self) -> Vec<i32> {
-        self.followed().map(|(_, partition)| partition).collect()
+        self.followed().map(|followed| followed.partition).collect()
     }
 
     /// Returns whether the remote topic has been read to its end, and still responds.
     pub fn is_current(&self) -> bool {
-        let is_at_end = |partition: Partition| {
+        let is_at_end = |partition: TopicPartition| {
             self.cursors
                 .get(&partition)
                 .is_some_and(|cursor| cursor.is_at_end)
@@ -199,20 +196,22 @@ impl Backup {
             Step::Metadata => Some(self.call_any(Request::Cluster { topics: true })),
             Step::Fetch(partition) => {
                 let cursor = self.cursors.entry(partition.clone()).or_default();
-                let request = Request::FetchLog(fetch(partition.1, cursor.offset));
-                let call = self.call_leader(&partition.0, partition.1, request);
+                let request = Request::FetchLog(fetch(partition.partition, cursor.offset));
+                let call = self.call_leader(&partition.topic, partition.partition, request);
                 if call.is_none() {
                     self.mark_unavailable(partition);
                 }
                 call
             }
-            Step::FindStart(partition) => {
-                self.call_leader(&partition.0, partition.1, Request::LogStart(partition.1))
-            }
+            Step::FindStart(partition) => self.call_leader(
+                &partition.topic,
+                partition.partition,
+                Request::LogStart(partition.partition),
+            ),
         }
     }
 
-    fn mark_unavailable(&mut self, partition: &Partition) {
+    fn mark_unavailable(&mut self, partition: &TopicPartition) {
         if let Some(cursor) = self.cursors.get_mut(partition) {
             cursor.is_at_end = false;
         }
@@ -251,7 +250,13 @@ impl Backup {
         true
     }
 
-    fn read(&mut self, from: Partition, slice: LogSlice, arrivals: &mut Arrivals, cx: &mut Cx) {
+    fn read(
+        &mut self,
+        from: TopicPartition,
+        slice: LogSlice,
+        arrivals: &mut Arrivals,
+        cx: &mut Cx,
+    ) {
         if self.mode == Mode::FinalRead {
             self.record_changed_keys(&slice, cx);
         }
@@ -259,7 +264,8 @@ impl Backup {
         let has_more = (cursor.offset + 1..slice.high_watermark).contains(&slice.next_offset);
         let mut records = cursor.advance(slice);
         records.retain(|(_, value)| arrivals.is_of_this_run(*value));
-        if !records.is_empty() && *self.remote_topic.get_or_insert_with(|| from.0.clone()) == from.0
+        if !records.is_empty()
+            && *self.remote_topic.get_or_insert_with(|| from.topic.clone()) == from.topic
         {
             self.record(&from, records, arrivals, cx);
         }
@@ -290,7 +296,7 @@ impl Backup {
 
     fn record(
         &self,
-        (topic, partition): &Partition,
+        partition: &TopicPartition,
         mut records: Vec<(i64, i64)>,
         arrivals: &mut Arrivals,
         cx: &mut Cx,
@@ -301,7 +307,7 @@ impl Backup {
             (is_new || is_final) && *value >= arrivals.first_value()
         });
         if !records.is_empty() {
-            let key = key(topic, *partition);
+            let key = partition.key();
             let seen = BackupRecords {
                 key,
                 records,

@@ -218,8 +218,10 @@ impl Workload for MirrorWorkload {
             return self.log.on_response(client, result, cx);
         };
         self.is_busy[lane as usize] = false;
+        if cx.phase().is_over() {
+            return;
+        }
         let has_succeeded = match lane {
-            _ if cx.phase().is_over() => return,
             Lane::Tasks => self.task_reply(result, cx),
             Lane::Group => self.group.reply(result, cx),
             Lane::Reader => self.backup.reply(result, &mut self.arrivals, cx),

@@ -84,8 +84,12 @@ impl MirrorWorkload {
     /// A recreated topic gets the unprocessed records again. Otherwise the mirror's position would be
     /// beyond the end of their partition, which would give the recreation away.
     fn prepare(&self) -> Vec<Task> {
-        let partitions = (0..self.topic.partitions).filter(|_| self.padding > 0);
-        let padding = partitions
+        let padded_partitions = if self.padding > 0 {
+            self.topic.partitions
+        } else {
+            0
+        };
+        let padding = (0..padded_partitions)
             .flat_map(|partition| [Order::Pad(partition), Order::DeletePadding(partition)]);
         let unprocessed = self.standstill.into_iter().flat_map(|partition| {
             let values = self.arrivals.unprocessed_values();
@@ -329,8 +333,10 @@ impl MirrorWorkload {
             Effect::CheckProbes => self.check_probes(cx),
             Effect::ReportTranslation => {
                 // A mirror that starts at the end of the log has not copied the unprocessed records.
-                let standstill = self.standstill.filter(|_| self.arrivals.has_unprocessed());
-                let partitions = Vec::from_iter((0..cx.settings.partitions).chain(standstill));
+                let mut partitions = Vec::from_iter(0..cx.settings.partitions);
+                if self.arrivals.has_unprocessed() {
+                    partitions.extend(self.standstill);
+                }
                 let covers = |offsets: &Offsets| {
                     partitions
                         .iter()
@@ -355,8 +361,10 @@ impl MirrorWorkload {
 
     /// Without padding, the group starts at the first offset.
     fn resume_clients(&mut self) {
-        for partition in (0..self.topic.partitions).filter(|_| self.padding == 0) {
-            self.group.start_at(partition, 0);
+        if self.padding == 0 {
+            for partition in 0..self.topic.partitions {
+                self.group.start_at(partition, 0);
+            }
         }
         self.log.set_paused(false);
     }
@@ -364,7 +372,10 @@ impl MirrorWorkload {
     fn check_probes(&mut self, cx: &mut Cx) {
         let has_all =
             (0..cx.settings.partitions).all(|partition| self.arrivals.has_probe(partition));
-        let Some(remote_topic) = self.backup.remote_topic.clone().filter(|_| has_all) else {
+        if !has_all {
+            return;
+        }
+        let Some(remote_topic) = self.backup.remote_topic.clone() else {
             return;
         };
         self.startup_ns = self.started_ns.map(|ns| cx.now_ns - ns);

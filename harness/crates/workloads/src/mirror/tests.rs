@@ -58,7 +58,7 @@ struct Node {
 
 fn format(has_keys: bool) -> RecordFormat {
     RecordFormat {
-        keys: NonZeroU32::new(8).filter(|_| has_keys),
+        keys: if has_keys { NonZeroU32::new(8) } else { None },
         ..RecordFormat::default()
     }
 }

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 
+use anyhow::{Context, bail};
 use plimsoll_broker::core::messages::{self, ClientRequest};
 use plimsoll_broker::kafka::decode::{self, Decoded, Header};
 use plimsoll_broker::kafka::encode;
@@ -36,10 +37,9 @@ impl KafkaCodec {
     ///
     /// # Errors
     /// If the broker's ApiVersions response cannot be encoded or decoded.
-    pub fn new(topic: &str) -> Result<KafkaCodec, String> {
-        let bytes = encode::api_versions(0, 0).map_err(|e| e.to_string())?;
-        let node_versions =
-            api_versions::decode(0, &bytes[LENGTH_BYTES..]).map_err(|e| e.to_string())?;
+    pub fn new(topic: &str) -> anyhow::Result<KafkaCodec> {
+        let bytes = encode::api_versions(0, 0)?;
+        let node_versions = api_versions::decode(0, &bytes[LENGTH_BYTES..])?;
         Ok(KafkaCodec {
             topic: topic.to_owned(),
             node_versions,
@@ -52,11 +52,11 @@ impl KafkaCodec {
         &self,
         request: Request,
         now_ms: i64,
-    ) -> Result<(PendingRequest, ClientRequest), String> {
+    ) -> anyhow::Result<(PendingRequest, ClientRequest)> {
         let api = Api::for_request(&request);
         let version = self.node_versions.version(api);
         let version = version
-            .ok_or_else(|| format!("the broker {}", self.node_versions.describe_mismatch(api)))?;
+            .with_context(|| format!("the broker {}", self.node_versions.describe_mismatch(api)))?;
         let context = RequestContext {
             topic: &self.topic,
             correlation: 1,
@@ -65,10 +65,9 @@ impl KafkaCodec {
             follower_fetch_rejected: false,
         };
         let bytes = codec::encode(&request, version, context)?;
-        let read = decode::request(bytes.slice(LENGTH_BYTES..), &|_| None);
-        match read.map_err(|e| e.to_string())? {
+        match decode::request(bytes.slice(LENGTH_BYTES..), &|_| None)? {
             (header, Decoded::Core(read)) => Ok((PendingRequest { request, header }, read)),
-            (_, other) => Err(format!("the broker core does not handle {other:?}")),
+            (_, other) => bail!("the broker core does not handle {other:?}"),
         }
     }
 }
@@ -87,7 +86,9 @@ impl Codec for KafkaCodec {
         let request: Box<Request> = request.downcast().map_err(|_| "not a Kafka request")?;
         let immediate =
             (!request.expects_response()).then(|| Box::new(Response::Written) as Payload);
-        let (pending, request) = self.transcode_request(*request, now_ms)?;
+        let (pending, request) = self
+            .transcode_request(*request, now_ms)
+            .map_err(|error| error.to_string())?;
         self.pending.insert(client, pending);
         Ok((messages::Request::Client(request), immediate))
     }

@@ -66,7 +66,8 @@ impl Transport for LogTransport {
         Box::pin(async move {
             let changing_topics = self.changing_topics.take();
             if let Some(library) = &self.library {
-                self.producers = Producers::start(library, network, messages).await?;
+                let started = Producers::start(library, network, messages).await;
+                self.producers = started.map_err(|error| error.to_string())?;
                 if let Some(((topics, client), queue)) = changing_topics.zip(self.producers.first())
                 {
                     spawn_supervised(messages.clone(), topics.run(client, queue, library.format));

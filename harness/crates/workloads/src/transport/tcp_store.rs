@@ -86,7 +86,8 @@ impl TcpStoreConnection {
         };
         write(stream, &bytes, deadline).await?;
         loop {
-            match self.protocol.decode(&mut self.received).map_err(lost)? {
+            let progress = self.protocol.decode(&mut self.received);
+            match progress.map_err(|error| lost(error.to_string()))? {
                 Progress::Incomplete => {}
                 Progress::Send(more) => {
                     // An earlier request of this operation was sent, so errors are indeterminate.

@@ -76,10 +76,10 @@ impl TxnSubject {
     ) -> Result<(Adapter, LibraryChild), AdapterError> {
         hello.plimsoll_producer = PROTOCOL;
         let (child, stdin, stdout) =
-            LibraryChild::spawn(&self.library, name, None).map_err(|message| AdapterError {
+            LibraryChild::spawn(&self.library, name, None).map_err(|error| AdapterError {
                 kind: ErrorKind::Protocol,
                 certain: true,
-                message,
+                message: error.to_string(),
             })?;
         Ok((Adapter::connect(stdin, stdout, &hello, drop).await?, child))
     }

@@ -66,7 +66,8 @@ impl Reader {
             ..Hello::default()
         };
         let (mut adapter, _child) = subject.connect(self.isolation, hello).await?;
-        adapter.subscribe(&[output(cx).0]).await?;
+        let (topic, _) = output(cx);
+        adapter.subscribe(&[topic]).await?;
         let mut ops = cx.tasks.process(self.isolation);
         let f = if self.isolation == READ_UNCOMMITTED {
             POLL_UNCOMMITTED

@@ -70,9 +70,16 @@ impl Table {
 
     /// Writes first values and tombstones until the faults are healed.
     pub async fn write_records(&self) -> Result<()> {
-        for round in (1..).take_while(|_| self.is_writing()) {
+        for round in 1.. {
+            if !self.is_writing() {
+                break;
+            }
             let is_due = round % WRITES_PER_TOMBSTONE == 0;
-            let old = is_due.then(|| self.keys.borrow_mut().pop_front()).flatten();
+            let old = if is_due {
+                self.keys.borrow_mut().pop_front()
+            } else {
+                None
+            };
             let write = self.begin(old, old.is_some());
             let value = old.is_none().then_some(write.id);
             let outcome = self.topic.write(write.key, value).await;
@@ -98,8 +105,10 @@ impl Table {
             let session = async {
                 let (mut adapter, _child) = subject.connect("table", hello).await?;
                 adapter.init_transactions().await?;
-                for round in (0_u64..).take_while(|_| self.is_writing()) {
-                    self.transact(&mut adapter, round % 2 == 0).await?;
+                let mut commits = true;
+                while self.is_writing() {
+                    self.transact(&mut adapter, commits).await?;
+                    commits = !commits;
                 }
                 Ok(())
             };

@@ -247,7 +247,7 @@ impl Inventory {
                 Topology::assemble(self.members)
             }
         };
-        Ok(topology.map_err(anyhow::Error::msg))
+        Ok(topology)
     }
 }
 
@@ -269,13 +269,13 @@ fn check_protocol(member: &Member) -> anyhow::Result<()> {
             server.listeners.get(port)?.protocol
         ))
     };
-    let advice = if security.is_plaintext() {
+    let hint = if security.is_plaintext() {
         "pass --command-config FILE with a client's TLS and SASL settings"
     } else {
         "change security.protocol in --command-config"
     };
     bail!(usage_error(&format!(
-        "container {} has no {} listener, only {}; {advice}",
+        "container {} has no {} listener, only {}; {hint}",
         container.name,
         security.protocol(),
         Vec::from_iter(ports.iter().filter_map(describe)).join(", ")

@@ -176,8 +176,10 @@ fn recognize(container: &ContainerInfo, process: &Process) -> Option<Server> {
         settings.extend(options(&process.args, "--override").flat_map(properties));
         return Some(kafka(&settings));
     }
+    if runs(ZOOKEEPER_CLASSES) {
+        return Some(zookeeper(container, &file().unwrap_or_default()));
+    }
     match names[..] {
-        _ if runs(ZOOKEEPER_CLASSES) => Some(zookeeper(container, &file().unwrap_or_default())),
         ["redpanda", ..] => Some(redpanda(&container.command)),
         ["plimsoll", "broker", ..] => Some(built_in(&process.args)),
         _ => None,
@@ -267,7 +269,7 @@ fn listener_config(
         .filter_map(|pair| pair.split_once(':'))
         .find(|(name, _)| listener.is_named(name));
     let protocol = mapped
-        .map_or(listener.name, |pair| pair.1)
+        .map_or(listener.name, |(_, protocol)| protocol)
         .trim()
         .to_uppercase();
     // Kafka maps a controller listener with any other name to PLAINTEXT.

@@ -75,7 +75,7 @@ fn secure_node(variables: &str, protocol: &str) -> Inventory {
 fn assemble(
     containers: Vec<(ContainerInfo, Snapshot)>,
     listed: &[(i32, &str, i32)],
-) -> Result<Topology, String> {
+) -> anyhow::Result<Topology> {
     let mut members = inventory(containers).members;
     for broker in members.iter_mut().filter(|member| member.server.is_broker) {
         broker.listener = Some(Listener {
@@ -231,11 +231,13 @@ fn generated_ids_are_matched_by_host_name_or_published_port() {
     assert!(
         assemble(containers.clone(), &listed[..1])
             .expect_err("one is missing")
+            .to_string()
             .contains("container b")
     );
     assert!(
         assemble(containers, &listed)
             .expect_err("one is outside")
+            .to_string()
             .contains("broker 7 at elsewhere")
     );
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::Path;
 
+use anyhow::{Context, Result, bail};
 use plimsoll_engine::system::{Layout, NodeSpec};
 use plimsoll_kafka_client::Security;
 use plimsoll_kafka_client::messages::BrokerMetadata;
@@ -76,12 +77,13 @@ impl Member {
             return None;
         }
         let port = *self.server.controller_ports.first()?;
-        match self.server.listeners.get(&port) {
-            Some(listener) if listener.protocol == "PLAINTEXT" => {
-                self.route(port, &Security::default())
-            }
-            _ if self.can_use(port) => self.route(port, &self.security),
-            _ => None,
+        let listener = self.server.listeners.get(&port);
+        if listener.is_some_and(|listener| listener.protocol == "PLAINTEXT") {
+            self.route(port, &Security::default())
+        } else if self.can_use(port) {
+            self.route(port, &self.security)
+        } else {
+            None
         }
     }
 
@@ -157,7 +159,7 @@ impl Topology {
     ///
     /// # Errors
     /// Unless every broker's metadata lists exactly the brokers among `members`.
-    pub(crate) fn assemble(mut members: Vec<Member>) -> Result<Topology, String> {
+    pub(crate) fn assemble(mut members: Vec<Member>) -> Result<Topology> {
         identify_brokers(&mut members)?;
         members.sort_by_key(|member| {
             (
@@ -306,7 +308,7 @@ impl Topology {
     }
 }
 
-fn identify_brokers(members: &mut [Member]) -> Result<(), String> {
+fn identify_brokers(members: &mut [Member]) -> Result<()> {
     let mut brokers: Vec<_> = members
         .iter_mut()
         .filter(|member| member.server.is_broker)
@@ -314,7 +316,7 @@ fn identify_brokers(members: &mut [Member]) -> Result<(), String> {
     let (count, mut ids) = (brokers.len(), BTreeSet::new());
     for broker in &mut brokers {
         let id = broker.broker_id(count == 1).filter(|id| ids.insert(*id));
-        broker.server.id = Some(id.ok_or_else(|| format!(
+        broker.server.id = Some(id.with_context(|| format!(
             "container {} is not among the registered brokers; if it is registered, give its id in the label plimsoll.node-id",
             broker.container.name
         ))?);
@@ -328,15 +330,15 @@ fn identify_brokers(members: &mut [Member]) -> Result<(), String> {
         if let Some(BrokerMetadata { id, host, port }) =
             listed.iter().find(|broker| !ids.contains(&broker.id))
         {
-            return Err(format!(
+            bail!(
                 "container {name} lists broker {id} at {host}:{port}, which is not a container of this file"
-            ));
+            );
         }
         if listed.len() < count {
-            return Err(format!(
+            bail!(
                 "container {name} lists only {} of {count} brokers",
                 listed.len()
-            ));
+            );
         }
     }
     Ok(())

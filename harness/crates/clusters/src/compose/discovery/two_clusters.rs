@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use anyhow::{Result, anyhow};
+
 use super::topology::{Member, Topology};
 
 /// Words in a service's name that suggest its role, if nothing else does.
@@ -13,7 +15,7 @@ const BACKUP_WORDS: [&str; 6] = ["backup", "target", "dest", "dst", "dr", "secon
 ///
 /// # Errors
 /// Unless the brokers form exactly two complete clusters.
-pub(crate) fn assemble(members: Vec<Member>, source_hosts: &[String]) -> Result<Topology, String> {
+pub(crate) fn assemble(members: Vec<Member>, source_hosts: &[String]) -> Result<Topology> {
     let (brokers, others): (Vec<_>, Vec<_>) = members
         .into_iter()
         .partition(|member| member.server.is_broker);
@@ -40,7 +42,7 @@ pub(crate) fn assemble(members: Vec<Member>, source_hosts: &[String]) -> Result<
 }
 
 /// Some images give every cluster the same id. The brokers that each lists then tell them apart.
-fn group(brokers: Vec<Member>) -> Result<[Vec<Member>; 2], String> {
+fn group(brokers: Vec<Member>) -> Result<[Vec<Member>; 2]> {
     let listeners = brokers.iter().filter_map(|broker| broker.listener.as_ref());
     let ids_differ = BTreeSet::from_iter(listeners.map(|listener| &listener.cluster_id)).len() > 1;
     let mut clusters: BTreeMap<BTreeSet<String>, Vec<Member>> = BTreeMap::new();
@@ -61,7 +63,7 @@ fn group(brokers: Vec<Member>) -> Result<[Vec<Member>; 2], String> {
     let mut clusters = Vec::from_iter(clusters.into_values());
     clusters.sort_by_key(|all| all.iter().map(|broker| broker.container.name.clone()).min());
     clusters.try_into().map_err(|all: Vec<_>| {
-        format!(
+        anyhow!(
             "a mirror needs two Kafka clusters, but the brokers form {}; label the nodes of any others plimsoll.ignore=true",
             all.len()
         )
@@ -183,7 +185,9 @@ mod tests {
 
     #[test]
     fn one_cluster_is_not_enough() {
-        let error = assemble(vec![broker("east", "a")], &[]).unwrap_err();
+        let error = assemble(vec![broker("east", "a")], &[])
+            .unwrap_err()
+            .to_string();
         assert!(error.contains("the brokers form 1"), "{error}");
     }
 }

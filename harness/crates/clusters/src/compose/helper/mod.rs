@@ -115,17 +115,20 @@ impl Helper {
     }
 }
 
-/// The faults of these kinds, which the helper injects.
-pub(crate) struct RemoteFaults(pub Helper, pub Vec<FaultKind>);
+/// The faults that the helper injects.
+pub(crate) struct RemoteFaults {
+    pub helper: Helper,
+    pub kinds: Vec<FaultKind>,
+}
 
 impl Nemesis for RemoteFaults {
     fn kinds(&self) -> Vec<FaultKind> {
-        self.1.clone()
+        self.kinds.clone()
     }
 
     fn is_pending(&mut self, id: u64, _: &mut Targets) -> bool {
         // If the helper has failed, the injection reports that.
-        self.0.call(Request::IsPending(id)).unwrap_or(false)
+        self.helper.call(Request::IsPending(id)).unwrap_or(false)
     }
 
     fn start(
@@ -135,7 +138,7 @@ impl Nemesis for RemoteFaults {
         _: &mut Targets,
     ) -> Result<bool, InjectError> {
         let operation = "starting a fault in the helper container".to_owned();
-        self.0
+        self.helper
             .call(Request::Start(planned.clone(), view.clone()))
             .map_err(|error| InjectError::Io { operation, error })
     }
@@ -147,15 +150,15 @@ impl Nemesis for RemoteFaults {
         _: &mut Targets,
     ) -> Result<Injection, InjectError> {
         let operation = "injecting a fault in the helper container".to_owned();
-        self.0
+        self.helper
             .call(Request::Inject(planned.clone(), view.clone()))
             .map_err(|error| InjectError::Io { operation, error })
     }
 
     fn heal(&mut self, id: u64, _: &mut Targets) -> Result<HealReport, InjectError> {
         let operation = "healing a fault in the helper container".to_owned();
-        let is_dependency = self.1.iter().any(|kind| kind.affects_dependency());
-        self.0
+        let is_dependency = self.kinds.iter().any(|kind| kind.affects_dependency());
+        self.helper
             .call(Request::Heal { id, is_dependency })
             .map_err(|error| InjectError::Io { operation, error })
     }

@@ -93,7 +93,8 @@ pub fn kafka_version(pid: i32) -> Option<String> {
     open.find_map(|entry| {
         let path = fs::read_link(entry.path()).ok()?;
         let jar = path.file_name()?.to_str()?.strip_suffix(".jar")?;
-        Some(jar.strip_prefix("kafka_2.")?.split_once('-')?.1.to_owned())
+        let (_scala_version, version) = jar.strip_prefix("kafka_2.")?.split_once('-')?;
+        Some(version.to_owned())
     })
 }
 

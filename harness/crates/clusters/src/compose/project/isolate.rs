@@ -233,21 +233,26 @@ fn writable_paths(model: &mut Value) -> anyhow::Result<Vec<PathBuf>> {
             continue;
         };
         let path = mount.host_path()?;
-        match path.metadata().map(|metadata| metadata.file_type()) {
-            Ok(kind) if kind.is_block_device() => bail!(
-                "{} is a block device, which has no temporary substitute; use a volume",
-                path.display()
-            ),
-            Ok(kind) if kind.is_socket() || kind.is_char_device() => {}
-            _ if SYSTEM_PATHS
-                .iter()
-                .any(|system_path| path == Path::new(system_path))
-                || path.starts_with("/sys") =>
-            {
-                mount.read_only = true;
-                *json = mount.to_bind(&path);
+        if let Ok(metadata) = path.metadata() {
+            let kind = metadata.file_type();
+            if kind.is_block_device() {
+                bail!(
+                    "{} is a block device, which has no temporary substitute; use a volume",
+                    path.display()
+                );
             }
-            _ => drop(paths.insert(path)),
+            if kind.is_socket() || kind.is_char_device() {
+                continue;
+            }
+        }
+        let is_system_path = SYSTEM_PATHS
+            .iter()
+            .any(|system_path| path == Path::new(system_path));
+        if is_system_path || path.starts_with("/sys") {
+            mount.read_only = true;
+            *json = mount.to_bind(&path);
+        } else {
+            paths.insert(path);
         }
     }
     let mut paths = Vec::from_iter(paths);

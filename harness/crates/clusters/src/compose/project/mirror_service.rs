@@ -139,9 +139,9 @@ fn files_at(path: &Path) -> Vec<PathBuf> {
 fn flow(text: &str) -> Option<[Vec<String>; 2]> {
     let entries = properties::parse(text).ok()?;
     let (source, target) = entries.iter().find_map(|(name, value)| {
-        let aliases = name.strip_suffix(".enabled")?.split_once("->")?;
+        let (source, target) = name.strip_suffix(".enabled")?.split_once("->")?;
         // A name such as `a->b.sync.group.offsets.enabled` is another setting.
-        (value.trim() == "true" && !hosts(&entries, aliases.1).is_empty()).then_some(aliases)
+        (value.trim() == "true" && !hosts(&entries, target).is_empty()).then_some((source, target))
     })?;
     Some([hosts(&entries, source), hosts(&entries, target)])
 }

@@ -4,12 +4,13 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
 
+use anyhow::{Context, Result, anyhow, bail};
 use plimsoll_broker::small_file;
 use plimsoll_engine::duration::parse_duration;
+use plimsoll_engine::usage::UsageError;
 use plimsoll_nemesis::faults::{Effect, FaultKind, FaultSpec};
-use serde::{Deserialize, Serialize};
-
 use plimsoll_systems::Template;
+use serde::{Deserialize, Serialize};
 
 /// Cuts a broker off from the others. A `partition` would promise control over single links.
 pub(super) const ISOLATE: FaultKind =
@@ -84,39 +85,38 @@ impl FaultFile {
     ///
     /// # Errors
     /// A message that names the file and the invalid entry.
-    pub(crate) fn read(path: &Path) -> Result<FaultFile, String> {
-        let text = small_file::read(path).map_err(|error| error.to_string());
-        let file = text.and_then(|text| FaultFile::parse(&text));
-        file.map_err(|reason| format!("{}: {reason}", path.display()))
+    pub(crate) fn read(path: &Path) -> Result<FaultFile, UsageError> {
+        let read = || FaultFile::parse(&small_file::read(path)?);
+        read().map_err(|reason| UsageError(format!("{}: {reason}", path.display())))
     }
 
-    fn parse(text: &str) -> Result<FaultFile, String> {
+    fn parse(text: &str) -> Result<FaultFile> {
         // The parser's own message would quote the line or value, and a command may contain a password.
         let raw: RawFile = toml::from_str(text).map_err(|error| {
             let before = text.get(..error.span().map_or(0, |span| span.start));
             let line = before.unwrap_or_default().matches('\n').count() + 1;
             let message = error.message();
             match message.split_once(" \"").zip(message.rsplit_once('"')) {
-                Some(((start, _), (_, end))) => format!("line {line}: {start}{end}"),
-                None => format!("line {line}: {message}"),
+                Some(((start, _), (_, end))) => anyhow!("line {line}: {start}{end}"),
+                None => anyhow!("line {line}: {message}"),
             }
         })?;
         let mut commands = BTreeMap::new();
         for (name, node) in &raw.nodes {
             let id = name.parse().ok().filter(|id: &i32| *id >= 0);
-            let id = id.ok_or(format!(
-                "[nodes.{name}]: expected a broker id, as in [nodes.1]"
-            ))?;
+            let id = id.with_context(|| {
+                format!("[nodes.{name}]: expected a broker id, as in [nodes.1]")
+            })?;
             let mut variables = node.variables.clone();
             variables.insert("id".to_owned(), id.to_string());
             for (fault, templates) in raw.faults.iter().chain(&node.faults) {
                 let filled = fill(templates, &variables)
-                    .map_err(|reason| format!("{fault} of [nodes.{name}]: {reason}"))?;
+                    .map_err(|reason| anyhow!("{fault} of [nodes.{name}]: {reason}"))?;
                 commands.insert((id, kind(fault)?), filled);
             }
         }
         if commands.is_empty() {
-            return Err("there are no commands; add [faults.kill] and [nodes.ID]".to_owned());
+            bail!("there are no commands; add [faults.kill] and [nodes.ID]");
         }
         Ok(FaultFile {
             cluster_id: raw.cluster_id,
@@ -137,20 +137,17 @@ impl FaultFile {
     }
 }
 
-fn kind(name: &str) -> Result<FaultKind, String> {
+fn kind(name: &str) -> Result<FaultKind> {
     let kind = KINDS.into_iter().find(|kind| kind.name() == name);
-    kind.ok_or_else(|| {
+    kind.with_context(|| {
         let known = KINDS.map(FaultKind::name).join(", ");
         format!("unknown fault \"{name}\"; use one of {known}")
     })
 }
 
-fn fill(
-    templates: &FaultCommands,
-    variables: &BTreeMap<String, String>,
-) -> Result<FaultCommands, String> {
+fn fill(templates: &FaultCommands, variables: &BTreeMap<String, String>) -> Result<FaultCommands> {
     let command = |text: &str| match text.trim() {
-        "" => Err("a command is empty".to_owned()),
+        "" => bail!("a command is empty"),
         text => Template::parse(text)?.fill(variables),
     };
     Ok(FaultCommands {
@@ -159,12 +156,12 @@ fn fill(
     })
 }
 
-fn timeout(name: &str, text: Option<String>, default_secs: u64) -> Result<Duration, String> {
+fn timeout(name: &str, text: Option<String>, default_secs: u64) -> Result<Duration> {
     match text.as_deref().map(parse_duration) {
         None => Ok(Duration::from_secs(default_secs)),
         Some(Ok(limit)) if limit.ms > 0 => Ok(Duration::from_millis(limit.ms)),
-        Some(Ok(_)) => Err(format!("timeouts.{name} must not be 0")),
-        Some(Err(reason)) => Err(format!("timeouts.{name}: {reason}")),
+        Some(Ok(_)) => bail!("timeouts.{name} must not be 0"),
+        Some(Err(reason)) => bail!("timeouts.{name}: {reason}"),
     }
 }
 
@@ -205,7 +202,9 @@ faults.kill = { inject = "other", heal = "other {host}" }
             ("host = \"a\"", "", "kill of [nodes.7]"),
             ("stop {id}\"", "stop", "line 4"),
         ] {
-            let error = FaultFile::parse(&FILE.replace(from, to)).expect_err(from);
+            let error = FaultFile::parse(&FILE.replace(from, to))
+                .expect_err(from)
+                .to_string();
             assert!(
                 error.contains(expected) && !error.contains("ssh"),
                 "{error}"

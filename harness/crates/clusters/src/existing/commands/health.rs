@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
+use anyhow::{Result, anyhow};
 use plimsoll_engine::session::key;
 use plimsoll_kafka_client::RemoteCluster;
 use plimsoll_kafka_client::messages::{ClusterMetadata, PartitionMetadata};
@@ -26,7 +27,7 @@ impl Health {
     ///
     /// # Errors
     /// If no broker responds.
-    pub(crate) fn check(cluster: &RemoteCluster, file: &FaultFile) -> Result<Health, String> {
+    pub(crate) fn check(cluster: &RemoteCluster, file: &FaultFile) -> Result<Health> {
         let metadata = cluster.describe()?;
         let mut problems = Vec::new();
         if metadata.id.as_ref() != Some(&file.cluster_id) {
@@ -78,14 +79,15 @@ fn metadata_problems(
 }
 
 /// Describes how broker `id` shows `fault`, if it does. It asks a broker that is not `impaired`.
-pub(super) fn symptom(
+pub(super) fn visible_effect(
     cluster: &RemoteCluster,
     topic: &str,
-    (id, fault): (i32, &str),
+    id: i32,
+    fault: &str,
     impaired: &[i32],
-) -> Result<Option<String>, String> {
+) -> Result<Option<String>> {
     let metadata = cluster.metadata(topic, impaired);
-    let metadata = metadata.map_err(|error| format!("no other broker responds ({error})"))?;
+    let metadata = metadata.map_err(|error| anyhow!("no other broker responds ({error})"))?;
     let Some(broker) = metadata.brokers.iter().find(|broker| broker.id == id) else {
         return Ok(Some("is not in the cluster's metadata".to_owned()));
     };
@@ -102,10 +104,7 @@ pub(super) fn symptom(
 }
 
 /// Repeats `attempt` until it succeeds. Returns its last error once `limit` has passed.
-pub(super) fn within<T>(
-    limit: Duration,
-    attempt: impl Fn() -> Result<T, String>,
-) -> Result<T, String> {
+pub(super) fn within<T>(limit: Duration, attempt: impl Fn() -> Result<T>) -> Result<T> {
     let started = Instant::now();
     loop {
         match attempt() {

@@ -4,6 +4,7 @@ use std::io;
 use std::path::PathBuf;
 use std::time::SystemTime;
 
+use anyhow::{Result, anyhow, bail};
 use plimsoll_kafka_client::{RemoteCluster, broker_name};
 use plimsoll_nemesis::faults::{ClusterView, FaultKind};
 use plimsoll_nemesis::inject::{
@@ -12,7 +13,7 @@ use plimsoll_nemesis::inject::{
 use plimsoll_nemesis::schedule::PlannedFault;
 
 use super::fault_file::{FaultCommands, FaultFile, ISOLATE};
-use super::health::{Health, symptom, within};
+use super::health::{Health, visible_effect, within};
 use super::pending::{Connection, HealStore, Injecting, PendingHeal};
 use super::shell::Running;
 
@@ -89,7 +90,8 @@ impl CommandNemesis {
             ));
         }
         let targets = nodes.iter().map(commands).collect::<Result<_, _>>()?;
-        let problems = Health::check(&self.cluster, &self.file)?.problems;
+        let health = Health::check(&self.cluster, &self.file);
+        let problems = health.map_err(|error| error.to_string())?.problems;
         if problems.is_empty() {
             Ok(targets)
         } else {
@@ -98,7 +100,7 @@ impl CommandNemesis {
     }
 
     /// Makes the heal durable, and then runs the inject command.
-    fn apply(&mut self, fault: &str, broker: i32, commands: FaultCommands) -> Result<(), String> {
+    fn apply(&mut self, fault: &str, broker: i32, commands: FaultCommands) -> Result<()> {
         let timeouts = self.file.timeouts;
         let deadline = SystemTime::now() + timeouts.command;
         let heal = PendingHeal {
@@ -124,7 +126,7 @@ impl CommandNemesis {
             group: None,
         }))
         .map_err(|e| {
-            format!(
+            anyhow!(
                 "cannot record its heal in {}: {e}",
                 self.store.dir().display()
             )
@@ -141,21 +143,24 @@ impl CommandNemesis {
         });
         let _ = save(None);
         result
-            .map_err(|problem| format!("the inject command for {} {problem}", broker_name(broker)))
+            .map_err(|problem| anyhow!("the inject command for {} {problem}", broker_name(broker)))
     }
 
     /// Waits until broker `id` shows the effect of the fault, and returns the evidence.
-    fn verify(&self, fault: &str, id: i32, impaired: &[i32]) -> Result<String, String> {
+    fn verify(&self, fault: &str, id: i32, impaired: &[i32]) -> Result<String> {
         let (name, limit) = (broker_name(id), self.file.timeouts.effect);
         let observed = within(limit, || {
-            match symptom(&self.cluster, &self.topic, (id, fault), impaired)? {
-                Some(symptom) => Ok(format!("{name} {symptom}")),
-                None if fault == ISOLATE.name() => Err("it is still listed and in sync".to_owned()),
-                None => Err("it is still listed and responds".to_owned()),
+            match visible_effect(&self.cluster, &self.topic, id, fault, impaired)? {
+                Some(effect) => Ok(format!("{name} {effect}")),
+                None if fault == ISOLATE.name() => bail!("it is still listed and in sync"),
+                None => bail!("it is still listed and responds"),
             }
         });
         observed.map_err(|reason| {
-            format!("the inject command had no visible effect on {name} within timeouts.effect ({limit:?}): {reason}")
+            anyhow!(
+                "the inject command had no visible effect on {name} within timeouts.effect \
+                 ({limit:?}): {reason}"
+            )
         })
     }
 }
@@ -199,7 +204,11 @@ impl Nemesis for CommandNemesis {
         say!("injecting {name} on {}", names.join(", "));
         let heals = Vec::new();
         self.active = Some(ActiveFault { id, name, heals });
-        let failed = |reason| InjectError::NotVerified { id, name, reason };
+        let failed = |error: anyhow::Error| InjectError::NotVerified {
+            id,
+            name,
+            reason: error.to_string(),
+        };
         for (broker, commands) in targets {
             self.apply(name, broker, commands).map_err(failed)?;
         }
@@ -224,7 +233,11 @@ impl Nemesis for CommandNemesis {
                 say!("healing the {}", heal.label());
             }
             let healed = self.store.heal(&heals, &|_| Ok(self.cluster.clone()));
-            healed.map_err(|reason| InjectError::NotHealed { id, name, reason })?;
+            healed.map_err(|error| InjectError::NotHealed {
+                id,
+                name,
+                reason: error.to_string(),
+            })?;
         }
         Ok(HealReport::default())
     }

@@ -9,7 +9,7 @@ use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
-use anyhow::{Context, anyhow, bail};
+use anyhow::{Context, anyhow, bail, ensure};
 use nix::errno::Errno;
 use nix::fcntl::{Flock, FlockArg};
 use nix::sys::signal::{Signal, killpg};
@@ -18,7 +18,7 @@ use plimsoll_kafka_client::{RemoteCluster, broker_name};
 use serde::{Deserialize, Serialize};
 
 use super::fault_file::Timeouts;
-use super::health::{symptom, within};
+use super::health::{visible_effect, within};
 use super::shell::Running;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
@@ -68,7 +68,7 @@ impl PendingHeal {
     }
 
     /// Waits for the effect of a command that acts in the background, as `kubectl delete` can.
-    fn await_effect(&self, connect: &dyn Fn(&PendingHeal) -> Result<RemoteCluster, String>) {
+    fn await_effect(&self, connect: &dyn Fn(&PendingHeal) -> anyhow::Result<RemoteCluster>) {
         let left = self
             .effect_deadline
             .map(|at| at.duration_since(SystemTime::now()));
@@ -76,19 +76,19 @@ impl PendingHeal {
             let (id, limit) = (self.broker, left.min(self.timeouts.effect));
             // The heal runs whether or not the effect appears.
             let _ = within(limit, || {
-                symptom(&connect(self)?, &self.topic, (id, &self.fault), &[id])?
-                    .ok_or_else(String::new)
+                visible_effect(&connect(self)?, &self.topic, id, &self.fault, &[id])?
+                    .context("the fault has had no effect yet")
             });
         }
     }
 
     /// Refuses a cluster that has taken over the addresses. One that does not respond may need the heal.
-    fn check_cluster(&self, cluster: Result<RemoteCluster, String>) -> Result<(), String> {
+    fn check_cluster(&self, cluster: anyhow::Result<RemoteCluster>) -> anyhow::Result<()> {
         match cluster.as_ref().ok().and_then(RemoteCluster::id) {
-            Some(id) if *id != *self.cluster_id => Err(format!(
+            Some(id) if *id != *self.cluster_id => bail!(
                 "its heal belongs to cluster {}, but cluster {id} now has that address",
                 self.cluster_id
-            )),
+            ),
             _ => Ok(()),
         }
     }
@@ -198,14 +198,13 @@ impl HealStore {
     /// If a heal fails. The others are still attempted.
     pub fn heal_all(&self, connect: Connect<'_>) -> anyhow::Result<()> {
         let pending = self.pending()?;
-        let connect = |heal: &PendingHeal| connect(&heal.connection).map_err(|e| format!("{e:#}"));
+        let connect = |heal: &PendingHeal| connect(&heal.connection);
         for heal in &pending {
             say!("plimsoll: healing the {}", heal.label());
             heal.await_injection();
             heal.await_effect(&connect);
         }
-        self.heal(&pending, &connect)
-            .map_err(|reason| anyhow!(reason))?;
+        self.heal(&pending, &connect)?;
         for heal in &pending {
             say!("plimsoll: {} has recovered", broker_name(heal.broker));
         }
@@ -216,8 +215,8 @@ impl HealStore {
     pub(super) fn heal(
         &self,
         heals: &[PendingHeal],
-        connect: &dyn Fn(&PendingHeal) -> Result<RemoteCluster, String>,
-    ) -> Result<(), String> {
+        connect: &dyn Fn(&PendingHeal) -> anyhow::Result<RemoteCluster>,
+    ) -> anyhow::Result<()> {
         let output = self.output();
         let results = Vec::from_iter(heals.iter().map(|heal| {
             heal.check_cluster(connect(heal))?;
@@ -229,12 +228,12 @@ impl HealStore {
             };
             Running::start(&heal.command, dir, &output)
                 .and_then(|command| command.wait(heal.timeouts.command))
-                .map_err(|problem| format!("the heal command {problem}"))
+                .map_err(|problem| anyhow!("the heal command {problem}"))
         }));
         let errors = heals.iter().zip(results).filter_map(|(heal, result)| {
             let path = self.file(heal);
             let result = result.and_then(|()| await_recovery(heal, connect));
-            let result = result.and_then(|()| fs::remove_file(&path).map_err(|e| e.to_string()));
+            let result = result.and_then(|()| Ok(fs::remove_file(&path)?));
             Some(format!(
                 "the {} may still be active: {}; run `plimsoll heal` to try again, or heal it yourself and delete {}",
                 heal.label(),
@@ -243,11 +242,8 @@ impl HealStore {
             ))
         });
         let errors = Vec::from_iter(errors);
-        if errors.is_empty() {
-            Ok(())
-        } else {
-            Err(errors.join("; "))
-        }
+        ensure!(errors.is_empty(), errors.join("; "));
+        Ok(())
     }
 
     /// Writes `heal`, and returns once it is on disk.
@@ -279,17 +275,17 @@ pub struct LockedStore {
 
 fn await_recovery(
     heal: &PendingHeal,
-    connect: &dyn Fn(&PendingHeal) -> Result<RemoteCluster, String>,
-) -> Result<(), String> {
+    connect: &dyn Fn(&PendingHeal) -> anyhow::Result<RemoteCluster>,
+) -> anyhow::Result<()> {
     let (id, limit) = (heal.broker, heal.timeouts.recovery);
     let recovered = within(limit, || {
-        match symptom(&connect(heal)?, &heal.topic, (id, &heal.fault), &[id])? {
-            Some(symptom) => Err(format!("it {symptom}")),
+        match visible_effect(&connect(heal)?, &heal.topic, id, &heal.fault, &[id])? {
+            Some(effect) => bail!("it {effect}"),
             None => Ok(()),
         }
     });
     recovered.map_err(|reason| {
-        format!("the broker did not recover within timeouts.recovery ({limit:?}): {reason}")
+        anyhow!("the broker did not recover within timeouts.recovery ({limit:?}): {reason:#}")
     })
 }
 

@@ -6,6 +6,7 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
+use anyhow::{Result, anyhow};
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
 use plimsoll_report::secret;
@@ -22,7 +23,7 @@ pub(super) struct Running<'a> {
 impl<'a> Running<'a> {
     /// Starts `command` in `dir`. Its output goes to a file, because a server that it leaves running
     /// would keep a pipe open.
-    pub fn start(command: &str, dir: &Path, output: &'a Path) -> Result<Self, String> {
+    pub fn start(command: &str, dir: &Path, output: &'a Path) -> Result<Self> {
         secret::remember(command);
         let spawn = || {
             // Such a server may still be writing to the previous file.
@@ -39,7 +40,7 @@ impl<'a> Running<'a> {
                 .stderr(file);
             shell.spawn()
         };
-        let child = spawn().map_err(|e| format!("could not start in {}: {e}", dir.display()))?;
+        let child = spawn().map_err(|e| anyhow!("could not start in {}: {e}", dir.display()))?;
         Ok(Running { child, output })
     }
 
@@ -48,7 +49,7 @@ impl<'a> Running<'a> {
     }
 
     /// Waits for success. The error completes a sentence whose subject is the command.
-    pub fn wait(mut self, limit: Duration) -> Result<(), String> {
+    pub fn wait(mut self, limit: Duration) -> Result<()> {
         let started = Instant::now();
         let problem = loop {
             match self.child.try_wait() {
@@ -70,6 +71,6 @@ impl<'a> Running<'a> {
             let line = String::from_iter(secret::hide_known(line).chars().take(QUOTED_CHARS_MAX));
             say!("plimsoll: a command {problem}: {line}");
         }
-        Err(problem)
+        Err(anyhow!(problem))
     }
 }

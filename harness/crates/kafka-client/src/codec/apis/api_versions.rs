@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use anyhow::Result;
 use bytes::Bytes;
 use kafka_protocol::messages::{ApiKey, ApiVersionsRequest};
 use kafka_protocol::protocol::Encodable;
@@ -23,7 +24,7 @@ pub struct NodeApiVersions {
 
 impl NodeApiVersions {
     /// Negotiates versions from the node's ranges, which are indexed by API key.
-    pub fn new(versions: BTreeMap<i16, Versions>) -> NodeApiVersions {
+    pub(crate) fn new(versions: BTreeMap<i16, Versions>) -> NodeApiVersions {
         let mut node_versions = NodeApiVersions {
             versions,
             incompatibility: None,
@@ -53,7 +54,7 @@ impl NodeApiVersions {
     }
 
     /// Returns the node's inclusive version range for any API key.
-    pub fn range(&self, key: i16) -> Option<Versions> {
+    pub(crate) fn range(&self, key: i16) -> Option<Versions> {
         self.versions.get(&key).copied()
     }
 
@@ -88,7 +89,7 @@ impl NodeApiVersions {
 ///
 /// # Errors
 /// If the client ID is too long.
-pub fn encode(correlation: i32, client: &str) -> Result<Bytes, String> {
+pub(crate) fn encode(correlation: i32, client: &str) -> Result<Bytes> {
     framed(ApiKey::ApiVersions, VERSION, correlation, client, |body| {
         ApiVersionsRequest::default().encode(body, VERSION)
     })

@@ -12,7 +12,7 @@ use crate::codec::reader::Malformed;
 use crate::codec::response::message;
 use crate::messages::bulk::{BulkRequest, BulkResponse};
 
-pub fn api(request: &BulkRequest) -> Api {
+pub(crate) fn api(request: &BulkRequest) -> Api {
     match request {
         BulkRequest::HighWatermarks(_) | BulkRequest::LogStarts(_) | BulkRequest::LogEnds(_) => {
             Api::ListOffsets
@@ -25,7 +25,11 @@ pub fn api(request: &BulkRequest) -> Api {
     }
 }
 
-pub fn encode(request: &BulkRequest, out: &mut BytesMut, version: i16) -> anyhow::Result<()> {
+pub(crate) fn encode(
+    request: &BulkRequest,
+    out: &mut BytesMut,
+    version: i16,
+) -> anyhow::Result<()> {
     match request {
         BulkRequest::HighWatermarks(epochs) => {
             list_offsets::fenced_request(epochs, list_offsets::LATEST).encode(out, version)
@@ -52,7 +56,7 @@ pub fn encode(request: &BulkRequest, out: &mut BytesMut, version: i16) -> anyhow
     }
 }
 
-pub fn decode(
+pub(crate) fn decode(
     request: &BulkRequest,
     frame: &[u8],
     version: i16,

@@ -9,9 +9,9 @@ use super::{Versions, first, topic_name};
 use crate::codec::reader::Malformed;
 use crate::messages::Response;
 
-pub const VERSIONS: Versions = (0, 1);
+pub(crate) const VERSIONS: Versions = (0, 1);
 
-pub fn request(topic: &str, count: i32) -> CreatePartitionsRequest {
+pub(crate) fn request(topic: &str, count: i32) -> CreatePartitionsRequest {
     let topic = CreatePartitionsTopic::default()
         .with_name(topic_name(topic))
         .with_count(count)
@@ -21,7 +21,7 @@ pub fn request(topic: &str, count: i32) -> CreatePartitionsRequest {
         .with_timeout_ms(2000)
 }
 
-pub fn response(response: CreatePartitionsResponse) -> Result<Response, Malformed> {
+pub(crate) fn response(response: CreatePartitionsResponse) -> Result<Response, Malformed> {
     let topic = first(
         response.results,
         "the CreatePartitions response has no topic",

@@ -10,9 +10,9 @@ use super::{Versions, first, topic_name};
 use crate::codec::reader::Malformed;
 use crate::messages::{NewTopic, Response};
 
-pub const VERSIONS: Versions = (2, 4);
+pub(crate) const VERSIONS: Versions = (2, 4);
 
-pub fn request(new: &NewTopic) -> CreateTopicsRequest {
+pub(crate) fn request(new: &NewTopic) -> CreateTopicsRequest {
     let configs = new.configs.iter().map(|(name, value)| {
         CreatableTopicConfig::default()
             .with_name(StrBytes::from_string(name.clone()))
@@ -44,7 +44,7 @@ pub fn request(new: &NewTopic) -> CreateTopicsRequest {
         .with_timeout_ms(2000)
 }
 
-pub fn response(response: CreateTopicsResponse) -> Result<Response, Malformed> {
+pub(crate) fn response(response: CreateTopicsResponse) -> Result<Response, Malformed> {
     let topic = first(response.topics, "the CreateTopics response has no topic")?;
     Ok(Response::TopicCreated {
         code: topic.error_code,

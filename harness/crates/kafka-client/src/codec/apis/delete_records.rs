@@ -9,9 +9,9 @@ use super::{Versions, first, topic_name};
 use crate::codec::reader::Malformed;
 use crate::messages::Response;
 
-pub const VERSIONS: Versions = (0, 1);
+pub(crate) const VERSIONS: Versions = (0, 1);
 
-pub fn request(topic: &str, partition: i32, offset: i64) -> DeleteRecordsRequest {
+pub(crate) fn request(topic: &str, partition: i32, offset: i64) -> DeleteRecordsRequest {
     let partition = DeleteRecordsPartition::default()
         .with_partition_index(partition)
         .with_offset(offset);
@@ -23,7 +23,7 @@ pub fn request(topic: &str, partition: i32, offset: i64) -> DeleteRecordsRequest
         .with_timeout_ms(4000)
 }
 
-pub fn response(response: DeleteRecordsResponse) -> Result<Response, Malformed> {
+pub(crate) fn response(response: DeleteRecordsResponse) -> Result<Response, Malformed> {
     let missing = "the DeleteRecords response has no partition";
     let partition = first(first(response.topics, missing)?.partitions, missing)?;
     Ok(Response::RecordsDeleted {

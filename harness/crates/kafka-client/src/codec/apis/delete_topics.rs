@@ -6,15 +6,15 @@ use super::{Versions, first, topic_name};
 use crate::codec::reader::Malformed;
 use crate::messages::Response;
 
-pub const VERSIONS: Versions = (1, 3);
+pub(crate) const VERSIONS: Versions = (1, 3);
 
-pub fn request(topic: &str) -> DeleteTopicsRequest {
+pub(crate) fn request(topic: &str) -> DeleteTopicsRequest {
     DeleteTopicsRequest::default()
         .with_topic_names(vec![topic_name(topic)])
         .with_timeout_ms(4000)
 }
 
-pub fn response(response: DeleteTopicsResponse) -> Result<Response, Malformed> {
+pub(crate) fn response(response: DeleteTopicsResponse) -> Result<Response, Malformed> {
     let topic = first(response.responses, "the DeleteTopics response has no topic")?;
     Ok(Response::TopicDeleted {
         code: topic.error_code,

@@ -12,7 +12,7 @@ use super::Versions;
 use crate::codec::reader::{Malformed, Reader};
 use crate::messages::{ConfigEntry, ConfigResource, ConfigSource, Response};
 
-pub const VERSIONS: Versions = (1, 3);
+pub(crate) const VERSIONS: Versions = (1, 3);
 
 const TOPIC: i8 = 2;
 const BROKER: i8 = 4;
@@ -24,7 +24,7 @@ const UNKNOWN_TYPE: i8 = 0;
 /// Name endings of Kafka's settings of type PASSWORD.
 const SECRETS: [&str; 3] = ["password", "secret", "jaas.config"];
 
-pub fn request(resource: ConfigResource, topic: &str) -> DescribeConfigsRequest {
+pub(crate) fn request(resource: ConfigResource, topic: &str) -> DescribeConfigsRequest {
     let (kind, name) = match resource {
         ConfigResource::Topic => (TOPIC, topic.to_owned()),
         ConfigResource::Broker(id) => (BROKER, id.to_string()),
@@ -37,7 +37,7 @@ pub fn request(resource: ConfigResource, topic: &str) -> DescribeConfigsRequest 
 }
 
 /// Requests only the settings of a [`TopicConfig`], which keeps the response small.
-pub fn topics_request(topics: &[String]) -> DescribeConfigsRequest {
+pub(crate) fn topics_request(topics: &[String]) -> DescribeConfigsRequest {
     let keys = TopicConfig::NAMES.map(StrBytes::from_static_str);
     let resources = topics.iter().map(|topic| {
         DescribeConfigsResource::default()
@@ -48,14 +48,17 @@ pub fn topics_request(topics: &[String]) -> DescribeConfigsRequest {
     DescribeConfigsRequest::default().with_resources(resources.collect())
 }
 
-pub fn response(reader: &mut Reader<'_>, version: i16) -> Result<Response, Malformed> {
+pub(crate) fn response(reader: &mut Reader<'_>, version: i16) -> Result<Response, Malformed> {
     let _throttle_ms = reader.i32()?;
     reader.non_empty(11, "the response lists no resource")?;
     let (code, _name, entries) = resource(reader, version)?;
     Ok(Response::Configs { code, entries })
 }
 
-pub fn topics_response(reader: &mut Reader<'_>, version: i16) -> Result<Response, Malformed> {
+pub(crate) fn topics_response(
+    reader: &mut Reader<'_>,
+    version: i16,
+) -> Result<Response, Malformed> {
     let _throttle_ms = reader.i32()?;
     let mut configs = BTreeMap::new();
     for _ in 0..reader.count(11)? {

@@ -10,23 +10,23 @@ use kafka_protocol::messages::describe_log_dirs_request::{
 use super::{Versions, topic_name};
 use crate::messages::{LogDirs, Response};
 
-pub const VERSIONS: Versions = (0, 1);
+pub(crate) const VERSIONS: Versions = (0, 1);
 /// `kafka-protocol` does not have version 0, which has the same layout as version 1.
-pub const CODEC_VERSION: i16 = 1;
+pub(crate) const CODEC_VERSION: i16 = 1;
 
-pub fn request(partitions: &[i32], topic: &str) -> DescribeLogDirsRequest {
+pub(crate) fn request(partitions: &[i32], topic: &str) -> DescribeLogDirsRequest {
     let topic = DescribableLogDirTopic::default()
         .with_topic(topic_name(topic))
         .with_partitions(partitions.to_vec());
     DescribeLogDirsRequest::default().with_topics(Some(vec![topic]))
 }
 
-pub fn all_topics_request() -> DescribeLogDirsRequest {
+pub(crate) fn all_topics_request() -> DescribeLogDirsRequest {
     DescribeLogDirsRequest::default().with_topics(None)
 }
 
 /// Returns the names of the topics. A client that may not describe the cluster gets no directory.
-pub fn topic_names(response: &DescribeLogDirsResponse) -> Option<BTreeSet<String>> {
+pub(crate) fn topic_names(response: &DescribeLogDirsResponse) -> Option<BTreeSet<String>> {
     if response.results.is_empty() {
         return None;
     }
@@ -36,7 +36,7 @@ pub fn topic_names(response: &DescribeLogDirsResponse) -> Option<BTreeSet<String
 }
 
 /// Ignores future replicas, which are being moved between directories.
-pub fn response(response: &DescribeLogDirsResponse) -> Response {
+pub(crate) fn response(response: &DescribeLogDirsResponse) -> Response {
     let mut dirs = LogDirs::default();
     for dir in &response.results {
         if dir.error_code != 0 {

@@ -8,16 +8,16 @@ use kafka_protocol::messages::describe_quorum_request::{
 use super::{Versions, topic_name};
 use crate::messages::Response;
 
-pub const VERSIONS: Versions = (0, 0);
+pub(crate) const VERSIONS: Versions = (0, 0);
 
-pub fn request() -> DescribeQuorumRequest {
+pub(crate) fn request() -> DescribeQuorumRequest {
     let topic = TopicData::default()
         .with_topic_name(topic_name("__cluster_metadata"))
         .with_partitions(vec![PartitionData::default().with_partition_index(0)]);
     DescribeQuorumRequest::default().with_topics(vec![topic])
 }
 
-pub fn response(response: &DescribeQuorumResponse) -> Response {
+pub(crate) fn response(response: &DescribeQuorumResponse) -> Response {
     let partition = response
         .topics
         .first()

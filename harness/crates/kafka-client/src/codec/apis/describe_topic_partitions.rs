@@ -10,15 +10,15 @@ use kafka_protocol::messages::describe_topic_partitions_request::{
 use super::{Versions, add_topic, broker_ids, topic_name};
 use crate::messages::bulk::ByPartition;
 
-pub const VERSIONS: Versions = (0, 0);
+pub(crate) const VERSIONS: Versions = (0, 0);
 
-pub fn request(topics: &[String]) -> DescribeTopicPartitionsRequest {
+pub(crate) fn request(topics: &[String]) -> DescribeTopicPartitionsRequest {
     let topic = |name: &String| TopicRequest::default().with_name(topic_name(name));
     DescribeTopicPartitionsRequest::default().with_topics(topics.iter().map(topic).collect())
 }
 
 /// Returns the leader epoch and the ELR of each partition.
-pub fn response(response: DescribeTopicPartitionsResponse) -> ByPartition<(i32, Vec<i32>)> {
+pub(crate) fn response(response: DescribeTopicPartitionsResponse) -> ByPartition<(i32, Vec<i32>)> {
     let mut topics = ByPartition::new();
     for topic in response.topics {
         let mut partitions = BTreeMap::new();

@@ -9,10 +9,10 @@ use crate::codec::reader::Malformed;
 use crate::messages::Response;
 
 /// Version 0 has only preferred elections.
-pub const VERSIONS: Versions = (1, 1);
+pub(crate) const VERSIONS: Versions = (1, 1);
 const UNCLEAN: i8 = 1;
 
-pub fn request(partitions: &[i32], topic: &str) -> ElectLeadersRequest {
+pub(crate) fn request(partitions: &[i32], topic: &str) -> ElectLeadersRequest {
     let topic = TopicPartitions::default()
         .with_topic(topic_name(topic))
         .with_partitions(partitions.to_vec());
@@ -22,7 +22,7 @@ pub fn request(partitions: &[i32], topic: &str) -> ElectLeadersRequest {
         .with_timeout_ms(4000)
 }
 
-pub fn response(response: ElectLeadersResponse) -> Result<Response, Malformed> {
+pub(crate) fn response(response: ElectLeadersResponse) -> Result<Response, Malformed> {
     if response.error_code != 0 {
         return Ok(Response::Elected {
             code: response.error_code,

@@ -16,14 +16,14 @@ use crate::messages::records::LogSlice;
 use crate::messages::{Fetch, Fetched, Response};
 
 /// Version 4 introduced the v2 record batch format (Kafka 0.11).
-pub const VERSIONS: Versions = (4, 11);
+pub(crate) const VERSIONS: Versions = (4, 11);
 
 const CONSUMER: i32 = -1;
 const FOLLOWERS_SERVE_CONSUMERS: i16 = 11;
 
 /// Builds a request. Set `follower_fetch_rejected` if the node has rejected a consumer's
 /// follower fetch, as Kafka 2.3 does despite supporting version 11.
-pub fn request(
+pub(crate) fn request(
     read: &Fetch,
     topic: &str,
     version: i16,
@@ -31,8 +31,10 @@ pub fn request(
 ) -> FetchRequest {
     let as_debugger =
         read.any_replica && (follower_fetch_rejected || version < FOLLOWERS_SERVE_CONSUMERS);
-    let names_rack = version >= FOLLOWERS_SERVE_CONSUMERS;
-    let rack = read.rack.clone().filter(|_| names_rack);
+    let rack = match &read.rack {
+        Some(rack) if version >= FOLLOWERS_SERVE_CONSUMERS => rack.clone(),
+        _ => String::new(),
+    };
     let partition = FetchPartition::default()
         .with_partition(read.partition)
         .with_current_leader_epoch(read.leader_epoch)
@@ -51,13 +53,13 @@ pub fn request(
         .with_max_wait_ms(read.max_wait_ms)
         .with_min_bytes(1)
         .with_max_bytes(read.max_bytes)
-        .with_rack_id(StrBytes::from_string(rack.unwrap_or_default()))
+        .with_rack_id(StrBytes::from_string(rack))
         .with_session_epoch(-1)
         .with_topics(vec![topic])
 }
 
 /// Builds a request that returns high watermarks and, at the log end offset, no records.
-pub fn empty_request(from: &[(i32, i64)], topic: &str) -> FetchRequest {
+pub(crate) fn empty_request(from: &[(i32, i64)], topic: &str) -> FetchRequest {
     let partitions = from.iter().map(|(partition, offset)| {
         FetchPartition::default()
             .with_partition(*partition)
@@ -127,7 +129,7 @@ fn partition<'a>(reader: &mut Reader<'a>, version: i16) -> Result<Partition<'a>,
 }
 
 /// Decodes the response to a single-partition fetch.
-pub fn response(
+pub(crate) fn response(
     reader: &mut Reader<'_>,
     query: &Fetch,
     version: i16,
@@ -146,7 +148,7 @@ pub fn response(
 }
 
 /// Decodes the response to a single-partition fetch, keeping record contents and markers.
-pub fn log_response(
+pub(crate) fn log_response(
     reader: &mut Reader<'_>,
     query: &Fetch,
     version: i16,
@@ -176,7 +178,10 @@ fn only_partition<'a>(reader: &mut Reader<'a>, version: i16) -> Result<Partition
     partition(reader, version)
 }
 
-pub fn high_watermarks(reader: &mut Reader<'_>, version: i16) -> Result<Response, Malformed> {
+pub(crate) fn high_watermarks(
+    reader: &mut Reader<'_>,
+    version: i16,
+) -> Result<Response, Malformed> {
     head(reader, version)?;
     let mut offsets = Vec::new();
     for _ in 0..reader.count(6)? {

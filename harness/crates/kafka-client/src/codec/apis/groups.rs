@@ -19,15 +19,15 @@ use crate::messages::groups::{
     CoordinatorKey, GroupDescription, GroupRequest, GroupResponse, MemberDescription,
 };
 
-pub const LIST_VERSIONS: Versions = (1, 2);
-pub const FIND_VERSIONS: Versions = (1, 2);
-pub const CLASSIC_VERSIONS: Versions = (1, 4);
-pub const CONSUMER_VERSIONS: Versions = (0, 0);
-pub const LEAVE_VERSIONS: Versions = (1, 2);
+pub(crate) const LIST_VERSIONS: Versions = (1, 2);
+pub(crate) const FIND_VERSIONS: Versions = (1, 2);
+pub(crate) const CLASSIC_VERSIONS: Versions = (1, 4);
+pub(crate) const CONSUMER_VERSIONS: Versions = (0, 0);
+pub(crate) const LEAVE_VERSIONS: Versions = (1, 2);
 
 type Decoded = Result<GroupResponse, Malformed>;
 
-pub fn api(request: &GroupRequest) -> Api {
+pub(crate) fn api(request: &GroupRequest) -> Api {
     match request {
         GroupRequest::List => Api::ListGroups,
         GroupRequest::FindCoordinator(_) => Api::FindCoordinator,
@@ -39,7 +39,7 @@ pub fn api(request: &GroupRequest) -> Api {
     }
 }
 
-pub fn encode(
+pub(crate) fn encode(
     request: &GroupRequest,
     topic: &str,
     out: &mut BytesMut,
@@ -84,7 +84,7 @@ pub fn encode(
 }
 
 /// `reader` is at the end of the correlation id in `frame`.
-pub fn decode(
+pub(crate) fn decode(
     request: &GroupRequest,
     frame: &[u8],
     reader: &mut Reader<'_>,

@@ -11,12 +11,12 @@ use crate::messages::Response;
 use crate::messages::bulk::ByPartition;
 use crate::messages::records::Isolation;
 
-pub const VERSIONS: Versions = (1, 5);
+pub(crate) const VERSIONS: Versions = (1, 5);
 
-pub const LATEST: i64 = -1;
-pub const EARLIEST: i64 = -2;
+pub(crate) const LATEST: i64 = -1;
+pub(crate) const EARLIEST: i64 = -2;
 
-pub fn request(partitions: &[i32], topic: &str, timestamp: i64) -> ListOffsetsRequest {
+pub(crate) fn request(partitions: &[i32], topic: &str, timestamp: i64) -> ListOffsetsRequest {
     let partitions = partitions.iter().map(|partition| {
         ListOffsetsPartition::default()
             .with_partition_index(*partition)
@@ -32,7 +32,7 @@ pub fn request(partitions: &[i32], topic: &str, timestamp: i64) -> ListOffsetsRe
 }
 
 /// Builds a request that only a leader with a current high watermark serves (KIP-207).
-pub fn consumer_request(
+pub(crate) fn consumer_request(
     partitions: &[i32],
     topic: &str,
     isolation: Isolation,
@@ -43,7 +43,7 @@ pub fn consumer_request(
 }
 
 /// Builds a consumer's request that only the leader of each partition's epoch in `epochs` serves.
-pub fn fenced_request(epochs: &ByPartition<i32>, timestamp: i64) -> ListOffsetsRequest {
+pub(crate) fn fenced_request(epochs: &ByPartition<i32>, timestamp: i64) -> ListOffsetsRequest {
     let topics = epochs.iter().map(|(topic, epochs)| {
         let partitions = epochs.iter().map(|(partition, epoch)| {
             ListOffsetsPartition::default()
@@ -60,12 +60,12 @@ pub fn fenced_request(epochs: &ByPartition<i32>, timestamp: i64) -> ListOffsetsR
         .with_topics(topics.collect())
 }
 
-pub fn response(response: &ListOffsetsResponse) -> Response {
+pub(crate) fn response(response: &ListOffsetsResponse) -> Response {
     Response::Offsets(of_one_topic(by_partition(response)))
 }
 
 /// Returns the offsets of the partitions without an error.
-pub fn by_partition(response: &ListOffsetsResponse) -> ByPartition<i64> {
+pub(crate) fn by_partition(response: &ListOffsetsResponse) -> ByPartition<i64> {
     let mut topics = ByPartition::new();
     for topic in &response.topics {
         let found = topic

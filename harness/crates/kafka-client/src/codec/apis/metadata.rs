@@ -9,15 +9,15 @@ use plimsoll_checkers::history::error_code::UNKNOWN_TOPIC_OR_PARTITION;
 use super::{Versions, broker_ids, topic_name};
 use crate::messages::{BrokerMetadata, ClusterMetadata, Metadata, PartitionMetadata, Response};
 
-pub const VERSIONS: Versions = (1, WITH_TOPIC_IDS);
+pub(crate) const VERSIONS: Versions = (1, WITH_TOPIC_IDS);
 
 /// The first version with `allow_auto_topic_creation`.
 const WITH_AUTO_CREATION_FLAG: i16 = 4;
-pub const WITH_LEADER_EPOCHS: i16 = 7;
+pub(crate) const WITH_LEADER_EPOCHS: i16 = 7;
 const WITH_TOPIC_IDS: i16 = 10;
 
 /// Requests `topic`, or all topics in versions where naming it could auto-create it.
-pub fn request(topic: &str, version: i16) -> MetadataRequest {
+pub(crate) fn request(topic: &str, version: i16) -> MetadataRequest {
     if version < WITH_AUTO_CREATION_FLAG {
         return MetadataRequest::default().with_topics(None);
     }
@@ -28,11 +28,11 @@ pub fn request(topic: &str, version: i16) -> MetadataRequest {
 }
 
 /// Requests the brokers, and either all topics or none.
-pub fn cluster_request(topics: bool) -> MetadataRequest {
+pub(crate) fn cluster_request(topics: bool) -> MetadataRequest {
     MetadataRequest::default().with_topics((!topics).then(Vec::new))
 }
 
-pub fn response(response: &MetadataResponse, topic: &str) -> Response {
+pub(crate) fn response(response: &MetadataResponse, topic: &str) -> Response {
     let mut metadata = Metadata {
         brokers: brokers(response),
         controller: Some(response.controller_id.0).filter(|id| *id >= 0),
@@ -46,7 +46,7 @@ pub fn response(response: &MetadataResponse, topic: &str) -> Response {
     Response::Metadata(metadata)
 }
 
-pub fn cluster_response(response: &MetadataResponse) -> Response {
+pub(crate) fn cluster_response(response: &MetadataResponse) -> Response {
     let mut cluster = ClusterMetadata {
         brokers: brokers(response),
         id: non_empty(response.cluster_id.as_deref()),

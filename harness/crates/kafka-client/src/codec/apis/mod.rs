@@ -160,12 +160,14 @@ impl Api {
 
     /// Returns the API key.
     pub fn key(self) -> ApiKey {
-        self.key_and_versions().0
+        let (key, _) = self.key_and_versions();
+        key
     }
 
     /// Returns the inclusive version range that the client supports.
     pub fn supported_versions(self) -> Versions {
-        self.key_and_versions().1
+        let (_, versions) = self.key_and_versions();
+        versions
     }
 
     fn key_and_versions(self) -> (ApiKey, Versions) {
@@ -256,7 +258,7 @@ pub(super) fn encode(
     context: RequestContext<'_>,
     out: &mut BytesMut,
     version: i16,
-) -> Result<(), anyhow::Error> {
+) -> anyhow::Result<()> {
     let (topic, timestamp_ms) = (context.topic, context.timestamp_ms);
     match request {
         Request::Metadata => metadata::request(topic, version).encode(out, version),

@@ -10,9 +10,9 @@ use super::{Versions, first, topic_name};
 use crate::codec::reader::Malformed;
 use crate::messages::groups::GroupResponse;
 
-pub const VERSIONS: Versions = (3, 7);
+pub(crate) const VERSIONS: Versions = (3, 7);
 
-pub fn request(group: &str, topic: &str, offsets: &[(i32, i64)]) -> OffsetCommitRequest {
+pub(crate) fn request(group: &str, topic: &str, offsets: &[(i32, i64)]) -> OffsetCommitRequest {
     let partitions = offsets.iter().map(|(partition, offset)| {
         OffsetCommitRequestPartition::default()
             .with_partition_index(*partition)
@@ -27,7 +27,7 @@ pub fn request(group: &str, topic: &str, offsets: &[(i32, i64)]) -> OffsetCommit
 }
 
 /// The first error stands for all.
-pub fn response(response: OffsetCommitResponse) -> Result<GroupResponse, Malformed> {
+pub(crate) fn response(response: OffsetCommitResponse) -> Result<GroupResponse, Malformed> {
     let topic = first(response.topics, "the OffsetCommit response has no topic")?;
     let failed = topic
         .partitions

@@ -9,13 +9,13 @@ use kafka_protocol::protocol::StrBytes;
 use super::Versions;
 use crate::messages::bulk::ByPartition;
 
-pub const VERSIONS: Versions = (3, 7);
-pub const BATCHED_VERSIONS: Versions = (8, 8);
+pub(crate) const VERSIONS: Versions = (3, 7);
+pub(crate) const BATCHED_VERSIONS: Versions = (8, 8);
 
 const WITH_REQUIRE_STABLE: i16 = 7;
 
 /// Requests the group's offsets in all topics.
-pub fn request(group: &str, require_stable: bool, version: i16) -> OffsetFetchRequest {
+pub(crate) fn request(group: &str, require_stable: bool, version: i16) -> OffsetFetchRequest {
     OffsetFetchRequest::default()
         .with_group_id(group_id(group))
         .with_topics(None)
@@ -23,7 +23,7 @@ pub fn request(group: &str, require_stable: bool, version: i16) -> OffsetFetchRe
 }
 
 /// Requests the stable offsets of `groups` in all topics.
-pub fn batched_request(groups: &[String]) -> OffsetFetchRequest {
+pub(crate) fn batched_request(groups: &[String]) -> OffsetFetchRequest {
     let groups = groups.iter().map(|group| {
         OffsetFetchRequestGroup::default()
             .with_group_id(group_id(group))
@@ -57,7 +57,7 @@ macro_rules! offsets {
 }
 
 /// Returns the offsets of the only group, or else its error code.
-pub fn response(response: &OffsetFetchResponse) -> Result<ByPartition<i64>, i16> {
+pub(crate) fn response(response: &OffsetFetchResponse) -> Result<ByPartition<i64>, i16> {
     match response.error_code {
         0 => Ok(offsets!(&response.topics)),
         code => Err(code),
@@ -65,7 +65,9 @@ pub fn response(response: &OffsetFetchResponse) -> Result<ByPartition<i64>, i16>
 }
 
 /// Returns the offsets of the groups without an error.
-pub fn batched_response(response: &OffsetFetchResponse) -> BTreeMap<String, ByPartition<i64>> {
+pub(crate) fn batched_response(
+    response: &OffsetFetchResponse,
+) -> BTreeMap<String, ByPartition<i64>> {
     let groups = response.groups.iter().filter(|group| group.error_code == 0);
     groups
         .map(|group| (group.group_id.to_string(), offsets!(&group.topics)))

@@ -10,9 +10,9 @@ use kafka_protocol::messages::{BrokerId, OffsetForLeaderEpochResponse};
 use super::{Versions, topic_name};
 use crate::messages::bulk::{ByPartition, EpochQuery};
 
-pub const VERSIONS: Versions = (2, 3);
+pub(crate) const VERSIONS: Versions = (2, 3);
 
-pub fn request(queries: &ByPartition<EpochQuery>) -> OffsetForLeaderEpochRequest {
+pub(crate) fn request(queries: &ByPartition<EpochQuery>) -> OffsetForLeaderEpochRequest {
     let topics = queries.iter().map(|(topic, partitions)| {
         let partitions = partitions.iter().map(|(partition, query)| {
             OffsetForLeaderPartition::default()
@@ -30,7 +30,7 @@ pub fn request(queries: &ByPartition<EpochQuery>) -> OffsetForLeaderEpochRequest
 }
 
 /// Omits the partitions that returned an error, or whose log does not know the epoch.
-pub fn response(response: &OffsetForLeaderEpochResponse) -> ByPartition<(i32, i64)> {
+pub(crate) fn response(response: &OffsetForLeaderEpochResponse) -> ByPartition<(i32, i64)> {
     let mut topics = ByPartition::new();
     for topic in &response.topics {
         let mut ends = BTreeMap::new();

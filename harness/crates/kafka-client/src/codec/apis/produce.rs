@@ -16,9 +16,13 @@ use crate::messages::records::ProduceBatch;
 use crate::messages::{Compression, Produce, Response};
 
 /// Version 3 introduced the v2 record batch format (Kafka 0.11).
-pub const VERSIONS: Versions = (3, 8);
+pub(crate) const VERSIONS: Versions = (3, 8);
 
-pub fn request(send: &Produce, topic: &str, timestamp_ms: i64) -> io::Result<ProduceRequest> {
+pub(crate) fn request(
+    send: &Produce,
+    topic: &str,
+    timestamp_ms: i64,
+) -> io::Result<ProduceRequest> {
     let batch = encode_batch(send.value, timestamp_ms, send.sequence, send.format);
     let batch = compress(batch, 1, send.format.compression)?;
     Ok(with_batch(topic, send.partition, batch)
@@ -26,7 +30,7 @@ pub fn request(send: &Produce, topic: &str, timestamp_ms: i64) -> io::Result<Pro
         .with_timeout_ms(send.timeout_ms))
 }
 
-pub fn batch_request(
+pub(crate) fn batch_request(
     send: &ProduceBatch,
     topic: &str,
     timestamp_ms: i64,
@@ -71,7 +75,7 @@ fn compress(batch: Bytes, count: i32, compression: Compression) -> io::Result<By
 }
 
 /// Decodes the response up to the base offset. This prefix is the same in all supported versions.
-pub fn response(reader: &mut Reader<'_>) -> Result<Response, Malformed> {
+pub(crate) fn response(reader: &mut Reader<'_>) -> Result<Response, Malformed> {
     reader.non_empty(6, "the Produce response has no topic")?;
     reader.string()?;
     reader.non_empty(22, "the Produce response has no partition")?;

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use anyhow::Result;
 use bytes::Bytes;
 use kafka_protocol::messages::{ApiKey, SaslAuthenticateRequest, SaslHandshakeRequest};
 use kafka_protocol::protocol::{Encodable, StrBytes};
@@ -16,7 +17,7 @@ const HANDSHAKE_VERSION: i16 = 1;
 const WITH_LIFETIME: i16 = 1;
 
 /// The response to SaslAuthenticate.
-pub struct Authenticated {
+pub(crate) struct Authenticated {
     /// The broker's reason for rejecting the login.
     pub error: Option<String>,
     pub challenge: Vec<u8>,
@@ -25,12 +26,12 @@ pub struct Authenticated {
 }
 
 /// Returns the version of SaslAuthenticate to use, if the node has one.
-pub fn authenticate_version(versions: &NodeApiVersions) -> Option<i16> {
+pub(crate) fn authenticate_version(versions: &NodeApiVersions) -> Option<i16> {
     let (low, high) = versions.range(ApiKey::SaslAuthenticate as i16)?;
     (low <= WITH_LIFETIME).then_some(high.min(WITH_LIFETIME))
 }
 
-pub fn encode_handshake(correlation: i32, client: &str, mechanism: &str) -> Result<Bytes, String> {
+pub(crate) fn encode_handshake(correlation: i32, client: &str, mechanism: &str) -> Result<Bytes> {
     let mechanism = StrBytes::from_string(mechanism.to_owned());
     let request = SaslHandshakeRequest::default().with_mechanism(mechanism);
     let (key, version) = (ApiKey::SaslHandshake, HANDSHAKE_VERSION);
@@ -40,19 +41,22 @@ pub fn encode_handshake(correlation: i32, client: &str, mechanism: &str) -> Resu
 }
 
 /// Returns the error code and the enabled mechanisms.
-pub fn decode_handshake(correlation: i32, frame: &[u8]) -> Result<(i16, Vec<String>), Malformed> {
+pub(crate) fn decode_handshake(
+    correlation: i32,
+    frame: &[u8],
+) -> Result<(i16, Vec<String>), Malformed> {
     let mut reader = Reader::for_response(frame, correlation)?;
     let code = reader.i16()?;
     let enabled = (0..reader.count(2)?).map(|_| reader.string().map(str::to_owned));
     Ok((code, enabled.collect::<Result<_, _>>()?))
 }
 
-pub fn encode_authenticate(
+pub(crate) fn encode_authenticate(
     correlation: i32,
     client: &str,
     version: i16,
     message: Vec<u8>,
-) -> Result<Bytes, String> {
+) -> Result<Bytes> {
     let request = SaslAuthenticateRequest::default().with_auth_bytes(message.into());
     let key = ApiKey::SaslAuthenticate;
     framed(key, version, correlation, client, |body| {
@@ -60,7 +64,7 @@ pub fn encode_authenticate(
     })
 }
 
-pub fn decode_authenticate(
+pub(crate) fn decode_authenticate(
     correlation: i32,
     version: i16,
     frame: &[u8],

@@ -18,7 +18,7 @@ use x509_parser::prelude::{ASN1Time, FromDer, GeneralName, X509Certificate, X509
 use super::stores::Certificates;
 
 #[derive(Debug)]
-pub struct Verifier {
+pub(crate) struct Verifier {
     pub roots: RootCertStore,
     /// The contents of the trust store.
     pub pinned: Certificates,
@@ -33,20 +33,18 @@ impl Verifier {
         certificate: &X509Certificate<'_>,
         now: UnixTime,
     ) -> Result<(), CertificateError> {
-        let (signed, signature) = (
-            certificate.tbs_certificate.as_ref(),
-            &certificate.signature_value.data,
-        );
+        let signed = certificate.tbs_certificate.as_ref();
+        let signature = &certificate.signature_value.data;
         let is_issuer = |ca: X509Certificate<'_>| {
             ca.subject() == certificate.issuer()
                 && matches!(ca.name_constraints(), Ok(None))
                 && has_signed(&ca, self.algorithms.all, signed, signature)
         };
+        if !self.pinned.iter().filter_map(parse).any(is_issuer) {
+            return Err(CertificateError::UnknownIssuer);
+        }
         let validity = certificate.validity();
         match time(now) {
-            _ if !self.pinned.iter().filter_map(parse).any(is_issuer) => {
-                Err(CertificateError::UnknownIssuer)
-            }
             Some(now) if validity.is_valid_at(now) => Ok(()),
             Some(now) if now < validity.not_before => Err(CertificateError::NotValidYet),
             _ => Err(CertificateError::Expired),
@@ -101,12 +99,11 @@ impl ServerCertVerifier for Verifier {
         let Some(parsed) = parse_version_1(certificate) else {
             return verify_tls12_signature(message, certificate, signature, &self.algorithms);
         };
-        let mut schemes = self
-            .algorithms
-            .mapping
-            .iter()
-            .filter(|scheme| scheme.0 == signature.scheme);
-        if schemes.any(|scheme| has_signed(&parsed, scheme.1, message, signature.signature())) {
+        let is_valid = self.algorithms.mapping.iter().any(|(scheme, algorithms)| {
+            *scheme == signature.scheme
+                && has_signed(&parsed, algorithms, message, signature.signature())
+        });
+        if is_valid {
             Ok(HandshakeSignatureValid::assertion())
         } else {
             Err(CertificateError::BadSignature.into())
@@ -132,7 +129,8 @@ impl ServerCertVerifier for Verifier {
 }
 
 fn parse<'a>(der: &'a CertificateDer<'_>) -> Option<X509Certificate<'a>> {
-    Some(X509Certificate::from_der(der).ok()?.1)
+    let (_rest, certificate) = X509Certificate::from_der(der).ok()?;
+    Some(certificate)
 }
 
 fn parse_version_1<'a>(der: &'a CertificateDer<'_>) -> Option<X509Certificate<'a>> {
@@ -181,34 +179,36 @@ fn is_named_by_common_name(der: &CertificateDer<'_>, host: &ServerName<'_>) -> b
 }
 
 /// Returns the subject in the order of RFC 2253, which is Kafka's default principal name.
-pub fn subject(der: &CertificateDer<'_>) -> Option<String> {
+pub(crate) fn subject(der: &CertificateDer<'_>) -> Option<String> {
     let subject = parse(der)?.subject().to_string();
     Some(subject.rsplit(", ").collect::<Vec<_>>().join(","))
 }
 
 /// Returns the end of the validity period if it has passed.
-pub fn expiry(der: &CertificateDer<'_>) -> Option<String> {
+pub(crate) fn expiry(der: &CertificateDer<'_>) -> Option<String> {
     let end = parse(der)?.validity().not_after;
     (end < ASN1Time::now()).then(|| end.to_string())
 }
 
 /// Says why a server's certificate was refused, and what to do.
-pub fn explain(error: &CertificateError, has_trust_store: bool) -> String {
+pub(crate) fn explain(error: &CertificateError, has_trust_store: bool) -> String {
     let date = |at: &UnixTime| time(*at).map_or_else(String::new, |at| at.to_string());
     let library_error = format!("{error:?}");
     let is_untrusted = matches!(
         error,
         CertificateError::UnknownIssuer | CertificateError::BadSignature
     ) || library_error.contains("CaUsedAsEndEntity");
-    match error {
-        _ if is_untrusted && has_trust_store => {
+    if is_untrusted {
+        let reason = if has_trust_store {
             "its certificate is not trusted: no CA in the trust store issued it; \
              add its CA to ssl.truststore.location"
-                .to_owned()
-        }
-        _ if is_untrusted => "its certificate is not trusted by the system's CAs; \
+        } else {
+            "its certificate is not trusted by the system's CAs; \
              set ssl.truststore.location to a file with its CA"
-            .to_owned(),
+        };
+        return reason.to_owned();
+    }
+    match error {
         CertificateError::ExpiredContext { not_after, .. } => {
             format!("its certificate expired on {}; renew it", date(not_after))
         }

@@ -6,6 +6,7 @@
 use std::io;
 use std::time::Duration;
 
+use anyhow::Result;
 use plimsoll_checkers::history::error_code::{ILLEGAL_SASL_STATE, UNSUPPORTED_SASL_MECHANISM};
 use plimsoll_engine::ClientError;
 use plimsoll_engine::net::error::TransportError;
@@ -28,7 +29,7 @@ const RENEWAL_FACTOR: f64 = 0.8;
 const CORRELATION: i32 = 0;
 
 /// A broker's listener.
-pub struct Endpoint<'a, F> {
+pub(crate) struct Endpoint<'a, F> {
     /// The name that its certificate must have.
     pub host: &'a str,
     pub port: u16,
@@ -37,7 +38,7 @@ pub struct Endpoint<'a, F> {
 }
 
 /// A connection that is ready for requests.
-pub struct Established<S> {
+pub(crate) struct Established<S> {
     pub stream: Stream<S>,
     pub versions: NodeApiVersions,
     /// When to reconnect, because the broker closes a connection whose session has expired.
@@ -117,7 +118,7 @@ impl<S: Io, F: Future<Output = Result<S, TransportError>>> Handshake<'_, F> {
         endpoint: &Endpoint<'_, F>,
     ) -> Result<Established<S>, Failure> {
         let login = match &security.sasl {
-            Some(sasl) => Some((sasl, sasl.credentials().await.map_err(Failure::Refused)?)),
+            Some(sasl) => Some((sasl, sasl.credentials().await.map_err(refused)?)),
             None => None,
         };
         let started = Instant::now();
@@ -173,9 +174,9 @@ impl<S: Io, F: Future<Output = Result<S, TransportError>>> Handshake<'_, F> {
     async fn exchange(
         &self,
         stream: &mut Stream<S>,
-        request: Result<bytes::Bytes, String>,
+        request: Result<bytes::Bytes>,
     ) -> Result<Vec<u8>, Failure> {
-        let request = request.map_err(Failure::Refused)?;
+        let request = request.map_err(refused)?;
         let mut frame = Vec::new();
         let exchange = async {
             let written = async { stream.write_all(&request).await.and(stream.flush().await) };
@@ -197,11 +198,11 @@ impl<S: Io, F: Future<Output = Result<S, TransportError>>> Handshake<'_, F> {
                 Failure::Certificate(reason)
             }
             (Some(reason), _) => Failure::Refused(reason),
-            _ if is_tls_record(error) => Failure::Refused(
+            (None, _) if is_tls_record(error) => Failure::Refused(
                 "the listener uses TLS; set security.protocol=SSL or SASL_SSL in --command-config"
                     .to_owned(),
             ),
-            _ => Failure::Refused(format!(
+            (None, _) => Failure::Refused(format!(
                 "the Kafka handshake failed ({error}); check that this is a Kafka listener with \
                  security.protocol={}",
                 protocol_name(tls.is_some(), self.security.sasl.is_some())
@@ -263,8 +264,8 @@ impl<S: Io, F: Future<Output = Result<S, TransportError>>> Handshake<'_, F> {
     ) -> Result<Option<Duration>, Failure> {
         let mechanism = sasl.mechanism;
         let failed = |reason: &dyn std::fmt::Display| {
-            let advice = sasl.advice();
-            Failure::Refused(format!("{mechanism} login failed ({reason}); {advice}"))
+            let hint = sasl.hint();
+            Failure::Refused(format!("{mechanism} login failed ({reason}); {hint}"))
         };
         let version = wire::authenticate_version(versions).ok_or_else(|| {
             Failure::Refused("it does not offer SaslAuthenticate, as Kafka 1.0 does".to_owned())
@@ -294,6 +295,10 @@ impl<S: Io, F: Future<Output = Result<S, TransportError>>> Handshake<'_, F> {
             }
         }
     }
+}
+
+fn refused(error: anyhow::Error) -> Failure {
+    Failure::Refused(error.to_string())
 }
 
 fn timed_out() -> Failure {

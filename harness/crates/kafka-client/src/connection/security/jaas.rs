@@ -4,12 +4,13 @@
 
 use std::sync::LazyLock;
 
+use anyhow::{Context, Result};
 use regex_lite::Regex;
 
 use super::Properties;
 
 /// One login module and its options.
-pub struct Jaas {
+pub(crate) struct Jaas {
     /// The class name without its package.
     pub module: String,
     pub options: Properties,
@@ -22,12 +23,11 @@ static SYNTAX: LazyLock<Option<[Regex; 2]>> = LazyLock::new(|| {
     Some([Regex::new(head).ok()?, Regex::new(option).ok()?])
 });
 
-pub fn parse(text: &str) -> Result<Jaas, String> {
-    entry(text).ok_or_else(|| {
+pub(crate) fn parse(text: &str) -> Result<Jaas> {
+    entry(text).context(
         "sasl.jaas.config must have the form: MODULE required NAME=\"VALUE\" ...; \
-         check the quotes and the final semicolon"
-            .to_owned()
-    })
+         check the quotes and the final semicolon",
+    )
 }
 
 fn entry(text: &str) -> Option<Jaas> {

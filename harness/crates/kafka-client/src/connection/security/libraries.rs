@@ -48,7 +48,11 @@ impl Security {
     /// Returns the values to redact from a library's output, longest first.
     pub fn secrets(&self) -> Vec<String> {
         let mut settings = self.properties();
-        settings.extend(self.sasl().into_iter().flat_map(|s| s.options.0.clone()));
+        settings.extend(
+            self.sasl()
+                .into_iter()
+                .flat_map(|sasl| sasl.options.0.clone()),
+        );
         settings.extend(self.librdkafka_settings().unwrap_or_default());
         let endings = ["password", "secret", "jaas.config", ".key", "key.pem"];
         let is_secret = |name: &str| endings.iter().any(|end| name.to_lowercase().ends_with(end));

@@ -18,7 +18,10 @@ mod tls;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
+
+use anyhow::{Result, bail};
+use plimsoll_engine::mutex::lock;
 
 pub use self::acl::AclResource;
 pub(super) use self::handshake::Endpoint;
@@ -38,8 +41,8 @@ const LIBRDKAFKA_NAMES: [(&str, &str); 7] = [
 
 /// How to secure and authenticate connections to one cluster. Clones share their state.
 ///
-/// The default is for the plaintext clusters that plimsoll starts. It diagnoses neither protocol
-/// mismatches nor missing ACLs.
+/// The default is for the plaintext clusters that plimsoll starts. Its errors explain neither
+/// protocol mismatches nor missing ACLs.
 #[derive(Clone, Default)]
 pub struct Security(Option<Arc<Configured>>);
 
@@ -62,19 +65,17 @@ impl Properties {
         value.filter(|value| !value.is_empty())
     }
 
-    fn check_syntax(&self) -> Result<(), String> {
+    fn check_syntax(&self) -> Result<()> {
         for (name, instead) in LIBRDKAFKA_NAMES {
             if self.0.contains_key(name) && !self.0.contains_key(instead) {
-                return Err(format!(
-                    "{name} is a librdkafka setting; use {instead}, as for Kafka's own tools"
-                ));
+                bail!("{name} is a librdkafka setting; use {instead}, as for Kafka's own tools");
             }
         }
         let has_providers = self.get("config.providers").is_some();
         match self.0.iter().find(|(_, value)| value.contains("${")) {
-            Some((name, _)) if has_providers => Err(format!(
+            Some((name, _)) if has_providers => bail!(
                 "{name} refers to a config provider, which is not supported; write the value itself"
-            )),
+            ),
             _ => Ok(()),
         }
     }
@@ -86,7 +87,7 @@ impl Security {
     ///
     /// # Errors
     /// A message that names the setting which is missing, unsupported or wrong.
-    pub fn from_properties(properties: BTreeMap<String, String>) -> Result<Security, String> {
+    pub fn from_properties(properties: BTreeMap<String, String>) -> Result<Security> {
         let properties = Properties(properties);
         properties.check_syntax()?;
         let protocol = properties.get("security.protocol").unwrap_or("PLAINTEXT");
@@ -96,14 +97,22 @@ impl Security {
             "SASL_PLAINTEXT" => (false, true),
             "SASL_SSL" => (true, true),
             _ => {
-                return Err(
-                    "security.protocol must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL".into(),
-                );
+                bail!("security.protocol must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL");
             }
         };
+        let tls = if has_tls {
+            Some(Tls::new(&properties)?)
+        } else {
+            None
+        };
+        let sasl = if has_sasl {
+            Some(Sasl::new(&properties)?)
+        } else {
+            None
+        };
         Ok(Security(Some(Arc::new(Configured {
-            tls: has_tls.then(|| Tls::new(&properties)).transpose()?,
-            sasl: has_sasl.then(|| Sasl::new(&properties)).transpose()?,
+            tls,
+            sasl,
             properties,
             reached: Mutex::default(),
         }))))
@@ -130,7 +139,7 @@ impl Security {
 
 impl Configured {
     fn reached(&self) -> MutexGuard<'_, BTreeSet<String>> {
-        self.reached.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.reached)
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use anyhow::{Context, bail};
+use anyhow::{Context, anyhow, bail};
 use base64::Engine;
 use base64::engine::general_purpose::{STANDARD, URL_SAFE_NO_PAD};
 use bytes::Bytes;
@@ -27,13 +27,13 @@ const REFRESH_FACTOR: f64 = 0.7;
 /// The lifetime of a token that does not state one.
 const DEFAULT_LIFETIME: Duration = Duration::from_secs(60);
 
-pub enum TokenSource {
+pub(crate) enum TokenSource {
     /// Read for every login, because another program renews it.
     File(std::path::PathBuf),
     Endpoint(Box<TokenEndpoint>),
 }
 
-pub struct TokenEndpoint {
+pub(crate) struct TokenEndpoint {
     url: Url,
     tls: Option<Tls>,
     authorization: String,
@@ -49,13 +49,13 @@ struct Token {
 
 impl TokenSource {
     /// `options` are those of the login module. As in Java, its `ssl.*` options apply to the endpoint.
-    pub fn new(properties: &Properties, options: &Properties) -> Result<TokenSource, String> {
-        let invalid = || format!("OAUTHBEARER requires {URL_SETTING}, an https, http or file URL");
+    pub fn new(properties: &Properties, options: &Properties) -> anyhow::Result<TokenSource> {
+        let invalid = || anyhow!("OAUTHBEARER requires {URL_SETTING}, an https, http or file URL");
         let url = properties.get(URL_SETTING).ok_or_else(invalid)?;
         let url = Url::parse(url).map_err(|_| invalid())?;
         let tls = match url.scheme() {
             "file" => return url.to_file_path().map(Self::File).map_err(|()| invalid()),
-            "https" => Some(Tls::new(options).map_err(|e| format!("sasl.jaas.config: {e}"))?),
+            "https" => Some(Tls::new(options).map_err(|e| anyhow!("sasl.jaas.config: {e}"))?),
             "http" => None,
             _ => return Err(invalid()),
         };
@@ -72,39 +72,39 @@ impl TokenSource {
         })))
     }
 
-    pub async fn token(&self) -> Result<String, String> {
+    pub async fn token(&self) -> anyhow::Result<String> {
         match self {
             TokenSource::File(path) => std::fs::read_to_string(path)
                 .map(|token| token.trim().to_owned())
-                .map_err(|e| format!("cannot read the OAuth token in {}: {e}", path.display())),
+                .map_err(|e| anyhow!("cannot read the OAuth token in {}: {e}", path.display())),
             TokenSource::Endpoint(endpoint) => timeout(FETCH_TIMEOUT, endpoint.token())
                 .await
-                .unwrap_or_else(|_| Err(anyhow::anyhow!("it did not respond")))
+                .unwrap_or_else(|_| Err(anyhow!("it did not respond")))
                 .map_err(|error| {
                     let origin = endpoint.url.origin().ascii_serialization();
-                    format!("cannot get an OAuth token from {origin}: {error:#}")
+                    anyhow!("cannot get an OAuth token from {origin}: {error:#}")
                 }),
         }
     }
 }
 
-fn basic_authorization(properties: &Properties, options: &Properties) -> Result<String, String> {
+fn basic_authorization(properties: &Properties, options: &Properties) -> anyhow::Result<String> {
     let is_encoded = properties.get("sasl.oauthbearer.header.urlencode") == Some("true");
-    let credential = |name: &str, option: &str| {
+    let credential = |name: &str, option: &str| -> anyhow::Result<String> {
         let name = format!("sasl.oauthbearer.client.credentials.client.{name}");
         match properties.get(&name).or(options.get(option)) {
             Some(value) if is_encoded => {
                 Ok(form_urlencoded::byte_serialize(value.as_bytes()).collect())
             }
             Some(value) => Ok(value.to_owned()),
-            None => Err(format!(
+            None => bail!(
                 "the token endpoint requires {name}, or {option} in sasl.jaas.config; \
                  only the client credentials grant is supported"
-            )),
+            ),
         }
     };
-    let id: String = credential("id", "clientId")?;
-    let secret: String = credential("secret", "clientSecret")?;
+    let id = credential("id", "clientId")?;
+    let secret = credential("secret", "clientSecret")?;
     Ok(format!("Basic {}", STANDARD.encode(id + ":" + &secret)))
 }
 
@@ -167,9 +167,9 @@ impl TokenEndpoint {
         };
         let connected = tls.connect(host, socket).await;
         connected.map_err(|error| match tls.explain(&error) {
-            Some(reason) => anyhow::anyhow!(
-                "{reason} (the endpoint's ssl.* settings are options in sasl.jaas.config)"
-            ),
+            Some(reason) => {
+                anyhow!("{reason} (the endpoint's ssl.* settings are options in sasl.jaas.config)")
+            }
             None => error.into(),
         })
     }

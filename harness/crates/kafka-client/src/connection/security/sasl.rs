@@ -1,5 +1,6 @@
 //! The SASL mechanism and credentials that the `sasl.*` settings describe.
 
+use anyhow::{Context as _, bail};
 use rsasl::callback::{Context, Request, SessionCallback, SessionData};
 use rsasl::prelude::{Mechname, SASLClient, SASLConfig, Session, SessionError};
 use rsasl::property::{AuthId, OAuthBearerKV, OAuthBearerToken, Password};
@@ -7,7 +8,7 @@ use rsasl::property::{AuthId, OAuthBearerKV, OAuthBearerToken, Password};
 use super::oauth::TokenSource;
 use super::{Properties, jaas};
 
-pub const OAUTHBEARER: &str = "OAUTHBEARER";
+pub(crate) const OAUTHBEARER: &str = "OAUTHBEARER";
 /// The supported mechanisms and their login modules.
 const MECHANISMS: [(&str, &str); 4] = [
     ("PLAIN", "PlainLoginModule"),
@@ -16,7 +17,7 @@ const MECHANISMS: [(&str, &str); 4] = [
     (OAUTHBEARER, "OAuthBearerLoginModule"),
 ];
 
-pub struct Sasl {
+pub(crate) struct Sasl {
     pub mechanism: &'static str,
     /// The options of the login module.
     pub options: Properties,
@@ -24,29 +25,27 @@ pub struct Sasl {
 }
 
 /// What one login presents.
-pub struct Credentials {
+pub(crate) struct Credentials {
     options: Properties,
     token: Option<String>,
 }
 
 impl Sasl {
-    pub fn new(properties: &Properties) -> Result<Sasl, String> {
+    pub fn new(properties: &Properties) -> anyhow::Result<Sasl> {
         let name = properties.get("sasl.mechanism");
         let found = MECHANISMS.iter().find(|(known, _)| Some(*known) == name);
-        let (mechanism, module) = *found.ok_or(
+        let (mechanism, module) = *found.context(
             "sasl.mechanism must be PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER; \
              GSSAPI (Kerberos), which is Kafka's default, and AWS_MSK_IAM are not supported",
         )?;
         let config = properties.get("sasl.jaas.config");
-        let jaas = jaas::parse(config.ok_or("SASL requires sasl.jaas.config")?)?;
+        let jaas = jaas::parse(config.context("SASL requires sasl.jaas.config")?)?;
         // Java takes a user name and password from either of their two modules.
         let is_usable = |(other, known): &(&str, &str)| {
             *known == jaas.module && (*other == OAUTHBEARER) == (mechanism == OAUTHBEARER)
         };
         if !MECHANISMS.iter().any(is_usable) {
-            return Err(format!(
-                "sasl.jaas.config must name Kafka's {module} for {mechanism}"
-            ));
+            bail!("sasl.jaas.config must name Kafka's {module} for {mechanism}");
         }
         let options = jaas.options;
         let tokens = match mechanism {
@@ -61,7 +60,7 @@ impl Sasl {
     }
 
     /// Returns the credentials for a login, which may take a request to the token endpoint.
-    pub async fn credentials(&self) -> Result<Credentials, String> {
+    pub async fn credentials(&self) -> anyhow::Result<Credentials> {
         let token = match &self.tokens {
             Some(tokens) => Some(tokens.token().await?),
             None => None,
@@ -77,7 +76,7 @@ impl Sasl {
     }
 
     /// Says what to check after the broker has rejected the credentials.
-    pub fn advice(&self) -> &'static str {
+    pub fn hint(&self) -> &'static str {
         match self.mechanism {
             OAUTHBEARER => "check the expiry, issuer, audience and scope of the token",
             _ => "check the username and password in sasl.jaas.config",
@@ -85,13 +84,13 @@ impl Sasl {
     }
 }
 
-fn check_password_login(options: &Properties) -> Result<(), String> {
+fn check_password_login(options: &Properties) -> anyhow::Result<()> {
     if options.get("tokenauth") == Some("true") {
-        return Err("sasl.jaas.config: delegation tokens (tokenauth) are not supported".to_owned());
+        bail!("sasl.jaas.config: delegation tokens (tokenauth) are not supported");
     }
     let mut required = ["username", "password"].into_iter();
     match required.find(|name| options.get(name).is_none()) {
-        Some(missing) => Err(format!("sasl.jaas.config has no {missing}")),
+        Some(missing) => bail!("sasl.jaas.config has no {missing}"),
         None => Ok(()),
     }
 }

@@ -4,6 +4,7 @@
 
 use std::io::Read;
 
+use anyhow::{Context, Result, anyhow, bail, ensure};
 use p12_keystore::{Pkcs12Archive, Pkcs12ImportPolicy};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 
@@ -14,10 +15,10 @@ const FILE_BYTES_MAX: u64 = 16 << 20;
 const SEQUENCE: u8 = 0x30;
 const NO_KEY: &str = "it has no private key";
 
-pub type Certificates = Vec<CertificateDer<'static>>;
+pub(crate) type Certificates = Vec<CertificateDer<'static>>;
 
 /// A client certificate with its issuers, and its private key.
-pub struct Identity {
+pub(crate) struct Identity {
     pub chain: Certificates,
     pub key: PrivateKeyDer<'static>,
 }
@@ -39,10 +40,10 @@ impl<'a> Password<'a> {
         self.value.unwrap_or_default()
     }
 
-    fn rejected(self) -> String {
+    fn rejected(self) -> anyhow::Error {
         match self.value {
-            Some(_) => format!("{} is wrong", self.setting),
-            None => format!("it is protected by a password; set {}", self.setting),
+            Some(_) => anyhow!("{} is wrong", self.setting),
+            None => anyhow!("it is protected by a password; set {}", self.setting),
         }
     }
 }
@@ -54,7 +55,7 @@ enum Store {
 }
 
 /// Returns the configured trusted certificates, or `None` if the system's apply.
-pub fn trusted(properties: &Properties) -> Result<Option<Certificates>, String> {
+pub(crate) fn trusted(properties: &Properties) -> Result<Option<Certificates>> {
     let password = Password::new(properties, "ssl.truststore.password");
     let inline = properties.get("ssl.truststore.certificates");
     let (source, certificates) = match (inline, properties.get("ssl.truststore.location")) {
@@ -69,47 +70,52 @@ pub fn trusted(properties: &Properties) -> Result<Option<Certificates>, String> 
         (None, None) => return Ok(None),
     };
     match certificates {
-        Ok(found) if found.is_empty() => Err(format!("{source}: it has no certificate")),
+        Ok(found) if found.is_empty() => bail!("{source}: it has no certificate"),
         Ok(found) => Ok(Some(found)),
-        Err(reason) => Err(format!("{source}: {reason}")),
+        Err(reason) => bail!("{source}: {reason}"),
     }
 }
 
 /// Returns the client certificate for mutual TLS, if one is configured.
-pub fn identity(properties: &Properties) -> Result<Option<Identity>, String> {
+pub(crate) fn identity(properties: &Properties) -> Result<Option<Identity>> {
     let password = Password::new(properties, "ssl.keystore.password");
     let key_password = Password::new(properties, "ssl.key.password");
     let key = properties.get("ssl.keystore.key");
     let chain = properties.get("ssl.keystore.certificate.chain");
     let identity = match (key, chain, properties.get("ssl.keystore.location")) {
         (Some(key), Some(chain), _) => pem_identity(&format!("{key}\n{chain}"), key_password)
-            .map_err(|reason| format!("ssl.keystore.key and its certificate chain: {reason}")),
+            .map_err(|reason| anyhow!("ssl.keystore.key and its certificate chain: {reason}")),
         (None, None, Some(path)) => Store::open(path, password)
             .and_then(|store| store.identity(password, key_password))
-            .map_err(|reason| format!("ssl.keystore.location {path}: {reason}")),
+            .map_err(|reason| anyhow!("ssl.keystore.location {path}: {reason}")),
         (None, None, None) => return Ok(None),
-        _ => Err("set both ssl.keystore.key and ssl.keystore.certificate.chain".to_owned()),
+        _ => bail!("set both ssl.keystore.key and ssl.keystore.certificate.chain"),
     };
     identity.map(Some)
 }
 
 impl Store {
-    fn open(path: &str, password: Password<'_>) -> Result<Store, String> {
+    fn open(path: &str, password: Password<'_>) -> Result<Store> {
         let mut bytes = Vec::new();
         std::fs::File::open(path)
             .and_then(|file| file.take(FILE_BYTES_MAX).read_to_end(&mut bytes))
-            .map_err(|error| format!("cannot read it: {error}"))?;
+            .map_err(|error| anyhow!("cannot read it: {error}"))?;
         if bytes.starts_with(&JKS_MAGIC) {
             return open_jks(&bytes, password).map(Store::Jks);
         }
-        match std::str::from_utf8(&bytes) {
-            Ok(text) if text.contains("-----BEGIN ") => Ok(Store::Pem(text.to_owned())),
-            _ if bytes.first() == Some(&SEQUENCE) => Ok(Store::Pkcs12(bytes)),
-            _ => Err("it is not a PEM, PKCS#12 or JKS file".to_owned()),
+        if let Ok(text) = std::str::from_utf8(&bytes)
+            && text.contains("-----BEGIN ")
+        {
+            return Ok(Store::Pem(text.to_owned()));
         }
+        ensure!(
+            bytes.first() == Some(&SEQUENCE),
+            "it is not a PEM, PKCS#12 or JKS file"
+        );
+        Ok(Store::Pkcs12(bytes))
     }
 
-    fn certificates(&self, password: Password<'_>) -> Result<Certificates, String> {
+    fn certificates(&self, password: Password<'_>) -> Result<Certificates> {
         match self {
             Store::Pem(text) => pem_certificates(text),
             Store::Pkcs12(bytes) => {
@@ -133,7 +139,7 @@ impl Store {
         }
     }
 
-    fn identity(&self, store: Password<'_>, key: Password<'_>) -> Result<Identity, String> {
+    fn identity(&self, store: Password<'_>, key: Password<'_>) -> Result<Identity> {
         match self {
             Store::Pem(text) => pem_identity(text, key),
             Store::Pkcs12(bytes) => pkcs12_identity(bytes, store),
@@ -145,7 +151,7 @@ impl Store {
     }
 }
 
-fn open_jks(bytes: &[u8], password: Password<'_>) -> Result<jks::KeyStore, String> {
+fn open_jks(bytes: &[u8], password: Password<'_>) -> Result<jks::KeyStore> {
     let mut store = jks::KeyStore::with_options(jks::KeyStoreOptions {
         ordered_aliases: true,
         ..jks::KeyStoreOptions::default()
@@ -155,16 +161,16 @@ fn open_jks(bytes: &[u8], password: Password<'_>) -> Result<jks::KeyStore, Strin
         // The password only protects the store's integrity, and Java does not require it.
         Err(jks::KeyStoreError::InvalidDigest) if password.value.is_none() => Ok(store),
         Err(jks::KeyStoreError::InvalidDigest) => Err(password.rejected()),
-        Err(error) => Err(format!("it is not a valid JKS file: {error}")),
+        Err(error) => bail!("it is not a valid JKS file: {error}"),
     }
 }
 
-fn jks_identity(store: &jks::KeyStore, password: Password<'_>) -> Result<Identity, String> {
+fn jks_identity(store: &jks::KeyStore, password: Password<'_>) -> Result<Identity> {
     let mut aliases = store.aliases().into_iter();
     let alias = aliases.find(|alias| store.is_private_key_entry(alias));
     let entry = store
-        .get_private_key_entry(&alias.ok_or(NO_KEY)?, password.text().as_bytes())
-        .map_err(|_| format!("cannot decrypt its key; check {}", password.setting))?;
+        .get_private_key_entry(&alias.context(NO_KEY)?, password.text().as_bytes())
+        .map_err(|_| anyhow!("cannot decrypt its key; check {}", password.setting))?;
     let chain = entry.certificate_chain.into_iter();
     Ok(Identity {
         chain: chain.map(|found| found.content.into()).collect(),
@@ -172,21 +178,21 @@ fn jks_identity(store: &jks::KeyStore, password: Password<'_>) -> Result<Identit
     })
 }
 
-fn pkcs12_identity(bytes: &[u8], password: Password<'_>) -> Result<Identity, String> {
+fn pkcs12_identity(bytes: &[u8], password: Password<'_>) -> Result<Identity> {
     let policy = Pkcs12ImportPolicy::Strict;
     let store = p12_keystore::KeyStore::from_pkcs12(bytes, password.text(), policy)
         .map_err(|error| pkcs12_error(&error, password))?;
-    let (_, entry) = store.private_key_chain().ok_or(NO_KEY)?;
+    let (_, entry) = store.private_key_chain().context(NO_KEY)?;
     Ok(Identity {
         chain: entry.certs().iter().map(certificate).collect(),
         key: PrivateKeyDer::Pkcs8(entry.key().as_der().to_vec().into()),
     })
 }
 
-fn pkcs12_error(error: &p12_keystore::error::Error, password: Password<'_>) -> String {
+fn pkcs12_error(error: &p12_keystore::error::Error, password: Password<'_>) -> anyhow::Error {
     match error {
         p12_keystore::error::Error::MacError(_) => password.rejected(),
-        other => format!("cannot decode it as PKCS#12: {other}"),
+        other => anyhow!("cannot decode it as PKCS#12: {other}"),
     }
 }
 
@@ -194,28 +200,28 @@ fn certificate(found: &p12_keystore::Certificate) -> CertificateDer<'static> {
     found.as_der().to_vec().into()
 }
 
-fn pem_certificates(text: &str) -> Result<Certificates, String> {
+fn pem_certificates(text: &str) -> Result<Certificates> {
     let blocks = pem::blocks(text)?.into_iter();
     let certificates = blocks.filter(|(label, _)| *label == "CERTIFICATE");
     Ok(certificates.map(|(_, der)| der.into()).collect())
 }
 
-fn pem_identity(text: &str, password: Password<'_>) -> Result<Identity, String> {
+fn pem_identity(text: &str, password: Password<'_>) -> Result<Identity> {
     let mut blocks = pem::blocks(text)?.into_iter();
     let key = blocks.find(|(label, _)| label.ends_with("PRIVATE KEY"));
-    let der = match key.ok_or(NO_KEY)? {
+    let der = match key.context(NO_KEY)? {
         ("ENCRYPTED PRIVATE KEY", der) => decrypt(&der, password)?,
         (_, der) => der,
     };
     Ok(Identity {
         chain: pem_certificates(text)?,
-        key: PrivateKeyDer::try_from(der).map_err(|_| "its private key is malformed")?,
+        key: PrivateKeyDer::try_from(der).map_err(|_| anyhow!("its private key is malformed"))?,
     })
 }
 
 /// Decrypts a PKCS#8 key by wrapping it in a PKCS#12 archive (RFC 7292). The `pkcs8` crate lacks
 /// PBE-SHA1-3DES, which Java users commonly choose.
-fn decrypt(key: &[u8], password: Password<'_>) -> Result<Vec<u8>, String> {
+fn decrypt(key: &[u8], password: Password<'_>) -> Result<Vec<u8>> {
     const VERSION_3: &[u8] = b"\x02\x01\x03";
     const DATA_OID: &[u8] = b"\x06\x09\x2a\x86\x48\x86\xf7\x0d\x01\x07\x01";
     const SHROUDED_KEY_OID: &[u8] = b"\x06\x0b\x2a\x86\x48\x86\xf7\x0d\x01\x0c\x0a\x01\x02";
@@ -226,10 +232,10 @@ fn decrypt(key: &[u8], password: Password<'_>) -> Result<Vec<u8>, String> {
     let contents = data(&data(&typed(SHROUDED_KEY_OID, key)));
     let archive = der(SEQUENCE, &[VERSION_3, &contents].concat());
     match Pkcs12Archive::from_pkcs12(&archive, password.text()) {
-        Ok(archive) => Ok(archive.keys.first().ok_or(NO_KEY)?.key.as_der().to_vec()),
-        Err(p12_keystore::error::Error::UnsupportedEncryptionScheme) => Err(
-            "its key has an unsupported encryption; convert it with `openssl pkcs8 -topk8`".into(),
-        ),
+        Ok(archive) => Ok(archive.keys.first().context(NO_KEY)?.key.as_der().to_vec()),
+        Err(p12_keystore::error::Error::UnsupportedEncryptionScheme) => {
+            bail!("its key has an unsupported encryption; convert it with `openssl pkcs8 -topk8`")
+        }
         Err(_) => Err(password.rejected()),
     }
 }

@@ -31,7 +31,7 @@ fn properties(text: &str) -> Properties {
     Properties(owned.collect())
 }
 
-fn load(text: &str) -> Result<Security, String> {
+fn load(text: &str) -> anyhow::Result<Security> {
     Security::from_properties(properties(text).0)
 }
 
@@ -138,7 +138,7 @@ async fn connection(broker: Arc<Broker>, host: &str, settings: &str) -> Connecti
         security: load(settings).unwrap(),
         ..ConnectionContext::default()
     };
-    Connection::new(Arc::new(context), 0, 0)
+    Connection::new(Arc::new(context), 0)
 }
 
 async fn open(connection: &mut Connection) -> Result<(), TransportError> {
@@ -199,7 +199,7 @@ fn names_the_wrong_setting_without_quoting_secrets() {
         security.protocol=SASL_SSL|sasl.mechanism=OAUTHBEARER|sasl.jaas.config=OAuthBearerLoginModule required; => token.endpoint.url";
     for (settings, expected) in cases.lines().filter_map(|case| case.split_once(" => ")) {
         let error = load(&format!("{TLS}|{}", settings.trim())).expect_err(settings);
-        assert_says(&error, expected);
+        assert_says(&error.to_string(), expected);
     }
 }
 
@@ -413,7 +413,10 @@ async fn fetches_a_token_and_keeps_it_until_it_nears_expiry() {
         ));
         let source = TokenSource::new(&settings, &options).unwrap();
         assert_eq!(source.token().await.is_ok(), secret == "s");
-        assert_says(&source.token().await.unwrap_or_else(|e| e), second);
+        assert_says(
+            &source.token().await.unwrap_or_else(|e| e.to_string()),
+            second,
+        );
     }
 }
 

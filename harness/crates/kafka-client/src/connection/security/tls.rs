@@ -3,6 +3,7 @@
 use std::io;
 use std::sync::Arc;
 
+use anyhow::{Context, Result, anyhow, bail};
 use plimsoll_engine::net::socket::Io;
 use rustls::crypto::CryptoProvider;
 use rustls::pki_types::ServerName;
@@ -15,7 +16,7 @@ use super::certificate::{self, Verifier};
 use super::stores::{self, Certificates, Identity};
 use crate::connection::stream::Stream;
 
-pub struct Tls {
+pub(crate) struct Tls {
     connector: TlsConnector,
     /// The trust store, or `None` for the system's CAs.
     pub trusted: Option<Certificates>,
@@ -24,7 +25,7 @@ pub struct Tls {
 }
 
 impl Tls {
-    pub fn new(properties: &Properties) -> Result<Tls, String> {
+    pub fn new(properties: &Properties) -> Result<Tls> {
         let provider = provider();
         let trusted = stores::trusted(properties)?;
         let identity = stores::identity(properties)?;
@@ -37,7 +38,7 @@ impl Tls {
         };
         let builder = ClientConfig::builder_with_provider(Arc::clone(&provider))
             .with_protocol_versions(&versions(properties))
-            .map_err(|_| "ssl.enabled.protocols must include TLSv1.2 or TLSv1.3")?
+            .map_err(|_| anyhow!("ssl.enabled.protocols must include TLSv1.2 or TLSv1.3"))?
             .dangerous()
             .with_custom_certificate_verifier(Arc::new(verifier));
         let config = match &identity {
@@ -88,12 +89,12 @@ impl Tls {
     deprecated,
     reason = "ring lacks post-quantum key exchange, but aws-lc is slow to build"
 )]
-pub fn provider() -> Arc<CryptoProvider> {
+pub(crate) fn provider() -> Arc<CryptoProvider> {
     Arc::new(rustls::crypto::ring::default_provider())
 }
 
 /// Returns the TLS error inside an I/O error.
-pub fn cause(error: &io::Error) -> Option<&rustls::Error> {
+pub(crate) fn cause(error: &io::Error) -> Option<&rustls::Error> {
     error.get_ref()?.downcast_ref()
 }
 
@@ -104,13 +105,13 @@ fn roots(trusted: Option<&Certificates>) -> RootCertStore {
     roots
 }
 
-fn checks_host(properties: &Properties) -> Result<bool, String> {
+fn checks_host(properties: &Properties) -> Result<bool> {
     const NAME: &str = "ssl.endpoint.identification.algorithm";
     match properties.0.get(NAME).map(String::as_str) {
         None => Ok(true),
         Some("") => Ok(false),
         Some(value) if value.eq_ignore_ascii_case("https") => Ok(true),
-        Some(_) => Err(format!("{NAME} must be https, or empty to skip the check")),
+        Some(_) => bail!("{NAME} must be https, or empty to skip the check"),
     }
 }
 
@@ -126,25 +127,23 @@ fn versions(properties: &Properties) -> Vec<&'static SupportedProtocolVersion> {
         .collect()
 }
 
-fn signer(identity: &Identity, provider: &CryptoProvider) -> Result<Arc<SingleCertAndKey>, String> {
+fn signer(identity: &Identity, provider: &CryptoProvider) -> Result<Arc<SingleCertAndKey>> {
     let first = identity.chain.first();
-    if let Some(date) = certificate::expiry(first.ok_or("the key store has no certificate")?) {
-        return Err(format!(
-            "the client certificate in the key store expired on {date}; renew it"
-        ));
+    if let Some(date) = certificate::expiry(first.context("the key store has no certificate")?) {
+        bail!("the client certificate in the key store expired on {date}; renew it");
     }
     let key = provider
         .key_provider
         .load_private_key(identity.key.clone_key())
-        .map_err(
-            |_| "the key store needs an RSA (2048 to 4096 bits), P-256, P-384 or Ed25519 key",
-        )?;
+        .map_err(|_| {
+            anyhow!("the key store needs an RSA (2048 to 4096 bits), P-256, P-384 or Ed25519 key")
+        })?;
     let certified = CertifiedKey::new(identity.chain.clone(), key);
     // Other errors mean that rustls cannot parse the certificate. The broker may still accept it.
     match certified.keys_match() {
-        Err(rustls::Error::InconsistentKeys(rustls::InconsistentKeys::KeyMismatch)) => {
-            Err("the private key in the key store does not belong to its certificate".to_owned())
-        }
+        Err(rustls::Error::InconsistentKeys(rustls::InconsistentKeys::KeyMismatch)) => Err(
+            anyhow!("the private key in the key store does not belong to its certificate"),
+        ),
         _ => Ok(Arc::new(certified.into())),
     }
 }

@@ -66,7 +66,7 @@ impl Partition {
         let is_newest = self
             .newest()
             .is_none_or(|newest| newest.epoch < state.epoch);
-        let change = is_newest.then(|| self.elect(&state)).flatten();
+        let change = if is_newest { self.elect(&state) } else { None };
         self.epochs.insert(state.epoch, state);
         change
     }
@@ -145,7 +145,10 @@ impl Partition {
             return Some(earlier);
         }
         let (_, asked_epoch) = reading.target.earlier?;
-        let (last_epoch, epoch_end) = reading.epoch_end.filter(|_| asked_epoch == earlier.epoch)?;
+        if asked_epoch != earlier.epoch {
+            return None;
+        }
+        let (last_epoch, epoch_end) = reading.epoch_end?;
         let mut kept = earlier;
         if earlier.is_missing_from(last_epoch, epoch_end) {
             let mut epochs = Vec::from_iter(self.epochs.values().cloned());
@@ -200,7 +203,9 @@ impl Partition {
     /// Returns the groups whose first offset was outside the log.
     pub fn stale_groups(&self) -> impl Iterator<Item = &String> {
         let groups = self.groups.iter();
-        groups.filter_map(|(group, progress)| progress.is_stale?.then_some(group))
+        groups
+            .filter(|(_, progress)| progress.is_stale == Some(true))
+            .map(|(group, _)| group)
     }
 
     /// Says why the log has not been checked, if it has not.
@@ -209,10 +214,12 @@ impl Partition {
             return self.unread_epoch.map(|_| UncheckedReason::NoBaseline);
         }
         let state = self.newest()?;
-        Some(match state.leader {
-            _ if state.epoch < 0 => UncheckedReason::NoEpochs,
-            None => UncheckedReason::NoLeader,
-            Some(_) => UncheckedReason::NoOffsets,
+        Some(if state.epoch < 0 {
+            UncheckedReason::NoEpochs
+        } else if state.leader.is_none() {
+            UncheckedReason::NoLeader
+        } else {
+            UncheckedReason::NoOffsets
         })
     }
 }

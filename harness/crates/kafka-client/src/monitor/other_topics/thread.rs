@@ -116,7 +116,7 @@ impl TopicMonitor {
         for (node, broker) in self.cluster.directory.brokers().into_iter().enumerate() {
             let known = self.connections.remove(&broker.id);
             let mut connection =
-                known.unwrap_or_else(|| Connection::new(Arc::new(self.cluster.context()), 0, node));
+                known.unwrap_or_else(|| Connection::new(Arc::new(self.cluster.context()), node));
             let plan = self.tracker.plan(broker.id);
             let task = async move { (broker.id, poll(&mut connection, &plan).await, connection) };
             tasks.spawn_on(task, self.runtime.handle());

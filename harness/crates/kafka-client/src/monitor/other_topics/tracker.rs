@@ -12,7 +12,11 @@ use crate::messages::PartitionMetadata;
 use crate::messages::bulk::ByPartition;
 
 /// A topic's name and id. Without ids, a recreated topic is recognized only if a poll misses it.
-type TopicKey = (String, Option<String>);
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct TopicKey {
+    name: String,
+    id: Option<String>,
+}
 
 #[derive(Debug, Default)]
 struct Topic {
@@ -31,7 +35,10 @@ struct View {
 
 impl View {
     fn key(&self, name: &str) -> Option<TopicKey> {
-        Some((name.to_owned(), self.ids.get(name)?.clone()))
+        Some(TopicKey {
+            name: name.to_owned(),
+            id: self.ids.get(name)?.clone(),
+        })
     }
 }
 
@@ -82,7 +89,8 @@ impl Tracker {
 
     /// Adds the polls of one round, by broker id.
     pub fn add_round(&mut self, now_ns: u64, polls: &BTreeMap<i32, Poll>) {
-        (self.rounds, self.now_ns) = (self.rounds + 1, now_ns);
+        self.rounds += 1;
+        self.now_ns = now_ns;
         // All metadata comes first, so that a deposed leader is known as such.
         let mut earlier_views = Vec::new();
         for (broker, poll) in polls {
@@ -106,7 +114,10 @@ impl Tracker {
         let mut view = View::default();
         let topics = poll.metadata.topics.iter();
         for (name, partitions) in topics.filter(|(name, _)| **name != self.own_topic) {
-            let key = (name.clone(), poll.metadata.topic_ids.get(name).cloned());
+            let key = TopicKey {
+                name: name.clone(),
+                id: poll.metadata.topic_ids.get(name).cloned(),
+            };
             let topic = self.topics.entry(key.clone()).or_default();
             topic.dropped_by.remove(&broker);
             let mut owned = BTreeMap::new();
@@ -122,13 +133,14 @@ impl Tracker {
                     owned.insert(index, (metadata.leader_epoch, leads));
                 }
             }
-            view.owned.insert(key.0.clone(), owned);
-            view.ids.insert(key.0, key.1);
+            view.owned.insert(name.clone(), owned);
+            view.ids.insert(key.name, key.id);
         }
         let earlier = self.views.remove(&broker).unwrap_or_default();
         for (name, id) in &earlier.ids {
             if view.ids.get(name) != Some(id)
-                && let Some(topic) = self.topics.get_mut(&(name.clone(), id.clone()))
+                && let Some(key) = earlier.key(name)
+                && let Some(topic) = self.topics.get_mut(&key)
             {
                 topic.dropped_by.insert(broker);
                 if id.is_none() {
@@ -181,12 +193,12 @@ impl Tracker {
             return;
         };
         for (name, readings) in &poll.readings {
-            let key = view
-                .key(name)
-                .filter(|_| view.key(name) == earlier.key(name));
-            let Some((key, owned)) = key.zip(view.owned.get(name)) else {
+            let (Some(key), Some(owned)) = (view.key(name), view.owned.get(name)) else {
                 continue;
             };
+            if earlier.ids.get(name) != Some(&key.id) {
+                continue;
+            }
             for (index, reading) in readings {
                 if owned
                     .get(index)
@@ -228,7 +240,7 @@ impl Tracker {
     pub fn followed(&self) -> TopicsFollowed {
         let mut followed = TopicsFollowed::default();
         let mut stale_groups = BTreeSet::new();
-        for ((name, _), topic) in &self.topics {
+        for (TopicKey { name, .. }, topic) in &self.topics {
             let partitions = || topic.partitions.values();
             followed.partitions += topic.partitions.len() as u64;
             for partition in partitions() {
@@ -244,7 +256,7 @@ impl Tracker {
                 followed.unchecked.entry(reason).or_default().push(name);
             }
         }
-        let listed = BTreeSet::from_iter(self.topics.keys().map(|(name, _)| name));
+        let listed = BTreeSet::from_iter(self.topics.keys().map(|key| &key.name));
         let is_hidden = |name: &&String| **name != self.own_topic && !listed.contains(name);
         let groups = || self.groups.iter().flatten();
         let read_groups = groups().filter(|(_, was_read)| **was_read).count() as u64;
@@ -283,11 +295,10 @@ fn leadership(metadata: &PartitionMetadata, elr: Option<&(i32, Vec<i32>)>) -> Le
 }
 
 fn event(seen_ns: u64, key: &TopicKey, partition: i32, change: PartitionChange) -> PartitionEvent {
-    let (topic, topic_id) = key.clone();
     PartitionEvent {
         seen_ns,
-        topic,
-        topic_id,
+        topic: key.name.clone(),
+        topic_id: key.id.clone(),
         partition,
         change,
     }

@@ -99,12 +99,16 @@ impl Maintenance {
         let tasks = match operation.kind {
             OperationKind::Upgrade => vec![Task::ShutDown, Task::Upgrade],
             OperationKind::ReplaceDisk => vec![Task::ShutDown, Task::ReplaceDisk],
-            _ if !node.is_broker => return Err(format!("{} is not a broker", node.name)),
-            _ => vec![
-                admin(&["drain", &id]),
-                Task::ShutDown,
-                admin(&["unregister", &id]),
-            ],
+            _ => {
+                if !node.is_broker {
+                    return Err(format!("{} is not a broker", node.name));
+                }
+                vec![
+                    admin(&["drain", &id]),
+                    Task::ShutDown,
+                    admin(&["unregister", &id]),
+                ]
+            }
         };
         Ok((Some(node.name.clone()), tasks))
     }

@@ -4,8 +4,9 @@ mod fixture;
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
+use plimsoll_kafka_client::messages::TopicPartition;
 use plimsoll_workloads::clients::library::{
-    Adapter, ErrorKind, Feature, NewRecord, PartitionOffset, TopicPartition,
+    Adapter, ErrorKind, Feature, NewRecord, PartitionOffset,
 };
 use strum::VariantNames;
 

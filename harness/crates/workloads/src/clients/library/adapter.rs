@@ -7,13 +7,14 @@ use bytes::BytesMut;
 use plimsoll_checkers::history::calls::ConsumerCall;
 use plimsoll_checkers::history::pipeline::Offsets;
 use plimsoll_engine::session::key;
+use plimsoll_kafka_client::messages::TopicPartition;
 use serde_json::{Value, json};
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};
 
 use super::messages::{Message, Success};
 use super::{
     AdapterError, ConsumedRecord, ErrorKind, Hello, Lines, NewRecord, PartitionOffset, Ready,
-    Rebalance, TopicPartition,
+    Rebalance,
 };
 
 /// Size limit for a line. It exceeds the default `fetch.max.bytes`.
@@ -312,8 +313,8 @@ fn known_offset(ok: &Success) -> Option<i64> {
 }
 
 /// Treats an unterminated line as an exit, because a process can be killed while it writes.
-fn complete_line(read: std::result::Result<Option<String>, String>) -> Result<String> {
-    read.map_err(|what| AdapterError::protocol(&what))?
+fn complete_line(read: anyhow::Result<Option<String>>) -> Result<String> {
+    read.map_err(|what| AdapterError::protocol(&what.to_string()))?
         .filter(|line| line.ends_with('\n'))
         .ok_or_else(|| {
             AdapterError::indeterminate(ErrorKind::Exited, "the client exited".to_owned())

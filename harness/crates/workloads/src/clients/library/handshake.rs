@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use anyhow::{Result, ensure};
 use serde::{Deserialize, Serialize};
 
 use super::AdapterError;
@@ -94,21 +95,23 @@ impl Ready {
 
     /// Returns whether the adapter supports `feature`.
     pub fn has(&self, feature: Feature) -> bool {
-        self.supports.iter().any(|name| name == feature.names().0)
+        let (name, _) = feature.names();
+        self.supports.iter().any(|supported| supported == name)
     }
 
     /// Checks that the adapter supports all of `features`.
     ///
     /// # Errors
     /// A message for the user that names the first missing feature.
-    pub fn require(&self, features: &[Feature]) -> Result<(), String> {
-        match features.iter().find(|feature| !self.has(**feature)) {
-            None => Ok(()),
-            Some(missing) => Err(format!(
-                "{} does not support {}; choose another --client (docs/reference/clients.md)",
-                self.name,
-                missing.names().1
-            )),
+    pub fn require(&self, features: &[Feature]) -> Result<()> {
+        for feature in features {
+            let (_, description) = feature.names();
+            ensure!(
+                self.has(*feature),
+                "{} does not support {description}; choose another --client (docs/reference/clients.md)",
+                self.name
+            );
         }
+        Ok(())
     }
 }

@@ -1,5 +1,6 @@
 //! Reads lines up to a length limit, so that a faulty adapter cannot exhaust memory.
 
+use anyhow::{Result, anyhow, bail};
 use plimsoll_engine::system::excerpt;
 use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncReadExt, BufReader};
 
@@ -21,21 +22,21 @@ impl<R: AsyncRead + Unpin> Lines<R> {
     }
 
     /// Returns the next line with its terminator, if any, or `None` at end of file.
-    pub async fn next(&mut self) -> Result<Option<String>, String> {
+    pub async fn next(&mut self) -> Result<Option<String>> {
         let max = self.bytes_max;
         let room = max + 1 - self.partial.len().min(max);
         let mut bounded = (&mut self.stdout).take(room as u64);
         let read = bounded.read_until(b'\n', &mut self.partial).await;
-        let failed = |e: std::io::Error| format!("has an unreadable stdout: {e}");
+        let failed = |e: std::io::Error| anyhow!("has an unreadable stdout: {e}");
         if read.map_err(failed)? == 0 && self.partial.is_empty() {
             return Ok(None);
         }
         if self.partial.len() > max {
-            return Err(format!("printed a line of more than {max} bytes"));
+            bail!("printed a line of more than {max} bytes");
         }
         let line = String::from_utf8(std::mem::take(&mut self.partial)).map_err(|e| {
             let text = String::from_utf8_lossy(e.as_bytes());
-            format!("printed a line that is not UTF-8: {}", excerpt(&text))
+            anyhow!("printed a line that is not UTF-8: {}", excerpt(&text))
         })?;
         Ok(Some(line))
     }

@@ -2,19 +2,10 @@
 
 use plimsoll_engine::system::excerpt;
 use plimsoll_kafka_client::messages::records::Record;
-use plimsoll_kafka_client::messages::{RecordFormat, identify};
+use plimsoll_kafka_client::messages::{RecordFormat, TopicPartition, identify};
 use serde::{Deserialize, Serialize};
 
 use super::AdapterError;
-
-/// A partition of a topic.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub struct TopicPartition {
-    /// The topic name.
-    pub topic: String,
-    /// The partition index.
-    pub partition: i32,
-}
 
 /// A position in a partition.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -105,13 +96,20 @@ impl NewRecord {
     /// Returns record number `value`, for a partition of the handshake's topic.
     pub fn new(format: RecordFormat, partition: i32, value: i64) -> Self {
         let record = format.record(value);
+        let tombstone = record.value.is_none();
+        // Without a size, the value is just the number, which the adapter has.
+        let payload = if format.size.is_some() {
+            record.value.map(to_text)
+        } else {
+            None
+        };
         let headers = record.headers.into_iter();
         Self {
             partition,
             value,
             key: record.key.map(to_text),
-            tombstone: record.value.is_none(),
-            payload: record.value.filter(|_| format.size.is_some()).map(to_text),
+            tombstone,
+            payload,
             headers: headers
                 .map(|(name, value)| (name, to_text(value)))
                 .collect(),

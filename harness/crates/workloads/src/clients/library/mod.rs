@@ -16,7 +16,5 @@ pub use adapter::{Adapter, Ticket};
 pub use error::{AdapterError, ErrorKind};
 pub use handshake::{Feature, Hello, PROTOCOL, Ready};
 pub(crate) use lines::Lines;
-pub use messages::{
-    ConsumedRecord, NewRecord, PartitionOffset, Rebalance, RebalanceKind, TopicPartition,
-};
+pub use messages::{ConsumedRecord, NewRecord, PartitionOffset, Rebalance, RebalanceKind};
 pub use protocol::{ProducerMessage, SendLine, parse_line};

@@ -3,6 +3,7 @@
 //! A failed delivery is definite only if the producer marks it `certain`, or if there was a single
 //! attempt and its error code proves that nothing was appended.
 
+use anyhow::{Result, bail};
 use plimsoll_engine::ClientError;
 use plimsoll_engine::system::excerpt;
 use plimsoll_kafka_client::messages::Response;
@@ -68,20 +69,23 @@ struct Delivered {
 ///
 /// # Errors
 /// If the line is not JSON or is neither a ready message nor a delivery report.
-pub fn parse_line(line: &str, one_attempt: bool) -> Result<ProducerMessage, String> {
-    let read: Line = serde_json::from_str(line).map_err(|e| e.to_string())?;
+pub fn parse_line(line: &str, one_attempt: bool) -> Result<ProducerMessage> {
+    let read: Line = serde_json::from_str(line)?;
     if read.ready.is_some() {
         let supports = read.supports;
         return Ok(ProducerMessage::Ready { supports });
     }
-    let code = read.code.filter(|_| one_attempt);
-    let is_fatal = read.kind == ErrorKind::Fatal;
-    let fatal_error = read.error.as_deref().filter(|_| is_fatal).map(excerpt);
+    let code = if one_attempt { read.code } else { None };
+    let fatal_error = if read.kind == ErrorKind::Fatal {
+        read.error.as_deref().map(excerpt)
+    } else {
+        None
+    };
     let (id, result) = match (read.id, read.ok, read.error) {
         (Some(id), Some(Delivered { offset }), None) => (id, Ok(delivered(offset))),
         (Some(id), None, Some(error)) => (id, failed(error, code, read.certain)),
         _ => {
-            return Err("expected \"ready\", or \"id\" with either \"ok\" or \"error\"".to_owned());
+            bail!("expected \"ready\", or \"id\" with either \"ok\" or \"error\"");
         }
     };
     Ok(ProducerMessage::DeliveryReport {
@@ -102,8 +106,10 @@ fn delivered(offset: Option<i64>) -> Response {
 fn failed(error: String, code: Option<i16>, certain: bool) -> Result<Response, ClientError> {
     // The message is stored in the history, which has a line length limit.
     let error = excerpt(&error);
+    if certain {
+        return Err(ClientError::Failed(error));
+    }
     match code {
-        _ if certain => Err(ClientError::Failed(error)),
         Some(code) if code > 0 => Ok(Response::Produced { code, offset: -1 }),
         _ => Err(ClientError::Indeterminate(error)),
     }
@@ -178,10 +184,10 @@ mod tests {
         }
         let ready = parse_line(r#"{"ready":"mine 1.0"}"#, false);
         assert_eq!(
-            ready,
-            Ok(ProducerMessage::Ready {
+            ready.unwrap(),
+            ProducerMessage::Ready {
                 supports: Vec::new()
-            })
+            }
         );
     }
 }

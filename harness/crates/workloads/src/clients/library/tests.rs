@@ -63,5 +63,8 @@ async fn a_missing_feature_is_named() {
     let error = adapter
         .ready()
         .require(&[Feature::Group, Feature::Transactions]);
-    assert!(error.is_err_and(|e| e.starts_with("mine 1.0 does not support transactions")));
+    assert!(error.is_err_and(|e| {
+        e.to_string()
+            .starts_with("mine 1.0 does not support transactions")
+    }));
 }

@@ -10,6 +10,7 @@ mod postgresql;
 mod redis;
 mod zookeeper;
 
+use anyhow::Result;
 use bytes::BytesMut;
 pub use plimsoll_checkers::key_value::ReadLevel;
 
@@ -249,5 +250,5 @@ pub trait Protocol: Send + Sync {
     /// # Errors
     /// If the response is malformed or the handshake is rejected. The caller must then close the
     /// connection.
-    fn decode(&mut self, received: &mut BytesMut) -> Result<Progress, String>;
+    fn decode(&mut self, received: &mut BytesMut) -> Result<Progress>;
 }

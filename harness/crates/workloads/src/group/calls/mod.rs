@@ -2,7 +2,7 @@
 //!
 //! After each program, a member undoes its pauses and only polls until each of its partitions has delivered
 //! a record, and nobody causes a rebalance while a partition is silent. Either could end a stall too early.
-//! Only during a fault, which excuses a stall anyway, do some members go on at once.
+//! Only during a fault, in which a stall is permitted anyway, do some members go on at once.
 
 mod program;
 mod progress;

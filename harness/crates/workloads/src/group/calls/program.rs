@@ -38,31 +38,41 @@ pub(super) enum Step {
     Close,
 }
 
-/// Steps that are enabled together, their weights, and what the adapter needs for them.
-type Family = (&'static [(Step, u32)], &'static [Ability]);
+/// Steps that are enabled together.
+#[derive(Clone, Copy)]
+struct Family {
+    /// Each step with its weight.
+    steps: &'static [(Step, u32)],
+    /// What the adapter needs for them.
+    needs: &'static [Ability],
+}
+
+const fn family(steps: &'static [(Step, u32)], needs: &'static [Ability]) -> Family {
+    Family { steps, needs }
+}
 
 const ALWAYS: [(Step, u32); 3] = [(Step::Poll, 32), (Step::Sleep, 8), (Step::Linger, 1)];
 const FAMILIES: [Family; 14] = [
-    (&[(Step::BatchPoll, 20)], &[Ability::BatchPoll]),
-    (&[(Step::Pause, 24), (Step::Resume, 24)], &[Ability::Pause]),
-    (&[(Step::Seek, 20)], &[Ability::FullSeek]),
-    (&[(Step::SeekToEnds, 8)], &[Ability::FullSeek]),
-    (&[(Step::SeekOutOfRange, 3)], &[Ability::FullSeek]),
-    (&[(Step::Position, 12)], &[Ability::Position]),
-    (&[(Step::Commit, 10)], &[]),
-    (&[(Step::OverlappingCommits, 8)], &[Ability::AsyncCommit]),
-    (&[(Step::Committed, 6)], &[]),
-    (&[(Step::Subscribe, 6)], &[Ability::Resubscribe]),
-    (
+    family(&[(Step::BatchPoll, 20)], &[Ability::BatchPoll]),
+    family(&[(Step::Pause, 24), (Step::Resume, 24)], &[Ability::Pause]),
+    family(&[(Step::Seek, 20)], &[Ability::FullSeek]),
+    family(&[(Step::SeekToEnds, 8)], &[Ability::FullSeek]),
+    family(&[(Step::SeekOutOfRange, 3)], &[Ability::FullSeek]),
+    family(&[(Step::Position, 12)], &[Ability::Position]),
+    family(&[(Step::Commit, 10)], &[]),
+    family(&[(Step::OverlappingCommits, 8)], &[Ability::AsyncCommit]),
+    family(&[(Step::Committed, 6)], &[]),
+    family(&[(Step::Subscribe, 6)], &[Ability::Resubscribe]),
+    family(
         &[(Step::SubscribePattern, 4)],
         &[Ability::Resubscribe, Ability::Pattern],
     ),
-    (&[(Step::Unsubscribe, 3)], &[Ability::Resubscribe]),
-    (
+    family(&[(Step::Unsubscribe, 3)], &[Ability::Resubscribe]),
+    family(
         &[(Step::Assign, 3)],
         &[Ability::Resubscribe, Ability::Assign],
     ),
-    (&[(Step::Close, 1)], &[]),
+    family(&[(Step::Close, 1)], &[]),
 ];
 
 impl Step {
@@ -75,25 +85,29 @@ impl Step {
 
 /// The optional steps of a run.
 #[derive(Clone)]
-pub(super) struct Swarm(Vec<Family>);
+pub(super) struct Swarm {
+    families: Vec<Family>,
+}
 
 impl Swarm {
     pub fn new(rng: &mut ChaCha8Rng) -> Self {
-        let families = FAMILIES.into_iter();
-        Self(families.filter(|_| rng.random_bool(RUN_SHARE)).collect())
+        let mut families = FAMILIES.to_vec();
+        families.retain(|_| rng.random_bool(RUN_SHARE));
+        Self { families }
     }
 
     /// Leaves out the steps that an adapter with these features lacks.
     pub fn limited_to(mut self, supports: &[String]) -> Self {
-        (self.0).retain(|(_, needs)| needs.iter().all(|ability| ability.is_in(supports)));
+        self.families
+            .retain(|family| family.needs.iter().all(|ability| ability.is_in(supports)));
         self
     }
 
     pub fn has(&self, step: Step) -> bool {
-        self.0
+        self.families
             .iter()
-            .flat_map(|family| family.0)
-            .any(|weighted| weighted.0 == step)
+            .flat_map(|family| family.steps)
+            .any(|(known, _)| *known == step)
     }
 
     pub fn program(&self, may_rebalance: bool, rng: &mut ChaCha8Rng) -> Vec<Step> {
@@ -113,14 +127,17 @@ impl Swarm {
     }
 
     fn steps(&self, length: usize, keep: impl Fn(Step) -> bool, rng: &mut ChaCha8Rng) -> Vec<Step> {
-        let families = self.0.iter().filter(|_| rng.random_bool(PROGRAM_SHARE));
-        let steps = families.flat_map(|family| family.0).chain(&ALWAYS);
-        let steps = Vec::from_iter(steps.filter(|weighted| keep(weighted.0)));
+        let mut steps = Vec::new();
+        for family in &self.families {
+            if rng.random_bool(PROGRAM_SHARE) {
+                steps.extend_from_slice(family.steps);
+            }
+        }
+        steps.extend(ALWAYS);
+        steps.retain(|(step, _)| keep(*step));
         let draw = |_| {
-            steps
-                .choose_weighted(rng, |weighted| weighted.1)
-                .ok()
-                .map(|weighted| weighted.0)
+            let (step, _) = steps.choose_weighted(rng, |(_, weight)| *weight).ok()?;
+            Some(*step)
         };
         (0..length).filter_map(draw).collect()
     }
@@ -146,7 +163,7 @@ mod tests {
     #[test]
     fn every_optional_step_is_in_some_runs_and_not_in_others() {
         let runs = Vec::from_iter((0..40).map(|seed| steps(seed, Ability::VARIANTS)));
-        for (step, _) in FAMILIES.iter().flat_map(|family| family.0) {
+        for (step, _) in FAMILIES.iter().flat_map(|family| family.steps) {
             let count = runs.iter().filter(|run| run.contains(step)).count();
             assert!((1..runs.len()).contains(&count), "{step:?}: {count}");
         }

@@ -10,6 +10,15 @@ use tokio::time::Instant;
 /// A partition that has had no new record, or no delivery, for this long is not moving.
 const SILENCE_MAX: Duration = Duration::from_secs(2);
 
+/// How far the writes or the reads of a partition have got.
+#[derive(Clone, Copy)]
+pub(super) struct Advance {
+    /// When they last moved.
+    pub time: Instant,
+    /// The offset after the last record.
+    pub end: i64,
+}
+
 #[derive(Default)]
 pub(super) struct Progress {
     /// The features of the adapter, once a member has started.
@@ -21,7 +30,7 @@ pub(super) struct Progress {
     /// When each partition last delivered a record to a subscriber.
     pub delivered: BTreeMap<String, Instant>,
     /// When each existing partition last grew, and its end offset.
-    pub written: BTreeMap<String, (Instant, i64)>,
+    pub written: BTreeMap<String, Advance>,
     /// Whether the extra topics get no more records.
     pub has_ended: bool,
 }
@@ -41,7 +50,7 @@ impl Progress {
     pub fn ends(&self) -> Offsets {
         let written = self.written.iter();
         written
-            .map(|(key, written)| (key.clone(), written.1))
+            .map(|(key, written)| (key.clone(), written.end))
             .collect()
     }
 
@@ -50,15 +59,23 @@ impl Progress {
         if self
             .written
             .get(&key)
-            .is_none_or(|written| written.1 != end)
+            .is_none_or(|written| written.end != end)
         {
-            self.written.insert(key, (Instant::now(), end));
+            self.written.insert(
+                key,
+                Advance {
+                    time: Instant::now(),
+                    end,
+                },
+            );
         }
     }
 
     /// Returns whether `key` is getting records. Nobody waits for a partition that is not.
     pub fn is_active(&self, key: &str) -> bool {
-        (self.written.get(key)).is_some_and(|(at, _)| at.elapsed() < SILENCE_MAX)
+        self.written
+            .get(key)
+            .is_some_and(|written| written.time.elapsed() < SILENCE_MAX)
     }
 
     /// Iterates over the partitions that the group should consume, and that have delivered nothing `since`.

@@ -16,6 +16,7 @@ use serde_json::json;
 use tokio::time::{Instant, sleep};
 
 use super::program::{Step, Swarm};
+use super::progress::Advance;
 use super::{CallsSubject, topics};
 use crate::clients::library::{AdapterError, PartitionOffset};
 use crate::group::consumer::{Consumer, POLL_TIMEOUT, tolerate};
@@ -51,7 +52,7 @@ pub(super) struct Runner<'a> {
     /// The partitions that may be paused.
     paused: BTreeSet<String>,
     /// When each partition last delivered a record, and the offset after it.
-    reached: BTreeMap<String, (Instant, i64)>,
+    reached: BTreeMap<String, Advance>,
 }
 
 impl<'a> Runner<'a> {
@@ -170,7 +171,7 @@ impl<'a> Runner<'a> {
         let progress = self.subject.progress.borrow();
         let is_pending = |key: &String| {
             let is_wanted = self.manual.contains(key) || self.is_subscribed(topic_of(key));
-            let last = self.reached.get(key).map(|reached| reached.0);
+            let last = self.reached.get(key).map(|reached| reached.time);
             is_wanted && progress.is_active(key) && last < Some(since)
         };
         !self.owned().iter().any(is_pending)
@@ -184,11 +185,13 @@ impl<'a> Runner<'a> {
     async fn execute(&mut self, program: Vec<Step>) -> Result<bool> {
         self.set_busy(true);
         for step in program {
-            match step {
-                _ if !self.is_calling() => break,
-                Step::Close => return Ok(false),
-                _ => self.step(step).await?,
+            if !self.is_calling() {
+                break;
             }
+            if step == Step::Close {
+                return Ok(false);
+            }
+            self.step(step).await?;
         }
         Ok(true)
     }
@@ -209,6 +212,7 @@ impl<'a> Runner<'a> {
             Step::Assign => self.assign().await?,
             Step::Commit => self.commit().await?,
             Step::OverlappingCommits => self.commit_repeatedly().await?,
+            // The remaining steps act on partitions.
             _ if partitions.is_empty() => {}
             Step::Pause => {
                 self.paused.extend(partitions.iter().cloned());
@@ -253,8 +257,8 @@ impl<'a> Runner<'a> {
             } else {
                 has_strays |= !self.manual.contains(&key);
             }
-            self.reached
-                .insert(key, (now, record.offset.saturating_add(1)));
+            let end = record.offset.saturating_add(1);
+            self.reached.insert(key, Advance { time: now, end });
         }
         Ok(has_strays)
     }
@@ -301,7 +305,7 @@ impl<'a> Runner<'a> {
         let ends = self.ends();
         let target = |key: String| {
             let end = ends.get(&key).copied().unwrap_or(0);
-            let near = self.reached.get(&key).map_or(end, |reached| reached.1);
+            let near = self.reached.get(&key).map_or(end, |reached| reached.end);
             let offset = match step {
                 Step::SeekToEnds => self.pick([BEGINNING, END, END]),
                 Step::SeekOutOfRange => OUT_OF_RANGE,

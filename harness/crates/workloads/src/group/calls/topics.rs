@@ -16,6 +16,7 @@ use strum::VariantNames;
 use tokio::time::{Instant, sleep};
 
 use super::CallsSubject;
+use super::progress::Advance;
 use crate::pipeline::{ExtraTopic, PipelineContext};
 
 const WRITE_INTERVAL: Duration = Duration::from_millis(200);
@@ -52,9 +53,11 @@ const PLANS: [Plan; 3] = [
 /// Returns the names of the input and then of the extra topics, whether or not they exist.
 pub(super) fn names(subject: &CallsSubject, cx: &PipelineContext) -> Vec<String> {
     let input = &cx.config.input.name;
-    let plans = PLANS.iter().filter(|_| subject.rights.can_create);
-    let extra = plans.map(|plan| format!("{input}-{}", plan.suffix));
-    [input.clone()].into_iter().chain(extra).collect()
+    let mut names = vec![input.clone()];
+    if subject.rights.can_create {
+        names.extend(PLANS.iter().map(|plan| format!("{input}-{}", plan.suffix)));
+    }
+    names
 }
 
 pub(super) fn spawn(subject: &Rc<CallsSubject>, cx: &PipelineContext) {
@@ -151,7 +154,7 @@ impl Writer {
     }
 
     async fn delete(&mut self) -> Result<bool> {
-        let is_other = |key: &String, _: &mut (Instant, i64)| topic_of(key) != self.name;
+        let is_other = |key: &String, _: &mut Advance| topic_of(key) != self.name;
         self.subject.progress.borrow_mut().written.retain(is_other);
         self.topic.resize(0).await?;
         let may_return = self.client_has(Ability::RecreatedTopics);

@@ -89,8 +89,10 @@ impl ChangingTopics {
         self.reached(Phase::Faults).await;
         let (first_life, second_life) = tokio::join!(first.run(1), second.run(2));
         let lives = [(&first, first_life), (&second, second_life)];
-        let has_stall =
-            (lives.iter().filter_map(|life| life.1)).any(|life| life.probe == Some(false));
+        let has_stall = [first_life, second_life]
+            .iter()
+            .flatten()
+            .any(|life| life.probe == Some(false));
         if has_stall && writer.can_send() {
             control.probe().await;
         }
@@ -141,7 +143,7 @@ struct Topic<'a> {
 }
 
 impl Topic<'_> {
-    /// Changes the topic under traffic, and then probes the last one.
+    /// Changes the topic while the producer writes to it, and then probes the last one.
     async fn run(&self, stream: u64) -> Option<Life> {
         let rng = |stream| {
             let mut rng = ChaCha8Rng::seed_from_u64(self.plan.seed);

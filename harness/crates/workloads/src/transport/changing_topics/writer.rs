@@ -112,7 +112,7 @@ fn classify(report: Report) -> (Outcome, Option<String>) {
         Ok(Response::Written) => (Outcome::Ok, None),
         other => match outcome::base_offset(other) {
             Ok(_) => (Outcome::Ok, None),
-            Err((outcome, error)) => (outcome, Some(error)),
+            Err(error) => (error.outcome, Some(error.message)),
         },
     }
 }

@@ -3,6 +3,7 @@
 use std::fs;
 use std::process::Stdio;
 
+use anyhow::{Result, anyhow};
 use plimsoll_engine::system::{BoundedLog, die_with_thread};
 use plimsoll_nemesis::lab::Netns;
 use tokio::process::{Child, ChildStdin, ChildStdout, Command};
@@ -24,10 +25,10 @@ impl LibraryChild {
         plan: &LibraryPlan,
         name: &str,
         netns: Option<&Netns>,
-    ) -> Result<(Self, ChildStdin, ChildStdout), String> {
+    ) -> Result<(Self, ChildStdin, ChildStdout)> {
         let failed = |e: std::io::Error| {
             let program = plan.command.first().map_or("", String::as_str);
-            format!("the producer {program} could not be started: {e}")
+            anyhow!("the producer {program} could not be started: {e}")
         };
         let no_program = || failed(std::io::Error::other("the command is empty"));
         let (program, arguments) = plan.command.split_first().ok_or_else(no_program)?;

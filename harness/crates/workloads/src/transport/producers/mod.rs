@@ -15,6 +15,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use anyhow::Result;
 use plimsoll_engine::runner::real::{ClientNetwork, Messages};
 use plimsoll_engine::session::ClientId;
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
@@ -96,7 +97,7 @@ impl Producers {
         plan: &LibraryPlan,
         network: &ClientNetwork,
         messages: &Messages,
-    ) -> Result<Producers, String> {
+    ) -> Result<Producers> {
         let mut producers = Producers::default();
         let mut queue_by_name = BTreeMap::<String, UnboundedSender<_>>::new();
         let mut started = Vec::new();

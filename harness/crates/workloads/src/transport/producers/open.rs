@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use anyhow::{Context, Result, anyhow, bail};
 use plimsoll_engine::ClientError;
 use plimsoll_engine::session::{ClientId, Event};
 use plimsoll_engine::system::excerpt;
@@ -59,15 +60,15 @@ impl OpenSends {
     }
 
     /// Converts a delivery report into a session event, or passes it on. Any other line is a protocol error.
-    pub fn on_line(&mut self, line: &str, one_attempt: bool) -> Result<Option<Event>, String> {
+    pub fn on_line(&mut self, line: &str, one_attempt: bool) -> Result<Option<Event>> {
         let message = parse_line(line, one_attempt).map_err(|reason| {
-            format!(
+            anyhow!(
                 "printed an invalid delivery report: {} ({reason})",
                 excerpt(line)
             )
         })?;
         match message {
-            ProducerMessage::Ready { .. } => Err("printed a second ready line".to_owned()),
+            ProducerMessage::Ready { .. } => bail!("printed a second ready line"),
             ProducerMessage::DeliveryReport {
                 id,
                 result,
@@ -78,7 +79,7 @@ impl OpenSends {
                     Some((client, _)) => Ok(Some(Event::reply(client, result))),
                     None => {
                         let unknown = || format!("reported record {id}, which is not open");
-                        let _ = self.direct.remove(&id).ok_or_else(unknown)?.send(result);
+                        let _ = self.direct.remove(&id).with_context(unknown)?.send(result);
                         Ok(None)
                     }
                 }
@@ -97,12 +98,11 @@ impl OpenSends {
     }
 
     /// Returns an error if the oldest send has been open for longer than `limit`.
-    pub fn check(&self, now: Instant, limit: Duration) -> Result<(), String> {
+    pub fn check(&self, now: Instant, limit: Duration) -> Result<()> {
         match self.sends.first_key_value() {
-            Some((id, (_, sent))) if now > *sent + limit => Err(format!(
-                "did not report record {id} within {} s",
-                limit.as_secs()
-            )),
+            Some((id, (_, sent))) if now > *sent + limit => {
+                bail!("did not report record {id} within {} s", limit.as_secs())
+            }
             _ => Ok(()),
         }
     }
@@ -137,7 +137,7 @@ mod tests {
         let message = open.on_line(line, false);
         assert!(matches!(message, Ok(Some(Event::Reply { client: 9, .. }))));
         let again = open.on_line(line, false).expect_err("no longer open");
-        assert!(again.contains("not open"), "{again}");
+        assert!(again.to_string().contains("not open"), "{again}");
     }
 
     #[test]
@@ -170,9 +170,9 @@ mod tests {
     fn detects_an_overdue_report() {
         let mut open = OpenSends::default();
         open.add(send(4, 17));
-        assert_eq!(open.check(Instant::now(), REPORT_MAX), Ok(()));
+        assert!(open.check(Instant::now(), REPORT_MAX).is_ok());
         let later = Instant::now() + REPORT_MAX + Duration::from_secs(1);
         let silent = open.check(later, REPORT_MAX).expect_err("long overdue");
-        assert!(silent.contains("record 1"), "{silent}");
+        assert!(silent.to_string().contains("record 1"), "{silent}");
     }
 }

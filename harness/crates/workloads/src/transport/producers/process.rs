@@ -3,6 +3,7 @@
 use std::os::unix::process::ExitStatusExt;
 use std::time::Duration;
 
+use anyhow::{Result, bail};
 use plimsoll_checkers::history::events::{InstanceExit, ProducerFailed};
 use plimsoll_engine::runner::real::{Message, Messages};
 use plimsoll_engine::session::{Event, InstanceEvent};
@@ -36,7 +37,7 @@ pub(super) struct Process {
 }
 
 impl Process {
-    pub fn start(plan: &LibraryPlan, name: &str, netns: Option<&Netns>) -> Result<Process, String> {
+    pub fn start(plan: &LibraryPlan, name: &str, netns: Option<&Netns>) -> Result<Process> {
         let (child, stdin, stdout) = LibraryChild::spawn(plan, name, netns)?;
         Ok(Process {
             name: name.to_owned(),
@@ -48,23 +49,23 @@ impl Process {
     }
 
     /// Sends the configuration and waits for the ready line.
-    pub async fn handshake(&mut self, deadline: Instant) -> Result<(), String> {
-        let mut line = serde_json::to_vec(&self.plan.hello).map_err(|e| e.to_string())?;
+    pub async fn handshake(&mut self, deadline: Instant) -> Result<()> {
+        let mut line = serde_json::to_vec(&self.plan.hello)?;
         line.push(b'\n');
         // If the process has already exited, the read below reports it.
         let _ = self.stdin.write_all(&line).await;
         let first = match timeout_at(deadline, self.lines.next()).await {
-            Err(_) => return Err(self.fail("did not become ready")),
+            Err(_) => bail!(self.fail("did not become ready")),
             Ok(Ok(Some(first))) => first,
             Ok(Ok(None)) => {
                 let exit = exit_description(&mut self.child.process).await;
-                return Err(self.fail(&format!("exited before it was ready{exit}")));
+                bail!(self.fail(&format!("exited before it was ready{exit}")));
             }
-            Ok(Err(reason)) => return Err(self.fail(&reason)),
+            Ok(Err(reason)) => bail!(self.fail(&reason.to_string())),
         };
         match parse_line(&first, self.plan.one_attempt) {
             Ok(ProducerMessage::Ready { supports }) => check_support(&self.plan, &supports),
-            _ => Err(self.fail(&format!(
+            _ => bail!(self.fail(&format!(
                 "printed this instead of a ready line: {}",
                 excerpt(&self.child.log.redact(&first))
             ))),
@@ -78,7 +79,7 @@ impl Process {
         if let Err(what) = ended {
             match self.crash() {
                 Some(crash) => stop_run(crash, queue, open, &messages).await,
-                None => drop(messages.send(Message::Failed(self.fail(&what)))),
+                None => drop(messages.send(Message::Failed(self.fail(&what.to_string())))),
             }
         } else if let Some(error) = open.fatal_error.take() {
             stop_run(self.give_up(&error), queue, open, &messages).await;
@@ -92,7 +93,7 @@ impl Process {
         queue: &mut SendQueue,
         open: &mut OpenSends,
         messages: &Messages,
-    ) -> Result<(), String> {
+    ) -> Result<()> {
         let (records, waiting) = unbounded_channel();
         // Write concurrently with reading: a process that is blocked on stdout stops reading stdin.
         let writing = write_all(&mut self.stdin, waiting);
@@ -120,7 +121,7 @@ impl Process {
                     }
                     None => {
                         let exit = exit_description(&mut self.child.process).await;
-                        return Err(format!("exited unexpectedly{exit}"));
+                        bail!("exited unexpectedly{exit}");
                     }
                 },
                 _ = check.tick() => open.check(Instant::now(), self.plan.report_limit)?,
@@ -205,8 +206,8 @@ async fn stop_run(cause: Event, mut queue: SendQueue, mut open: OpenSends, messa
     }
 }
 
-/// A producer that ignored keys or payloads would make the report describe traffic that was never sent.
-fn check_support(plan: &LibraryPlan, supports: &[String]) -> Result<(), String> {
+/// A producer that ignored keys or payloads would make the report describe records that were never sent.
+fn check_support(plan: &LibraryPlan, supports: &[String]) -> Result<()> {
     let format = plan.format;
     let fields = [
         (format.keys.is_some(), "key", "`keys` or a compacted topic"),
@@ -216,10 +217,10 @@ fn check_support(plan: &LibraryPlan, supports: &[String]) -> Result<(), String> 
     ];
     for (is_needed, field, option) in fields {
         if is_needed && !supports.iter().any(|supported| supported == field) {
-            return Err(format!(
+            bail!(
                 "the producer does not support {option}: it must implement \"{field}\" and \
                  add \"supports\":[\"{field}\"] to its ready line (docs/reference/clients.md)"
-            ));
+            );
         }
     }
     Ok(())

@@ -1,5 +1,6 @@
 //! Frame encoding and decoding for version 4 of the CQL native protocol.
 
+use anyhow::{Context, Result, bail};
 use bytes::{Buf, BufMut, BytesMut};
 
 use super::Consistency;
@@ -73,19 +74,19 @@ pub fn query(statement: &str, values: &[&str], consistency: Consistency) -> Vec<
 }
 
 /// Removes one response from `received`. Returns `None` if it is incomplete.
-pub fn response(received: &mut BytesMut) -> Result<Option<Response>, String> {
+pub fn response(received: &mut BytesMut) -> Result<Option<Response>> {
     if received
         .first()
         .is_some_and(|version| *version != RESPONSE_VERSION)
     {
-        return Err("not a CQL protocol version 4 response".to_owned());
+        bail!("not a CQL protocol version 4 response");
     }
     let Some(mut header) = received.get(4..HEADER_BYTES) else {
         return Ok(None);
     };
     let (opcode, length) = (header.get_u8(), header.get_u32());
     if length > BODY_BYTES_MAX {
-        return Err(format!("frame of {length} bytes exceeds the size limit"));
+        bail!("frame of {length} bytes exceeds the size limit");
     }
     let end = HEADER_BYTES + usize::try_from(length).unwrap_or(usize::MAX);
     if received.len() < end {
@@ -97,11 +98,11 @@ pub fn response(received: &mut BytesMut) -> Result<Option<Response>, String> {
     let response = match opcode {
         0x00 => error(&mut frame),
         0x02 | 0x06 => Some(Response::Ready),
-        0x03 => return Err("the server requires authentication, which is not supported".to_owned()),
+        0x03 => bail!("the server requires authentication, which is not supported"),
         0x08 => result(&mut frame),
         _ => None,
     };
-    response.ok_or_else(malformed).map(Some)
+    response.with_context(malformed).map(Some)
 }
 
 fn error(body: &mut BytesMut) -> Option<Response> {

@@ -6,6 +6,7 @@
 
 mod frames;
 
+use anyhow::{Result, anyhow, bail};
 use bytes::BytesMut;
 
 use self::frames::{Response, query};
@@ -96,7 +97,7 @@ impl Cassandra {
         let values: &[&str] = match step {
             PendingRequest::CreateKeyspace | PendingRequest::CreateTable => &[],
             PendingRequest::ReadFromAll => &[key],
-            _ if self.pending == OpKind::Read => &[key],
+            PendingRequest::Single if self.pending == OpKind::Read => &[key],
             _ => &[value, key],
         };
         query(statement, values, consistency)
@@ -121,7 +122,7 @@ impl Cassandra {
         }
     }
 
-    fn advance(&mut self, response: Response) -> Result<Progress, String> {
+    fn advance(&mut self, response: Response) -> Result<Progress> {
         let (code, message) = match response {
             Response::Error { code, message } => (code, message),
             Response::Rows(rows) => return self.rows(&rows),
@@ -133,7 +134,7 @@ impl Cassandra {
                 && self.step == PendingRequest::Single
                 && self.pending == OpKind::Write;
         Ok(match self.step {
-            PendingRequest::Startup => return Err(message),
+            PendingRequest::Startup => bail!(message),
             _ => Progress::Response(RegisterResponse::error(nothing_written, message)),
         })
     }
@@ -150,22 +151,24 @@ impl Cassandra {
             PendingRequest::CreateTable => {
                 Progress::Send(self.send(PendingRequest::ReadFromAll, READ, Consistency::All))
             }
-            _ if self.pending == OpKind::Role => Progress::Response(RegisterResponse::Role {
-                is_leader: false,
-                epoch: None,
-            }),
+            PendingRequest::Single if self.pending == OpKind::Role => {
+                Progress::Response(RegisterResponse::Role {
+                    is_leader: false,
+                    epoch: None,
+                })
+            }
             _ => written(),
         }
     }
 
-    fn rows(&mut self, rows: &[Vec<Option<Vec<u8>>>]) -> Result<Progress, String> {
+    fn rows(&mut self, rows: &[Vec<Option<Vec<u8>>>]) -> Result<Progress> {
         let cell = rows.first().and_then(|row| row.first()).cloned().flatten();
         if self.step == PendingRequest::ReadFromAll {
             return Ok(written());
         }
         if self.pending == OpKind::Read {
             let text = cell.map(String::from_utf8).transpose();
-            let text = text.map_err(|_| "value is not UTF-8")?;
+            let text = text.map_err(|_| anyhow!("value is not UTF-8"))?;
             return Ok(Progress::Response(RegisterResponse::read(text, None)));
         }
         // The first column of a conditional update's result is `[applied]`.
@@ -178,7 +181,7 @@ impl Cassandra {
             )),
             (Some([0]), PendingRequest::IfAbsent) => Progress::Send(self.write()),
             (Some([0]), _) => Progress::Response(RegisterResponse::Mismatch),
-            _ => return Err("unexpected result for a conditional update".to_owned()),
+            _ => bail!("unexpected result for a conditional update"),
         })
     }
 }
@@ -221,7 +224,7 @@ impl Protocol for Cassandra {
         }
     }
 
-    fn decode(&mut self, received: &mut BytesMut) -> Result<Progress, String> {
+    fn decode(&mut self, received: &mut BytesMut) -> Result<Progress> {
         match frames::response(received)? {
             None => Ok(Progress::Incomplete),
             Some(response) => self.advance(response),

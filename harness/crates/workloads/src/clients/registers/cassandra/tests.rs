@@ -145,7 +145,7 @@ fn waits_for_partial_frames_and_rejects_malformed_ones() {
         let progress = start(Consistency::Quorum, cas())
             .0
             .decode(&mut BytesMut::from(&whole[..end]));
-        assert_eq!(progress, Ok(Progress::Incomplete), "{end}");
+        assert_eq!(progress.unwrap(), Progress::Incomplete, "{end}");
     }
     let mut malformed = vec![
         BytesMut::from(&b"HTTP"[..]),

@@ -6,6 +6,7 @@
 mod status;
 mod wire;
 
+use anyhow::{Result, bail};
 use bytes::BytesMut;
 use postgres_protocol::escape::escape_literal;
 
@@ -86,7 +87,7 @@ impl Postgresql {
     }
 
     /// Interprets the collected row or error after ReadyForQuery.
-    fn ready(&mut self) -> Result<Progress, String> {
+    fn ready(&mut self) -> Result<Progress> {
         let error = self.error.take();
         let row = self.row.take();
         let column = |at: usize| row.as_ref()?.get(at)?.clone();
@@ -129,9 +130,9 @@ impl Postgresql {
 
     /// Classifies a server error. Severity `ERROR` rolls the statement back. `FATAL` and `PANIC`
     /// close the connection, possibly while a commit is waiting for a standby.
-    fn classify_error(&self, error: ServerError) -> Result<Progress, String> {
+    fn classify_error(&self, error: ServerError) -> Result<Progress> {
         if self.step == PendingRequest::Startup {
-            return Err(error.message);
+            bail!(error.message);
         }
         if error.code == READ_ONLY {
             return Ok(Progress::Response(not_leader()));
@@ -162,7 +163,7 @@ impl Protocol for Postgresql {
         query(&self.sql(request))
     }
 
-    fn decode(&mut self, received: &mut BytesMut) -> Result<Progress, String> {
+    fn decode(&mut self, received: &mut BytesMut) -> Result<Progress> {
         while let Some(message) = wire::message(received)? {
             match message {
                 Message::Ready => return self.ready(),

@@ -1,5 +1,6 @@
 //! Queries a PostgreSQL server's replication status for failover decisions.
 
+use anyhow::{Result, anyhow, bail};
 use bytes::BytesMut;
 
 use super::wire::{self, Message};
@@ -40,7 +41,7 @@ impl ReplicationStatus {
     ///
     /// # Errors
     /// If the response is malformed or the server reports an error.
-    pub fn decode(received: &mut BytesMut) -> Result<Option<Option<ReplicationStatus>>, String> {
+    pub fn decode(received: &mut BytesMut) -> Result<Option<Option<ReplicationStatus>>> {
         let (mut rest, mut status) = (received.clone(), None);
         while let Some(message) = wire::message(&mut rest)? {
             match message {
@@ -49,21 +50,21 @@ impl ReplicationStatus {
                     return Ok(Some(status));
                 }
                 Message::Row(row) => status = Some(ReplicationStatus::read(&row)?),
-                Message::Error(error) => return Err(error.message),
+                Message::Error(error) => bail!(error.message),
                 Message::Other => {}
             }
         }
         Ok(None)
     }
 
-    fn read(row: &[Option<String>]) -> Result<ReplicationStatus, String> {
+    fn read(row: &[Option<String>]) -> Result<ReplicationStatus> {
         let column = |at: usize| row.get(at).and_then(Option::as_deref);
         // A standby has no position until it starts to replay WAL.
         let position = column(2).unwrap_or("0").parse();
         Ok(ReplicationStatus {
             is_standby: column(0) == Some("t"),
             timeline: column(1).and_then(|text| text.parse().ok()),
-            position: position.map_err(|_| "WAL position is not a number")?,
+            position: position.map_err(|_| anyhow!("WAL position is not a number"))?,
         })
     }
 }
@@ -77,7 +78,11 @@ mod tests {
         let response = b"D\0\0\0\x17\0\x03\0\0\0\x01t\0\0\0\x012\0\0\0\x03170Z\0\0\0\x05I";
         for end in 0..response.len() {
             let mut received = BytesMut::from(&response[..end]);
-            assert_eq!(ReplicationStatus::decode(&mut received), Ok(None), "{end}");
+            assert_eq!(
+                ReplicationStatus::decode(&mut received).unwrap(),
+                None,
+                "{end}"
+            );
         }
         let status = ReplicationStatus {
             is_standby: true,
@@ -86,8 +91,8 @@ mod tests {
         };
         let mut received = BytesMut::from(&response[..]);
         assert_eq!(
-            ReplicationStatus::decode(&mut received),
-            Ok(Some(Some(status)))
+            ReplicationStatus::decode(&mut received).unwrap(),
+            Some(Some(status))
         );
         assert!(received.is_empty());
     }

@@ -79,8 +79,10 @@ fn handshake_succeeds_unless_the_server_rejects_it() {
     ]
     .concat();
     assert_eq!(
-        postgresql.decode(&mut BytesMut::from(&accepted[..])),
-        Ok(Progress::Ready)
+        postgresql
+            .decode(&mut BytesMut::from(&accepted[..]))
+            .unwrap(),
+        Progress::Ready
     );
     for refused in [message(b'R', &[0, 0, 0, 10]), error("FATAL", "57P03")] {
         postgresql.handshake();
@@ -161,9 +163,9 @@ fn create_waits_for_streaming_standbys() {
     let mut postgresql = start(create());
     let all = [&row(&[Some("f"), Some("2")]), READY].concat();
     let progress = postgresql.decode(&mut BytesMut::from(&all[..]));
-    assert_eq!(progress, Ok(Progress::Send(query(CREATE_TABLE))));
+    assert_eq!(progress.unwrap(), Progress::Send(query(CREATE_TABLE)));
     let progress = postgresql.decode(&mut BytesMut::from(READY));
-    assert_eq!(progress, Ok(Progress::Response(written(None))));
+    assert_eq!(progress.unwrap(), Progress::Response(written(None)));
 }
 
 #[test]
@@ -183,7 +185,7 @@ fn waits_for_partial_messages_and_rejects_malformed_ones() {
     let whole = [&row(&[Some("4")]), READY].concat();
     for end in 0..whole.len() {
         let progress = start(write()).decode(&mut BytesMut::from(&whole[..end]));
-        assert_eq!(progress, Ok(Progress::Incomplete), "{end}");
+        assert_eq!(progress.unwrap(), Progress::Incomplete, "{end}");
     }
     for malformed in [
         b"HTTP/1.1".to_vec(),

@@ -2,6 +2,7 @@
 
 use std::io;
 
+use anyhow::{Result, anyhow, bail, ensure};
 use bytes::BytesMut;
 use fallible_iterator::FallibleIterator;
 use postgres_protocol::message::backend::{self, DataRowBody, ErrorResponseBody, Header};
@@ -51,15 +52,15 @@ pub fn query(sql: &str) -> Vec<u8> {
 }
 
 /// Removes one message from `received`. Returns `None` if it is incomplete.
-pub fn message(received: &mut BytesMut) -> Result<Option<Message>, String> {
-    let malformed = |error| format!("malformed PostgreSQL message: {error}");
+pub fn message(received: &mut BytesMut) -> Result<Option<Message>> {
+    let malformed = |error| anyhow!("malformed PostgreSQL message: {error}");
     let Some(header) = Header::parse(received).map_err(malformed)? else {
         return Ok(None);
     };
     // The parser reserves memory for the announced length, so check it first.
     let length = header.len();
     if length > MESSAGE_BYTES_MAX {
-        return Err(format!("message of {length} bytes exceeds the size limit"));
+        bail!("message of {length} bytes exceeds the size limit");
     }
     // The length does not include the tag byte.
     if received.len() <= length.unsigned_abs() as usize {
@@ -68,14 +69,16 @@ pub fn message(received: &mut BytesMut) -> Result<Option<Message>, String> {
     let Some(message) = backend::Message::parse(received).map_err(malformed)? else {
         return Ok(None);
     };
+    let is_challenge = header.tag() == backend::AUTHENTICATION_TAG
+        && !matches!(message, backend::Message::AuthenticationOk);
+    ensure!(
+        !is_challenge,
+        "the server requires authentication, which is not supported"
+    );
     Ok(Some(match message {
         backend::Message::ReadyForQuery(_) => Message::Ready,
         backend::Message::DataRow(body) => Message::Row(row(&body).map_err(malformed)?),
         backend::Message::ErrorResponse(body) => Message::Error(error(&body).map_err(malformed)?),
-        backend::Message::AuthenticationOk => Message::Other,
-        _ if header.tag() == backend::AUTHENTICATION_TAG => {
-            return Err("the server requires authentication, which is not supported".to_owned());
-        }
         _ => Message::Other,
     }))
 }

@@ -5,6 +5,7 @@
 
 mod resp;
 
+use anyhow::{Result, anyhow, bail};
 use bytes::BytesMut;
 use redis_protocol::resp2::types::OwnedFrame as Frame;
 
@@ -62,12 +63,12 @@ impl Redis {
         self.wait_for > 0 && matches!(self.pending, OpKind::Write | OpKind::Cas)
     }
 
-    fn interpret(&self, reply: Frame) -> Result<RegisterResponse, String> {
+    fn interpret(&self, reply: Frame) -> Result<RegisterResponse> {
         let written = RegisterResponse::written(None);
         Ok(match (self.pending, reply) {
             (_, Frame::Error(reason)) => self.classify_error(reason),
             (OpKind::Read, Frame::BulkString(value)) => {
-                let value = String::from_utf8(value).map_err(|_| "value is not UTF-8")?;
+                let value = String::from_utf8(value).map_err(|_| anyhow!("value is not UTF-8"))?;
                 RegisterResponse::read(Some(value), None)
             }
             (OpKind::Read, Frame::Null) => RegisterResponse::read(None, None),
@@ -75,7 +76,7 @@ impl Redis {
             (OpKind::Cas, Frame::Integer(1)) => written,
             (OpKind::Cas, Frame::Integer(0)) => RegisterResponse::Mismatch,
             (OpKind::Role | OpKind::Create, Frame::Array(role)) => self.role(&role),
-            (op, _) => return Err(format!("unexpected reply to {op:?}")),
+            (op, _) => bail!("unexpected reply to {op:?}"),
         })
     }
 
@@ -160,7 +161,7 @@ impl Protocol for Redis {
         bytes
     }
 
-    fn decode(&mut self, received: &mut BytesMut) -> Result<Progress, String> {
+    fn decode(&mut self, received: &mut BytesMut) -> Result<Progress> {
         while let Some(reply) = resp::reply(received)? {
             let response = match self.written.take() {
                 Some(written) => self.after_wait(written, &reply),

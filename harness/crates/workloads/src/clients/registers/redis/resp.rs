@@ -1,5 +1,6 @@
 //! RESP2 encoding and decoding with the `redis-protocol` crate, plus limits on reply size.
 
+use anyhow::{Result, anyhow, bail};
 use bytes::{Buf, BytesMut};
 use redis_protocol::resp2::decode::decode;
 use redis_protocol::resp2::encode::encode_borrowed;
@@ -25,15 +26,15 @@ pub fn command(args: &[&str]) -> Vec<u8> {
 }
 
 /// Removes one reply from `received`. Returns `None` if it is incomplete.
-pub fn reply(received: &mut BytesMut) -> Result<Option<Frame>, String> {
+pub fn reply(received: &mut BytesMut) -> Result<Option<Frame>> {
     check_limits(&mut &received[..], 0)?;
     // The library's error can quote the whole input, which is too long for a history.
-    match decode(received).map_err(|_| "malformed Redis reply")? {
+    match decode(received).map_err(|_| anyhow!("malformed Redis reply"))? {
         Some((frame, length)) => {
             received.advance(length);
             Ok(Some(frame))
         }
-        None if received.len() > REPLY_BYTES_MAX => Err("reply exceeds the size limit".to_owned()),
+        None if received.len() > REPLY_BYTES_MAX => bail!("reply exceeds the size limit"),
         None => Ok(None),
     }
 }
@@ -41,7 +42,7 @@ pub fn reply(received: &mut BytesMut) -> Result<Option<Frame>, String> {
 /// Skips one frame, which may be incomplete, and checks its depth and announced lengths.
 ///
 /// The library's decoder recurses without a limit, so a hostile reply could overflow the stack.
-fn check_limits(rest: &mut &[u8], depth: usize) -> Result<(), String> {
+fn check_limits(rest: &mut &[u8], depth: usize) -> Result<()> {
     let Some(end) = rest.windows(2).position(|pair| pair == b"\r\n") else {
         *rest = &[];
         return Ok(());
@@ -51,7 +52,7 @@ fn check_limits(rest: &mut &[u8], depth: usize) -> Result<(), String> {
     match header {
         b"$-1" | b"*-1" => {}
         [b'$', digits @ ..] => rest.advance(rest.len().min(length(digits, REPLY_BYTES_MAX)? + 2)),
-        [b'*', ..] if depth == DEPTH_MAX => return Err("reply is nested too deeply".to_owned()),
+        [b'*', ..] if depth == DEPTH_MAX => bail!("reply is nested too deeply"),
         [b'*', digits @ ..] => {
             for _ in 0..length(digits, ITEMS_MAX)? {
                 check_limits(rest, depth + 1)?;
@@ -62,10 +63,10 @@ fn check_limits(rest: &mut &[u8], depth: usize) -> Result<(), String> {
     Ok(())
 }
 
-fn length(digits: &[u8], max: usize) -> Result<usize, String> {
+fn length(digits: &[u8], max: usize) -> Result<usize> {
     match String::from_utf8_lossy(digits).parse() {
         Ok(length) if length <= max => Ok(length),
-        _ => Err(format!("length in reply is invalid or exceeds {max}")),
+        _ => bail!("length in reply is invalid or exceeds {max}"),
     }
 }
 
@@ -94,14 +95,14 @@ mod tests {
         ]);
         for end in 0..text.len() {
             let mut received = BytesMut::from(&text[..end]);
-            assert_eq!(reply(&mut received), Ok(None), "{end}");
+            assert_eq!(reply(&mut received).unwrap(), None, "{end}");
             assert_eq!(received.len(), end);
         }
         let mut received = BytesMut::from(&format!("{text}+OK\r\n")[..]);
-        assert_eq!(reply(&mut received), Ok(Some(whole)));
+        assert_eq!(reply(&mut received).unwrap(), Some(whole));
         assert_eq!(
-            reply(&mut received),
-            Ok(Some(Frame::SimpleString("OK".into())))
+            reply(&mut received).unwrap(),
+            Some(Frame::SimpleString("OK".into()))
         );
         assert!(received.is_empty());
     }

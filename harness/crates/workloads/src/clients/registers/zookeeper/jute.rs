@@ -2,6 +2,7 @@
 //!
 //! Integers are big-endian. Frames, strings and buffers have a 32-bit length prefix.
 
+use anyhow::{Result, anyhow, bail};
 use bytes::{Buf, BufMut, BytesMut};
 
 /// Size limit for a response frame.
@@ -101,13 +102,13 @@ impl Request<'_> {
 }
 
 /// Removes one frame from `received`. Returns `None` if it is incomplete.
-pub fn frame(received: &mut BytesMut) -> Result<Option<BytesMut>, String> {
+pub fn frame(received: &mut BytesMut) -> Result<Option<BytesMut>> {
     let Some(length) = received.get(..4).map(|mut bytes| bytes.get_u32()) else {
         return Ok(None);
     };
     let length = usize::try_from(length).unwrap_or(usize::MAX);
     if length > FRAME_BYTES_MAX {
-        return Err(format!("frame of {length} bytes exceeds the size limit"));
+        bail!("frame of {length} bytes exceeds the size limit");
     }
     if received.len() < 4 + length {
         return Ok(None);
@@ -123,8 +124,8 @@ pub fn is_session(frame: &BytesMut) -> bool {
 }
 
 /// Consumes the response header.
-pub fn header(frame: &mut BytesMut) -> Result<Header, String> {
-    let truncated = |_| "truncated response header".to_owned();
+pub fn header(frame: &mut BytesMut) -> Result<Header> {
+    let truncated = |_| anyhow!("truncated response header");
     let _xid = frame.try_get_i32().map_err(truncated)?;
     Ok(Header {
         zxid: frame.try_get_u64().map_err(truncated)?,
@@ -133,16 +134,16 @@ pub fn header(frame: &mut BytesMut) -> Result<Header, String> {
 }
 
 /// Consumes the body of a `getData` response.
-pub fn data(frame: &mut BytesMut) -> Result<Data, String> {
-    let truncated = |_| "truncated getData response".to_owned();
+pub fn data(frame: &mut BytesMut) -> Result<Data> {
+    let truncated = |_| anyhow!("truncated getData response");
     let length = frame.try_get_i32().map_err(truncated)?;
     // A znode without data has length -1.
     let length = usize::try_from(length).unwrap_or(0);
     if length > frame.len() {
-        return Err("truncated getData response".to_owned());
+        bail!("truncated getData response");
     }
     let text = frame.split_to(length);
-    let text = std::str::from_utf8(&text).map_err(|_| "znode data is not UTF-8")?;
+    let text = std::str::from_utf8(&text).map_err(|_| anyhow!("znode data is not UTF-8"))?;
     let _czxid = frame.try_get_u64().map_err(truncated)?;
     let mzxid = frame.try_get_u64().map_err(truncated)?;
     let _created_ms = frame.try_get_i64().map_err(truncated)?;

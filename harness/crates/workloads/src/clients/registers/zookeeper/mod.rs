@@ -6,6 +6,7 @@
 mod jute;
 mod srvr;
 
+use anyhow::{Result, anyhow};
 use bytes::BytesMut;
 
 use self::jute::{Data, Header, Request};
@@ -86,7 +87,7 @@ impl Zookeeper {
     }
 
     /// Handles a response by sending the next request or completing the operation.
-    fn advance(&mut self, header: &Header, rest: &mut BytesMut) -> Result<Progress, String> {
+    fn advance(&mut self, header: &Header, rest: &mut BytesMut) -> Result<Progress> {
         Ok(match (self.step, header.error) {
             (PendingRequest::Sync, 0) => Progress::Send(self.read()),
             (PendingRequest::Read, 0) => {
@@ -147,7 +148,7 @@ impl Protocol for Zookeeper {
         }
     }
 
-    fn decode(&mut self, received: &mut BytesMut) -> Result<Progress, String> {
+    fn decode(&mut self, received: &mut BytesMut) -> Result<Progress> {
         let Some(mut frame) = jute::frame(received)? else {
             return Ok(Progress::Incomplete);
         };
@@ -155,7 +156,7 @@ impl Protocol for Zookeeper {
             return if jute::is_session(&frame) {
                 Ok(Progress::Ready)
             } else {
-                Err("the server rejected the session".to_owned())
+                Err(anyhow!("the server rejected the session"))
             };
         }
         let header = jute::header(&mut frame)?;

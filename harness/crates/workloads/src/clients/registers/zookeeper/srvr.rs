@@ -3,6 +3,7 @@
 //! The command must be the first bytes on a connection. The server closes the connection after
 //! responding.
 
+use anyhow::{Result, bail};
 use bytes::BytesMut;
 
 use crate::clients::registers::{Progress, Protocol, RegisterRequest, RegisterResponse};
@@ -20,10 +21,10 @@ impl Protocol for SrvrCommand {
         b"srvr".to_vec()
     }
 
-    fn decode(&mut self, received: &mut BytesMut) -> Result<Progress, String> {
+    fn decode(&mut self, received: &mut BytesMut) -> Result<Progress> {
         let text = String::from_utf8_lossy(received).into_owned();
         if text.len() > TEXT_BYTES_MAX {
-            return Err("srvr response exceeds the size limit".to_owned());
+            bail!("srvr response exceeds the size limit");
         }
         let without_leader = text.contains(NOT_SERVING);
         let last = text.split_once(LAST).map(|(_, last)| last);

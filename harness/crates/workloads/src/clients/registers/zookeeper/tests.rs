@@ -155,7 +155,7 @@ fn waits_for_partial_frames_and_rejects_malformed_ones() {
     for end in 0..whole.len() {
         let mut zookeeper = start(RegisterOp::Read(ReadLevel::Local)).0;
         let progress = zookeeper.decode(&mut BytesMut::from(&whole[..end]));
-        assert_eq!(progress, Ok(Progress::Incomplete), "{end}");
+        assert_eq!(progress.unwrap(), Progress::Incomplete, "{end}");
     }
     for malformed in [
         &b"HTTP/1.1 400"[..],
@@ -172,20 +172,15 @@ fn waits_for_partial_frames_and_rejects_malformed_ones() {
 
 #[test]
 fn parses_role_and_epoch_from_srvr() {
-    let parse = |text: &str| SrvrCommand.decode(&mut BytesMut::from(text));
-    let role = |is_leader, epoch| {
-        Ok(Progress::Response(RegisterResponse::Role {
-            is_leader,
-            epoch,
-        }))
-    };
+    let parse = |text: &str| SrvrCommand.decode(&mut BytesMut::from(text)).unwrap();
+    let role = |is_leader, epoch| Progress::Response(RegisterResponse::Role { is_leader, epoch });
     let leader = "Zookeeper version: 3.9.3\nZxid: 0x200000005\nMode: leader\nNode count: 5\n";
     assert_eq!(parse(leader), role(true, Some(2)));
     assert_eq!(
         parse(&leader.replace("leader", "follower")),
         role(false, Some(2))
     );
-    assert_eq!(parse(&leader[..40]), Ok(Progress::Incomplete));
+    assert_eq!(parse(&leader[..40]), Progress::Incomplete);
     let lost = "This ZooKeeper instance is not currently serving requests\n";
     assert_eq!(parse(lost), role(false, None));
 }
