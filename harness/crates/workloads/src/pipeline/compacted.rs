@@ -8,10 +8,7 @@ use plimsoll_checkers::history::Outcome;
 use plimsoll_checkers::history::error_code::{self, TOPIC_ALREADY_EXISTS};
 use plimsoll_checkers::history::pipeline::TableRead;
 use plimsoll_engine::session::NodeIndex;
-use plimsoll_kafka_client::messages::records::{Isolation, ProduceBatch};
-use plimsoll_kafka_client::messages::{
-    Compression, NewTopic, Request, Response, outcome, parse_number,
-};
+use plimsoll_kafka_client::messages::{Compression, NewTopic, Request, Response, parse_number};
 use tokio::time::{Instant, sleep};
 
 use super::topic::Topic;
@@ -25,7 +22,8 @@ const SETTINGS: [(&str, &str); 4] = [
     ("delete.retention.ms", "1000"),
     ("min.cleanable.dirty.ratio", "0.01"),
 ];
-const TIMEOUT: Duration = Duration::from_secs(3);
+/// The number that stands for the value of a tombstone. No write has it.
+const TOMBSTONE: u32 = 0;
 const BACKOFF: Duration = Duration::from_millis(500);
 /// How long the replicas get to catch up, and to end their transactions.
 const READ_LIMIT: Duration = Duration::from_secs(30);
@@ -48,18 +46,21 @@ impl CompactedTopic {
                 .into(),
             broker_racks: cx.config.input.broker_racks.clone(),
         };
-        let (topic, mut problem) = (cx.input.sibling(&new.name, 1), String::new());
+        let topic = cx.input.sibling(&new.name, 1);
+        let mut problem = String::new();
         // With ZooKeeper, only the controller accepts the request.
         for (attempt, node) in cx.brokers().enumerate() {
             let request = Request::CreateTopic(new.clone());
             problem = match topic.call(node, request, cx.settle_limit()).await {
-                Ok(Response::TopicCreated { code, .. })
-                    if code == 0 || code == TOPIC_ALREADY_EXISTS && attempt > 0 =>
-                {
-                    let cx = cx.clone();
-                    return Ok(Self { cx, topic });
-                }
                 Ok(Response::TopicCreated { code, message }) => {
+                    // An earlier attempt can have succeeded without a response.
+                    let was_created_earlier = code == TOPIC_ALREADY_EXISTS && attempt > 0;
+                    if code == 0 || was_created_earlier {
+                        return Ok(Self {
+                            cx: cx.clone(),
+                            topic,
+                        });
+                    }
                     format!("{} {message}", error_code::name(code))
                 }
                 _ => "no response".to_owned(),
@@ -72,34 +73,33 @@ impl CompactedTopic {
         &self.topic.name
     }
 
-    async fn refresh(&self) {
-        for node in self.cx.brokers() {
-            self.topic.refresh_metadata(node).await;
-        }
-    }
-
     /// Writes one record with `acks=all` and no retry. `None` is a tombstone.
     pub async fn write(&self, key: u32, value: Option<u32>) -> Outcome {
-        let text = |number: u32| number.to_string().into_bytes();
-        let request = Request::ProduceBatch(ProduceBatch {
-            partition: 0,
-            records: vec![Record {
-                key: Some(text(key)),
-                value: value.map(text),
-                headers: Vec::new(),
-            }],
-            compression: Compression::None,
-            timeout_ms: 2000,
-        });
-        let outcome = match self.topic.leader(0) {
-            Some(node) => outcome::base_offset(self.topic.call(node, request, TIMEOUT).await)
-                .map_or_else(|(outcome, _)| outcome, |_| Outcome::Ok),
-            None => Outcome::Fail,
-        };
+        let outcome = self.send(key, value).await;
         if outcome != Outcome::Ok {
-            self.refresh().await;
+            self.topic.refresh_all_metadata().await;
         }
         outcome
+    }
+
+    async fn send(&self, key: u32, value: Option<u32>) -> Outcome {
+        let Some(leader) = self.topic.leader(0) else {
+            return Outcome::Fail;
+        };
+        let text = |number: u32| number.to_string().into_bytes();
+        let record = Record {
+            key: Some(text(key)),
+            value: value.map(text),
+            headers: Vec::new(),
+        };
+        match self
+            .topic
+            .produce(leader, 0, vec![record], Compression::None)
+            .await
+        {
+            Ok(_) => Outcome::Ok,
+            Err(error) => error.outcome,
+        }
     }
 
     /// Reads every replica. The keys in `deleted` have an acknowledged tombstone.
@@ -107,26 +107,19 @@ impl CompactedTopic {
     /// A read takes several fetches, between which the cleaner can remove a marker. The result therefore
     /// counts only if the next read gives the same.
     pub async fn read_replicas(&self, deleted: &[u32]) -> Vec<TableRead> {
-        let (deadline, mut previous) = (Instant::now() + READ_LIMIT, Vec::new());
+        let deadline = Instant::now() + READ_LIMIT;
+        let mut previous = Vec::new();
         loop {
-            self.refresh().await;
-            let mut reads = Vec::new();
-            for node in self.topic.replicas(0) {
-                let read = self
-                    .read(node, deleted)
-                    .await
-                    .unwrap_or_else(|error| TableRead {
-                        error: Some(error.to_string()),
-                        ..TableRead::default()
-                    });
-                let node = self.cx.node_name(node);
-                reads.push(TableRead { node, ..read });
-            }
-            let is_settled = |read: &TableRead| read.error.is_none() && read.lso == read.hw;
-            let is_late = Instant::now() >= deadline;
-            if reads == previous && (is_late || !reads.is_empty() && reads.iter().all(is_settled)) {
+            let mut reads = self.read_replicas_once(deleted).await;
+            let is_settled = !reads.is_empty()
+                && reads
+                    .iter()
+                    .all(|read| read.error.is_none() && read.lso == read.hw);
+            if reads == previous && (is_settled || Instant::now() >= deadline) {
                 return reads;
-            } else if Instant::now() >= deadline + READ_LIMIT {
+            }
+            if Instant::now() >= deadline + READ_LIMIT {
+                // None of the reads counts, so one of them reports why.
                 let error = Some("its contents kept changing".to_owned());
                 return Vec::from_iter(reads.pop().map(|read| TableRead { error, ..read }));
             }
@@ -135,31 +128,65 @@ impl CompactedTopic {
         }
     }
 
+    async fn read_replicas_once(&self, deleted: &[u32]) -> Vec<TableRead> {
+        self.topic.refresh_all_metadata().await;
+        let mut reads = Vec::new();
+        for node in self.topic.replicas(0) {
+            let mut read = match self.read(node, deleted).await {
+                Ok(read) => read,
+                Err(error) => TableRead {
+                    error: Some(error.to_string()),
+                    ..TableRead::default()
+                },
+            };
+            read.node = self.cx.node_name(node);
+            reads.push(read);
+        }
+        reads
+    }
+
     async fn read(&self, node: NodeIndex, deleted: &[u32]) -> Result<TableRead> {
         let leader = self.topic.leader(0).context("it has no leader")?;
-        let ends = self.topic.ends(leader, &[0], Isolation::ReadUncommitted);
-        let end = ends.await.into_values().next();
-        let end = end.context("its leader reported no end offset")?;
-        // Each record yields two numbers: its key, and its value or 0.
-        let numbers = |record: &Record| {
-            let number =
-                |bytes: &Option<Vec<u8>>| bytes.as_deref().and_then(parse_number).unwrap_or(0);
-            vec![number(&record.key), number(&record.value)]
-        };
-        let log = read_range(&self.topic, (node, 0), 0..end, &numbers).await?;
-        let number = |(_, number): (i64, i64)| u32::try_from(number).unwrap_or(u32::MAX);
-        let records = log.visible.chunks_exact(2);
-        let mut latest =
-            BTreeMap::from_iter(records.map(|pair| (number(pair[0]), number(pair[1]))));
-        let removed = deleted.iter().filter(|key| latest.get(key) != Some(&0));
-        let removed_tombstones = removed.count() as u64;
-        latest.retain(|_, value| *value != 0);
+        let end = self
+            .topic
+            .high_watermark(leader, 0)
+            .await
+            .context("its leader reported no end offset")?;
+        let log = read_range(&self.topic, node, 0, 0..end, &key_and_value).await?;
+        let mut latest = latest_values(&log.visible);
+        let removed_tombstones = deleted
+            .iter()
+            .filter(|key| latest.get(key) != Some(&TOMBSTONE))
+            .count();
+        latest.retain(|_, value| *value != TOMBSTONE);
         Ok(TableRead {
             hw: log.summary.hw,
             lso: log.summary.lso,
             values: latest.into_iter().collect(),
-            removed_tombstones,
+            removed_tombstones: removed_tombstones as u64,
             ..TableRead::default()
         })
     }
+}
+
+/// A read keeps only the ids of each record, so the key and the value pose as its two ids.
+fn key_and_value(record: &Record) -> Vec<i64> {
+    let number =
+        |bytes: Option<&[u8]>| bytes.and_then(parse_number).unwrap_or(i64::from(TOMBSTONE));
+    vec![
+        number(record.key.as_deref()),
+        number(record.value.as_deref()),
+    ]
+}
+
+/// Returns the last value of each key in a log that was read with [`key_and_value`].
+fn latest_values(visible: &[(i64, i64)]) -> BTreeMap<u32, u32> {
+    let number = |id: i64| u32::try_from(id).unwrap_or(u32::MAX);
+    let mut latest = BTreeMap::new();
+    for record in visible.chunks_exact(2) {
+        if let [(_, key), (_, value)] = *record {
+            latest.insert(number(key), number(value));
+        }
+    }
+    latest
 }

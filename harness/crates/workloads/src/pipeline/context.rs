@@ -1,11 +1,11 @@
 //! The state that a pipeline's tasks share.
 
 use std::cell::RefCell;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::rc::Rc;
 use std::time::Duration;
 
-use plimsoll_checkers::history::pipeline::{EndOffsets, GroupState, Offsets, Shape};
+use plimsoll_checkers::history::pipeline::{ControlRuns, EndOffsets, GroupState, Offsets, Shape};
 use plimsoll_engine::session::NodeIndex;
 use plimsoll_engine::tasks::TaskContext;
 use plimsoll_kafka_client::messages::groups::CoordinatorKey;
@@ -14,6 +14,7 @@ use plimsoll_proxy::request_log::RequestEvent;
 
 use super::output::OutputReader;
 use super::topic::Topic;
+use super::topic_reader::read_output_topic;
 use super::{PipelineContext, PipelineWorkload};
 
 /// The latest observations.
@@ -23,24 +24,35 @@ pub(super) struct Observed {
     pub group: Option<String>,
     /// Every group that discovery has seen, and whether it was rebalancing.
     pub listed_groups: BTreeMap<String, bool>,
+    /// The state and the members of the subject's group.
     pub state: Option<GroupState>,
+    /// Its committed offsets in the input.
     pub committed: Offsets,
-    /// The offset after the highest that an instance has fetched, in any topic.
+    /// By partition of any topic, the offset after the last record that an instance has fetched.
     pub fetched: Offsets,
+    /// The end offsets of the input and the output.
     pub ends: EndOffsets,
     pub coordinators: BTreeMap<CoordinatorKey, NodeIndex>,
     /// The instances that a long pause or partition keeps from the brokers.
     pub silenced: BTreeSet<String>,
     /// The extra input that the scenario has asked for.
-    pub feeds: Vec<Feed>,
+    pub feeds: VecDeque<Feed>,
     pub backlog: Backlog,
-    /// How far each instance's log has been recorded, in bytes, and when, in nanoseconds.
-    pub logs: BTreeMap<String, (u64, u64)>,
-    /// The topics that the application has not written.
-    pub foreign_topics: BTreeSet<String>,
+    /// How far the log of each instance has been recorded.
+    pub logs: BTreeMap<String, LogPosition>,
+    /// The topics that belong to other users of the cluster.
+    pub third_party_topics: BTreeSet<String>,
 }
 
-/// The progress of the last backlog.
+/// The end of the part of an instance's log that has been recorded.
+#[derive(Default)]
+pub(super) struct LogPosition {
+    pub bytes: u64,
+    /// When the log was last read. Any later line was written after this.
+    pub read_ns: u64,
+}
+
+/// The progress of the last backlog, which is a burst of input that a scenario has asked for.
 #[derive(Default)]
 pub(super) enum Backlog {
     /// None has been asked for, or it has been fetched.
@@ -63,7 +75,7 @@ impl PipelineContext {
             config: Rc::clone(&workload.config),
             instances: workload.instances.clone(),
             subject: Rc::clone(&workload.subject),
-            writer: workload.config.input_choice.open(),
+            input_writer: workload.config.input_choice.open(),
             output_reader: Rc::new(OutputReader::new(&workload.config.output_choice)),
             input: Rc::clone(&inputs[0]),
             inputs,
@@ -87,23 +99,31 @@ impl PipelineContext {
 
     /// Returns whether the request log shows that an instance has fetched an input.
     pub(super) fn has_fetched(&self) -> bool {
-        self.observed
-            .borrow()
-            .fetched
-            .keys()
-            .any(|key| self.is_input(key))
+        let observed = self.observed.borrow();
+        observed.fetched.keys().any(|key| self.is_input(key))
+    }
+
+    /// Returns whether the group has committed any input.
+    pub(super) fn has_committed(&self) -> bool {
+        let observed = self.observed.borrow();
+        observed.committed.values().any(|offset| *offset > 0)
     }
 
     /// Returns whether the subject fetches its input and keeps its offsets elsewhere.
     pub(super) fn keeps_own_offsets(&self) -> bool {
-        let observed = self.observed.borrow();
-        let will_commit = match &self.config.control_runs {
-            Some(control_runs) if control_runs.inputs > 0 => {
-                control_runs.commit_interval_ms.is_some()
-            }
-            _ => observed.state.iter().any(|state| !state.members.is_empty()),
-        };
-        !will_commit && observed.committed.values().all(|offset| *offset <= 0) && self.has_fetched()
+        self.has_fetched() && !self.has_committed() && !self.is_expected_to_commit()
+    }
+
+    /// A finished control run shows whether the subject commits. Until there is one, a subject that has
+    /// joined a group is assumed to.
+    fn is_expected_to_commit(&self) -> bool {
+        if let Some(control_runs) = self.control_runs()
+            && control_runs.inputs > 0
+        {
+            return control_runs.commit_interval_ms.is_some();
+        }
+        self.group_state()
+            .is_some_and(|state| !state.members.is_empty())
     }
 
     /// Returns how far the subject has got in its input: its commits, or else its fetches.
@@ -115,14 +135,21 @@ impl PipelineContext {
         }
     }
 
-    /// Returns whether a backlog is still being sent, or the request log shows that none of it was fetched.
+    /// Returns whether a backlog has yet to be sent, or the request log shows that none of it was fetched.
     pub(super) fn awaits_backlog(&self) -> bool {
         let observed = self.observed.borrow();
-        let is_fetched = |(key, start)| observed.fetched.get(key) > Some(start);
+        if !observed.feeds.is_empty() {
+            return true;
+        }
         match &observed.backlog {
-            Backlog::Done => !observed.feeds.is_empty(),
+            Backlog::Done => false,
             Backlog::Sending => true,
-            Backlog::Sent(starts) => !observed.feeds.is_empty() || !starts.iter().any(is_fetched),
+            Backlog::Sent(starts) => !starts.iter().any(|(key, start)| {
+                observed
+                    .fetched
+                    .get(key)
+                    .is_some_and(|fetched| fetched > start)
+            }),
         }
     }
 
@@ -138,41 +165,65 @@ impl PipelineContext {
 
     /// Returns whether a last stable offset was last seen below its high watermark.
     pub fn has_open_transactions(&self) -> bool {
-        let EndOffsets { hw, lso } = &self.observed.borrow().ends;
-        lso.iter().any(|(key, lso)| Some(lso) < hw.get(key))
+        let ends = &self.observed.borrow().ends;
+        ends.lso
+            .iter()
+            .any(|(key, lso)| ends.hw.get(key).is_some_and(|hw| lso < hw))
     }
 
     /// Reads the output, and returns the offset of the last record that `read_committed` can reach
     /// in each partition.
     pub(crate) async fn last_visible_outputs(&self) -> Offsets {
-        let logs = super::topic_reader::read_output_topic(self)
-            .await
-            .into_iter();
-        logs.filter_map(|log| Some((log.summary.key, log.visible.last()?.0)))
-            .collect()
+        let mut offsets = Offsets::new();
+        for log in read_output_topic(self).await {
+            if let Some((offset, _)) = log.visible.last() {
+                offsets.insert(log.summary.key, *offset);
+            }
+        }
+        offsets
     }
 
-    /// Returns whether this is a control run.
-    pub(crate) fn is_recording(&self) -> bool {
-        self.config
-            .control_runs
-            .as_ref()
+    /// Returns what the control runs of an application have shown so far.
+    pub(super) fn control_runs(&self) -> Option<&ControlRuns> {
+        self.config.control_runs.as_ref()
+    }
+
+    /// Returns whether this is a control run. The shape of the outputs is known only after the last one.
+    pub(super) fn is_control_run(&self) -> bool {
+        self.control_runs()
             .is_some_and(|control_runs| control_runs.shape == Shape::Unknown)
+    }
+
+    /// Returns whether this is the control run that chooses the number of inputs for all later runs.
+    pub(super) fn is_first_control_run(&self) -> bool {
+        self.is_control_run()
+            && self
+                .control_runs()
+                .is_some_and(|control_runs| control_runs.inputs == 0)
+    }
+
+    /// Returns how long an instance took to process its first record in the control runs.
+    pub(super) fn startup_time(&self) -> Option<Duration> {
+        self.control_runs()?.start_ms.map(Duration::from_millis)
     }
 
     /// Returns the last observed size of the output topic.
     pub(super) fn output_count(&self) -> u64 {
-        let ends = self
-            .output
-            .iter()
-            .flat_map(|topic| self.high_watermarks(topic).into_values());
-        ends.map(i64::unsigned_abs).sum()
+        let Some(output) = &self.output else {
+            return 0;
+        };
+        self.high_watermarks(output)
+            .into_values()
+            .map(i64::unsigned_abs)
+            .sum()
     }
 
+    /// Iterates over the input topics and the output topic.
     pub(super) fn topics(&self) -> impl Iterator<Item = &Rc<Topic>> {
         self.inputs.iter().chain(&self.output)
     }
 
+    /// Returns whether the partition `key` belongs to an input topic.
     pub(super) fn is_input(&self, key: &str) -> bool {
         self.inputs.iter().any(|topic| topic.contains(key))
     }

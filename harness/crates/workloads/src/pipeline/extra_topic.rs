@@ -7,21 +7,18 @@ use plimsoll_checkers::history::calls::{EXTRA_FEEDER, TopicResize};
 use plimsoll_checkers::history::error_code::{
     self, INVALID_PARTITIONS, REQUEST_TIMED_OUT, TOPIC_ALREADY_EXISTS, UNKNOWN_TOPIC_OR_PARTITION,
 };
-use plimsoll_checkers::history::{Observation, Outcome, SendMop, Value};
+use plimsoll_checkers::history::{Observation, Outcome};
 use plimsoll_engine::tasks::ClientProcess;
-use plimsoll_kafka_client::messages::records::ProduceBatch;
 use plimsoll_kafka_client::messages::{
-    Compression, NewTopic, Request, Response, is_cleanup_setting, outcome,
+    Compression, NewTopic, Request, Response, is_cleanup_setting,
 };
 use tokio::time::sleep;
 
-use super::input::REQUEST_TIMEOUT;
 use super::pacing::SLOW_INTERVAL;
 use super::topic::Topic;
 use super::{PipelineContext, Record};
 
 const ADMIN_TIMEOUT: Duration = Duration::from_secs(6);
-const REPLICATION_TIMEOUT_MS: i32 = 2000;
 /// Errors that no retry resolves: missing permissions, a policy, and `delete.topic.enable=false`.
 const REFUSALS: [i16; 4] = [
     error_code::TOPIC_AUTHORIZATION_FAILED,
@@ -34,10 +31,10 @@ pub(crate) struct ExtraTopic {
     cx: PipelineContext,
     topic: Topic,
     ops: ClientProcess,
-    /// 0 while the topic does not exist.
+    /// The number of partitions, which is 0 while the topic does not exist.
     partitions: i32,
     last_id: i64,
-    /// Whether a request may still take effect. It could undo a later change.
+    /// Whether a request that timed out may still take effect. It could undo a later change.
     has_stray_request: bool,
 }
 
@@ -65,13 +62,17 @@ impl ExtraTopic {
     /// Creates the topic, raises its number of partitions, or deletes it if that is 0. Retries until it is done.
     pub async fn resize(&mut self, partitions: i32) -> Result<()> {
         let name = self.topic.name.clone();
-        let (request, done) = match (self.partitions, partitions) {
+        // A retry gets the error `already_done` if an earlier attempt has succeeded.
+        let (request, already_done) = match (self.partitions, partitions) {
             (_, 0) => (Request::DeleteTopic, UNKNOWN_TOPIC_OR_PARTITION),
             (0, _) => (self.creation(partitions), TOPIC_ALREADY_EXISTS),
             _ => (Request::CreatePartitions(partitions), INVALID_PARTITIONS),
         };
-        let topic = name.clone();
-        (self.cx.tasks).record(TopicResize { topic, partitions }.to_op());
+        let resize = TopicResize {
+            topic: name.clone(),
+            partitions,
+        };
+        self.cx.tasks.record(resize.to_op());
         // With ZooKeeper, only the controller accepts these requests.
         for node in self.cx.brokers().cycle() {
             match self.topic.call(node, request.clone(), ADMIN_TIMEOUT).await {
@@ -79,20 +80,22 @@ impl ExtraTopic {
                     Response::TopicCreated { code, .. }
                     | Response::TopicDeleted { code }
                     | Response::PartitionsCreated { code },
-                ) => match code {
-                    _ if code == 0 || code == done => break,
-                    _ if REFUSALS.contains(&code) => {
-                        bail!("cannot change topic {name}: {}", error_code::name(code))
+                ) => {
+                    if code == 0 || code == already_done {
+                        break;
                     }
-                    _ => self.has_stray_request |= code == REQUEST_TIMED_OUT,
-                },
+                    if REFUSALS.contains(&code) {
+                        bail!("cannot change topic {name}: {}", error_code::name(code));
+                    }
+                    self.has_stray_request |= code == REQUEST_TIMED_OUT;
+                }
                 Ok(_) => {}
                 Err(error) => self.has_stray_request |= error.outcome() != Outcome::Fail,
             }
             sleep(SLOW_INTERVAL).await;
         }
         self.partitions = partitions;
-        self.refresh().await;
+        self.topic.refresh_all_metadata().await;
         Ok(())
     }
 
@@ -107,12 +110,6 @@ impl ExtraTopic {
         Request::CreateTopic(new)
     }
 
-    async fn refresh(&self) {
-        for node in self.cx.brokers() {
-            self.topic.refresh_metadata(node).await;
-        }
-    }
-
     /// Sends one batch of `count` records, without retries. Returns its end offset if it was acknowledged.
     pub async fn write(
         &mut self,
@@ -122,41 +119,34 @@ impl ExtraTopic {
     ) -> Option<i64> {
         let end = self.send(partition, count, compression).await;
         if end.is_none() {
-            self.refresh().await;
+            self.topic.refresh_all_metadata().await;
         }
         end
     }
 
     async fn send(&mut self, partition: i32, count: i64, compression: Compression) -> Option<i64> {
         let leader = self.topic.leader(partition)?;
-        let ids = self.last_id + 1..=self.last_id + count;
+        let ids = Vec::from_iter(self.last_id + 1..=self.last_id + count);
         self.last_id += count;
-        let records = ids.clone().map(|id| Record {
+        let record = |id: &i64| Record {
             value: Some(id.to_string().into_bytes()),
             ..Record::default()
-        });
-        let request = Request::ProduceBatch(ProduceBatch {
-            partition,
-            records: records.collect(),
-            compression,
-            timeout_ms: REPLICATION_TIMEOUT_MS,
-        });
-        let value = |base: Option<i64>| {
-            let mops = ids.clone().zip(0..).map(|(value, delta)| SendMop {
-                key: self.topic.key(partition),
-                offset: base.map(|base| base.saturating_add(delta)),
-                value,
-            });
-            Value::Send(mops.collect())
         };
-        let op = self.ops.invoke("send", value(None));
-        match outcome::base_offset(self.topic.call(leader, request, REQUEST_TIMEOUT).await) {
-            Ok(base) => {
-                op.ok(value(Some(base)));
-                Some(base.saturating_add(count))
+        let records = ids.iter().map(record).collect();
+        let op = self
+            .ops
+            .invoke("send", self.topic.send_value(partition, &ids, None));
+        match self
+            .topic
+            .produce(leader, partition, records, compression)
+            .await
+        {
+            Ok(base_offset) => {
+                op.ok(self.topic.send_value(partition, &ids, Some(base_offset)));
+                Some(base_offset.saturating_add(count))
             }
-            Err((outcome, error)) => {
-                op.complete(outcome, |op| op.error = Some(error));
+            Err(error) => {
+                op.complete(error.outcome, |op| op.error = Some(error.message));
                 None
             }
         }

@@ -11,44 +11,45 @@ use super::{PipelineContext, Record, control_runs, other_topics};
 
 pub(super) async fn run(cx: &PipelineContext, feeder: &Feeder) -> Result<()> {
     let ids = |record: &Record| Vec::from_iter(feeder.id_of(record));
-    let stored = cx.writer.read(cx, &ids).await;
+    let stored = cx.input_writer.read(cx, &ids).await;
     let input = stored.unwrap_or_else(|| feeder.accepted());
     // In the other order, a retry that succeeds between the two reads would look consumed and lost.
     let diverted = other_topics::read(cx).await?;
     let output = cx.output_reader.read(cx).await?;
-    input.iter().chain(&output).for_each(|log| record(cx, log));
+    for log in input.iter().chain(&output) {
+        record(cx, log);
+    }
     if !cx.output_reader.properties.holds_lines {
         require_ids(cx, &output)?;
     }
     let outputs = Vec::from_iter(output.into_iter().flat_map(|log| log.contents));
     control_runs::record_outputs(cx, outputs);
-    diverted
-        .iter()
-        .for_each(|diverted| cx.tasks.record(diverted.to_op()));
+    for entry in &diverted {
+        cx.tasks.record(entry.to_op());
+    }
     Ok(())
 }
 
 /// Fails if the output has committed records but none of them has an id, unless control runs replace
 /// the ids.
 pub(super) fn require_ids(cx: &PipelineContext, output: &[PartitionLog]) -> Result<()> {
-    let sample = output.iter().find_map(|log| log.summary.sample.as_ref());
+    let is_required = cx.control_runs().is_none() || cx.subject.requires_ids();
     let has_ids = |log: &PartitionLog| !log.visible.is_empty() || !log.summary.blocked.is_empty();
-    let is_required = cx.config.control_runs.is_none() || cx.subject.requires_ids();
-    match sample.filter(|_| is_required && !output.iter().any(has_ids)) {
-        Some(sample) => bail!(
+    if is_required
+        && !output.iter().any(has_ids)
+        && let Some(sample) = output.iter().find_map(|log| log.summary.sample.as_ref())
+    {
+        bail!(
             "the output has no recognizable ids; one record's value is {sample:?}; --output-id does not select an id in it; {}",
             cx.log_tail()
-        ),
-        None => Ok(()),
+        );
     }
+    Ok(())
 }
 
-fn record(
-    cx: &PipelineContext,
-    PartitionLog {
-        visible, summary, ..
-    }: &PartitionLog,
-) {
+/// Records the visible records of `log` as polls, followed by its summary.
+fn record(cx: &PipelineContext, log: &PartitionLog) {
+    let summary = &log.summary;
     let mut process = cx.tasks.process(FINAL_READER);
     let mut info = ReadInfo {
         from: summary.log_start,
@@ -57,17 +58,16 @@ fn record(
         is_final: true,
         ..ReadInfo::default()
     };
-    for records in polls(visible) {
+    for records in polls(&log.visible) {
         let poll = process.invoke("poll", Value::Poll(None));
         poll.complete(Outcome::Ok, |op| {
-            op.value = Value::Poll(Some(
-                [(summary.key.clone(), records.clone())]
-                    .into_iter()
-                    .collect(),
-            ));
+            let polled = (summary.key.clone(), records.clone());
+            op.value = Value::Poll(Some([polled].into_iter().collect()));
             op.reads.insert(summary.key.clone(), info.clone());
         });
-        info.from = records.last().map_or(info.from, |(offset, _)| offset + 1);
+        if let Some((last_offset, _)) = records.last() {
+            info.from = last_offset + 1;
+        }
     }
     cx.tasks.record(summary.to_op());
 }
@@ -76,7 +76,7 @@ fn record(
 /// repeats an offset replaces what was read there before.
 fn polls(visible: &[(i64, i64)]) -> Vec<Vec<(i64, i64)>> {
     let mut polls: Vec<Vec<_>> = Vec::new();
-    for record in visible.chunk_by(|a, b| a.0 == b.0) {
+    for record in visible.chunk_by(|(offset, _), (next_offset, _)| offset == next_offset) {
         match polls.last_mut() {
             Some(poll) if poll.len() < IDS_PER_ENTRY => poll.extend_from_slice(record),
             _ => polls.push(record.to_vec()),

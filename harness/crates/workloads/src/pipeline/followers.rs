@@ -7,11 +7,13 @@ use std::rc::Rc;
 use plimsoll_checkers::history::Observation;
 use plimsoll_checkers::history::events::FollowerReads;
 use plimsoll_checkers::history::pipeline::FollowerFetch;
+use plimsoll_checkers::history::request_log::Request;
 
 use super::PipelineContext;
 use super::pacing::POLL_INTERVAL;
 
-/// The harness learns of a new leader late, so a few such fetches in a row prove nothing.
+/// The shortest streak that counts. The harness learns of a new leader late, so a few fetches from it can
+/// seem to be from a follower.
 const FETCHES_MIN: u64 = 50;
 
 /// Counts the responses with input records that the members have received.
@@ -19,7 +21,7 @@ const FETCHES_MIN: u64 = 50;
 pub(super) struct FetchCounter {
     /// The consecutive responses from a follower, by partition.
     streaks: BTreeMap<String, u64>,
-    /// The counts without those streaks.
+    /// All responses, and those from followers in the streaks that have ended.
     ended: FollowerReads,
 }
 
@@ -49,36 +51,40 @@ impl FetchCounter {
     }
 }
 
-/// Starts to count, if the members' requests are recorded.
-pub(super) fn spawn(cx: &PipelineContext) -> Option<Rc<RefCell<FetchCounter>>> {
-    cx.requests.as_ref()?;
+/// Starts to count the fetches that the proxy reports.
+pub(super) fn spawn(cx: &PipelineContext) -> Rc<RefCell<FetchCounter>> {
     let counter = Rc::new(RefCell::new(FetchCounter::default()));
     let shared = Rc::clone(&counter);
     cx.repeat(POLL_INTERVAL, async move |cx| {
         observe(cx, &mut shared.borrow_mut());
     });
-    Some(counter)
+    counter
 }
 
 fn observe(cx: &PipelineContext, counter: &mut FetchCounter) {
-    let events = std::iter::from_fn(|| cx.next_request_event());
-    for request in events
-        .flat_map(|event| event.parts)
-        .map(|part| part.request)
-    {
-        let Some(partition) = request.fetched().map(str::to_owned) else {
-            continue;
-        };
-        let Some(index) = (0..cx.input.partitions).find(|index| cx.input.key(*index) == partition)
-        else {
-            continue;
-        };
-        let leader = cx.input.leader(index);
-        let is_from_follower = leader.is_some_and(|leader| cx.node_name(leader) != request.node);
-        if counter.count(&partition, is_from_follower) == FETCHES_MIN {
-            let node = request.node;
-            cx.tasks.record(FollowerFetch { partition, node }.to_op());
+    while let Some(event) = cx.next_request_event() {
+        for part in &event.parts {
+            count_fetch(cx, counter, &part.request);
         }
+    }
+}
+
+/// Counts `request` if it has fetched input, and records the moment at which a streak becomes long enough.
+fn count_fetch(cx: &PipelineContext, counter: &mut FetchCounter, request: &Request) {
+    let Some(key) = request.fetched() else {
+        return;
+    };
+    let Some(partition) = (0..cx.input.partitions).find(|index| cx.input.key(*index) == key) else {
+        return;
+    };
+    let leader = cx.input.leader(partition);
+    let is_from_follower = leader.is_some_and(|leader| cx.node_name(leader) != request.node);
+    if counter.count(key, is_from_follower) == FETCHES_MIN {
+        let fetch = FollowerFetch {
+            partition: key.to_owned(),
+            node: request.node.clone(),
+        };
+        cx.tasks.record(fetch.to_op());
     }
 }
 

@@ -42,6 +42,7 @@ pub(super) fn owned(state: &GroupState) -> impl Iterator<Item = &String> {
     state.members.iter().flat_map(|member| &member.partitions)
 }
 
+/// Returns the subject's group and its coordinator, once both are known.
 pub(super) fn coordinator(cx: &PipelineContext) -> Option<(String, NodeIndex)> {
     let observed = cx.observed.borrow();
     let group = observed.group.clone()?;
@@ -62,19 +63,18 @@ async fn discover(cx: &PipelineContext, node: NodeIndex) {
     for group in list_groups(cx, node).await.unwrap_or_default() {
         let state = describe(cx, node, &group).await.unwrap_or_default();
         let committed = fetch_offsets(cx, node, &group).await.unwrap_or_default();
+        let is_joining = !state.members.is_empty() && is_rebalancing(&state);
+        let owns_input = owned(&state).any(|key| cx.is_input(key));
+        let has_committed_input = committed.offsets.values().any(|offset| *offset > 0);
         let mut observed = cx.observed.borrow_mut();
-        observed.listed_groups.insert(
-            group.clone(),
-            !state.members.is_empty() && is_rebalancing(&state),
-        );
-        if owned(&state).any(|key| cx.is_input(key))
-            || committed.offsets.values().any(|offset| *offset > 0)
-        {
+        observed.listed_groups.insert(group.clone(), is_joining);
+        if owns_input || has_committed_input {
             observed.group.get_or_insert(group);
         }
     }
 }
 
+/// Polls the committed offsets, and records them unless they only repeat those `recorded` a moment ago.
 async fn observe_offsets(
     cx: &PipelineContext,
     node: NodeIndex,
@@ -88,16 +88,18 @@ async fn observe_offsets(
         .borrow_mut()
         .committed
         .extend(committed.offsets.clone());
-    if committed.offsets != recorded.offsets || committed.start_ns >= recorded.start_ns + REPEAT_NS
-    {
+    let is_repeat_due = committed.start_ns >= recorded.start_ns + REPEAT_NS;
+    if committed.offsets != recorded.offsets || is_repeat_due {
         cx.tasks.record(committed.to_op());
         *recorded = committed;
     }
 }
 
+/// Polls the group's state, records any change, and reports it to the session for the faults that wait on it.
 async fn observe_members(cx: &PipelineContext, node: NodeIndex, group: &str) {
-    let state = describe(cx, node, group).await;
-    if let Some(state) = state.filter(|state| cx.group_state().as_ref() != Some(state)) {
+    if let Some(state) = describe(cx, node, group).await
+        && cx.group_state().as_ref() != Some(&state)
+    {
         cx.tasks.record(state.to_op());
         cx.observed.borrow_mut().state = Some(state);
     }
@@ -115,14 +117,15 @@ async fn observe_members(cx: &PipelineContext, node: NodeIndex, group: &str) {
         .await;
 }
 
-/// Rotates `--fault-target coordinator` through the group and transaction coordinators.
+/// Returns the broker that `--fault-target coordinator` hits. The coordinators of the group and of the
+/// transactions take turns of one second.
 fn targeted_coordinator(cx: &PipelineContext, group_coordinator: NodeIndex) -> NodeIndex {
-    let coordinators = &cx.observed.borrow().coordinators;
+    let coordinators = Vec::from_iter(cx.observed.borrow().coordinators.values().copied());
+    if coordinators.is_empty() {
+        return group_coordinator;
+    }
     let second = usize::try_from(cx.tasks.now_ns() / 1_000_000_000).unwrap_or(0);
-    let turn = coordinators
-        .values()
-        .nth(second % coordinators.len().max(1));
-    turn.copied().unwrap_or(group_coordinator)
+    coordinators[second % coordinators.len()]
 }
 
 async fn fetch_offsets(
@@ -138,7 +141,10 @@ async fn fetch_offsets(
     for topic in cx.inputs.iter() {
         offsets.extend(topic.committed(node, group, require_stable).await?);
     }
-    (!offsets.is_empty()).then(|| CommittedOffsets {
+    if offsets.is_empty() {
+        return None;
+    }
+    Some(CommittedOffsets {
         group: group.to_owned(),
         node: cx.node_name(node),
         start_ns,
@@ -146,6 +152,7 @@ async fn fetch_offsets(
     })
 }
 
+/// Returns the state of a group, whichever protocol it uses.
 async fn describe(cx: &PipelineContext, node: NodeIndex, group: &str) -> Option<GroupState> {
     for request in [
         GroupRequest::DescribeClassic,
@@ -173,6 +180,7 @@ async fn describe(cx: &PipelineContext, node: NodeIndex, group: &str) -> Option<
     None
 }
 
+/// Finds the instance of a member by its address, or else by its client id.
 fn identify(cx: &PipelineContext, mut member: MemberDescription) -> GroupMember {
     let by_host = cx.instances.by_host(&member.host);
     let instance = by_host.or_else(|| cx.instances.get(&member.client_id));

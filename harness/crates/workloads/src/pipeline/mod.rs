@@ -18,7 +18,6 @@ mod other_topics;
 mod output;
 mod pacing;
 mod requests;
-mod restart;
 mod routing;
 pub(crate) mod shell;
 mod startup;
@@ -38,23 +37,23 @@ use plimsoll_checkers::{Checker, PipelineChecker};
 use plimsoll_engine::session::{Phase, key};
 use plimsoll_engine::system::Instances;
 use plimsoll_engine::tasks::{AsyncWorkload, LocalFuture, TaskContext};
+use plimsoll_kafka_client::KafkaClient;
+pub use plimsoll_kafka_client::messages::records::Record;
+use plimsoll_kafka_client::messages::{NewTopic, RecordFormat};
+use plimsoll_proxy::request_log::{RequestBuffer, RequestEvents};
 
 pub(crate) use self::compacted::CompactedTopic;
 use self::context::Observed;
 pub(crate) use self::extra_topic::ExtraTopic;
 use self::feeder::Feeder;
 use self::input::PipelineInput;
-pub use self::input::{InputChoice, InputProperties, REQUEST_TIMEOUT};
+pub use self::input::{InputChoice, InputProperties};
 pub use self::other_topics::Declared;
 use self::output::OutputReader;
 pub use self::output::{OutputChoice, OutputProperties};
+pub use self::pacing::REQUEST_TIMEOUT;
 pub use self::subject::Subject;
 use self::topic::Topic;
-use plimsoll_kafka_client::KafkaClient;
-pub use plimsoll_kafka_client::messages::records::Record;
-use plimsoll_kafka_client::messages::{NewTopic, RecordFormat};
-use plimsoll_proxy::request_log::{RequestBuffer, RequestEvents};
-
 use crate::{PipelineKind, WorkloadChoice};
 
 /// A [`Subject`]'s view of the run. Clones are cheap.
@@ -67,14 +66,16 @@ pub struct PipelineContext {
     /// The subject's processes.
     pub instances: Instances,
     subject: Rc<dyn Subject>,
-    writer: Rc<dyn PipelineInput>,
+    input_writer: Rc<dyn PipelineInput>,
     output_reader: Rc<OutputReader>,
     /// The run's topic. Its connections also carry the requests that concern no topic.
     input: Rc<Topic>,
-    /// That topic, and then any other input.
+    /// The run's topic, followed by any other input topics.
     inputs: Rc<[Rc<Topic>]>,
     output: Option<Rc<Topic>>,
+    /// What the proxy reports about the instances' requests, if it records them.
     requests: Option<Rc<RefCell<RequestEvents>>>,
+    /// The part of the request log that is not in the history yet.
     request_buffer: Rc<RefCell<RequestBuffer>>,
     observed: Rc<RefCell<Observed>>,
 }
@@ -139,14 +140,14 @@ impl PipelineWorkload {
         routing::spawn(cx);
         startup::await_cluster(cx).await?;
         group_observer::spawn(cx);
-        let mut fetches = None;
+        let mut fetch_counter = None;
         if self.config.kind == PipelineKind::App {
             supervision::spawn(cx);
             requests::spawn(cx);
             control_runs::record(cx);
             other_topics::exclude_existing(cx).await?;
-        } else {
-            fetches = followers::spawn(cx);
+        } else if cx.requests.is_some() {
+            fetch_counter = Some(followers::spawn(cx));
         }
         self.subject.prepare(cx).await?;
         cx.instances.start(Rc::clone(&self.subject).start(cx)?)?;
@@ -155,18 +156,13 @@ impl PipelineWorkload {
         startup::await_subject(cx, &mut feeder).await?;
         let first_id = feeder.end_probes();
         cx.tasks.record(Consuming { first_id }.to_op());
-        if cx.is_recording()
-            && self
-                .config
-                .control_runs
-                .as_ref()
-                .is_some_and(|control_runs| control_runs.inputs == 0)
-        {
+        if cx.is_first_control_run() {
             control_runs::calibrate(cx, &mut feeder).await?;
         }
         cx.tasks.ready();
+        // Control runs must all have the same input, which is sent in bursts and not at a rate.
         tokio::select! {
-            () = feeder.feed_forever(), if !cx.is_recording() => {}
+            () = feeder.feed_forever(), if !cx.is_control_run() => {}
             () = cx.tasks.reached(Phase::Heal) => {}
         }
 
@@ -178,8 +174,8 @@ impl PipelineWorkload {
         }
         drain::run(cx, &mut feeder).await?;
         self.subject.after_drain(cx).await?;
-        if let Some(fetches) = fetches {
-            cx.tasks.record(fetches.borrow().total().to_op());
+        if let Some(counter) = fetch_counter {
+            cx.tasks.record(counter.borrow().total().to_op());
         }
         cx.tasks.begin_final_read();
         final_read::run(cx, &feeder).await?;

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 use plimsoll_checkers::history::pipeline::{Diverted, Offsets, SideRole};
-use plimsoll_kafka_client::messages::records::Isolation;
 use plimsoll_kafka_client::messages::{Request, Response};
 use tokio::time::{Instant, sleep};
 
@@ -14,10 +13,11 @@ use super::group_observer::list_groups;
 use super::pacing::{IDS_PER_ENTRY, SLOW_INTERVAL};
 use super::topic::Topic;
 use super::topic_reader::read_topic;
+use super::visibility::PartitionLog;
 use crate::PipelineKind;
 
 const TIMEOUT: Duration = Duration::from_secs(5);
-/// A cluster with more topics has other users, so none of its topics is taken for the application's.
+/// A cluster that starts with more topics has other users, so even its empty topics are excluded.
 const EXISTING_MAX: usize = 50;
 
 /// What the user has declared about an application. It overrides what its runs suggest.
@@ -35,10 +35,11 @@ pub struct Declared {
 pub(super) async fn exclude_existing(cx: &PipelineContext) -> Result<()> {
     let existing = list(cx).await?;
     for topic in &existing {
-        if existing.len() > EXISTING_MAX || has_records(cx, topic).await != Some(false) {
+        let is_unused = existing.len() <= EXISTING_MAX && has_records(topic).await == Some(false);
+        if !is_unused {
             cx.observed
                 .borrow_mut()
-                .foreign_topics
+                .third_party_topics
                 .insert(topic.name.clone());
         }
     }
@@ -49,7 +50,7 @@ pub(super) async fn exclude_existing(cx: &PipelineContext) -> Result<()> {
 pub(super) async fn read(cx: &PipelineContext) -> Result<Vec<Diverted>> {
     let mut diverted = Vec::new();
     for topic in list(cx).await? {
-        find_leaders(cx, &topic).await;
+        topic.refresh_all_metadata().await;
         let consumed = retry(cx, async || consumed(cx, &topic).await).await;
         let consumed = consumed.with_context(|| {
             format!(
@@ -62,38 +63,64 @@ pub(super) async fn read(cx: &PipelineContext) -> Result<Vec<Diverted>> {
             if let Some(error) = log.summary.error {
                 bail!("cannot read {}: {error}", log.summary.key);
             }
-            let position = consumed.get(&log.summary.key).copied();
-            let position = position.filter(|_| unconsumed != SideRole::DeadLetter);
-            let split = log
-                .visible
-                .partition_point(|(offset, _)| Some(*offset) < position);
-            let (past, rest) = log.visible.split_at(split);
-            let entry = |role| Diverted {
-                topic: topic.name.clone(),
-                role,
-                ..Diverted::default()
+            // A dead letter has ended there, even if something consumes it.
+            let position = if unconsumed == SideRole::DeadLetter {
+                None
+            } else {
+                consumed.get(&log.summary.key).copied()
             };
-            for (records, role) in [(past, SideRole::Consumed), (rest, unconsumed)] {
-                diverted.extend(records.chunks(IDS_PER_ENTRY).map(|records| Diverted {
-                    ids: records.iter().map(|(_, id)| *id).collect(),
-                    ..entry(role)
-                }));
-            }
-            let unrecognized = log.summary.unrecognized;
-            diverted.extend((unrecognized > 0).then(|| Diverted {
-                unrecognized,
-                ..entry(unconsumed)
-            }));
+            diverted.extend(entries(&topic.name, &log, position, unconsumed));
         }
     }
     Ok(diverted)
+}
+
+/// Returns the entries for one partition of `topic`. Its records have been consumed up to `position`, and
+/// the rest have the role `unconsumed`.
+fn entries(
+    topic: &str,
+    log: &PartitionLog,
+    position: Option<i64>,
+    unconsumed: SideRole,
+) -> Vec<Diverted> {
+    let consumed_count = position.map_or(0, |position| {
+        log.visible
+            .partition_point(|(offset, _)| *offset < position)
+    });
+    let (consumed, rest) = log.visible.split_at(consumed_count);
+    let empty_entry = |role| Diverted {
+        topic: topic.to_owned(),
+        role,
+        ..Diverted::default()
+    };
+    let mut entries = Vec::new();
+    for (records, role) in [(consumed, SideRole::Consumed), (rest, unconsumed)] {
+        for chunk in records.chunks(IDS_PER_ENTRY) {
+            entries.push(Diverted {
+                ids: chunk.iter().map(|(_, id)| *id).collect(),
+                ..empty_entry(role)
+            });
+        }
+    }
+    if log.summary.unrecognized > 0 {
+        entries.push(Diverted {
+            unrecognized: log.summary.unrecognized,
+            ..empty_entry(unconsumed)
+        });
+    }
+    entries
 }
 
 /// Returns the role of the records of `topic` that no group has committed.
 fn unconsumed_role(cx: &PipelineContext, topic: &Topic, consumed: &Offsets) -> SideRole {
     let declared = &cx.config.declared;
     let has_reader = consumed.values().any(|offset| *offset >= 0)
-        || (cx.observed.borrow().fetched.keys()).any(|key| topic.contains(key));
+        || cx
+            .observed
+            .borrow()
+            .fetched
+            .keys()
+            .any(|key| topic.contains(key));
     if declared.dead_letter_topics.contains(&topic.name) {
         SideRole::DeadLetter
     } else if declared.retry_topics.contains(&topic.name) {
@@ -113,12 +140,14 @@ pub(super) async fn written(cx: &PipelineContext) -> Vec<String> {
         return names;
     }
     for topic in try_list(cx).await.unwrap_or_default() {
-        names.extend((has_records(cx, &topic).await == Some(true)).then_some(topic.name));
+        if has_records(&topic).await == Some(true) {
+            names.push(topic.name);
+        }
     }
     names
 }
 
-/// Returns the highest offsets that any group has committed, or `None` if a broker does not answer.
+/// Returns the highest offsets that any group has committed, or `None` if a broker does not respond.
 async fn consumed(cx: &PipelineContext, topic: &Topic) -> Option<Offsets> {
     let mut highest = Offsets::new();
     for node in cx.brokers() {
@@ -144,7 +173,7 @@ async fn retry<T>(cx: &PipelineContext, attempt: impl AsyncFn() -> Option<T>) ->
     }
 }
 
-/// Fails if no broker answers, because dead letters would then count as lost.
+/// Returns the other topics. Fails if no broker responds, because dead letters would then count as lost.
 async fn list(cx: &PipelineContext) -> Result<Vec<Topic>> {
     if cx.config.kind != PipelineKind::App {
         return Ok(Vec::new());
@@ -153,53 +182,47 @@ async fn list(cx: &PipelineContext) -> Result<Vec<Topic>> {
     topics.context("no broker lists the topics, so dead letters cannot be found")
 }
 
+/// Returns the other topics according to the first broker that responds.
 async fn try_list(cx: &PipelineContext) -> Option<Vec<Topic>> {
-    let is_other = |name: &String| {
-        // The internal topics of Kafka Streams hold state and records in transit, not results.
-        let is_internal =
-            name.starts_with('_') || name.ends_with("-changelog") || name.ends_with("-repartition");
-        let declared = &cx.config.declared;
-        let is_declared =
-            declared.retry_topics.contains(name) || declared.dead_letter_topics.contains(name);
-        (is_declared || !is_internal)
-            && cx.topics().all(|topic| topic.name != *name)
-            && !cx.observed.borrow().foreign_topics.contains(name)
-    };
     for node in cx.brokers() {
-        let response = cx
-            .input
-            .call(node, Request::Cluster { topics: true }, TIMEOUT)
-            .await;
-        if let Ok(Response::Cluster(cluster)) = response {
-            let others = cluster.topics.iter().filter(|(name, _)| is_other(name));
-            let sizes = others.filter_map(|(name, partitions)| {
-                Some((name, i32::try_from(partitions.len()).ok()?))
-            });
-            return Some(
-                sizes
-                    .map(|(name, partitions)| cx.input.sibling(name, partitions))
-                    .collect(),
-            );
+        let request = Request::Cluster { topics: true };
+        let Ok(Response::Cluster(cluster)) = cx.input.call(node, request, TIMEOUT).await else {
+            continue;
+        };
+        let mut topics = Vec::new();
+        for (name, partitions) in &cluster.topics {
+            if is_other_topic(cx, name)
+                && let Ok(count) = i32::try_from(partitions.len())
+            {
+                topics.push(cx.input.sibling(name, count));
+            }
         }
+        return Some(topics);
     }
     None
 }
 
-async fn find_leaders(cx: &PipelineContext, topic: &Topic) {
-    for node in cx.brokers() {
-        topic.refresh_metadata(node).await;
+/// Returns whether the application may have sent inputs to the topic `name` instead of to its output.
+fn is_other_topic(cx: &PipelineContext, name: &str) -> bool {
+    let is_input_or_output = cx.topics().any(|topic| topic.name == name);
+    if is_input_or_output || cx.observed.borrow().third_party_topics.contains(name) {
+        return false;
     }
+    let declared = &cx.config.declared;
+    let is_declared =
+        declared.retry_topics.contains(name) || declared.dead_letter_topics.contains(name);
+    // The internal topics of Kafka Streams hold state and records in transit, not results.
+    let is_internal =
+        name.starts_with('_') || name.ends_with("-changelog") || name.ends_with("-repartition");
+    is_declared || !is_internal
 }
 
-/// Returns `None` if a leader does not answer.
-async fn has_records(cx: &PipelineContext, topic: &Topic) -> Option<bool> {
-    find_leaders(cx, topic).await;
+/// Returns whether any record was ever written to `topic`, or `None` if a leader does not respond.
+async fn has_records(topic: &Topic) -> Option<bool> {
+    topic.refresh_all_metadata().await;
     for partition in 0..topic.partitions {
-        let (leader, partitions) = (topic.leader(partition)?, [partition]);
-        let ends = topic
-            .ends(leader, &partitions, Isolation::ReadUncommitted)
-            .await;
-        if ends.into_values().next()? > 0 {
+        let leader = topic.leader(partition)?;
+        if topic.high_watermark(leader, partition).await? > 0 {
             return Some(true);
         }
     }

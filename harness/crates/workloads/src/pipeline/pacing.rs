@@ -1,13 +1,16 @@
-//! How often a pipeline looks at things, and how much it puts into one entry of the history.
+//! A pipeline's intervals and timeouts, and the sizes of its entries in the history.
 
 use std::time::Duration;
 
-/// The interval for what a fault may be waiting on, such as the group's state.
+/// How long the sender of a record waits for a response.
+pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
+/// The interval of the polls that a fault may be waiting on, such as those of the group's state.
 pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(100);
-/// The interval for anything that costs more or matters less, and the pause before a retry.
+/// The interval of all other polls, and the pause before a retry.
 pub(super) const SLOW_INTERVAL: Duration = Duration::from_millis(250);
 /// How long a subject must write nothing before it counts as being at rest.
 pub(super) const QUIET: Duration = Duration::from_secs(2);
-/// These keep each line of the history far below its size limit.
-pub(super) const ITEMS_PER_ENTRY: usize = 100;
+/// The most outputs in one entry, which keeps its line of the history far below the size limit.
+pub(super) const OUTPUTS_PER_ENTRY: usize = 100;
+/// The same for bare ids.
 pub(super) const IDS_PER_ENTRY: usize = 1_000;

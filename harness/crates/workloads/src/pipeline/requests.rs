@@ -28,9 +28,12 @@ pub(super) fn record(cx: &PipelineContext) {
         let sent_ns = cx.tasks.time_ns(event.sent);
         buffer.push(event, sent_ns);
     }
-    buffer.take_ended().for_each(|op| cx.tasks.record(op));
+    for op in buffer.take_ended() {
+        cx.tasks.record(op);
+    }
 }
 
+/// Notes how far an instance has fetched.
 fn note_fetch(cx: &PipelineContext, part: &RequestPart) {
     let request = &part.request;
     if let (Some(partition), Some(offsets)) = (&request.partition, request.fetched_offsets()) {
@@ -40,6 +43,7 @@ fn note_fetch(cx: &PipelineContext, part: &RequestPart) {
     }
 }
 
+/// Adds the ids of the inputs that a Produce request carries to its entry.
 fn identify_records(cx: &PipelineContext, part: &mut RequestPart) {
     let (Some(partition), Records::Encoded(batches)) = (&part.request.partition, &part.records)
     else {

@@ -36,14 +36,15 @@ pub(super) fn spawn(cx: &PipelineContext) {
             for key in coordinator_keys(cx) {
                 let vote = find_coordinator(cx, node, &key).await;
                 let mut votes = votes.borrow_mut();
-                let votes = votes.entry(key.clone()).or_default();
-                votes.insert(node, vote);
-                update_coordinator(cx, key, votes);
+                let votes_on_key = votes.entry(key.clone()).or_default();
+                votes_on_key.insert(node, vote);
+                update_coordinator(cx, key, votes_on_key);
             }
         });
     }
 }
 
+/// Polls the end offsets of the partitions that `node` leads, and records them if they have changed.
 async fn poll_ends(
     cx: &PipelineContext,
     topic: &Topic,
@@ -69,11 +70,17 @@ async fn poll_ends(
     }
 }
 
+/// Returns the subject's group, if it is known, and its transactional ids.
 pub(super) fn coordinator_keys(cx: &PipelineContext) -> Vec<CoordinatorKey> {
     let group = cx.observed.borrow().group.clone();
-    let ids = cx.subject.transactional_ids().into_iter();
-    let keys = group.map(CoordinatorKey::Group).into_iter();
-    keys.chain(ids.map(CoordinatorKey::Transaction)).collect()
+    let mut keys = Vec::from_iter(group.map(CoordinatorKey::Group));
+    keys.extend(
+        cx.subject
+            .transactional_ids()
+            .into_iter()
+            .map(CoordinatorKey::Transaction),
+    );
+    keys
 }
 
 pub(super) async fn find_coordinator(
@@ -88,6 +95,7 @@ pub(super) async fn find_coordinator(
     }
 }
 
+/// Adopts and records the coordinator that most brokers name, if that is a new one.
 fn update_coordinator(cx: &PipelineContext, key: CoordinatorKey, votes: &Votes) {
     let coordinators = &mut cx.observed.borrow_mut().coordinators;
     let current = coordinators.get(&key).copied();
@@ -104,14 +112,15 @@ fn update_coordinator(cx: &PipelineContext, key: CoordinatorKey, votes: &Votes) 
     coordinators.insert(key, node);
 }
 
+/// Returns the coordinator with the most votes. In a tie, the `current` one stays.
+///
 /// FindCoordinator carries no epoch, and an isolated broker keeps naming the old coordinator.
 fn most_named(votes: &Votes, current: Option<NodeIndex>) -> Option<NodeIndex> {
     let named = || votes.values().flatten().copied();
     named().max_by_key(|node| {
-        (
-            named().filter(|other| other == node).count(),
-            Some(*node) == current,
-        )
+        let vote_count = named().filter(|other| other == node).count();
+        let is_current = Some(*node) == current;
+        (vote_count, is_current)
     })
 }
 

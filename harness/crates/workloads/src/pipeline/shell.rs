@@ -3,11 +3,12 @@
 use std::process::{Command, ExitStatus, Stdio};
 use std::time::Duration;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, bail, ensure};
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
 use plimsoll_report::secret::hide_known;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
+use tokio::process::ChildStdin;
 
 const TIMEOUT: Duration = Duration::from_secs(60);
 const MAX_OUTPUT_MIB: u64 = 256;
@@ -36,11 +37,11 @@ impl Exited {
             .into_iter()
             .find(|text| !text.trim().is_empty());
         let text = hide_known(printed.map_or("it printed nothing", |text| text.trim()));
-        let tail = text
+        let tail_start = text
             .char_indices()
             .nth_back(MAX_QUOTED_CHARS)
             .map_or(0, |(at, _)| at);
-        format!("failed ({}): {}", self.status, &text[tail..])
+        format!("failed ({}): {}", self.status, &text[tail_start..])
     }
 
     /// Returns the standard output, provided that the command of `option` succeeded.
@@ -51,11 +52,13 @@ impl Exited {
 }
 
 /// Kills a shell and its children unless it was waited for.
-struct ShellGuard(tokio::process::Child);
+struct ShellGuard {
+    child: tokio::process::Child,
+}
 
 impl Drop for ShellGuard {
     fn drop(&mut self) {
-        if let Some(pid) = self.0.id().and_then(|pid| i32::try_from(pid).ok()) {
+        if let Some(pid) = self.child.id().and_then(|pid| i32::try_from(pid).ok()) {
             _ = killpg(Pid::from_raw(pid), Signal::SIGKILL);
         }
     }
@@ -78,26 +81,41 @@ pub(super) async fn run_with_input(
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .stderr(Stdio::piped());
-    let child = command.process_group(0).spawn();
-    let mut shell = ShellGuard(child.with_context(|| format!("cannot start {option}"))?);
-    let finished = async {
-        let (stdout, stderr) = (shell.0.stdout.take(), shell.0.stderr.take());
-        let stdin = shell.0.stdin.take();
-        let write = async {
-            let mut stdin = stdin.with_context(|| format!("{option} has no pipe"))?;
-            // A command that exits without reading says why through its status.
-            anyhow::Ok(stdin.write_all(input).await.is_ok())
-        };
-        let (_, stdout, stderr) =
-            tokio::try_join!(write, read_all(option, stdout), read_all(option, stderr))?;
-        Ok(Exited {
-            status: shell.0.wait().await?,
-            stdout,
-            stderr,
-        })
-    };
-    let result = tokio::time::timeout(TIMEOUT, finished).await.ok();
-    result.with_context(|| format!("{option} did not exit within {} s", TIMEOUT.as_secs()))?
+    command.process_group(0);
+    let child = command
+        .spawn()
+        .with_context(|| format!("cannot start {option}"))?;
+    let mut shell = ShellGuard { child };
+    let exit = communicate(option, &mut shell.child, input);
+    match tokio::time::timeout(TIMEOUT, exit).await {
+        Ok(result) => result,
+        Err(_) => bail!("{option} did not exit within {} s", TIMEOUT.as_secs()),
+    }
+}
+
+/// Writes `input` to the command while it reads the output, and then waits for the exit.
+async fn communicate(
+    option: &str,
+    child: &mut tokio::process::Child,
+    input: &[u8],
+) -> Result<Exited> {
+    let ((), stdout, stderr) = tokio::try_join!(
+        write_all(option, child.stdin.take(), input),
+        read_all(option, child.stdout.take()),
+        read_all(option, child.stderr.take()),
+    )?;
+    Ok(Exited {
+        status: child.wait().await?,
+        stdout,
+        stderr,
+    })
+}
+
+async fn write_all(option: &str, pipe: Option<ChildStdin>, input: &[u8]) -> Result<()> {
+    let mut pipe = pipe.with_context(|| format!("{option} has no pipe"))?;
+    // A command that exits without reading says why through its status.
+    _ = pipe.write_all(input).await;
+    Ok(())
 }
 
 async fn read_all(option: &str, pipe: Option<impl AsyncRead + Unpin>) -> Result<String> {

@@ -3,7 +3,7 @@
 use std::rc::Rc;
 use std::time::Duration;
 
-use anyhow::{Result, anyhow, bail};
+use anyhow::{Result, bail};
 use plimsoll_kafka_client::messages::groups::CoordinatorKey;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -21,18 +21,16 @@ const JOIN_GRACE: Duration = Duration::from_secs(20);
 const DISCOVERY_GRACE: Duration = Duration::from_secs(3);
 /// An instance that exits this often during setup does not start.
 const EXITS_MAX: u64 = 3;
-/// An application may be idle for this share of `settle-limit`, which is 25 s by default.
+/// An application may be idle for this share of `settle-limit`. That is 25 s with the default limit.
 const IDLE_SHARE: f32 = 25.0 / 90.0;
 const IDLE_MIN: Duration = Duration::from_secs(25);
-/// Time for a new member to look up its first offsets. Earlier records are not owed to it.
+/// The time for a new member to look up its first offsets. It may skip the records before that.
 const POSITION_DELAY: Duration = Duration::from_secs(1);
 
 /// Waits until the topics and coordinators serve, and checks that the topics are empty.
 pub(super) async fn await_cluster(cx: &PipelineContext) -> Result<()> {
-    let (start, limit) = (
-        Instant::now(),
-        Duration::from_millis(cx.config.start_limit_ms),
-    );
+    let start = Instant::now();
+    let limit = Duration::from_millis(cx.config.start_limit_ms);
     while let Some(obstacle) = cluster_obstacle(cx).await {
         if start.elapsed() > limit {
             bail!(
@@ -42,14 +40,15 @@ pub(super) async fn await_cluster(cx: &PipelineContext) -> Result<()> {
         }
         sleep(POLL_INTERVAL).await;
     }
-    match cx.end_offsets().hw.iter().find(|(_, end)| **end > 0) {
-        Some((key, _)) => bail!(
+    if let Some((key, _)) = cx.end_offsets().hw.iter().find(|(_, end)| **end > 0) {
+        bail!(
             "{key} already has records, which would be mistaken for this run's; delete the topic, or name another with --input or --output"
-        ),
-        None => Ok(()),
+        );
     }
+    Ok(())
 }
 
+/// Says why the cluster is not ready, if it is not.
 async fn cluster_obstacle(cx: &PipelineContext) -> Option<String> {
     // The first lookup makes Kafka create the internal topic.
     let any_group = CoordinatorKey::Group("plimsoll".to_owned());
@@ -66,53 +65,21 @@ async fn cluster_obstacle(cx: &PipelineContext) -> Option<String> {
     }
     let ends = cx.end_offsets().hw;
     let mut keys = cx.topics().flat_map(|topic| topic.keys());
-    match keys.find(|key| !ends.contains_key(key)) {
-        Some(key) => Some(format!("no leader reports the end offset of {key}")),
-        None => {
-            cx.tasks
-                .with_cluster(|cluster| cluster.first_not_in_sync())
-                .await
-        }
+    if let Some(key) = keys.find(|key| !ends.contains_key(key)) {
+        return Some(format!("no leader reports the end offset of {key}"));
     }
+    cx.tasks
+        .with_cluster(|cluster| cluster.first_not_in_sync())
+        .await
 }
 
 /// Feeds probes until the subject processes them and all its instances have joined.
 pub(super) async fn await_subject(cx: &PipelineContext, feeder: &mut Feeder) -> Result<()> {
     await_members(cx).await?;
-    let start = Instant::now();
-    // Results that precede all input would hide losses.
-    cx.output_reader.count(cx).await?;
-    let (mut consuming_since, mut idleness) = (None, Idleness::new());
-    let limit = cx.settle_limit() + start_allowance(cx);
-    loop {
-        if !cx.writer.properties().is_consumed {
-            // The subject refuses inputs until it has started.
-            feeder.feed_burst(1).await;
-        } else if cx.config.warms_up {
-            let fed = timeout(cx.settle_limit(), feeder.feed_each_partition()).await;
-            fed.map_err(|_| {
-                anyhow!(
-                    "cannot write to topic {}: {}",
-                    cx.config.input_names(),
-                    feeder.last_error()
-                )
-            })?;
-        }
-        sleep(PROBE_INTERVAL).await;
-        require_running(cx)?;
-        if consuming_since.is_none() && is_consuming(cx).await? {
-            consuming_since = Some(Instant::now());
-        }
-        match consuming_since {
-            Some(since) if since.elapsed() >= join_grace(cx) => break,
-            // An application that has begun to fetch is slow, and not misconfigured.
-            None if cx.has_fetched() && start.elapsed() < 2 * limit && !has_committed(cx) => {}
-            None if start.elapsed() > limit || idleness.is_hopeless(cx) => {
-                let written = other_topics::written(cx).await;
-                bail!(explain_silence(cx, feeder, start.elapsed(), &written))
-            }
-            _ => {}
-        }
+    await_consumption(cx, feeder).await?;
+    let consuming_since = Instant::now();
+    while consuming_since.elapsed() < join_grace(cx) {
+        probe(cx, feeder).await?;
     }
     require_one_group(cx)?;
     if !cx.config.warms_up {
@@ -124,11 +91,56 @@ pub(super) async fn await_subject(cx: &PipelineContext, feeder: &mut Feeder) -> 
     Ok(())
 }
 
+/// Feeds probes until the subject processes them. If it does not, the error says what to check.
+async fn await_consumption(cx: &PipelineContext, feeder: &mut Feeder) -> Result<()> {
+    let start = Instant::now();
+    // This first read fails if the output already has results, which would hide losses.
+    cx.output_reader.count(cx).await?;
+    let mut idleness = Idleness::new();
+    let limit = cx.settle_limit() + start_allowance(cx);
+    loop {
+        probe(cx, feeder).await?;
+        if is_consuming(cx).await? {
+            return Ok(());
+        }
+        // An application that has begun to fetch is slow, and not misconfigured.
+        let is_slow = cx.has_fetched() && !cx.has_committed();
+        if is_slow && start.elapsed() < 2 * limit {
+            continue;
+        }
+        if start.elapsed() > limit || idleness.is_hopeless(cx) {
+            let written = other_topics::written(cx).await;
+            bail!(explain_silence(cx, feeder, start.elapsed(), &written));
+        }
+    }
+}
+
+/// Feeds one round of probes if the subject needs them, and gives it a moment to process them.
+async fn probe(cx: &PipelineContext, feeder: &mut Feeder) -> Result<()> {
+    if !cx.input_writer.properties().is_consumed {
+        // The subject refuses inputs until it has started.
+        feeder.feed_burst(1).await;
+    } else if cx.config.warms_up {
+        let fed = timeout(cx.settle_limit(), feeder.feed_each_partition()).await;
+        if fed.is_err() {
+            bail!(
+                "cannot write to topic {}: {}",
+                cx.config.input_names(),
+                feeder.last_error()
+            );
+        }
+    }
+    sleep(PROBE_INTERVAL).await;
+    require_running(cx)
+}
+
 /// Holds back the input of a control run until all instances have joined. A rebalance would lose state
 /// that is kept in memory, and the wrong values would then be ignored as varying.
 async fn await_members(cx: &PipelineContext) -> Result<()> {
-    let control_runs = cx.config.control_runs.as_ref();
-    if !cx.is_recording() || !control_runs.is_some_and(|control_runs| control_runs.has_members) {
+    let has_members = cx
+        .control_runs()
+        .is_some_and(|control_runs| control_runs.has_members);
+    if !cx.is_control_run() || !has_members {
         return Ok(());
     }
     let deadline = Instant::now() + JOIN_GRACE + start_allowance(cx);
@@ -139,36 +151,34 @@ async fn await_members(cx: &PipelineContext) -> Result<()> {
     Ok(())
 }
 
-/// Returns the extra time for an application that has been seen to start, however silently.
+/// Returns the extra time for an application whose control runs showed that it is slow to start.
 fn start_allowance(cx: &PipelineContext) -> Duration {
-    let start_ms = cx
-        .config
-        .control_runs
-        .as_ref()
-        .and_then(|control_runs| control_runs.start_ms);
-    2 * Duration::from_millis(start_ms.unwrap_or(0))
+    2 * cx.startup_time().unwrap_or(Duration::ZERO)
 }
 
-/// Only one group is observed and has its members evicted, so another would look stuck.
+/// Fails if the group consumes only some of the input topics. Only one group is observed and has its
+/// members evicted, so a second one would look stuck.
 fn require_one_group(cx: &PipelineContext) -> Result<()> {
     let state = cx.group_state().unwrap_or_default();
     let is_read = |topic: &&Rc<Topic>| owned(&state).any(|key| topic.contains(key));
     let (read, unread): (Vec<_>, Vec<_>) = cx.inputs.iter().partition(is_read);
-    match read.first().zip(unread.first()) {
-        Some((read, unread)) => bail!(
+    if let (Some(read), Some(unread)) = (read.first(), unread.first()) {
+        bail!(
             "group {} consumes topic {} but not {}; check --input, and test the topics of each group separately",
             state.group,
             read.name,
             unread.name
-        ),
-        None => Ok(()),
+        );
     }
+    Ok(())
 }
 
 /// Detects an application that has finished starting and does not consume the input.
 struct Idleness {
-    /// Its log, or else its groups: an application that has joined one has started.
+    /// Changes while the application is starting. It is the end of its log until there is a group, and
+    /// then the number of groups, because an application that has joined one has started.
     activity: String,
+    /// When it last changed.
     since: Instant,
 }
 
@@ -180,6 +190,7 @@ impl Idleness {
         }
     }
 
+    /// Notes any new activity, and returns whether there has been none for too long.
     fn is_hopeless(&mut self, cx: &PipelineContext) -> bool {
         let observed = cx.observed.borrow();
         let activity = match observed.listed_groups.len() {
@@ -187,8 +198,13 @@ impl Idleness {
             groups => groups.to_string(),
         };
         // A rebalance waits for a silent member until its session expires.
-        if activity != self.activity || observed.listed_groups.values().any(|is_new| *is_new) {
-            (self.activity, self.since) = (activity, Instant::now());
+        let is_any_rebalancing = observed
+            .listed_groups
+            .values()
+            .any(|is_rebalancing| *is_rebalancing);
+        if activity != self.activity || is_any_rebalancing {
+            self.activity = activity;
+            self.since = Instant::now();
         }
         let limit = cx.settle_limit().mul_f32(IDLE_SHARE).max(IDLE_MIN) + start_allowance(cx);
         cx.config.kind == PipelineKind::App
@@ -197,6 +213,7 @@ impl Idleness {
     }
 }
 
+/// Fails if an instance keeps exiting.
 fn require_running(cx: &PipelineContext) -> Result<()> {
     let hint = if cx.config.kind == PipelineKind::App && cx.group_state().is_none() {
         "; check that it connects to KAFKA_BOOTSTRAP_SERVERS or {bootstrap}"
@@ -219,7 +236,8 @@ fn require_running(cx: &PipelineContext) -> Result<()> {
     Ok(())
 }
 
-/// Commits are not enough if there is an output: the subject might write to the wrong topic.
+/// Returns whether the subject has started to work. Commits are not enough if there is an output, because
+/// the subject might write to the wrong topic.
 async fn is_consuming(cx: &PipelineContext) -> Result<bool> {
     if !cx.config.warms_up {
         return Ok(cx
@@ -228,14 +246,11 @@ async fn is_consuming(cx: &PipelineContext) -> Result<bool> {
     }
     Ok(match cx.output_reader.count(cx).await? {
         Some(count) => count > 0,
-        None => has_committed(cx),
+        None => cx.has_committed(),
     })
 }
 
-fn has_committed(cx: &PipelineContext) -> bool {
-    cx.committed().values().any(|offset| *offset > 0)
-}
-
+/// Returns how long to wait for more members. It is zero once the group is complete and stable.
 fn join_grace(cx: &PipelineContext) -> Duration {
     let Some(state) = cx.group_state().filter(|state| !state.members.is_empty()) else {
         return DISCOVERY_GRACE;
@@ -246,58 +261,80 @@ fn join_grace(cx: &PipelineContext) -> Duration {
         .filter(|instance| !instance.is_spare())
         .count();
     let mut keys = cx.inputs.iter().flat_map(|topic| topic.keys());
-    let is_complete = state.members.len() >= instances
-        && keys.all(|key| owned(&state).any(|owned_key| *owned_key == key));
-    if is_complete && !is_rebalancing(&state) {
+    let is_input_assigned = keys.all(|key| owned(&state).any(|owned_key| *owned_key == key));
+    if state.members.len() >= instances && is_input_assigned && !is_rebalancing(&state) {
         Duration::ZERO
     } else {
         JOIN_GRACE
     }
 }
 
-/// `written` are the topics that have records, other than the input and the output.
+/// Says that the subject has accepted no input, or has written no output for it. Inputs that are not
+/// records reach it directly.
+fn describe_direct_input(cx: &PipelineContext, feeder: &Feeder, seconds: u64) -> String {
+    let description = cx.input_writer.properties().description;
+    let unit = description
+        .as_ref()
+        .map_or("record", |description| &description.unit);
+    if feeder.acked_since_start() > 0 {
+        return format!("accepted {unit}s but wrote no output within {seconds} s; check --output");
+    }
+    format!(
+        "accepted no {unit} within {seconds} s ({}); check --input or --input-command",
+        feeder.last_error()
+    )
+}
+
+/// Says that the subject has consumed its input, but has written no output.
+fn describe_missing_output(cx: &PipelineContext, seconds: u64) -> String {
+    let input = cx.config.input_names();
+    let (place, option) = match &cx.output {
+        Some(topic) => (
+            format!("topic {}", topic.name),
+            "--output, or use --output-command for another sink",
+        ),
+        None => ("its sink".to_owned(), cx.output_reader.properties.option),
+    };
+    format!(
+        "consumed topic {input} but wrote nothing to {place} within {seconds} s; check {option}, and clear any state from earlier runs with --setup-command"
+    )
+}
+
+/// Says that the subject has not consumed its input, and what the groups show about that.
+fn describe_unconsumed_input(cx: &PipelineContext, seconds: u64) -> String {
+    let input = cx.config.input_names();
+    let observed = cx.observed.borrow();
+    let groups = if let Some(group) = &observed.group {
+        format!("group {group} has no commit and no output")
+    } else if let Some((group, is_rebalancing)) = observed.listed_groups.first_key_value() {
+        if *is_rebalancing {
+            format!("group {group} is still rebalancing")
+        } else {
+            format!("group {group} is not assigned that topic; check --input")
+        }
+    } else {
+        "no consumer group exists; check --input, and that it connects to KAFKA_BOOTSTRAP_SERVERS or {bootstrap}".to_owned()
+    };
+    format!(
+        "did not consume topic {input} within {seconds} s (`settle-limit` extends that): {groups}"
+    )
+}
+
+/// Returns the error for a subject that has not started to work. `written` are the topics that have
+/// records, other than the input and the output.
 fn explain_silence(
     cx: &PipelineContext,
     feeder: &Feeder,
     waited: Duration,
     written: &[String],
 ) -> String {
-    let (input, seconds) = (cx.config.input_names(), waited.as_secs());
-    let observed = cx.observed.borrow();
-    let never =
-        format!("did not consume topic {input} within {seconds} s (`settle-limit` extends that)");
-    let description = cx.writer.properties().description;
-    let unit = description
-        .as_ref()
-        .map_or("record", |description| &description.unit);
-    let problem = match (&observed.group, observed.listed_groups.first_key_value()) {
-        _ if !cx.writer.properties().is_consumed => match feeder.acked_since_start() {
-            0 => format!(
-                "accepted no {unit} within {seconds} s ({}); check --input or --input-command",
-                feeder.last_error()
-            ),
-            _ => format!("accepted {unit}s but wrote no output within {seconds} s; check --output"),
-        },
-        _ if has_committed(cx) || cx.has_fetched() => {
-            let (place, option) = match &cx.output {
-                Some(topic) => (
-                    format!("topic {}", topic.name),
-                    "--output, or use --output-command for another sink",
-                ),
-                None => ("its sink".to_owned(), cx.output_reader.properties.option),
-            };
-            format!(
-                "consumed topic {input} but wrote nothing to {place} within {seconds} s; check {option}, and clear any state from earlier runs with --setup-command"
-            )
-        }
-        (Some(group), _) => format!("{never}: group {group} has no commit and no output"),
-        (None, Some((group, true))) => format!("{never}: group {group} is still rebalancing"),
-        (None, Some((group, false))) => {
-            format!("{never}: group {group} is not assigned that topic; check --input")
-        }
-        (None, None) => format!(
-            "{never}: no consumer group exists; check --input, and that it connects to KAFKA_BOOTSTRAP_SERVERS or {{bootstrap}}"
-        ),
+    let seconds = waited.as_secs();
+    let problem = if !cx.input_writer.properties().is_consumed {
+        describe_direct_input(cx, feeder, seconds)
+    } else if cx.has_committed() || cx.has_fetched() {
+        describe_missing_output(cx, seconds)
+    } else {
+        describe_unconsumed_input(cx, seconds)
     };
     let elsewhere = match written {
         [] => String::new(),

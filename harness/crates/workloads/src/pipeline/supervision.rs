@@ -15,37 +15,39 @@ use super::PipelineContext;
 use super::group_observer::coordinator;
 use super::pacing::{POLL_INTERVAL, SLOW_INTERVAL};
 
-const INTERVAL: Duration = Duration::from_millis(25);
+const REPORT_INTERVAL: Duration = Duration::from_millis(25);
 
 pub(super) fn spawn(cx: &PipelineContext) {
-    cx.repeat(INTERVAL, async move |cx| {
-        let control_runs = cx.config.control_runs.as_ref();
-        let report = ApplicationReport {
-            ends: cx.input_ends(),
-            outputs: progress(cx),
-            commit_interval_ms: control_runs
-                .and_then(|control_runs| control_runs.commit_interval_ms),
-            slowest_commit_ms: control_runs.and_then(|control_runs| control_runs.slowest_commit_ms),
-            awaits_backlog: cx.awaits_backlog(),
-            start_ms: control_runs.and_then(|control_runs| control_runs.start_ms),
-        };
-        let orders = cx
-            .tasks
-            .with_cluster(|cluster| cluster.observe_application(report));
-        let ApplicationOrders { silenced, feeds } = orders.await;
-        let mut observed = cx.observed.borrow_mut();
-        observed.silenced = silenced;
-        observed.feeds.extend(feeds);
-    });
+    cx.repeat(REPORT_INTERVAL, async |cx| report(cx).await);
     cx.repeat(SLOW_INTERVAL, async |cx| record_logs(cx));
     let mut incarnations = BTreeMap::new();
     cx.repeat(POLL_INTERVAL, async move |cx| {
-        evict(cx, &mut incarnations).await
+        evict_gone_members(cx, &mut incarnations).await
     });
 }
 
-/// Returns a number that grows with the output. A sink is too slow to poll, so fetches stand in for it
-/// where no commit does.
+/// Tells the session how far the application has got, and takes what the scenario asks for in return.
+async fn report(cx: &PipelineContext) {
+    let control_runs = cx.control_runs();
+    let report = ApplicationReport {
+        ends: cx.input_ends(),
+        outputs: progress(cx),
+        commit_interval_ms: control_runs.and_then(|runs| runs.commit_interval_ms),
+        slowest_commit_ms: control_runs.and_then(|runs| runs.slowest_commit_ms),
+        awaits_backlog: cx.awaits_backlog(),
+        start_ms: control_runs.and_then(|runs| runs.start_ms),
+    };
+    let ApplicationOrders { silenced, feeds } = cx
+        .tasks
+        .with_cluster(|cluster| cluster.observe_application(report))
+        .await;
+    let mut observed = cx.observed.borrow_mut();
+    observed.silenced = silenced;
+    observed.feeds.extend(feeds);
+}
+
+/// Returns a number that grows with the output. A sink is too slow to poll. If the application does not
+/// commit either, its fetches are the only sign of progress.
 fn progress(cx: &PipelineContext) -> u64 {
     if cx.output.is_none() && cx.keeps_own_offsets() {
         cx.position().into_values().map(i64::unsigned_abs).sum()
@@ -58,18 +60,18 @@ fn progress(cx: &PipelineContext) -> u64 {
 pub(super) fn record_logs(cx: &PipelineContext) {
     for instance in cx.instances.iter() {
         let logs = &mut cx.observed.borrow_mut().logs;
-        let (position, read_ns) = logs.entry(instance.name().to_owned()).or_default();
-        let LogNews { errors, lines } = instance.log_news(position);
+        let position = logs.entry(instance.name().to_owned()).or_default();
+        let LogNews { errors, lines } = instance.log_news(&mut position.bytes);
         if errors.is_empty() && lines.is_empty() {
             // The log of a container is only saved at the end, and then covers the whole run.
-            if *position > 0 {
-                *read_ns = cx.tasks.now_ns();
+            if position.bytes > 0 {
+                position.read_ns = cx.tasks.now_ns();
             }
             continue;
         }
         let log = InstanceLog {
             instance: instance.name().to_owned(),
-            since_ns: std::mem::replace(read_ns, cx.tasks.now_ns()),
+            since_ns: std::mem::replace(&mut position.read_ns, cx.tasks.now_ns()),
             errors,
             lines,
         };
@@ -77,8 +79,10 @@ pub(super) fn record_logs(cx: &PipelineContext) {
     }
 }
 
+/// Removes the members whose process is dead, replaced or cut off from the brokers.
+///
 /// `incarnations` has the incarnation of its instance at which each member was first seen.
-async fn evict(cx: &PipelineContext, incarnations: &mut BTreeMap<String, u64>) {
+async fn evict_gone_members(cx: &PipelineContext, incarnations: &mut BTreeMap<String, u64>) {
     for member in cx.group_state().unwrap_or_default().members {
         let Some(instance) = member
             .instance
@@ -94,17 +98,26 @@ async fn evict(cx: &PipelineContext, incarnations: &mut BTreeMap<String, u64>) {
         let is_gone = !status.is_running
             || joined_as < status.incarnation
             || cx.observed.borrow().silenced.contains(instance.name());
-        if let Some((group, node)) = coordinator(cx).filter(|_| is_gone) {
-            let request = GroupRequest::Evict {
-                group,
-                member: member.id.clone(),
+        if is_gone && evict(cx, &member.id).await {
+            // A frozen member of a KIP-848 group comes back under the same id.
+            incarnations.remove(&member.id);
+            let eviction = Eviction {
+                instance: instance.name().to_owned(),
+                member: member.id,
             };
-            if cx.input.group_call(node, request).await == Some(GroupResponse::Evicted) {
-                // A frozen member of a KIP-848 group comes back under the same id.
-                incarnations.remove(&member.id);
-                let (instance, member) = (instance.name().to_owned(), member.id);
-                cx.tasks.record(Eviction { instance, member }.to_op());
-            }
+            cx.tasks.record(eviction.to_op());
         }
     }
+}
+
+/// Asks the coordinator to remove a member, and returns whether it did.
+async fn evict(cx: &PipelineContext, member: &str) -> bool {
+    let Some((group, node)) = coordinator(cx) else {
+        return false;
+    };
+    let request = GroupRequest::Evict {
+        group,
+        member: member.to_owned(),
+    };
+    cx.input.group_call(node, request).await == Some(GroupResponse::Evicted)
 }

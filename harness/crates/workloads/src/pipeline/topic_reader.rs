@@ -6,7 +6,6 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 use plimsoll_checkers::history::pipeline::PartitionRead;
 use plimsoll_engine::session::NodeIndex;
-use plimsoll_kafka_client::messages::records::Isolation;
 use plimsoll_kafka_client::messages::{Fetch, Request, Response};
 use plimsoll_kafka_client::reader::{ReadError, ReplicaReader};
 use tokio::time::{Instant, sleep};
@@ -26,6 +25,7 @@ pub(super) async fn read_output_topic(cx: &PipelineContext) -> Vec<PartitionLog>
     }
 }
 
+/// Reads every partition, with retries until the settle limit. A log that could not be read has an error.
 pub(super) async fn read_topic(
     cx: &PipelineContext,
     topic: &Topic,
@@ -34,17 +34,17 @@ pub(super) async fn read_topic(
     let deadline = Instant::now() + cx.settle_limit();
     let mut logs = Vec::new();
     for partition in 0..topic.partitions {
-        let mut log = PartitionLog::default();
-        loop {
+        let mut log = loop {
             match read_partition(topic, partition, ids).await {
-                Ok(complete) => log = complete,
-                Err(error) => log.summary.error = Some(error.to_string()),
+                Ok(log) => break log,
+                Err(_) if Instant::now() < deadline => sleep(SLOW_INTERVAL).await,
+                Err(error) => {
+                    let mut unread = PartitionLog::default();
+                    unread.summary.error = Some(error.to_string());
+                    break unread;
+                }
             }
-            if log.summary.error.is_none() || Instant::now() >= deadline {
-                break;
-            }
-            sleep(SLOW_INTERVAL).await;
-        }
+        };
         log.summary.key = topic.key(partition);
         logs.push(log);
     }
@@ -58,23 +58,21 @@ async fn read_partition(
 ) -> Result<PartitionLog> {
     let node = topic.leader(partition).context("it has no leader")?;
     // Unlike Fetch, ListOffsets fails on a follower, and on a new leader whose high watermark lags.
-    let ends = topic
-        .ends(node, &[partition], Isolation::ReadUncommitted)
-        .await;
-    let end = ends
-        .into_values()
-        .next()
+    let end = topic
+        .high_watermark(node, partition)
+        .await
         .context("its leader reported no end offset")?;
     let log_start = log_start(topic, node, partition)
         .await
         .context("its leader reported no start offset")?;
-    read_range(topic, (node, partition), log_start..end, ids).await
+    read_range(topic, node, partition, log_start..end, ids).await
 }
 
 /// Reads a replica from the start of `offsets` to its high watermark, which must have reached their end.
 pub(super) async fn read_range(
     topic: &Topic,
-    (node, partition): (NodeIndex, i32),
+    node: NodeIndex,
+    partition: i32,
     offsets: Range<i64>,
     ids: IdExtractor<'_>,
 ) -> Result<PartitionLog> {
@@ -98,6 +96,7 @@ async fn classify(
 ) -> Result<PartitionLog, ReadError> {
     let first = reader.fetch_slice().await?;
     let hw = first.high_watermark;
+    // Not every broker reports a last stable offset.
     let lso = if first.last_stable < 0 {
         hw
     } else {

@@ -5,6 +5,7 @@ use plimsoll_kafka_client::messages::records::{Decided, LogEntry, OpenTransactio
 
 use super::Record;
 
+/// How much of a record without an id is quoted in an error message.
 const SAMPLE_BYTES: usize = 200;
 
 /// Returns the input ids in a record.
@@ -15,8 +16,9 @@ pub(super) type IdExtractor<'a> = &'a dyn Fn(&Record) -> Vec<i64>;
 pub(super) struct PartitionLog {
     /// The `(offset, id)` pairs that a `read_committed` consumer receives.
     pub visible: Vec<(i64, i64)>,
+    /// The bounds of the log, and the records that such a consumer does not receive.
     pub summary: PartitionRead,
-    /// Those records, and any without an id, in the order of their commits.
+    /// The contents of the committed records, with or without an id, in the order of their commits.
     pub contents: Vec<Output>,
 }
 
@@ -53,7 +55,7 @@ impl<'a> Classifier<'a> {
             Some(Decided::Aborted(records)) => {
                 let aborted = &mut self.log.summary.aborted;
                 for (offset, record) in records {
-                    aborted.extend(pairs(self.ids, offset, &record));
+                    aborted.extend(at_offset(offset, (self.ids)(&record)));
                 }
             }
             None => {}
@@ -66,9 +68,9 @@ impl<'a> Classifier<'a> {
             summary,
             contents,
         } = &mut self.log;
-        let pairs = pairs(self.ids, offset, record);
-        contents.extend(outputs(&pairs, record));
-        if pairs.is_empty() {
+        let ids = (self.ids)(record);
+        contents.extend(outputs(&ids, record));
+        if ids.is_empty() {
             summary.unrecognized += 1;
             let value = record.value.as_deref().unwrap_or_default();
             let start = &value[..value.len().min(SAMPLE_BYTES)];
@@ -76,9 +78,10 @@ impl<'a> Classifier<'a> {
                 .sample
                 .get_or_insert_with(|| String::from_utf8_lossy(start).into_owned());
         } else if offset < summary.lso {
-            visible.extend(pairs);
+            visible.extend(at_offset(offset, ids));
         } else {
-            summary.blocked.extend(pairs);
+            // An earlier transaction that is still open hides the record.
+            summary.blocked.extend(at_offset(offset, ids));
         }
     }
 
@@ -86,12 +89,10 @@ impl<'a> Classifier<'a> {
         for (offset, record) in std::mem::take(&mut self.undecided).into_records() {
             // A broker that has forgotten a transaction exposes its records.
             if offset < self.log.summary.lso {
-                self.commit(offset, &record)
+                self.commit(offset, &record);
             } else {
-                self.log
-                    .summary
-                    .open
-                    .extend(pairs(self.ids, offset, &record))
+                let ids = (self.ids)(&record);
+                self.log.summary.open.extend(at_offset(offset, ids));
             }
         }
         let PartitionLog {
@@ -109,31 +110,29 @@ impl<'a> Classifier<'a> {
     }
 }
 
-/// Returns one output per id in `pairs`. The contents of a batch depend on timing, so they are left out.
-pub(super) fn outputs(pairs: &[(i64, i64)], record: &Record) -> Vec<Output> {
-    let value = record.value.as_deref().unwrap_or_default();
-    match pairs {
-        [] | [_] => {
-            let mut output = Output::new(
-                pairs.first().map(|(_, id)| *id),
-                record.key.as_deref(),
-                value,
-            );
-            (record.headers.iter()).for_each(|(name, value)| output.add_header(name, value));
-            vec![output]
-        }
-        _ => pairs
-            .iter()
-            .map(|(_, id)| Output {
-                id: Some(*id),
-                ..Output::default()
-            })
-            .collect(),
+/// Returns the outputs that a record with these `ids` stands for.
+///
+/// A record with several ids is a batch, and yields one output per id. Its contents depend on timing, so
+/// they are left out.
+pub(super) fn outputs(ids: &[i64], record: &Record) -> Vec<Output> {
+    if ids.len() > 1 {
+        let without_contents = |id: &i64| Output {
+            id: Some(*id),
+            ..Output::default()
+        };
+        return ids.iter().map(without_contents).collect();
     }
+    let value = record.value.as_deref().unwrap_or_default();
+    let mut output = Output::new(ids.first().copied(), record.key.as_deref(), value);
+    for (name, value) in &record.headers {
+        output.add_header(name, value);
+    }
+    vec![output]
 }
 
-fn pairs(ids: IdExtractor<'_>, offset: i64, record: &Record) -> Vec<(i64, i64)> {
-    ids(record).into_iter().map(|id| (offset, id)).collect()
+/// Returns the `(offset, id)` pairs of the record at `offset`.
+pub(super) fn at_offset(offset: i64, ids: Vec<i64>) -> impl Iterator<Item = (i64, i64)> {
+    ids.into_iter().map(move |id| (offset, id))
 }
 
 #[cfg(test)]

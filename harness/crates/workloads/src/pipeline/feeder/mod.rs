@@ -7,9 +7,7 @@ use std::collections::{BTreeSet, HashMap, HashSet};
 use std::rc::Rc;
 use std::time::Duration;
 
-use plimsoll_checkers::history::pipeline::{
-    ControlRuns, Malformed, Observation, Offsets, PartitionRead,
-};
+use plimsoll_checkers::history::pipeline::{Malformed, Observation, Offsets, PartitionRead};
 use plimsoll_checkers::history::record_key;
 use plimsoll_nemesis::schedule::script::Feed;
 use rand::SeedableRng;
@@ -19,8 +17,8 @@ use tokio::time::{sleep, timeout};
 
 use self::writer::{PartitionWriter, fingerprint};
 use super::context::Backlog;
-use super::input::{BACKOFF, REQUEST_TIMEOUT};
-use super::pacing::QUIET;
+use super::input::BACKOFF;
+use super::pacing::{QUIET, REQUEST_TIMEOUT};
 use super::topic::Topic;
 use super::visibility::PartitionLog;
 use super::{PipelineContext, Record};
@@ -31,11 +29,10 @@ const QUEUE_MAX: usize = 256;
 /// How far the schedule catches up after a late wakeup, so that a busy machine keeps the rate.
 const CATCH_UP_NS: u64 = 250_000_000;
 /// How soon the feeder notices that a scenario has asked for a backlog.
-const ORDER_INTERVAL_NS: u64 = 10_000_000;
+const FEED_POLL_NS: u64 = 10_000_000;
 /// The size of a backlog without control runs.
 const DEFAULT_BACKLOG: usize = 500;
-/// A backlog is this part of the control runs' inputs, which took the application 5 to 15 s. It is half
-/// of that if the inputs are limited.
+/// The inputs of a control run, which took the application 5 to 15 s, make this many backlogs.
 const BACKLOGS_PER_CONTROL_RUN: usize = 8;
 
 /// The inputs that have no output.
@@ -47,13 +44,16 @@ pub(super) struct Missing {
     pub has_newest: bool,
 }
 
+/// What has become of the inputs. The writers of all partitions share it.
 #[derive(Default)]
 struct Ledger {
     /// The id of every sent record, by the hash of its contents.
     ids: HashMap<u64, i64>,
+    /// The acknowledged ids.
     acked: HashSet<i64>,
     /// The acknowledged ids of each partition in order, if the input gives them no offsets.
     accepted: HashMap<i32, Vec<i64>>,
+    /// The ids whose record has, or will have, a value that no application can parse.
     malformed: BTreeSet<i64>,
     /// The end offset of each partition's latest acknowledged batch.
     ends: Offsets,
@@ -62,8 +62,12 @@ struct Ledger {
     last_error: Option<String>,
 }
 
+/// Numbers the inputs, and hands each to the writer of its partition.
+///
+/// The first inputs are probes, which only show whether the subject has started. They need no output.
 pub(super) struct Feeder {
     cx: PipelineContext,
+    /// One for each partition of each input topic, in order.
     queues: Vec<Sender<i64>>,
     ledger: Rc<RefCell<Ledger>>,
     next_id: i64,
@@ -74,38 +78,37 @@ pub(super) struct Feeder {
 impl Feeder {
     pub fn spawn(cx: &PipelineContext) -> Self {
         let ledger = Rc::default();
-        let partitions = cx
-            .inputs
-            .iter()
-            .flat_map(|topic| (0..topic.partitions).map(move |index| (topic, index)));
-        let queues = partitions.map(|(topic, partition)| {
-            let (sender, queue) = channel(QUEUE_MAX);
-            let writer = PartitionWriter {
-                cx: cx.clone(),
-                ledger: Rc::clone(&ledger),
-                topic: Rc::clone(topic),
-                partition,
-                queue,
-            };
-            cx.tasks.spawn(writer.run());
-            sender
-        });
+        let mut queues = Vec::new();
+        for topic in cx.inputs.iter() {
+            for partition in 0..topic.partitions {
+                let (sender, queue) = channel(QUEUE_MAX);
+                let writer = PartitionWriter {
+                    cx: cx.clone(),
+                    ledger: Rc::clone(&ledger),
+                    topic: Rc::clone(topic),
+                    partition,
+                    queue,
+                };
+                cx.tasks.spawn(writer.run());
+                queues.push(sender);
+            }
+        }
         Self {
             cx: cx.clone(),
-            queues: queues.collect(),
+            queues,
             ledger,
             next_id: 1,
             first_id: 1,
         }
     }
 
-    /// Returns the next id, which is the first that is not a probe.
+    /// Makes all later inputs count, and returns the first of their ids.
     pub fn end_probes(&mut self) -> i64 {
         self.first_id = self.next_id;
         self.first_id
     }
 
-    /// Returns the number of acknowledged inputs, without any probes that have ended.
+    /// Returns the number of acknowledged inputs. The probes count only until [`Self::end_probes`].
     pub fn acked_since_start(&self) -> usize {
         self.ledger
             .borrow()
@@ -125,14 +128,11 @@ impl Feeder {
         let log = |partition| {
             let ids = ledger.accepted.get(&partition).into_iter().flatten();
             let visible = Vec::from_iter((0..).zip(ids.copied()));
-            let (key, hw) = (
-                self.cx.input.key(partition),
-                visible.last().map_or(0, |(offset, _)| offset + 1),
-            );
+            let end = visible.last().map_or(0, |(offset, _)| offset + 1);
             let summary = PartitionRead {
-                key,
-                hw,
-                lso: hw,
+                key: self.cx.input.key(partition),
+                hw: end,
+                lso: end,
                 ..PartitionRead::default()
             };
             PartitionLog {
@@ -156,19 +156,21 @@ impl Feeder {
         outputs: &BTreeSet<i64>,
     ) -> Option<Missing> {
         let ledger = self.ledger.borrow();
-        let acked = ledger
+        let needed: BTreeSet<i64> = ledger
             .acked
             .iter()
             .copied()
-            .filter(|id| *id >= self.first_id && needs_output(*id));
-        let needed = BTreeSet::from_iter(acked);
-        let newest: HashMap<usize, &i64> =
-            needed.iter().map(|id| (self.queue_of(*id), id)).collect();
-        let missing = Missing {
-            ids: needed.difference(outputs).copied().collect(),
-            has_newest: !newest.values().all(|id| outputs.contains(id)),
-        };
-        (!missing.ids.is_empty()).then_some(missing)
+            .filter(|id| *id >= self.first_id && needs_output(*id))
+            .collect();
+        let ids = Vec::from_iter(needed.difference(outputs).copied());
+        if ids.is_empty() {
+            return None;
+        }
+        // The ids ascend, so the last one of each partition replaces the others.
+        let newest_by_queue: HashMap<usize, i64> =
+            needed.iter().map(|id| (self.queue_of(*id), *id)).collect();
+        let has_newest = newest_by_queue.values().any(|id| !outputs.contains(id));
+        Some(Missing { ids, has_newest })
     }
 
     /// Returns the end offsets of the input. The polled ones can predate an acknowledgment.
@@ -200,24 +202,23 @@ impl Feeder {
                 let earliest_ns = now_ns.saturating_sub(CATCH_UP_NS);
                 due_ns = next_due_ns(due_ns, earliest_ns, tasks.settings().rate, &mut rng);
             }
-            while let Some(feed) = self.take_order() {
-                self.follow(feed).await;
+            while let Some(feed) = self.take_requested_feed() {
+                self.feed_as_requested(feed).await;
             }
-            sleep(Duration::from_nanos(
-                (due_ns - now_ns).min(ORDER_INTERVAL_NS),
-            ))
-            .await;
+            let pause_ns = (due_ns - now_ns).min(FEED_POLL_NS);
+            sleep(Duration::from_nanos(pause_ns)).await;
         }
     }
 
-    fn take_order(&self) -> Option<Feed> {
+    /// Takes the next extra input that the scenario has asked for.
+    fn take_requested_feed(&self) -> Option<Feed> {
         let mut observed = self.cx.observed.borrow_mut();
-        let feed = (!observed.feeds.is_empty()).then(|| observed.feeds.remove(0))?;
+        let feed = observed.feeds.pop_front()?;
         observed.backlog = Backlog::Sending;
         Some(feed)
     }
 
-    async fn follow(&mut self, feed: Feed) {
+    async fn feed_as_requested(&mut self, feed: Feed) {
         let size = self.backlog_size();
         match feed {
             Feed::Backlog => self.feed_backlog(size).await,
@@ -233,17 +234,18 @@ impl Feeder {
     }
 
     fn backlog_size(&self) -> usize {
-        let size = |control_runs: &ControlRuns| {
-            let size = usize::try_from(control_runs.inputs).ok()? / BACKLOGS_PER_CONTROL_RUN;
-            Some(if control_runs.limits_inputs() {
-                size / 2
-            } else {
-                size
-            })
-        };
-        let size = self.cx.config.control_runs.as_ref().and_then(size);
+        let mut size = DEFAULT_BACKLOG;
+        if let Some(control_runs) = self.cx.control_runs()
+            && let Ok(inputs) = usize::try_from(control_runs.inputs)
+        {
+            size = inputs / BACKLOGS_PER_CONTROL_RUN;
+            // Such a run may not send more inputs than the control runs did.
+            if control_runs.limits_inputs() {
+                size /= 2;
+            }
+        }
         // Records of the same partition must follow a malformed one.
-        size.unwrap_or(DEFAULT_BACKLOG).max(4 * self.queues.len())
+        size.max(4 * self.queues.len())
     }
 
     async fn feed_backlog(&mut self, size: usize) {
@@ -251,8 +253,9 @@ impl Feeder {
         self.feed_burst(size).await;
         // A partition without a leader must not hold up the others.
         let _ = timeout(REQUEST_TIMEOUT, self.flush()).await;
-        let is_visible = self.cx.has_fetched();
-        self.cx.observed.borrow_mut().backlog = if is_visible && starts != self.end_offsets() {
+        // Nobody can wait for a backlog if the request log shows no fetches, or if none of it was written.
+        let can_be_awaited = self.cx.has_fetched() && self.end_offsets() != starts;
+        self.cx.observed.borrow_mut().backlog = if can_be_awaited {
             Backlog::Sent(starts)
         } else {
             Backlog::Done
@@ -263,14 +266,13 @@ impl Feeder {
     /// one input, so the number doubles for as long as the output does not grow.
     async fn trickle(&mut self) {
         self.cx.observed.borrow_mut().backlog = Backlog::Done;
-        let interval_ms = self
+        let commit_interval_ms = self
             .cx
-            .config
-            .control_runs
-            .as_ref()
+            .control_runs()
             .and_then(|control_runs| control_runs.commit_interval_ms);
-        let pause = QUIET + interval_ms.map_or(2 * QUIET, Duration::from_millis);
-        let (mut size, size_max) = (1, self.backlog_size() * BACKLOGS_PER_CONTROL_RUN);
+        let pause = QUIET + commit_interval_ms.map_or(2 * QUIET, Duration::from_millis);
+        let size_max = self.backlog_size() * BACKLOGS_PER_CONTROL_RUN;
+        let mut size = 1;
         sleep(pause).await;
         loop {
             let outputs = self.cx.output_count();
@@ -297,69 +299,85 @@ impl Feeder {
         }
     }
 
-    /// Feeds the remaining inputs of control runs that can be compared only as a whole. That includes a
-    /// sink that looks like a filter, because later inputs may overwrite its rows.
+    /// Feeds the remaining inputs if the outputs can be compared with the control runs only as a whole,
+    /// and waits until all inputs have been sent.
     pub async fn feed_rest(&mut self) {
-        let may_overwrite = self.cx.output_reader.properties.may_overwrite;
-        let mut control_runs = self.cx.config.control_runs.iter();
-        if control_runs.any(|control_runs| {
-            control_runs.needs_all_inputs() || control_runs.limits_inputs() && may_overwrite
-        }) {
+        if self.needs_all_inputs() {
             self.feed_burst(usize::MAX).await;
         }
         self.flush().await;
     }
 
+    fn needs_all_inputs(&self) -> bool {
+        let Some(control_runs) = self.cx.control_runs() else {
+            return false;
+        };
+        // A sink can look like a filter only because later inputs have overwritten its rows.
+        let may_overwrite = self.cx.output_reader.properties.may_overwrite;
+        control_runs.needs_all_inputs() || (control_runs.limits_inputs() && may_overwrite)
+    }
+
+    /// Returns whether the run may have only the inputs of the control runs, and has sent them all.
     fn is_exhausted(&self) -> bool {
-        let control_runs = self.cx.config.control_runs.as_ref();
-        control_runs.is_some_and(|control_runs| {
+        self.cx.control_runs().is_some_and(|control_runs| {
             control_runs.limits_inputs() && self.next_id > control_runs.inputs
         })
     }
 
+    /// Waits until no input is queued or in flight.
     async fn flush(&self) {
         while self.ledger.borrow().pending > 0 {
             sleep(BACKOFF).await;
         }
     }
 
-    /// Feeds records until every partition that has a key acknowledges a new one.
+    /// Feeds records until every partition has acknowledged a new one, unless no key leads to it.
     pub async fn feed_each_partition(&mut self) {
-        let ids = (1..).take(self.queues.len() * self.cx.inputs.len());
-        let indexes = ids.map(|id| self.queue_of(id));
-        let mut missing: HashSet<usize> = indexes.collect();
-        while !missing.is_empty() && !self.is_exhausted() {
-            let first = self.next_id;
-            (0..self.queues.len()).for_each(|_| self.feed_next());
+        // With few keys, some partitions get no input. These ids show which ones do.
+        let sample_ids = (1..).take(self.queues.len() * self.cx.inputs.len());
+        let mut waiting: HashSet<usize> = sample_ids.map(|id| self.queue_of(id)).collect();
+        while !waiting.is_empty() && !self.is_exhausted() {
+            let first_id = self.next_id;
+            for _ in 0..self.queues.len() {
+                self.feed_next();
+            }
             self.flush().await;
-            for id in (first..self.next_id).filter(|id| self.ledger.borrow().acked.contains(id)) {
-                missing.remove(&self.queue_of(id));
+            for id in first_id..self.next_id {
+                if self.ledger.borrow().acked.contains(&id) {
+                    waiting.remove(&self.queue_of(id));
+                }
             }
         }
     }
 
+    /// Queues the next input without waiting. If the queue of its partition is full, its id is skipped.
     fn feed_next(&mut self) {
-        let id = self.next_id;
         if self.is_exhausted() {
             return;
         }
-        let is_queued = self.queues[self.queue_of(id)].try_send(id).is_ok();
-        self.ledger.borrow_mut().pending += usize::from(is_queued);
-        // A gap would make the input differ from that of the control runs.
-        self.next_id += i64::from(is_queued || self.cx.config.control_runs.is_none());
+        let queue = &self.queues[self.queue_of(self.next_id)];
+        if queue.try_send(self.next_id).is_ok() {
+            self.ledger.borrow_mut().pending += 1;
+        } else if self.cx.control_runs().is_some() {
+            // A skipped id would make the input differ from that of the control runs.
+            return;
+        }
+        self.next_id += 1;
     }
 
+    /// Returns the index of the queue for input `id`.
+    ///
     /// The topics take turns, as the lines of `--input-file` do. The key selects the partition.
     fn queue_of(&self, id: i64) -> usize {
-        let key = self
-            .cx
-            .config
-            .format
-            .keys
-            .map_or(id, |keys| record_key(id, keys));
-        let [turn, key] = [id - 1, key].map(|number| usize::try_from(number).unwrap_or(0));
-        let turn = turn % self.cx.inputs.len();
-        let size = |topic: &Rc<Topic>| topic.partitions.unsigned_abs() as usize;
-        self.cx.inputs[..turn].iter().map(size).sum::<usize>() + key % size(&self.cx.inputs[turn])
+        let key = match self.cx.config.format.keys {
+            Some(keys) => record_key(id, keys),
+            None => id,
+        };
+        let topics = &self.cx.inputs;
+        let partition_count = |topic: &Rc<Topic>| topic.partitions.unsigned_abs() as usize;
+        let turn = usize::try_from(id - 1).unwrap_or(0) % topics.len();
+        let first_queue: usize = topics[..turn].iter().map(partition_count).sum();
+        let partition = usize::try_from(key).unwrap_or(0) % partition_count(&topics[turn]);
+        first_queue + partition
     }
 }

@@ -4,10 +4,11 @@ use std::cell::RefCell;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::rc::Rc;
 
+use plimsoll_checkers::history::Outcome;
 use plimsoll_checkers::history::pipeline::FEEDER;
-use plimsoll_checkers::history::{Outcome, SendMop, Value};
 use plimsoll_engine::session::NodeIndex;
 use plimsoll_engine::tasks::ClientProcess;
+use plimsoll_kafka_client::messages::outcome::SendError;
 use tokio::sync::mpsc::Receiver;
 use tokio::time::sleep;
 
@@ -16,6 +17,7 @@ use crate::pipeline::input::{BACKOFF, Batch};
 use crate::pipeline::topic::Topic;
 use crate::pipeline::{PipelineContext, Record};
 
+const ACKS_ALL: i16 = -1;
 /// Neither a number, JSON, UTF-8, nor a record of a schema registry.
 const MALFORMED_VALUE: &[u8] = b"\xff{\"malformed";
 
@@ -31,10 +33,16 @@ impl PartitionWriter {
     pub async fn run(mut self) -> anyhow::Result<()> {
         let mut process = self.cx.tasks.process(FEEDER);
         while let Some(first) = self.queue.recv().await {
-            let leader = self.cx.writer.broker(&self.topic, self.partition).await;
+            let leader = self
+                .cx
+                .input_writer
+                .broker(&self.topic, self.partition)
+                .await;
             let (ids, records) = self.take_batch(first);
             let outcome = self.send(&mut process, leader, &ids, records).await;
-            ids.iter().for_each(|_| self.cx.tasks.count_send(outcome));
+            for _ in &ids {
+                self.cx.tasks.count_send(outcome);
+            }
             self.ledger.borrow_mut().pending -= ids.len();
             match outcome {
                 Outcome::Ok => {
@@ -42,7 +50,7 @@ impl PartitionWriter {
                         self.cx.tasks.acknowledged(self.partition);
                     }
                     self.ledger.borrow_mut().acked.extend(ids);
-                    self.cx.writer.pause().await;
+                    self.cx.input_writer.pause().await;
                 }
                 Outcome::Fail | Outcome::Info => sleep(BACKOFF).await,
             }
@@ -50,8 +58,11 @@ impl PartitionWriter {
         Ok(())
     }
 
+    /// Returns the ids and the records of a batch that begins with `first` and goes on with the queue.
     fn take_batch(&mut self, first: i64) -> (Vec<i64>, Vec<Record>) {
-        let (mut ids, mut records, mut bytes) = (Vec::new(), Vec::new(), 0);
+        let mut ids = Vec::new();
+        let mut records = Vec::new();
+        let mut bytes = 0;
         let format = self.cx.config.format;
         let queued = std::iter::from_fn(|| self.queue.try_recv().ok());
         for id in std::iter::once(first).chain(queued) {
@@ -67,62 +78,56 @@ impl PartitionWriter {
             bytes += record.value.as_ref().map_or(0, Vec::len);
             ids.push(id);
             records.push(record);
-            if bytes >= self.cx.writer.batch_bytes() {
+            if bytes >= self.cx.input_writer.batch_bytes() {
                 break;
             }
         }
         (ids, records)
     }
 
-    /// `node` is the leader of the partition, if the input goes to a broker.
+    /// Sends a batch, and records the operation. `leader` is `None` unless the input goes to a broker.
     async fn send(
         &self,
         process: &mut ClientProcess,
-        node: Option<NodeIndex>,
+        leader: Option<NodeIndex>,
         ids: &[i64],
         records: Vec<Record>,
     ) -> Outcome {
-        let (cx, partition) = (&self.cx, self.partition);
-        let value = |base: Option<i64>| {
-            let mops = ids.iter().zip(0..).map(|(id, delta)| SendMop {
-                key: self.topic.key(partition),
-                offset: base.map(|base| base.saturating_add(delta)),
-                value: *id,
-            });
-            Value::Send(mops.collect())
-        };
-        let op = process.invoke_with("send", value(None), |op| {
-            op.node = node.map(|node| cx.node_name(node));
-            op.acks = node.map(|_| -1);
+        let invocation = self.topic.send_value(self.partition, ids, None);
+        let op = process.invoke_with("send", invocation, |op| {
+            if let Some(leader) = leader {
+                op.node = Some(self.cx.node_name(leader));
+                op.acks = Some(ACKS_ALL);
+            }
         });
         let batch = Batch {
-            cx,
+            cx: &self.cx,
             topic: &self.topic,
-            partition,
-            broker: node,
+            partition: self.partition,
+            broker: leader,
             records,
         };
-        match cx.writer.send(batch).await {
+        match self.cx.input_writer.send(batch).await {
             Ok(offset) => {
-                let base = offset.unwrap_or_else(|| self.accept(ids));
-                op.ok(value(Some(base)));
-                let end = base.saturating_add_unsigned(ids.len() as u64);
-                self.ledger
-                    .borrow_mut()
-                    .ends
-                    .insert(self.topic.key(partition), end);
+                let base_offset = offset.unwrap_or_else(|| self.assign_offsets(ids));
+                op.ok(self
+                    .topic
+                    .send_value(self.partition, ids, Some(base_offset)));
+                let end = base_offset.saturating_add_unsigned(ids.len() as u64);
+                let key = self.topic.key(self.partition);
+                self.ledger.borrow_mut().ends.insert(key, end);
                 Outcome::Ok
             }
-            Err((outcome, error)) => {
-                self.ledger.borrow_mut().last_error = Some(error.clone());
-                op.complete(outcome, |op| op.error = Some(error));
+            Err(SendError { outcome, message }) => {
+                self.ledger.borrow_mut().last_error = Some(message.clone());
+                op.complete(outcome, |op| op.error = Some(message));
                 outcome
             }
         }
     }
 
-    /// Notes inputs that have no offset, and returns how many of this partition preceded them.
-    fn accept(&self, ids: &[i64]) -> i64 {
+    /// Numbers accepted inputs that have no offset, as a partition would. Returns the first number.
+    fn assign_offsets(&self, ids: &[i64]) -> i64 {
         let mut ledger = self.ledger.borrow_mut();
         let accepted = ledger.accepted.entry(self.partition).or_default();
         let earlier = i64::try_from(accepted.len()).unwrap_or(i64::MAX);
@@ -131,6 +136,7 @@ impl PartitionWriter {
     }
 }
 
+/// Returns the hash by which a record is recognized when it is read back.
 pub fn fingerprint(record: &Record) -> u64 {
     let mut hasher = DefaultHasher::new();
     record.hash(&mut hasher);

@@ -2,23 +2,24 @@
 
 use std::rc::Rc;
 
-use plimsoll_checkers::history::Outcome;
 use plimsoll_checkers::history::pipeline::InputDescription;
 use plimsoll_engine::tasks::LocalFuture;
+use plimsoll_kafka_client::messages::outcome::SendError;
 use tokio::time::{sleep, timeout};
 
-use super::{
-    BATCH_BYTES, Batch, InputChoice, InputProperties, PipelineInput, REQUEST_TIMEOUT, SendError,
-};
-use crate::pipeline::pacing::SLOW_INTERVAL;
+use super::{BATCH_BYTES, Batch, InputChoice, InputProperties, PipelineInput};
+use crate::pipeline::pacing::{REQUEST_TIMEOUT, SLOW_INTERVAL};
 use crate::pipeline::shell;
 
 const OPTION: &str = "--input-command";
 
-struct CommandInput(String);
+struct CommandInput {
+    script: String,
+}
 
 pub(super) fn select(choice: &InputChoice) -> Option<Rc<dyn PipelineInput>> {
-    Some(Rc::new(CommandInput(choice.command.clone()?)))
+    let script = choice.command.clone()?;
+    Some(Rc::new(CommandInput { script }))
 }
 
 impl PipelineInput for CommandInput {
@@ -42,16 +43,11 @@ impl PipelineInput for CommandInput {
                 lines.extend(record.value.unwrap_or_default());
                 lines.push(b'\n');
             }
-            let bootstrap = &batch.cx.config.bootstrap;
-            let written = async {
-                let exited = shell::run_with_input(OPTION, &self.0, bootstrap, &lines);
-                timeout(REQUEST_TIMEOUT, exited).await??.output(OPTION)
-            };
-            // A command that fails may have written some of its lines.
-            let result = written
-                .await
-                .map_err(|error| (Outcome::Info, format!("{error:#}")));
-            result.map(|_| None)
+            match self.write(&lines, &batch.cx.config.bootstrap).await {
+                Ok(()) => Ok(None),
+                // A command that fails may have written some of its lines.
+                Err(error) => Err(SendError::indeterminate(format!("{error:#}"))),
+            }
         })
     }
 
@@ -62,5 +58,15 @@ impl PipelineInput for CommandInput {
     /// Each batch costs a process, so inputs gather before the next one.
     fn pause(&self) -> LocalFuture<'_, ()> {
         Box::pin(sleep(SLOW_INTERVAL))
+    }
+}
+
+impl CommandInput {
+    /// Runs the command with `lines` as its input, and fails unless it exits with 0 in time.
+    async fn write(&self, lines: &[u8], bootstrap: &str) -> anyhow::Result<()> {
+        let command = shell::run_with_input(OPTION, &self.script, bootstrap, lines);
+        let exited = timeout(REQUEST_TIMEOUT, command).await??;
+        exited.output(OPTION)?;
+        Ok(())
     }
 }

@@ -6,27 +6,30 @@ use std::rc::Rc;
 use anyhow::{Context, Result, ensure};
 use bytes::Bytes;
 use hyper::header::{CONTENT_TYPE, HOST};
-use plimsoll_checkers::history::Outcome;
 use plimsoll_checkers::history::pipeline::InputDescription;
 use plimsoll_engine::net::http::HttpConnection;
 use plimsoll_engine::system::Instance;
 use plimsoll_engine::tasks::LocalFuture;
+use plimsoll_kafka_client::messages::outcome::SendError;
 use tokio::net::TcpSocket;
 use tokio::time::timeout;
 use url::{Position, Url};
 
-use super::{Batch, InputChoice, InputProperties, PipelineInput, REQUEST_TIMEOUT, SendError};
+use super::{Batch, InputChoice, InputProperties, PipelineInput};
 use crate::pipeline::Record;
+use crate::pipeline::pacing::REQUEST_TIMEOUT;
 
-/// A URL on the loopback interface of each instance.
-struct HttpInput(Url);
+struct HttpInput {
+    /// A URL on the loopback interface of each instance.
+    url: Url,
+}
 
 pub(super) fn select(choice: &InputChoice) -> Option<Rc<dyn PipelineInput>> {
     let is_local = |url: &Url| {
         url.scheme() == "http" && matches!(url.host_str(), Some("localhost" | "127.0.0.1"))
     };
     let url = Url::parse(&choice.target).ok().filter(is_local)?;
-    Some(Rc::new(HttpInput(url)))
+    Some(Rc::new(HttpInput { url }))
 }
 
 impl PipelineInput for HttpInput {
@@ -43,11 +46,11 @@ impl PipelineInput for HttpInput {
         Box::pin(async move {
             let instance = batch.instance()?;
             for record in batch.records {
-                let posted = timeout(REQUEST_TIMEOUT, self.post(instance, record)).await;
+                let post = async { timeout(REQUEST_TIMEOUT, self.post(instance, record)).await? };
                 // Even an error status does not show that the request had no effect.
-                posted
-                    .unwrap_or_else(|elapsed| Err(elapsed.into()))
-                    .map_err(|error| (Outcome::Info, format!("{error:#}")))?;
+                post.await.map_err(|error: anyhow::Error| {
+                    SendError::indeterminate(format!("{error:#}"))
+                })?;
             }
             Ok(None)
         })
@@ -62,7 +65,7 @@ impl HttpInput {
             None => TcpSocket::new_v4()?,
         };
         let port = self
-            .0
+            .url
             .port_or_known_default()
             .context("the URL has no port")?;
         let stream = socket.connect((Ipv4Addr::LOCALHOST, port).into()).await?;
@@ -72,8 +75,8 @@ impl HttpInput {
             Ok(_) => "application/json",
             Err(_) => "application/octet-stream",
         };
-        let request = hyper::Request::post(&self.0[Position::BeforePath..Position::AfterQuery])
-            .header(HOST, &self.0[Position::BeforeHost..Position::AfterPort])
+        let request = hyper::Request::post(&self.url[Position::BeforePath..Position::AfterQuery])
+            .header(HOST, &self.url[Position::BeforeHost..Position::AfterPort])
             .header(CONTENT_TYPE, content_type)
             .body(Bytes::from(body))?;
         let status = connection.send(request).await?.status();

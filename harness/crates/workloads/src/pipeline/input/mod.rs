@@ -7,18 +7,17 @@ mod topic;
 use std::rc::Rc;
 use std::time::Duration;
 
-use plimsoll_checkers::history::Outcome;
 use plimsoll_checkers::history::pipeline::InputDescription;
 use plimsoll_engine::session::NodeIndex;
 use plimsoll_engine::system::Instance;
 use plimsoll_engine::tasks::LocalFuture;
+use plimsoll_kafka_client::messages::outcome::SendError;
 
 use super::topic::Topic;
 use super::visibility::{IdExtractor, PartitionLog};
 use super::{PipelineContext, Record};
 
-/// How long the sender of an input waits for a response.
-pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
+/// The pause after a batch has failed, and between two checks of whether the next one can be sent.
 pub(super) const BACKOFF: Duration = Duration::from_millis(100);
 /// Well below the default `max.message.bytes`.
 const BATCH_BYTES: usize = 64 << 10;
@@ -32,14 +31,11 @@ const KINDS: &[(Selector, Option<&str>)] = &[
     (http::select, Some("http://localhost:8080/orders")),
 ];
 
-/// Why a batch was not accepted. The outcome is `Fail` only if it certainly had no effect.
-pub(super) type SendError = (Outcome, String);
-
 /// A way to hand inputs to the subject. Each partition of the run's topics has one batch in flight.
 pub(super) trait PipelineInput {
     fn properties(&self) -> InputProperties;
 
-    /// Sends a batch once, within [`REQUEST_TIMEOUT`]. Returns its first offset, if it has one.
+    /// Sends a batch once, within [`REQUEST_TIMEOUT`](super::REQUEST_TIMEOUT). Returns its first offset, if it has one.
     fn send<'a>(&'a self, batch: Batch<'a>) -> LocalFuture<'a, Result<Option<i64>, SendError>>;
 
     /// Returns the size at which a batch is closed. By default it has one record.
@@ -52,12 +48,12 @@ pub(super) trait PipelineInput {
         Box::pin(async {})
     }
 
-    /// Waits for the broker that takes the next batch of a partition, if a broker does.
+    /// Waits until a partition has a leader, and returns it. Returns `None` if inputs do not go to brokers.
     fn broker<'a>(&'a self, _: &'a Topic, _partition: i32) -> LocalFuture<'a, Option<NodeIndex>> {
         Box::pin(async { None })
     }
 
-    /// Reads the inputs back. Without that, the accepted ones count as stored.
+    /// Reads the inputs back. Returns `None` if that is impossible. The accepted ones then count as stored.
     fn read<'a>(
         &'a self,
         _: &'a PipelineContext,
@@ -76,7 +72,7 @@ pub struct InputProperties {
     pub keeps_order: bool,
     /// Whether it reaches instances that are containers.
     pub reaches_containers: bool,
-    /// How messages name the inputs, unless by their offsets.
+    /// How messages name the inputs. `None` if they are records, which have offsets.
     pub description: Option<InputDescription>,
 }
 
@@ -101,7 +97,7 @@ impl<'a> Batch<'a> {
         );
         let turn = self.partition.unsigned_abs() as usize;
         let instance = running.into_iter().cycle().nth(turn);
-        instance.ok_or_else(|| (Outcome::Fail, "no instance is running".to_owned()))
+        instance.ok_or_else(|| SendError::not_sent("no instance is running"))
     }
 }
 

@@ -1,21 +1,15 @@
 //! Produces inputs to the run's topics, with `acks=all` and no retries.
 
-use plimsoll_checkers::history::Outcome;
 use plimsoll_engine::session::NodeIndex;
 use plimsoll_engine::tasks::LocalFuture;
-use plimsoll_kafka_client::messages::records::ProduceBatch;
-use plimsoll_kafka_client::messages::{Request, outcome};
+use plimsoll_kafka_client::messages::outcome::SendError;
 use tokio::time::sleep;
 
-use super::{
-    BACKOFF, BATCH_BYTES, Batch, InputProperties, PipelineInput, REQUEST_TIMEOUT, SendError,
-};
+use super::{BACKOFF, BATCH_BYTES, Batch, InputProperties, PipelineInput};
 use crate::pipeline::PipelineContext;
 use crate::pipeline::topic::Topic;
 use crate::pipeline::topic_reader::read_topic;
 use crate::pipeline::visibility::{IdExtractor, PartitionLog};
-
-const REPLICATION_TIMEOUT_MS: i32 = 2000;
 
 pub(super) struct TopicInput;
 
@@ -31,15 +25,15 @@ impl PipelineInput for TopicInput {
 
     fn send<'a>(&'a self, batch: Batch<'a>) -> LocalFuture<'a, Result<Option<i64>, SendError>> {
         Box::pin(async move {
-            let no_leader = || (Outcome::Fail, "the partition has no leader".to_owned());
-            let leader = batch.broker.ok_or_else(no_leader)?;
-            let request = Request::ProduceBatch(ProduceBatch {
-                partition: batch.partition,
-                records: batch.records,
-                compression: batch.cx.config.format.compression,
-                timeout_ms: REPLICATION_TIMEOUT_MS,
-            });
-            outcome::base_offset(batch.topic.call(leader, request, REQUEST_TIMEOUT).await).map(Some)
+            let Some(leader) = batch.broker else {
+                return Err(SendError::not_sent("the partition has no leader"));
+            };
+            let compression = batch.cx.config.format.compression;
+            let offset = batch
+                .topic
+                .produce(leader, batch.partition, batch.records, compression)
+                .await?;
+            Ok(Some(offset))
         })
     }
 

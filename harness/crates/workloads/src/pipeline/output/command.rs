@@ -11,10 +11,13 @@ use crate::pipeline::{PipelineContext, shell};
 
 const OPTION: &str = "--output-command";
 
-struct CommandOutput(String);
+struct CommandOutput {
+    script: String,
+}
 
 pub(super) fn select(choice: &OutputChoice) -> Option<Rc<dyn PipelineOutput>> {
-    Some(Rc::new(CommandOutput(choice.command.clone()?)))
+    let script = choice.command.clone()?;
+    Some(Rc::new(CommandOutput { script }))
 }
 
 impl PipelineOutput for CommandOutput {
@@ -29,7 +32,7 @@ impl PipelineOutput for CommandOutput {
 
     fn read<'a>(&'a self, cx: &'a PipelineContext) -> LocalFuture<'a, Result<Vec<PartitionLog>>> {
         Box::pin(async {
-            let exited = shell::run(OPTION, &self.0, &cx.config.bootstrap).await?;
+            let exited = shell::run(OPTION, &self.script, &cx.config.bootstrap).await?;
             Ok(vec![lines::read(cx, &exited.output(OPTION)?)])
         })
     }

@@ -4,7 +4,7 @@ use plimsoll_checkers::clients::SINK;
 use plimsoll_report::secret::hide_known;
 
 use crate::pipeline::shell::MAX_QUOTED_CHARS;
-use crate::pipeline::visibility::{PartitionLog, outputs};
+use crate::pipeline::visibility::{PartitionLog, at_offset, outputs};
 use crate::pipeline::{PipelineContext, Record};
 
 /// Returns `text` as one partition, whose offsets count the lines that are not blank.
@@ -22,23 +22,25 @@ fn parse(
     let mut log = PartitionLog::default();
     let summary = &mut log.summary;
     summary.key = SINK.to_owned();
-    for (number, line) in (0..).zip(text.lines().filter(|line| !line.trim().is_empty())) {
-        let pairs = Vec::from_iter(ids(line).into_iter().map(|id| (number, id)));
-        if let Some((_, id)) = pairs.first() {
+    let lines = text.lines().filter(|line| !line.trim().is_empty());
+    for (offset, line) in (0..).zip(lines) {
+        let line_ids = ids(line);
+        if let Some(first_id) = line_ids.first() {
             let record = Record {
-                key: key(*id).map(String::into_bytes),
+                key: key(*first_id).map(String::into_bytes),
                 value: Some(line.into()),
                 ..Record::default()
             };
-            log.contents.extend(outputs(&pairs, &record));
-            log.visible.extend(pairs);
+            log.contents.extend(outputs(&line_ids, &record));
+            log.visible.extend(at_offset(offset, line_ids));
         } else {
             summary.unrecognized += 1;
             let quoted = || hide_known(line).chars().take(MAX_QUOTED_CHARS).collect();
             summary.sample.get_or_insert_with(quoted);
         }
-        (summary.hw, summary.lso) = (number + 1, number + 1);
+        summary.hw = offset + 1;
     }
+    summary.lso = summary.hw;
     log
 }
 

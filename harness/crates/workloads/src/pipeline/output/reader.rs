@@ -4,7 +4,7 @@ use std::cell::Cell;
 use std::rc::Rc;
 use std::time::Duration;
 
-use anyhow::{Result, bail};
+use anyhow::{Result, bail, ensure};
 use plimsoll_engine::session::Phase;
 use tokio::time::{Instant, sleep};
 
@@ -19,6 +19,7 @@ const HEADING_LINES: u64 = 10;
 pub(in crate::pipeline) struct OutputReader {
     pub properties: OutputProperties,
     output: Rc<dyn PipelineOutput>,
+    /// When the output was first read during the setup.
     first_read: Cell<Option<Instant>>,
     /// The highest id that has been sent.
     highest_id: Cell<i64>,
@@ -54,19 +55,20 @@ impl OutputReader {
     /// Counts the results, if there is an output. The first call must precede all input.
     pub async fn count(&self, cx: &PipelineContext) -> Result<Option<u64>> {
         if self.properties.is_in_cluster {
-            return Ok(cx.output.is_some().then(|| cx.output_count()));
+            let has_topic = cx.output.is_some();
+            return Ok(has_topic.then(|| cx.output_count()));
         }
         let logs = match cx.tasks.phase() {
-            Phase::Setup => self.probe(cx).await?,
+            Phase::Setup => self.read_during_setup(cx).await?,
             _ => self.read(cx).await?,
         };
         Ok(Some(logs.iter().map(|log| log.contents.len() as u64).sum()))
     }
 
-    /// Reads the output during setup, and fails if it has results from an earlier run.
-    async fn probe(&self, cx: &PipelineContext) -> Result<Vec<PartitionLog>> {
-        let earlier = self.first_read.get();
-        let start = earlier.unwrap_or_else(Instant::now);
+    /// Reads the output once, and fails if it has results from an earlier run or no recognizable ids.
+    async fn read_during_setup(&self, cx: &PipelineContext) -> Result<Vec<PartitionLog>> {
+        let is_first_read = self.first_read.get().is_none();
+        let start = self.first_read.get().unwrap_or_else(Instant::now);
         self.first_read.set(Some(start));
         let logs = match self.output.read(cx).await {
             Ok(logs) => logs,
@@ -74,27 +76,35 @@ impl OutputReader {
             Err(_) if may_retry(cx, start) => Vec::new(),
             Err(error) => bail!("{error:#}; {}", cx.log_tail()),
         };
-        let ids = logs.iter().flat_map(|log| &log.visible).map(|(_, id)| *id);
-        let unrecognized = logs
-            .iter()
-            .filter(|log| log.summary.unrecognized > HEADING_LINES)
-            .find_map(|log| log.summary.sample.as_ref());
         let option = self.properties.option;
-        match (ids.max(), unrecognized) {
-            (Some(_), _) if earlier.is_none() => bail!(
+        let ids = logs.iter().flat_map(|log| &log.visible).map(|(_, id)| *id);
+        if let Some(highest_id) = ids.max() {
+            ensure!(
+                !is_first_read,
                 "{option} returned ids before any input was sent; empty the sink with --setup-command, because old ids would hide losses"
-            ),
+            );
             // The first read proves nothing if it failed.
-            (Some(id), _) if id > self.highest_id.get() => bail!(
+            ensure!(
+                highest_id <= self.highest_id.get(),
                 "{option} returned ids that have not been sent; empty the sink, because old ids would hide losses, or check --output-id"
-            ),
-            (None, Some(sample)) if self.properties.holds_lines => bail!(
+            );
+        } else if self.properties.holds_lines
+            && let Some(sample) = unrecognized_line(&logs)
+        {
+            bail!(
                 "{option} returns no recognizable ids; one line is {sample:?}; --output-id does not select an id in it; {}",
                 cx.log_tail()
-            ),
-            _ => Ok(logs),
+            );
         }
+        Ok(logs)
     }
+}
+
+/// Returns one of the lines without an id, if there are too many of them to be headings.
+fn unrecognized_line(logs: &[PartitionLog]) -> Option<&str> {
+    logs.iter()
+        .filter(|log| log.summary.unrecognized > HEADING_LINES)
+        .find_map(|log| log.summary.sample.as_deref())
 }
 
 /// Retries end before the pipeline's own limit, whose error would not mention the output.
