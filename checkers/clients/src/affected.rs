@@ -5,22 +5,25 @@ use plimsoll_checkers_core::finding::Anomaly;
 /// What is wrong with some inputs, which are given by their ids.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Affected {
+    /// They have no output.
     Lost(Vec<i64>),
+    /// They have too many outputs.
     Duplicated(Vec<i64>),
-    /// The output of `id` follows that of the later input `by`.
-    Overtaken {
-        id: i64,
-        by: i64,
-    },
+    /// The output of the input `id` comes after that of the later input `by`.
+    Overtaken { id: i64, by: i64 },
+    /// Their outputs differ from those of the control runs.
     Wrong(Vec<i64>),
     /// Their outputs have a total that is too far ahead.
     CountedTwice(Vec<i64>),
+    /// Their outputs were repeated with another idempotency key.
     NewIdempotencyKey(Vec<i64>),
+    /// They waited for an application that made no progress.
     Stalled(Vec<i64>),
     /// The application exits at this input.
     CrashLoop(i64),
-    /// The outputs were compared by their contents.
+    /// The inputs are unknown, because the outputs have no ids.
     Anonymous,
+    /// The violation is not about particular inputs.
     Other,
 }
 

@@ -3,9 +3,9 @@
 //! Each check decides which events disturb the behavior that it is about. They share the rule for
 //! whom a disturbance affects, and for how long.
 
-use std::ops::RangeInclusive;
-
 use plimsoll_checkers_core::timeline::FaultWindow;
+
+use crate::time::Period;
 
 /// The least time that clients get to recover from a disturbance, in nanoseconds.
 pub(crate) const RECOVERY_NS: u64 = 10_000_000_000;
@@ -62,7 +62,7 @@ impl Disturbance {
     }
 
     /// Returns whether it can have effects at some time in `period_ns`.
-    pub fn overlaps(&self, period_ns: &RangeInclusive<u64>) -> bool {
+    pub fn overlaps(&self, period_ns: &Period) -> bool {
         self.from_ns <= *period_ns.end() && *period_ns.start() <= self.recovered_ns()
     }
 
@@ -73,8 +73,10 @@ impl Disturbance {
 
     /// Returns whether it affects `instance`.
     pub fn affects(&self, instance: &str) -> bool {
-        let instances = self.instances.as_ref();
-        instances.is_none_or(|instances| instances.iter().any(|name| name == instance))
+        match &self.instances {
+            Some(instances) => instances.iter().any(|name| name == instance),
+            None => true,
+        }
     }
 }
 

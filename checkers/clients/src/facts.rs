@@ -6,22 +6,24 @@ use plimsoll_checkers_core::finding::{Anomaly, Decision, Finding, Permitted};
 use plimsoll_checkers_core::guarantees::Scope;
 use plimsoll_checkers_core::history::events::topic_of;
 use plimsoll_checkers_core::history::pipeline::{
-    CommittedOffsets, Consuming, Drain, EndOffsets, FEEDER, FINAL_READER, GroupState,
-    PartitionRead, PipelineInfo,
+    CommittedOffsets, Consuming, ControlRuns, Drain, EndOffsets, FEEDER, FINAL_READER, GroupState,
+    InputDescription, PartitionRead, PipelineInfo,
 };
 use plimsoll_checkers_core::history::request_log::Request;
 use plimsoll_checkers_core::history::{
-    FaultAction, Header, History, HistoryError, Op, OpType, Outcome,
+    Cleanup, FaultAction, Header, History, HistoryError, Op, OpType, Operation, Outcome, record_key,
 };
 use plimsoll_checkers_core::timeline::{FaultWindow, Timeline};
 
 use super::Expected;
 use crate::Observed;
+use crate::events::{at, member};
+use crate::time::SECOND_NS;
 
 /// An operation that takes this long has exceeded the timeouts that the workloads set.
-const BLOCKED_NS: u64 = 30_000_000_000;
+const BLOCKED_NS: u64 = 30 * SECOND_NS;
 /// The count that a verdict has if a call to a client library never returned.
-pub const BLOCKED_COUNT: &str = "blocked_count";
+pub(crate) const BLOCKED_COUNT: &str = "blocked_count";
 
 /// The partition name under which the lines of a text output are recorded. Offsets are line
 /// numbers.
@@ -29,7 +31,7 @@ pub const SINK: &str = "sink";
 
 /// What the harness itself wrote, observed and read back.
 #[derive(Debug)]
-pub struct Facts<'h> {
+pub(crate) struct Facts<'h> {
     /// The whole history.
     pub history: &'h History,
     /// The history's header.
@@ -63,7 +65,7 @@ pub struct Facts<'h> {
 
 /// A record that was sent to the input topic.
 #[derive(Debug, Clone, Copy)]
-pub struct Input<'h> {
+pub(crate) struct Input<'h> {
     /// The id, which is unique across partitions.
     pub id: i64,
     /// The partition, such as `input-0`.
@@ -80,7 +82,7 @@ pub struct Input<'h> {
 
 /// The `read_committed` contents of a topic at the end of the run.
 #[derive(Debug, Clone, Default)]
-pub struct FinalRead<'h> {
+pub(crate) struct FinalRead<'h> {
     /// Whether every partition was read to its end.
     pub complete: bool,
     /// The records of each nonempty partition, in offset order.
@@ -91,7 +93,7 @@ pub struct FinalRead<'h> {
 
 /// A record of a [`FinalRead`].
 #[derive(Debug, Clone, Copy)]
-pub struct StoredRecord<'h> {
+pub(crate) struct StoredRecord<'h> {
     /// The offset.
     pub offset: i64,
     /// The id in the record.
@@ -109,7 +111,9 @@ impl<'h> Facts<'h> {
         let missing = || HistoryError::new(1, "the header has no valid `pipeline` field");
         let header = history.header().ok_or_else(missing)?;
         let info = header.pipeline.clone().ok_or_else(missing)?;
-        let [input_log, output_log] = final_reads(history, header, &info)?;
+        let is_input = |partition: &str| info.is_input(partition);
+        let input_log = FinalRead::new(history, header, is_input)?;
+        let output_log = FinalRead::new(history, header, |partition| !is_input(partition))?;
         let drain = Observed::<Drain>::all(history)?.pop();
         let consuming = Observed::<Consuming>::all(history)?;
         let mut facts = Self {
@@ -151,34 +155,87 @@ impl<'h> Facts<'h> {
             .any(|instance| instance == name)
     }
 
-    /// Returns whether the subject fetches its inputs from topics.
-    pub(super) fn is_consumed(&self) -> bool {
-        self.header
-            .app
-            .as_ref()
-            .is_none_or(|app| app.input.is_none())
+    /// Returns whether the subject fetches its inputs from topics, and does not get them in another way.
+    pub fn is_consumed(&self) -> bool {
+        self.input_description().is_none()
+    }
+
+    /// Describes the inputs of an application that does not fetch them from topics.
+    pub fn input_description(&self) -> Option<&'h InputDescription> {
+        self.header.app.as_ref()?.input.as_ref()
+    }
+
+    /// Returns what the application's runs without faults showed.
+    pub fn control_runs(&self) -> Option<&ControlRuns> {
+        self.expected.control_runs.as_ref()
+    }
+
+    /// Returns the verified faults, in order of their start.
+    pub fn faults(&self) -> std::slice::Iter<'_, FaultWindow> {
+        self.timeline.faults.iter()
+    }
+
+    /// Returns the retention and compaction settings of `partition`, if the run declared any.
+    pub fn cleanup(&self, partition: &str) -> Option<Cleanup> {
+        self.header.topics.get(partition)?.cleanup
+    }
+
+    pub fn is_compacted(&self, partition: &str) -> bool {
+        self.cleanup(partition)
+            .is_some_and(|cleanup| cleanup.compacted_keys.is_some())
+    }
+
+    /// Returns whether retention or compaction may have removed records before `read`.
+    pub fn may_have_removed_records(&self, read: &PartitionRead) -> bool {
+        read.log_start > 0 || self.is_compacted(&read.key)
+    }
+
+    /// Returns the coordinator's last description of the group before the event `op`.
+    pub fn group_state_before(&self, op: &Op) -> Option<&Observed<'h, GroupState>> {
+        self.group_states
+            .iter()
+            .rfind(|state| state.op.index < op.index)
+    }
+
+    /// Returns whether the coordinator ever reported a member of the group.
+    pub fn has_members(&self) -> bool {
+        self.group_states
+            .iter()
+            .any(|state| !state.members.is_empty())
+    }
+
+    /// Returns the event that ended the wait for the subject.
+    pub fn drain_event(&self) -> Option<&'h Op> {
+        self.drain.as_ref().map(|drain| drain.op)
+    }
+
+    /// Returns the end of the wait for the subject, if it did not finish its input.
+    pub fn failed_drain(&self) -> Option<&Observed<'h, Drain>> {
+        self.drain.as_ref().filter(|drain| !drain.drained)
     }
 
     /// Returns the `acks` of `request`, if it is a send to the output topic.
-    pub(super) fn output_acks(&self, request: &Request) -> Option<i16> {
+    pub fn output_acks(&self, request: &Request) -> Option<i16> {
         if self.info.output.as_deref() != Some(topic_of(request.produced()?)) {
             return None;
         }
         request.fields.acks
     }
 
-    pub(super) fn hits_instance(&self, fault: &FaultWindow) -> bool {
+    pub fn hits_instance(&self, fault: &FaultWindow) -> bool {
         fault.targets.iter().any(|name| self.is_instance(name))
     }
 
-    pub(super) fn hits_dependency(&self, fault: &FaultWindow) -> bool {
-        let mut dependencies = self.header.app.iter().flat_map(|app| &app.dependencies);
+    pub fn hits_dependency(&self, fault: &FaultWindow) -> bool {
+        let Some(app) = &self.header.app else {
+            return false;
+        };
         let links = &fault.injection.impaired;
-        dependencies.any(|name| links.iter().any(|(_, to)| to == name))
+        links.iter().any(|(_, to)| app.dependencies.contains(to))
     }
 
     /// Returns whether `fault` started the spare instance.
-    pub(super) fn adds_instance(&self, fault: &FaultWindow) -> bool {
+    pub fn adds_instance(&self, fault: &FaultWindow) -> bool {
         fault.description.does(FaultAction::AddInstance)
     }
 
@@ -187,8 +244,19 @@ impl<'h> Facts<'h> {
         self.input_index(id).map(|index| &self.inputs[index])
     }
 
+    /// Iterates over the inputs without the probes that were sent until the subject started to consume.
+    pub fn inputs_after_startup(&self) -> impl Iterator<Item = &Input<'h>> {
+        let first_id = self.first_id.unwrap_or(i64::MIN);
+        self.inputs.iter().filter(move |input| input.id >= first_id)
+    }
+
+    /// Returns the record key of the input `id`, if inputs have keys.
+    pub fn key_of(&self, id: i64) -> Option<i64> {
+        self.info.keys.map(|keys| record_key(id, keys))
+    }
+
     /// Returns the position of `id` in [`Self::inputs`].
-    pub(super) fn input_index(&self, id: i64) -> Option<usize> {
+    pub fn input_index(&self, id: i64) -> Option<usize> {
         // Ids are normally consecutive.
         let guess = usize::try_from(id.checked_sub(self.inputs.first()?.id)?).ok()?;
         match self.inputs.get(guess) {
@@ -198,7 +266,7 @@ impl<'h> Facts<'h> {
     }
 
     /// Returns how often each of [`Self::inputs`] occurs in `read`.
-    pub(super) fn copies_in(&self, read: &FinalRead<'_>) -> Vec<u32> {
+    pub fn copies_in(&self, read: &FinalRead<'_>) -> Vec<u32> {
         let mut copies = vec![0; self.inputs.len()];
         for index in read.ids().filter_map(|id| self.input_index(id)) {
             copies[index] += 1;
@@ -206,15 +274,22 @@ impl<'h> Facts<'h> {
         copies
     }
 
+    /// Returns how often each of [`Self::inputs`] is stored in the input topic.
+    pub fn stored_copies(&self) -> Vec<u32> {
+        self.copies_in(&self.input_log)
+    }
+
     /// Permits `finding` if the brokers were permitted to lose committed records.
-    pub(super) fn permit_if_broker_loss(&self, finding: Finding) -> Finding {
+    pub fn permit_if_broker_loss(&self, finding: Finding) -> Finding {
         match &self.broker_loss {
             Some(decision) => finding.decided(decision.clone()),
             None => finding,
         }
     }
 
-    /// Only the input topic is monitored. It has the same brokers as the output and internal topics.
+    /// Decides whether the brokers were permitted to lose committed records, if they may have lost some.
+    ///
+    /// Only the input topic is monitored, but it has the same brokers as the output and internal topics.
     fn find_broker_loss(&self) -> Option<Decision> {
         const UNOBSERVED: &str = "the brokers may have lost committed records of a topic whose leaders and ISRs were not observed";
 
@@ -223,87 +298,150 @@ impl<'h> Facts<'h> {
         let hits_broker =
             |fault: &FaultWindow| fault.targets.iter().any(|name| !self.is_instance(name));
         let Some(settings) = &guarantees.settings else {
-            return (self.timeline.faults.iter().any(hits_broker))
-                .then(|| Decision::new(Permitted::Yes, reason));
+            let may_have_lost = self.faults().any(hits_broker);
+            return may_have_lost.then(|| Decision::new(Permitted::Yes, reason));
         };
         let cause = self.timeline.explain_any(settings, 0, u64::MAX, true);
         let may_truncate = |fault: &FaultWindow| {
             hits_broker(fault)
                 && (fault.description.can_destroy_data() || settings.allows_unclean_election())
         };
-        match cause.permitted {
-            Permitted::Yes => Some(cause.decision()),
-            _ => (self.timeline.faults.iter().any(may_truncate))
-                .then(|| Decision::new(Permitted::Undecided, UNOBSERVED)),
+        if cause.permitted == Permitted::Yes {
+            Some(cause.decision())
+        } else if self.faults().any(may_truncate) {
+            Some(Decision::new(Permitted::Undecided, UNOBSERVED))
+        } else {
+            None
         }
     }
 
     /// Explains why the absence of a record proves nothing, if that is so.
-    pub(super) fn incomplete_reason(&self) -> Option<String> {
+    pub fn incomplete_reason(&self) -> Option<String> {
         let Some(drain) = &self.drain else {
             return Some("the run ended before the input was processed".to_owned());
         };
         if !drain.drained {
             let reason = drain.reason.as_deref().unwrap_or("no reason was recorded");
-            let blocked = self.blocked_member().unwrap_or_default();
+            let blocked = self
+                .blocked_call()
+                .map_or(String::new(), describe_blocked_call);
             return Some(format!(
                 "the input was not fully processed: {reason}{blocked}"
             ));
         }
-        let output = self.info.output.as_ref().map(|_| &self.output_log);
-        self.input_log.failure().or_else(|| output?.failure())
+        let input_failure = self.input_log.failure();
+        if self.info.output.is_none() {
+            return input_failure;
+        }
+        input_failure.or_else(|| self.output_log.failure())
     }
 
     /// Returns the start of the oldest operation that a member was blocked in at the end of a failed drain.
-    pub(crate) fn blocked_call(&self) -> Option<&'h Op> {
-        let drain = self.drain.as_ref().filter(|drain| !drain.drained)?.op;
-        self.history.operations().find_map(|operation| {
-            let call = operation.invocation;
-            let is_open = operation
-                .completion
-                .is_none_or(|end| end.index > drain.index);
-            let is_blocked = is_open && drain.time.saturating_sub(call.time) >= BLOCKED_NS;
-            (is_blocked && self.is_instance(call.client.as_ref()?)).then_some(call)
-        })
-    }
-
-    /// Describes [`Self::blocked_call`].
-    pub(super) fn blocked_member(&self) -> Option<String> {
-        let call = self.blocked_call()?;
-        Some(format!(
-            ", and {} had been waiting for its client library in one {} since {}",
-            call.client.as_ref()?,
-            call.f,
-            super::seconds(call.time)
-        ))
+    pub fn blocked_call(&self) -> Option<&'h Op> {
+        let drain = self.failed_drain()?.op;
+        let is_blocked = |call: &Operation<'_>| {
+            let is_open = call.completion.is_none_or(|end| end.index > drain.index);
+            is_open && drain.time.saturating_sub(call.invocation.time) >= BLOCKED_NS
+        };
+        self.history
+            .operations()
+            .filter(is_blocked)
+            .map(|call| call.invocation)
+            .find(|invocation| self.is_instance(member(invocation)))
     }
 }
 
-impl FinalRead<'_> {
+/// Returns a clause that continues a sentence.
+fn describe_blocked_call(call: &Op) -> String {
+    format!(
+        ", and {} had been waiting for its client library in one {} since {}",
+        member(call),
+        call.f,
+        at(call)
+    )
+}
+
+impl<'h> FinalRead<'h> {
+    /// Collects the final read of the partitions that `selects` accepts.
+    fn new(
+        history: &'h History,
+        header: &Header,
+        selects: impl Fn(&str) -> bool,
+    ) -> Result<Self, HistoryError> {
+        let mut read = Self::default();
+        let is_final = |op: &&Op| op.kind == OpType::Ok && member(op) == FINAL_READER;
+        for op in history.ops().iter().filter(is_final) {
+            for (partition, records) in op.value.polled().into_iter().flatten() {
+                if selects(partition) {
+                    read.add_poll(partition, records, op);
+                }
+            }
+        }
+        for result in Observed::<PartitionRead>::all(history)? {
+            if selects(&result.key) {
+                read.results.insert(result.key.clone(), result);
+            }
+        }
+        let mut partitions = header.topics.keys().filter(|partition| selects(partition));
+        read.complete = !read.results.is_empty()
+            && read.results.values().all(|result| result.error.is_none())
+            && partitions.all(|partition| read.results.contains_key(partition));
+        Ok(read)
+    }
+
+    fn add_poll(&mut self, partition: &'h str, records: &[(i64, i64)], op: &'h Op) {
+        let stored = self.partitions.entry(partition).or_default();
+        // A read that starts over replaces what it returned before.
+        if let Some(&(first_offset, _)) = records.first() {
+            stored.truncate(stored.partition_point(|record| record.offset < first_offset));
+        }
+        stored.extend(
+            records
+                .iter()
+                .map(|&(offset, id)| StoredRecord { offset, id, op }),
+        );
+    }
+
+    /// Returns the records of `partition`, in offset order.
+    pub fn records(&self, partition: &str) -> &[StoredRecord<'h>] {
+        self.partitions.get(partition).map_or(&[], Vec::as_slice)
+    }
+
+    /// Returns the records of `partition` at or after `offset`.
+    pub fn records_from(&self, partition: &str, offset: i64) -> &[StoredRecord<'h>] {
+        let records = self.records(partition);
+        &records[records.partition_point(|record| record.offset < offset)..]
+    }
+
     /// Returns the ids of all committed records, including those that an open transaction hides.
-    pub(super) fn ids(&self) -> impl Iterator<Item = i64> {
+    pub fn ids(&self) -> impl Iterator<Item = i64> {
         let visible = self.partitions.values().flatten().map(|record| record.id);
         let blocked = self.results.values().flat_map(|result| &result.blocked);
         visible.chain(blocked.map(|&(_, id)| id))
     }
 
     /// Explains why the read is incomplete, if it is.
-    pub(super) fn failure(&self) -> Option<String> {
-        let failed = self.results.values().find_map(|result| {
-            let error = result.error.as_ref()?;
-            Some(format!("the final read of {} failed: {error}", result.key))
-        });
-        failed.or_else(|| (!self.complete).then(|| "the final read did not finish".to_owned()))
+    pub fn failure(&self) -> Option<String> {
+        for result in self.results.values() {
+            if let Some(error) = &result.error {
+                return Some(format!("the final read of {} failed: {error}", result.key));
+            }
+        }
+        if self.complete {
+            return None;
+        }
+        Some("the final read did not finish".to_owned())
     }
 }
 
 fn inputs(history: &History) -> Vec<Input<'_>> {
     let mut inputs = Vec::new();
     let operations = history.operations();
-    for send in operations.filter(|send| send.invocation.client.as_deref() == Some(FEEDER)) {
+    for send in operations.filter(|send| member(send.invocation) == FEEDER) {
         let op = send.completion.unwrap_or(send.invocation);
-        let records = if send.is_ok() { op } else { send.invocation };
-        inputs.extend(records.value.sends().iter().map(|record| Input {
+        // Only an acknowledgment repeats the records, with their offsets.
+        let source = if send.is_ok() { op } else { send.invocation };
+        inputs.extend(source.value.sends().iter().map(|record| Input {
             id: record.value,
             partition: &record.key,
             offset: record.offset,
@@ -314,40 +452,4 @@ fn inputs(history: &History) -> Vec<Input<'_>> {
     }
     inputs.sort_by_key(|input| input.id);
     inputs
-}
-
-/// Returns the final reads of the input and of the output.
-fn final_reads<'h>(
-    history: &'h History,
-    header: &Header,
-    info: &PipelineInfo,
-) -> Result<[FinalRead<'h>; 2], HistoryError> {
-    let mut reads = [FinalRead::default(), FinalRead::default()];
-    let side = |partition: &str| usize::from(!info.is_input(partition));
-    let is_final = |op: &&Op| op.kind == OpType::Ok && op.client.as_deref() == Some(FINAL_READER);
-    for op in history.ops().iter().filter(is_final) {
-        for (key, records) in op.value.polled().into_iter().flatten() {
-            let stored = reads[side(key)].partitions.entry(key).or_default();
-            // A read that starts over replaces what it returned before.
-            if let Some(&(from, _)) = records.first() {
-                stored.truncate(stored.partition_point(|record| record.offset < from));
-            }
-            stored.extend(
-                records
-                    .iter()
-                    .map(|&(offset, id)| StoredRecord { offset, id, op }),
-            );
-        }
-    }
-    for result in Observed::<PartitionRead>::all(history)? {
-        let read = &mut reads[side(&result.key)];
-        read.results.insert(result.key.clone(), result);
-    }
-    for (index, read) in reads.iter_mut().enumerate() {
-        let mut partitions = header.topics.keys().filter(|key| side(key) == index);
-        read.complete = !read.results.is_empty()
-            && read.results.values().all(|result| result.error.is_none())
-            && partitions.all(|key| read.results.contains_key(key));
-    }
-    Ok(reads)
 }

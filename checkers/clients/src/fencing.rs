@@ -1,4 +1,4 @@
-//! Excuses consumers that wait for a leader epoch that does not exist.
+//! Recognizes consumers that wait for a leader epoch that does not exist.
 //!
 //! `FENCED_LEADER_EPOCH` says that the partition has a newer epoch, and a correct client may wait until
 //! its metadata shows it (KIP-320). If a fault made the error up, only a later election ends that wait.
@@ -15,74 +15,78 @@ pub(crate) const FENCED_COUNT: &str = "fenced_count";
 
 /// Leaves a finding about a `stall` undecided if its member may have been waiting for an epoch. The first
 /// event of the finding must be one of that member.
-pub(super) fn excuse(facts: &Facts<'_>, stall: Finding) -> Finding {
-    let mut ops = facts.history.ops().iter();
-    let first = ops.find(|op| stall.ops.first() == Some(&op.index));
+pub(super) fn leave_undecided_if_fenced(facts: &Facts<'_>, stall: Finding) -> Finding {
+    let first = facts
+        .history
+        .ops()
+        .iter()
+        .find(|op| stall.ops.first() == Some(&op.index));
     let member = first.and_then(|op| op.client.as_deref());
-    match reason(facts, member, stall.affected_key(), stall.time_ns) {
+    let is_waiting = |partition: &&str| is_fenced(facts, member, partition, stall.time_ns);
+    let fenced = match stall.affected_key() {
+        Some(partition) => Some(partition).filter(is_waiting),
+        None => input_partitions(facts).find(is_waiting),
+    };
+    match fenced.map(reason) {
         Some(reason) => stall.decided(Decision::new(Permitted::Undecided, reason)),
         None => stall,
     }
 }
 
-/// Explains a run that gave up on its consumers, if they may have been waiting for an epoch.
-pub(super) fn explain_timeout(facts: &Facts<'_>) -> Option<String> {
+/// Says why a run gave up on its consumers, if they may have been waiting for an epoch.
+pub(super) fn timeout_reason(facts: &Facts<'_>) -> Option<String> {
     let mut ends = facts.history.observations::<ScenarioIncomplete>();
-    let is_undrained = facts.drain.is_some() && !facts.drained;
     let have_consumers_stalled = ends.any(|(_, end)| end.stall == Some(Stall::Consumers));
-    if !is_undrained && !have_consumers_stalled {
+    if facts.failed_drain().is_none() && !have_consumers_stalled {
         return None;
     }
-    reason(facts, None, None, u64::MAX)
+    input_partitions(facts)
+        .find(|partition| is_fenced(facts, None, partition, u64::MAX))
+        .map(reason)
 }
 
-/// Says that `member` is fenced from the partition `key` at `now_ns`, if it is. `None` stands for any
-/// member or any input.
-fn reason(
-    facts: &Facts<'_>,
-    member: Option<&str>,
-    key: Option<&str>,
-    now_ns: u64,
-) -> Option<String> {
-    let keys = facts.header.topics.keys().map(String::as_str);
-    let inputs = keys.filter(|topic| key.is_none() && facts.info.is_input(topic));
-    let fenced = inputs
-        .chain(key)
-        .find(|key| is_fenced(facts, member, key, now_ns))?;
-    Some(format!(
-        "a fault returned FENCED_LEADER_EPOCH, and no newer epoch of {fenced} was observed after its heal, so a correct client may still be waiting for one (KIP-320)"
-    ))
+fn input_partitions<'f>(facts: &'f Facts<'_>) -> impl Iterator<Item = &'f str> {
+    let partitions = facts.header.topics.keys().map(String::as_str);
+    partitions.filter(|partition| facts.info.is_input(partition))
 }
 
-fn is_fenced(facts: &Facts<'_>, member: Option<&str>, key: &str, now_ns: u64) -> bool {
-    let faults = facts.timeline.faults.iter();
-    faults
-        .filter(|fault| {
-            fault
-                .rejections
-                .iter()
-                .any(|rejection| fences(rejection, member, key))
-        })
-        // Only the first hit has a time, so the last may be as late as the heal.
-        .any(|fault| fault.from_ns <= now_ns && !has_new_epoch(facts, key, fault.end_ns(), now_ns))
+fn reason(partition: &str) -> String {
+    format!(
+        "a fault returned FENCED_LEADER_EPOCH, and no newer epoch of {partition} was observed after its heal, so a correct client may still be waiting for one (KIP-320)"
+    )
 }
 
-fn fences(rejection: &Rejection, member: Option<&str>, key: &str) -> bool {
-    let clients = rejection.client.as_deref().zip(member);
+/// Returns whether `member` may still be waiting for an epoch of `partition` at `now_ns`. `None` stands
+/// for any member.
+fn is_fenced(facts: &Facts<'_>, member: Option<&str>, partition: &str, now_ns: u64) -> bool {
+    facts.faults().any(|fault| {
+        let mut rejections = fault.rejections.iter();
+        // Only the first rejection has a time, so the last may be as late as the heal.
+        rejections.any(|rejection| fences(rejection, member, partition))
+            && fault.from_ns <= now_ns
+            && !has_new_epoch(facts, partition, fault.end_ns(), now_ns)
+    })
+}
+
+fn fences(rejection: &Rejection, member: Option<&str>, partition: &str) -> bool {
+    let may_be_same_client = match (&rejection.client, member) {
+        (Some(rejected), Some(member)) => rejected == member,
+        _ => true,
+    };
     rejection.error == RejectionError::FencedLeaderEpoch
-        && clients.is_none_or(|(rejected, stalled)| rejected == stalled)
-        && rejection.selects(key)
+        && may_be_same_client
+        && rejection.selects(partition)
 }
 
-fn has_new_epoch(facts: &Facts<'_>, key: &str, since_ns: u64, now_ns: u64) -> bool {
-    let newest = |time_ns| Some(facts.timeline.leaders.of(key)?.at(time_ns)?.epoch);
+fn has_new_epoch(facts: &Facts<'_>, partition: &str, since_ns: u64, now_ns: u64) -> bool {
+    let epoch_at = |time_ns| Some(facts.timeline.leaders.of(partition)?.at(time_ns)?.epoch);
     let has_restarted = |node: &String| {
         let mut starts = facts.history.observations::<NodeStart>();
         starts.any(|(op, start)| start.node == *node && (since_ns..=now_ns).contains(&op.time))
     };
     let nodes = &facts.header.nodes;
-    match newest(since_ns) {
-        Some(epoch) => newest(now_ns) > Some(epoch),
+    match epoch_at(since_ns) {
+        Some(epoch) => epoch_at(now_ns) > Some(epoch),
         // The monitor does not follow this topic, but its leader was one of the nodes.
         None => !nodes.is_empty() && nodes.iter().all(has_restarted),
     }

@@ -4,9 +4,9 @@ use plimsoll_checkers_core::cause::{Component, MissingRecord, OffsetState};
 use plimsoll_checkers_core::finding::{Anomaly, Finding, Permitted};
 use plimsoll_checkers_core::guarantees::{Scope, Settings};
 use plimsoll_checkers_core::history::Outcome;
-use plimsoll_checkers_core::statistics::seconds;
 
 use super::{Facts, Input, PipelineVerdict, offsets_were};
+use crate::events::at;
 
 const EVIDENCE: &str = "The harness wrote and read the input topic itself, without retries.";
 
@@ -20,17 +20,18 @@ pub(super) fn check(facts: &Facts<'_>, verdict: &mut PipelineVerdict) {
         "a record that was sent once is stored more than once",
     );
     let mut lost = Vec::new();
-    for (input, copies) in facts.inputs.iter().zip(facts.copies_in(&facts.input_log)) {
-        match copies {
-            0 if must_be_stored(facts, input) => lost.push(input),
-            0 | 1 => {}
-            _ => verdict.add(duplicate(input, copies)),
+    for (input, copies) in facts.inputs.iter().zip(facts.stored_copies()) {
+        if copies == 0 && must_be_stored(facts, input) {
+            lost.push(input);
+        } else if copies > 1 {
+            verdict.add(duplicate(input, copies));
         }
     }
     // Lost offsets are reused, so ranges follow the order of the sends.
     lost.sort_by_key(|input| input.partition);
-    let is_next = |a: &&Input<'_>, b: &&Input<'_>| {
-        a.partition == b.partition && a.offset.and_then(|at| at.checked_add(1)) == b.offset
+    let is_next = |input: &&Input<'_>, next: &&Input<'_>| {
+        let next_offset = input.offset.and_then(|offset| offset.checked_add(1));
+        input.partition == next.partition && next_offset == next.offset
     };
     for range in lost.chunk_by(is_next) {
         report_loss(facts, range[0], range[range.len() - 1], verdict);
@@ -41,15 +42,8 @@ pub(super) fn check(facts: &Facts<'_>, verdict: &mut PipelineVerdict) {
 pub(super) fn must_be_stored(facts: &Facts<'_>, input: &Input<'_>) -> bool {
     let read = facts.input_log.results.get(input.partition);
     input.outcome == Outcome::Ok
-        && !is_compacted(facts, input.partition)
+        && !facts.is_compacted(input.partition)
         && read.is_some_and(|read| read.error.is_none() && input.offset >= Some(read.log_start))
-}
-
-pub(super) fn is_compacted(facts: &Facts<'_>, partition: &str) -> bool {
-    let topic = facts.header.topics.get(partition);
-    topic
-        .and_then(|topic| topic.cleanup?.compacted_keys)
-        .is_some()
 }
 
 /// Returns whether the settings permit losing an acknowledged input, regardless of `--strict`.
@@ -64,11 +58,13 @@ fn report_loss(
     last: &Input<'_>,
     verdict: &mut PipelineVerdict,
 ) {
-    let [from, to] = [first, last].map(|input| input.offset.unwrap_or_default());
+    // A lost input was acknowledged, so it has an offset.
+    let first_offset = first.offset.unwrap_or_default();
+    let last_offset = last.offset.unwrap_or_default();
     let message = format!(
         "{} acknowledged by {} and then lost by the broker.",
-        offsets_were(first.partition, from, to),
-        seconds(last.op.time)
+        offsets_were(first.partition, first_offset, last_offset),
+        at(last.op)
     );
     let guarantees = &facts.header.guarantees;
     let settings = guarantees
@@ -78,7 +74,7 @@ fn report_loss(
     // The oldest record of a range had the most time to be replicated.
     let cause = facts
         .timeline
-        .explain(&settings, first.partition, &missing(facts, first));
+        .explain(&settings, first.partition, &missing_record(facts, first));
     let component = match cause.permitted {
         Permitted::Yes if settings_permit_loss(facts) => Component::Configuration,
         Permitted::Undecided if settings_permit_loss(facts) => Component::Unknown,
@@ -94,23 +90,26 @@ fn report_loss(
     verdict.add(finding);
 }
 
-fn missing(facts: &Facts<'_>, input: &Input<'_>) -> MissingRecord {
-    let log = facts.input_log.partitions.get(input.partition);
-    let stored = log
-        .and_then(|log| log.get(log.partition_point(|record| Some(record.offset) < input.offset)));
-    let other = stored
-        .and_then(|stored| facts.input(stored.id))
-        .filter(|other| other.outcome == Outcome::Ok);
+fn missing_record(facts: &Facts<'_>, input: &Input<'_>) -> MissingRecord {
+    let later = facts
+        .input_log
+        .records_from(input.partition, input.offset.unwrap_or(i64::MIN));
+    let replacement = later.first().and_then(|record| facts.input(record.id));
+    let offset_state = match replacement {
+        Some(other) if other.outcome == Outcome::Ok => OffsetState::Replaced {
+            time_ns: other.op.time,
+            node: other.op.node.clone(),
+        },
+        _ => OffsetState::Missing,
+    };
+    let waited_for_replicas = input.op.acks != Some(1);
     MissingRecord {
         offset: input.offset,
         sent_ns: input.sent_ns,
         stored_ns: input.op.time,
         node: input.op.node.clone(),
-        committed_ns: (input.op.acks != Some(1)).then_some(input.op.time),
-        offset_state: other.map_or(OffsetState::Missing, |other| OffsetState::Replaced {
-            time_ns: other.op.time,
-            node: other.op.node.clone(),
-        }),
+        committed_ns: waited_for_replicas.then_some(input.op.time),
+        offset_state,
     }
 }
 

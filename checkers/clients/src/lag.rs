@@ -12,8 +12,10 @@ pub fn lag_series(history: &History) -> Vec<(u64, u64)> {
     for op in history.ops() {
         if let Some(observed) = EndOffsets::from_op(op) {
             ends.extend(observed.hw);
-        } else if let Some(commit) = CommittedOffsets::from_op(op) {
-            series.extend(total(&commit.offsets, &ends).map(|lag| (op.time, lag)));
+        } else if let Some(commit) = CommittedOffsets::from_op(op)
+            && let Some(lag) = total(&commit.offsets, &ends)
+        {
+            series.push((op.time, lag));
         }
     }
     series
@@ -24,10 +26,13 @@ pub(super) fn max(history: &History) -> Option<u64> {
     lag_series(history).into_iter().map(|(_, lag)| lag).max()
 }
 
+/// Sums the lag of the partitions that have both a commit and an end offset. Returns `None` if none has.
 fn total(committed: &Offsets, ends: &Offsets) -> Option<u64> {
     let committed = committed.iter().filter(|(_, offset)| **offset >= 0);
     let lags = committed.filter_map(|(partition, offset)| {
-        Some(u64::try_from(ends.get(partition)?.saturating_sub(*offset)).unwrap_or(0))
+        // The end offset was read earlier, so the commit can be past it.
+        let lag = ends.get(partition)?.saturating_sub(*offset).max(0);
+        Some(lag.unsigned_abs())
     });
     lags.reduce(u64::saturating_add)
 }

@@ -11,6 +11,7 @@ mod app;
 mod disturbance;
 mod downtime;
 mod end_to_end;
+mod events;
 mod facts;
 mod fencing;
 mod group;
@@ -23,6 +24,7 @@ mod requests;
 mod stability;
 #[cfg(test)]
 mod test_run;
+mod time;
 mod txn;
 mod verdict;
 
@@ -31,7 +33,6 @@ pub use app::{
     learn_control_runs,
 };
 
-pub(crate) use end_to_end::Expectation;
 pub use facts::SINK;
 pub(crate) use facts::{BLOCKED_COUNT, Facts, FinalRead, Input, StoredRecord};
 pub(crate) use fencing::FENCED_COUNT;
@@ -41,7 +42,7 @@ pub(crate) use verdict::PipelineVerdict;
 
 use plimsoll_checkers_core::coverage::missing_features;
 use plimsoll_checkers_core::history::{History, HistoryError};
-use plimsoll_checkers_core::statistics::seconds;
+
 use plimsoll_checkers_core::verdict::{ModelVerdict, Unit};
 
 /// Checks a history against the workload and settings in its header.
@@ -62,10 +63,10 @@ pub fn check(history: &History) -> Result<ModelVerdict, HistoryError> {
     if let Some(reason) = facts.incomplete_reason() {
         verdict.add_not_tested(reason);
     }
-    if let Some(reason) = fencing::explain_timeout(&facts) {
+    if let Some(reason) = fencing::timeout_reason(&facts) {
         verdict.add_not_tested(reason);
         verdict.counts.insert(FENCED_COUNT, 1);
-    } else if facts.blocked_member().is_some() {
+    } else if facts.blocked_call().is_some() {
         verdict.counts.insert(BLOCKED_COUNT, 1);
     }
     input::check(&facts, &mut verdict);
@@ -92,4 +93,9 @@ fn offsets_were(partition: &str, first: i64, last: i64) -> String {
     } else {
         format!("Offsets {first} to {last} of {partition} were")
     }
+}
+
+/// Iterates over each item together with the next one.
+fn pairs<T>(items: &[T]) -> impl DoubleEndedIterator<Item = (&T, &T)> {
+    items.windows(2).map(|pair| (&pair[0], &pair[1]))
 }

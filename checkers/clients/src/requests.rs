@@ -6,6 +6,7 @@ use plimsoll_checkers_core::history::events::{InstanceExit, InstanceStart, Settl
 use plimsoll_checkers_core::history::request_log::{self, Api, RequestLog};
 use plimsoll_checkers_core::history::{History, HistoryError, Op, Outcome};
 
+use crate::time::{Period, ms_to_ns};
 use crate::{Facts, Input, Observed};
 
 /// The requests with which an application writes outputs and records its progress.
@@ -21,15 +22,27 @@ const WRITES: [Api; 4] = [
 pub(super) struct Process {
     pub instance: String,
     pub start_ns: u64,
-    /// The time and status of its exit, unless the harness stopped it at the end of the run.
-    pub exit: Option<(u64, String)>,
-    /// When it got the SIGTERM that led to that exit.
-    pub shutdown_ns: Option<u64>,
+    /// `None` if it ran until the harness stopped it at the end of the run.
+    pub exit: Option<Exit>,
+}
+
+/// How a process ended.
+#[derive(Debug)]
+pub(super) struct Exit {
+    pub time_ns: u64,
+    pub status: String,
+    /// When the process got the SIGTERM that led to the exit.
+    shutdown_ns: Option<u64>,
 }
 
 impl Process {
     pub fn end_ns(&self) -> u64 {
-        self.exit.as_ref().map_or(u64::MAX, |(time_ns, _)| *time_ns)
+        self.exit.as_ref().map_or(u64::MAX, |exit| exit.time_ns)
+    }
+
+    /// Returns when it got the SIGTERM that led to its exit.
+    pub fn shutdown_ns(&self) -> Option<u64> {
+        self.exit.as_ref()?.shutdown_ns
     }
 }
 
@@ -38,6 +51,13 @@ impl Process {
 pub(super) struct Request {
     pub process: usize,
     pub logged: request_log::Request,
+}
+
+impl Request {
+    /// Returns whether it was in flight at some time in `period`.
+    pub fn overlaps(&self, period: &Period) -> bool {
+        self.sent_ns <= *period.end() && *period.start() <= self.ended_ns
+    }
 }
 
 impl std::ops::Deref for Request {
@@ -51,6 +71,7 @@ impl std::ops::Deref for Request {
 /// A commit that may have taken effect.
 #[derive(Debug)]
 struct Commit {
+    /// An index into [`Requests::all`].
     request: usize,
     /// The highest offset of the partition in this commit or an earlier one.
     highest: i64,
@@ -61,9 +82,11 @@ struct Commit {
 pub(super) struct Requests {
     pub processes: Vec<Process>,
     pub all: Vec<Request>,
-    /// By id, the fetches that returned an input, and the attempts to send an output of it.
+    /// By input id, the indices of the fetches that returned the input.
     fetches: BTreeMap<i64, Vec<usize>>,
+    /// By input id, the indices of the attempts to send an output of it.
     sends: BTreeMap<i64, Vec<usize>>,
+    /// By partition.
     commits: BTreeMap<String, Vec<Commit>>,
     /// The inputs that were written to a topic from which a later stage of the application reads.
     pub forwarded: BTreeSet<i64>,
@@ -80,14 +103,16 @@ impl Requests {
         logged.retain(is_relevant);
         logged.sort_by_key(|request| request.sent_ns);
         let processes = processes(facts.history);
-        let identify = |logged: request_log::Request| {
-            let process = sender(facts, &processes, &logged)?;
-            Some(Request { process, logged })
-        };
-        let all: Option<Vec<_>> = logged.into_iter().map(identify).collect();
-        let Some(all) = all.filter(|all| !all.is_empty()) else {
+        let mut all = Vec::new();
+        for logged in logged {
+            let Some(process) = find_sender(facts, &processes, &logged) else {
+                return Ok(None);
+            };
+            all.push(Request { process, logged });
+        }
+        if all.is_empty() {
             return Ok(None);
-        };
+        }
         let mut requests = Self {
             processes,
             all,
@@ -102,7 +127,7 @@ impl Requests {
     }
 
     fn index_fetches(&mut self, facts: &Facts<'_>) {
-        for (request, index) in self.all.iter().zip(0..) {
+        for (index, request) in self.all.iter().enumerate() {
             for id in fetched_ids(facts, request) {
                 self.fetches.entry(id).or_default().push(index);
             }
@@ -111,8 +136,8 @@ impl Requests {
 
     fn index_sends(&mut self, facts: &Facts<'_>) {
         let fetched = self.all.iter().filter_map(|request| request.fetched());
-        let read = BTreeSet::from_iter(fetched.map(topic_of));
-        for (request, index) in self.all.iter().zip(0..) {
+        let consumed_topics = BTreeSet::from_iter(fetched.map(topic_of));
+        for (index, request) in self.all.iter().enumerate() {
             let Some(partition) = request.produced() else {
                 continue;
             };
@@ -121,14 +146,14 @@ impl Requests {
                 for id in ids {
                     self.sends.entry(*id).or_default().push(index);
                 }
-            } else if request.is_acknowledged() && read.contains(topic_of(partition)) {
+            } else if request.is_acknowledged() && consumed_topics.contains(topic_of(partition)) {
                 self.forwarded.extend(ids);
             }
         }
     }
 
     fn index_commits(&mut self) {
-        for (request, index) in self.all.iter().zip(0..) {
+        for (index, request) in self.all.iter().enumerate() {
             let Some(partition) = &request.partition else {
                 continue;
             };
@@ -159,6 +184,26 @@ impl Requests {
         end.is_none_or(|end| end.fields.is_commit == Some(false))
     }
 
+    /// Returns the process that sent `request`.
+    pub fn sender(&self, request: &Request) -> &Process {
+        &self.processes[request.process]
+    }
+
+    /// Returns the first JoinGroup request of `process` that was in flight during `period`.
+    pub fn first_join(&self, process: usize, period: &Period) -> Option<&Request> {
+        self.all.iter().find(|request| {
+            request.process == process && request.api == Api::JoinGroup && request.overlaps(period)
+        })
+    }
+
+    /// Returns the requests that were sent before `time_ns`, and the others.
+    pub fn split_at(&self, time_ns: u64) -> (&[Request], &[Request]) {
+        self.all.split_at(
+            self.all
+                .partition_point(|request| request.sent_ns < time_ns),
+        )
+    }
+
     /// Returns the fetches that returned the input `id`.
     pub fn fetches(&self, id: i64) -> Vec<&Request> {
         self.select(self.fetches.get(&id))
@@ -171,11 +216,11 @@ impl Requests {
 
     /// Returns the `acks` of each such attempt that the application took for a success.
     pub fn trusted_acks(&self, id: i64) -> Vec<i16> {
-        let acks = |send: &Request| {
-            let acks = send.fields.acks?;
-            (acks == 0 || send.is_acknowledged()).then_some(acks)
-        };
-        self.sends(id).into_iter().filter_map(acks).collect()
+        self.sends(id)
+            .into_iter()
+            .filter(|send| send.fields.acks == Some(0) || send.is_acknowledged())
+            .filter_map(|send| send.fields.acks)
+            .collect()
     }
 
     fn select(&self, indices: Option<&Vec<usize>>) -> Vec<&Request> {
@@ -185,7 +230,8 @@ impl Requests {
 
     /// Returns the first commit that moved the group past `input`.
     pub fn commit_past(&self, input: &Input<'_>) -> Option<&Request> {
-        let (commits, offset) = (self.commits.get(input.partition)?, input.offset?);
+        let commits = self.commits.get(input.partition)?;
+        let offset = input.offset?;
         let first = commits.partition_point(|commit| commit.highest <= offset);
         let last_fetch_ns = self
             .fetches(input.id)
@@ -218,49 +264,54 @@ pub(super) fn fetched_ids(facts: &Facts<'_>, request: &Request) -> Vec<i64> {
     let (Some(partition), Some(offsets)) = (request.fetched(), request.fetched_offsets()) else {
         return Vec::new();
     };
-    let stored = facts.input_log.partitions.get(partition);
-    let stored = stored.map_or(&[][..], Vec::as_slice);
-    let from = stored.partition_point(|record| record.offset < offsets.start);
-    let records = stored[from..]
+    facts
+        .input_log
+        .records_from(partition, offsets.start)
         .iter()
-        .take_while(|record| record.offset < offsets.end);
-    records.map(|record| record.id).collect()
+        .take_while(|record| record.offset < offsets.end)
+        .map(|record| record.id)
+        .collect()
 }
 
 fn processes(history: &History) -> Vec<Process> {
     let settled = history.observations::<Settled>().next();
     let settled_ns = settled.map_or(u64::MAX, |(op, _)| op.time);
     let exits = Vec::from_iter(history.observations::<InstanceExit>());
-    let starts = history.observations::<InstanceStart>();
-    let process = |(op, start): (&Op, InstanceStart)| {
-        let mut later = exits.iter().filter(|(exit, _)| exit.index > op.index);
-        let exit = later
-            .find(|(_, exit)| exit.instance == start.instance)
-            .filter(|(op, exit)| !exit.expected || op.time < settled_ns);
-        let since_ns = |(op, exit): &(&Op, InstanceExit)| {
-            Some(
-                op.time
-                    .saturating_sub(exit.shutdown_ms?.saturating_mul(1_000_000)),
-            )
-        };
-        Process {
-            shutdown_ns: exit.and_then(since_ns),
-            exit: exit.map(|(op, exit)| (op.time, exit.status.clone())),
+    let exit_after = |start: &Op, instance: &str| {
+        let (op, exit) = exits
+            .iter()
+            .find(|(op, exit)| op.index > start.index && exit.instance == instance)?;
+        let is_final_stop = exit.expected && op.time >= settled_ns;
+        if is_final_stop {
+            return None;
+        }
+        Some(Exit {
+            time_ns: op.time,
+            status: exit.status.clone(),
+            shutdown_ns: exit
+                .shutdown_ms
+                .map(|ms| op.time.saturating_sub(ms_to_ns(ms))),
+        })
+    };
+    history
+        .observations::<InstanceStart>()
+        .map(|(op, start)| Process {
+            exit: exit_after(op, &start.instance),
             instance: start.instance,
             start_ns: op.time,
-        }
-    };
-    starts.map(process).collect()
+        })
+        .collect()
 }
 
 /// Returns the index of the process that sent `request`, if that is certain.
-fn sender(
+fn find_sender(
     facts: &Facts<'_>,
     processes: &[Process],
     request: &request_log::Request,
 ) -> Option<usize> {
     let mut name = &request.client;
     if !facts.is_instance(name) {
+        // Without network namespaces, the proxy cannot tell instances apart.
         name = &processes.first()?.instance;
         if processes.iter().any(|process| process.instance != *name) {
             return None;

@@ -1,7 +1,7 @@
 //! Finds a group that is unstable although nothing disturbs it: a member is evicted, or rebalances repeat.
 //!
 //! A process that the machine starves misses heartbeats through no fault of its library. Every member
-//! polls, and the coordinator's observer records offsets, at least once a second, so a gap shows that.
+//! polls, and the coordinator's observer records offsets, at least once a second, so a longer silence shows that.
 
 use std::collections::BTreeMap;
 
@@ -10,24 +10,24 @@ use plimsoll_checkers_core::finding::{Anomaly, Finding};
 use plimsoll_checkers_core::history::calls::{ConsumerCall, TopicResize};
 use plimsoll_checkers_core::history::events::{InstanceExit, InstanceStart};
 use plimsoll_checkers_core::history::member::{
-    ASSIGNED, AssignmentChange, CLOSE, CONNECT, Connected, DISCONNECT, LOST, REVOKED,
+    ASSIGNED, AssignmentChange, CLOSE, CONNECT, DISCONNECT, LOST, REVOKED,
 };
 use plimsoll_checkers_core::history::pipeline::{
     CommittedOffsets, Coordinator, FEEDER, GroupMember,
 };
 use plimsoll_checkers_core::history::txn::{EMPTY_TXN, TXN};
 use plimsoll_checkers_core::history::{Observation, Op, OpType};
-use plimsoll_checkers_core::statistics::seconds;
-use serde::Deserialize;
 
 use super::{Facts, PipelineVerdict, leaderless};
 use crate::disturbance::{Disturbance, RECOVERY_NS};
+use crate::events::{POLL, at, member, parse_value, patience_ns};
+use crate::pairs;
+use crate::time::{Period, SECOND_NS};
 
 const EVIDENCE: &str = "No fault affected the group, the members and the coordinator kept responding, and no member or topic had changed.";
 
-const SECOND_NS: u64 = 1_000_000_000;
-/// The longest gap in the events of a process that is not starved. The observer records one per second.
-const GAP_NS: u64 = 2 * SECOND_NS;
+/// The longest silence of a process that is not starved. The observer records one per second.
+const SILENCE_NS: u64 = 2 * SECOND_NS;
 
 /// A change can take two rounds, and the expiry of a dead member two more.
 const STORM_REBALANCES: usize = 6;
@@ -44,10 +44,7 @@ struct Disturbances {
 }
 
 pub(super) fn check(facts: &Facts<'_>, verdict: &mut PipelineVerdict) {
-    let connect = facts.history.ok_operations(CONNECT).next();
-    let connected =
-        connect.and_then(|connect| Connected::deserialize(connect.output().as_ref()).ok());
-    let Some(patience_ms) = connected.and_then(|connected| connected.patience_ms) else {
+    let Some(patience_ns) = patience_ns(facts.history) else {
         return;
     };
     // These findings have no fault near them, so a loss by the brokers cannot explain them.
@@ -60,7 +57,7 @@ pub(super) fn check(facts: &Facts<'_>, verdict: &mut PipelineVerdict) {
         Anomaly::RebalanceStorm,
         "the group kept rebalancing without a cause",
     );
-    let disturbances = Disturbances::new(facts, patience_ms.saturating_mul(1_000_000));
+    let disturbances = Disturbances::new(facts, patience_ns);
     let mut findings = evictions(facts, &disturbances);
     if findings.is_empty() {
         findings.extend(reported_eviction(facts, &disturbances));
@@ -74,29 +71,34 @@ impl Disturbances {
     /// `patience_ns` is how long a member may be silent before it is evicted.
     fn new(facts: &Facts<'_>, patience_ns: u64) -> Self {
         let ops = facts.history.ops();
-        let end = facts.drain.as_ref().map(|drain| drain.op).or(ops.last());
+        let end = facts.drain_event().or(ops.last());
         let mut disturbances = Self {
             all: Vec::new(),
             recovery_ns: patience_ns.saturating_mul(2).max(RECOVERY_NS),
             end_ns: end.map_or(0, |op| op.time),
         };
-        let faults = facts.timeline.faults.iter();
-        for fault in faults.filter(|fault| leaderless::rejection(fault).is_none()) {
+        for fault in facts
+            .faults()
+            .filter(|fault| leaderless::rejection(fault).is_none())
+        {
             // Reconnects back off, and a request that was sent before the heal still has to time out.
             let to_ns = fault.end_ns().saturating_add(disturbances.recovery_ns);
             disturbances.add(fault.from_ns, to_ns, None);
         }
         for op in ops {
-            let is_global = Coordinator::is(op) || TopicResize::is(op);
-            if is_global || changes_membership(op) {
-                disturbances.add(op.time, op.time, (!is_global).then(|| client(op)));
+            if Coordinator::is(op) || TopicResize::is(op) {
+                disturbances.add(op.time, op.time, None);
+            } else if changes_membership(op) {
+                disturbances.add(op.time, op.time, Some(member(op)));
             }
         }
         disturbances.add_rewinds(ops);
-        disturbances.add_gaps(facts, patience_ns);
+        disturbances.add_silences(facts, patience_ns);
+        disturbances.add_slow_sends(facts);
         disturbances
     }
 
+    /// Adds a disturbance of `instance`, or else of the whole group.
     fn add(&mut self, from_ns: u64, to_ns: u64, instance: Option<&str>) {
         let disturbance = Disturbance::new(from_ns, to_ns).with_min_recovery(self.recovery_ns);
         self.all.push(match instance {
@@ -112,12 +114,14 @@ impl Disturbances {
         for op in ops {
             match (op.f.as_str(), op.kind) {
                 (TXN | EMPTY_TXN, OpType::Fail | OpType::Info) => {
-                    aborted_ns.entry(client(op)).or_insert(op.time);
+                    aborted_ns.entry(member(op)).or_insert(op.time);
                 }
-                (TXN | EMPTY_TXN, OpType::Ok) => _ = aborted_ns.remove(client(op)),
+                (TXN | EMPTY_TXN, OpType::Ok) => {
+                    aborted_ns.remove(member(op));
+                }
                 (REVOKED, OpType::Ok) => {
-                    if let Some(from_ns) = aborted_ns.remove(client(op)) {
-                        self.add(from_ns, op.time, Some(client(op)));
+                    if let Some(from_ns) = aborted_ns.remove(member(op)) {
+                        self.add(from_ns, op.time, Some(member(op)));
                     }
                 }
                 _ => {}
@@ -125,56 +129,67 @@ impl Disturbances {
         }
     }
 
-    /// Adds the periods in which a member, the coordinator or a leader did not respond.
-    fn add_gaps(&mut self, facts: &Facts<'_>, patience_ns: u64) {
-        const OBSERVER: &str = "";
-        let history = facts.history;
-        let mut last_ns = BTreeMap::new();
-        for op in history.ops() {
+    /// Adds the periods in which a member or the coordinator did not respond.
+    fn add_silences(&mut self, facts: &Facts<'_>, patience_ns: u64) {
+        // By instance. `None` stands for the coordinator, whose silence affects every member.
+        let mut last_heard_ns: BTreeMap<Option<&str>, u64> = BTreeMap::new();
+        for op in facts.history.ops() {
             // Only a poll keeps a member in its group (`max.poll.interval.ms`).
-            let is_active = ["poll", CONNECT, DISCONNECT].contains(&op.f.as_str());
-            let (name, limit_ns) = match CommittedOffsets::is(op) {
-                true => (OBSERVER, GAP_NS),
-                false if is_active && facts.is_instance(client(op)) => {
-                    (client(op), GAP_NS.min(patience_ns / 3))
-                }
-                false => continue,
+            let is_active = [POLL, CONNECT, DISCONNECT].contains(&op.f.as_str());
+            let (instance, limit_ns) = if CommittedOffsets::is(op) {
+                (None, SILENCE_NS)
+            } else if is_active && facts.is_instance(member(op)) {
+                (Some(member(op)), SILENCE_NS.min(patience_ns / 3))
+            } else {
+                continue;
             };
-            let previous_ns = last_ns.insert(name, op.time);
-            if let Some(from_ns) = previous_ns.filter(|ns| op.time - ns > limit_ns) {
-                self.add(from_ns, op.time, (name != OBSERVER).then_some(name));
+            if let Some(from_ns) = last_heard_ns.insert(instance, op.time)
+                && op.time - from_ns > limit_ns
+            {
+                self.add(from_ns, op.time, instance);
             }
             if op.f == DISCONNECT {
-                last_ns.remove(name);
+                last_heard_ns.remove(&instance);
             }
         }
-        for (name, from_ns) in last_ns {
-            let instance = (name != OBSERVER).then_some(name);
+        for (instance, from_ns) in last_heard_ns {
             self.add(from_ns, u64::MAX, instance);
         }
-        // A commit that waits for a slow replica or disk holds up the heartbeats behind it.
-        let sends = history
-            .operations()
-            .filter(|operation| client(operation.invocation) == FEEDER);
-        for send in sends {
-            if let Some(ns) = send.latency_ns().filter(|ns| *ns > GAP_NS) {
-                self.add(send.invocation.time, send.invocation.time + ns, None);
+    }
+
+    /// Adds the periods in which a leader was slow. A commit that waits for a slow replica or disk holds
+    /// up the heartbeats behind it.
+    fn add_slow_sends(&mut self, facts: &Facts<'_>) {
+        for send in facts.history.operations() {
+            if member(send.invocation) == FEEDER
+                && let Some(latency_ns) = send.latency_ns()
+                && latency_ns > SILENCE_NS
+            {
+                self.add(
+                    send.invocation.time,
+                    send.invocation.time + latency_ns,
+                    None,
+                );
             }
         }
     }
 
-    /// Returns whether something explains the eviction of `instance`, or else a rebalance, in a period.
-    fn cover(&self, from_ns: u64, to_ns: u64, instance: Option<&str>) -> bool {
-        let covers = |disturbance: &Disturbance| {
-            disturbance.overlaps(&(from_ns..=to_ns))
-                && instance.is_none_or(|instance| disturbance.affects(instance))
-        };
-        to_ns > self.end_ns || self.all.iter().any(covers)
+    /// Returns whether anything can have caused a rebalance in `period`.
+    fn explain_rebalance(&self, period: &Period) -> bool {
+        *period.end() > self.end_ns
+            || self
+                .all
+                .iter()
+                .any(|disturbance| disturbance.overlaps(period))
     }
-}
 
-fn client(op: &Op) -> &str {
-    op.client.as_deref().unwrap_or_default()
+    /// Returns whether anything can have got `instance` evicted at `time_ns`.
+    fn explain_eviction(&self, instance: &str, time_ns: u64) -> bool {
+        let explains = |disturbance: &Disturbance| {
+            disturbance.overlaps(&(time_ns..=time_ns)) && disturbance.affects(instance)
+        };
+        time_ns > self.end_ns || self.all.iter().any(explains)
+    }
 }
 
 fn changes_membership(op: &Op) -> bool {
@@ -188,29 +203,23 @@ fn changes_membership(op: &Op) -> bool {
 /// Finds the members that the coordinator dropped while they were their instance's only one.
 fn evictions(facts: &Facts<'_>, disturbances: &Disturbances) -> Vec<Finding> {
     let mut findings = Vec::new();
-    for pair in facts.group_states.windows(2) {
-        let (before, after) = (&pair[0], &pair[1]);
-        let is_gone =
-            |member: &&GroupMember| after.members.iter().all(|other| other.id != member.id);
-        for member in before.members.iter().filter(is_gone) {
-            let Some(instance) = member.instance.as_deref() else {
+    for (before, after) in pairs(&facts.group_states) {
+        let is_gone = |old: &&GroupMember| after.members.iter().all(|new| new.id != old.id);
+        for dropped in before.members.iter().filter(is_gone) {
+            let Some(instance) = dropped.instance.as_deref() else {
                 continue;
             };
-            let ids = before
-                .members
-                .iter()
-                .filter(|other| other.instance == member.instance);
-            let time_ns = after.op.time;
-            if ids.count() > 1
-                || disturbances.cover(time_ns, time_ns, Some(instance))
+            let is_of_instance = |other: &&GroupMember| other.instance == dropped.instance;
+            if before.members.iter().filter(is_of_instance).count() > 1
+                || disturbances.explain_eviction(instance, after.op.time)
                 || !is_connected(facts, instance, after.op)
             {
                 continue;
             }
             let message = format!(
                 "{instance} (member {}) was out of the group at {}, although it kept polling.",
-                member.id,
-                seconds(time_ns)
+                dropped.id,
+                at(after.op)
             );
             findings.push(eviction(facts, instance, message, before.op, after.op));
         }
@@ -222,8 +231,7 @@ fn evictions(facts: &Facts<'_>, disturbances: &Disturbances) -> Vec<Finding> {
 /// rejoins under the same id, so the descriptions need not show that.
 fn reported_eviction(facts: &Facts<'_>, disturbances: &Disturbances) -> Option<Finding> {
     let has_partitions = |op: &&Op| {
-        let change = AssignmentChange::deserialize(op.value.to_json().as_ref());
-        change.is_ok_and(|change| !change.partitions.is_empty())
+        parse_value::<AssignmentChange>(op).is_ok_and(|change| !change.partitions.is_empty())
     };
     let events = facts.history.ok_operations(LOST);
     // Some libraries also say so if a rebalance overtakes a commit, so any member's change explains it.
@@ -231,16 +239,16 @@ fn reported_eviction(facts: &Facts<'_>, disturbances: &Disturbances) -> Option<F
         .filter_map(|event| event.completion)
         .filter(has_partitions)
         .find(|op| {
-            !disturbances.cover(op.time, op.time, None) && is_connected(facts, client(op), op)
+            !disturbances.explain_rebalance(&(op.time..=op.time))
+                && is_connected(facts, member(op), op)
         })?;
-    let mut descriptions = facts.group_states.iter();
-    let before = descriptions.rfind(|state| state.op.index < lost.index)?;
+    let before = facts.group_state_before(lost)?;
     let message = format!(
         "{} lost its partitions at {}, although it kept polling.",
-        client(lost),
-        seconds(lost.time)
+        member(lost),
+        at(lost)
     );
-    Some(eviction(facts, client(lost), message, before.op, lost))
+    Some(eviction(facts, member(lost), message, before.op, lost))
 }
 
 /// Cites the description `before` an eviction, the instance's `connect` and the `proof`.
@@ -254,14 +262,10 @@ fn eviction(
     let connects = facts.history.ok_operations(CONNECT);
     let connect = connects
         .filter_map(|connect| connect.completion)
-        .filter(|op| client(op) == instance && op.index < proof.index)
+        .filter(|op| member(op) == instance && op.index < proof.index)
         .last();
-    let events = [Some(before), connect, Some(proof)];
-    Finding::from_events(
-        Anomaly::SpuriousEviction,
-        message,
-        events.into_iter().flatten(),
-    )
+    let events = [before].into_iter().chain(connect).chain([proof]);
+    Finding::from_events(Anomaly::SpuriousEviction, message, events)
 }
 
 /// Returns whether `instance` was consuming as a member of the group at `now`.
@@ -271,7 +275,7 @@ fn is_connected(facts: &Facts<'_>, instance: &str, now: &Op) -> bool {
         .ops()
         .iter()
         .take_while(|op| op.index < now.index);
-    let changes = earlier.filter(|op| client(op) == instance && changes_membership(op));
+    let changes = earlier.filter(|op| member(op) == instance && changes_membership(op));
     let last = changes.last().map(|op| op.f.as_str());
     matches!(last, Some(CONNECT | "subscribe"))
 }
@@ -281,7 +285,7 @@ fn storm(facts: &Facts<'_>, disturbances: &Disturbances) -> Option<Finding> {
     let mut rebalances = BTreeMap::<&str, Vec<&Op>>::new();
     let events = facts.history.ok_operations(ASSIGNED);
     for op in events.filter_map(|event| event.completion) {
-        let own = rebalances.entry(client(op)).or_default();
+        let own = rebalances.entry(member(op)).or_default();
         if own
             .last()
             .is_some_and(|last| op.time - last.time < SAME_REBALANCE_NS)
@@ -290,12 +294,14 @@ fn storm(facts: &Facts<'_>, disturbances: &Disturbances) -> Option<Finding> {
         }
         own.push(op);
         let recent = &own[own.len().saturating_sub(STORM_REBALANCES)..];
-        if recent.len() == STORM_REBALANCES && !disturbances.cover(recent[0].time, op.time, None) {
+        if recent.len() == STORM_REBALANCES
+            && !disturbances.explain_rebalance(&(recent[0].time..=op.time))
+        {
             let message = format!(
                 "{} went through {STORM_REBALANCES} rebalances between {} and {}.",
-                client(op),
-                seconds(recent[0].time),
-                seconds(op.time)
+                member(op),
+                at(recent[0]),
+                at(op)
             );
             return Some(Finding::from_events(
                 Anomaly::RebalanceStorm,

@@ -7,104 +7,144 @@ use plimsoll_checkers_core::guarantees::Delivery;
 use plimsoll_checkers_core::history::pipeline::{ControlRuns, Output, Shape};
 
 /// The fields of an output that are equal in every run without faults.
-pub type Fields<'o> = BTreeMap<&'o str, &'o str>;
+pub(super) type Fields<'o> = BTreeMap<&'o str, &'o str>;
 /// The direction in which one more input moves each field. One that never moves, or moves both ways, is
-/// not a total.
-pub type Trends<'o> = BTreeMap<&'o str, Ordering>;
+/// not a total, and has [`Ordering::Equal`].
+pub(super) type Trends<'o> = BTreeMap<&'o str, Ordering>;
 
-pub fn trends(control_runs: &ControlRuns) -> Trends<'_> {
-    let names = BTreeSet::from_iter(
-        control_runs
-            .outputs
-            .iter()
-            .flat_map(|output| output.fields.keys()),
-    );
-    let trend = |name: &str| {
-        let steps = steps(&control_runs.outputs, name, true)
-            .into_iter()
-            .flatten();
-        let steps = BTreeSet::from_iter(steps);
-        match (steps.first(), steps.last()) {
-            (Some(Ordering::Less), Some(Ordering::Greater)) => Ordering::Equal,
-            (_, Some(Ordering::Greater)) => Ordering::Greater,
-            (Some(lowest), _) => *lowest,
-            // A cache can hide every step of a total.
-            _ if control_runs.shape == Shape::Latest => Ordering::Greater,
-            _ => Ordering::Equal,
-        }
-    };
-    Trends::from_iter(names.into_iter().map(|name| (name.as_str(), trend(name))))
+pub(super) fn trends(control_runs: &ControlRuns) -> Trends<'_> {
+    let outputs = control_runs.outputs.iter();
+    let names: BTreeSet<_> = outputs.flat_map(|output| output.fields.keys()).collect();
+    names
+        .into_iter()
+        .map(|name| (name.as_str(), trend(control_runs, name)))
+        .collect()
+}
+
+fn trend(control_runs: &ControlRuns, name: &str) -> Ordering {
+    let steps = steps(&control_runs.outputs, name, Series::PerKey);
+    let directions: BTreeSet<Ordering> = steps.into_iter().flatten().collect();
+    // A cache can hide every step of a total.
+    if directions.is_empty() && control_runs.shape == Shape::Latest {
+        return Ordering::Greater;
+    }
+    let rises = directions.contains(&Ordering::Greater);
+    let falls = directions.contains(&Ordering::Less);
+    match (rises, falls) {
+        (true, false) => Ordering::Greater,
+        (false, true) => Ordering::Less,
+        _ => Ordering::Equal,
+    }
 }
 
 /// Returns whether the field `name` moves one way within each key, more than `steps_min` times, but not
 /// from each input to the next as an id does.
-pub fn is_total(outputs: &[Output], name: &str, steps_min: usize) -> bool {
-    let is_monotonic = |is_per_key: bool| {
-        let steps = steps(outputs, name, is_per_key);
+pub(super) fn is_total(outputs: &[Output], name: &str, steps_min: usize) -> bool {
+    let is_monotonic = |series| {
+        let steps = steps(outputs, name, series);
         let all = |direction| steps.iter().all(|step| *step == Some(direction));
         steps.len() > steps_min && (all(Ordering::Greater) || all(Ordering::Less))
     };
-    is_monotonic(true) && !is_monotonic(false)
+    is_monotonic(Series::PerKey) && !is_monotonic(Series::AllKeys)
 }
 
-/// Returns how the field `name` changes from one input to the next. `None` is not a number.
-fn steps(outputs: &[Output], name: &str, is_per_key: bool) -> Vec<Option<Ordering>> {
+/// Which outputs follow each other.
+#[derive(Clone, Copy)]
+enum Series {
+    PerKey,
+    AllKeys,
+}
+
+/// Returns how the field `name` changes from one input to the next. A step is `None` if one of the
+/// values is not a number.
+fn steps(outputs: &[Output], name: &str, series: Series) -> Vec<Option<Ordering>> {
     let mut outputs = Vec::from_iter(outputs);
     outputs.sort_by_key(|output| output.id);
-    let mut last = BTreeMap::new();
-    Vec::from_iter(outputs.iter().filter_map(|output| {
-        let (key, value) = (output.fields.get(Output::KEY), output.fields.get(name)?);
-        let previous = last.insert(key.filter(|_| is_per_key), value)?;
-        Some(compare(value, previous))
-    }))
+    let mut last_values = BTreeMap::new();
+    let mut steps = Vec::new();
+    for output in outputs {
+        let key = match series {
+            Series::PerKey => output.fields.get(Output::KEY),
+            Series::AllKeys => None,
+        };
+        if let Some(value) = output.fields.get(name)
+            && let Some(previous) = last_values.insert(key, value)
+        {
+            steps.push(compare_numbers(value, previous));
+        }
+    }
+    steps
 }
 
-fn compare(a: &str, b: &str) -> Option<Ordering> {
-    a.parse::<f64>().ok()?.partial_cmp(&b.parse().ok()?)
+fn compare_numbers(a: &str, b: &str) -> Option<Ordering> {
+    let a: f64 = a.parse().ok()?;
+    let b: f64 = b.parse().ok()?;
+    a.partial_cmp(&b)
+}
+
+/// A field whose value is not the expected one. `None` means that an output lacks the field.
+struct Change<'o> {
+    name: &'o str,
+    expected: Option<&'o str>,
+    found: Option<&'o str>,
+}
+
+impl Change<'_> {
+    /// Returns in which direction the value has moved, if it is a number that has.
+    fn direction(&self) -> Option<Ordering> {
+        compare_numbers(self.found?, self.expected?).filter(|direction| direction.is_ne())
+    }
+}
+
+fn changes<'o>(expected: &Fields<'o>, found: &Fields<'o>) -> Vec<Change<'o>> {
+    let names: BTreeSet<&str> = expected.keys().chain(found.keys()).copied().collect();
+    names
+        .into_iter()
+        .map(|name| Change {
+            name,
+            expected: expected.get(name).copied(),
+            found: found.get(name).copied(),
+        })
+        .filter(|change| change.expected != change.found)
+        .collect()
+}
+
+/// Returns whether `found` differs from `expected` only in totals that have counted more inputs.
+pub(super) fn is_ahead(expected: &Fields<'_>, found: &Fields<'_>, trends: &Trends<'_>) -> bool {
+    changes(expected, found).iter().all(|change| {
+        let direction = change.direction();
+        direction.is_some() && direction == trends.get(change.name).copied()
+    })
 }
 
 /// An output that differs from the control runs.
-pub struct Difference<'o> {
+pub(super) struct Difference<'o> {
     /// Such as `input 7` or `key 3`.
     pub subject: String,
     /// The input of the output that was found.
     pub id: Option<i64>,
+    /// Empty if there should be no output.
     pub expected: Fields<'o>,
+    /// Empty if there is no output.
     pub found: Fields<'o>,
 }
 
-impl<'o> Difference<'o> {
-    /// Iterates over the name, expected value and found value of each field that differs.
-    fn fields(&self) -> impl Iterator<Item = (&str, Option<&str>, Option<&str>)> {
-        let names = BTreeSet::from_iter(self.expected.keys().chain(self.found.keys()));
-        let values = names.into_iter().map(|name| {
-            (
-                *name,
-                self.expected.get(name).copied(),
-                self.found.get(name).copied(),
-            )
-        });
-        values.filter(|(_, expected, found)| expected != found)
+impl Difference<'_> {
+    pub fn is_ahead(&self, trends: &Trends<'_>) -> bool {
+        is_ahead(&self.expected, &self.found, trends)
+    }
+
+    fn is_behind(&self, trends: &Trends<'_>) -> bool {
+        is_ahead(&self.found, &self.expected, trends)
     }
 
     /// Returns the reason that `delivery` permits the difference, if it does.
-    pub fn permission(&self, delivery: Delivery, trends: &Trends<'_>) -> Option<&'static str> {
-        let moves = |is_forward: bool| {
-            self.fields().all(|(name, expected, found)| {
-                let change = found
-                    .zip(expected)
-                    .and_then(|(found, expected)| compare(found, expected));
-                let trend = trends
-                    .get(name)
-                    .map(|trend| if is_forward { *trend } else { trend.reverse() });
-                change.is_some_and(Ordering::is_ne) && change == trend
-            })
-        };
+    pub fn permitted_by(&self, delivery: Delivery, trends: &Trends<'_>) -> Option<&'static str> {
         match delivery {
-            Delivery::AtLeastOnce if moves(true) => {
+            Delivery::AtLeastOnce if self.is_ahead(trends) => {
                 Some("at-least-once delivery can count an input twice")
             }
-            Delivery::AtMostOnce if self.found.is_empty() || moves(false) => {
+            Delivery::AtMostOnce if self.found.is_empty() || self.is_behind(trends) => {
                 delivery.permits_loss()
             }
             _ => None,
@@ -112,27 +152,23 @@ impl<'o> Difference<'o> {
     }
 
     pub fn describe(&self) -> String {
-        if self.expected.is_empty() {
-            return format!("{} has no output without faults", self.subject);
+        let Self {
+            subject,
+            expected,
+            found,
+            ..
+        } = self;
+        if expected.is_empty() {
+            return format!("{subject} has no output without faults");
         }
-        match self.fields().next().filter(|_| !self.found.is_empty()) {
-            Some((name, expected, found)) => {
-                let [expected, found] = [expected, found].map(|value| value.unwrap_or("absent"));
-                format!(
-                    "for {}, {name} is {found} instead of {expected}",
-                    self.subject
-                )
-            }
-            None => format!("{} lacks the output {:?}", self.subject, self.expected),
-        }
-    }
-
-    pub fn between(expected: &Fields<'o>, found: &Fields<'o>) -> Self {
-        Self {
-            subject: String::new(),
-            id: None,
-            expected: expected.clone(),
-            found: found.clone(),
+        match changes(expected, found).first() {
+            Some(change) if !found.is_empty() => format!(
+                "for {subject}, {} is {} instead of {}",
+                change.name,
+                change.found.unwrap_or("absent"),
+                change.expected.unwrap_or("absent")
+            ),
+            _ => format!("{subject} lacks the output {expected:?}"),
         }
     }
 }

@@ -12,7 +12,7 @@ use crate::Observed;
 /// The outputs that each input must have. The default is one.
 #[derive(Debug, Default)]
 pub struct Expected {
-    pub(super) control_runs: Option<ControlRuns>,
+    pub(crate) control_runs: Option<ControlRuns>,
     /// The number of outputs of every input, if the user declared it.
     declared: Option<u32>,
     /// The number of outputs of each input in the control runs.
@@ -36,7 +36,8 @@ impl Expected {
     /// Combines what is known. `declared` is the number of outputs per input, and `delivered` are the ids
     /// in the output.
     pub fn new(
-        (control_runs, declared): (Option<ControlRuns>, Option<u32>),
+        control_runs: Option<ControlRuns>,
+        declared: Option<u32>,
         other_topics: impl IntoIterator<Item = Diverted>,
         malformed: BTreeSet<i64>,
         delivered: &BTreeSet<i64>,
@@ -57,30 +58,33 @@ impl Expected {
     fn add_topic(&mut self, name: String, topic: OtherTopic, delivered: &BTreeSet<i64>) {
         let ids = BTreeSet::from_iter(topic.ids.values().flatten().copied());
         let with_output = ids.intersection(delivered).count();
+        // Most outputs came through it, so it is an earlier stage of the application.
         let is_stage = 2 * with_output > delivered.len();
         if is_stage || 2 * with_output > ids.len() {
             self.passed_topics.insert(name.clone());
         }
-        // An audit log or an earlier stage would hide every loss of the inputs that pass through it.
         let control_runs = self.control_runs.as_ref();
         let was_passed =
             control_runs.map(|control_runs| control_runs.passed_topics.contains(&name));
-        let is_passed = is_stage || was_passed == Some(true);
-        let mut excused = BTreeSet::new();
+        let mut set_aside = BTreeSet::new();
         for (role, ids) in &topic.ids {
-            match role {
-                SideRole::Unread if is_passed => {}
+            // An audit log or an earlier stage would hide every loss of the inputs that pass through it.
+            let needs_no_output = match role {
+                SideRole::Retry | SideRole::DeadLetter => true,
+                SideRole::Unread => !is_stage && was_passed != Some(true),
                 // In an outage, most inputs can also pass through a retry topic.
-                SideRole::Waiting if is_stage && was_passed != Some(false) => {}
-                SideRole::Consumed if is_stage => {}
-                SideRole::Consumed => _ = self.consumed.insert(name.clone(), ids.clone()),
-                SideRole::Unread | SideRole::Waiting | SideRole::Retry | SideRole::DeadLetter => {
-                    excused.extend(ids)
-                }
+                SideRole::Waiting => !is_stage || was_passed == Some(false),
+                SideRole::Consumed => false,
+            };
+            if needs_no_output {
+                set_aside.extend(ids);
             }
         }
-        self.diverted.insert(name.clone(), &excused - delivered);
-        self.reached.extend(excused);
+        if !is_stage && let Some(ids) = topic.ids.get(&SideRole::Consumed) {
+            self.consumed.insert(name.clone(), ids.clone());
+        }
+        self.diverted.insert(name.clone(), &set_aside - delivered);
+        self.reached.extend(set_aside);
         // Records that are also written without faults, such as metrics, are no dead letters.
         let role = topic.ids.keys().last().copied().unwrap_or_default();
         let is_usual =
@@ -106,7 +110,8 @@ impl Expected {
         let settings = history.header().and_then(|header| header.app.as_ref());
         let declared = settings.and_then(|app| app.outputs_per_input?.count());
         Ok(Self::new(
-            (control_runs, declared),
+            control_runs,
+            declared,
             others,
             malformed,
             delivered,
@@ -135,16 +140,18 @@ impl Expected {
 
     /// Returns the number of outputs that the input `id` must have.
     pub fn count(&self, id: i64) -> u32 {
+        if self.malformed.contains(&id) || self.is_diverted(id) {
+            return 0;
+        }
         match self.shape() {
-            _ if self.malformed.contains(&id) || self.is_diverted(id) => 0,
             Some(Shape::Each(count)) => *count,
             Some(Shape::Varying) => self.counts.get(&id).copied().unwrap_or(0),
             _ => self.declared.unwrap_or(1),
         }
     }
 
-    /// Returns how often `id` was delivered if it has this many `outputs`. Some of its outputs are
-    /// not a delivery, unless it then became a dead letter.
+    /// Returns how often `id` was delivered if it has this many `outputs`. An incomplete set of outputs is
+    /// not a delivery, unless the input then became a dead letter.
     pub(crate) fn deliveries(&self, id: i64, outputs: u32) -> u32 {
         let per_delivery = self.count(id).max(1);
         if outputs >= per_delivery {
@@ -160,14 +167,13 @@ impl Expected {
         self.reached.contains(&id)
     }
 
-    /// Explains why `missing` outputs may not be lost: they can be merged, or unrecognized dead letters.
-    pub(crate) fn doubt(&self, missing: u64) -> Option<String> {
-        if missing > 0
-            && self
-                .control_runs
-                .as_ref()
-                .is_some_and(|control_runs| control_runs.may_be_cached)
-        {
+    /// Says why `missing` outputs do not prove a loss: they can be merged, or unrecognized dead letters.
+    pub(crate) fn unproved_loss(&self, missing: u64) -> Option<String> {
+        if missing == 0 {
+            return None;
+        }
+        let control_runs = self.control_runs.as_ref();
+        if control_runs.is_some_and(|control_runs| control_runs.may_be_cached) {
             return Some(format!(
                 "{missing} outputs are missing, but the runs without faults were too slow to show whether a cache merges totals; repeat the test on a less busy machine"
             ));
@@ -175,7 +181,7 @@ impl Expected {
         let (topic, count) = self
             .unrecognized
             .iter()
-            .find(|(_, count)| (1..=**count).contains(&missing))?;
+            .find(|(_, count)| **count >= missing)?;
         Some(format!(
             "{missing} outputs are missing, but {count} records in topic {topic} contain no recognizable input; copy the input's value or headers there"
         ))

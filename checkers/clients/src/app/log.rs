@@ -1,35 +1,35 @@
 //! Quotes what an instance logged at some time.
 
 use std::collections::BTreeSet;
-use std::ops::RangeInclusive;
 
 use plimsoll_checkers_core::cause::LogExcerpt;
 use plimsoll_checkers_core::history::pipeline::InstanceLog;
 use plimsoll_checkers_core::history::{History, HistoryError};
 
 use crate::Observed;
+use crate::time::Period;
 
 /// The most errors in an excerpt, and the most other lines.
 const LINES_MAX: usize = 4;
 
-pub(super) struct Logs<'h>(Vec<Observed<'h, InstanceLog>>);
+pub(super) struct Logs<'h> {
+    entries: Vec<Observed<'h, InstanceLog>>,
+}
 
 impl<'h> Logs<'h> {
     pub fn read(history: &'h History) -> Result<Self, HistoryError> {
-        Ok(Self(Observed::all(history)?))
+        Ok(Self {
+            entries: Observed::all(history)?,
+        })
     }
 
-    /// Returns what `instance` logged in `period`, which is in nanoseconds. Without a name, it is the
-    /// first instance that logged an error then, or else anything.
-    pub fn excerpt(
-        &self,
-        instance: Option<&str>,
-        period: RangeInclusive<u64>,
-    ) -> Option<LogExcerpt> {
+    /// Returns what `instance` logged in `period`. Without a name, it takes the first instance that
+    /// logged an error then, or else the first that logged anything.
+    pub fn excerpt(&self, instance: Option<&str>, period: Period) -> Option<LogExcerpt> {
         let is_near = |entry: &&Observed<'_, InstanceLog>| {
             entry.op.time >= *period.start() && entry.since_ns <= *period.end()
         };
-        let near = Vec::from_iter(self.0.iter().filter(is_near));
+        let near = Vec::from_iter(self.entries.iter().filter(is_near));
         let notable = near
             .iter()
             .find(|entry| !entry.errors.is_empty())
@@ -44,22 +44,23 @@ impl<'h> Logs<'h> {
         let others = Vec::from_iter(entries.iter().flat_map(|entry| &entry.lines));
         let last = &others[others.len().saturating_sub(LINES_MAX)..];
         let lines = Vec::from_iter(errors.chain(last.iter().copied()).cloned());
-        (!lines.is_empty()).then(|| LogExcerpt {
+        if lines.is_empty() {
+            return None;
+        }
+        Some(LogExcerpt {
             instance: instance.to_owned(),
             lines,
         })
     }
 
     /// Quotes the first line of an excerpt, as a sentence that starts with a space.
-    pub fn quote(&self, instance: Option<&str>, period: RangeInclusive<u64>) -> String {
-        let excerpt = self.excerpt(instance, period);
-        let quote = |excerpt: LogExcerpt| {
-            Some(format!(
-                " {} logged: {}",
-                excerpt.instance,
-                excerpt.lines.first()?
-            ))
-        };
-        excerpt.and_then(quote).unwrap_or_default()
+    pub fn quote(&self, instance: Option<&str>, period: Period) -> String {
+        if let Some(excerpt) = self.excerpt(instance, period)
+            && let Some(line) = excerpt.lines.first()
+        {
+            format!(" {} logged: {line}", excerpt.instance)
+        } else {
+            String::new()
+        }
     }
 }

@@ -2,36 +2,37 @@
 
 mod causes;
 mod contents;
+mod control_run;
 mod difference;
 mod expected;
 mod idempotency;
 mod learn;
 mod log;
+mod not_tested;
 mod restart;
+mod shape;
 mod stall;
 #[cfg(test)]
 mod tests;
-mod untested;
 
 use std::collections::BTreeSet;
 
-use plimsoll_checkers_core::finding::Anomaly;
+use plimsoll_checkers_core::cause::Component;
+use plimsoll_checkers_core::finding::{Anomaly, Finding};
+use plimsoll_checkers_core::history::HistoryError;
+use plimsoll_checkers_core::history::events::InstanceExit;
+use plimsoll_checkers_core::history::pipeline::{Eviction, Invariant, Shape};
 use plimsoll_checkers_core::statistics::with_separators;
+use plimsoll_checkers_core::verdict::Unit;
 
 pub use self::contents::is_reproduced;
 pub use self::expected::Expected;
 pub use self::learn::{describe_control_runs, learn_control_runs};
 use self::log::Logs;
-pub use self::untested::MISSED_COUNT;
-use plimsoll_checkers_core::cause::Component;
-use plimsoll_checkers_core::finding::Finding;
-use plimsoll_checkers_core::history::events::InstanceExit;
-use plimsoll_checkers_core::history::pipeline::{Eviction, Invariant, Shape};
-use plimsoll_checkers_core::history::{HistoryError, Op};
-use plimsoll_checkers_core::verdict::Unit;
-
-use super::requests::Requests;
-use super::{Expectation, Facts, Observed, PipelineVerdict, end_to_end};
+pub use self::not_tested::MISSED_COUNT;
+use crate::end_to_end::{self, Expectation};
+use crate::requests::Requests;
+use crate::{Facts, Observed, PipelineVerdict};
 
 /// The count that a verdict has if unreadable inputs were sent.
 pub const MALFORMED_COUNT: &str = "malformed_count";
@@ -43,7 +44,8 @@ pub(super) fn check(facts: &Facts<'_>, verdict: &mut PipelineVerdict) -> Result<
         ordered: settings.ordered,
         subject: Component::Application,
     };
-    let (logs, requests) = (Logs::read(facts.history)?, Requests::read(facts)?);
+    let logs = Logs::read(facts.history)?;
+    let requests = Requests::read(facts)?;
     match facts.expected.shape() {
         Some(Shape::Unknown) => {
             verdict.add_not_tested("this is a control run, so its outputs were not checked")
@@ -52,8 +54,13 @@ pub(super) fn check(facts: &Facts<'_>, verdict: &mut PipelineVerdict) -> Result<
             contents::check_all(facts, &expectation, verdict)?
         }
         _ => {
-            let output = (&facts.output_log, requests.as_ref());
-            end_to_end::check_with_requests(facts, output, &expectation, verdict);
+            end_to_end::check(
+                facts,
+                &facts.output_log,
+                requests.as_ref(),
+                &expectation,
+                verdict,
+            );
             contents::check_each(facts, expectation.delivery, verdict)?;
         }
     }
@@ -61,17 +68,7 @@ pub(super) fn check(facts: &Facts<'_>, verdict: &mut PipelineVerdict) -> Result<
     restart::check(facts, verdict)?;
     check_invariant(facts, verdict)?;
     report_expected(facts, verdict);
-    if let Some(requests) = &requests {
-        untested::report_misses(facts, requests, verdict);
-        if facts.expected.shape() == Some(&Shape::Latest)
-            && settings.expect.permits_loss().is_none()
-        {
-            untested::report_hidden_losses(facts, requests, verdict);
-        }
-    }
-    if settings.expect.permits_loss().is_none() {
-        untested::report_acks(facts, verdict);
-    }
+    not_tested::report(facts, requests.as_ref(), settings.expect, verdict);
     causes::add_causes(facts, requests.as_ref(), &logs, verdict);
     report_instances(facts, verdict)?;
     report_dependencies(facts, &settings.dependencies, verdict);
@@ -105,13 +102,13 @@ fn report_expected(facts: &Facts<'_>, verdict: &mut PipelineVerdict) {
 }
 
 fn check_invariant(facts: &Facts<'_>, verdict: &mut PipelineVerdict) -> Result<(), HistoryError> {
-    // An invariant need not hold while records are still being processed.
-    let Some(result) = Observed::<Invariant>::all(facts.history)?
-        .pop()
-        .filter(|_| facts.drained)
-    else {
+    let Some(result) = Observed::<Invariant>::all(facts.history)?.pop() else {
         return Ok(());
     };
+    // An invariant need not hold while records are still being processed.
+    if !facts.drained {
+        return Ok(());
+    }
     verdict.checked(
         Anomaly::BrokenInvariant,
         "--check-command failed after all input was processed",
@@ -124,15 +121,19 @@ fn check_invariant(facts: &Facts<'_>, verdict: &mut PipelineVerdict) -> Result<(
     Ok(())
 }
 
-/// Returns the exits that no fault caused, with their events.
-fn crashes<'h>(facts: &Facts<'h>) -> Vec<(&'h Op, InstanceExit)> {
+/// Returns the exits that no fault caused.
+fn crashes<'h>(facts: &Facts<'h>) -> Vec<Observed<'h, InstanceExit>> {
     let exits = facts.history.observations::<InstanceExit>();
-    exits.filter(|(_, exit)| !exit.expected).collect()
+    exits
+        .filter(|(_, exit)| !exit.expected)
+        .map(|(op, value)| Observed { op, value })
+        .collect()
 }
 
 /// Instances are restarted, so an application that crashes can still deliver everything.
 fn report_instances(facts: &Facts<'_>, verdict: &mut PipelineVerdict) -> Result<(), HistoryError> {
-    if let count @ 1.. = crashes(facts).len() as u64 {
+    let count = crashes(facts).len() as u64;
+    if count > 0 {
         verdict.metric("unexpected exits", Some(count), Unit::Count);
     }
     if !Observed::<Eviction>::all(facts.history)?.is_empty() {
@@ -142,11 +143,7 @@ fn report_instances(facts: &Facts<'_>, verdict: &mut PipelineVerdict) -> Result<
 }
 
 fn report_dependencies(facts: &Facts<'_>, dependencies: &[String], verdict: &mut PipelineVerdict) {
-    let links = facts
-        .timeline
-        .faults
-        .iter()
-        .flat_map(|fault| &fault.injection.impaired);
+    let links = facts.faults().flat_map(|fault| &fault.injection.impaired);
     let faulted = BTreeSet::from_iter(links.map(|(_, to)| to.as_str()));
     for name in dependencies
         .iter()

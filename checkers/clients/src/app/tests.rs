@@ -6,7 +6,7 @@ use plimsoll_checkers_core::history::pipeline::{
     InstanceLog, Malformed, Observation, Offsets, Output, Outputs, OutputsPerInput, Restart,
     SideRole,
 };
-use plimsoll_checkers_core::history::{History, OpType, Process, SendMop, Value};
+use plimsoll_checkers_core::history::{History, Op, OpType, Process, SendMop, Value};
 use plimsoll_checkers_core::verdict::Validity::{self, Invalid, Unknown, Valid};
 use serde_json::{Value as Json, json};
 
@@ -208,7 +208,7 @@ fn a_cached_count_is_compared_by_the_last_value_of_each_key() {
 }
 
 #[test]
-fn an_update_that_only_a_later_input_replaced_is_in_doubt() {
+fn an_update_that_only_a_later_input_replaced_is_not_tested() {
     let records = each(|id| (id > 8).then(|| id.to_string()));
     let control_runs = learn(&records, &records);
     for (script, valid) in [
@@ -259,7 +259,7 @@ fn without_reliable_control_runs_a_missing_output_is_unknown() {
 }
 
 #[test]
-fn a_dead_letter_or_a_waiting_retry_is_not_lost_but_an_audit_log_excuses_nothing() {
+fn a_dead_letter_or_a_waiting_retry_is_not_lost_but_an_input_in_an_audit_log_is() {
     let control_runs = learn(&copies(), &copies());
     for (ids, is_waiting, valid, violations) in [
         (vec![4], false, Valid, &[][..]),
@@ -315,7 +315,7 @@ fn a_repeated_output_must_keep_its_idempotency_key() {
 }
 
 #[test]
-fn a_topic_that_has_an_input_without_faults_too_does_not_excuse_its_loss() {
+fn a_topic_that_has_an_input_without_faults_too_does_not_hide_its_loss() {
     let anonymous = Vec::from_iter(copies().into_iter().map(|(_, value)| (None, value)));
     for (records, elsewhere) in [(copies(), &[4, 8][..]), (anonymous, &INPUTS)] {
         let control_runs = learn_with(&records, &records, elsewhere);
@@ -330,7 +330,7 @@ fn a_topic_that_has_an_input_without_faults_too_does_not_excuse_its_loss() {
 }
 
 #[test]
-fn a_dead_letter_completes_a_partial_output_and_an_unreadable_one_raises_doubt() {
+fn a_dead_letter_completes_a_partial_output_and_an_unreadable_one_is_inconclusive() {
     let doubled = [copies(), each(|id| Some(format!("{id} again")))].concat();
     let partial = || {
         run(
@@ -364,7 +364,7 @@ fn a_filter_must_not_fail_open() {
 }
 
 #[test]
-fn redelivery_excuses_only_a_total_that_moved_on_in_its_own_direction() {
+fn redelivery_permits_only_a_total_that_moved_on_in_its_own_direction() {
     for (step, error, is_valid) in [(1, 1, true), (-1, -1, true), (-1, 1, false), (0, 1, false)] {
         let levels = |error: i64| each(|id| Some(json!({"level": step * id + error}).to_string()));
         let verdict = run(
@@ -378,14 +378,14 @@ fn redelivery_excuses_only_a_total_that_moved_on_in_its_own_direction() {
 }
 
 #[test]
-fn redelivery_does_not_excuse_a_price_that_is_too_high() {
+fn redelivery_does_not_permit_a_price_that_is_too_high() {
     let prices = |error: i64| each(|id| Some(json!({"cents": id % 3 + error}).to_string()));
     let run = run("at-least-once", &learn(&prices(0), &prices(0)), &prices(1));
     assert_verdict(&run, Invalid, &[Anomaly::WrongOutput]);
 }
 
 #[test]
-fn a_stage_before_a_strict_filter_does_not_excuse_the_inputs_that_wait_in_it() {
+fn a_stage_before_a_strict_filter_does_not_hide_the_loss_of_inputs_that_wait_in_it() {
     let alerts = each(|id| (id % 3 == 0).then(|| id.to_string()));
     let stage = |role| Diverted {
         topic: "enriched".into(),
@@ -570,7 +570,7 @@ fn a_partition_that_moves_on_without_a_fault_was_only_slow() {
 }
 
 #[test]
-fn a_rebalance_excuses_a_stall_but_the_expiry_of_the_last_member_does_not() {
+fn a_rebalance_explains_a_stall_but_the_expiry_of_the_last_member_does_not() {
     for (state, valid, violations) in [
         ("Stable", Valid, &[][..]),
         ("Empty", Invalid, &[Anomaly::StuckPartition]),
@@ -792,7 +792,7 @@ fn a_few_outputs_that_depend_on_timing_are_no_loss_without_faults() {
 }
 
 #[test]
-fn an_input_that_waits_in_an_earlier_stage_is_not_excused_unless_that_holds_retries() {
+fn an_input_that_waits_in_an_earlier_stage_is_lost_unless_that_holds_retries() {
     let control_runs = learn_with(&copies(), &copies(), &INPUTS);
     for (role, valid) in [(SideRole::Waiting, Invalid), (SideRole::Retry, Valid)] {
         let stage = Diverted {

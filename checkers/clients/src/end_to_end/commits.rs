@@ -8,9 +8,10 @@ use plimsoll_checkers_core::timeline::FaultWindow;
 
 use super::tally::InputRange;
 use crate::Facts;
+use crate::time::SECOND_NS;
 
 /// A fault that stops an instance is recorded only after the exit, but within this time.
-const VERIFICATION_NS: u64 = 1_000_000_000;
+const VERIFICATION_NS: u64 = SECOND_NS;
 
 /// An observation of a committed offset that is higher than all earlier ones.
 pub(super) struct Commit<'f> {
@@ -26,6 +27,7 @@ pub(super) struct Disruption<'f> {
     pub text: String,
     pub from_ns: u64,
     to_ns: u64,
+    /// Whether it hit an instance of the subject, and not a broker.
     pub is_instance: bool,
     /// Whether an instance lost the records in its memory.
     pub ends_instance: bool,
@@ -51,9 +53,7 @@ pub(super) struct CommitHistory<'f> {
 impl<'f> CommitHistory<'f> {
     pub fn new(facts: &'f Facts<'_>) -> Self {
         let faults = facts
-            .timeline
-            .faults
-            .iter()
+            .faults()
             .map(|fault| Disruption::from_fault(facts, fault));
         let ops = facts.history.ops().iter();
         let exits = ops.filter_map(|op| Disruption::from_exit(facts, op));
@@ -66,9 +66,12 @@ impl<'f> CommitHistory<'f> {
 
     /// Returns the first observed commit that covers all of `range`.
     pub fn commit(&self, range: &InputRange<'_>) -> Option<&Commit<'f>> {
+        if range.last_offset < 0 {
+            return None;
+        }
         let commits = self.commits.get(range.first.partition)?;
         let index = commits.partition_point(|commit| commit.offset <= range.last_offset);
-        commits.get(index).filter(|_| range.last_offset >= 0)
+        commits.get(index)
     }
 
     /// Returns the disruptions that could have affected `range` and began by `until_ns`.
@@ -119,20 +122,21 @@ impl<'f> Disruption<'f> {
         }
     }
 
+    /// Returns `None` unless `op` is the exit of an instance, and no fault describes it already.
     fn from_exit(facts: &'f Facts<'_>, op: &Op) -> Option<Self> {
         let exit = InstanceExit::from_op(op)?;
-        let (name, is_expected) = (exit.instance.as_str(), exit.expected);
+        let name = exit.instance.as_str();
         let verified_by_ns = op.time.saturating_add(VERIFICATION_NS);
         let describes_exit = |fault: &FaultWindow| {
-            let follows = is_expected && (op.time..=verified_by_ns).contains(&fault.from_ns);
+            let follows = exit.expected && (op.time..=verified_by_ns).contains(&fault.from_ns);
             fault.description.stops_node()
                 && (follows || fault.contains(op.time))
                 && fault.has_target(name)
         };
-        if facts.timeline.faults.iter().any(describes_exit) {
+        if facts.faults().any(describes_exit) {
             return None;
         }
-        let text = if is_expected {
+        let text = if exit.expected {
             format!("instance {name} was stopped")
         } else {
             format!("instance {name} exited ({})", exit.status)
@@ -148,6 +152,7 @@ impl<'f> Disruption<'f> {
     }
 }
 
+/// Returns the partitions that instances other than `instances` owned at `time_ns`.
 fn owned_by_others<'f>(facts: &'f Facts<'_>, instances: &[String], time_ns: u64) -> Vec<&'f str> {
     let states = &facts.group_states;
     let earlier = &states[..states.partition_point(|state| state.op.time <= time_ns)];
@@ -186,16 +191,20 @@ fn commits<'f>(facts: &'f Facts<'_>) -> BTreeMap<&'f str, Vec<Commit<'f>>> {
 }
 
 fn rollbacks<'f>(facts: &'f Facts<'_>) -> Vec<Rollback<'f>> {
-    let (mut latest, mut rollbacks) = (BTreeMap::new(), Vec::new());
+    let mut latest = BTreeMap::new();
+    let mut rollbacks = Vec::new();
     for observed in &facts.commits {
         for (partition, &to) in &observed.offsets {
-            let from = latest.insert(partition, to).filter(|&from| from > to);
-            rollbacks.extend(from.map(|from| Rollback {
-                partition,
-                from,
-                to,
-                time_ns: observed.op.time,
-            }));
+            if let Some(from) = latest.insert(partition, to)
+                && from > to
+            {
+                rollbacks.push(Rollback {
+                    partition,
+                    from,
+                    to,
+                    time_ns: observed.op.time,
+                });
+            }
         }
     }
     rollbacks

@@ -5,7 +5,7 @@
 //! the broker lost or stored twice.
 
 mod commits;
-mod explain;
+mod findings;
 mod order;
 mod tally;
 #[cfg(test)]
@@ -19,15 +19,16 @@ use plimsoll_checkers_core::history::pipeline::Shape;
 use plimsoll_checkers_core::statistics::with_separators;
 use plimsoll_checkers_core::verdict::{Unit, measured};
 
+use self::findings::FindingWriter;
+use self::tally::Tally;
 use super::affected::Affected;
 use super::requests::Requests;
-use super::{Facts, FinalRead, PipelineVerdict, input};
-use explain::Explainer;
-use tally::Tally;
+use super::{Facts, FinalRead, PipelineVerdict};
+use crate::StoredRecord;
 
 /// The guarantees that the subject claims.
 #[derive(Debug, Clone, Copy)]
-pub struct Expectation {
+pub(super) struct Expectation {
     /// How many outputs each input may have.
     pub delivery: Delivery,
     /// Whether the outputs of each key must be in input order.
@@ -37,20 +38,11 @@ pub struct Expectation {
 }
 
 /// Checks the final read of an `output` whose values are input ids, and sets `lost_acked`, `duplicates`
-/// and the summary.
-pub fn check_output(
+/// and the summary. `requests` are those of an application, if they are known.
+pub(super) fn check(
     facts: &Facts<'_>,
     output: &FinalRead<'_>,
-    expectation: &Expectation,
-    verdict: &mut PipelineVerdict,
-) {
-    check_with_requests(facts, (output, None), expectation, verdict);
-}
-
-/// Like [`check_output`], with the requests of an application if they are known.
-pub(super) fn check_with_requests(
-    facts: &Facts<'_>,
-    (output, requests): (&FinalRead<'_>, Option<&Requests>),
+    requests: Option<&Requests>,
     expectation: &Expectation,
     verdict: &mut PipelineVerdict,
 ) {
@@ -67,32 +59,34 @@ pub(super) fn check_with_requests(
         "an output has an id that was never in the input",
     );
     let tally = Tally::new(facts, output, requests);
-    if let Some(reason) = misread_ids(facts, output, &tally).filter(|_| !facts.expected.has_ids()) {
-        return verdict.add_not_tested(reason);
+    if let Some(reason) = misread_ids(facts, output, &tally) {
+        verdict.add_not_tested(reason);
+        return;
     }
-    let explainer = Explainer::new(facts, expectation, &tally, requests);
-    let doubt = facts
+    let writer = FindingWriter::new(facts, expectation, &tally, requests);
+    let unproved = facts
         .incomplete_reason()
         .or_else(|| unproved_loss(facts, output, &tally));
-    let is_conclusive = doubt.is_none();
-    match doubt {
+    let is_conclusive = unproved.is_none();
+    match unproved {
         Some(reason) => verdict.add_not_tested(reason),
         None => {
-            for range in &explainer.by_commit(&tally.missing) {
-                let ids = range.select(facts, &tally.missing);
-                verdict.add_with(Affected::Lost(ids), explainer.loss(range));
+            for range in &writer.join_by_commit(&tally.missing) {
+                let ids = range.ids_of(facts, &tally.missing);
+                verdict.add_with(Affected::Lost(ids), writer.loss(range));
             }
         }
     }
-    for range in &explainer.by_commit(&tally.repeated) {
-        let ids = range.select(facts, &tally.repeated);
-        verdict.add_with(Affected::Duplicated(ids), explainer.duplicate(range));
+    for range in &writer.join_by_commit(&tally.repeated) {
+        let ids = range.ids_of(facts, &tally.repeated);
+        verdict.add_with(Affected::Duplicated(ids), writer.duplicate(range));
     }
     check_unexpected(facts, output, verdict);
-    let reordered = expectation
-        .ordered
-        .then(|| order::check(facts, output, expectation.subject, verdict))
-        .flatten();
+    let reordered = if expectation.ordered {
+        order::check(facts, output, expectation.subject, verdict)
+    } else {
+        None
+    };
     measure(&tally, output, expectation.delivery, is_conclusive, verdict);
     if let Some(lost) = verdict.totals.lost_acked {
         verdict.set_summary(summary(&tally, expectation.delivery, lost, reordered));
@@ -102,15 +96,19 @@ pub(super) fn check_with_requests(
 /// Detects ids that were extracted from the wrong field, such as a timestamp or a quantity. They
 /// would look like massive loss and duplication.
 fn misread_ids(facts: &Facts<'_>, output: &FinalRead<'_>, tally: &Tally<'_>) -> Option<String> {
+    if facts.expected.has_ids() {
+        return None;
+    }
     let outputs = output.ids().count() as u64;
-    let foreign = output.ids().filter(|&id| facts.input(id).is_none()).count() as u64;
+    let unknown_ids = output.ids().filter(|&id| facts.input(id).is_none()).count() as u64;
     let has_few_ids = facts.drained && 4 * tally.delivered < outputs.min(tally.acked);
-    (4 * foreign > outputs || has_few_ids).then(|| {
-        format!(
-            "the {outputs} outputs match only {} of {} inputs, so their ids may come from the wrong field; check --output-id",
-            tally.delivered, tally.acked
-        )
-    })
+    if 4 * unknown_ids <= outputs && !has_few_ids {
+        return None;
+    }
+    Some(format!(
+        "the {outputs} outputs match only {} of {} inputs, so their ids may come from the wrong field; check --output-id",
+        tally.delivered, tally.acked
+    ))
 }
 
 /// Explains why the inputs without an output may not be lost, if there is such a reason.
@@ -130,22 +128,23 @@ fn unproved_loss(facts: &Facts<'_>, output: &FinalRead<'_>, tally: &Tally<'_>) -
             "{missing} inputs have no output, but it is not known whether they need one"
         ));
     }
-    if let Some(doubt) = facts.expected.doubt(missing) {
-        return Some(doubt);
+    if let Some(reason) = facts.expected.unproved_loss(missing) {
+        return Some(reason);
     }
     let mut results = output.results.values();
-    if let Some(read) =
-        results.find(|result| result.log_start > 0 || input::is_compacted(facts, &result.key))
-    {
+    if let Some(read) = results.find(|result| facts.may_have_removed_records(result)) {
         return Some(format!(
             "{missing} inputs have no output, but retention or compaction may have removed it from {}",
             read.key
         ));
     }
     let unrecognized = unrecognized(output);
-    (unrecognized >= missing).then(|| {
-        format!("{missing} inputs have no output, but {unrecognized} outputs have no recognizable id; check --output-id")
-    })
+    if unrecognized < missing {
+        return None;
+    }
+    Some(format!(
+        "{missing} inputs have no output, but {unrecognized} outputs have no recognizable id; check --output-id"
+    ))
 }
 
 fn unrecognized(output: &FinalRead<'_>) -> u64 {
@@ -167,9 +166,9 @@ fn check_unexpected(facts: &Facts<'_>, output: &FinalRead<'_>, verdict: &mut Pip
                 ),
                 Some(_) => continue,
             };
-            let (offset, id) = (record.offset, record.id);
+            let StoredRecord { offset, id, op } = *record;
             let message = format!("Offset {offset} of {partition} has id {id}, which {problem}.");
-            let finding = Finding::from_events(Anomaly::UnexpectedOutput, message, [record.op]);
+            let finding = Finding::from_events(Anomaly::UnexpectedOutput, message, [op]);
             verdict.add(
                 finding
                     .with_key(partition)

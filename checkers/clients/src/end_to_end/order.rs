@@ -7,7 +7,6 @@ use std::collections::BTreeMap;
 
 use plimsoll_checkers_core::cause::Component;
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
-use plimsoll_checkers_core::history::record_key;
 
 use super::tally::input_offsets;
 use crate::affected::Affected;
@@ -25,36 +24,40 @@ pub(super) fn check(
         Anomaly::ReorderedOutput,
         "the outputs of one key are not in input order",
     );
-    let offsets = input_offsets(facts);
+    let input_offsets = input_offsets(facts);
     // The offset of an input that the broker lost may have been reused.
-    let mut is_pending = Vec::from_iter(facts.copies_in(&facts.input_log).iter().map(|&n| n == 1));
+    let mut is_pending: Vec<bool> = facts
+        .stored_copies()
+        .iter()
+        .map(|copies| *copies == 1)
+        .collect();
     let copies = facts.copies_in(output);
-    let (mut compared, mut reordered) = (0, 0);
+    let mut compared = 0;
+    let mut reordered = 0;
     for (&partition, records) in &output.partitions {
-        let mut local_copies = BTreeMap::new();
-        records
-            .iter()
-            .for_each(|record| *local_copies.entry(record.id).or_insert(0) += 1);
-        let mut latest = BTreeMap::new();
+        let copies_here = copies_by_id(records);
+        let mut latest_by_key = BTreeMap::new();
         for record in records {
             let Some(index) = facts.input_index(record.id) else {
                 continue;
             };
+            let is_first_output = std::mem::take(&mut is_pending[index]);
             // With copies in several partitions, it is unknown which one came first.
-            if !std::mem::take(&mut is_pending[index]) || local_copies[&record.id] < copies[index] {
+            if !is_first_output || copies_here[&record.id] < copies[index] {
                 continue;
             }
-            let key = facts.info.keys.map(|keys| record_key(record.id, keys));
-            let key = (facts.inputs[index].partition, key);
-            if let Some((offset, previous)) = latest.insert(key, (offsets[index], record))
+            let key = (facts.inputs[index].partition, facts.key_of(record.id));
+            if let Some((previous_index, previous)) = latest_by_key.insert(key, (index, record))
                 && previous.offset < record.offset
             {
                 compared += 1;
-                if offset > offsets[index] {
+                if input_offsets[previous_index] > input_offsets[index] {
                     reordered += 1;
-                    let (id, by) = (record.id, previous.id);
-                    let finding = finding(partition, previous, record, subject);
-                    verdict.add_with(Affected::Overtaken { id, by }, finding);
+                    let affected = Affected::Overtaken {
+                        id: record.id,
+                        by: previous.id,
+                    };
+                    verdict.add_with(affected, finding(partition, previous, record, subject));
                 }
             }
         }
@@ -63,6 +66,14 @@ pub(super) fn check(
         verdict.add_not_tested("no output partition has separate outputs with the same key, so order was not tested; lower `keys`, or print one output per line");
     }
     (compared > 0).then_some(reordered)
+}
+
+fn copies_by_id(records: &[StoredRecord<'_>]) -> BTreeMap<i64, u32> {
+    let mut copies = BTreeMap::new();
+    for record in records {
+        *copies.entry(record.id).or_insert(0) += 1;
+    }
+    copies
 }
 
 fn finding(

@@ -12,32 +12,36 @@ use crate::{Facts, FinalRead, Input, input};
 pub(super) struct InputRange<'f> {
     pub first: &'f Input<'f>,
     pub last: &'f Input<'f>,
+    /// -1 if the input has no known offset.
     pub first_offset: i64,
     /// Inclusive.
     pub last_offset: i64,
     /// The number of outputs of each record.
     pub outputs: u32,
-    /// The number of records, which is less than the number of offsets if the range has gaps.
+    /// The number of records, which is less than the number of offsets if the range has holes.
     pub count: u64,
 }
 
 impl InputRange<'_> {
     /// Returns the ids of those `parts` that were joined to this range. The parts are in offset order.
-    pub fn select(&self, facts: &Facts<'_>, parts: &[Self]) -> Vec<i64> {
-        let position = |part: &Self| (part.first.partition.to_owned(), part.first_offset);
-        let start = position(self);
-        let parts = parts[parts.partition_point(|part| position(part) < start)..].iter();
-        let parts = parts.take_while(|part| {
-            part.first.partition == self.first.partition && part.last_offset <= self.last_offset
+    pub fn ids_of(&self, facts: &Facts<'_>, parts: &[Self]) -> Vec<i64> {
+        let partition = self.first.partition;
+        let start = parts.partition_point(|part| {
+            (part.first.partition, part.first_offset) < (partition, self.first_offset)
         });
-        let stored = facts.input_log.partitions.get(self.first.partition);
-        let stored = stored.map_or(&[][..], Vec::as_slice);
-        let ids = |part: &Self| {
-            let from = stored.partition_point(|record| record.offset < part.first_offset);
-            let to = stored.partition_point(|record| record.offset <= part.last_offset);
-            stored[from..to.max(from)].iter().map(|record| record.id)
-        };
-        parts.flat_map(ids).collect()
+        let joined = parts[start..].iter().take_while(|part| {
+            part.first.partition == partition && part.last_offset <= self.last_offset
+        });
+        let mut ids = Vec::new();
+        for part in joined {
+            let records = facts
+                .input_log
+                .records_from(partition, part.first_offset)
+                .iter();
+            let records = records.take_while(|record| record.offset <= part.last_offset);
+            ids.extend(records.map(|record| record.id));
+        }
+        ids
     }
 
     /// Appends this range to `ranges`, as part of the last one if they are alike and `may_join`.
@@ -48,7 +52,8 @@ impl InputRange<'_> {
                     && range.outputs == self.outputs
                     && may_join(range) =>
             {
-                (range.last, range.last_offset) = (self.last, self.last_offset);
+                range.last = self.last;
+                range.last_offset = self.last_offset;
                 range.count += self.count;
             }
             _ => ranges.push(self),
@@ -85,14 +90,15 @@ pub(super) struct Tally<'f> {
 
 impl<'f> Tally<'f> {
     pub fn new(facts: &'f Facts<'_>, output: &FinalRead<'_>, requests: Option<&Requests>) -> Self {
-        let stored = facts.copies_in(&facts.input_log);
+        let stored = facts.stored_copies();
         let outputs = facts.copies_in(output);
         let offsets = input_offsets(facts);
         let mut order = Vec::from_iter(0..facts.inputs.len());
         order.sort_by_key(|&index| (facts.inputs[index].partition, offsets[index]));
         let mut tally = Self::default();
         for index in order {
-            let (input, offset) = (&facts.inputs[index], offsets[index].unwrap_or(-1));
+            let input = &facts.inputs[index];
+            let offset = offsets[index].unwrap_or(-1);
             let record = InputRange {
                 first: input,
                 last: input,
@@ -126,18 +132,27 @@ impl<'f> Tally<'f> {
             self.last_delivered
                 .insert(input.partition, record.last_offset);
         }
-        let has_started = was_sent || self.last_delivered.contains_key(input.partition);
-        match record.outputs {
-            0 if is_lost_by_broker => self.undelivered_by_broker += 1,
-            0 if facts.expected.count(input.id) == 0 => {}
-            0 if is_probe && !has_started => self.skipped_probes += acked,
-            0 if stored > 0 && was_awaited(facts, &record) => {
-                self.missing_acked += acked;
-                append(&mut self.missing, record);
+        if record.outputs > 0 {
+            if record.outputs > stored.max(1) {
+                append(&mut self.repeated, record);
             }
-            0 => self.unverified += acked,
-            outputs if outputs > stored.max(1) => append(&mut self.repeated, record),
-            _ => {}
+            return;
+        }
+        if is_lost_by_broker {
+            self.undelivered_by_broker += 1;
+            return;
+        }
+        if facts.expected.count(input.id) == 0 {
+            return;
+        }
+        let has_started = was_sent || self.last_delivered.contains_key(input.partition);
+        if is_probe && !has_started {
+            self.skipped_probes += acked;
+        } else if stored > 0 && was_awaited(facts, &record) {
+            self.missing_acked += acked;
+            append(&mut self.missing, record);
+        } else {
+            self.unverified += acked;
         }
     }
 }
@@ -153,7 +168,7 @@ pub(super) fn input_offsets(facts: &Facts<'_>) -> Vec<Option<i64>> {
     offsets
 }
 
-/// A send that timed out can be appended after the subject has drained.
+/// Returns whether the drain waited for `record`. A send that timed out can be appended after the drain.
 fn was_awaited(facts: &Facts<'_>, record: &InputRange<'_>) -> bool {
     let drain = facts.drain.as_ref();
     let end = drain.and_then(|drain| drain.end.get(record.first.partition));

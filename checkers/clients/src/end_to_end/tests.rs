@@ -79,7 +79,7 @@ fn explains_a_loss_with_the_commit_and_the_crash_of_the_owner() {
 }
 
 #[test]
-fn attributes_lost_and_duplicated_input_records_to_the_broker() {
+fn the_broker_is_the_cause_of_lost_and_duplicated_input_records() {
     for (log, anomaly, lost) in [
         (&IDS[..4], Anomaly::LostWrite, 1),
         (&[0, 1, 2, 3, 4, 4], Anomaly::Duplicate, 0),

@@ -8,8 +8,10 @@ use plimsoll_checkers_core::timeline::FaultWindow;
 
 use super::partition::Partition;
 use super::replay::Group;
-use super::stuck_partition::first_readable;
-use super::{Context, MILLISECOND_NS, SECOND_NS, accepting_ns, at, member};
+use super::stuck_partition::{Readable, first_readable};
+use super::{Context, accepting_ns};
+use crate::events::{POLL, at, member, polled_count};
+use crate::time::{MILLISECOND_NS, SECOND_NS};
 use crate::{fencing, leaderless};
 
 pub(super) fn check(
@@ -17,10 +19,10 @@ pub(super) fn check(
     group: &Group<'_>,
     partition: &Partition<'_>,
 ) -> Option<Finding> {
-    let spares = |fault: &&FaultWindow| {
+    let hides_other_leaders = |fault: &&FaultWindow| {
         leaderless::rejection(fault).is_some_and(|rejection| !rejection.selects(partition.key))
     };
-    let mut faults = cx.facts.timeline.faults.iter().filter(spares);
+    let mut faults = cx.facts.faults().filter(hides_other_leaders);
     faults.find_map(|fault| check_during(cx, group, partition, fault))
 }
 
@@ -34,23 +36,24 @@ fn check_during(
     let mut assignments = partition.assignments.iter();
     let assignment = assignments.rfind(|assignment| assignment.start.time < healed_ns)?;
     let poll = last_poll(cx, member(assignment.start), healed_ns)?;
-    let mut batches = poll.value.polled().into_iter().flatten();
+
     // An owner that still receives other records may merely be slow.
-    if batches.any(|(_, records)| !records.is_empty()) {
+    if polled_count(poll) > 0 {
         return None;
     }
-    let delivered = || {
-        let all = partition.batches.iter();
-        all.take_while(|batch| batch.poll.index < poll.index)
-    };
-    let end = delivered()
+    let polled_before = partition
+        .batches
+        .partition_point(|batch| batch.poll.index < poll.index);
+    let delivered = &partition.batches[..polled_before];
+    let end = delivered
+        .iter()
         .map(|batch| batch.end_offset())
         .max()
         .unwrap_or(0);
-    let (offset, acked) = first_readable(cx, partition, partition.rank(end))?;
-    let deliveries = delivered().map(|batch| batch.poll.time);
+    let Readable { offset, ack } = first_readable(cx, partition, partition.rank(end))?;
+    let deliveries = delivered.iter().map(|batch| batch.poll.time);
     let since_ns = deliveries.fold(calm_since(cx, group, fault, poll), u64::max);
-    let wait_ns = since_ns.max(acked.time)..=poll.time;
+    let wait_ns = since_ns.max(ack.time)..=poll.time;
     // A leader can also be lost without a fault, so only the time in which it accepted records counts.
     let inputs = cx.facts.inputs.iter();
     let acks = inputs.filter(|input| input.partition == partition.key && input.offset.is_some());
@@ -76,32 +79,30 @@ fn check_during(
         Component::Unknown,
         "The partition accepted records. The instance's log may show why its library did not fetch them.",
     );
-    Some(fencing::excuse(cx.facts, finding))
+    Some(fencing::leave_undecided_if_fenced(cx.facts, finding))
 }
 
 /// Returns the last successful poll of `owner` before `now_ns`.
 fn last_poll<'a>(cx: &Context<'a>, owner: &str, now_ns: u64) -> Option<&'a Op> {
     cx.facts.history.ops().iter().rfind(|op| {
-        op.time < now_ns && op.kind == OpType::Ok && op.f == "poll" && member(op) == owner
+        op.time < now_ns && op.kind == OpType::Ok && op.f == POLL && member(op) == owner
     })
 }
 
 /// Returns since when `fault` had been the only disturbance at `now`.
 fn calm_since(cx: &Context<'_>, group: &Group<'_>, fault: &FaultWindow, now: &Op) -> u64 {
-    let others = cx
-        .facts
-        .timeline
-        .faults
-        .iter()
-        .filter(|other| other.id != fault.id);
-    let others = others.map(|other| (other.from_ns, other.end_ns()));
-    let slow = group
+    let other_faults = cx.facts.faults().filter(|other| other.id != fault.id);
+    let other_faults = other_faults.map(|other| other.from_ns..=other.end_ns());
+    let slow_ops = group
         .slow_ops
         .iter()
-        .map(|slow_op| (slow_op.0.time, slow_op.1.time));
+        .map(|slow| slow.invocation.time..=slow.completion.time);
     let connects = cx.facts.history.ok_operations(CONNECT);
-    let connects = connects.map(|connect| (connect.invocation.time, connect.invocation.time));
-    let periods = others.chain(slow).chain(connects);
-    let begun = periods.filter(|(from_ns, _)| *from_ns <= now.time);
-    begun.map(|(_, to_ns)| to_ns).fold(fault.from_ns, u64::max)
+    let connects = connects.map(|connect| connect.invocation.time..=connect.invocation.time);
+    other_faults
+        .chain(slow_ops)
+        .chain(connects)
+        .filter(|period| *period.start() <= now.time)
+        .map(|period| *period.end())
+        .fold(fault.from_ns, u64::max)
 }

@@ -7,9 +7,11 @@ use plimsoll_checkers_core::cause::{CauseKind, Component};
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
 use plimsoll_checkers_core::history::member::CommitMode;
 
+use super::Context;
 use super::committed::{LATE_REQUEST, NOT_FENCED, Rollback, RollbackReason};
 use super::partition::{Commit, Partition};
-use super::{Context, at, member};
+use crate::events::{at, member};
+use crate::pairs;
 
 pub(super) const DEFINITION: &str = "a stale commit moved the committed offset backward";
 
@@ -18,14 +20,12 @@ pub(super) fn check(
     partition: &Partition<'_>,
     rollbacks: &[Rollback<'_>],
 ) -> Vec<Finding> {
-    let acked = partition
-        .acked
-        .windows(2)
-        .filter(|pair| pair[1].offset < pair[0].offset);
-    let acked = acked.filter_map(|pair| {
-        by_former_owner(cx, partition, &pair[0], &pair[1])
-            .or_else(|| reordered(partition, &pair[0], &pair[1]))
-    });
+    let acked = pairs(&partition.acked)
+        .filter(|(newer, stale)| stale.offset < newer.offset)
+        .filter_map(|(newer, stale)| {
+            by_former_owner(cx, partition, newer, stale)
+                .or_else(|| reordered(partition, newer, stale))
+        });
     let observed = rollbacks
         .iter()
         .filter_map(|rollback| observed(cx, partition, rollback));
@@ -69,15 +69,14 @@ fn reordered(partition: &Partition<'_>, newer: &Commit<'_>, stale: &Commit<'_>) 
     let first = partition
         .readings
         .partition_point(|reading| reading.op.index < newer.invocation.index);
-    let mut pairs = partition.readings[first..]
-        .windows(2)
-        .take_while(|pair| pair[0].offset <= newer.offset);
     // Two responses of one node rule out a deposed coordinator.
-    let reading = &pairs.find(|pair| {
-        pair[0].node == pair[1].node
-            && pair[0].offset > stale.offset
-            && pair[1].offset == stale.offset
-    })?[1];
+    let (_, reading) = pairs(&partition.readings[first..])
+        .take_while(|(before, _)| before.offset <= newer.offset)
+        .find(|(before, after)| {
+            before.node == after.node
+                && before.offset > stale.offset
+                && after.offset == stale.offset
+        })?;
     let message = format!(
         "{} began to commit offset {} of {} at {}, then offset {} was committed, and by {} the older commit had replaced it.",
         member(stale.completion),
@@ -110,7 +109,7 @@ fn observed(
         Component::Unknown,
         "Either a library committed a stale offset, or the coordinator lost the newer one.",
     );
-    match rollback.cause {
+    match rollback.reason {
         RollbackReason::LateRequest => Some(finding.permitted_if(Some(LATE_REQUEST))),
         RollbackReason::Unexplained if cx.settings.commit == CommitMode::Auto => {
             Some(cx.facts.permit_if_broker_loss(finding))

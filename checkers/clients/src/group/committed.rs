@@ -5,9 +5,11 @@
 use plimsoll_checkers_core::history::Op;
 use plimsoll_checkers_core::history::member::CommitMode;
 
-use super::disturbances::Effect;
+use super::Context;
+use super::effects::Effect;
 use super::partition::{Commit, Partition, Reading};
-use super::{Context, SECOND_NS, at, member};
+use crate::events::{at, member};
+use crate::time::SECOND_NS;
 
 /// A commit that takes this long may have timed out and been retried inside the library.
 pub(super) const RETRY_NS: u64 = SECOND_NS;
@@ -28,10 +30,10 @@ pub(super) struct Rollback<'a> {
     pub confirmation: &'a Op,
     /// The event that shows `to`.
     pub read: &'a Op,
-    pub cause: RollbackReason,
+    pub reason: RollbackReason,
 }
 
-/// The explanation of a [`Rollback`].
+/// What can have lowered the committed offset.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum RollbackReason {
     /// A member committed the lower offset concurrently or afterward.
@@ -66,40 +68,37 @@ pub(super) fn rollback<'a>(
     since_ns: u64,
     read: &'a Op,
 ) -> Option<Rollback<'a>> {
-    let (from, confirmation, cause) = if cx.settings.commit == CommitMode::Auto {
+    if cx.settings.commit == CommitMode::Auto {
         let readings = &partition.readings;
         let before = readings.partition_point(|reading| reading.op.time < since_ns);
         let newer = readings[..before]
             .last()
             .filter(|reading| reading.offset > offset)?;
-        (
-            newer.offset,
-            newer.op,
-            automatic_cause(cx, partition, offset, newer, read),
-        )
+        Some(Rollback {
+            from: newer.offset,
+            to: offset,
+            confirmation: newer.op,
+            read,
+            reason: automatic_reason(cx, partition, offset, newer, read),
+        })
     } else {
         let acked = &partition.acked;
         let before = acked.partition_point(|commit| commit.completion.time < since_ns);
         let newer = acked[..before]
             .last()
             .filter(|commit| commit.offset > offset)?;
-        (
-            newer.offset,
-            newer.completion,
-            manual_cause(cx, partition, offset, newer, read),
-        )
-    };
-    Some(Rollback {
-        from,
-        to: offset,
-        confirmation,
-        read,
-        cause,
-    })
+        Some(Rollback {
+            from: newer.offset,
+            to: offset,
+            confirmation: newer.completion,
+            read,
+            reason: manual_reason(cx, partition, offset, newer, read),
+        })
+    }
 }
 
 /// Automatic commits are not recorded, so any position that a member reached may be committed.
-fn automatic_cause(
+fn automatic_reason(
     cx: &Context<'_>,
     partition: &Partition<'_>,
     offset: i64,
@@ -112,14 +111,14 @@ fn automatic_cause(
         .is_some_and(|time| *time <= read.time)
     {
         RollbackReason::Overwritten
-    } else if cx.disturbances.delays_any(newer.start_ns..=read.time) {
+    } else if cx.effects.delays_any(newer.start_ns..=read.time) {
         RollbackReason::LateRequest
     } else {
         RollbackReason::Unexplained
     }
 }
 
-fn manual_cause(
+fn manual_reason(
     cx: &Context<'_>,
     partition: &Partition<'_>,
     offset: i64,
@@ -130,7 +129,7 @@ fn manual_cause(
         .commits
         .partition_point(|commit| commit.offset < offset);
     let commits = partition.commits[first..].iter();
-    let mut cause = RollbackReason::Unexplained;
+    let mut reason = RollbackReason::Unexplained;
     for commit in
         commits.take_while(|commit| commit.offset == offset && commit.invocation.index < read.index)
     {
@@ -144,18 +143,20 @@ fn manual_cause(
             return RollbackReason::Overwritten;
         }
         if may_arrive_late(cx, commit) {
-            cause = RollbackReason::LateRequest;
+            reason = RollbackReason::LateRequest;
         }
     }
-    cause
+    reason
 }
 
-/// A failure or an acknowledgment describes only the library's last attempt.
+/// Returns whether a request of `commit` can reach the coordinator after its completion. A failure or an
+/// acknowledgment describes only the library's last attempt.
 fn may_arrive_late(cx: &Context<'_>, commit: &Commit<'_>) -> bool {
-    let (from_ns, to_ns) = (commit.invocation.time, commit.completion.time);
+    let from_ns = commit.invocation.time;
+    let to_ns = commit.completion.time;
     !commit.is_acked()
         || to_ns - from_ns >= RETRY_NS
-        || cx.disturbances.affects(
+        || cx.effects.affects(
             Effect::Reordering,
             member(commit.invocation),
             from_ns..=to_ns,
@@ -175,14 +176,15 @@ pub(super) fn observed_rollbacks<'a>(
     rollbacks
 }
 
+/// Returns the rollback that the reading at `index` shows, unless a deposed coordinator may have answered.
 fn observed_rollback<'a>(
     cx: &Context<'_>,
     partition: &Partition<'a>,
     index: usize,
 ) -> Option<Rollback<'a>> {
     let (reading, later) = partition.readings[index..].split_first()?;
-    let since = |since_ns| rollback(cx, partition, reading.offset, since_ns, reading.op);
-    let apparent = since(reading.start_ns)?;
+    let rollback_since = |since_ns| rollback(cx, partition, reading.offset, since_ns, reading.op);
+    let apparent = rollback_since(reading.start_ns)?;
     if later.first().is_some_and(|next| next.node != reading.node) {
         return None;
     }
@@ -199,8 +201,8 @@ fn observed_rollback<'a>(
         }
     }
     // Even a deposed coordinator has everything that was committed before the fault.
-    let onset_ns =
-        cx.disturbances
-            .onset_ns(Effect::Delay, None, reading.start_ns..=reading.op.time);
-    since(onset_ns.unwrap_or(u64::MAX).min(reading.start_ns))
+    let onset_ns = cx
+        .effects
+        .onset_ns(Effect::Delay, None, reading.start_ns..=reading.op.time);
+    rollback_since(onset_ns.map_or(reading.start_ns, |onset_ns| onset_ns.min(reading.start_ns)))
 }

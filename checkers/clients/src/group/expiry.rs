@@ -6,37 +6,38 @@ use plimsoll_checkers_core::finding::{Decision, Finding, Permitted};
 use plimsoll_checkers_core::history::Cleanup;
 use plimsoll_checkers_core::history::pipeline::GroupState;
 
+use super::Context;
 use super::partition::Partition;
-use super::{Context, MILLISECOND_NS, SECOND_NS};
+use crate::pairs;
+use crate::time::{SECOND_NS, ms_to_ns};
 
 /// Brokers measure age by the wall clock, and the harness sees a commit some time after it is made.
 const TOLERANCE_NS: u64 = 2 * SECOND_NS;
 
-/// Returns the age at which the selected limit may have been reached, in nanoseconds.
-fn limit_ns(cx: &Context<'_>, key: &str, limit: fn(Cleanup) -> Option<u64>) -> Option<u64> {
-    let limit_ms = limit(cx.facts.header.topics.get(key)?.cleanup?)?;
-    Some((limit_ms.saturating_mul(MILLISECOND_NS)).saturating_sub(TOLERANCE_NS))
+/// Returns the age from which a broker may consider a retention limit reached.
+fn expiry_age_ns(limit_ms: u64) -> u64 {
+    ms_to_ns(limit_ms).saturating_sub(TOLERANCE_NS)
 }
 
 /// Returns whether one of these offsets had a record that was too new for retention at `time_ns`.
 pub(super) fn was_retained(cx: &Context<'_>, key: &str, offsets: Range<i64>, time_ns: u64) -> bool {
-    let cleanup = cx
-        .facts
-        .header
-        .topics
-        .get(key)
-        .and_then(|topic| topic.cleanup);
-    let ignores_age =
-        |cleanup: Cleanup| cleanup.compacted_keys.is_some() || cleanup.retention_records.is_some();
-    if offsets.is_empty() || cleanup.is_none_or(ignores_age) {
+    if offsets.is_empty() || cx.facts.broker_loss.is_some() {
         return false;
     }
-    let retention_ns = limit_ns(cx, key, |cleanup| cleanup.retention_ms);
+    // The other kinds of cleanup can remove a record of any age.
+    let Some(Cleanup {
+        retention_ms: Some(retention_ms),
+        retention_records: None,
+        compacted_keys: None,
+        ..
+    }) = cx.facts.cleanup(key)
+    else {
+        return false;
+    };
     cx.facts.inputs.iter().any(|input| {
         input.partition == key
             && input.offset.is_some_and(|offset| offsets.contains(&offset))
-            && retention_ns.is_some_and(|ns| time_ns.saturating_sub(input.sent_ns) < ns)
-            && cx.facts.broker_loss.is_none()
+            && time_ns.saturating_sub(input.sent_ns) < expiry_age_ns(retention_ms)
     })
 }
 
@@ -60,8 +61,8 @@ pub(super) fn permit(cx: &Context<'_>, partition: &Partition<'_>, findings: &mut
 /// An old offset expires only while no member subscribes to its topic (KIP-211, KIP-496). The partition
 /// then gets a new owner before its next commit.
 fn expired_periods(cx: &Context<'_>, partition: &Partition<'_>) -> Vec<RangeInclusive<u64>> {
-    let Some(retention_ns) = limit_ns(cx, partition.key, |cleanup| cleanup.offsets_retention_ms)
-    else {
+    let cleanup = cx.facts.cleanup(partition.key);
+    let Some(retention_ms) = cleanup.and_then(|cleanup| cleanup.offsets_retention_ms) else {
         return Vec::new();
     };
     let mut commits = Vec::from_iter(
@@ -75,7 +76,7 @@ fn expired_periods(cx: &Context<'_>, partition: &Partition<'_>) -> Vec<RangeIncl
         let assigned_ns = assignment.start.time;
         let next = commits.partition_point(|commit| commit.op.time <= assigned_ns);
         let last = commits[..next].last()?;
-        let due_ns = last.op.time.saturating_add(retention_ns);
+        let due_ns = last.op.time.saturating_add(expiry_age_ns(retention_ms));
         if assigned_ns < due_ns || !may_have_been_empty(cx, due_ns, assigned_ns) {
             return None;
         }
@@ -90,13 +91,14 @@ fn expired_periods(cx: &Context<'_>, partition: &Partition<'_>) -> Vec<RangeIncl
 /// A member that two consecutive descriptions list was in the group for all the time between them.
 fn may_have_been_empty(cx: &Context<'_>, from_ns: u64, to_ns: u64) -> bool {
     let states = &cx.facts.group_states;
-    let [first, last] =
-        [from_ns, to_ns].map(|ns| states.partition_point(|state| state.op.time <= ns));
-    let states = &states[first.saturating_sub(1)..states.len().min(last + 1)];
+    let count_until = |time_ns| states.partition_point(|state| state.op.time <= time_ns);
+    // The descriptions in the period, with the last one before it and the first one after it.
+    let states =
+        &states[count_until(from_ns).saturating_sub(1)..states.len().min(count_until(to_ns) + 1)];
     let share_member = |before: &GroupState, after: &GroupState| {
         let mut ids = before.members.iter().map(|member| &member.id);
         ids.any(|id| after.members.iter().any(|member| member.id == *id))
     };
     states.first().is_none_or(|state| state.members.is_empty())
-        || (states.windows(2)).any(|pair| !share_member(&pair[0].value, &pair[1].value))
+        || pairs(states).any(|(before, after)| !share_member(&before.value, &after.value))
 }

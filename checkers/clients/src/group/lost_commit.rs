@@ -22,7 +22,7 @@ pub(super) fn check(
     }
     let lost = rollbacks
         .iter()
-        .filter(|rollback| rollback.cause == RollbackReason::Unexplained);
+        .filter(|rollback| rollback.reason == RollbackReason::Unexplained);
     lost.map(|rollback| {
         Finding::from_events(
             Anomaly::LostCommit,

@@ -1,15 +1,16 @@
 //! Totals, rebalance pauses and delivery latency.
 
-use plimsoll_checkers_core::history::Outcome;
 use plimsoll_checkers_core::history::member::CommitMode;
+use plimsoll_checkers_core::history::{Op, Outcome};
 use plimsoll_checkers_core::statistics::{quantile, with_separators};
 use plimsoll_checkers_core::verdict::{Unit, measured};
 
-use super::partition::{Assignment, Partition};
+use super::Context;
+use super::partition::Partition;
 use super::replay::Group;
-use super::{Context, MILLISECOND_NS};
-use crate::PipelineVerdict;
 use crate::input::must_be_stored;
+use crate::time::MILLISECOND_NS;
+use crate::{PipelineVerdict, pairs};
 
 pub(super) fn report(cx: &Context<'_>, group: &Group<'_>, verdict: &mut PipelineVerdict) {
     let partitions = || group.partitions.values();
@@ -26,31 +27,35 @@ pub(super) fn report(cx: &Context<'_>, group: &Group<'_>, verdict: &mut Pipeline
         Unit::Count,
     );
     report_durations(
-        ["median rebalance pause", "max rebalance pause"],
+        "median rebalance pause",
+        "max rebalance pause",
         pauses,
         verdict,
     );
     let latencies = partitions().flat_map(|partition| latencies_ms(cx, partition));
     report_durations(
-        ["median delivery latency", "max delivery latency"],
+        "median delivery latency",
+        "max delivery latency",
         latencies.collect(),
         verdict,
     );
 }
 
 fn report_durations(
-    labels: [&'static str; 2],
+    median_label: &'static str,
+    max_label: &'static str,
     mut samples_ms: Vec<u64>,
     verdict: &mut PipelineVerdict,
 ) {
     samples_ms.sort_unstable();
-    for (label, q) in labels.into_iter().zip([0.5, 1.0]) {
-        verdict.metric(label, quantile(&samples_ms, q), Unit::Milliseconds);
-    }
+    verdict.metric(median_label, quantile(&samples_ms, 0.5), Unit::Milliseconds);
+    verdict.metric(max_label, quantile(&samples_ms, 1.0), Unit::Milliseconds);
 }
 
 fn report_totals(cx: &Context<'_>, group: &Group<'_>, verdict: &mut PipelineVerdict) {
-    let (mut processed, mut skipped, mut duplicates) = (0, 0, 0);
+    let mut processed = 0;
+    let mut skipped = 0;
+    let mut duplicates = 0;
     let is_acked = |id| {
         cx.facts
             .input(id)
@@ -79,11 +84,7 @@ fn report_totals(cx: &Context<'_>, group: &Group<'_>, verdict: &mut PipelineVerd
         };
         verdict.set_summary(format!("{start} processed {processed} records, {duplicates} of them more than once, and skipped {skipped}."));
     }
-    let inputs = cx
-        .facts
-        .inputs
-        .iter()
-        .zip(cx.facts.copies_in(&cx.facts.input_log));
+    let inputs = cx.facts.inputs.iter().zip(cx.facts.stored_copies());
     let lost_by_broker =
         inputs.filter(|(input, copies)| *copies == 0 && must_be_stored(cx.facts, input));
     let totals = &mut verdict.totals;
@@ -97,19 +98,23 @@ fn report_totals(cx: &Context<'_>, group: &Group<'_>, verdict: &mut PipelineVerd
 ///
 /// A zombie gives up the partition only afterward, so its pause begins at its last delivery.
 fn pauses_ms(partition: &Partition<'_>) -> Vec<u64> {
-    let pause_ms = |pair: &[Assignment<'_>]| {
-        let assigned = pair[1].start;
-        let end = pair[0].end.filter(|end| end.index <= assigned.index);
-        let before = partition
+    let last_delivery_ns = |before: &Op| {
+        let count = partition
             .batches
-            .partition_point(|batch| batch.poll.index < assigned.index);
-        let delivery_ns = partition.batches[..before]
+            .partition_point(|batch| batch.poll.index < before.index);
+        partition.batches[..count]
             .last()
-            .map_or(0, |batch| batch.poll.time);
-        let from_ns = end.map_or(delivery_ns.max(pair[0].start.time), |end| end.time);
-        (assigned.time - from_ns) / MILLISECOND_NS
+            .map_or(0, |batch| batch.poll.time)
     };
-    partition.assignments.windows(2).map(pause_ms).collect()
+    pairs(&partition.assignments)
+        .map(|(previous, next)| {
+            let from_ns = match previous.end {
+                Some(end) if end.index <= next.start.index => end.time,
+                _ => last_delivery_ns(next.start).max(previous.start.time),
+            };
+            (next.start.time - from_ns) / MILLISECOND_NS
+        })
+        .collect()
 }
 
 /// Returns the time from the send of each record to its first delivery. Records that were sent
@@ -122,15 +127,14 @@ fn latencies_ms(cx: &Context<'_>, partition: &Partition<'_>) -> Vec<u64> {
     let mut delivered_end = 0;
     let mut latencies = Vec::new();
     for batch in &partition.batches {
-        let new = batch
-            .records
-            .iter()
-            .filter(|(offset, _)| *offset >= delivered_end);
-        let sent_ns = new.filter_map(|&(_, id)| Some(cx.facts.input(id)?.sent_ns));
-        let sent_ns = sent_ns.filter(|sent_ns| *sent_ns >= start_ns);
-        latencies.extend(
-            sent_ns.map(|sent_ns| batch.poll.time.saturating_sub(sent_ns) / MILLISECOND_NS),
-        );
+        for &(offset, id) in batch.records {
+            if offset >= delivered_end
+                && let Some(input) = cx.facts.input(id)
+                && input.sent_ns >= start_ns
+            {
+                latencies.push(batch.poll.time.saturating_sub(input.sent_ns) / MILLISECOND_NS);
+            }
+        }
         delivered_end = delivered_end.max(batch.end_offset());
     }
     latencies

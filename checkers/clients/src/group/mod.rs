@@ -7,7 +7,7 @@ mod blocked_partition;
 mod calls;
 mod commit_regression;
 mod committed;
-mod disturbances;
+mod effects;
 mod expiry;
 mod lost_commit;
 mod measures;
@@ -27,18 +27,16 @@ mod vanished_read;
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
 use plimsoll_checkers_core::history::member::GroupSettings;
 use plimsoll_checkers_core::history::{HistoryError, Op};
-use plimsoll_checkers_core::statistics::seconds;
 
-use self::disturbances::Disturbances;
+use self::effects::RequestEffects;
 use self::partition::Partition;
 use self::replay::Group;
 use super::{Facts, PipelineVerdict};
+use crate::time::{MILLISECOND_NS, SECOND_NS};
 
-const MILLISECOND_NS: u64 = 1_000_000;
-const SECOND_NS: u64 = 1_000_000_000;
-/// The rest of a longer gap between acknowledgments does not count. The partition may have had no leader,
+/// A pause between acknowledgments counts only up to this length. The partition may have had no leader,
 /// or may not have existed.
-const ACK_GAP_NS: u64 = 2 * SECOND_NS;
+const ACK_PAUSE_MAX_NS: u64 = 2 * SECOND_NS;
 
 /// The name and definition of each anomaly.
 const ANOMALIES: [(Anomaly, &str); 10] = [
@@ -58,7 +56,7 @@ const ANOMALIES: [(Anomaly, &str); 10] = [
 struct Context<'a> {
     facts: &'a Facts<'a>,
     settings: GroupSettings,
-    disturbances: Disturbances,
+    effects: RequestEffects,
 }
 
 impl Context<'_> {
@@ -66,7 +64,8 @@ impl Context<'_> {
     /// enough to recover.
     fn overdue_seconds(&self, group: &Group<'_>, since_ns: u64, poll: &Op) -> Option<u64> {
         let mut since_ns = since_ns.max(group.last_change_ns);
-        for fault in self.facts.timeline.faults.iter() {
+        for fault in self.facts.faults() {
+            // A fault that was never healed leaves no undisturbed time.
             since_ns = since_ns.max(fault.to_ns?);
         }
         let waited_ns = poll.time.checked_sub(since_ns)?;
@@ -85,7 +84,7 @@ pub(super) fn check(facts: &Facts<'_>, verdict: &mut PipelineVerdict) -> Result<
     let cx = Context {
         facts,
         settings,
-        disturbances: Disturbances::new(facts, &group.slow_ops)?,
+        effects: RequestEffects::new(facts, &group.slow_ops)?,
     };
     for (name, definition) in ANOMALIES {
         verdict.checked(name, definition);
@@ -95,7 +94,9 @@ pub(super) fn check(facts: &Facts<'_>, verdict: &mut PipelineVerdict) -> Result<
             .into_iter()
             .chain(two_owners::check(&cx, partition))
             .chain(unowned_partition::check(&cx, &group, partition));
-        findings.for_each(|finding| verdict.add(finding.with_key(partition.key)));
+        for finding in findings {
+            verdict.add(finding.with_key(partition.key));
+        }
     }
     for finding in two_owners::check_descriptions(facts) {
         verdict.add(finding);
@@ -125,17 +126,9 @@ fn check_offsets(cx: &Context<'_>, group: &Group<'_>, partition: &Partition<'_>)
 
 /// Returns for how long a partition was accepting records, from the times of its acknowledgments.
 fn accepting_ns(acks_ns: impl Iterator<Item = u64> + Clone) -> u64 {
-    let pairs = acks_ns.clone().zip(acks_ns.skip(1));
-    let gaps = pairs.map(|(earlier_ns, later_ns)| later_ns.saturating_sub(earlier_ns));
-    gaps.map(|ns| ns.min(ACK_GAP_NS)).sum()
-}
-
-/// Returns the instance that recorded `op`.
-fn member(op: &Op) -> &str {
-    op.client.as_deref().unwrap_or_default()
-}
-
-/// Formats the time of `op`.
-fn at(op: &Op) -> String {
-    seconds(op.time)
+    let pauses = acks_ns
+        .clone()
+        .zip(acks_ns.skip(1))
+        .map(|(earlier_ns, later_ns)| later_ns.saturating_sub(earlier_ns));
+    pauses.map(|ns| ns.min(ACK_PAUSE_MAX_NS)).sum()
 }

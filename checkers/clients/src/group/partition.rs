@@ -18,6 +18,7 @@ pub(super) struct Partition<'a> {
     pub commits: Vec<Commit<'a>>,
     /// The successful commits, in order of acknowledgment.
     pub acked: Vec<Commit<'a>>,
+    /// The committed offsets that the harness observed.
     pub readings: Vec<Reading<'a>>,
     /// The offset after the highest one that was delivered.
     pub delivered_end: i64,
@@ -32,8 +33,15 @@ pub(super) struct Assignment<'a> {
     pub start: &'a Op,
     /// The `revoked`, `lost` or `disconnect` event.
     pub end: Option<&'a Op>,
-    /// The generations in which the member reported owning the partition.
-    pub generations: Vec<(i32, &'a Op)>,
+
+    pub claims: Vec<Claim<'a>>,
+}
+
+/// A member's report that it owned a partition in one generation of its group.
+#[derive(Clone, Copy)]
+pub(super) struct Claim<'a> {
+    pub generation: i32,
+    pub op: &'a Op,
 }
 
 /// The records that one poll returned for one partition.
@@ -50,12 +58,14 @@ pub(super) struct Batch<'a> {
 
 impl Batch<'_> {
     pub fn first_offset(&self) -> i64 {
-        self.records[0].0
+        let (offset, _) = self.records[0];
+        offset
     }
 
     /// Returns the member's position after this batch.
     pub fn end_offset(&self) -> i64 {
-        self.records[self.records.len() - 1].0.saturating_add(1)
+        let (last_offset, _) = self.records[self.records.len() - 1];
+        last_offset.saturating_add(1)
     }
 }
 

@@ -4,13 +4,15 @@ use plimsoll_checkers_core::cause::Component;
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
 use plimsoll_checkers_core::history::Op;
 
+use super::Context;
 use super::expiry::was_retained;
 use super::partition::Partition;
-use super::{Context, at, member};
+use crate::events::{at, member};
 
 pub(super) const DEFINITION: &str = "a member's position jumped without a seek or a rebalance";
 
 pub(super) fn check(cx: &Context<'_>, partition: &Partition<'_>) -> Vec<Finding> {
+    // For each assignment, the last offset that its member received, and the poll that returned it.
     let mut latest: Vec<Option<(i64, &Op)>> = vec![None; partition.assignments.len()];
     let mut findings = Vec::new();
     for batch in &partition.batches {

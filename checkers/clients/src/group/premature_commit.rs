@@ -8,8 +8,9 @@ use plimsoll_checkers_core::cause::{CauseKind, Component};
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
 use plimsoll_checkers_core::history::member::CommitMode;
 
+use super::Context;
 use super::partition::{Batch, Partition, Reading};
-use super::{Context, at, member};
+use crate::events::{at, member};
 
 pub(super) const DEFINITION: &str = "auto-commit covered records that were still being processed";
 
@@ -37,7 +38,9 @@ fn covering_reading<'p, 'a>(
     reached: i64,
 ) -> Option<&'p Reading<'a>> {
     let (batch, later) = partition.batches[index..].split_first()?;
-    let (first, end, next_poll) = (batch.first_offset(), batch.end_offset(), batch.next_poll?);
+    let next_poll = batch.next_poll?;
+    let first = batch.first_offset();
+    let end = batch.end_offset();
     // A member that closed during a poll may have committed records that the history does not show.
     let mut interrupted = partition.interrupted_polls.iter();
     if interrupted.any(|offset| (first..=end).contains(offset)) {
@@ -53,7 +56,9 @@ fn covering_reading<'p, 'a>(
         reading.offset > from
             && (reading.offset <= end || is_own_overshoot(cx, partition, batch, from, reading))
     };
-    let start = (partition.readings).partition_point(|reading| reading.op.index < batch.poll.index);
+    let start = partition
+        .readings
+        .partition_point(|reading| reading.op.index < batch.poll.index);
     partition.readings[start..]
         .iter()
         .take_while(|reading| reading.op.index < next_poll.index)

@@ -9,12 +9,18 @@ use plimsoll_checkers_core::history::Op;
 use plimsoll_checkers_core::history::member::{CLOSE, CommitMode, REVOKED, RebalanceProtocol};
 use plimsoll_checkers_core::history::pipeline::GroupMember;
 
+use super::Context;
 use super::committed::{self, LATE_REQUEST, NOT_FENCED, Rollback, RollbackReason};
-use super::disturbances::Effect;
+use super::effects::Effect;
 use super::partition::{Batch, Partition};
-use super::{Context, at, member};
+use crate::events::{at, member};
+use crate::pairs;
 
 pub(super) const DEFINITION: &str = "a new owner received records that were already delivered";
+
+const IGNORED_COMMIT: &str =
+    "Either the library ignored the committed offset, or the coordinator did not have it.";
+const UNCOMMITTED_REVOCATION: &str = "Auto-commit must commit the position before an eager rebalance, and no fault or stall affected either member.";
 
 pub(super) fn check(cx: &Context<'_>, partition: &Partition<'_>) -> Vec<Finding> {
     let mut has_started = vec![false; partition.assignments.len()];
@@ -39,22 +45,38 @@ pub(super) fn check(cx: &Context<'_>, partition: &Partition<'_>) -> Vec<Finding>
 /// At-most-once delivery depends on the failure of a zombie's commit, even of a higher offset.
 fn by_unfenced_zombies(cx: &Context<'_>, partition: &Partition<'_>) -> Vec<Finding> {
     let processed = partition.count_per_record(|batch| batch.processed);
-    let findings = partition.acked.windows(2).filter_map(|pair| {
-        let (owner, zombie) = (&pair[0], &pair[1]);
+    let mut findings = Vec::new();
+    for (owner, zombie) in pairs(&partition.acked) {
+        // The last record that both commits cover.
         let offset = owner.offset.min(zombie.offset).saturating_sub(1);
-        if !zombie.is_superseded_by(owner) || *processed.get(partition.rank(offset))? < 2 {
-            return None;
+        let is_repeated = || {
+            processed
+                .get(partition.rank(offset))
+                .is_some_and(|count| *count > 1)
+        };
+        if !zombie.is_superseded_by(owner) || !is_repeated() {
+            continue;
         }
         let message = format!(
             "{} and the former owner {} both committed and then processed offset {offset} of {}, by {}.",
-            member(owner.completion), member(zombie.completion), partition.key, at(zombie.completion)
+            member(owner.completion),
+            member(zombie.completion),
+            partition.key,
+            at(zombie.completion)
         );
-        let finding = Finding::from_events(Anomaly::Redelivery, message, [owner.completion, zombie.completion]);
-        Some(cx.facts.permit_if_broker_loss(finding.caused_by(Component::Unknown, NOT_FENCED).through(CauseKind::UnfencedCommit)))
-    });
-    findings.collect()
+        let finding = Finding::from_events(
+            Anomaly::Redelivery,
+            message,
+            [owner.completion, zombie.completion],
+        )
+        .caused_by(Component::Unknown, NOT_FENCED)
+        .through(CauseKind::UnfencedCommit);
+        findings.push(cx.facts.permit_if_broker_loss(finding));
+    }
+    findings
 }
 
+/// Describes the `first` batch of a new owner, which repeats records of the `previous` batch.
 fn finding(
     cx: &Context<'_>,
     partition: &Partition<'_>,
@@ -82,11 +104,10 @@ fn finding(
             rollback.from,
             at(rollback.confirmation)
         );
-        let finding = describe(reason, rollback.confirmation).caused_by(
-            Component::Unknown,
-            "Either the library ignored the committed offset, or the coordinator did not have it.",
-        ).through(CauseKind::IgnoredCommit);
-        return match rollback.cause {
+        let finding = describe(reason, rollback.confirmation)
+            .caused_by(Component::Unknown, IGNORED_COMMIT)
+            .through(CauseKind::IgnoredCommit);
+        return match rollback.reason {
             RollbackReason::Overwritten => {
                 finding.permitted_if(Some("a member committed the lower offset afterward"))
             }
@@ -94,13 +115,14 @@ fn finding(
             RollbackReason::Unexplained => cx.facts.permit_if_broker_loss(finding),
         };
     }
-    match committing_revocation(cx, partition, previous, first) {
-        Some(revoked) => describe(format!("{reached} when it revoked the partition at {}", at(revoked)), revoked)
-            .caused_by(Component::Client, "Auto-commit must commit the position before an eager rebalance, and no fault or stall affected either member.")
-            .through(CauseKind::UncommittedRevocation),
-        None => describe(reached, previous.poll)
-            .permitted_if(Some("records are delivered again unless their offsets were committed")),
+    if let Some(revoked) = committing_revocation(cx, partition, previous, first) {
+        let reason = format!("{reached} when it revoked the partition at {}", at(revoked));
+        return describe(reason, revoked)
+            .caused_by(Component::Client, UNCOMMITTED_REVOCATION)
+            .through(CauseKind::UncommittedRevocation);
     }
+    let permitted = "records are delivered again unless their offsets were committed";
+    describe(reached, previous.poll).permitted_if(Some(permitted))
 }
 
 /// Returns the commit that the member should have resumed from.
@@ -111,12 +133,12 @@ fn ignored_commit<'a>(
 ) -> Option<Rollback<'a>> {
     let assigned_ns = partition.assignments[first.assignment].start.time;
     // A delayed member can report an assignment long after it fetched the offsets.
-    let onset_ns = cx.disturbances.onset_ns(
+    let onset_ns = cx.effects.onset_ns(
         Effect::Delay,
         Some(member(first.poll)),
         assigned_ns..=first.poll.time,
     );
-    let since_ns = onset_ns.unwrap_or(u64::MAX).min(assigned_ns);
+    let since_ns = onset_ns.map_or(assigned_ns, |onset_ns| onset_ns.min(assigned_ns));
     committed::rollback(cx, partition, first.first_offset(), since_ns, first.poll)
 }
 
@@ -132,7 +154,7 @@ fn committing_revocation<'a>(
     let assignment = &partition.assignments[previous.assignment];
     let end = assignment.end?;
     let is_disturbed = |poll| {
-        cx.disturbances.affects(
+        cx.effects.affects(
             Effect::Failure,
             member(poll),
             previous.poll.time..=first.poll.time,

@@ -8,21 +8,18 @@ use plimsoll_checkers_core::history::member::{
     RebalanceProtocol, STALL, commit_offsets,
 };
 use plimsoll_checkers_core::history::{HistoryError, Observation, Op, OpType};
-use serde::Deserialize;
 
-use super::partition::{Assignment, Batch, Commit, Partition, Reading};
-use super::{SECOND_NS, member};
+use crate::events::{MalformedValue, POLL, for_each_event, member, parse_value};
+
+use super::effects::SlowOp;
+use super::partition::{Assignment, Batch, Claim, Commit, Partition, Reading};
 use crate::Facts;
-
-/// A member whose operation takes this long may have been evicted in the meantime.
-pub(super) const SLOW_NS: u64 = 2 * SECOND_NS;
 
 /// The activity of a group.
 #[derive(Default)]
 pub(super) struct Group<'a> {
     pub partitions: BTreeMap<&'a str, Partition<'a>>,
-    /// The invocation and completion of each slow operation.
-    pub slow_ops: Vec<(&'a Op, &'a Op)>,
+    pub slow_ops: Vec<SlowOp<'a>>,
     /// When a member last connected or stalled, or the cluster finished recovering.
     pub last_change_ns: u64,
     /// The last incarnation of each instance.
@@ -39,31 +36,25 @@ pub(super) struct Member<'a> {
     pub last_delivery_ns: u64,
     /// The index of the member's latest assignment of each partition, which may have ended.
     assignments: BTreeMap<&'a str, usize>,
-    /// The index of each batch of the latest poll.
+    /// The partition of each batch of the latest poll, and its index among that partition's batches.
     batches: Vec<(&'a str, usize)>,
 }
 
 pub(super) fn replay<'a>(facts: &'a Facts<'a>) -> Result<Group<'a>, HistoryError> {
-    let history = facts.history;
     let mut group = Group::new(facts);
     let mut members: BTreeMap<&str, Member<'_>> = BTreeMap::new();
-    for (position, op) in history.ops().iter().enumerate() {
+    for_each_event(facts.history, |op, partner| {
         if Settled::is(op) {
             group.last_change_ns = op.time;
         }
         if op.f == CONNECT {
             members.insert(member(op), Member::default());
         }
-        if let Some(member) = members.get_mut(member(op)) {
-            let partner = history
-                .partner(position)
-                .map_or(op, |at| &history.ops()[at]);
-            group.apply(member, op, partner).ok_or_else(|| {
-                let reason = format!("the value of this \"{}\" is malformed", op.f);
-                HistoryError::new(history.line_of(position), reason)
-            })?;
+        match members.get_mut(member(op)) {
+            Some(member) => group.apply(member, op, partner),
+            None => Ok(()),
         }
-    }
+    })?;
     for partition in group.partitions.values_mut() {
         let commits = partition.commits.iter().copied();
         partition.acked = commits.filter(Commit::is_acked).collect();
@@ -90,11 +81,14 @@ fn readings<'a>(facts: &'a Facts<'a>, key: &str) -> Vec<Reading<'a>> {
 impl<'a> Group<'a> {
     fn new(facts: &'a Facts<'a>) -> Self {
         let partitions = facts.header.topics.keys().map(String::as_str).map(|key| {
-            let log = facts.input_log.partitions.get(key);
-            let log = log.filter(|_| facts.input_log.complete);
+            let log = if facts.input_log.complete {
+                facts.input_log.records(key)
+            } else {
+                &[]
+            };
             let partition = Partition {
                 key,
-                log: log.map_or(&[], Vec::as_slice),
+                log,
                 readings: readings(facts, key),
                 ..Partition::default()
             };
@@ -102,31 +96,42 @@ impl<'a> Group<'a> {
         });
         Self {
             partitions: partitions.collect(),
-            is_cooperative: (facts.header.group)
+            is_cooperative: facts
+                .header
+                .group
                 .is_some_and(|group| group.rebalance == RebalanceProtocol::Cooperative),
             ..Self::default()
         }
     }
 
-    /// Returns `None` if the value of `op` is malformed or names an unknown partition.
-    fn apply(&mut self, member: &mut Member<'a>, op: &'a Op, partner: &'a Op) -> Option<()> {
-        if partner.time.saturating_sub(op.time) >= SLOW_NS {
-            self.slow_ops.push((op, partner));
+    /// A value that names an unknown partition counts as malformed.
+    fn partition(&mut self, key: &str) -> Result<&mut Partition<'a>, MalformedValue> {
+        self.partitions.get_mut(key).ok_or(MalformedValue)
+    }
+
+    fn apply(
+        &mut self,
+        member: &mut Member<'a>,
+        op: &'a Op,
+        partner: &'a Op,
+    ) -> Result<(), MalformedValue> {
+        if let Some(slow) = SlowOp::new(op, partner) {
+            self.slow_ops.push(slow);
         }
         match (op.f.as_str(), op.kind) {
-            ("poll", OpType::Invoke) => {
+            (POLL, OpType::Invoke) => {
                 let next_poll = (partner.kind == OpType::Ok).then_some(op);
                 for (key, batch) in member.batches.drain(..) {
-                    self.partitions.get_mut(key)?.batches[batch].next_poll = next_poll;
+                    self.partition(key)?.batches[batch].next_poll = next_poll;
                 }
             }
-            ("poll", OpType::Ok) => self.deliver(member, op)?,
-            ("poll", OpType::Info) => self.for_each_owned(member, |partition, _| {
+            (POLL, OpType::Ok) => self.deliver(member, op)?,
+            (POLL, OpType::Info) => self.for_each_owned(member, |partition, _| {
                 partition.interrupted_polls.push(partition.delivered_end);
             }),
             (PROCESS, OpType::Ok) => {
                 for &(key, batch) in &member.batches {
-                    self.partitions.get_mut(key)?.batches[batch].processed = true;
+                    self.partition(key)?.batches[batch].processed = true;
                 }
             }
             (COMMIT, OpType::Invoke) => self.commit(member, op, partner)?,
@@ -137,7 +142,7 @@ impl<'a> Group<'a> {
             (CONNECT | STALL, _) => self.last_change_ns = op.time,
             _ => {}
         }
-        Some(())
+        Ok(())
     }
 
     fn for_each_owned(&mut self, member: &Member<'a>, visit: impl Fn(&mut Partition<'a>, usize)) {
@@ -150,11 +155,11 @@ impl<'a> Group<'a> {
         }
     }
 
-    fn deliver(&mut self, member: &mut Member<'a>, poll: &'a Op) -> Option<()> {
+    fn deliver(&mut self, member: &mut Member<'a>, poll: &'a Op) -> Result<(), MalformedValue> {
         member.last_poll = Some(poll);
         let polled = poll.value.polled().into_iter().flatten();
         for (key, records) in polled.filter(|(_, records)| !records.is_empty()) {
-            let partition = self.partitions.get_mut(key.as_str())?;
+            let partition = self.partition(key)?;
             let batch = Batch {
                 assignment: member.assignment(partition, poll),
                 poll,
@@ -173,7 +178,7 @@ impl<'a> Group<'a> {
             member.batches.push((key, partition.batches.len()));
             partition.batches.push(batch);
         }
-        Some(())
+        Ok(())
     }
 
     fn commit(
@@ -181,9 +186,9 @@ impl<'a> Group<'a> {
         member: &mut Member<'a>,
         invocation: &'a Op,
         completion: &'a Op,
-    ) -> Option<()> {
-        for (key, offset) in commit_offsets(&invocation.value)? {
-            let partition = self.partitions.get_mut(key)?;
+    ) -> Result<(), MalformedValue> {
+        for (key, offset) in commit_offsets(&invocation.value).ok_or(MalformedValue)? {
+            let partition = self.partition(key)?;
             let assignment = member.assignment(partition, invocation);
             partition.commits.push(Commit {
                 assignment,
@@ -192,22 +197,26 @@ impl<'a> Group<'a> {
                 completion,
             });
         }
-        Some(())
+        Ok(())
     }
 
-    fn rebalance(&mut self, member: &mut Member<'a>, op: &'a Op) -> Option<()> {
-        let change = AssignmentChange::deserialize(op.value.to_json().as_ref()).ok()?;
-        let generation = change.generation.filter(|number| *number > 0);
-        let claim = generation.map(|generation| (generation, op));
+    fn rebalance(&mut self, member: &mut Member<'a>, op: &'a Op) -> Result<(), MalformedValue> {
+        let change: AssignmentChange = parse_value(op)?;
+        let claim = match change.generation {
+            Some(generation) if generation > 0 => Some(Claim { generation, op }),
+            _ => None,
+        };
         // A partition that is revoked in one generation gets its new owner only in the next (KIP-429).
-        let last_claim = claim.filter(|_| op.f == REVOKED && self.is_cooperative);
+        let is_owned_until_next_generation = op.f == REVOKED && self.is_cooperative;
         for key in &change.partitions {
-            let partition = self.partitions.get_mut(key.as_str())?;
+            let partition = self.partition(key)?;
             if let Some(&index) = member.assignments.get(partition.key)
                 && partition.assignments[index].end.is_none()
             {
                 let assignment = &mut partition.assignments[index];
-                assignment.generations.extend(last_claim);
+                if is_owned_until_next_generation {
+                    assignment.claims.extend(claim);
+                }
                 assignment.end = Some(op);
             }
             if op.f == ASSIGNED {
@@ -216,11 +225,12 @@ impl<'a> Group<'a> {
             }
         }
         // Incremental protocols carry the other partitions over into the new generation.
-        let claim = claim.filter(|_| op.f == ASSIGNED);
-        self.for_each_owned(member, |partition, index| {
-            partition.assignments[index].generations.extend(claim);
-        });
-        Some(())
+        if op.f == ASSIGNED {
+            self.for_each_owned(member, |partition, index| {
+                partition.assignments[index].claims.extend(claim);
+            });
+        }
+        Ok(())
     }
 }
 
@@ -231,7 +241,7 @@ impl<'a> Member<'a> {
             partition.assignments.push(Assignment {
                 start: op,
                 end: None,
-                generations: Vec::new(),
+                claims: Vec::new(),
             });
             partition.assignments.len() - 1
         })

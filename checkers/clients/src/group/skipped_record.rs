@@ -4,10 +4,11 @@ use plimsoll_checkers_core::cause::{CauseKind, Component};
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
 use plimsoll_checkers_core::history::member::CommitMode;
 
+use super::Context;
 use super::expiry::was_retained;
 use super::partition::Partition;
-use super::{Context, at, member};
 use crate::StoredRecord;
+use crate::events::{at, member};
 
 pub(super) const DEFINITION: &str = "the group committed past a record that no member processed";
 
@@ -34,13 +35,15 @@ fn before_expiry(cx: &Context<'_>, partition: &Partition<'_>) -> Vec<Finding> {
     let log_start = read.map_or(0, |read| read.log_start);
     let mut batches = Vec::from_iter(&partition.batches);
     batches.sort_by_key(|batch| batch.first_offset());
-    let (mut end, mut findings) = (0_i64, Vec::new());
+    let mut end = 0_i64;
+    let mut findings = Vec::new();
     for batch in batches {
-        let (offset, poll) = (batch.first_offset(), batch.poll);
+        let offset = batch.first_offset();
+        let poll = batch.poll;
         let may_be_committed = cx.settings.commit == CommitMode::Auto
             && partition.interrupted_polls.binary_search(&end).is_ok();
-        let gap = end..offset.min(log_start);
-        if !may_be_committed && was_retained(cx, partition.key, gap, poll.time) {
+        let passed_over = end..offset.min(log_start);
+        if !may_be_committed && was_retained(cx, partition.key, passed_over, poll.time) {
             let message = format!(
                 "{} received offset {offset} of {} at {}, but no member received offsets {end} to {}, some of which had not expired.",
                 member(poll),
@@ -59,13 +62,15 @@ fn before_expiry(cx: &Context<'_>, partition: &Partition<'_>) -> Vec<Finding> {
     findings
 }
 
+/// Describes consecutive `records` that were committed, and that no member processed.
 fn finding(
     cx: &Context<'_>,
     partition: &Partition<'_>,
     records: &[StoredRecord<'_>],
     was_delivered: bool,
 ) -> Option<Finding> {
-    let (first, last) = (records.first()?, records.last()?);
+    let first = records.first()?;
+    let last = records.last()?;
     // Readings are not strictly sorted, but a binary search still ends at one above the offset.
     let readings = &partition.readings;
     let passed = readings.get(readings.partition_point(|reading| reading.offset <= last.offset));
@@ -87,18 +92,7 @@ fn finding(
         passed.offset,
         at(passed.op)
     );
-    let fits_interrupted_poll = records.len() as u64 <= cx.settings.max_poll_records
-        && partition
-            .interrupted_polls
-            .binary_search(&first.offset)
-            .is_ok();
-    let permitted = match cx.settings.commit {
-        CommitMode::Before if was_delivered => Some("members commit before they process"),
-        CommitMode::Auto if fits_interrupted_poll => {
-            Some("a member exited during a poll, whose records auto-commit may have covered")
-        }
-        _ => None,
-    };
+
     let (component, evidence) = match cx.settings.commit {
         CommitMode::Before | CommitMode::Auto if was_delivered => (
             Component::Client,
@@ -116,5 +110,29 @@ fn finding(
         } else {
             CauseKind::NeverDelivered
         });
-    Some(finding.permitted_if(permitted.filter(|_| !cx.facts.header.guarantees.strict)))
+    Some(finding.permitted_if(permitting_reason(cx, partition, records, was_delivered)))
+}
+
+/// Returns why the commit mode permits skipping `records`, if it does.
+fn permitting_reason(
+    cx: &Context<'_>,
+    partition: &Partition<'_>,
+    records: &[StoredRecord<'_>],
+    was_delivered: bool,
+) -> Option<&'static str> {
+    if cx.facts.header.guarantees.strict {
+        return None;
+    }
+    let fits_interrupted_poll = records.len() as u64 <= cx.settings.max_poll_records
+        && partition
+            .interrupted_polls
+            .binary_search(&records.first()?.offset)
+            .is_ok();
+    match cx.settings.commit {
+        CommitMode::Before if was_delivered => Some("members commit before they process"),
+        CommitMode::Auto if fits_interrupted_poll => {
+            Some("a member exited during a poll, whose records auto-commit may have covered")
+        }
+        _ => None,
+    }
 }

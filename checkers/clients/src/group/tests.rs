@@ -251,7 +251,7 @@ fn record_is_skipped_only_once_the_group_commits_past_it() {
 }
 
 #[test]
-fn committing_first_excuses_only_records_that_were_received() {
+fn committing_first_permits_skipping_only_records_that_were_received() {
     let finish = |run: Run| run.hand_over().consume(B, 5..9).observe("n1", 9);
     finish(start("before").poll(A, 3..5)).expect(&[], &[Anomaly::SkippedRecord]);
     finish(start("before")).expect(&[Anomaly::SkippedRecord], &[]);
@@ -590,11 +590,11 @@ fn a_fenced_owner_may_wait_until_a_newer_epoch_is_observed() {
         let mut run = run.wait(6).poll(A, 0..0).0;
         let verdict = run.drain(false).read(KEY, &IDS).check();
         assert_eq!(verdict.valid, expected, "{error} {partition} {epoch}");
-        let is_excused = expected == Validity::Unknown;
+        let is_undecided = expected == Validity::Unknown;
         let reason = verdict.reason.clone().unwrap_or_default();
-        assert_eq!(reason.contains(FENCED), is_excused, "{reason}");
+        assert_eq!(reason.contains(FENCED), is_undecided, "{reason}");
         let is_counted = verdict.counts.contains_key(crate::FENCED_COUNT);
-        assert_eq!(is_counted, is_excused);
+        assert_eq!(is_counted, is_undecided);
     }
 }
 

@@ -6,9 +6,11 @@ use std::collections::BTreeMap;
 
 use plimsoll_checkers_core::cause::Component;
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
+use plimsoll_checkers_core::history::pipeline::GroupState;
 
-use super::partition::Partition;
-use super::{Context, at, member};
+use super::Context;
+use super::partition::{Claim, Partition};
+use crate::events::{at, member};
 use crate::{Facts, Observed};
 
 pub(super) const DEFINITION: &str = "two members owned a partition in the same generation";
@@ -18,7 +20,11 @@ pub(super) fn check(cx: &Context<'_>, partition: &Partition<'_>) -> Vec<Finding>
     let mut owners = BTreeMap::new();
     let mut findings = Vec::new();
     for assignment in &partition.assignments {
-        for &(generation, claim) in &assignment.generations {
+        for &Claim {
+            generation,
+            op: claim,
+        } in &assignment.claims
+        {
             let Some((other, other_end)) = owners.insert(generation, (claim, assignment.end))
             else {
                 continue;
@@ -50,39 +56,32 @@ pub(super) fn check(cx: &Context<'_>, partition: &Partition<'_>) -> Vec<Finding>
 
 /// Checks the coordinator's descriptions, which also cover libraries that hide the generation.
 pub(super) fn check_descriptions(facts: &Facts<'_>) -> Vec<Finding> {
+    let descriptions = facts.group_states.iter();
+    descriptions
+        .filter(|group| group.state == "Stable")
+        .flat_map(check_description)
+        .collect()
+}
+
+fn check_description(group: &Observed<'_, GroupState>) -> Vec<Finding> {
+    let cause = match group.epoch {
+        Some(_) => Component::Broker.because("The coordinator computes the assignment (KIP-848)."),
+        None => Component::Client.because("The group leader's library computes the assignment."),
+    };
+    let mut owners = BTreeMap::new();
     let mut findings = Vec::new();
-    let stable = facts
-        .group_states
-        .iter()
-        .filter(|state| state.state == "Stable");
-    for Observed { op, value: group } in stable {
-        let mut owners = BTreeMap::new();
-        for owner in &group.members {
-            for key in &owner.partitions {
-                let Some(other) = owners.insert(key, &owner.id).filter(|id| **id != owner.id)
-                else {
-                    continue;
-                };
+    for owner in &group.members {
+        for key in &owner.partitions {
+            if let Some(other) = owners.insert(key, &owner.id)
+                && *other != owner.id
+            {
                 let message = format!(
                     "At {}, the stable group assigned {key} to both {other} and {}.",
-                    at(op),
+                    at(group.op),
                     owner.id
                 );
-                let (component, evidence) = match group.epoch {
-                    Some(_) => (
-                        Component::Broker,
-                        "The coordinator computes the assignment (KIP-848).",
-                    ),
-                    None => (
-                        Component::Client,
-                        "The group leader's library computes the assignment.",
-                    ),
-                };
-                findings.push(
-                    Finding::from_events(Anomaly::TwoOwners, message, [*op])
-                        .with_key(key.as_str())
-                        .caused_by(component, evidence),
-                );
+                let finding = Finding::from_events(Anomaly::TwoOwners, message, [group.op]);
+                findings.push(finding.with_key(key).with_cause(cause.clone()));
             }
         }
     }

@@ -6,10 +6,11 @@ use plimsoll_checkers_core::history::Op;
 use plimsoll_checkers_core::history::events::NodeStart;
 use plimsoll_checkers_core::history::pipeline::{Coordinator, GroupMember};
 
+use super::Context;
 use super::partition::Partition;
 use super::replay::Group;
-use super::{Context, at, member};
 use crate::Facts;
+use crate::events::{at, member};
 
 pub(super) const DEFINITION: &str = "a partition had no owner long after all faults were healed";
 
@@ -22,6 +23,7 @@ pub(super) fn check(
     let poll = polls.max_by_key(|poll| poll.index)?;
     let mut since_ns = 0;
     for assignment in &partition.assignments {
+        // An assignment without an end means that the partition has an owner.
         since_ns = since_ns.max(assignment.end?.time);
     }
     let seconds = cx.overdue_seconds(group, since_ns, poll)?;
@@ -50,24 +52,26 @@ pub(super) fn check(
 /// Returns what the coordinator's last description before `now` says about a partition that no member
 /// consumes. Returns `None` if there is no description.
 pub(super) fn cause_kind(facts: &Facts<'_>, key: &str, now: &Op) -> Option<CauseKind> {
-    let mut descriptions = facts.group_states.iter();
-    let group = descriptions.rfind(|state| state.op.index < now.index)?;
-    let members = || group.members.iter();
+    let group = facts.group_state_before(now)?;
     let Some(holder) = group.holder(key) else {
         return Some(match group.state.as_str() {
             "Stable" => CauseKind::OmittedFromAssignment,
             _ => CauseKind::UnstableGroup,
         });
     };
+    // An instance is listed twice if the coordinator still has one of its earlier processes.
     let has_twin = holder.instance.is_some()
-        && members().any(|other| other.instance == holder.instance && other.id != holder.id);
-    Some(match has_twin {
-        true if group.epoch.is_some() && was_reloaded(facts, holder, now) => {
-            CauseKind::ReloadedMember
-        }
-        true => CauseKind::StaleMember,
-        false => CauseKind::UnclaimedAssignment,
-    })
+        && group
+            .members
+            .iter()
+            .any(|other| other.instance == holder.instance && other.id != holder.id);
+    if !has_twin {
+        Some(CauseKind::UnclaimedAssignment)
+    } else if group.epoch.is_some() && was_reloaded(facts, holder, now) {
+        Some(CauseKind::ReloadedMember)
+    } else {
+        Some(CauseKind::StaleMember)
+    }
 }
 
 /// Returns whether the coordinator at `now` has read `member` from its log, and did not see it join.

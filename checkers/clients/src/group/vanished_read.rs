@@ -7,36 +7,40 @@ use std::collections::BTreeMap;
 use plimsoll_checkers_core::cause::Component;
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
 
+use super::Context;
 use super::partition::Partition;
-use super::{Context, at, member};
+use crate::events::{at, member};
 
 pub(super) const DEFINITION: &str = "a member received a record that is not in the final log";
 
 pub(super) fn check(cx: &Context<'_>, partition: &Partition<'_>) -> Option<Finding> {
     let read = cx.facts.input_log.results.get(partition.key)?;
-    let (first, last) = (partition.log.first(), partition.log.last());
     // Only its acknowledgment says which record an expired offset had.
-    let inputs = (cx.facts.inputs.iter()).filter(|input| input.partition == partition.key);
-    let acked = inputs.filter_map(|input| Some((input.offset?, input.id)));
-    let expired = BTreeMap::from_iter(acked.filter(|input| input.0 < read.log_start));
-    // Retention and compaction remove offsets, but never replace a record or shorten the log.
-    let has_vanished = |&&(offset, id): &&(i64, i64)| {
-        let stored = partition.log.get(partition.rank(offset));
-        // A corrupt record has a negative id.
-        id < 0
-            || expired.get(&offset).is_some_and(|acked_id| *acked_id != id)
-            || stored.map_or(last.is_some(), |record| {
-                record.offset == offset && record.id != id
-            })
-    };
-    let mut batches = partition
+    let expired_ids: BTreeMap<i64, i64> = cx
+        .facts
+        .inputs
+        .iter()
+        .filter(|input| input.partition == partition.key)
+        .filter_map(|input| Some((input.offset?, input.id)))
+        .filter(|(offset, _)| *offset < read.log_start)
+        .collect();
+    let final_read_start = partition.log.first().map_or(read.op, |record| record.op);
+    let (poll, offset, id) = partition
         .batches
         .iter()
-        .take_while(|batch| batch.poll.index < first.map_or(read.op, |read| read.op).index);
-    let (poll, (offset, id)) =
-        batches.find_map(|batch| Some((batch.poll, batch.records.iter().find(has_vanished)?)))?;
-    let stored = partition.log.get(partition.rank(*offset)).or(last);
-    let proof = stored.map_or(read.op, |read| read.op);
+        .take_while(|batch| batch.poll.index < final_read_start.index)
+        .flat_map(|batch| {
+            batch
+                .records
+                .iter()
+                .map(|&(offset, id)| (batch.poll, offset, id))
+        })
+        .find(|&(_, offset, id)| has_vanished(partition, &expired_ids, offset, id))?;
+    let nearest = partition
+        .log
+        .get(partition.rank(offset))
+        .or(partition.log.last());
+    let proof = nearest.map_or(read.op, |record| record.op);
     let message = format!(
         "{} received record {id} at offset {offset} of {} at {}, but the final log does not have it there. The partition's positions and commits were not checked.",
         member(poll),
@@ -48,4 +52,26 @@ pub(super) fn check(cx: &Context<'_>, partition: &Partition<'_>) -> Option<Findi
         "Either the brokers truncated the log, or the library returned the wrong record.",
     );
     Some(cx.facts.permit_if_broker_loss(finding))
+}
+
+/// Retention and compaction remove offsets, but never replace a record or shorten the log.
+fn has_vanished(
+    partition: &Partition<'_>,
+    expired_ids: &BTreeMap<i64, i64>,
+    offset: i64,
+    id: i64,
+) -> bool {
+    let is_corrupt = id < 0;
+    if is_corrupt
+        || expired_ids
+            .get(&offset)
+            .is_some_and(|acked_id| *acked_id != id)
+    {
+        return true;
+    }
+    match partition.log.get(partition.rank(offset)) {
+        Some(stored) => stored.offset == offset && stored.id != id,
+        // The log ends before the offset. An empty log may have expired, or may not have been read.
+        None => !partition.log.is_empty(),
+    }
 }

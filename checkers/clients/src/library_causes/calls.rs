@@ -8,6 +8,8 @@ use plimsoll_checkers_core::history::{History, Op, Operation};
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
+use crate::events::{POLL, offset_ranges, polled_records};
+
 /// The number of calls that are shown before each one that took part.
 const BEFORE: usize = 10;
 
@@ -30,14 +32,24 @@ pub struct CitedCall {
 
 /// Returns the calls that `violation` cites and those before them, in the order of time.
 pub(super) fn select(history: &History, violation: &Finding) -> Vec<CitedCall> {
-    let header = history.header();
-    let header = header.filter(|header| header.group.is_some_and(|group| group.calls.is_some()));
+    let Some(header) = history.header() else {
+        return Vec::new();
+    };
+    let has_programs = header.group.is_some_and(|group| group.calls.is_some());
+    if !has_programs {
+        return Vec::new();
+    }
     let mut cited: Vec<CitedCall> = Vec::new();
-    for member in header.iter().flat_map(|header| &header.instances) {
+    for member in &header.instances {
         let calls = calls_of(history, member, violation);
-        let involved = (0..calls.len()).filter(|at| is_involved(&calls[*at], violation));
-        let shown = BTreeSet::from_iter(involved.flat_map(|at| at.saturating_sub(BEFORE)..=at));
-        cited.extend(shown.into_iter().map(|at| cite(&calls[at], violation)));
+        let involved = (0..calls.len()).filter(|index| is_involved(&calls[*index], violation));
+        let shown =
+            BTreeSet::from_iter(involved.flat_map(|index| index.saturating_sub(BEFORE)..=index));
+        cited.extend(
+            shown
+                .into_iter()
+                .map(|index| cite(&calls[index], violation)),
+        );
     }
     cited.sort_by_key(|call| call.time_ns);
     cited
@@ -45,11 +57,11 @@ pub(super) fn select(history: &History, violation: &Finding) -> Vec<CitedCall> {
 
 /// Polls would crowd out the other calls, so only the last of a series that delivered records is kept.
 fn calls_of<'h>(history: &'h History, member: &str, violation: &Finding) -> Vec<Operation<'h>> {
-    let is_routine = |call: &Operation<'_>| call.f() == "poll" && !is_involved(call, violation);
+    let is_routine = |call: &Operation<'_>| call.f() == POLL && !is_involved(call, violation);
     let mut calls: Vec<Operation<'h>> = Vec::new();
     for call in history.operations() {
         let is_own = call.invocation.client.as_deref() == Some(member) && call.f() != PROCESS;
-        if !is_own || is_routine(&call) && !has_records(&call, &violation.key) {
+        if !is_own || (is_routine(&call) && !has_records(&call, &violation.key)) {
             continue;
         }
         if is_routine(&call) && calls.last().is_some_and(is_routine) {
@@ -66,13 +78,13 @@ fn is_involved(call: &Operation<'_>, violation: &Finding) -> bool {
 }
 
 fn has_records(poll: &Operation<'_>, key: &str) -> bool {
-    let records = poll.completion.and_then(|op| op.value.polled()?.get(key));
-    records.is_some_and(|records| !records.is_empty())
+    poll.completion
+        .is_some_and(|op| !polled_records(op, key).is_empty())
 }
 
 fn cite(call: &Operation<'_>, violation: &Finding) -> CitedCall {
     let mut arguments = match call.f() {
-        "poll" => Json::Null,
+        POLL => Json::Null,
         _ => call.input().into_owned(),
     };
     if let Some(fields) = arguments.as_object_mut() {
@@ -104,9 +116,12 @@ fn result(completion: &Op) -> String {
     // A jump within one poll shows as two ranges.
     let mut ranges = Vec::new();
     for (key, records) in polled {
-        for run in records.chunk_by(|a, b| a.0.saturating_add(1) == b.0) {
-            let (first, last) = (run[0].0, run[run.len() - 1].0);
-            ranges.push(format!("{key} offsets {first} to {last}"));
+        for offsets in offset_ranges(records) {
+            ranges.push(format!(
+                "{key} offsets {} to {}",
+                offsets.start(),
+                offsets.end()
+            ));
         }
     }
     if ranges.is_empty() {

@@ -9,8 +9,10 @@ use serde::{Deserialize, Serialize};
 
 /// Of a long series of requests that took part, this many are kept at each end.
 const INVOLVED_PER_END: usize = 6;
-/// The number of requests that are shown before and after one that took part.
-const NEIGHBORS: (usize, usize) = (2, 1);
+/// The number of requests that are shown before one that took part.
+const BEFORE_INVOLVED: usize = 2;
+/// The number of requests that are shown after one that took part.
+const AFTER_INVOLVED: usize = 1;
 /// The number of requests that are shown before an event, if no request is known to have taken part.
 const BEFORE_EVENT: usize = 8;
 
@@ -32,19 +34,19 @@ pub(super) fn select(
 ) -> Vec<CitedRequest> {
     let all = &request_log.requests;
     let involved = BTreeSet::from_iter(involved);
-    let related = |client: Option<&String>, position: &usize| {
+    let is_context = |client: Option<&String>, position: &usize| {
         let request = &all[*position];
         client.is_none_or(|client| *client == request.client)
             && is_relevant(request, &violation.key)
     };
     let mut shown = BTreeSet::new();
     for &position in ends(&involved) {
-        let is_related = |index: &usize| related(Some(&all[position].client), index);
-        shown.extend((0..position).rev().filter(is_related).take(NEIGHBORS.0));
+        let is_related = |index: &usize| is_context(Some(&all[position].client), index);
+        shown.extend((0..position).rev().filter(is_related).take(BEFORE_INVOLVED));
         shown.extend(
             (position + 1..all.len())
                 .filter(is_related)
-                .take(NEIGHBORS.1),
+                .take(AFTER_INVOLVED),
         );
         shown.insert(position);
     }
@@ -57,7 +59,7 @@ pub(super) fn select(
             let earlier = (0..all.partition_point(|request| request.sent_ns <= event.time)).rev();
             shown.extend(
                 earlier
-                    .filter(|index| related(client, index))
+                    .filter(|index| is_context(client, index))
                     .take(BEFORE_EVENT),
             );
         }
@@ -80,11 +82,7 @@ fn is_relevant(request: &Request, key: &str) -> bool {
         Api::Metadata => request.partition.is_none(),
         _ => false,
     };
-    let is_routine = is_periodic
-        && request
-            .received
-            .as_ref()
-            .is_some_and(|response| response.error.is_none());
+    let is_routine = is_periodic && request.is_acknowledged();
     let is_about_key = request.is_about(key) || request.describes(key);
     !is_routine && (key.is_empty() || request.partition.is_none() || is_about_key)
 }

@@ -1,14 +1,14 @@
 //! Compares evictions and repeated rebalances with the requests that keep a member in its group.
 
-use std::ops::RangeInclusive;
-
 use plimsoll_checkers_core::cause::CauseKind;
 use plimsoll_checkers_core::history::member::Connected;
 use plimsoll_checkers_core::history::request_log::{Api, Request, RequestLog};
 use plimsoll_checkers_core::history::{Op, error_code};
-use serde::Deserialize;
 
-use super::violation::Inference;
+use super::entry::{Entry, entries};
+use super::inference::Inference;
+use crate::events::parse_value;
+use crate::time::{Period, ms_to_ns};
 
 const HEARTBEATS: [Api; 2] = [Api::Heartbeat, Api::ConsumerGroupHeartbeat];
 const CHANGES: [Api; 3] = [Api::JoinGroup, Api::SyncGroup, Api::LeaveGroup];
@@ -24,21 +24,29 @@ pub(super) fn eviction(request_log: &RequestLog, events: &[&Op]) -> Option<Infer
     let [before, connect, after] = *events else {
         return None;
     };
-    let mut own = requests(request_log, connect.time..=after.time);
-    own.retain(|(_, request)| Some(&request.client) == connect.client.as_ref());
-    let has_left = |request: &Request| request.sent_ns >= before.time && is_leave(request);
+    let mut own = membership_requests(request_log, connect.time..=after.time);
+    own.retain(|request| request.is_from(connect));
+    let has_left = |request: &Entry<'_>| request.sent_ns >= before.time && is_leave(request);
     find(&own, CauseKind::LeftGroup, has_left).or_else(|| {
-        let connected = Connected::deserialize(connect.value.to_json().as_ref()).ok()?;
-        let patience_ns = connected.patience_ms?.saturating_mul(1_000_000);
-        let next_times = own.iter().skip(1).map(|(_, request)| request.sent_ns);
-        let mut gaps = own.iter().zip(next_times.chain([after.time]));
-        let ((position, _), _) = gaps.find(|((_, request), next_ns)| {
-            let silence_ns = session_start_ns(request).map(|ns| next_ns.saturating_sub(ns));
-            *next_ns >= before.time && silence_ns.is_some_and(|ns| ns >= patience_ns)
-        })?;
-        let conclusion = Some((None, CauseKind::MissedHeartbeats));
-        Some(Inference::new(conclusion, [*position]))
+        let patience_ms = parse_value::<Connected>(connect).ok()?.patience_ms?;
+        missed_heartbeats(&own, ms_to_ns(patience_ms), before.time..=after.time)
     })
+}
+
+/// Looks for a silence of `patience_ns` after one of a member's `own` requests that ended in `period`.
+fn missed_heartbeats(own: &[Entry<'_>], patience_ns: u64, period: Period) -> Option<Inference> {
+    for (index, request) in own.iter().enumerate() {
+        let next_ns = own
+            .get(index + 1)
+            .map_or(*period.end(), |next| next.sent_ns);
+        if next_ns >= *period.start()
+            && let Some(start_ns) = session_start_ns(request)
+            && next_ns.saturating_sub(start_ns) >= patience_ns
+        {
+            return Some(Inference::of(CauseKind::MissedHeartbeats).citing([request.position]));
+        }
+    }
+    None
 }
 
 /// Returns from when a member owes its next heartbeat. It owes none while it waits for a rebalance.
@@ -51,44 +59,41 @@ fn session_start_ns(request: &Request) -> Option<u64> {
 
 /// Looks for what any member did between the first and the last rebalance.
 pub(super) fn storm(request_log: &RequestLog, events: &[&Op]) -> Option<Inference> {
-    let all = requests(request_log, events.first()?.time..=events.last()?.time);
-    let is_fenced = |request: &Request| {
-        let code = request
-            .received
-            .as_ref()
-            .and_then(|response| response.error);
-        code.is_some_and(|code| FENCING_ERRORS.contains(&code))
+    let requests = membership_requests(request_log, events.first()?.time..=events.last()?.time);
+    let is_fenced = |request: &Entry<'_>| {
+        request
+            .received_error()
+            .is_some_and(|code| FENCING_ERRORS.contains(&code))
     };
-    find(&all, CauseKind::LeftGroup, is_leave)
-        .or_else(|| find(&all, CauseKind::FencedMember, is_fenced))
-        .or_else(|| {
-            find(&all, CauseKind::Rejoined, |request| {
-                request.api == Api::JoinGroup
-            })
-        })
+    let is_join = |request: &Entry<'_>| request.api == Api::JoinGroup;
+    find(&requests, CauseKind::LeftGroup, is_leave)
+        .or_else(|| find(&requests, CauseKind::FencedMember, is_fenced))
+        .or_else(|| find(&requests, CauseKind::Rejoined, is_join))
 }
 
-/// Returns the requests about membership that were sent in a period, with their positions.
-fn requests(request_log: &RequestLog, period_ns: RangeInclusive<u64>) -> Vec<(usize, &Request)> {
-    let all = request_log.requests.iter().enumerate();
-    all.filter(|(_, request)| HEARTBEATS.contains(&request.api) || CHANGES.contains(&request.api))
-        .filter(|(_, request)| period_ns.contains(&request.sent_ns))
+fn membership_requests(request_log: &RequestLog, period: Period) -> Vec<Entry<'_>> {
+    entries(request_log)
+        .filter(|request| HEARTBEATS.contains(&request.api) || CHANGES.contains(&request.api))
+        .filter(|request| period.contains(&request.sent_ns))
         .collect()
 }
 
 /// Concludes `kind` if one of `requests` shows it.
 fn find(
-    requests: &[(usize, &Request)],
+    requests: &[Entry<'_>],
     kind: CauseKind,
-    shows: impl Fn(&Request) -> bool,
+    shows: impl Fn(&Entry<'_>) -> bool,
 ) -> Option<Inference> {
-    let found = requests.iter().filter(|(_, request)| shows(request));
-    let inference = Inference::new(Some((None, kind)), found.map(|found| found.0));
-    (!inference.requests.is_empty()).then_some(inference)
+    let found = requests.iter().filter(|request| shows(request));
+    let positions: Vec<usize> = found.map(|request| request.position).collect();
+    if positions.is_empty() {
+        return None;
+    }
+    Some(Inference::of(kind).citing(positions))
 }
 
 /// With KIP-848, a member leaves with a negative epoch, which the response repeats.
-fn is_leave(request: &Request) -> bool {
+fn is_leave(request: &Entry<'_>) -> bool {
     let epoch = request
         .response
         .as_ref()

@@ -3,14 +3,15 @@
 //! Only a broker's own rejection counts, because a fault can make up the same errors.
 
 use plimsoll_checkers_core::cause::CauseKind;
-use plimsoll_checkers_core::cause::Component::Client;
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
 use plimsoll_checkers_core::history::events::FOLLOW_LIMIT_NS;
 use plimsoll_checkers_core::history::pipeline::GroupState;
 use plimsoll_checkers_core::history::request_log::{Api, Fields, Request, RequestLog, Response};
 use plimsoll_checkers_core::history::{History, error_code};
 
-use super::violation::Inference;
+use super::entry::{Entry, entries};
+use super::inference::Inference;
+use crate::time::ms_to_ns;
 
 /// The requests that need a partition's leader.
 const ROUTED: [Api; 4] = [
@@ -33,24 +34,29 @@ pub(super) fn infer(
     request_log: &RequestLog,
     violation: &Finding,
 ) -> Option<Inference> {
+    if request_log.has_gaps {
+        return None;
+    }
     let stall = match violation.anomaly {
-        _ if request_log.has_gaps => None,
         Anomaly::StuckProducer => Stall::of_producer(request_log, violation),
         Anomaly::StuckPartition => Stall::of_owner(history, violation),
         Anomaly::UnownedPartition => Stall::of_assignee(history, violation),
         _ => None,
     }?;
-    let all = request_log.requests.iter().enumerate();
-    let own = all
-        .filter(|(_, request)| request.client == stall.client && request.sent_ns <= stall.end_ns);
-    let own = Vec::from_iter(own);
+    let own: Vec<_> = entries(request_log)
+        .filter(|request| request.client == stall.client && request.sent_ns <= stall.end_ns)
+        .collect();
     stall
         .ignored_response(&own)
         .or_else(|| stall.missing_refresh(&own))
 }
 
-/// Requests of one client, with their positions in the request log.
-type Requests<'a> = [(usize, &'a Request)];
+/// What a Metadata response told a client about one partition.
+struct Description<'a> {
+    /// The position of its request in the request log.
+    position: usize,
+    response: &'a Response,
+}
 
 /// A client that made no progress on a partition.
 struct Stall<'a> {
@@ -86,18 +92,17 @@ impl<'a> Stall<'a> {
             client: poll.client.clone()?,
             key: &violation.key,
             end_ns: poll.time,
-            limit_ns: limit_ms.saturating_mul(1_000_000),
+            limit_ns: ms_to_ns(limit_ms),
             is_unclaimed: false,
         })
     }
 
     /// The member whose poll shows the stall need not be the one that the coordinator chose.
     fn of_assignee(history: &History, violation: &'a Finding) -> Option<Self> {
-        let known = violation.cause.kind.known();
         // Such an assignee is an earlier process of its instance.
         if matches!(
-            known,
-            Some(CauseKind::StaleMember | CauseKind::ReloadedMember)
+            violation.cause.kind,
+            CauseKind::StaleMember | CauseKind::ReloadedMember
         ) {
             return None;
         }
@@ -118,90 +123,99 @@ impl<'a> Stall<'a> {
     }
 
     /// Returns the late requests for the partition that a broker responded to.
-    fn attempts<'r>(&self, own: &Requests<'r>) -> Vec<(usize, &'r Request)> {
-        let is_attempt = |request: &Request| {
+    fn attempts<'r>(&self, own: &[Entry<'r>]) -> Vec<Entry<'r>> {
+        let is_attempt = |request: &Entry<'_>| {
             ROUTED.contains(&request.api)
                 && request.is_about(self.key)
                 && request.response.is_some()
+                && self.is_late(request)
         };
-        let all = own.iter().copied();
-        all.filter(|(_, request)| is_attempt(request) && self.is_late(request))
-            .collect()
+        own.iter().copied().filter(is_attempt).collect()
     }
 
     /// Returns what Metadata told the client about the partition, in the order of arrival.
-    fn descriptions<'r>(&self, own: &Requests<'r>) -> Vec<(usize, &'r Response)> {
-        let all = own
-            .iter()
-            .copied()
-            .filter(|(_, request)| request.describes(self.key));
-        let received =
-            all.filter_map(|(position, request)| Some((position, request.received.as_ref()?)));
-        let mut received = Vec::from_iter(received);
-        received.sort_by_key(|(_, response)| response.time_ns);
-        received
+    fn descriptions<'r>(&self, own: &[Entry<'r>]) -> Vec<Description<'r>> {
+        let mut descriptions = Vec::new();
+        for &Entry { position, request } in own {
+            if request.describes(self.key)
+                && let Some(response) = &request.received
+            {
+                descriptions.push(Description { position, response });
+            }
+        }
+        descriptions.sort_by_key(|description| description.response.time_ns);
+        descriptions
     }
 
     /// Looks for rejected requests that contradict the client's latest metadata. A single one may have
     /// crossed that response.
-    fn ignored_response(&self, own: &Requests<'_>) -> Option<Inference> {
-        let (descriptions, attempts) = (self.descriptions(own), self.attempts(own));
-        let (&(position, told), earlier) = descriptions.split_last()?;
+    fn ignored_response(&self, own: &[Entry<'_>]) -> Option<Inference> {
+        let descriptions = self.descriptions(own);
+        let attempts = self.attempts(own);
+        let (latest, earlier) = descriptions.split_last()?;
         let last_two = attempts.last_chunk::<2>()?;
-        let is_wrong = |request: &Request| {
-            request.sent_ns > told.time_ns
-                && is_misrouted(request)
-                && contradicts(request, &told.fields)
+        let told = latest.response;
+        let is_wrong = |attempt: &Entry<'_>| {
+            attempt.sent_ns > told.time_ns
+                && is_misrouted(attempt)
+                && contradicts(attempt, &told.fields)
         };
-        if told.error.is_some() || !last_two.iter().all(|entry| is_wrong(entry.1)) {
+        if told.error.is_some() || !last_two.iter().all(is_wrong) {
             return None;
         }
-        let (epoch, id) = (told.fields.leader_epoch, &told.fields.topic_id);
-        let earlier = || earlier.iter().map(|entry| &entry.1.fields);
+        let told = &told.fields;
+        let earlier = || {
+            earlier
+                .iter()
+                .map(|description| &description.response.fields)
+        };
         // A client must ignore metadata with a lower epoch than it knows (KIP-320), unless the topic's id
         // has changed. It can also learn an epoch from other responses.
-        let is_stale =
-            earlier().any(|fields| fields.topic_id == *id && fields.leader_epoch > epoch);
-        let has_epoch_restarted = earlier().any(|fields| {
-            fields.topic_id.is_some()
-                && id.is_some()
-                && fields.topic_id != *id
-                && fields.leader_epoch >= epoch
+        let is_stale = earlier()
+            .any(|old| old.topic_id == told.topic_id && old.leader_epoch > told.leader_epoch);
+        let has_epoch_restarted = earlier().any(|old| {
+            let has_new_id =
+                old.topic_id.is_some() && told.topic_id.is_some() && old.topic_id != told.topic_id;
+            has_new_id && old.leader_epoch >= told.leader_epoch
         });
-        let conclusion = if has_epoch_restarted && !is_stale {
-            (Some(Client), CauseKind::IgnoredTopicId)
-        } else if is_stale
-            || last_two
-                .iter()
-                .any(|attempt| attempt.1.fields.leader_epoch > epoch)
-        {
-            (None, CauseKind::IgnoredLeader)
+        let knows_later_epoch = last_two
+            .iter()
+            .any(|attempt| attempt.fields.leader_epoch > told.leader_epoch);
+        let inference = if has_epoch_restarted && !is_stale {
+            Inference::in_client(CauseKind::IgnoredTopicId)
+        } else if is_stale || knows_later_epoch {
+            Inference::of(CauseKind::IgnoredLeader)
         } else {
-            (Some(Client), CauseKind::IgnoredLeader)
+            Inference::in_client(CauseKind::IgnoredLeader)
         };
-        let involved = last_two.iter().map(|attempt| attempt.0).chain([position]);
-        Some(Inference::new(Some(conclusion), involved))
+        Some(
+            inference.citing(
+                last_two
+                    .iter()
+                    .map(|attempt| attempt.position)
+                    .chain([latest.position]),
+            ),
+        )
     }
 
-    /// Looks for a running client that has a reason to refresh its metadata, and does not. Nobody is
-    /// blamed, because the proxy misses attempts on broken connections.
-    fn missing_refresh(&self, own: &Requests<'_>) -> Option<Inference> {
-        let &(position, refresh) = own
-            .iter()
-            .rfind(|(_, request)| request.api == Api::Metadata)?;
-        let is_running = own.last().is_some_and(|last| self.is_late(last.1));
-        let has_reason = self.is_unclaimed
-            || self
-                .descriptions(own)
-                .last()
-                .is_none_or(|description| description.1.error.is_some())
-            || self
-                .attempts(own)
-                .last()
-                .is_some_and(|attempt| is_misrouted(attempt.1));
-        let conclusion = Some((None, CauseKind::NoMetadataRefresh));
-        (is_running && has_reason && !self.is_late(refresh))
-            .then(|| Inference::new(conclusion, [position]))
+    /// Looks for a running client that has a reason to refresh its metadata, and does not. No component is
+    /// named, because the proxy misses attempts on broken connections.
+    fn missing_refresh(&self, own: &[Entry<'_>]) -> Option<Inference> {
+        let refresh = own.iter().rfind(|request| request.api == Api::Metadata)?;
+        let is_running = own.last().is_some_and(|last| self.is_late(last));
+        if !is_running || self.is_late(refresh) {
+            return None;
+        }
+        let lacks_leader = self
+            .descriptions(own)
+            .last()
+            .is_none_or(|latest| latest.response.error.is_some());
+        let was_rejected = self
+            .attempts(own)
+            .last()
+            .is_some_and(|attempt| is_misrouted(attempt));
+        let has_reason = self.is_unclaimed || lacks_leader || was_rejected;
+        has_reason.then(|| Inference::of(CauseKind::NoMetadataRefresh).citing([refresh.position]))
     }
 }
 
@@ -223,5 +237,5 @@ fn contradicts(request: &Request, told: &Fields) -> bool {
         .is_some_and(|leader| *leader != request.node);
     // A Fetch may go to a follower (KIP-392).
     epochs.is_some_and(|(used, current)| used != current)
-        || is_elsewhere && request.api != Api::Fetch
+        || (is_elsewhere && request.api != Api::Fetch)
 }

@@ -6,7 +6,9 @@
 
 mod calls;
 mod consumers;
+mod entry;
 mod excerpt;
+mod inference;
 mod membership;
 mod metadata;
 mod produce;
@@ -15,29 +17,27 @@ mod stall;
 #[cfg(test)]
 mod tests;
 mod transactions;
-mod violation;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use plimsoll_checkers_core::finding::Anomaly;
-use plimsoll_checkers_core::history::Model;
+use plimsoll_checkers_core::cause::{Cause, CauseKind, Component};
+use plimsoll_checkers_core::finding::{Anomaly, Finding};
+use plimsoll_checkers_core::history::events::InstanceExit;
+use plimsoll_checkers_core::history::request_log::RequestLog;
+use plimsoll_checkers_core::history::{History, Model, Observation};
 use plimsoll_checkers_core::verdict::Verdict;
 use plimsoll_checkers_log::LogVerdict;
 use serde::{Deserialize, Serialize};
 
+use self::inference::Inference;
+use self::produce::Records;
+use self::transactions::Transactions;
+use crate::events::{at, member};
+use crate::{BLOCKED_COUNT, FENCED_COUNT, Facts};
+
 pub use self::calls::CitedCall;
 pub use self::excerpt::CitedRequest;
-use self::produce::Records;
 pub use self::stall::scenario_stall;
-use plimsoll_checkers_core::cause::{Cause, CauseKind, Component};
-use plimsoll_checkers_core::finding::Finding;
-use plimsoll_checkers_core::history::events::InstanceExit;
-use plimsoll_checkers_core::history::request_log::RequestLog;
-use plimsoll_checkers_core::history::{History, Observation};
-
-use self::transactions::Transactions;
-use self::violation::Inference;
-use crate::{BLOCKED_COUNT, FENCED_COUNT, Facts};
 
 /// The anomalies that a lost or duplicated record causes, because it seems to be in the wrong place.
 const DISPLACEMENTS: [Anomaly; 8] = [
@@ -107,7 +107,8 @@ impl<'a> Analysis<'a> {
             return known.clone();
         }
         let inference = self.infer(violation);
-        let evidence = (inference.evidence)
+        let evidence = inference
+            .evidence
             .or(inference.kind.map(CauseKind::description))
             .unwrap_or("The broker's own response to the client acknowledged the record.");
         let cause = match inference.component {
@@ -148,7 +149,7 @@ pub fn refine_log(verdict: &mut LogVerdict, history: &History, request_log: &Req
 }
 
 /// Explains each distinct violation of a run, or else a call to a client library that never returned, or
-/// else clients that stalled without an excuse.
+/// else clients that stalled for no known reason.
 ///
 /// Violations that only follow from another are left out. Call [`refine`] first.
 pub fn explain<D>(
@@ -156,32 +157,35 @@ pub fn explain<D>(
     history: &History,
     request_log: Option<&RequestLog>,
 ) -> Vec<ExampleFinding> {
-    let mut violations = distinct_violations(&verdict.findings);
     let analysis = request_log.map(|request_log| Analysis::new(history, request_log));
-    if violations.is_empty() && verdict.counts.contains_key(BLOCKED_COUNT) {
-        return Vec::from_iter(blocked_call(history, analysis.as_ref()));
-    } else if violations.is_empty() && !verdict.counts.contains_key(FENCED_COUNT) {
-        violations.extend(stall::find(history));
-        // Only a library's request log is passed in, and only in the log workload does it make the awaited writes.
-        if let Some(request_log) = request_log
-            && is_log(history)
-        {
-            let stall = stall::find_producer(history);
-            violations.extend(stall.or_else(|| stall::find_fatal_error(history, request_log)));
+    let analysis = analysis.as_ref();
+    let mut violations = distinct_violations(&verdict.findings);
+    if violations.is_empty() {
+        if verdict.counts.contains_key(BLOCKED_COUNT) {
+            return Vec::from_iter(blocked_call(history, analysis));
+        }
+        if !verdict.counts.contains_key(FENCED_COUNT) {
+            violations = stalls(history, request_log);
         }
     }
-    let explain = |violation| {
-        let involved = analysis
-            .as_ref()
-            .map(|analysis| analysis.infer(&violation).requests);
-        cite(
-            violation,
-            history,
-            analysis.as_ref(),
-            involved.unwrap_or_default(),
-        )
+    let example = |violation| {
+        let involved = analysis.map_or(Vec::new(), |analysis| analysis.infer(&violation).requests);
+        cite(violation, history, analysis, involved)
     };
-    violations.into_iter().map(explain).collect()
+    violations.into_iter().map(example).collect()
+}
+
+/// Returns the clients that the scenario gave up on.
+fn stalls(history: &History, request_log: Option<&RequestLog>) -> Vec<Finding> {
+    let mut stalls = Vec::from_iter(stall::find(history));
+    // Only a library's request log is passed in, and only in the log workload does it make the awaited writes.
+    if let Some(request_log) = request_log
+        && is_log(history)
+    {
+        let producer = stall::find_producer(history);
+        stalls.extend(producer.or_else(|| stall::find_fatal_error(history, request_log)));
+    }
+    stalls
 }
 
 fn is_log(history: &History) -> bool {
@@ -217,9 +221,9 @@ fn blocked_call(history: &History, analysis: Option<&Analysis<'_>>) -> Option<Ex
         time_ns: call.time,
         message: format!(
             "{} began a {} at {}, and its client library never returned.",
-            call.client.as_deref().unwrap_or_default(),
+            member(call),
             call.f,
-            plimsoll_checkers_core::statistics::seconds(call.time)
+            at(call)
         ),
         cause: Component::Unknown
             .because("The library may be stuck, or a broker may keep it waiting.")
@@ -235,25 +239,24 @@ pub fn distinct_violations(findings: &[Finding]) -> Vec<Finding> {
     distinct(forbidden.cloned().collect())
 }
 
+/// Keeps the first violation with each anomaly and cause. Consequences stay only if there is nothing else.
 fn distinct(mut violations: Vec<Finding>) -> Vec<Finding> {
-    let records = |finding: &Finding| {
-        Vec::from_iter(
-            finding
-                .values
-                .iter()
-                .map(|value| (finding.key.clone(), *value)),
-        )
-    };
-    let causes = violations.iter();
-    let causes = causes
-        .filter(|finding| [Anomaly::LostWrite, Anomaly::Duplicate].contains(&finding.anomaly));
-    let displaced = BTreeSet::from_iter(causes.flat_map(records));
-    let is_consequence = |finding: &Finding| {
-        finding.cause.kind == CauseKind::Consequence
-            || DISPLACEMENTS.contains(&finding.anomaly)
-                && records(finding)
+    let mut lost_or_duplicated = BTreeSet::new();
+    for finding in &violations {
+        if matches!(finding.anomaly, Anomaly::LostWrite | Anomaly::Duplicate) {
+            lost_or_duplicated.extend(
+                finding
+                    .values
                     .iter()
-                    .any(|record| displaced.contains(record))
+                    .map(|value| (finding.key.clone(), *value)),
+            );
+        }
+    }
+    let is_consequence = |finding: &Finding| {
+        let is_displaced =
+            |value: &i64| lost_or_duplicated.contains(&(finding.key.clone(), *value));
+        finding.cause.kind == CauseKind::Consequence
+            || (DISPLACEMENTS.contains(&finding.anomaly) && finding.values.iter().any(is_displaced))
     };
     if !violations.iter().all(is_consequence) {
         violations.retain(|finding| !is_consequence(finding));

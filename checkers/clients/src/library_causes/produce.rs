@@ -3,20 +3,35 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use plimsoll_checkers_core::cause::CauseKind;
-use plimsoll_checkers_core::cause::Component::{Broker, Client};
+use plimsoll_checkers_core::cause::Component;
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
 use plimsoll_checkers_core::history::error_code::DUPLICATE_SEQUENCE_NUMBER;
 use plimsoll_checkers_core::history::events::TopicRead;
 use plimsoll_checkers_core::history::request_log::{Api, Request, RequestLog, Response};
 use plimsoll_checkers_core::history::txn::TXN;
-use plimsoll_checkers_core::history::{History, OpType};
+use plimsoll_checkers_core::history::{History, Op, OpType};
 
-use super::violation::Inference;
+use super::inference::Inference;
 
 /// A partition and a record's value.
 type RecordId<'a> = (&'a str, i64);
-/// A partition, a producer id and epoch, and a sequence number.
-type Slot<'a> = (&'a str, (i64, i16), i64);
+/// A producer's id and epoch.
+type Producer = (i64, i16);
+
+/// What a broker recognizes a repeated record by.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Slot<'a> {
+    partition: &'a str,
+    producer: Producer,
+    sequence: i64,
+}
+
+/// What a client library reported about a send.
+#[derive(Clone, Copy)]
+struct Report {
+    result: OpType,
+    offset: Option<i64>,
+}
 
 /// One record of one Produce request.
 #[derive(Clone, Copy)]
@@ -32,9 +47,11 @@ struct Attempt<'a> {
 impl<'a> Attempt<'a> {
     fn slot(&self) -> Option<Slot<'a>> {
         let fields = &self.request.fields;
-        let sequence = i64::from(fields.sequence?) + self.delta;
-        let partition = self.request.partition.as_deref()?;
-        Some((partition, fields.producer?, sequence))
+        Some(Slot {
+            partition: self.request.partition.as_deref()?,
+            producer: fields.producer?,
+            sequence: i64::from(fields.sequence?) + self.delta,
+        })
     }
 
     /// Returns whether the client got a response that it may report as a success.
@@ -51,13 +68,30 @@ impl<'a> Attempt<'a> {
     }
 }
 
-/// Returns why a client must not report success after these attempts, unless it may.
-fn unearned_success(attempts: &[Attempt<'_>]) -> Option<CauseKind> {
-    match attempts {
-        [] => Some(CauseKind::NeverSent),
-        _ if attempts.iter().any(Attempt::is_acknowledged) => None,
-        _ => Some(CauseKind::NeverAcknowledged),
+/// Returns why a client must not report success after `attempts` of which none was acknowledged.
+fn unearned_success(attempts: &[Attempt<'_>]) -> CauseKind {
+    if attempts.is_empty() {
+        CauseKind::NeverSent
+    } else {
+        CauseKind::NeverAcknowledged
     }
+}
+
+/// The harness writes barriers and inputs itself, without a library and without the proxy.
+fn is_library_send(history: &History, op: &Op) -> bool {
+    let producer = || history.header()?.producer_of(op.client.as_deref()?);
+    op.f == TXN || (op.f == "send" && producer().is_some())
+}
+
+fn reissued_producers(request_log: &RequestLog) -> BTreeSet<Producer> {
+    let mut issued = BTreeSet::new();
+    request_log
+        .requests
+        .iter()
+        .filter(|request| request.api == Api::InitProducerId)
+        .filter_map(|request| request.received.as_ref()?.fields.producer)
+        .filter(|producer| !issued.insert(*producer))
+        .collect()
 }
 
 /// The records of a run, as the client reported them and as it sent them.
@@ -66,14 +100,14 @@ pub(super) struct Records<'a> {
     /// By partition and value.
     attempts: BTreeMap<&'a str, BTreeMap<i64, Vec<Attempt<'a>>>>,
     slots: BTreeMap<Slot<'a>, Vec<Attempt<'a>>>,
-    /// The result and the offset of each send of a client library.
-    reports: BTreeMap<RecordId<'a>, (OpType, Option<i64>)>,
+
+    reports: BTreeMap<RecordId<'a>, Report>,
     /// The records that a read returned.
     stored: BTreeSet<RecordId<'a>>,
     /// The contents of the topics that change, by the index of their event.
     topic_reads: BTreeMap<u64, TopicRead>,
     /// The producer ids and epochs that the brokers gave out more than once.
-    reissued: BTreeSet<(i64, i16)>,
+    reissued: BTreeSet<Producer>,
     /// Whether the request log has every Produce request.
     is_complete: bool,
 }
@@ -87,22 +121,20 @@ impl<'a> Records<'a> {
         }
         let reads = history.observations::<TopicRead>();
         records.topic_reads = reads.map(|(op, read)| (op.index, read)).collect();
-        let mut issued = BTreeSet::new();
-        let all = request_log.requests.iter();
-        records.reissued = all
-            .filter(|request| request.api == Api::InitProducerId)
-            .filter_map(|request| request.received.as_ref()?.fields.producer)
-            .filter(|producer| !issued.insert(*producer))
-            .collect();
+        records.reissued = reissued_producers(request_log);
         // A client with another address bypasses the proxy.
         records.is_complete = !request_log.has_gaps && !records.attempts.is_empty();
         for op in history.ops() {
-            // The harness writes barriers and inputs itself, without the proxy.
-            let producer = || history.header()?.producer_of(op.client.as_deref()?);
-            let is_library = op.f == TXN || op.f == "send" && producer().is_some();
-            for send in op.value.sends().iter().filter(|_| is_library) {
-                let id = (send.key.as_str(), send.value);
-                records.reports.insert(id, (op.kind, send.offset));
+            if is_library_send(history, op) {
+                for send in op.value.sends() {
+                    let report = Report {
+                        result: op.kind,
+                        offset: send.offset,
+                    };
+                    records
+                        .reports
+                        .insert((send.key.as_str(), send.value), report);
+                }
             }
             for (key, polled) in op.value.polled().into_iter().flatten() {
                 let ids = polled.iter().map(|(_, value)| (key.as_str(), *value));
@@ -140,31 +172,49 @@ impl<'a> Records<'a> {
     /// Follows the records of `violation`.
     pub fn infer(&self, violation: &Finding) -> Inference {
         let key = violation.key.as_str();
-        let ids = || violation.values.iter().map(|value| (key, *value));
-        let attempts = || ids().flat_map(|id| self.attempts(id));
+        let attempts = || {
+            violation
+                .values
+                .iter()
+                .flat_map(|value| self.attempts((key, *value)))
+        };
         let is_loss = violation.anomaly == Anomaly::LostWrite
             || violation.cause.kind == CauseKind::MissingFromLog;
-        let cause_kind = match (violation.anomaly, &violation.values[..]) {
-            _ if !self.is_complete => None,
-            // The stored batches say more.
-            _ if !is_loss && violation.cause.kind.known().is_some() => None,
+        let rivals = attempts().filter_map(|attempt| self.rival(attempt));
+        let positions = attempts().chain(rivals).map(|attempt| attempt.position);
+        let is_appended = |attempt: &Attempt<'a>| {
+            attempt.request.is_accepted() && self.earlier_uses(attempt).is_empty()
+        };
+        let inference = match self.client_bug(violation, is_loss) {
+            Some(kind) => Inference::in_client(kind),
+            None if is_loss && self.is_complete && attempts().any(is_appended) => Inference {
+                component: Some(Component::Broker),
+                ..Inference::default()
+            },
+            None => Inference::default(),
+        };
+        inference.citing(positions)
+    }
+
+    /// Returns what the client did wrong with the records of `violation`, if the requests show anything.
+    fn client_bug(&self, violation: &Finding, is_loss: bool) -> Option<CauseKind> {
+        // For anything but a loss, a cause that the stored batches show says more.
+        let has_better_cause = !is_loss && violation.cause.kind.known().is_some();
+        if !self.is_complete || has_better_cause {
+            return None;
+        }
+        let key = violation.key.as_str();
+        match (violation.anomaly, &violation.values[..]) {
             (Anomaly::ProducerOrder, &[earlier, later]) => {
                 self.reordering((key, earlier), (key, later))
             }
             (Anomaly::ChangedTopicLoss, &[value]) => {
                 self.changed_topic_loss(violation, (key, value))
             }
-            _ => ids().find_map(|id| self.false_report(id, is_loss)),
-        };
-        let rivals = attempts().filter_map(|attempt| self.rival(attempt));
-        let requests = attempts().chain(rivals).map(|attempt| attempt.position);
-        let mut inference = Inference::new(cause_kind.map(|kind| (Some(Client), kind)), requests);
-        let is_appended = attempts()
-            .any(|attempt| attempt.request.is_accepted() && self.earlier_uses(attempt).is_empty());
-        if is_loss && self.is_complete && cause_kind.is_none() && is_appended {
-            inference.component = Some(Broker);
+            (_, values) => values
+                .iter()
+                .find_map(|value| self.false_report((key, *value), is_loss)),
         }
-        inference
     }
 
     /// Returns the other records that were sent with the attempt's sequence number before it.
@@ -188,7 +238,8 @@ impl<'a> Records<'a> {
 
     /// Returns how the client's report about a record contradicts its requests, if it does.
     fn false_report(&self, id: RecordId<'_>, is_loss: bool) -> Option<CauseKind> {
-        let ((result, offset), attempts) = (*self.reports.get(&id)?, self.attempts(id));
+        let Report { result, offset } = *self.reports.get(&id)?;
+        let attempts = self.attempts(id);
         if result == OpType::Fail {
             // The records of an aborted transaction are appended too.
             let may_be_appended = |attempt: &Attempt<'_>| {
@@ -208,7 +259,7 @@ impl<'a> Records<'a> {
             !is_loss && offsets.is_some_and(|(reported, actual)| reported != actual)
         };
         match attempts.iter().rfind(|attempt| attempt.is_acknowledged()) {
-            None => unearned_success(attempts),
+            None => Some(unearned_success(attempts)),
             Some(last) if self.rival(last).is_some() => self.reuse(last),
             Some(last) => is_misreported(last).then_some(CauseKind::MisreportedOffset),
         }
@@ -219,26 +270,31 @@ impl<'a> Records<'a> {
     fn changed_topic_loss(&self, violation: &Finding, id: RecordId<'_>) -> Option<CauseKind> {
         let attempts = self.attempts(id);
         let Some(last) = attempts.iter().rfind(|attempt| attempt.is_acknowledged()) else {
-            return unearned_success(attempts);
+            return Some(unearned_success(attempts));
         };
         let read = self.topic_reads.get(violation.ops.last()?)?;
-        let (offset, rivals) = (last.offset()?, self.earlier_uses(last));
-        let has_rival = rivals
-            .iter()
-            .any(|rival| read.records.contains(&(offset, rival.value)));
-        self.reuse(last).filter(|_| has_rival)
+        let offset = last.offset()?;
+        let is_in_its_place = |rival: &&Attempt<'_>| read.records.contains(&(offset, rival.value));
+        if !self.earlier_uses(last).iter().any(is_in_its_place) {
+            return None;
+        }
+        self.reuse(last)
     }
 
     /// Names the reuse of the attempt's sequence number, unless the brokers reused its producer id.
     fn reuse(&self, attempt: &Attempt<'_>) -> Option<CauseKind> {
         let producer = attempt.request.fields.producer?;
-        (!self.reissued.contains(&producer)).then_some(CauseKind::ReusedSequence)
+        if self.reissued.contains(&producer) {
+            return None;
+        }
+        Some(CauseKind::ReusedSequence)
     }
 
     /// Returns a cause if the client sent `later` first. A request without a response may have been
     /// delayed instead. The proxy misses attempts on broken connections, so it cannot tell a retry.
     fn reordering(&self, earlier: RecordId<'_>, later: RecordId<'_>) -> Option<CauseKind> {
-        let (earlier, later) = (self.attempts(earlier), self.attempts(later));
+        let earlier = self.attempts(earlier);
+        let later = self.attempts(later);
         let appended = |attempts: &[Attempt<'_>]| {
             let attempt = attempts
                 .iter()

@@ -5,7 +5,10 @@ use plimsoll_checkers_core::finding::Finding;
 use plimsoll_checkers_core::history::request_log::{Api, Request, RequestLog};
 use plimsoll_checkers_core::history::{History, Op};
 
-use super::violation::Inference;
+use super::entry::{Entry, entries};
+use super::inference::Inference;
+use crate::events::{last_polled_offset, polled_records};
+use crate::time::Period;
 
 const EVIDENCE: &str = "The client fetched records again that it had already returned. Since it fetched the last of them, no broker had sent it an error or an offset for the partition.";
 
@@ -16,52 +19,66 @@ pub(super) fn unprompted(
     violation: &Finding,
 ) -> Option<Inference> {
     let key = violation.key.as_str();
-    let (cause, poll) = violation.first_and_last(history)?;
+    let (previous, poll) = violation.first_and_last(history)?;
     // Otherwise the jump is inside the poll, and not at its first record.
-    if cause.index >= poll.index {
+    if previous.index >= poll.index {
         return None;
     }
-    let target = poll.value.polled()?.get(key)?.first()?.0;
-    let (delivery_ns, delivered) = last_delivery(history, key, poll)?;
-    let is_own = |request: &Request| {
-        Some(&request.client) == poll.client.as_ref()
-            && (request.partition.is_none() || request.is_about(key))
-    };
-    let all = &request_log.requests;
-    let last_fetch = |until_ns: u64, matches: &dyn Fn(&Request) -> bool| {
-        all.iter().rposition(|request| {
-            let has_arrived = request
-                .received
-                .as_ref()
-                .is_some_and(|response| response.time_ns <= until_ns);
-            request.api == Api::Fetch && is_own(request) && has_arrived && matches(request)
+    let &(target, _) = polled_records(poll, key).first()?;
+    let delivery = last_delivery(history, key, poll)?;
+    let own: Vec<Entry<'_>> = entries(request_log)
+        .filter(|request| {
+            request.is_from(poll) && (request.partition.is_none() || request.is_about(key))
+        })
+        .collect();
+    let fetches_until = |time_ns: u64| {
+        own.iter().filter(move |request| {
+            request.api == Api::Fetch && has_arrived_in(request, 0..=time_ns)
         })
     };
-    let source = last_fetch(delivery_ns, &|fetch| has_returned(fetch, delivered))?;
-    let repeat = last_fetch(poll.time, &|fetch| fetch.fields.offset == Some(target))?;
-    let period_ns = all[source].sent_ns..=all[repeat].sent_ns;
-    let is_prompt = |request: &Request| {
-        let received = request.received.as_ref();
-        is_own(request)
-            && received.is_some_and(|response| period_ns.contains(&response.time_ns))
-            && can_move(request)
+    let source =
+        fetches_until(delivery.time_ns).rfind(|fetch| has_returned(fetch, delivery.offset))?;
+    let repeat = fetches_until(poll.time).rfind(|fetch| fetch.fields.offset == Some(target))?;
+    let is_prompt = |request: &Entry<'_>| {
+        has_arrived_in(request, source.sent_ns..=repeat.sent_ns) && can_move(request)
     };
-    let is_unprompted = target <= delivered && source < repeat && !all.iter().any(is_prompt);
-    is_unprompted.then(|| Inference {
+    if target > delivery.offset || source.position >= repeat.position || own.iter().any(is_prompt) {
+        return None;
+    }
+    Some(Inference {
         component: Some(Client),
         // The last call tells the bugs of a library apart, so it stays the cause.
         kind: None,
         evidence: Some(EVIDENCE),
-        requests: vec![source, repeat],
+        requests: vec![source.position, repeat.position],
     })
 }
 
-/// Returns the time and the offset of the last record of `key` that the member got before `poll`.
-fn last_delivery(history: &History, key: &str, poll: &Op) -> Option<(u64, i64)> {
+/// A record that a member received.
+struct Delivery {
+    time_ns: u64,
+    offset: i64,
+}
+
+/// Returns the last record of `key` that the member got before `poll`.
+fn last_delivery(history: &History, key: &str, poll: &Op) -> Option<Delivery> {
     let earlier = history.ops().iter().rev();
     earlier
         .filter(|op| op.index < poll.index && op.client == poll.client)
-        .find_map(|op| Some((op.time, op.value.polled()?.get(key)?.last()?.0)))
+        .find_map(|op| {
+            Some(Delivery {
+                time_ns: op.time,
+                offset: last_polled_offset(op, key)?,
+            })
+        })
+}
+
+/// Returns whether the client received the response to `request` in `period`.
+fn has_arrived_in(request: &Request, period: Period) -> bool {
+    request
+        .received
+        .as_ref()
+        .is_some_and(|response| period.contains(&response.time_ns))
 }
 
 fn has_returned(fetch: &Request, offset: i64) -> bool {
@@ -69,7 +86,10 @@ fn has_returned(fetch: &Request, offset: i64) -> bool {
         .received
         .as_ref()
         .and_then(|response| response.fields.end_offset);
-    (fetch.fields.offset.zip(end)).is_some_and(|(start, end)| (start..end).contains(&offset))
+    match (fetch.fields.offset, end) {
+        (Some(start), Some(end)) => (start..end).contains(&offset),
+        _ => false,
+    }
 }
 
 /// Returns whether a correct client may move back because of the response to `request`.

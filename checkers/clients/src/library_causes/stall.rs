@@ -2,17 +2,19 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use plimsoll_checkers_core::cause::{Cause, CauseKind, Component};
+use plimsoll_checkers_core::cause::{CauseKind, Component};
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
 use plimsoll_checkers_core::history::events::{
     InstanceExit, InstanceStart, ProducerFailed, ScenarioIncomplete, Stall, StepDone,
 };
-use plimsoll_checkers_core::history::member::{CONNECT, Connected};
+use plimsoll_checkers_core::history::member::CONNECT;
 use plimsoll_checkers_core::history::pipeline::CommittedOffsets;
 use plimsoll_checkers_core::history::request_log::RequestLog;
 use plimsoll_checkers_core::history::txn::{EMPTY_TXN, TXN, is_planned_abort};
 use plimsoll_checkers_core::history::{History, Observation, Op, OpType, error_code};
-use serde::Deserialize;
+
+use crate::events::{POLL, patience_ns, polled_count, polled_records};
+use crate::time::ms_to_ns;
 
 /// The errors after which an idempotent or transactional producer may give up.
 const FATAL_ERRORS: [i16; 13] = [
@@ -38,15 +40,11 @@ pub(super) fn find(history: &History) -> Option<Finding> {
         return None;
     }
     let message = format!("The scenario gave up on the consumers: {reason}.");
-    let attribution = Component::Unknown
-        .because("A library and a coordinator can both stall consumers.")
-        .through(cause_kind(history, end));
-    Some(violation(
-        Anomaly::StalledConsumers,
-        end,
-        message,
-        attribution,
-    ))
+    let finding = Finding::from_events(Anomaly::StalledConsumers, message, [end]).caused_by(
+        Component::Unknown,
+        "A library and a coordinator can both stall consumers.",
+    );
+    Some(finding.through(cause_kind(history, end)))
 }
 
 /// Returns when the wait began that timed out at `end`.
@@ -69,7 +67,7 @@ fn is_due_to_delays(history: &History, end: &Op) -> bool {
     let delay_ns = delay_ns(history, since_ns, end);
     let running_ns = end.time.saturating_sub(since_ns + delay_ns);
     let group = history.header().and_then(|header| header.group);
-    let limit_ns = group.map(|group| group.assignment_limit_ms.saturating_mul(1_000_000));
+    let limit_ns = group.map(|group| ms_to_ns(group.assignment_limit_ms));
     // Transactional members declare no limit, so they must have run for most of the wait.
     delay_ns > 0 && running_ns < limit_ns.unwrap_or(delay_ns)
 }
@@ -79,7 +77,8 @@ fn is_due_to_delays(history: &History, end: &Op) -> bool {
 fn delay_ns(history: &History, since_ns: u64, end: &Op) -> u64 {
     let late_polls = late_polls(history, end);
     let mut delayed = BTreeSet::new();
-    let (mut total_ns, mut previous_ns) = (0, since_ns);
+    let mut total_ns = 0;
+    let mut previous_ns = since_ns;
     for op in history.ops().iter().take_while(|op| op.index <= end.index) {
         if !delayed.is_empty() {
             total_ns += op.time.saturating_sub(previous_ns);
@@ -91,7 +90,7 @@ fn delay_ns(history: &History, since_ns: u64, end: &Op) -> u64 {
             delayed.remove(&exit.instance);
         } else if late_polls.contains(&op.index) {
             delayed.extend(op.client.clone());
-        } else if op.f == "poll"
+        } else if op.f == POLL
             && op.kind != OpType::Invoke
             && let Some(client) = &op.client
         {
@@ -104,20 +103,13 @@ fn delay_ns(history: &History, since_ns: u64, end: &Op) -> u64 {
 /// Returns the invocations of the polls that returned records before `end`, but so late that their
 /// member could be evicted. A busy harness takes that long to read megabytes from an adapter.
 fn late_polls(history: &History, end: &Op) -> BTreeSet<u64> {
-    let connect = history.ok_operations(CONNECT).next();
-    let connected =
-        connect.and_then(|connect| Connected::deserialize(connect.output().as_ref()).ok());
-    let Some(patience_ms) = connected.and_then(|connected| connected.patience_ms) else {
+    let Some(patience_ns) = patience_ns(history) else {
         return BTreeSet::new();
     };
-    let has_delivered = |op: &Op| {
-        let records = op.value.polled();
-        op.index < end.index
-            && records.is_some_and(|by_key| by_key.values().any(|records| !records.is_empty()))
-    };
-    let polls = history.ok_operations("poll");
+    let has_delivered = |op: &Op| op.index < end.index && polled_count(op) > 0;
+    let polls = history.ok_operations(POLL);
     polls
-        .filter(|poll| poll.latency_ns() > Some(patience_ms.saturating_mul(1_000_000)))
+        .filter(|poll| poll.latency_ns() > Some(patience_ns))
         .filter(|poll| poll.completion.is_some_and(has_delivered))
         .map(|poll| poll.invocation.index)
         .collect()
@@ -130,7 +122,7 @@ fn late_polls(history: &History, end: &Op) -> BTreeSet<u64> {
 fn is_due_to_planned_aborts(history: &History, end: &Op) -> bool {
     let since_ns = wait_start_ns(history, end);
     let midpoint_ns = since_ns.midpoint(end.time);
-    let is_excused = |key: &String| {
+    let was_only_aborted = |key: &String| {
         let mut txns = transactions_of(history, key, end);
         txns.retain(|txn| txn.time >= since_ns);
         txns.iter().copied().all(is_planned_abort) && txns.iter().any(|txn| txn.time > midpoint_ns)
@@ -138,7 +130,7 @@ fn is_due_to_planned_aborts(history: &History, end: &Op) -> bool {
     let before = committed_offsets(history, since_ns);
     let mut stalled = committed_offsets(history, end.time);
     stalled.retain(|key, offset| before.get(key).is_none_or(|earlier| *offset <= *earlier));
-    !stalled.is_empty() && stalled.keys().all(is_excused)
+    !stalled.is_empty() && stalled.keys().all(was_only_aborted)
 }
 
 /// Returns the last committed offset of each partition that was observed until `time_ns`.
@@ -156,9 +148,8 @@ fn transactions_of<'a>(history: &'a History, key: &str, end: &Op) -> Vec<&'a Op>
     let mut receivers = BTreeSet::new();
     let mut txns = Vec::new();
     for op in history.ops().iter().take_while(|op| op.index < end.index) {
-        let records = op.value.polled().and_then(|polled| polled.get(key));
         let ends_txn = [TXN, EMPTY_TXN].contains(&op.f.as_str()) && op.kind != OpType::Invoke;
-        if records.is_some_and(|records| !records.is_empty()) {
+        if !polled_records(op, key).is_empty() {
             receivers.insert(op.client.as_deref());
         } else if ends_txn && receivers.remove(&op.client.as_deref()) {
             // Only a member's first transaction after a poll covers that poll.
@@ -172,12 +163,10 @@ fn transactions_of<'a>(history: &'a History, key: &str, end: &Op) -> Vec<&'a Op>
 pub(super) fn find_producer(history: &History) -> Option<Finding> {
     let (end, reason) = ended_by(history, Stall::Producer)?;
     let message = format!("The scenario gave up on the producer: {reason}.");
-    let attribution = Component::Unknown.because("Every partition had a leader and a full ISR.");
-    Some(violation(
-        Anomaly::StalledProducer,
-        end,
-        message,
-        attribution,
+    let finding = Finding::from_events(Anomaly::StalledProducer, message, [end]);
+    Some(finding.caused_by(
+        Component::Unknown,
+        "Every partition had a leader and a full ISR.",
     ))
 }
 
@@ -200,16 +189,13 @@ pub(super) fn find_fatal_error(history: &History, request_log: &RequestLog) -> O
         return None;
     }
     let message = format!("Producer instance \"{instance}\" gave up: {error}.");
-    let cause_kind = CauseKind::UnjustifiedFatalError;
-    let attribution = Component::Client
-        .because(cause_kind.description())
-        .through(Some(cause_kind));
-    Some(violation(
-        Anomaly::StalledProducer,
-        op,
-        message,
-        attribution,
-    ))
+    let kind = CauseKind::UnjustifiedFatalError;
+    let finding = Finding::from_events(Anomaly::StalledProducer, message, [op]);
+    Some(
+        finding
+            .caused_by(Component::Client, kind.description())
+            .through(kind),
+    )
 }
 
 /// Returns the end of the scenario and what had stalled, unless a producer's fatal error came first.
@@ -223,11 +209,6 @@ pub fn scenario_stall(history: &History) -> Option<(&Op, Stall)> {
 fn ended_by(history: &History, stall: Stall) -> Option<(&Op, String)> {
     let (op, _) = scenario_stall(history).filter(|(_, found)| *found == stall)?;
     Some((op, ScenarioIncomplete::from_op(op)?.reason))
-}
-
-/// Returns a violation whose only event is the `end` of the scenario.
-fn violation(anomaly: Anomaly, end: &Op, message: String, cause: Cause) -> Finding {
-    Finding::from_events(anomaly, message, [end]).with_cause(cause)
 }
 
 /// A single commit, on whichever partition, leaves the cause open.

@@ -179,7 +179,7 @@ impl Run {
         Finding { ops, ..violation }
     }
 
-    fn attribute(&self, anomaly: Anomaly, values: &[i64]) -> (Component, Option<CauseKind>) {
+    fn cause(&self, anomaly: Anomaly, values: &[i64]) -> (Component, Option<CauseKind>) {
         let (history, found) = (self.history(), self.cite(violation(anomaly, values, None)));
         let cause = Analysis::new(&history, &self.request_log).cause_of(&found);
         (cause.component, cause.kind.known())
@@ -206,8 +206,8 @@ fn loss() -> Run {
 
 #[test]
 fn a_loss_is_due_to_the_broker_only_if_it_acknowledged_a_new_sequence_number() {
-    let attribute = |run: &Run| run.attribute(Anomaly::LostWrite, &[2]);
-    assert_eq!(attribute(loss().produce(2, 1, Some(0))), (Broker, None));
+    let cause_of_loss = |run: &Run| run.cause(Anomaly::LostWrite, &[2]);
+    assert_eq!(cause_of_loss(loss().produce(2, 1, Some(0))), (Broker, None));
     for (run, cause_kind) in [
         (&*loss().produce(2, 0, Some(0)), CauseKind::ReusedSequence),
         (
@@ -216,7 +216,7 @@ fn a_loss_is_due_to_the_broker_only_if_it_acknowledged_a_new_sequence_number() {
         ),
         (&loss(), CauseKind::NeverSent),
     ] {
-        assert_eq!(attribute(run), (Client, Some(cause_kind)));
+        assert_eq!(cause_of_loss(run), (Client, Some(cause_kind)));
     }
 }
 
@@ -229,7 +229,7 @@ fn a_loss_in_a_changed_topic_is_due_to_the_client_without_an_acknowledgment() {
     ] {
         let mut run = Run::default();
         run.produce(value, 0, Some(code));
-        assert_eq!(run.attribute(Anomaly::ChangedTopicLoss, &[2]), expected);
+        assert_eq!(run.cause(Anomaly::ChangedTopicLoss, &[2]), expected);
     }
 }
 
@@ -245,7 +245,7 @@ fn a_sequence_number_was_reused_in_a_changed_topic_only_if_that_topic_has_the_ot
             records,
             ..TopicRead::default()
         });
-        assert_eq!(run.attribute(Anomaly::ChangedTopicLoss, &[2]), expected);
+        assert_eq!(run.cause(Anomaly::ChangedTopicLoss, &[2]), expected);
     }
 }
 
@@ -257,7 +257,7 @@ fn a_client_did_not_reuse_a_sequence_number_if_the_broker_reused_its_producer_id
         run.request(Api::InitProducerId, Fields::default(), Some(0));
         let init = run.request_log.requests.last_mut().unwrap();
         init.received.as_mut().unwrap().fields.producer = Some((7, 0));
-        assert_eq!(run.attribute(Anomaly::LostWrite, &[2]), expected);
+        assert_eq!(run.cause(Anomaly::LostWrite, &[2]), expected);
     }
 }
 
@@ -265,16 +265,16 @@ fn a_client_did_not_reuse_a_sequence_number_if_the_broker_reused_its_producer_id
 fn a_request_log_with_gaps_or_without_the_producer_proves_nothing() {
     let mut run = loss();
     run.request_log.has_gaps = true;
-    assert_eq!(run.attribute(Anomaly::LostWrite, &[2]), (Unknown, None));
+    assert_eq!(run.cause(Anomaly::LostWrite, &[2]), (Unknown, None));
     run.request_log = RequestLog::default();
-    assert_eq!(run.attribute(Anomaly::LostWrite, &[2]), (Unknown, None));
+    assert_eq!(run.cause(Anomaly::LostWrite, &[2]), (Unknown, None));
 }
 
 #[test]
 fn a_record_of_the_harness_was_not_withheld_by_the_client() {
     let mut run = loss();
     run.ops.iter_mut().for_each(|op| op.client = None);
-    assert_eq!(run.attribute(Anomaly::LostWrite, &[2]), (Unknown, None));
+    assert_eq!(run.cause(Anomaly::LostWrite, &[2]), (Unknown, None));
 }
 
 #[test]
@@ -285,7 +285,7 @@ fn an_offset_is_misreported_only_if_the_response_had_another() {
     ] {
         let mut run = Run::default();
         run.produce(1, 0, Some(0)).acked(1, offset);
-        assert_eq!(run.attribute(Anomaly::Duplicate, &[1]), expected);
+        assert_eq!(run.cause(Anomaly::Duplicate, &[1]), expected);
     }
 }
 
@@ -308,7 +308,7 @@ fn a_reordering_is_due_to_the_client_only_if_it_sent_the_later_record_first() {
         }
         let component = cause_kind.map_or(Unknown, |_| Client);
         assert_eq!(
-            run.attribute(Anomaly::ProducerOrder, &[1, 2]),
+            run.cause(Anomaly::ProducerOrder, &[1, 2]),
             (component, cause_kind)
         );
     }
@@ -330,7 +330,7 @@ fn only_an_unanswered_end_with_the_other_outcome_can_tear_the_next_transaction()
         run.end_txn(true, Some(0))
             .report(TXN, 2, OpType::Ok, Some(0));
         assert_eq!(
-            run.attribute(Anomaly::TornTransaction, &[2]).1,
+            run.cause(Anomaly::TornTransaction, &[2]).1,
             Some(cause_kind)
         );
     }
@@ -379,7 +379,7 @@ fn a_late_end_outlasts_only_transactions_without_records() {
             .produce(2, 0, Some(0));
         run.end_txn(true, Some(0))
             .report(TXN, 2, OpType::Ok, Some(2));
-        assert_eq!(run.attribute(Anomaly::PrecommittedRead, &[2]).1, cause_kind);
+        assert_eq!(run.cause(Anomaly::PrecommittedRead, &[2]).1, cause_kind);
     }
 }
 
@@ -394,7 +394,7 @@ fn only_an_unanswered_write_can_follow_the_end_of_its_transaction() {
         run.report(TXN, 1, OpType::Fail, None)
             .end_txn(false, Some(0));
         assert_eq!(
-            run.attribute(Anomaly::HangingTransaction, &[1]).1,
+            run.cause(Anomaly::HangingTransaction, &[1]).1,
             Some(cause_kind)
         );
     }
@@ -410,7 +410,7 @@ fn a_rollback_is_due_to_the_client_only_if_it_sent_the_lower_offset() {
     ] {
         let mut run = Run::default();
         run.commit(8, 1).commit(offset, generation);
-        assert_eq!(run.attribute(Anomaly::CommitRegression, &[]), expected);
+        assert_eq!(run.cause(Anomaly::CommitRegression, &[]), expected);
     }
 }
 
@@ -475,10 +475,7 @@ fn a_client_may_commit_a_lower_offset_after_the_coordinator_has_lost_the_higher_
     run.commit(8, 1)
         .request(Api::OffsetFetch, Fields::default(), Some(0))
         .commit(4, 2);
-    assert_eq!(
-        run.attribute(Anomaly::CommitRegression, &[]),
-        (Unknown, None)
-    );
+    assert_eq!(run.cause(Anomaly::CommitRegression, &[]), (Unknown, None));
 }
 
 #[test]
@@ -493,10 +490,7 @@ fn a_stall_follows_a_failed_offset_fetch_only_if_the_client_went_no_further() {
         run.request(Api::OffsetFetch, Fields::default(), Some(NOT_COORDINATOR));
         run.request_log.requests[0].partition = None;
         run.request(next, Fields::default(), Some(0)).read(&[]);
-        assert_eq!(
-            run.attribute(Anomaly::StuckPartition, &[]).1,
-            Some(cause_kind)
-        );
+        assert_eq!(run.cause(Anomaly::StuckPartition, &[]).1, Some(cause_kind));
     }
 }
 
@@ -523,7 +517,7 @@ fn a_fetch_from_before_the_assignment_does_not_explain_a_stall() {
     run.request(Api::Fetch, Fields::default(), Some(6));
     run.event(OpType::Invoke, "assigned", Value::None);
     run.event(OpType::Ok, "assigned", Value::None);
-    let (_, cause_kind) = run.read(&[]).attribute(Anomaly::StuckPartition, &[]);
+    let (_, cause_kind) = run.read(&[]).cause(Anomaly::StuckPartition, &[]);
     assert_eq!(cause_kind, Some(CauseKind::NeverFetched));
 }
 
@@ -551,7 +545,7 @@ fn an_owner_ignored_its_metadata_only_if_a_broker_rejects_another_epoch() {
         if is_injected {
             run.request_log.requests[3].response = Some(Response::default());
         }
-        let found = run.read(&[]).attribute(Anomaly::StuckPartition, &[]);
+        let found = run.read(&[]).cause(Anomaly::StuckPartition, &[]);
         assert_eq!(found, (expected.0, Some(expected.1)));
     }
 }
@@ -567,7 +561,7 @@ fn a_producer_ignored_a_new_topic_only_if_it_was_told_another_leader() {
         let mut run = Run::default();
         run.tell("old", "n1", 3).tell("new", leader, 0);
         run.produce(2, 1, Some(code)).produce(2, 1, Some(code));
-        assert_eq!(run.attribute(Anomaly::StuckProducer, &[2]), expected);
+        assert_eq!(run.cause(Anomaly::StuckProducer, &[2]), expected);
     }
 }
 
@@ -580,7 +574,7 @@ fn an_owner_needs_a_refresh_only_if_its_metadata_was_rejected() {
         let mut run = Run::default();
         run.tell("old", "n1", 3).now_ns += LIMIT_MS * 1_000_000;
         run.request(Api::Fetch, Fields::default(), Some(code));
-        let found = run.read(&[]).attribute(Anomaly::StuckPartition, &[]);
+        let found = run.read(&[]).cause(Anomaly::StuckPartition, &[]);
         assert_eq!(found, (Unknown, Some(cause_kind)));
     }
 }
@@ -635,7 +629,7 @@ fn a_reset_is_explained_only_by_an_offset_out_of_range() {
             .request(Api::Fetch, Fields::default(), Some(code));
         run.read(&[(0, 1)]);
         assert_eq!(
-            run.attribute(Anomaly::PositionReset, &[]),
+            run.cause(Anomaly::PositionReset, &[]),
             (Unknown, cause_kind)
         );
     }
@@ -763,7 +757,7 @@ fn members_without_a_limit_stall_only_if_they_ran_for_most_of_the_wait() {
 }
 
 #[test]
-fn only_a_poll_that_is_late_with_its_records_excuses_a_stall() {
+fn only_a_poll_that_is_late_with_its_records_explains_a_stall() {
     let long_ns = 2 * LIMIT_MS * 1_000_000;
     for (patience_ms, records, ends_in_time, is_stall) in [
         (LIMIT_MS, vec![(0, 1)], true, false),
@@ -976,10 +970,7 @@ fn a_storm_is_named_after_what_preceded_the_joins() {
         run.read(&[]).request(api, Fields::default(), Some(code));
         run.request(Api::JoinGroup, Fields::default(), Some(0))
             .read(&[]);
-        assert_eq!(
-            run.attribute(Anomaly::RebalanceStorm, &[]).1,
-            Some(cause_kind)
-        );
+        assert_eq!(run.cause(Anomaly::RebalanceStorm, &[]).1, Some(cause_kind));
     }
 }
 

@@ -1,4 +1,4 @@
-//! Compares the fate of a transaction with the requests that its producer sent.
+//! Compares the outcome of a transaction with the requests that its producer sent.
 
 use plimsoll_checkers_core::cause::{CauseKind, Component};
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
@@ -6,7 +6,9 @@ use plimsoll_checkers_core::history::request_log::{Api, Request, RequestLog};
 use plimsoll_checkers_core::history::txn::{EMPTY_TXN, TXN};
 use plimsoll_checkers_core::history::{History, Op, Operation};
 
-use super::violation::Inference;
+use super::entry::Entry;
+use super::inference::Inference;
+use crate::events::member;
 
 const TRANSACTIONAL: [Api; 6] = [
     Api::Produce,
@@ -19,15 +21,12 @@ const TRANSACTIONAL: [Api; 6] = [
 
 const EARLY_COMMIT: &str = "No broker acknowledged the record, and the producer never asked to commit this transaction. Its earlier commit request may have committed the other records.";
 
-/// Requests with their positions in the request log.
-type Requests<'a> = Vec<(usize, &'a Request)>;
-
 /// The requests of one transaction.
 struct Span<'a> {
     /// From its start until that of the member's next one, because an abort follows its completion.
-    own: Requests<'a>,
+    own: Vec<Entry<'a>>,
     /// The EndTxn requests that got no response, since the member's previous transaction with records began.
-    abandoned: Requests<'a>,
+    abandoned: Vec<Entry<'a>>,
     completed_ns: u64,
 }
 
@@ -53,35 +52,30 @@ impl<'a> Transactions<'a> {
             sends.any(|send| send.value == value && send.key == violation.key)
         };
         let span = self.span(self.all.iter().position(has_record)?);
-        let is_missing = violation.cause.kind == CauseKind::MissingFromLog;
-        let conclusion = match violation.anomaly {
-            _ if self.request_log.has_gaps => None,
-            _ if is_missing => span.early_commit(value),
-            Anomaly::HangingTransaction => span.late_write(value).or_else(|| span.wrong_end()),
-            // The marker is right, and the consumer ignored it.
-            Anomaly::G1a if violation.cause.kind != CauseKind::CommittedInLog => None,
-            Anomaly::G1a | Anomaly::TornTransaction | Anomaly::LostCommit => span.wrong_end(),
-            Anomaly::PrecommittedRead => span.late_end(|is_commit| is_commit),
-            _ => None,
+        let inference = if violation.cause.kind == CauseKind::MissingFromLog {
+            if self.request_log.has_gaps {
+                return None;
+            }
+            span.early_commit(value)?
+        } else if self.request_log.has_gaps {
+            Inference::default()
+        } else {
+            span.infer(violation, value).unwrap_or_default()
         };
-        let requests = span.abandoned.iter().chain(&span.own).map(|entry| entry.0);
-        (conclusion.is_some() || !is_missing).then(|| Inference {
-            evidence: is_missing.then_some(EARLY_COMMIT),
-            ..Inference::new(conclusion, requests)
-        })
+        let requests = span.abandoned.iter().chain(&span.own);
+        Some(inference.citing(requests.map(|request| request.position)))
     }
 
     /// Returns how far the blocked transaction that `invocation` began has come.
     pub fn blocked(&self, invocation: &Op) -> Option<Inference> {
         let is_it = |operation: &Operation<'_>| operation.invocation.index == invocation.index;
         let span = self.span(self.all.iter().position(is_it)?);
-        let cause_kind = match span.own.last()?.1.api {
+        let cause_kind = match span.own.last()?.api {
             Api::AddOffsetsToTxn | Api::TxnOffsetCommit => CauseKind::BlockedAtOffsets,
             Api::EndTxn | Api::InitProducerId => CauseKind::BlockedAtEnd,
             _ => CauseKind::BlockedAtRecords,
         };
-        let requests = span.own.iter().map(|entry| entry.0);
-        Some(Inference::new(Some((None, cause_kind)), requests))
+        Some(Inference::of(cause_kind).citing(span.own.iter().map(|request| request.position)))
     }
 
     fn span(&self, index: usize) -> Span<'a> {
@@ -89,97 +83,143 @@ impl<'a> Transactions<'a> {
             invocation,
             completion,
         } = self.all[index];
-        let start_ns = |txn: &Operation<'_>| {
-            (txn.invocation.client == invocation.client).then_some(txn.invocation.time)
-        };
+        let is_own = |txn: &&Operation<'_>| txn.invocation.client == invocation.client;
         // A transaction without records is so short that a late request can outlast it.
-        let mut earlier = self.all[..index]
+        let previous = self.all[..index]
             .iter()
-            .rev()
-            .filter(|operation| operation.f() == TXN);
-        let previous_ns = earlier.find_map(start_ns);
-        let next_ns = self.all[index + 1..].iter().find_map(start_ns);
-        let member = invocation.client.as_deref().unwrap_or_default();
-        let mut abandoned = self.sent(member, previous_ns.unwrap_or(0), invocation.time);
-        abandoned.retain(|(_, request)| request.api == Api::EndTxn && request.is_unanswered());
+            .filter(is_own)
+            .rfind(|txn| txn.f() == TXN);
+        let next = self.all[index + 1..].iter().find(is_own);
+        let previous_ns = previous.map_or(0, |txn| txn.invocation.time);
+        let next_ns = next.map_or(u64::MAX, |txn| txn.invocation.time);
+        let member = member(invocation);
+        let mut abandoned = self.sent(member, previous_ns, invocation.time);
+        abandoned.retain(|request| request.api == Api::EndTxn && request.is_unanswered());
         Span {
-            own: self.sent(member, invocation.time, next_ns.unwrap_or(u64::MAX)),
+            own: self.sent(member, invocation.time, next_ns),
             abandoned,
             completed_ns: completion.map_or(u64::MAX, |op| op.time),
         }
     }
 
-    fn sent(&self, member: &str, from_ns: u64, to_ns: u64) -> Requests<'a> {
+    fn sent(&self, member: &str, from_ns: u64, to_ns: u64) -> Vec<Entry<'a>> {
         let all = &self.request_log.requests;
         let first = all.partition_point(|request| request.sent_ns < from_ns);
         (first..)
             .zip(&all[first..])
-            .take_while(|(_, request)| request.sent_ns < to_ns)
-            .filter(|(_, request)| request.client == member && TRANSACTIONAL.contains(&request.api))
+            .map(|(position, request)| Entry { position, request })
+            .take_while(|request| request.sent_ns < to_ns)
+            .filter(|request| request.client == member && TRANSACTIONAL.contains(&request.api))
             .collect()
     }
 }
 
-type Conclusion = Option<(Option<Component>, CauseKind)>;
-
-impl Span<'_> {
-    fn of(&self, api: Api) -> impl Iterator<Item = &Request> {
-        self.own
-            .iter()
-            .map(|entry| entry.1)
-            .filter(move |request| request.api == api)
+impl<'a> Span<'a> {
+    fn requests(&self, api: Api) -> impl Iterator<Item = &Entry<'a>> {
+        self.own.iter().filter(move |request| request.api == api)
     }
 
-    /// `explains` says whether an early commit, or else an early abort, can have caused the violation.
-    fn late_end(&self, explains: impl Fn(bool) -> bool) -> Conclusion {
-        let mut outcomes = self
-            .abandoned
+    /// Explains a `violation` about the record `value`, which is in the log.
+    fn infer(&self, violation: &Finding, value: i64) -> Option<Inference> {
+        match violation.anomaly {
+            Anomaly::HangingTransaction => self.late_write(value).or_else(|| self.wrong_end()),
+            // The marker is right, and the consumer ignored it.
+            Anomaly::G1a if violation.cause.kind != CauseKind::CommittedInLog => None,
+            Anomaly::G1a | Anomaly::TornTransaction | Anomaly::LostCommit => self.wrong_end(),
+            Anomaly::PrecommittedRead if self.has_abandoned(End::Commit) => {
+                Some(Inference::of(CauseKind::LateEndTxn))
+            }
+            _ => None,
+        }
+    }
+
+    /// Returns whether a request for such an `end` of an earlier transaction can have arrived during this one.
+    fn has_abandoned(&self, end: End) -> bool {
+        self.abandoned
             .iter()
-            .filter_map(|entry| entry.1.fields.is_commit);
-        let is_late = outcomes.any(explains);
-        is_late.then_some((None, CauseKind::LateEndTxn))
+            .any(|request| end.is_asked_by(request))
     }
 
     /// Looks for a late commit of a transaction that its producer gave up before `value` was appended.
-    fn early_commit(&self, value: i64) -> Conclusion {
-        let is_appended =
-            |request: &Request| request.is_accepted() && request.fields.values.contains(&value);
-        let is_commit = |request: &Request| request.fields.is_commit == Some(true);
-        let is_given_up =
-            !self.of(Api::Produce).any(is_appended) && !self.of(Api::EndTxn).any(is_commit);
-        self.late_end(|commits| commits && is_given_up)
+    fn early_commit(&self, value: i64) -> Option<Inference> {
+        let is_appended = self
+            .requests(Api::Produce)
+            .any(|request| request.is_accepted() && request.fields.values.contains(&value));
+        let has_asked_to_commit = self
+            .requests(Api::EndTxn)
+            .any(|request| End::Commit.is_asked_by(request));
+        if is_appended || has_asked_to_commit || !self.has_abandoned(End::Commit) {
+            return None;
+        }
+        Some(Inference {
+            evidence: Some(EARLY_COMMIT),
+            ..Inference::of(CauseKind::LateEndTxn)
+        })
     }
 
-    fn late_write(&self, value: i64) -> Conclusion {
-        let is_late =
-            |request: &&Request| request.is_unanswered() && request.fields.values.contains(&value);
-        let write = self.of(Api::Produce).find(is_late)?;
-        let mut ends = self.of(Api::EndTxn).chain(self.of(Api::InitProducerId));
-        ends.any(|request| request.is_accepted() && request.sent_ns > write.sent_ns)
-            .then_some((Some(Component::Broker), CauseKind::WriteAfterEnd))
+    /// Looks for a write of `value` that got no response, and can have arrived after its transaction ended.
+    fn late_write(&self, value: i64) -> Option<Inference> {
+        let write = self
+            .requests(Api::Produce)
+            .find(|request| request.is_unanswered() && request.fields.values.contains(&value))?;
+        let mut ends = self
+            .requests(Api::EndTxn)
+            .chain(self.requests(Api::InitProducerId));
+        let has_ended = ends.any(|end| end.is_accepted() && end.sent_ns > write.sent_ns);
+        has_ended.then(|| Inference {
+            component: Some(Component::Broker),
+            ..Inference::of(CauseKind::WriteAfterEnd)
+        })
     }
 
     /// Explains markers that do not match the outcome that the client reported.
-    fn wrong_end(&self) -> Conclusion {
-        let may_apply = |request: &&Request| request.is_accepted() || request.is_unanswered();
-        let ends = || self.of(Api::EndTxn).filter(may_apply);
-        let asks = |is_commit| ends().any(|request| request.fields.is_commit == Some(is_commit));
-        let mut inits = self.of(Api::InitProducerId).filter(may_apply);
-        if inits.any(|request| request.sent_ns < self.completed_ns) {
-            return Some((None, CauseKind::Reinitialized));
-        } else if asks(true) && asks(false) {
-            return Some((None, CauseKind::CommitAndAbort));
-        }
-        self.late_end(|is_commit| !asks(is_commit)).or_else(|| {
-            let end = ends().find(|request| request.is_accepted())?;
-            let is_settled = |request: &Request| {
-                let response = request.response.as_ref();
-                !request.is_forwarded
-                    || response.is_some_and(|response| response.time_ns <= end.sent_ns)
-            };
-            self.of(Api::Produce)
-                .all(is_settled)
-                .then_some((None, CauseKind::WrongMarker))
+    fn wrong_end(&self) -> Option<Inference> {
+        let has_asked_for = |end: End| {
+            self.requests(Api::EndTxn)
+                .any(|request| request.may_be_applied() && end.is_asked_by(request))
+        };
+        let is_late = |end: End| self.has_abandoned(end) && !has_asked_for(end);
+        let was_reinitialized = self
+            .requests(Api::InitProducerId)
+            .any(|request| request.may_be_applied() && request.sent_ns < self.completed_ns);
+        let kind = if was_reinitialized {
+            CauseKind::Reinitialized
+        } else if has_asked_for(End::Commit) && has_asked_for(End::Abort) {
+            CauseKind::CommitAndAbort
+        } else if is_late(End::Commit) || is_late(End::Abort) {
+            CauseKind::LateEndTxn
+        } else if self.has_ended_after_all_writes() {
+            CauseKind::WrongMarker
+        } else {
+            return None;
+        };
+        Some(Inference::of(kind))
+    }
+
+    /// Returns whether a broker accepted an EndTxn request, and no write was still in flight by then.
+    fn has_ended_after_all_writes(&self) -> bool {
+        let Some(end) = self
+            .requests(Api::EndTxn)
+            .find(|request| request.is_accepted())
+        else {
+            return false;
+        };
+        self.requests(Api::Produce).all(|write| {
+            let response = write.response.as_ref();
+            !write.is_forwarded || response.is_some_and(|response| response.time_ns <= end.sent_ns)
         })
+    }
+}
+
+/// What an EndTxn request asks for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum End {
+    Commit,
+    Abort,
+}
+
+impl End {
+    fn is_asked_by(self, request: &Request) -> bool {
+        request.fields.is_commit == Some(self == Self::Commit)
     }
 }

@@ -11,6 +11,7 @@ use plimsoll_checkers_core::history::txn::{EMPTY_TXN, input_id};
 use plimsoll_checkers_core::history::{History, Outcome};
 
 use super::transactions::{RecordState, Transaction, Transactions};
+use crate::events::dropped_ids;
 
 /// The transactions that have an output of each input.
 type ByInput<'t, 'h> = BTreeMap<i64, Vec<&'t Transaction<'h>>>;
@@ -28,15 +29,11 @@ pub(super) fn assign(history: &History, transactions: &Transactions<'_>, finding
                 .push(txn);
         }
     }
-    let mut dropped = BTreeSet::new();
-    for txn in history
+    let dropped: BTreeSet<i64> = history
         .operations()
         .filter(|operation| operation.f() == EMPTY_TXN)
-    {
-        let value = txn.input();
-        let ids = value["dropped"].as_array().into_iter().flatten();
-        dropped.extend(ids.filter_map(serde_json::Value::as_i64));
-    }
+        .flat_map(|txn| dropped_ids(&txn))
+        .collect();
     // The log does not show what became of a transaction without records.
     let is_dropped = |finding: &Finding| {
         [Anomaly::LostInput, Anomaly::DuplicateOutput].contains(&finding.anomaly)
@@ -64,23 +61,23 @@ fn cause_kind(
         }
         Anomaly::LostInput if attempts.is_empty() => Some(CauseKind::NeverDelivered),
         Anomaly::LostInput => Some(CauseKind::SkippedAfterAbort),
-        Anomaly::DuplicateOutput => match attempts
-            .iter()
-            .filter(|attempt| attempt.committed > 0)
-            .count()
-        {
-            0 | 1 => Some(CauseKind::StoredTwice),
-            _ => Some(CauseKind::CommittedTwice),
-        },
+        Anomaly::DuplicateOutput => {
+            let commits = attempts
+                .iter()
+                .filter(|attempt| attempt.committed > 0)
+                .count();
+            Some(if commits > 1 {
+                CauseKind::CommittedTwice
+            } else {
+                CauseKind::StoredTwice
+            })
+        }
         Anomaly::LostCommit
         | Anomaly::G1a
         | Anomaly::PrecommittedRead
         | Anomaly::TornTransaction => {
-            let has_record =
-                |txn: &&&Transaction<'_>| txn.records().iter().any(|record| record.value == value);
-            if is_torn(attempts.iter().find(has_record)?)
-                && finding.anomaly != Anomaly::TornTransaction
-            {
+            let txn = attempts.iter().find(|txn| txn.has_record(value))?;
+            if txn.is_torn() && finding.anomaly != Anomaly::TornTransaction {
                 return Some(CauseKind::Consequence);
             }
             match transactions.state(finding.affected_key()?, value) {
@@ -99,15 +96,11 @@ fn cause_kind(
     }
 }
 
-fn is_torn(txn: &Transaction<'_>) -> bool {
-    txn.committed > 0 && txn.discarded > 0
-}
-
 /// Returns whether the transaction has a finding of its own.
 fn is_broken(txn: &Transaction<'_>) -> bool {
     match txn.op.outcome() {
         Outcome::Ok => txn.discarded > 0,
         Outcome::Fail => txn.committed > 0,
-        Outcome::Info => is_torn(txn),
+        Outcome::Info => txn.is_torn(),
     }
 }

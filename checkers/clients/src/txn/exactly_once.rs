@@ -11,26 +11,15 @@ use plimsoll_checkers_core::history::Outcome;
 use plimsoll_checkers_core::history::member::CONNECT;
 use plimsoll_checkers_core::history::txn::{EMPTY_TXN, NO_INPUT, input_id};
 
-use crate::{Expectation, Facts, FinalRead, PipelineVerdict, StoredRecord, end_to_end};
+use crate::end_to_end::{self, Expectation};
+use crate::events::dropped_ids;
+use crate::{Facts, FinalRead, PipelineVerdict, StoredRecord};
 
 /// Stands in for the partition of the inputs that a transaction dropped.
 const DROPPED: &str = "the transactions without records";
 
 pub(super) fn check(facts: &Facts<'_>, verdict: &mut PipelineVerdict) {
-    let mut output = facts.output_log.clone();
-    for records in output.partitions.values_mut() {
-        records
-            .iter_mut()
-            .for_each(|record| record.id = input_id(record.id));
-        records.retain(|record| record.id != NO_INPUT);
-    }
-    for read in output.results.values_mut() {
-        let blocked = &mut read.value.blocked;
-        blocked
-            .iter_mut()
-            .for_each(|record| record.1 = input_id(record.1));
-        blocked.retain(|record| record.1 != NO_INPUT);
-    }
+    let mut output = with_input_ids(facts.output_log.clone());
     add_dropped(facts, &mut output);
     let delivery = if lacks_group_fencing(facts) {
         verdict.note("the client library commits offsets without the group generation (KIP-447), so it cannot guarantee exactly-once processing");
@@ -43,7 +32,24 @@ pub(super) fn check(facts: &Facts<'_>, verdict: &mut PipelineVerdict) {
         ordered: false,
         subject: Component::Unknown,
     };
-    end_to_end::check_output(facts, &output, &expectation, verdict);
+    end_to_end::check(facts, &output, None, &expectation, verdict);
+}
+
+/// Replaces the value of each output with the id of its input, and removes the outputs that have none.
+fn with_input_ids(mut output: FinalRead<'_>) -> FinalRead<'_> {
+    for records in output.partitions.values_mut() {
+        records.retain_mut(|record| {
+            record.id = input_id(record.id);
+            record.id != NO_INPUT
+        });
+    }
+    for read in output.results.values_mut() {
+        read.value.blocked.retain_mut(|(_, id)| {
+            *id = input_id(*id);
+            *id != NO_INPUT
+        });
+    }
+    output
 }
 
 /// Counts a committed transaction without records as the output of its inputs. One with an unknown
@@ -55,9 +61,8 @@ fn add_dropped<'h>(facts: &Facts<'h>, output: &mut FinalRead<'h>) {
         for txn in
             all.filter(|operation| operation.f() == EMPTY_TXN && operation.outcome() == outcome)
         {
-            let (value, op) = (txn.input(), txn.completion.unwrap_or(txn.invocation));
-            let ids = value["dropped"].as_array().into_iter().flatten();
-            for id in ids.filter_map(serde_json::Value::as_i64) {
+            let op = txn.completion.unwrap_or(txn.invocation);
+            for id in dropped_ids(&txn) {
                 if processed.insert(id) || outcome == Outcome::Ok {
                     let records = output.partitions.entry(DROPPED).or_default();
                     let offset = records.last().map_or(0, |record| record.offset + 1);
@@ -68,14 +73,12 @@ fn add_dropped<'h>(facts: &Facts<'h>, output: &mut FinalRead<'h>) {
     }
 }
 
+/// Returns whether the library listed its features, and group fencing is not among them.
 fn lacks_group_fencing(facts: &Facts<'_>) -> bool {
-    facts
-        .history
-        .ok_operations(CONNECT)
-        .next()
-        .is_some_and(|connect| {
-            let ready = connect.output();
-            let features = ready["supports"].as_array();
-            features.is_some_and(|features| features.iter().all(|name| name != "group_fencing"))
-        })
+    let Some(connect) = facts.history.ok_operations(CONNECT).next() else {
+        return false;
+    };
+    let connected = connect.output();
+    let features = connected["supports"].as_array();
+    features.is_some_and(|features| features.iter().all(|name| name != "group_fencing"))
 }

@@ -5,11 +5,13 @@
 
 use plimsoll_checkers_core::cause::Component;
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
+use plimsoll_checkers_core::history::Op;
 use plimsoll_checkers_core::history::events::Settled;
 use plimsoll_checkers_core::history::txn::TxnSettings;
-use plimsoll_checkers_core::statistics::seconds;
 
-use super::transactions::Transactions;
+use super::transactions::{Transaction, Transactions};
+use crate::events::at;
+use crate::time::MILLISECOND_NS;
 use crate::{Facts, PipelineVerdict};
 
 const EVIDENCE: &str = "No marker follows the record. The broker accepted a write after its transaction ended (KIP-890), or the client did not apply transaction.timeout.ms.";
@@ -27,17 +29,9 @@ pub(super) fn check(
     let reads = facts.output_log.results.values();
     for read in reads.filter(|read| read.error.is_none() && read.lso < read.hw) {
         let value = read.open.iter().min().map(|&(_, value)| value);
-        let oldest = value.and_then(|value| {
-            let mut all = transactions.all.iter();
-            all.find(|txn| txn.records().iter().any(|record| record.value == value))
-        });
-        let overdue = oldest
-            .zip(recovered_ns(facts))
-            .filter(|(txn, recovered_ns)| {
-                let since_ns = txn.last_event().time.max(*recovered_ns);
-                read.op.time.saturating_sub(since_ns) / 1_000_000 >= settings.hanging_limit_ms()
-            });
-        let Some((txn, _)) = overdue else {
+        let oldest =
+            value.and_then(|value| transactions.all.iter().find(|txn| txn.has_record(value)));
+        let Some(txn) = oldest.filter(|txn| is_overdue(facts, settings, txn, read.op)) else {
             verdict.add_not_tested(format!(
                 "a transaction in {} was open during the final read",
                 read.key
@@ -47,7 +41,7 @@ pub(super) fn check(
         let message = format!(
             "The {} was still open at {}, despite its timeout of {} ms. The last stable offset of {} is stuck at {}, which hides {} committed records.",
             txn.describe(),
-            seconds(read.op.time),
+            at(read.op),
             settings.timeout_ms,
             read.key,
             read.lso,
@@ -67,7 +61,12 @@ pub(super) fn check(
     }
 }
 
-fn recovered_ns(facts: &Facts<'_>) -> Option<u64> {
-    let (op, last) = facts.history.observations::<Settled>().next_back()?;
-    last.settled.then_some(op.time)
+/// Returns whether the coordinator had had ample time to abort `txn` when the final `read` ended.
+fn is_overdue(facts: &Facts<'_>, settings: TxnSettings, txn: &Transaction<'_>, read: &Op) -> bool {
+    let Some((recovery, last)) = facts.history.observations::<Settled>().next_back() else {
+        return false;
+    };
+    let since_ns = txn.last_event().time.max(recovery.time);
+    last.settled
+        && read.time.saturating_sub(since_ns) / MILLISECOND_NS >= settings.hanging_limit_ms()
 }

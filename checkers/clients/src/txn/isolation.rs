@@ -9,12 +9,11 @@ use crate::{Facts, PipelineVerdict};
 
 pub(super) fn check(facts: &Facts<'_>, verdict: &mut PipelineVerdict) {
     let last_offset = |key: &str| {
-        facts
-            .output_log
-            .results
-            .get(key)
-            .filter(|read| read.error.is_none())?;
-        Some(facts.output_log.partitions.get(key)?.last()?.offset)
+        let read = facts.output_log.results.get(key)?;
+        if read.error.is_some() {
+            return None;
+        }
+        Some(facts.output_log.records(key).last()?.offset)
     };
     let is_output = |key: &str| !facts.info.is_input(key);
     for finding in check_transactions(facts.history, &is_output, &last_offset, verdict) {

@@ -7,6 +7,7 @@ use plimsoll_checkers_core::history::txn::{EXPIRE, FENCE, READ_COMMITTED, READ_U
 use plimsoll_checkers_core::verdict::Unit;
 
 use super::transactions::{RecordState, Transactions};
+use crate::events::member;
 use crate::{Facts, PipelineVerdict};
 
 pub(super) fn record(
@@ -14,24 +15,24 @@ pub(super) fn record(
     transactions: &Transactions<'_>,
     verdict: &mut PipelineVerdict,
 ) {
-    let with = |outcome| {
+    let count = |outcome| {
         transactions
             .all
             .iter()
             .filter(|txn| txn.op.outcome() == outcome)
             .count()
     };
-    let committed = with(Outcome::Ok);
+    let committed = count(Outcome::Ok);
     if committed == 0 {
         verdict.add_not_tested("no commit was acknowledged, so nothing was tested");
     }
     for (name, label, number) in [
         ("txn_committed", "transactions committed", committed),
-        ("txn_aborted", "transactions aborted", with(Outcome::Fail)),
+        ("txn_aborted", "transactions aborted", count(Outcome::Fail)),
         (
             "txn_indeterminate",
             "commits indeterminate",
-            with(Outcome::Info),
+            count(Outcome::Info),
         ),
         (
             "txn_timeouts",
@@ -50,10 +51,9 @@ pub(super) fn record(
     for reader in [READ_COMMITTED, READ_UNCOMMITTED] {
         require_caught_up(facts, reader, verdict);
     }
-    let is_aborted = |&(key, (_, value)): &(&str, (i64, i64))| {
-        transactions.state(key, value) == RecordState::Aborted
-    };
-    let aborted = received(facts, READ_UNCOMMITTED).filter(is_aborted).count() as u64;
+    let aborted = received(facts, READ_UNCOMMITTED)
+        .filter(|record| transactions.state(record.partition, record.value) == RecordState::Aborted)
+        .count() as u64;
     verdict.metric(
         "aborted records in read_uncommitted",
         facts.output_log.complete.then_some(aborted),
@@ -63,8 +63,11 @@ pub(super) fn record(
 
 fn require_caught_up(facts: &Facts<'_>, reader: &'static str, verdict: &mut PipelineVerdict) {
     let mut highest = BTreeMap::new();
-    for (key, (offset, _)) in received(facts, reader) {
-        let seen = highest.entry(key).or_insert(offset);
+    for Received {
+        partition, offset, ..
+    } in received(facts, reader)
+    {
+        let seen = highest.entry(partition).or_insert(offset);
         *seen = offset.max(*seen);
     }
     let mut partitions = facts.output_log.partitions.iter();
@@ -77,16 +80,25 @@ fn require_caught_up(facts: &Facts<'_>, reader: &'static str, verdict: &mut Pipe
     }
 }
 
-/// Returns the partition, offset and value of each record that `reader` polled.
-fn received<'h>(
-    facts: &Facts<'h>,
-    reader: &'static str,
-) -> impl Iterator<Item = (&'h str, (i64, i64))> {
+/// A record that a reader polled.
+struct Received<'h> {
+    partition: &'h str,
+    offset: i64,
+    value: i64,
+}
+
+fn received<'h>(facts: &Facts<'h>, reader: &'static str) -> impl Iterator<Item = Received<'h>> {
     let ops = facts
         .history
         .ops()
         .iter()
-        .filter(move |op| op.client.as_deref() == Some(reader));
-    let polls = ops.filter_map(|op| op.value.polled()).flatten();
-    polls.flat_map(|(key, records)| records.iter().map(move |&record| (key.as_str(), record)))
+        .filter(move |op| member(op) == reader);
+    let batches = ops.filter_map(|op| op.value.polled()).flatten();
+    batches.flat_map(|(partition, records)| {
+        records.iter().map(move |&(offset, value)| Received {
+            partition,
+            offset,
+            value,
+        })
+    })
 }

@@ -4,7 +4,7 @@
 //! Compaction may remove any record but the last committed one of each key, so every replica must
 //! give the same table. Source: Kafka's design documentation, "Log Compaction".
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use plimsoll_checkers_core::cause::{CauseKind, Component};
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
@@ -61,51 +61,49 @@ pub(super) fn check(facts: &Facts<'_>, verdict: &mut PipelineVerdict) -> Result<
         verdict.add_not_tested("the log cleaner removed no tombstone; make the run longer");
     }
     let (blocked, stable): (Vec<_>, Vec<_>) = reads.iter().partition(|read| read.lso < read.hw);
-    let findings = blocked.into_iter().map(|read| {
-        let message = format!(
-            "On {}, read_committed consumers of the compacted topic stop at offset {} of {}.",
-            read.node, read.lso, read.hw
-        );
-        attributed(
-            Finding::from_events(Anomaly::BlockedReplica, message, [read.op]),
-            true,
-        )
-    });
-    for finding in findings.chain(compare(&writes, &stable)) {
+    for read in blocked {
+        verdict.add(blocked_replica(read));
+    }
+    for finding in compare(&writes, &stable) {
         verdict.add(finding);
     }
     Ok(())
 }
 
-fn attributed(finding: Finding, has_diverged: bool) -> Finding {
-    let cause_kind = if has_diverged {
-        CauseKind::SomeReplicas
-    } else {
-        CauseKind::AllReplicas
-    };
-    finding
+fn blocked_replica(read: &Read<'_>) -> Finding {
+    let message = format!(
+        "On {}, read_committed consumers of the compacted topic stop at offset {} of {}.",
+        read.node, read.lso, read.hw
+    );
+    Finding::from_events(Anomaly::BlockedReplica, message, [read.op])
         .caused_by(Component::Broker, EVIDENCE)
-        .through(cause_kind)
+        .through(CauseKind::SomeReplicas)
 }
 
+/// Says why the replicas cannot be compared, if that is so.
 fn obstacle(facts: &Facts<'_>, reads: &[Read<'_>]) -> Option<String> {
     // Only the input topic is monitored, so a loss here could not be traced to its cause.
-    let is_destructive = |loss| loss != DataLoss::None;
-    let mut faults = facts.timeline.faults.iter();
-    if let Some(fault) = faults.find(|fault| is_destructive(fault.description.data_loss)) {
+    if let Some(fault) = facts
+        .faults()
+        .find(|fault| fault.description.data_loss != DataLoss::None)
+    {
         return Some(format!(
             "a {} fault may have destroyed records",
             fault.fault
         ));
     }
-    let unread = |read: &Read<'_>| Some(format!("{}: {}", read.node, read.error.as_ref()?));
-    reads.iter().find_map(unread).or_else(|| match reads {
-        [] => Some("no replica was read".to_owned()),
-        _ if reads.iter().all(|read| read.lso < read.hw) => {
-            Some("a transaction is open".to_owned())
+    for read in reads {
+        if let Some(error) = &read.error {
+            return Some(format!("{}: {error}", read.node));
         }
-        _ => None,
-    })
+    }
+    if reads.is_empty() {
+        Some("no replica was read".to_owned())
+    } else if reads.iter().all(|read| read.lso < read.hw) {
+        Some("a transaction is open".to_owned())
+    } else {
+        None
+    }
 }
 
 /// Returns at most one finding per key.
@@ -118,55 +116,76 @@ fn compare(writes: &BTreeMap<u32, Write<'_>>, reads: &[&Read<'_>]) -> Vec<Findin
     for write in writes.values() {
         by_key.entry(write.key).or_default().push(write);
     }
-    let check_key = |(key, writes): (&u32, &Vec<&Write<'_>>)| {
-        let values = Vec::from_iter(tables.iter().map(|table| table.get(key).copied()));
-        let wrong = values.iter().find_map(|value| anomaly(writes, *value));
-        let has_diverged = BTreeSet::from_iter(&values).len() > 1;
-        let (name, expected) =
-            wrong.or(has_diverged.then_some((Anomaly::DivergentTable, String::new())))?;
-        let found = reads.iter().zip(&values).map(|(read, value)| match value {
-            Some(value) => format!("{value} on {}", read.node),
-            None => format!("absent on {}", read.node),
-        });
-        let found = Vec::from_iter(found).join(", ");
-        let message = format!("Key {key} of the compacted topic is {found}{expected}.");
-        let ops = writes.iter().map(|write| write.op);
-        Some(attributed(
-            Finding::from_events(name, message, ops),
-            has_diverged,
-        ))
-    };
-    by_key.iter().filter_map(check_key).collect()
+    let mut findings = Vec::new();
+    for (key, writes) in by_key {
+        let values: Vec<_> = tables
+            .iter()
+            .map(|table| table.get(&key).copied())
+            .collect();
+        findings.extend(check_key(key, &writes, reads, &values));
+    }
+    findings
 }
 
-/// Names the anomaly and ends its sentence, if `found` cannot be the result of a key's `writes`.
-fn anomaly(writes: &[&Write<'_>], found: Option<u32>) -> Option<(Anomaly, String)> {
+/// `values` has the value of `key` in each of the `reads`.
+fn check_key(
+    key: u32,
+    writes: &[&Write<'_>],
+    reads: &[&Read<'_>],
+    values: &[Option<u32>],
+) -> Option<Finding> {
+    let has_diverged = values.iter().any(|value| *value != values[0]);
+    let (anomaly, objection) = match values.iter().find_map(|value| wrong_value(writes, *value)) {
+        Some(wrong) => (wrong.anomaly, format!(", but {}", wrong.reason)),
+        None if has_diverged => (Anomaly::DivergentTable, String::new()),
+        None => return None,
+    };
+    let found = reads.iter().zip(values).map(|(read, value)| match value {
+        Some(value) => format!("{value} on {}", read.node),
+        None => format!("absent on {}", read.node),
+    });
+    let found = Vec::from_iter(found).join(", ");
+    let message = format!("Key {key} of the compacted topic is {found}{objection}.");
+    let kind = if has_diverged {
+        CauseKind::SomeReplicas
+    } else {
+        CauseKind::AllReplicas
+    };
+    let finding = Finding::from_events(anomaly, message, writes.iter().map(|write| write.op));
+    Some(finding.caused_by(Component::Broker, EVIDENCE).through(kind))
+}
+
+/// A value that cannot be the result of its key's writes.
+struct WrongValue {
+    anomaly: Anomaly,
+    reason: String,
+}
+
+fn wrong_value(writes: &[&Write<'_>], found: Option<u32>) -> Option<WrongValue> {
     let value = |write: &Write<'_>| (!write.is_tombstone).then_some(write.id);
-    let with = |outcome| writes.iter().filter(move |write| write.outcome == outcome);
-    let last = with(Outcome::Ok).next_back();
+    let with_outcome = |outcome| writes.iter().filter(move |write| write.outcome == outcome);
+    let last = with_outcome(Outcome::Ok).next_back();
     // An indeterminate write can take effect at any later time.
-    let is_pending = with(Outcome::Info).any(|write| value(write) == found);
+    let is_pending = with_outcome(Outcome::Info).any(|write| value(write) == found);
     if is_pending || last.and_then(|write| value(write)) == found {
         return None;
     }
-    let aborted = with(Outcome::Fail).find(|write| Some(write.id) == found);
-    Some(match (aborted, last) {
+    let aborted = with_outcome(Outcome::Fail).find(|write| Some(write.id) == found);
+    let (anomaly, reason) = match (aborted, last) {
         (Some(write), _) => (
             Anomaly::AbortedValue,
-            format!(", but write {} was aborted", write.id),
+            format!("write {} was aborted", write.id),
         ),
-        (_, Some(write)) if write.is_tombstone => {
-            (Anomaly::ResurrectedKey, ", but it was deleted".to_owned())
+        (None, Some(write)) if write.is_tombstone => {
+            (Anomaly::ResurrectedKey, "it was deleted".to_owned())
         }
-        (_, Some(write)) => (
+        (None, Some(write)) => (
             Anomaly::StaleValue,
-            format!(", but {} was committed last", write.id),
+            format!("{} was committed last", write.id),
         ),
-        (None, None) => (
-            Anomaly::StaleValue,
-            ", but that was never written".to_owned(),
-        ),
-    })
+        (None, None) => (Anomaly::StaleValue, "that was never written".to_owned()),
+    };
+    Some(WrongValue { anomaly, reason })
 }
 
 #[cfg(test)]

@@ -16,11 +16,7 @@ pub(super) fn check(transactions: &Transactions<'_>, verdict: &mut PipelineVerdi
         Anomaly::TornTransaction,
         "only some records of a transaction were committed",
     );
-    for txn in transactions
-        .all
-        .iter()
-        .filter(|txn| txn.committed > 0 && txn.discarded > 0)
-    {
+    for txn in transactions.all.iter().filter(|txn| txn.is_torn()) {
         let Some(kept) = transactions.find(txn, RecordState::Committed) else {
             continue;
         };

@@ -8,7 +8,7 @@ use plimsoll_checkers_core::history::txn::TXN;
 use plimsoll_checkers_core::history::{Op, Operation, SendMop};
 use plimsoll_checkers_core::statistics::seconds;
 
-use crate::{Facts, input};
+use crate::Facts;
 
 /// What the final read shows of one record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -36,6 +36,14 @@ impl<'h> Transaction<'h> {
         self.op.invocation.value.sends()
     }
 
+    pub fn has_record(&self, value: i64) -> bool {
+        self.records().iter().any(|record| record.value == value)
+    }
+
+    pub fn is_torn(&self) -> bool {
+        self.committed > 0 && self.discarded > 0
+    }
+
     pub fn last_event(&self) -> &'h Op {
         self.op.completion.unwrap_or(self.op.invocation)
     }
@@ -48,6 +56,7 @@ impl<'h> Transaction<'h> {
     }
 }
 
+/// What the final read of one partition shows.
 struct FinalStates<'h> {
     /// Sorted by value, then by state, so that a committed copy comes first.
     records: Vec<(i64, RecordState)>,
@@ -64,7 +73,7 @@ pub(super) struct Transactions<'h> {
 
 impl<'h> Transactions<'h> {
     pub fn new(facts: &Facts<'h>) -> Self {
-        let mut table = Self {
+        let mut transactions = Self {
             all: Vec::new(),
             partitions: final_states(facts),
         };
@@ -75,15 +84,15 @@ impl<'h> Transactions<'h> {
                 discarded: 0,
             };
             for record in txn.records() {
-                match table.state(&record.key, record.value) {
+                match transactions.state(&record.key, record.value) {
                     RecordState::Committed => txn.committed += 1,
                     RecordState::Aborted | RecordState::Absent => txn.discarded += 1,
                     RecordState::Open | RecordState::Unknown => {}
                 }
             }
-            table.all.push(txn);
+            transactions.all.push(txn);
         }
-        table
+        transactions
     }
 
     pub fn state(&self, partition: &str, value: i64) -> RecordState {
@@ -93,10 +102,10 @@ impl<'h> Transactions<'h> {
         else {
             return RecordState::Unknown;
         };
-        let found = records.get(records.partition_point(|record| record.0 < value));
-        found
-            .filter(|record| record.0 == value)
-            .map_or(*otherwise, |record| record.1)
+        match records.get(records.partition_point(|&(other, _)| other < value)) {
+            Some(&(found, state)) if found == value => state,
+            _ => *otherwise,
+        }
     }
 
     /// Returns the transaction's first record with this state.
@@ -109,7 +118,7 @@ impl<'h> Transactions<'h> {
     /// Returns a finding whose message continues `prefix` with a discarded record, if there is one.
     pub fn report_discarded(
         &self,
-        kind: Anomaly,
+        anomaly: Anomaly,
         txn: &Transaction<'h>,
         prefix: &str,
     ) -> Option<Finding> {
@@ -127,7 +136,7 @@ impl<'h> Transactions<'h> {
         };
         let message = format!("{prefix} record {} {state} {}.", record.value, record.key);
         let events = [self.partitions.get(&record.key)?.read, txn.last_event()];
-        let finding = Finding::from_events(kind, message, events).with_key(&record.key);
+        let finding = Finding::from_events(anomaly, message, events).with_key(&record.key);
         Some(
             finding
                 .with_value(record.value)
@@ -144,7 +153,7 @@ fn final_states<'h>(facts: &Facts<'h>) -> BTreeMap<String, FinalStates<'h>> {
         .iter()
         .filter(|(_, read)| read.error.is_none())
     {
-        let visible = output.partitions.get(key.as_str()).into_iter().flatten();
+        let visible = output.records(key).iter();
         let mut records = Vec::from_iter(visible.map(|record| (record.id, RecordState::Committed)));
         for (hidden, state) in [
             (&read.blocked, RecordState::Committed),
@@ -154,7 +163,7 @@ fn final_states<'h>(facts: &Facts<'h>) -> BTreeMap<String, FinalStates<'h>> {
             records.extend(hidden.iter().map(|&(_, value)| (value, state)));
         }
         records.sort_unstable();
-        let otherwise = if read.log_start > 0 || input::is_compacted(facts, key) {
+        let otherwise = if facts.may_have_removed_records(read) {
             RecordState::Unknown
         } else {
             RecordState::Absent

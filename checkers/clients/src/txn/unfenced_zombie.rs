@@ -9,9 +9,9 @@ use std::collections::BTreeMap;
 use plimsoll_checkers_core::cause::Component;
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
 use plimsoll_checkers_core::history::txn::FENCE;
-use plimsoll_checkers_core::statistics::seconds;
 
 use super::transactions::Transactions;
+use crate::events::at;
 use crate::{Facts, PipelineVerdict};
 
 const EVIDENCE: &str = "The broker accepted an old producer epoch, or the client changed its transactional id or epoch.";
@@ -21,6 +21,7 @@ pub(super) fn check(
     transactions: &Transactions<'_>,
     verdict: &mut PipelineVerdict,
 ) {
+    // The value of a fence is that of the first record of the transaction that it hit.
     let fences = facts.history.ok_operations(FENCE);
     let fences =
         BTreeMap::from_iter(fences.filter_map(|op| Some((op.input().as_i64()?, op.completion?))));
@@ -42,7 +43,7 @@ pub(super) fn check(
         let message = format!(
             "The {} committed, although a newer producer had taken over its transactional id at {}.",
             txn.describe(),
-            seconds(fence.time)
+            at(fence)
         );
         let finding =
             Finding::from_events(Anomaly::UnfencedZombie, message, [fence, txn.last_event()]);

@@ -1,22 +1,20 @@
 //! What the rules need to know about a run, beyond the requests for one input.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::RangeInclusive;
 
 use plimsoll_checkers_core::history::request_log::Api;
-use plimsoll_checkers_core::history::{FaultEffect, Outcome, record_key};
+use plimsoll_checkers_core::history::{FaultEffect, Outcome};
 use plimsoll_checkers_core::timeline::FaultWindow;
 
 use crate::affected::{Affected, InputViolation};
 use crate::requests::{Request, Requests, fetched_ids};
+use crate::time::Period;
 use crate::{Facts, Input};
-
-/// A time in nanoseconds since the start of the run.
-pub(super) type Period = RangeInclusive<u64>;
 
 pub(super) struct Context<'f> {
     pub facts: &'f Facts<'f>,
     pub requests: &'f Requests,
+    /// The ids of all lost inputs.
     pub lost: BTreeSet<i64>,
     /// By process, when it received the first lost input that was fetched only once.
     pub first_loss_ns: BTreeMap<usize, u64>,
@@ -38,54 +36,45 @@ impl<'f> Context<'f> {
         requests: &'f Requests,
         violations: &[InputViolation],
     ) -> Self {
-        let losses = violations
-            .iter()
-            .filter(|violation| matches!(violation.affected, Affected::Lost(_)));
+        let lost = lost_ids(violations);
+        let first_loss_ns = first_losses_ns(requests, &lost);
+        let is_redelivered = |input: &Input<'_>| requests.fetches(input.id).len() > 1;
         let mut context = Self {
             facts,
             requests,
-            lost: losses
-                .flat_map(|loss| loss.affected.ids())
-                .copied()
-                .collect(),
-            first_loss_ns: BTreeMap::new(),
-            has_redelivery: facts
-                .inputs
-                .iter()
-                .any(|input| requests.fetches(input.id).len() > 1),
-            commits_after_sending: false,
+            has_redelivery: facts.inputs.iter().any(is_redelivered),
+            commits_after_sending: first_loss_ns.is_empty()
+                && is_each_commit_after_a_send(facts, requests),
+            lost,
+            first_loss_ns,
             newest_finished_ns: BTreeMap::new(),
             failed_sends: BTreeMap::new(),
             first_fetches: BTreeMap::new(),
         };
-        for id in &context.lost {
-            if let [only] = requests.fetches(*id)[..] {
-                let first_ns = context
-                    .first_loss_ns
-                    .entry(only.process)
-                    .or_insert(u64::MAX);
-                *first_ns = only.ended_ns.min(*first_ns);
-            }
-        }
-        context.commits_after_sending =
-            context.first_loss_ns.is_empty() && is_each_commit_after_a_send(facts, requests);
         for id in facts.output_log.ids() {
             context.add_finished(id);
         }
         for request in &requests.all {
-            if let Some(partition) = request.fetched() {
-                context.first_fetches.entry(partition).or_insert(request);
-            }
-            let awaits_ack = request.api == Api::Produce && request.fields.acks != Some(0);
-            if awaits_ack && context.has_failed(request) {
-                let failed = context.failed_sends.entry(request.process);
-                failed.or_default().push(request);
-            }
+            context.add_request(request);
         }
         context
     }
 
-    /// A client that closes a connection by itself, as when it cancels its work, also gets no response.
+    fn add_request(&mut self, request: &'f Request) {
+        if let Some(partition) = request.fetched() {
+            self.first_fetches.entry(partition).or_insert(request);
+        }
+        let awaits_ack = request.api == Api::Produce && request.fields.acks != Some(0);
+        if awaits_ack && self.has_failed(request) {
+            self.failed_sends
+                .entry(request.process)
+                .or_default()
+                .push(request);
+        }
+    }
+
+    /// Returns whether the cluster or a fault kept `send` from succeeding. A missing response does not show
+    /// that, because a client also closes its connections by itself, as when it cancels its work.
     fn has_failed(&self, send: &Request) -> bool {
         let mut faults = self.faults(send.sent_ns..=send.ended_ns);
         let is_canceled = send.received.is_none()
@@ -94,6 +83,7 @@ impl<'f> Context<'f> {
         !send.is_acknowledged() && !is_canceled
     }
 
+    /// Notes that the input `id` has an output. It counts only if a single process ever fetched it.
     fn add_finished(&mut self, id: i64) {
         let fetches = self.requests.fetches(id);
         let Some(first) = fetches.first() else {
@@ -119,11 +109,13 @@ impl<'f> Context<'f> {
         by_key.is_some_and(|times_ns| times_ns.values().any(|newest_ns| *newest_ns > time_ns))
     }
 
-    /// Like [`Self::has_lived_on`], for the key of the input `id`. The workers of a process can differ in speed.
-    pub fn has_outlived(&self, process: usize, id: i64, time_ns: u64) -> bool {
+    /// Like [`Self::has_lived_on`], but only inputs with the same key as `id` count, because the workers
+    /// of a process can differ in speed.
+    pub fn has_lived_on_for_key(&self, process: usize, id: i64, time_ns: u64) -> bool {
         let by_key = self.newest_finished_ns.get(&process);
+        let newest_ns = by_key.and_then(|times_ns| times_ns.get(&self.key(id)));
         self.requests.processes[process].exit.is_none()
-            || by_key.and_then(|times_ns| times_ns.get(&self.key(id))) > Some(&time_ns)
+            || newest_ns.is_some_and(|newest_ns| *newest_ns > time_ns)
     }
 
     /// Returns whether the process of `fetch` wrote an output for one of its inputs after `id`.
@@ -137,7 +129,7 @@ impl<'f> Context<'f> {
 
     /// Returns the key of the input `id`. Without keys, all inputs share one.
     pub fn key(&self, id: i64) -> i64 {
-        self.facts.info.keys.map_or(0, |keys| record_key(id, keys))
+        self.facts.key_of(id).unwrap_or(0)
     }
 
     /// Returns whether the partition of `input` had been read before the process of `request` last got it:
@@ -149,10 +141,9 @@ impl<'f> Context<'f> {
         };
         let has_rejoined = |fault: &FaultWindow| {
             let since = first.ended_ns.max(fault.from_ns)..=request.sent_ns;
-            !since.is_empty() && self.join(request.process, &since).is_some()
+            !since.is_empty() && self.requests.first_join(request.process, &since).is_some()
         };
-        first.process != request.process
-            || self.facts.timeline.faults.first().is_some_and(has_rejoined)
+        first.process != request.process || self.facts.faults().next().is_some_and(has_rejoined)
     }
 
     /// Iterates over the sends of `process` that failed in `period`.
@@ -160,13 +151,15 @@ impl<'f> Context<'f> {
         let failed = self.failed_sends.get(&process).into_iter().flatten();
         failed
             .copied()
-            .filter(move |request| overlap(&(request.sent_ns..=request.ended_ns), &period))
+            .filter(move |request| request.overlaps(&period))
     }
 
     /// Iterates over the faults that were active in `period`.
     pub fn faults(&self, period: Period) -> impl Iterator<Item = &FaultWindow> {
-        let faults = self.facts.timeline.faults.iter();
-        faults.filter(move |fault| overlap(&(fault.from_ns..=fault.end_ns()), &period))
+        self.facts
+            .timeline
+            .faults
+            .during(*period.start(), *period.end())
     }
 
     /// Returns a fault on a dependency that was active in `period`.
@@ -175,43 +168,57 @@ impl<'f> Context<'f> {
             .find(|fault| self.facts.hits_dependency(fault))
     }
 
-    /// Returns the first request of `process` to join its group that was open in `period`.
-    pub fn join(&self, process: usize, period: &Period) -> Option<&Request> {
-        self.requests.all.iter().find(|request| {
-            request.process == process
-                && request.api == Api::JoinGroup
-                && overlap(&(request.sent_ns..=request.ended_ns), period)
-        })
-    }
-
     /// Returns whether the group changed while a process held the records of `fetch`, until `done_ns`.
     ///
     /// The first fetch of a partition after a rebalance counts too: it can return before the application
     /// has resumed. Members of a KIP-848 group send no JoinGroup.
     pub fn has_rebalance(&self, fetch: &Request, done_ns: u64) -> bool {
-        let all = &self.requests.all;
-        let mut earlier =
-            all[..all.partition_point(|request| request.sent_ns < fetch.sent_ns)].iter();
-        let previous = earlier.rfind(|request| {
+        let (earlier, _) = self.requests.split_at(fetch.sent_ns);
+        let previous = earlier.iter().rfind(|request| {
             request.process == fetch.process && request.fetched() == fetch.fetched()
         });
-        let start_ns = self.requests.processes[fetch.process].start_ns;
+        let start_ns = self.requests.sender(fetch).start_ns;
         let period = previous.map_or(start_ns, |request| request.ended_ns)..=done_ns;
         let mut changes = self.facts.group_states.iter();
         changes.any(|change| period.contains(&change.op.time))
-            || self.join(fetch.process, &period).is_some()
+            || self.requests.first_join(fetch.process, &period).is_some()
     }
 }
 
-/// Considers the inputs that have both. Returns false if there are none.
-fn is_each_commit_after_a_send(facts: &Facts<'_>, requests: &Requests) -> bool {
-    let is_after = |input: &Input<'_>| {
-        Some(requests.sends(input.id).first()?.sent_ns < requests.commit_past(input)?.sent_ns)
-    };
-    let mut orders = facts.inputs.iter().filter_map(is_after).peekable();
-    orders.peek().is_some() && orders.all(|is_ordered| is_ordered)
+fn lost_ids(violations: &[InputViolation]) -> BTreeSet<i64> {
+    let mut lost = BTreeSet::new();
+    for violation in violations {
+        if let Affected::Lost(ids) = &violation.affected {
+            lost.extend(ids);
+        }
+    }
+    lost
 }
 
-fn overlap(a: &Period, b: &Period) -> bool {
-    a.start() <= b.end() && b.start() <= a.end()
+/// Computes [`Context::first_loss_ns`].
+fn first_losses_ns(requests: &Requests, lost: &BTreeSet<i64>) -> BTreeMap<usize, u64> {
+    let mut by_process = BTreeMap::new();
+    for id in lost {
+        if let [fetch] = requests.fetches(*id)[..] {
+            let first_ns = by_process.entry(fetch.process).or_insert(u64::MAX);
+            *first_ns = fetch.ended_ns.min(*first_ns);
+        }
+    }
+    by_process
+}
+
+/// Considers only the inputs that were both sent and committed, and returns false if there are none.
+fn is_each_commit_after_a_send(facts: &Facts<'_>, requests: &Requests) -> bool {
+    let mut has_example = false;
+    for input in &facts.inputs {
+        if let Some(send) = requests.sends(input.id).first()
+            && let Some(commit) = requests.commit_past(input)
+        {
+            if commit.sent_ns <= send.sent_ns {
+                return false;
+            }
+            has_example = true;
+        }
+    }
+    has_example
 }

@@ -4,69 +4,86 @@ use std::collections::BTreeSet;
 
 use plimsoll_checkers_core::cause::{Life, LifeEvent, Step};
 
-use super::context::{Context, Period};
+use super::context::Context;
 use crate::Input;
 use crate::affected::Affected;
 use crate::app::log::Logs;
 use crate::requests::Request;
+use crate::time::Period;
 
+/// Returns what happened to the input `id`, from its arrival until the last request that concerned it.
 pub(super) fn of(
     context: &Context<'_>,
     logs: &Logs<'_>,
     id: i64,
     affected: &Affected,
 ) -> Option<Life> {
-    let (input, requests) = (context.facts.input(id)?, context.requests);
-    let (fetches, mut sends) = (requests.fetches(id), requests.sends(id));
+    let input = context.facts.input(id)?;
+    let requests = context.requests;
+    let fetches = requests.fetches(id);
+    let sends = requests.sends(id);
     let commit = requests.commit_past(input);
-    let mut story = Story {
+
+    let mut life = LifeBuilder {
         context,
         events: vec![arrival(context, input, fetches.first().copied())],
     };
-    story.add_fetches(&fetches);
-    story.add_sends(id, &sends);
+    life.add_fetches(&fetches);
+    life.add_sends(id, &sends);
     if let Affected::Overtaken { by, .. } = affected {
-        story.add_sends(*by, &requests.sends(*by));
+        life.add_sends(*by, &requests.sends(*by));
     }
-    if let Some((commit, offset)) =
-        commit.and_then(|commit| Some((commit, commit.committed(input.partition)?)))
+    if let Some(commit) = commit
+        && let Some(offset) = commit.committed(input.partition)
     {
-        story.add(commit.sent_ns, commit.process, Step::Committed(offset));
+        life.add(commit.sent_ns, commit.process, Step::Committed(offset));
     }
-    sends.extend(fetches.into_iter().chain(commit));
-    let last = sends.iter().max_by_key(|send| send.ended_ns);
-    let mut end_ns = last.map_or(input.op.time, |send| send.ended_ns);
-    // The exit of a process that was cut short is the end of the story.
-    if let Some(last) = last.filter(|send| !context.has_lived_on(send.process, send.ended_ns)) {
-        end_ns = end_ns.max(requests.processes[last.process].end_ns());
-    }
+
+    let involved: Vec<&Request> = sends.into_iter().chain(fetches).chain(commit).collect();
+    let last = involved
+        .iter()
+        .copied()
+        .max_by_key(|request| request.ended_ns);
+    let end_ns = last.map_or(input.op.time, |last| life_end_ns(context, last));
     let is_stall = matches!(affected, Affected::Stalled(_) | Affected::CrashLoop(_));
-    // A stall can begin before the first input that it holds up.
-    let cause = context
-        .faults(0..=input.sent_ns)
-        .last()
-        .filter(|_| is_stall);
-    let start_ns = cause.map_or(input.sent_ns, |cause| cause.from_ns);
+    let start_ns = match context.faults(0..=input.sent_ns).last() {
+        // A stall can begin before the first input that it holds up.
+        Some(fault) if is_stall => fault.from_ns,
+        _ => input.sent_ns,
+    };
     let period = start_ns..=end_ns;
-    story.add_processes(&sends.iter().map(|send| send.process).collect(), &period);
-    story.add_faults(&period);
-    story.events.sort_by_key(|event| event.time_ns);
-    let instance = last.map(|send| requests.processes[send.process].instance.as_str());
+    life.add_processes(
+        &involved.iter().map(|request| request.process).collect(),
+        &period,
+    );
+    life.add_faults(&period);
+    life.events.sort_by_key(|event| event.time_ns);
+
+    let instance = last.map(|last| requests.sender(last).instance.as_str());
     let log_end_ns = if is_stall { u64::MAX } else { end_ns };
     Some(Life {
         id,
-        events: story.events,
+        events: life.events,
         log: logs.excerpt(instance, start_ns..=log_end_ns),
     })
 }
 
+/// A life first_and_last with its `last` request, or with the exit of that request's process if it was cut short.
+fn life_end_ns(context: &Context<'_>, last: &Request) -> u64 {
+    if context.has_lived_on(last.process, last.ended_ns) {
+        last.ended_ns
+    } else {
+        last.ended_ns.max(context.requests.sender(last).end_ns())
+    }
+}
+
 fn arrival(context: &Context<'_>, input: &Input<'_>, first_fetch: Option<&Request>) -> LifeEvent {
-    let (time_ns, step) = match input.offset.filter(|_| context.facts.is_consumed()) {
-        Some(offset) => (
+    let (time_ns, step) = match input.offset {
+        Some(offset) if context.facts.is_consumed() => (
             input.sent_ns,
             Step::Written(input.partition.to_owned(), offset),
         ),
-        None => (input.op.time, Step::Accepted),
+        _ => (input.op.time, Step::Accepted),
     };
     LifeEvent {
         // On a busy machine, a send is recorded later than it happened.
@@ -76,12 +93,12 @@ fn arrival(context: &Context<'_>, input: &Input<'_>, first_fetch: Option<&Reques
     }
 }
 
-struct Story<'f> {
+struct LifeBuilder<'f> {
     context: &'f Context<'f>,
     events: Vec<LifeEvent>,
 }
 
-impl Story<'_> {
+impl LifeBuilder<'_> {
     fn add(&mut self, time_ns: u64, process: usize, step: Step) {
         let instance = Some(self.context.requests.processes[process].instance.clone());
         self.events.push(LifeEvent {
@@ -93,8 +110,8 @@ impl Story<'_> {
 
     /// A consumer that seeks back fetches an input many times, so only the first and last are shown.
     fn add_fetches(&mut self, fetches: &[&Request]) {
-        for run in fetches.chunk_by(|a, b| a.process == b.process) {
-            for fetch in ends(run) {
+        for series in fetches.chunk_by(|a, b| a.process == b.process) {
+            for fetch in first_and_last(series) {
                 if let Some(offsets) = fetch.fetched_offsets() {
                     let step = Step::Fetched(offsets.start, offsets.end);
                     self.add(fetch.ended_ns, fetch.process, step);
@@ -104,12 +121,12 @@ impl Story<'_> {
     }
 
     fn add_sends(&mut self, id: i64, sends: &[&Request]) {
-        for run in sends.chunk_by(|a, b| a.process == b.process) {
-            if let [_, second, .., _] = run {
-                let omitted = run.len() as u64 - 2;
+        for series in sends.chunk_by(|a, b| a.process == b.process) {
+            if let [_, second, .., _] = series {
+                let omitted = series.len() as u64 - 2;
                 self.add(second.sent_ns, second.process, Step::Retried(omitted));
             }
-            for send in ends(run) {
+            for send in first_and_last(series) {
                 if let Some(partition) = &send.partition {
                     self.add(
                         send.sent_ns,
@@ -129,19 +146,18 @@ impl Story<'_> {
             if period.contains(&process.start_ns) {
                 self.add(process.start_ns, index, Step::Started);
             }
-            if let Some(join) = context.join(index, period) {
+            if let Some(join) = context.requests.first_join(index, period) {
                 self.add(join.sent_ns, index, Step::Joined);
             }
-            if let Some(time_ns) = process
-                .shutdown_ns
-                .filter(|time_ns| period.contains(time_ns))
+            if let Some(shutdown_ns) = process.shutdown_ns()
+                && period.contains(&shutdown_ns)
             {
-                self.add(time_ns, index, Step::Terminated);
+                self.add(shutdown_ns, index, Step::Terminated);
             }
-            if let Some((time_ns, status)) =
-                process.exit.clone().filter(|exit| period.contains(&exit.0))
+            if let Some(exit) = &process.exit
+                && period.contains(&exit.time_ns)
             {
-                self.add(time_ns, index, Step::Exited(status));
+                self.add(exit.time_ns, index, Step::Exited(exit.status.clone()));
             }
         }
     }
@@ -157,21 +173,26 @@ impl Story<'_> {
                 [target] => format!("{} ({target})", fault.description.label),
                 _ => fault.description.label.clone(),
             };
-            let end = fault.to_ns.filter(|to_ns| period.contains(to_ns));
-            let end = end.map(|time_ns| (time_ns, Step::Healed(label.clone())));
-            for (time_ns, step) in [(fault.from_ns, Step::Fault(label))].into_iter().chain(end) {
-                self.events.push(LifeEvent {
-                    time_ns,
-                    instance: None,
-                    step,
-                });
+            self.add_without_instance(fault.from_ns, Step::Fault(label.clone()));
+            if let Some(healed_ns) = fault.to_ns
+                && period.contains(&healed_ns)
+            {
+                self.add_without_instance(healed_ns, Step::Healed(label));
             }
         }
+    }
+
+    fn add_without_instance(&mut self, time_ns: u64, step: Step) {
+        self.events.push(LifeEvent {
+            time_ns,
+            instance: None,
+            step,
+        });
     }
 }
 
 /// Returns the first and the last of `requests`.
-fn ends<'r>(requests: &[&'r Request]) -> Vec<&'r Request> {
+fn first_and_last<'r>(requests: &[&'r Request]) -> Vec<&'r Request> {
     match requests {
         [first, .., last] => vec![first, last],
         few => few.to_vec(),

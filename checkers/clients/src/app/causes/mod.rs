@@ -1,6 +1,6 @@
 //! Names the bug behind each violation, from the requests that concerned its inputs.
 //!
-//! A diagnosis never changes a verdict. A rule applies only if the request log shows all that it claims.
+//! A cause never changes a verdict. A rule applies only if the request log shows all that it claims.
 
 mod context;
 mod life;
@@ -18,7 +18,14 @@ use self::context::Context;
 use super::log::Logs;
 use crate::affected::Affected;
 use crate::requests::Requests;
-use crate::{Facts, PipelineVerdict};
+use crate::{Facts, Input, PipelineVerdict};
+
+/// How one input came to be part of a violation.
+struct InputCause {
+    /// `None` for a violation that names no inputs.
+    id: Option<i64>,
+    kind: CauseKind,
+}
 
 /// Gives each violation the cause of most of its inputs, and lists the causes of each anomaly in the
 /// verdict. Those with the most inputs come first.
@@ -32,26 +39,30 @@ pub(super) fn add_causes(
     let context = requests.map(|requests| Context::new(facts, requests, &violations));
     let mut summaries: Vec<CauseSummary> = Vec::new();
     for violation in &violations {
-        let causes = diagnose_each(context.as_ref(), &violation.affected);
-        for &(id, kind) in &causes {
-            let is_same = |summary: &CauseSummary| {
+        let causes = input_causes(context.as_ref(), &violation.affected);
+        for &InputCause { id, kind } in &causes {
+            let is_same = |summary: &&mut CauseSummary| {
                 summary.kind == kind && summary.anomaly == violation.anomaly
             };
-            let index = summaries.iter().position(is_same).unwrap_or_else(|| {
-                let life = |(context, id)| life::of(context, logs, id, &violation.affected);
-                summaries.push(CauseSummary {
-                    kind,
-                    anomaly: violation.anomaly,
-                    inputs: 0,
-                    message: violation.message.clone(),
-                    life: context.as_ref().zip(id).and_then(life),
-                });
-                summaries.len() - 1
+            let inputs = u64::from(id.is_some());
+            if let Some(summary) = summaries.iter_mut().find(is_same) {
+                summary.inputs += inputs;
+                continue;
+            }
+            let life = match (&context, id) {
+                (Some(context), Some(id)) => life::of(context, logs, id, &violation.affected),
+                _ => None,
+            };
+            summaries.push(CauseSummary {
+                kind,
+                anomaly: violation.anomaly,
+                inputs,
+                message: violation.message.clone(),
+                life,
             });
-            summaries[index].inputs += u64::from(id.is_some());
         }
         if let Some(index) = violation.listed_at
-            && let Some(kind) = most_common_known(causes.iter().map(|(_, kind)| *kind))
+            && let Some(kind) = most_common_known(causes.iter().map(|cause| cause.kind))
         {
             let finding = &mut verdict.findings[index];
             finding.cause.fill_in(kind);
@@ -72,32 +83,40 @@ fn most_common_known(kinds: impl Iterator<Item = CauseKind>) -> Option<CauseKind
 }
 
 /// Returns the cause for each `affected` input, or one without an input if there is none.
-fn diagnose_each(
-    context: Option<&Context<'_>>,
-    affected: &Affected,
-) -> Vec<(Option<i64>, CauseKind)> {
-    let diagnose = |id: Option<i64>| {
-        let input = context.zip(id);
-        let input = input.and_then(|(context, id)| Some((context, context.facts.input(id)?)));
-        let diagnosis = match (affected, input) {
-            (Affected::Stalled(_), _) => CauseKind::Stalled,
-            (Affected::CrashLoop(_), _) => CauseKind::CrashLoop,
-            (Affected::NewIdempotencyKey(_), _) => CauseKind::NewIdempotencyKey,
-            (Affected::Other, _) => CauseKind::Unknown,
-            _ if context.is_none() => CauseKind::UnknownWithoutRequestLog,
-            (Affected::Anonymous, _) | (_, None) => CauseKind::UnknownWithoutIds,
-            (Affected::Lost(_), Some((context, input))) => loss::diagnose(context, input),
-            (Affected::Duplicated(_), Some((context, input))) => output::duplicate(context, input),
-            (Affected::CountedTwice(_), Some((context, _))) => output::counted_twice(context),
-            (Affected::Wrong(_), Some((context, input))) => output::wrong(context, input),
-            (Affected::Overtaken { by, .. }, Some((context, input))) => {
-                output::reordering(context, input, *by)
-            }
-        };
-        (id, diagnosis)
+fn input_causes(context: Option<&Context<'_>>, affected: &Affected) -> Vec<InputCause> {
+    let cause = |id| InputCause {
+        id,
+        kind: cause_kind(context, affected, id),
     };
     match affected.ids() {
-        [] => vec![diagnose(None)],
-        ids => ids.iter().map(|id| diagnose(Some(*id))).collect(),
+        [] => vec![cause(None)],
+        ids => ids.iter().map(|id| cause(Some(*id))).collect(),
+    }
+}
+
+fn cause_kind(context: Option<&Context<'_>>, affected: &Affected, id: Option<i64>) -> CauseKind {
+    // Most rules need the request log, and the input to look for in it.
+    let from_requests = |rule: &dyn Fn(&Context<'_>, &Input<'_>) -> CauseKind| {
+        let Some(context) = context else {
+            return CauseKind::UnknownWithoutRequestLog;
+        };
+        match id.and_then(|id| context.facts.input(id)) {
+            Some(input) => rule(context, input),
+            None => CauseKind::UnknownWithoutIds,
+        }
+    };
+    match affected {
+        Affected::Lost(_) => from_requests(&loss::cause_of),
+        Affected::Duplicated(_) => from_requests(&output::duplicate),
+        Affected::Wrong(_) => from_requests(&output::wrong),
+        Affected::CountedTwice(_) => from_requests(&|context, _| output::counted_twice(context)),
+        Affected::Overtaken { by, .. } => {
+            from_requests(&|context, input| output::reordering(context, input, *by))
+        }
+        Affected::Anonymous => from_requests(&|_, _| CauseKind::UnknownWithoutIds),
+        Affected::Stalled(_) => CauseKind::Stalled,
+        Affected::CrashLoop(_) => CauseKind::CrashLoop,
+        Affected::NewIdempotencyKey(_) => CauseKind::NewIdempotencyKey,
+        Affected::Other => CauseKind::Unknown,
     }
 }

@@ -5,8 +5,8 @@ use plimsoll_checkers_core::history::Outcome;
 
 use super::context::Context;
 use super::loss;
-use crate::Input;
 use crate::requests::Request;
+use crate::{Input, pairs};
 
 pub(super) fn duplicate(context: &Context<'_>, input: &Input<'_>) -> CauseKind {
     let fetches = context.requests.fetches(input.id);
@@ -16,13 +16,15 @@ pub(super) fn duplicate(context: &Context<'_>, input: &Input<'_>) -> CauseKind {
         let mut times_ns = fetches.iter().map(|fetch| fetch.ended_ns);
         times_ns.any(|time_ns| (first.sent_ns..next.sent_ns).contains(&time_ns))
     };
-    let is_redelivery = |pair: &[&Request]| {
-        pair[0].process != pair[1].process || is_fetched_between(pair[0], pair[1])
+    let is_redelivered = if sends.is_empty() {
+        fetches.len() > 1
+    } else {
+        pairs(&sends)
+            .any(|(first, next)| first.process != next.process || is_fetched_between(first, next))
     };
-    let is_retry = |pair: &[&Request]| !pair[0].is_acknowledged();
-    if sends.windows(2).any(is_redelivery) || (sends.is_empty() && fetches.len() > 1) {
+    if is_redelivered {
         CauseKind::Redelivered
-    } else if sends.windows(2).any(is_retry) {
+    } else if pairs(&sends).any(|(first, _)| !first.is_acknowledged()) {
         CauseKind::RetriedWithoutIdempotence
     } else if sends.is_empty() && was_held_in_dependency_fault(context, input) {
         CauseKind::RepeatedCall
@@ -40,25 +42,25 @@ pub(super) fn counted_twice(context: &Context<'_>) -> CauseKind {
     }
 }
 
-/// The output of `input` follows that of the later input `by`.
+/// The output of `input` comes after that of the later input `by`.
 pub(super) fn reordering(context: &Context<'_>, input: &Input<'_>, by: i64) -> CauseKind {
-    let [own, later] = [input.id, by].map(|id| context.requests.sends(id));
-    let overtaking = later.iter().find(|other| other.outcome() != Outcome::Fail);
-    let Some(overtaking) = overtaking else {
+    let mut later_sends = context.requests.sends(by).into_iter();
+    let Some(overtaking) = later_sends.find(|send| send.outcome() != Outcome::Fail) else {
         return CauseKind::Unknown;
     };
-    let mut own = own
-        .iter()
-        .filter(|other| other.process == overtaking.process);
-    match own.next() {
-        Some(first) if first.sent_ns <= overtaking.sent_ns && first.outcome() != Outcome::Ok => {
-            CauseKind::OvertakenRetry
-        }
-        // A client library can also hold back a batch that it never got to send.
-        Some(first) if has_failed_before(context, input, first) => CauseKind::OvertakenRetry,
-        Some(first) if follows_broker_failure(context, first) => CauseKind::OvertakenRetry,
-        Some(_) => CauseKind::ProcessedOutOfOrder,
-        None => CauseKind::Unknown,
+    let mut own_sends = context.requests.sends(input.id).into_iter();
+    let Some(first) = own_sends.find(|send| send.process == overtaking.process) else {
+        return CauseKind::Unknown;
+    };
+    let was_retried = first.sent_ns <= overtaking.sent_ns && first.outcome() != Outcome::Ok;
+    // A client library can also hold back a batch that it never got to send.
+    if was_retried
+        || has_failed_before(context, input, first)
+        || follows_broker_failure(context, first)
+    {
+        CauseKind::OvertakenRetry
+    } else {
+        CauseKind::ProcessedOutOfOrder
     }
 }
 
@@ -93,13 +95,14 @@ pub(super) fn wrong(context: &Context<'_>, input: &Input<'_>) -> CauseKind {
     let mut earlier = context.lost.range(..input.id).rev();
     let lost = earlier.find(|id| context.key(**id) == context.key(input.id));
     if let Some(lost) = lost.and_then(|id| context.facts.input(*id)) {
-        return loss::diagnose(context, lost);
+        return loss::cause_of(context, lost);
     }
+    // The sends show which processes computed the output. If it is not in a topic, the fetches do.
     let mut authors = context.requests.sends(input.id);
     if authors.is_empty() {
         authors = context.requests.fetches(input.id);
     }
-    let has_taken_over = |fetch: &&Request| context.has_taken_over(fetch, input);
+    let has_taken_over = |request: &&Request| context.has_taken_over(request, input);
     if was_held_in_dependency_fault(context, input) {
         CauseKind::WrongInDependencyFault
     } else if authors.iter().any(has_taken_over) {
@@ -111,7 +114,8 @@ pub(super) fn wrong(context: &Context<'_>, input: &Input<'_>) -> CauseKind {
 
 fn was_held_in_dependency_fault(context: &Context<'_>, input: &Input<'_>) -> bool {
     let requests = context.requests;
-    let (fetches, sends) = (requests.fetches(input.id), requests.sends(input.id));
+    let fetches = requests.fetches(input.id);
+    let sends = requests.sends(input.id);
     let from_ns = fetches
         .first()
         .map_or(input.sent_ns, |fetch| fetch.ended_ns);

@@ -22,7 +22,7 @@ fn run(expect: &str, script: &str) -> TestRun {
     run
 }
 
-fn diagnoses(run: &mut TestRun, outputs: &[i64]) -> Vec<CauseKind> {
+fn causes(run: &mut TestRun, outputs: &[i64]) -> Vec<CauseKind> {
     let verdict = run.finish(&INPUTS, outputs).check();
     verdict
         .input_causes
@@ -32,7 +32,7 @@ fn diagnoses(run: &mut TestRun, outputs: &[i64]) -> Vec<CauseKind> {
 }
 
 #[test]
-fn each_way_to_lose_an_input_has_its_diagnosis() {
+fn each_way_to_lose_an_input_has_its_cause() {
     // In each script, input 2 is lost, and the others are finished by what follows.
     for (script, expected) in [
         ("fetch 1 2; kill; start", Skipped),
@@ -76,7 +76,7 @@ fn each_way_to_lose_an_input_has_its_diagnosis() {
     ] {
         let mut run = run("at-least-once", "fetch 1; send 1; commit 1");
         run.play(script).play("fetch 3 4; send 3 4; commit 4");
-        assert_eq!(diagnoses(&mut run, &[1, 3, 4]), [expected], "{script}");
+        assert_eq!(causes(&mut run, &[1, 3, 4]), [expected], "{script}");
     }
 }
 
@@ -84,7 +84,7 @@ fn each_way_to_lose_an_input_has_its_diagnosis() {
 fn a_redelivery_is_not_blamed_if_new_inputs_were_dropped_with_it() {
     let script =
         "fetch 1 2; send 1; kill; start; fetch 2; fetch 3; join; commit 3; fetch 4; send 4";
-    let found = diagnoses(&mut run("at-least-once", script), &[1, 4]);
+    let found = causes(&mut run("at-least-once", script), &[1, 4]);
     assert!(found.contains(&DroppedInRebalance) && !found.contains(&SkippedRedelivery));
 }
 
@@ -101,7 +101,7 @@ fn a_process_that_soon_dies_has_skipped_a_redelivery_unless_it_may_commit_ahead_
         let mut run = run("at-least-once", "fetch 1 2");
         run.play(first).play("kill; start; fetch 2 3").play(sent);
         run.play("commit 2; kill; start; fetch 3 4; send 3 4");
-        let found = diagnoses(&mut run, &[1, 3, 4]);
+        let found = causes(&mut run, &[1, 3, 4]);
         assert_eq!(found, [expected], "{first}, {sent}");
     }
 }
@@ -113,7 +113,7 @@ fn a_crash_cuts_an_input_short_unless_a_later_one_of_its_key_was_finished() {
         run.play(&format!(
             "fetch {finished}; send {finished}; kill; start; fetch {rest}; send {rest}"
         ));
-        assert_eq!(diagnoses(&mut run, &[1, 3, 4]), [expected]);
+        assert_eq!(causes(&mut run, &[1, 3, 4]), [expected]);
     }
 }
 
@@ -125,7 +125,7 @@ fn the_last_input_is_in_a_buffer_unless_the_process_has_dropped_another() {
     ] {
         let mut run = run("at-least-once", "fetch 1 2; send 1; fetch 3");
         run.play(sent).play("commit 3; fetch 4; commit 4");
-        assert_eq!(diagnoses(&mut run, outputs), [expected]);
+        assert_eq!(causes(&mut run, outputs), [expected]);
     }
 }
 
@@ -138,7 +138,7 @@ fn a_probe_is_owed_an_output_once_the_application_has_tried_to_send_one() {
         let mut run = run("at-least-once", attempt);
         run.ops[0] = Consuming { first_id: 2 }.to_op();
         run.play("fetch 2 4; send 2 3 4; commit 4");
-        assert_eq!(diagnoses(&mut run, &[2, 3, 4]), expected);
+        assert_eq!(causes(&mut run, &[2, 3, 4]), expected);
     }
 }
 
@@ -147,7 +147,7 @@ fn the_first_stage_is_not_blamed_for_an_input_that_it_handed_on() {
     let script = "fetch 1 4; forward 2; commit 4; fetch-forwarded; send 1 3 4";
     for (failure, expected) in [("", Unknown), ("reject 2", IgnoredDeliveryError)] {
         let mut run = run("at-least-once", script);
-        assert_eq!(diagnoses(run.play(failure), &[1, 3, 4]), [expected]);
+        assert_eq!(causes(run.play(failure), &[1, 3, 4]), [expected]);
     }
 }
 
@@ -158,12 +158,12 @@ fn a_commit_without_a_response_counts_unless_the_input_came_again() {
         let mut run = run("at-least-once", script);
         run.play(again)
             .play("fetch 3; send 3; commit 3; fetch 4; send 4");
-        assert_eq!(diagnoses(&mut run, &[1, 3, 4]), [expected]);
+        assert_eq!(causes(&mut run, &[1, 3, 4]), [expected]);
     }
 }
 
 #[test]
-fn an_application_without_commits_is_diagnosed_from_its_fetches() {
+fn an_application_without_commits_gets_its_cause_from_its_fetches() {
     for (script, expected) in [
         ("fetch 2; reject 2", IgnoredDeliveryError),
         ("fetch 2; kill; start", CommittedBeforeWork),
@@ -171,7 +171,7 @@ fn an_application_without_commits_is_diagnosed_from_its_fetches() {
     ] {
         let mut run = run("at-least-once", "fetch 1; send 1");
         run.play(script).play("fetch 3 4; send 3 4");
-        assert_eq!(diagnoses(&mut run, &[1, 3, 4]), [expected], "{script}");
+        assert_eq!(causes(&mut run, &[1, 3, 4]), [expected], "{script}");
     }
 }
 
@@ -188,17 +188,17 @@ fn a_stored_input_was_skipped_at_a_restart_only_if_no_process_had_passed_it() {
         let mut run = TestRun::new("app", settings);
         run.play("start").feed(&[1, 2]).play(before);
         run.feed(&[3, 4]).play(after);
-        assert_eq!(diagnoses(&mut run, &[1, 3, 4]), [expected], "{after}");
+        assert_eq!(causes(&mut run, &[1, 3, 4]), [expected], "{after}");
     }
 }
 
 #[test]
-fn an_input_that_failed_unsent_shares_the_fate_of_one_that_was_sent() {
+fn an_input_that_failed_unsent_has_the_cause_of_one_that_was_sent() {
     for failure in ["fetch 2 3; reset 2", "fetch 2; reject 2; fetch 3"] {
         let mut run = run("at-least-once", "fetch 1; send 1");
         run.play(failure)
             .play("commit 3; fetch 4; send 4; commit 4");
-        assert_eq!(diagnoses(&mut run, &[1, 4]), [IgnoredDeliveryError]);
+        assert_eq!(causes(&mut run, &[1, 4]), [IgnoredDeliveryError]);
         assert_eq!(run.check().input_causes[0].inputs, 2, "{failure}");
     }
 }
@@ -208,10 +208,7 @@ fn a_malformed_input_and_a_side_topic_are_named() {
     let script = "fetch 1 2; fetch 3; send 1; commit 3; fetch 4; send 4; commit 4";
     let mut malformed = run("at-least-once", script);
     malformed.push(Malformed { id: 2 }.to_op());
-    assert_eq!(
-        diagnoses(&mut malformed, &[1, 4]),
-        [DroppedWithMalformedInput]
-    );
+    assert_eq!(causes(&mut malformed, &[1, 4]), [DroppedWithMalformedInput]);
     for (role, expected) in [
         (SideRole::Consumed, &[DroppedFromSideTopic][..]),
         (SideRole::Waiting, &[]),
@@ -226,12 +223,12 @@ fn a_malformed_input_and_a_side_topic_are_named() {
         };
         let mut run = run("at-least-once", script);
         run.push(diverted.to_op());
-        assert_eq!(diagnoses(&mut run, &[1, 3, 4]), expected, "{role:?}");
+        assert_eq!(causes(&mut run, &[1, 3, 4]), expected, "{role:?}");
     }
 }
 
 #[test]
-fn duplicates_and_reordering_have_their_diagnoses() {
+fn duplicates_and_reordering_have_their_causes() {
     for (script, outputs, expected) in [
         (
             "send 1 2 3 4; kill; start; fetch 4; send 4",
@@ -258,27 +255,27 @@ fn duplicates_and_reordering_have_their_diagnoses() {
         ("send 2 3 4; send 1", &[2, 3, 4, 1], ProcessedOutOfOrder),
     ] {
         let mut run = run("exactly-once", "fetch 1 2 3 4");
-        assert_eq!(diagnoses(run.play(script), outputs), [expected], "{script}");
+        assert_eq!(causes(run.play(script), outputs), [expected], "{script}");
     }
 }
 
 #[test]
-fn a_permitted_duplicate_has_no_diagnosis() {
+fn a_permitted_duplicate_has_no_cause() {
     let script = "fetch 1 2 3 4; send 1 2 3 4; kill; start; fetch 4; send 4";
     assert_eq!(
-        diagnoses(&mut run("at-least-once", script), &[1, 2, 3, 4, 4]),
+        causes(&mut run("at-least-once", script), &[1, 2, 3, 4, 4]),
         []
     );
 }
 
 #[test]
-fn there_is_no_diagnosis_without_a_complete_request_log() {
+fn there_is_no_cause_without_a_complete_request_log() {
     for script in [
         "",
         "send 1 3 4",
         "fetch 1 2 3 4; unreadable; send 1 3 4; commit 4",
     ] {
-        let found = diagnoses(&mut run("at-least-once", script), &[1, 3, 4]);
+        let found = causes(&mut run("at-least-once", script), &[1, 3, 4]);
         assert_eq!(found, [UnknownWithoutRequestLog], "{script}");
     }
 }
@@ -302,7 +299,7 @@ fn outputs_that_a_restart_brings_were_stalled_and_not_lost() {
             }
             .to_op(),
         );
-        assert_eq!(diagnoses(&mut run, outputs), expected);
+        assert_eq!(causes(&mut run, outputs), expected);
         assert_eq!(run.check().valid, valid);
     }
 }

@@ -13,7 +13,16 @@ pub(super) const UNKNOWN: RangeInclusive<i64> = 0..=i64::MAX;
 
 /// The positions of all members so far, by partition and in order of time.
 #[derive(Default)]
-pub(super) struct AutoCommits(BTreeMap<String, Vec<Reached>>);
+pub(super) struct AutoCommits {
+    by_partition: BTreeMap<String, Vec<Reached>>,
+}
+
+/// A committed offset that the harness read.
+#[derive(Clone, Copy)]
+pub(super) struct Reading {
+    pub time_ns: u64,
+    pub offset: i64,
+}
 
 /// The positions that one call gave a member.
 struct Reached {
@@ -27,27 +36,26 @@ struct Reached {
 impl AutoCommits {
     /// Notes that a member may have had any of `offsets` as its position since the invocation `op`.
     pub fn reach(&mut self, key: &str, offsets: RangeInclusive<i64>, op: &Op, is_manual: bool) {
-        self.0.entry(key.to_owned()).or_default().push(Reached {
-            offsets,
-            time_ns: op.time,
-            is_manual,
-        });
+        self.by_partition
+            .entry(key.to_owned())
+            .or_default()
+            .push(Reached {
+                offsets,
+                time_ns: op.time,
+                is_manual,
+            });
     }
 
-    /// Returns whether `offset` can have been committed before `read` and after the `reading`, which
-    /// is a time in nanoseconds and the committed offset of that time.
-    pub fn may_follow(
-        &self,
-        key: &str,
-        offset: i64,
-        reading: Option<(u64, i64)>,
-        read: &Op,
-    ) -> bool {
-        let all = self.0.get(key).map_or(&[][..], Vec::as_slice);
-        let source = reading.and_then(|(time_ns, committed)| {
+    /// Returns whether `offset` can have been committed before `read` and after the `reading`.
+    pub fn may_follow(&self, key: &str, offset: i64, reading: Option<Reading>, read: &Op) -> bool {
+        let all = self.by_partition.get(key).map_or(&[][..], Vec::as_slice);
+        // The first position that can have produced the reading.
+        let source = reading.and_then(|reading| {
             all.iter().position(|commit| {
                 let is_ordered = !commit.is_manual && commit.offsets != UNKNOWN;
-                is_ordered && commit.time_ns < time_ns && commit.offsets.contains(&committed)
+                is_ordered
+                    && commit.time_ns < reading.time_ns
+                    && commit.offsets.contains(&reading.offset)
             })
         });
         let (earlier, later) = all.split_at(source.unwrap_or(0));

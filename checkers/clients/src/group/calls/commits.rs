@@ -7,12 +7,14 @@ use std::collections::BTreeMap;
 use plimsoll_checkers_core::history::member::{COMMIT, commit_offsets};
 use plimsoll_checkers_core::history::{History, Op, Operation, Outcome};
 
+use crate::events::member;
 use crate::group::committed::RETRY_NS;
-use crate::group::disturbances::{Disturbances, Effect};
-use crate::group::member;
+use crate::group::effects::{Effect, RequestEffects};
 
 /// The commits that may have taken effect, by partition.
-pub(super) struct Commits<'a>(BTreeMap<&'a str, Register<'a>>);
+pub(super) struct Commits<'a> {
+    registers: BTreeMap<&'a str, Register<'a>>,
+}
 
 #[derive(Default)]
 struct Register<'a> {
@@ -33,23 +35,31 @@ pub(super) struct Commit<'a> {
 }
 
 impl<'a> Commits<'a> {
-    pub fn new(history: &'a History, disturbances: &Disturbances) -> Self {
+    pub fn new(history: &'a History, effects: &RequestEffects) -> Self {
         let mut registers = BTreeMap::<&str, Register<'_>>::new();
         let commits = history.operations().filter(|commit| commit.f() == COMMIT);
         for commit in commits.filter(|commit| commit.outcome() != Outcome::Fail) {
-            let is_final = is_final(&commit, disturbances);
-            for (key, offset) in commit_offsets(&commit.invocation.value).unwrap_or_default() {
+            let is_final = is_final(&commit, effects);
+            let ack = if commit.is_ok() {
+                commit.completion
+            } else {
+                None
+            };
+            let Some(offsets) = commit_offsets(&commit.invocation.value) else {
+                continue;
+            };
+            for (key, offset) in offsets {
                 let Register { commits, by_offset } = registers.entry(key).or_default();
                 by_offset.entry(offset).or_default().push(commits.len());
                 commits.push(Commit {
                     offset,
                     invocation: commit.invocation,
-                    ack: commit.completion.filter(|_| commit.is_ok()),
+                    ack,
                     is_final,
                 });
             }
         }
-        Self(registers)
+        Self { registers }
     }
 
     /// Returns whether the committed offset can have been `offset`, or absent, at some time from
@@ -83,7 +93,9 @@ impl<'a> Commits<'a> {
     }
 
     fn of(&self, key: &str) -> &[Commit<'a>] {
-        self.0.get(key).map_or(&[], |register| &register.commits)
+        self.registers
+            .get(key)
+            .map_or(&[], |register| &register.commits)
     }
 
     /// Iterates over the commits of `offset` that began before `op`, each with those that began after it.
@@ -93,9 +105,10 @@ impl<'a> Commits<'a> {
         offset: i64,
         op: &Op,
     ) -> impl Iterator<Item = (&Commit<'a>, &[Commit<'a>])> {
-        let (commits, limit) = (self.of(key), op.index);
+        let commits = self.of(key);
+        let limit = op.index;
         let indices = self
-            .0
+            .registers
             .get(key)
             .and_then(|register| register.by_offset.get(&offset));
         let indices = indices.into_iter().flatten();
@@ -123,10 +136,13 @@ impl Commit<'_> {
     }
 }
 
-fn is_final(commit: &Operation<'_>, disturbances: &Disturbances) -> bool {
-    let (name, from_ns) = (member(commit.invocation), commit.invocation.time);
-    let latency_ns = commit.latency_ns().filter(|_| commit.is_ok());
-    latency_ns.is_some_and(|ns| {
-        ns < RETRY_NS && !disturbances.affects(Effect::Reordering, name, from_ns..=from_ns + ns)
-    })
+fn is_final(commit: &Operation<'_>, effects: &RequestEffects) -> bool {
+    let invocation = commit.invocation;
+    let Some(latency_ns) = commit.latency_ns() else {
+        return false;
+    };
+    let period_ns = invocation.time..=invocation.time + latency_ns;
+    commit.is_ok()
+        && latency_ns < RETRY_NS
+        && !effects.affects(Effect::Reordering, member(invocation), period_ns)
 }

@@ -15,7 +15,8 @@ use plimsoll_checkers_log::anomalies::client_crash;
 
 use super::member::{Interest, Member};
 use super::shared::Shared;
-use crate::group::{at, member};
+use crate::events::{POLL, at, member};
+use crate::group::unowned_partition;
 
 const IDLE_POLLS_MIN: usize = 20;
 const SIGKILL: i32 = 9;
@@ -29,11 +30,17 @@ pub(super) fn stalls<'a>(
     let name = member(poll);
     let partitions = shared.sends.partitions();
     let due = Vec::from_iter(partitions.filter(|key| is_due(members, name, key)));
-    let lacks = |key: &str, other: &Member<'_>| {
-        matches!(other.interest, Interest::Topics { .. }) && !other.wants(key)
+    let is_unwanted_by_a_subscriber = |key: &&str| {
+        let mut subscribers = members
+            .values()
+            .filter(|other| matches!(other.interest, Interest::Topics { .. }));
+        subscribers.any(|subscriber| !subscriber.wants(key))
     };
-    let mut mixed = due.clone();
-    mixed.retain(|key| members.values().any(|member| lacks(key, member)));
+    let mixed: Vec<&str> = due
+        .iter()
+        .copied()
+        .filter(is_unwanted_by_a_subscriber)
+        .collect();
     let Some(waiter) = members.get_mut(name) else {
         return Vec::new();
     };
@@ -96,44 +103,27 @@ fn stall(
     seconds: u64,
     poll: &Op,
 ) -> Finding {
-    let (name, cause_kind, problem, proof) = match waiter.owned.get(key) {
+    let (anomaly, problem, proof, mut cause_kind) = match waiter.owned.get(key) {
         Some(position) => {
             let problem = format!("received nothing from {key} {}", position.since());
             (
                 Anomaly::StuckPartition,
-                Some(position.cause),
                 problem,
                 position.op,
+                Some(position.cause),
             )
         }
         None => {
             let problem = format!(
                 "subscribed to the topic of {key} at {}, but no subscriber was assigned that partition",
-                at(waiter.interested)
+                at(waiter.interest_call)
             );
-            let is_pattern =
-                matches!(waiter.interest, Interest::Topics { is_pattern, .. } if is_pattern);
-            // With KIP-848 no member assigns partitions, so none has to watch the topics of others.
-            let is_mixed = is_mixed && shared.settings.rebalance != RebalanceProtocol::Consumer;
-            // The subscriptions matter only if the coordinator gave the partition to nobody.
-            let cause_kind = match shared.unowned_cause(key, poll) {
-                held @ Some(
-                    CauseKind::StaleMember
-                    | CauseKind::ReloadedMember
-                    | CauseKind::UnclaimedAssignment,
-                ) => held,
-                // A rebalance that does not end is another bug than an assignment with a gap.
-                Some(CauseKind::OmittedFromAssignment) | None if is_mixed => {
-                    Some(CauseKind::MixedSubscriptions)
-                }
-                _ if is_pattern => Some(CauseKind::PatternSubscription),
-                described => described,
-            };
+            let cause_kind = unowned_cause(shared, waiter, key, is_mixed, poll);
             (
                 Anomaly::UnownedPartition,
-                cause_kind,
                 problem,
-                waiter.interested,
+                waiter.interest_call,
+                cause_kind,
             )
         }
     };
@@ -141,30 +131,64 @@ fn stall(
         cause_kind,
         Some(CauseKind::MixedSubscriptions | CauseKind::StaleMember | CauseKind::ReloadedMember)
     );
-    let is_recreated = shared.was_deleted(key) && !is_due_to_group;
-    let (cause_kind, history) = if is_recreated {
-        (
-            Some(CauseKind::AfterRecreation),
-            ", whose topic had been recreated,",
-        )
-    } else {
-        (cause_kind, "")
-    };
+    let mut recreation = "";
+    if shared.was_deleted(key) && !is_due_to_group {
+        cause_kind = Some(CauseKind::AfterRecreation);
+        recreation = ", whose topic had been recreated,";
+    }
     let message = format!(
-        "{} {problem}, although it kept polling until {} and the partition{history} accepted records for {seconds} s without a fault.",
+        "{} {problem}, although it kept polling until {} and the partition{recreation} accepted records for {seconds} s without a fault.",
         member(poll),
         at(poll)
     );
     let evidence = "The instance's log may show why its library did not fetch the records.";
-    Finding::from_events(name, message, [proof, poll])
+    Finding::from_events(anomaly, message, [proof, poll])
         .with_key(key)
         .caused_by(Component::Unknown, evidence)
         .through(cause_kind)
 }
 
+/// Returns why no member consumes `key`, although `waiter` subscribed to it.
+fn unowned_cause(
+    shared: &Shared<'_>,
+    waiter: &Member<'_>,
+    key: &str,
+    is_mixed: bool,
+    poll: &Op,
+) -> Option<CauseKind> {
+    let described = unowned_partition::cause_kind(shared.facts, key, poll);
+    // The subscriptions matter only if the coordinator gave the partition to nobody.
+    let is_assigned = matches!(
+        described,
+        Some(CauseKind::StaleMember | CauseKind::ReloadedMember | CauseKind::UnclaimedAssignment)
+    );
+    if is_assigned {
+        return described;
+    }
+    // With KIP-848 no member assigns partitions, so none has to watch the topics of others.
+    let do_members_assign = shared.settings.rebalance != RebalanceProtocol::Consumer;
+    // A rebalance that does not end is another bug than an assignment that omits a partition.
+    if is_mixed && do_members_assign && described != Some(CauseKind::UnstableGroup) {
+        return Some(CauseKind::MixedSubscriptions);
+    }
+    if matches!(
+        waiter.interest,
+        Interest::Topics {
+            is_pattern: true,
+            ..
+        }
+    ) {
+        return Some(CauseKind::PatternSubscription);
+    }
+    described
+}
+
 /// Reports the call that `caller` has been blocked in for too long by `now`.
 pub(super) fn blocked_call(shared: &Shared<'_>, caller: &Member<'_>, now: &Op) -> Option<Finding> {
-    let call = Some(caller.last).filter(|call| call.kind == OpType::Invoke)?;
+    let call = caller.last;
+    if call.kind != OpType::Invoke {
+        return None;
+    }
     let mut partitions = shared.sends.partitions();
     let seconds = partitions.find_map(|key| shared.overdue_seconds(key, call.time, now))?;
     let message = format!(
@@ -187,11 +211,10 @@ pub(super) fn crash(
     exit: &InstanceExit,
     op: &Op,
 ) -> Option<Finding> {
-    let (code, signal) = (exit.code, exit.signal);
     // No process sends itself SIGKILL, but a machine that is out of memory does.
-    let is_external = exit.expected || signal == Some(SIGKILL);
+    let is_external = exit.expected || exit.signal == Some(SIGKILL);
     let is_own = exit.incarnation == victim.connected.incarnation;
-    let has_closed = victim.last.f == CLOSE && code == Some(0);
+    let has_closed = victim.last.f == CLOSE && exit.code == Some(0);
     if is_external || !is_own || has_closed || shared.has_ended(op) {
         return None;
     }
@@ -217,7 +240,7 @@ pub(super) fn crash(
 
 fn cause_of(call: &Op) -> Option<CauseKind> {
     match call.f.as_str() {
-        "poll" => Some(CauseKind::InPoll),
+        POLL => Some(CauseKind::InPoll),
         COMMIT => Some(CauseKind::InCommit),
         CLOSE => Some(CauseKind::InClose),
         f if ConsumerCall::MEMBERSHIP.contains(&f) => Some(CauseKind::InSubscription),

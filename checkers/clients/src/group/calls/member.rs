@@ -11,12 +11,12 @@ use plimsoll_checkers_core::history::member::{
 };
 use plimsoll_checkers_core::history::pipeline::Offsets;
 use plimsoll_checkers_core::history::{Op, OpType};
-use serde::Deserialize;
+
+use crate::events::{MalformedValue, POLL, at, member, parse_value};
 
 use super::auto_commits::UNKNOWN;
 use super::position::{Position, Seek};
 use super::shared::{ReportedCommit, Shared, Start};
-use crate::group::{at, member};
 
 /// What a member has asked to consume.
 #[derive(PartialEq, Eq)]
@@ -30,7 +30,7 @@ pub(super) enum Interest {
     Nothing,
 }
 
-/// Whether a partition that is not known to be resumed is known to be paused.
+/// The state of a partition that the member has paused, and has not certainly resumed.
 #[derive(Clone, Copy)]
 pub(super) enum Pause<'a> {
     Since(&'a Op),
@@ -43,7 +43,7 @@ pub(super) struct Member<'a> {
     pub connected: Connected,
     pub interest: Interest,
     /// The call that set `interest`.
-    pub interested: &'a Op,
+    pub interest_call: &'a Op,
     pub owned: BTreeMap<String, Position<'a>>,
     /// The partitions that it no longer owns, each with its last seeks.
     former: BTreeMap<String, Vec<Seek<'a>>>,
@@ -62,7 +62,7 @@ impl<'a> Member<'a> {
         Self {
             connected,
             interest: Interest::Nothing,
-            interested: connect,
+            interest_call: connect,
             owned: BTreeMap::new(),
             former: BTreeMap::new(),
             paused: BTreeMap::new(),
@@ -84,60 +84,62 @@ impl<'a> Member<'a> {
         self.interest = Interest::Nothing;
     }
 
-    /// Applies one event of this member. Returns `None` if its value is malformed.
+    /// Applies one event of this member.
     pub fn apply(
         &mut self,
         shared: &mut Shared<'a>,
         op: &'a Op,
         partner: &'a Op,
         findings: &mut Vec<Finding>,
-    ) -> Option<()> {
+    ) -> Result<(), MalformedValue> {
         let f = op.f.as_str();
         let is_call = ConsumerCall::MEMBERSHIP.contains(&f) || ConsumerCall::LOCAL.contains(&f);
-        let call = |op: &Op| ConsumerCall::deserialize(op.value.to_json().as_ref()).ok();
+
         match (f, op.kind) {
             (ASSIGNED | REVOKED | LOST, OpType::Ok) => self.rebalance(op)?,
             (NO_OFFSET, OpType::Ok) => self.reset(op)?,
-            ("poll", OpType::Invoke) => {}
-            ("poll", _) => self.poll(shared, partner, op, findings),
-            (_, OpType::Invoke) if is_call => self.begin(shared, call(op)?, op),
+            (POLL, OpType::Invoke) => {}
+            (POLL, _) => self.poll(shared, partner, op, findings),
+            (_, OpType::Invoke) if is_call => self.begin(shared, parse_value(op)?, op),
             (_, OpType::Ok | OpType::Info) if is_call => {
-                findings.extend(self.complete(shared, call(partner)?, partner, op)?);
+                findings.extend(self.complete(shared, parse_value(partner)?, partner, op)?);
             }
             _ => {}
         }
         if !EVENTS.contains(&f) {
             self.last = op;
         }
-        Some(())
+        Ok(())
     }
 
-    fn rebalance(&mut self, op: &'a Op) -> Option<()> {
-        let change = AssignmentChange::deserialize(op.value.to_json().as_ref()).ok()?;
+    fn rebalance(&mut self, op: &'a Op) -> Result<(), MalformedValue> {
+        let change: AssignmentChange = parse_value(op)?;
         for key in change.partitions {
             if op.f != ASSIGNED {
                 self.revoke(&key, op);
                 continue;
             }
             // The library may have fetched the offset before the harness read the event.
-            let starts = vec![Start::Committed(self.last.time)];
-            let loose_ns = (!self.wants(&key)).then_some(self.last.time);
+            let since_ns = self.last.time;
+            let is_wanted = self.wants(&key);
             let position = self.own(key, Vec::new(), op);
-            position.move_to(starts, false);
-            position.blame(CauseKind::AfterAssignment, op);
-            position.loose_ns = position.loose_ns.or(loose_ns);
+            position.move_to(vec![Start::Committed(since_ns)], false);
+            position.set_cause(CauseKind::AfterAssignment, op);
+            if !is_wanted {
+                position.unsubscribed_ns.get_or_insert(since_ns);
+            }
         }
-        Some(())
+        Ok(())
     }
 
-    fn reset(&mut self, op: &Op) -> Option<()> {
-        let change = AssignmentChange::deserialize(op.value.to_json().as_ref()).ok()?;
+    fn reset(&mut self, op: &Op) -> Result<(), MalformedValue> {
+        let change: AssignmentChange = parse_value(op)?;
         for key in change.partitions {
             if let Some(position) = self.owned.get_mut(&key) {
                 position.note_reset();
             }
         }
-        Some(())
+        Ok(())
     }
 
     /// Returns the position in `key`, which is at one of `starts` unless the member already owns it.
@@ -152,10 +154,10 @@ impl<'a> Member<'a> {
 
     /// A group cannot take away a manual assignment, so such a partition must go on delivering.
     fn revoke(&mut self, key: &str, op: &'a Op) {
-        if self.interest != Interest::Partitions {
+        if !self.is_manual() {
             self.disown(key);
         } else if let Some(position) = self.owned.get_mut(key) {
-            position.blame(CauseKind::AfterRevocation, op);
+            position.set_cause(CauseKind::AfterRevocation, op);
         }
     }
 
@@ -164,10 +166,10 @@ impl<'a> Member<'a> {
             self.waiting.remove(&key);
             self.former.insert(key, position.into_seeks());
         }
-        self.doubt_pause(key);
+        self.make_pause_uncertain(key);
     }
 
-    fn doubt_pause(&mut self, key: &str) {
+    fn make_pause_uncertain(&mut self, key: &str) {
         if let Some(pause) = self.paused.get_mut(key) {
             *pause = Pause::Maybe;
         }
@@ -211,18 +213,20 @@ impl<'a> Member<'a> {
         invocation: &Op,
         poll: &'a Op,
     ) -> Vec<Finding> {
-        let Some((&(first, _), &(last, _))) = records.first().zip(records.last()) else {
+        let (Some(&(first, _)), Some(&(last, _))) = (records.first(), records.last()) else {
             return Vec::new();
         };
-        let mut findings = Vec::from_iter(self.check_permission(shared, key, first, poll));
+        let mut findings = Vec::from_iter(self.check_silence(shared, key, first, poll));
         let wrong = records
             .iter()
-            .find(|record| !shared.sends.may_hold(key, **record));
-        findings.extend(wrong.map(|record| wrong_record(key, *record, poll)));
+            .find(|&&(offset, id)| !shared.sends.may_hold(key, offset, id));
+        if let Some(&(offset, id)) = wrong {
+            findings.push(wrong_record(key, offset, id, poll));
+        }
         if let Some(position) = self.owned.get_mut(key) {
-            let offsets = records.iter().map(|record| record.0);
-            findings
-                .extend(offsets.filter_map(|offset| position.deliver(shared, key, offset, poll)));
+            for &(offset, _) in records {
+                findings.extend(position.deliver(shared, key, offset, poll));
+            }
         }
         // A library may commit a part of a poll.
         let offsets = first..=last.saturating_add(1);
@@ -235,61 +239,64 @@ impl<'a> Member<'a> {
     }
 
     /// Reports a delivery from a partition that must be silent.
-    fn check_permission(
+    fn check_silence(
         &self,
         shared: &Shared<'_>,
         key: &str,
         offset: i64,
         poll: &Op,
     ) -> Option<Finding> {
-        let (name, reason, proof) = match self.paused.get(key) {
-            _ if !self.owned.contains_key(key) => {
-                let reason = "the partition was not assigned to it".to_owned();
-                (Anomaly::UnassignedDelivery, reason, poll)
-            }
-            Some(Pause::Since(pause)) => {
-                let reason = format!("it had paused the partition at {}", at(pause));
-                (Anomaly::PausedDelivery, reason, *pause)
-            }
-            _ if self.wants(key) => return None,
-            _ => {
-                shared.overdue_seconds(key, self.interested.time, poll)?;
-                let reason = format!("it had given up the topic by {}", at(self.interested));
-                (Anomaly::UnsubscribedDelivery, reason, self.interested)
-            }
+        let position = self.owned.get(key);
+        let (anomaly, reason, proof) = if position.is_none() {
+            let reason = "the partition was not assigned to it".to_owned();
+            (Anomaly::UnassignedDelivery, reason, poll)
+        } else if let Some(&Pause::Since(pause)) = self.paused.get(key) {
+            let reason = format!("it had paused the partition at {}", at(pause));
+            (Anomaly::PausedDelivery, reason, pause)
+        } else if !self.wants(key)
+            && shared
+                .overdue_seconds(key, self.interest_call.time, poll)
+                .is_some()
+        {
+            let reason = format!("it had given up the topic by {}", at(self.interest_call));
+            (Anomaly::UnsubscribedDelivery, reason, self.interest_call)
+        } else {
+            return None;
         };
         let message = format!(
             "{} received offset {offset} of {key} at {}, although {reason}.",
             member(poll),
             at(poll)
         );
-        let finding = Finding::from_events(name, message, [proof, poll]).caused_by(
+        let finding = Finding::from_events(anomaly, message, [proof, poll]).caused_by(
             Component::Client,
             "The library decides what a poll returns.",
         );
-        let revoked = self.former.get(key).map(|_| CauseKind::AfterRevocation);
-        Some(
-            finding.through(
-                self.owned
-                    .get(key)
-                    .map(|position| position.cause)
-                    .or(revoked),
-            ),
-        )
+        let cause_kind = match position {
+            Some(position) => Some(position.cause),
+            None if self.former.contains_key(key) => Some(CauseKind::AfterRevocation),
+            None => None,
+        };
+        Some(finding.through(cause_kind))
     }
 
     /// Applies what can take effect before a call returns.
     fn begin(&mut self, shared: &mut Shared<'a>, call: ConsumerCall, op: &'a Op) {
         match call {
             ConsumerCall::Subscribe { topics, pattern } => {
-                let (names, is_pattern) = (topics, pattern.is_some());
-                self.subscribe(Interest::Topics { names, is_pattern }, op);
+                self.subscribe(
+                    Interest::Topics {
+                        names: topics,
+                        is_pattern: pattern.is_some(),
+                    },
+                    op,
+                );
             }
             ConsumerCall::Unsubscribe => self.subscribe(Interest::Nothing, op),
             ConsumerCall::Assign { offsets } => {
-                offsets
-                    .iter()
-                    .for_each(|(key, offset)| shared.reach(key, *offset, op, true));
+                for (key, offset) in offsets {
+                    shared.reach(&key, offset, op, true);
+                }
             }
             ConsumerCall::Seek { offsets } => {
                 for (key, offset) in offsets {
@@ -301,16 +308,17 @@ impl<'a> Member<'a> {
     }
 
     fn subscribe(&mut self, interest: Interest, op: &'a Op) {
-        let was_manual = std::mem::replace(&mut self.interest, interest) == Interest::Partitions;
-        self.interested = op;
+        let was_manual = self.is_manual();
+        self.interest = interest;
+        self.interest_call = op;
         self.waiting.clear();
         for key in Vec::from_iter(self.owned.keys().cloned()) {
             if was_manual {
                 self.disown(&key);
             } else if !self.wants(&key) {
-                self.doubt_pause(&key);
+                self.make_pause_uncertain(&key);
                 if let Some(position) = self.owned.get_mut(&key) {
-                    position.loose_ns.get_or_insert(op.time);
+                    position.unsubscribed_ns.get_or_insert(op.time);
                 }
             }
         }
@@ -323,10 +331,10 @@ impl<'a> Member<'a> {
         call: ConsumerCall,
         invocation: &'a Op,
         op: &'a Op,
-    ) -> Option<Vec<Finding>> {
+    ) -> Result<Vec<Finding>, MalformedValue> {
         let is_ok = op.kind == OpType::Ok;
         let is_automatic = shared.settings.commit == CommitMode::Auto;
-        let result = || Offsets::deserialize(op.value.to_json().as_ref()).ok();
+
         match call {
             // A member restarts after a failed change of its subscription.
             ConsumerCall::Assign { offsets } => self.assign(shared, offsets, invocation, op),
@@ -339,10 +347,11 @@ impl<'a> Member<'a> {
                     let finding = position.check_reported(shared, &key, offset, op)?;
                     Some(finding.with_key(key))
                 };
-                return Some(result()?.into_iter().filter_map(check).collect());
+                let offsets: Offsets = parse_value(op)?;
+                return Ok(offsets.into_iter().filter_map(check).collect());
             }
             ConsumerCall::Committed { partitions } if is_ok && is_automatic => {
-                let offsets = result()?;
+                let offsets: Offsets = parse_value(op)?;
                 for key in partitions {
                     shared.reported_commits.push(ReportedCommit {
                         offset: offsets.get(&key).copied(),
@@ -353,19 +362,19 @@ impl<'a> Member<'a> {
                 }
             }
             ConsumerCall::Committed { partitions } if is_ok => {
-                let offsets = result()?;
+                let offsets: Offsets = parse_value(op)?;
                 let check = |key: &String| {
                     shared.check_committed(key, offsets.get(key).copied(), invocation.time, op)
                 };
-                return Some(partitions.iter().filter_map(check).collect());
+                return Ok(partitions.iter().filter_map(check).collect());
             }
             _ => {}
         }
-        Some(Vec::new())
+        Ok(Vec::new())
     }
 
     fn assign(&mut self, shared: &Shared<'a>, offsets: Offsets, invocation: &Op, op: &'a Op) {
-        let was_manual = self.interest == Interest::Partitions;
+        let was_manual = self.is_manual();
         for key in Vec::from_iter(self.owned.keys().cloned()) {
             if !was_manual || !offsets.contains_key(&key) {
                 self.disown(&key);
@@ -375,30 +384,31 @@ impl<'a> Member<'a> {
             let starts = shared.starts(&key, offset, invocation, self.has(Ability::StrictReset));
             self.own(key, starts, op);
         }
-        (self.interest, self.interested) = (Interest::Partitions, op);
+        self.interest = Interest::Partitions;
+        self.interest_call = op;
         self.waiting.clear();
     }
 
     fn pause(&mut self, partitions: Vec<String>, op: &'a Op) {
         for key in partitions {
-            let position = self.owned.get_mut(&key);
-            let is_certain = position.is_some_and(|position| {
-                position.blame(CauseKind::AfterPause, op);
-                op.kind == OpType::Ok && position.loose_ns.is_none()
-            });
+            let mut is_certain = false;
+            if let Some(position) = self.owned.get_mut(&key) {
+                position.set_cause(CauseKind::AfterPause, op);
+                is_certain = op.kind == OpType::Ok && position.unsubscribed_ns.is_none();
+            }
             if is_certain {
-                _ = self.paused.insert(key, Pause::Since(op));
+                self.paused.insert(key, Pause::Since(op));
             } else {
-                _ = self.paused.entry(key).or_insert(Pause::Maybe);
+                self.paused.entry(key).or_insert(Pause::Maybe);
             }
         }
     }
 
     fn resume(&mut self, partitions: &[String], op: &'a Op) {
         for key in partitions {
-            self.doubt_pause(key);
+            self.make_pause_uncertain(key);
             if let Some(position) = self.owned.get_mut(key) {
-                position.blame(CauseKind::AfterPause, op);
+                position.set_cause(CauseKind::AfterPause, op);
                 if op.kind == OpType::Ok {
                     self.paused.remove(key);
                 }
@@ -407,8 +417,8 @@ impl<'a> Member<'a> {
     }
 
     fn seek(&mut self, shared: &Shared<'a>, offsets: &Offsets, invocation: &Op, op: &'a Op) {
-        let [is_strict, is_early] =
-            [Ability::StrictReset, Ability::EarlySeek].map(|ability| self.has(ability));
+        let is_strict = self.has(Ability::StrictReset);
+        let is_early = self.has(Ability::EarlySeek);
         for (key, offset) in offsets {
             self.waiting.remove(key);
             if let Some(position) = self.owned.get_mut(key) {
@@ -419,11 +429,13 @@ impl<'a> Member<'a> {
                 } else {
                     CauseKind::AfterSeek
                 };
-                position.blame(cause, op);
+                position.set_cause(cause, op);
                 let is_certain = op.kind == OpType::Ok && (is_early || position.has_delivered);
                 position.seek(starts, is_certain, op);
                 // Until a record arrives, such a library may be looking up an offset again.
-                position.has_delivered &= !is_reset;
+                if is_reset {
+                    position.has_delivered = false;
+                }
             }
         }
     }
@@ -437,7 +449,7 @@ impl<'a> Member<'a> {
     }
 }
 
-fn wrong_record(key: &str, (offset, id): (i64, i64), poll: &Op) -> Finding {
+fn wrong_record(key: &str, offset: i64, id: i64, poll: &Op) -> Finding {
     let message = format!(
         "{} received record {id} at offset {offset} of {key} at {}, but it was not written there.",
         member(poll),

@@ -14,7 +14,7 @@ mod shared;
 #[cfg(test)]
 mod tests;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use plimsoll_checkers_core::finding::Finding;
 use plimsoll_checkers_core::history::calls::{
@@ -22,17 +22,19 @@ use plimsoll_checkers_core::history::calls::{
 };
 use plimsoll_checkers_core::history::events::InstanceExit;
 use plimsoll_checkers_core::history::member::{
-    ASSIGNED, COMMIT, CONNECT, Connected, DISCONNECT, GroupSettings,
+    ASSIGNED, COMMIT, CONNECT, DISCONNECT, GroupSettings,
 };
 use plimsoll_checkers_core::history::{HistoryError, Observation, Op, OpType};
 use plimsoll_checkers_core::statistics::with_separators;
 use plimsoll_checkers_core::verdict::Unit;
-use serde::Deserialize;
 use strum::VariantNames;
 
 use self::member::Member;
 use self::shared::Shared;
 use super::two_owners;
+use crate::events::{
+    self, MalformedValue, POLL, first_connection, for_each_event, parse_value, polled_count,
+};
 use crate::{Facts, PipelineVerdict, fencing};
 
 pub(super) fn check(
@@ -46,14 +48,7 @@ pub(super) fn check(
         members: BTreeMap::new(),
         findings: two_owners::check_descriptions(facts),
     };
-    let history = facts.history;
-    for (position, op) in history.ops().iter().enumerate() {
-        let partner = history.partner(position).map(|at| &history.ops()[at]);
-        replay.apply(op, partner.unwrap_or(op)).ok_or_else(|| {
-            let reason = format!("the value of this \"{}\" is malformed", op.f);
-            HistoryError::new(history.line_of(position), reason)
-        })?;
-    }
+    for_each_event(facts.history, |op, partner| replay.apply(op, partner))?;
     replay
         .findings
         .extend(replay.shared.check_observed_commits());
@@ -63,17 +58,14 @@ pub(super) fn check(
     for (name, definition) in anomalies::DEFINITIONS {
         verdict.checked(name, definition);
     }
-    for finding in replay.findings {
-        let finding = if anomalies::NEVER_PERMITTED.contains(&finding.anomaly) {
-            finding
-        } else {
-            facts.permit_if_broker_loss(finding)
-        };
-        verdict.add(if anomalies::STALLS.contains(&finding.anomaly) {
-            fencing::excuse(facts, finding)
-        } else {
-            finding
-        });
+    for mut finding in replay.findings {
+        if !anomalies::NEVER_PERMITTED.contains(&finding.anomaly) {
+            finding = facts.permit_if_broker_loss(finding);
+        }
+        if anomalies::STALLS.contains(&finding.anomaly) {
+            finding = fencing::leave_undecided_if_fenced(facts, finding);
+        }
+        verdict.add(finding);
     }
     report_coverage(facts, verdict);
     Ok(())
@@ -87,9 +79,9 @@ struct Replay<'a> {
 }
 
 impl<'a> Replay<'a> {
-    /// Returns `None` if the value of `op` is malformed.
-    fn apply(&mut self, op: &'a Op, partner: &'a Op) -> Option<()> {
-        let (name, shared) = (super::member(op), &mut self.shared);
+    fn apply(&mut self, op: &'a Op, partner: &'a Op) -> Result<(), MalformedValue> {
+        let name = events::member(op);
+        let shared = &mut self.shared;
         if let Some(resize) = TopicResize::from_op(op) {
             shared.resize(resize);
         } else if let Some(exit) = InstanceExit::from_op(op) {
@@ -101,11 +93,10 @@ impl<'a> Replay<'a> {
             let blocked = members.filter_map(|member| liveness::blocked_call(shared, member, op));
             self.findings.extend(blocked);
         } else if (op.f.as_str(), op.kind) == (CONNECT, OpType::Ok) {
-            let connected = Connected::deserialize(op.value.to_json().as_ref()).ok()?;
-            self.members.insert(name, Member::new(op, connected));
+            self.members.insert(name, Member::new(op, parse_value(op)?));
         } else if let Some(member) = self.members.get_mut(name) {
             member.apply(shared, op, partner, &mut self.findings)?;
-            if op.f == "poll" && op.kind != OpType::Invoke {
+            if op.f == POLL && op.kind != OpType::Invoke {
                 let stalls = liveness::stalls(shared, &mut self.members, op);
                 self.findings.extend(stalls);
             } else if op.f == ASSIGNED {
@@ -114,7 +105,7 @@ impl<'a> Replay<'a> {
                 member.leave();
             }
         }
-        Some(())
+        Ok(())
     }
 }
 
@@ -125,12 +116,11 @@ fn report_coverage(facts: &Facts<'_>, verdict: &mut PipelineVerdict) {
     let names = names.chain(ConsumerCall::LOCAL).chain([COMMIT]);
     let counts =
         Vec::from_iter(names.map(|name| (name, history.ok_operations(name).count() as u64)));
-    let unused = Vec::from_iter(
-        counts
-            .iter()
-            .filter(|count| count.1 == 0)
-            .map(|count| count.0),
-    );
+    let unused: Vec<&str> = counts
+        .iter()
+        .filter(|(_, count)| *count == 0)
+        .map(|(name, _)| *name)
+        .collect();
     if !unused.is_empty() {
         let unused = unused.join(", ");
         verdict.note(format!("This run did not test these calls: {unused}"));
@@ -150,11 +140,10 @@ fn report_coverage(facts: &Facts<'_>, verdict: &mut PipelineVerdict) {
         ));
     }
     let polls = history
-        .ok_operations("poll")
+        .ok_operations(POLL)
         .filter_map(|poll| poll.completion);
-    let polls = polls.filter(|op| facts.is_instance(super::member(op)));
-    let batches = polls.flat_map(|op| op.value.polled().into_iter().flatten());
-    let records: u64 = batches.map(|(_, records)| records.len() as u64).sum();
+    let polls = polls.filter(|op| facts.is_instance(events::member(op)));
+    let records: u64 = polls.map(polled_count).sum();
     if records == 0 {
         verdict.add_not_tested("no member received a record");
     }
@@ -163,7 +152,7 @@ fn report_coverage(facts: &Facts<'_>, verdict: &mut PipelineVerdict) {
         let pending = ended.pending.join(", ");
         verdict.add_not_tested(format!("the run ended without progress from {pending}"));
     }
-    let calls: u64 = counts.iter().map(|count| count.1).sum();
+    let calls: u64 = counts.iter().map(|(_, count)| count).sum();
     let resizes = history.observations::<TopicResize>().count() as u64;
     verdict.counts.insert("processed", records);
     verdict.metric("topic changes", Some(resizes), Unit::Count);
@@ -174,12 +163,12 @@ fn report_coverage(facts: &Facts<'_>, verdict: &mut PipelineVerdict) {
 }
 
 fn lacking_abilities(facts: &Facts<'_>) -> Vec<&'static str> {
-    let connect = facts.history.ok_operations(CONNECT).next();
-    let connected =
-        connect.and_then(|connect| Connected::deserialize(connect.output().as_ref()).ok());
-    let supports = BTreeSet::from_iter(connected.unwrap_or_default().supports);
-    let names = Ability::VARIANTS.iter().copied();
-    names
-        .filter(|ability| !supports.contains(*ability))
+    let supports =
+        first_connection(facts.history).map_or(Vec::new(), |connected| connected.supports);
+    let is_supported = |ability: &str| supports.iter().any(|name| name == ability);
+    Ability::VARIANTS
+        .iter()
+        .copied()
+        .filter(|ability| !is_supported(ability))
         .collect()
 }

@@ -4,17 +4,34 @@ use plimsoll_checkers_core::cause::{CauseKind, Component};
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
 use plimsoll_checkers_core::history::Op;
 
-use super::shared::{Shared, Start};
-use crate::group::{SECOND_NS, at, member};
+use super::shared::{ExpectedOffset, Shared, Start};
+use crate::events::{at, member};
+use crate::time::SECOND_NS;
 
-/// A jump is no longer attributed to a seek after this time, because any skip resembles a seek to the end.
+/// A seek no longer counts as the cause of a jump after this time, because any skip resembles a seek to the end.
 const SEEK_MEMORY_NS: u64 = 5 * SECOND_NS;
 const STALE_EVIDENCE: &str = "The library decides which seek applies.";
 const RESET_EVIDENCE: &str = "The library asked for a reset, although it had a position.";
 const JUMP_EVIDENCE: &str = "The library tracks the position, but it also follows the offsets and errors that brokers return.";
 
-/// A seek, and its possible targets.
-pub(super) type Seek<'a> = (&'a Op, Vec<Start>);
+/// A member's seek in one partition.
+pub(super) struct Seek<'a> {
+    op: &'a Op,
+    /// Where it can have led.
+    targets: Vec<Start>,
+}
+
+impl Seek<'_> {
+    fn is_recent(&self, now: &Op) -> bool {
+        now.time - self.op.time < SEEK_MEMORY_NS
+    }
+
+    fn can_lead_to(&self, shared: &Shared<'_>, key: &str, offset: i64, poll: &Op) -> bool {
+        self.targets
+            .iter()
+            .any(|target| shared.allows(key, *target, offset, poll))
+    }
+}
 
 pub(super) struct Position<'a> {
     /// Never empty. The first is the most likely.
@@ -33,7 +50,7 @@ pub(super) struct Position<'a> {
     lookup_ns: Option<u64>,
     /// When its topic left the subscription, in nanoseconds. A library may then drop the position at
     /// any time, and start again at the committed offset without a rebalance event.
-    pub loose_ns: Option<u64>,
+    pub unsubscribed_ns: Option<u64>,
     /// Whether the library has reported a missing offset despite a position, since the last move or record.
     has_needless_reset: bool,
 }
@@ -49,7 +66,7 @@ impl<'a> Position<'a> {
             op,
             has_delivered: false,
             lookup_ns: None,
-            loose_ns: None,
+            unsubscribed_ns: None,
             has_needless_reset: false,
         };
         position.move_to(starts, true);
@@ -62,7 +79,9 @@ impl<'a> Position<'a> {
             match start {
                 Start::At(_) => {}
                 Start::End(ns) => *ns = *self.lookup_ns.get_or_insert(*ns),
-                Start::Committed(ns) => _ = self.lookup_ns.get_or_insert(*ns),
+                Start::Committed(ns) => {
+                    self.lookup_ns.get_or_insert(*ns);
+                }
             }
         }
         if !is_certain {
@@ -76,7 +95,8 @@ impl<'a> Position<'a> {
     /// [`Start::Committed`] already allows the beginning.
     pub fn note_reset(&mut self) {
         let needs_commit = |start: &Start| matches!(start, Start::Committed(_));
-        self.has_needless_reset = self.loose_ns.is_none() && !self.starts.iter().any(needs_commit);
+        self.has_needless_reset =
+            self.unsubscribed_ns.is_none() && !self.starts.iter().any(needs_commit);
     }
 
     fn is_needless_reset(&self, offset: i64) -> bool {
@@ -85,10 +105,12 @@ impl<'a> Position<'a> {
 
     /// Like [`Self::move_to`], for the seek `op`.
     pub fn seek(&mut self, starts: Vec<Start>, is_certain: bool, op: &'a Op) {
-        let previous = self.last_seek.replace((op, starts.clone()));
+        let previous = self.last_seek.replace(Seek {
+            op,
+            targets: starts.clone(),
+        });
         self.replaced.extend(previous);
-        self.replaced
-            .retain(|seek| op.time - seek.0.time < SEEK_MEMORY_NS);
+        self.replaced.retain(|seek| seek.is_recent(op));
         self.move_to(starts, is_certain);
     }
 
@@ -99,17 +121,16 @@ impl<'a> Position<'a> {
 
     /// Returns the replaced seek that explains a jump to `offset`, if one does.
     fn stale_seek(&self, shared: &Shared<'_>, key: &str, offset: i64, poll: &Op) -> Option<&'a Op> {
-        let explains = |(op, starts): &&(&Op, Vec<Start>)| {
-            poll.time - op.time < SEEK_MEMORY_NS
-                && starts
-                    .iter()
-                    .any(|start| shared.allows(key, *start, offset, poll))
-        };
-        self.replaced.iter().rfind(explains).map(|seek| seek.0)
+        let mut replaced = self.replaced.iter();
+        let seek = replaced
+            .rfind(|seek| seek.is_recent(poll) && seek.can_lead_to(shared, key, offset, poll))?;
+        Some(seek.op)
     }
 
-    pub fn blame(&mut self, cause: CauseKind, op: &'a Op) {
-        (self.cause, self.op) = (cause, op);
+    /// Notes that `op` is the last thing that affected the position.
+    pub fn set_cause(&mut self, cause: CauseKind, op: &'a Op) {
+        self.cause = cause;
+        self.op = op;
     }
 
     /// Advances past a record that `poll` returned, and reports it if it was not a possible next one.
@@ -120,42 +141,57 @@ impl<'a> Position<'a> {
         offset: i64,
         poll: &'a Op,
     ) -> Option<Finding> {
-        let finding = self.expected_instead(shared, key, offset, poll);
-        let finding = finding.map(|(expected, words)| {
-            let is_reset = self.is_needless_reset(offset);
-            let stale = self
-                .stale_seek(shared, key, offset, poll)
-                .filter(|_| !is_reset);
-            let hint = stale.map(|op| format!(" That fits its earlier seek at {}.", at(op)));
-            let message = format!(
-                "{} received offset {offset} of {key} at {}, but {} it had to receive {words}.{}",
-                member(poll),
-                at(poll),
-                self.since(),
-                hint.unwrap_or_default()
-            );
-            let (component, evidence, cause_kind) = match stale {
-                Some(_) => (Component::Client, STALE_EVIDENCE, CauseKind::StaleSeek),
-                None if is_reset => (Component::Client, RESET_EVIDENCE, CauseKind::StaleNoOffset),
-                None => (Component::Unknown, JUMP_EVIDENCE, self.cause),
-            };
-            let name = if offset < expected {
-                Anomaly::PositionRewind
-            } else {
-                Anomaly::PositionSkip
-            };
-            Finding::from_events(name, message, stale.into_iter().chain([self.op, poll]))
-                .caused_by(component, evidence)
-                .through(cause_kind)
-        });
-        let is_reached = |start: &Start| shared.allows(key, *start, offset, poll);
-        _ = self.last_seek.take_if(|seek| seek.1.iter().any(is_reached));
+        let finding = self
+            .expected_instead(shared, key, offset, poll)
+            .map(|expected| self.jump(shared, key, offset, &expected, poll));
+        self.last_seek
+            .take_if(|seek| seek.can_lead_to(shared, key, offset, poll));
         self.starts.clear();
         self.starts.push(Start::At(offset.saturating_add(1)));
-        (self.has_delivered, self.lookup_ns) = (true, None);
+        self.has_delivered = true;
+        self.lookup_ns = None;
         self.has_needless_reset = false;
-        self.blame(CauseKind::AfterPoll, poll);
+        self.set_cause(CauseKind::AfterPoll, poll);
         finding
+    }
+
+    /// Describes a `poll` that returned `offset` in place of the `expected` one.
+    fn jump(
+        &self,
+        shared: &Shared<'_>,
+        key: &str,
+        offset: i64,
+        expected: &ExpectedOffset,
+        poll: &Op,
+    ) -> Finding {
+        let mut message = format!(
+            "{} received offset {offset} of {key} at {}, but {} it had to receive {expected}.",
+            member(poll),
+            at(poll),
+            self.since()
+        );
+        let mut events = vec![self.op, poll];
+        let cause = if self.is_needless_reset(offset) {
+            Component::Client
+                .because(RESET_EVIDENCE)
+                .through(CauseKind::StaleNoOffset)
+        } else if let Some(seek) = self.stale_seek(shared, key, offset, poll) {
+            message += &format!(" That fits its earlier seek at {}.", at(seek));
+            events.insert(0, seek);
+            Component::Client
+                .because(STALE_EVIDENCE)
+                .through(CauseKind::StaleSeek)
+        } else {
+            Component::Unknown
+                .because(JUMP_EVIDENCE)
+                .through(self.cause)
+        };
+        let anomaly = if offset < expected.offset {
+            Anomaly::PositionRewind
+        } else {
+            Anomaly::PositionSkip
+        };
+        Finding::from_events(anomaly, message, events).with_cause(cause)
     }
 
     /// Checks the position that the library reported in `call`.
@@ -166,9 +202,9 @@ impl<'a> Position<'a> {
         offset: i64,
         call: &Op,
     ) -> Option<Finding> {
-        let (_, words) = self.expected_instead(shared, key, offset, call)?;
+        let expected = self.expected_instead(shared, key, offset, call)?;
         let message = format!(
-            "{} was told at {} that its position in {key} was {offset}, but {} it was {words}.",
+            "{} was told at {} that its position in {key} was {offset}, but {} it was {expected}.",
             member(call),
             at(call),
             self.since()
@@ -193,23 +229,25 @@ impl<'a> Position<'a> {
         format!("after its {event} at {}", at(self.op))
     }
 
-    /// Returns the most likely offset and its description, unless `offset` is possible.
+    /// Returns the most likely offset, unless `offset` is possible.
     fn expected_instead(
         &self,
         shared: &Shared<'_>,
         key: &str,
         offset: i64,
         read: &Op,
-    ) -> Option<(i64, String)> {
+    ) -> Option<ExpectedOffset> {
         let allows = |start: &Start| shared.allows(key, *start, offset, read);
-        let restart = self.loose_ns.map(Start::Committed);
+        let restart = self.unsubscribed_ns.map(Start::Committed);
         if self.starts.iter().chain(&restart).any(allows) || !shared.has_stable_offsets(key) {
             return None;
         }
         // The first possibility of a reset is the offset that is out of range.
-        let likely = self
-            .starts
-            .get(usize::from(self.cause == CauseKind::AfterReset))?;
+        let likely = if self.cause == CauseKind::AfterReset {
+            self.starts.get(1)?
+        } else {
+            self.starts.first()?
+        };
         Some(shared.expected(key, *likely))
     }
 }

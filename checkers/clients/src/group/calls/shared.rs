@@ -1,6 +1,7 @@
 //! What the members share: the topics, the committed offsets and the faults.
 
 use std::collections::BTreeSet;
+use std::fmt;
 
 use plimsoll_checkers_core::cause::{CauseKind, Component};
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
@@ -9,14 +10,14 @@ use plimsoll_checkers_core::history::events::topic_of;
 use plimsoll_checkers_core::history::member::{CommitMode, GroupSettings};
 use plimsoll_checkers_core::history::{HistoryError, Op};
 
-use super::auto_commits::{AutoCommits, UNKNOWN};
+use super::auto_commits::{AutoCommits, Reading, UNKNOWN};
 use super::commits::Commits;
 use super::sends::Sends;
 use crate::Facts;
-use crate::group::disturbances::{Disturbances, Effect};
-use crate::group::replay::SLOW_NS;
-use crate::group::{MILLISECOND_NS, SECOND_NS, accepting_ns, at, member, unowned_partition};
-use crate::input::is_compacted;
+use crate::events::{at, member};
+use crate::group::accepting_ns;
+use crate::group::effects::{Effect, RequestEffects, SlowOp};
+use crate::time::{MILLISECOND_NS, SECOND_NS};
 
 /// A new leader or coordinator can serve a state this much older than the fault that elected it,
 /// because the high watermark is saved every 5 s.
@@ -39,13 +40,26 @@ pub(super) enum Start {
     Committed(u64),
 }
 
+/// The most likely offset of a [`Start`].
+pub(super) struct ExpectedOffset {
+    pub offset: i64,
+    /// The words that precede the number in a sentence.
+    label: &'static str,
+}
+
+impl fmt::Display for ExpectedOffset {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} {}", self.label, self.offset)
+    }
+}
+
 pub(super) struct Shared<'a> {
-    facts: &'a Facts<'a>,
+    pub facts: &'a Facts<'a>,
     pub settings: GroupSettings,
     calls: CallSettings,
     pub sends: Sends<'a>,
     commits: Commits<'a>,
-    disturbances: Disturbances,
+    effects: RequestEffects,
     /// The topics that have been deleted so far.
     deleted: BTreeSet<String>,
     pub auto_commits: AutoCommits,
@@ -68,19 +82,19 @@ impl<'a> Shared<'a> {
         settings: GroupSettings,
         calls: CallSettings,
     ) -> Result<Self, HistoryError> {
-        let operations = facts.history.operations();
-        let slow = operations.filter(|operation| operation.latency_ns() >= Some(SLOW_NS));
-        let slow = Vec::from_iter(
-            slow.filter_map(|operation| Some((operation.invocation, operation.completion?))),
-        );
-        let disturbances = Disturbances::new(facts, &slow)?.without_error_responses();
+        let slow: Vec<_> = facts
+            .history
+            .operations()
+            .filter_map(|operation| SlowOp::new(operation.invocation, operation.completion?))
+            .collect();
+        let effects = RequestEffects::new(facts, &slow)?.without_error_responses();
         Ok(Self {
             facts,
             settings,
             calls,
             sends: Sends::new(facts.history),
-            commits: Commits::new(facts.history, &disturbances),
-            disturbances,
+            commits: Commits::new(facts.history, &effects),
+            effects,
             deleted: BTreeSet::new(),
             auto_commits: AutoCommits::default(),
             reported_commits: Vec::new(),
@@ -88,8 +102,9 @@ impl<'a> Shared<'a> {
     }
 
     pub fn resize(&mut self, resize: TopicResize) {
-        self.deleted
-            .extend((resize.partitions == 0).then_some(resize.topic));
+        if resize.partitions == 0 {
+            self.deleted.insert(resize.topic);
+        }
     }
 
     pub fn was_deleted(&self, key: &str) -> bool {
@@ -99,18 +114,15 @@ impl<'a> Shared<'a> {
     /// Returns whether the offsets of a partition count its records from 0, so that positions can be checked.
     pub fn has_stable_offsets(&self, key: &str) -> bool {
         let read = self.facts.input_log.results.get(key);
-        let cleanup = self
+        let retention_ms = self
             .facts
-            .header
-            .topics
-            .get(key)
-            .and_then(|topic| topic.cleanup);
-        let end_ms = (self.facts.history.ops().last()).map_or(0, |op| op.time / MILLISECOND_NS);
+            .cleanup(key)
+            .and_then(|cleanup| cleanup.retention_ms);
+        let last_event = self.facts.history.ops().last();
+        let run_ms = last_event.map_or(0, |op| op.time / MILLISECOND_NS);
         !self.was_deleted(key)
-            && !is_compacted(self.facts, key)
-            && cleanup
-                .and_then(|cleanup| cleanup.retention_ms)
-                .is_none_or(|ms| ms > end_ms)
+            && !self.facts.is_compacted(key)
+            && retention_ms.is_none_or(|retention_ms| retention_ms > run_ms)
             && read.is_none_or(|read| read.log_start == 0)
     }
 
@@ -123,25 +135,30 @@ impl<'a> Shared<'a> {
         self.auto_commits.reach(key, offsets, call, is_manual);
     }
 
-    /// Returns the time and the offset of the harness's last reading before `time_ns`, if it found a commit.
-    fn reading(&self, key: &str, time_ns: u64) -> Option<(u64, i64)> {
+    /// Returns the harness's last reading before `time_ns`, if it found a commit.
+    fn reading(&self, key: &str, time_ns: u64) -> Option<Reading> {
         let mut earlier = self
             .facts
             .commits
             .iter()
             .rev()
             .skip_while(|commit| commit.op.time >= time_ns);
-        let last = earlier.find_map(|commit| Some((commit.op.time, *commit.offsets.get(key)?)));
-        last.filter(|(_, offset)| *offset >= 0)
+        let last = earlier.find_map(|commit| {
+            Some(Reading {
+                time_ns: commit.op.time,
+                offset: *commit.offsets.get(key)?,
+            })
+        });
+        last.filter(|reading| reading.offset >= 0)
     }
 
     /// Like [`Self::allows`], for the offset that auto-commit had written at `since_ns` or later.
     fn allows_automatic(&self, key: &str, since_ns: u64, offset: i64, read: &Op) -> bool {
-        let reading = self.reading(key, self.stale(since_ns, read));
+        let reading = self.reading(key, self.oldest_visible_ns(since_ns, read));
         let end = self.sends.end_at(key, read.time);
         // After a reset to the end, an earlier owner can have committed a position that it never showed.
         let is_start = match reading {
-            Some((_, committed)) if committed <= end => offset == committed,
+            Some(reading) if reading.offset <= end => offset == reading.offset,
             Some(_) => true,
             None => self.calls.resets_to_end || offset == 0,
         };
@@ -153,14 +170,22 @@ impl<'a> Shared<'a> {
     pub fn starts(&self, key: &str, offset: i64, call: &Op, is_reset_strict: bool) -> Vec<Start> {
         let time_ns = call.time;
         match offset {
-            BEGINNING => vec![Start::At(0)],
-            END => vec![Start::End(time_ns)],
-            _ if offset <= self.sends.end_at(key, time_ns) => vec![Start::At(offset)],
-            _ if is_reset_strict => vec![Start::At(offset), self.reset(time_ns)],
-            _ => vec![Start::At(offset), self.reset(time_ns), Start::End(time_ns)],
+            BEGINNING => return vec![Start::At(0)],
+            END => return vec![Start::End(time_ns)],
+            _ => {}
         }
+        let mut starts = vec![Start::At(offset)];
+        let may_be_out_of_range = offset > self.sends.end_at(key, time_ns);
+        if may_be_out_of_range {
+            starts.push(self.reset(time_ns));
+            if !is_reset_strict {
+                starts.push(Start::End(time_ns));
+            }
+        }
+        starts
     }
 
+    /// Returns where `auto.offset.reset` leads.
     fn reset(&self, since_ns: u64) -> Start {
         if self.calls.resets_to_end {
             Start::End(since_ns)
@@ -174,31 +199,36 @@ impl<'a> Shared<'a> {
         match start {
             Start::At(expected) => offset == expected,
             Start::End(since_ns) => {
-                offset >= self.sends.end_at(key, self.stale(since_ns, read))
+                offset
+                    >= self
+                        .sends
+                        .end_at(key, self.oldest_visible_ns(since_ns, read))
                     && !self.sends.is_inside_batch(key, offset, read.time)
             }
             Start::Committed(since_ns) if self.settings.commit == CommitMode::Auto => {
                 self.allows_automatic(key, since_ns, offset, read)
             }
             Start::Committed(since_ns) => {
-                let stale_ns = self.stale(since_ns, read);
+                let stale_ns = self.oldest_visible_ns(since_ns, read);
                 let may_hold = |offset| self.commits.may_hold(key, offset, stale_ns, read);
                 may_hold(Some(offset))
-                    || may_hold(None) && self.allows(key, self.reset(since_ns), offset, read)
+                    || (may_hold(None) && self.allows(key, self.reset(since_ns), offset, read))
             }
         }
     }
 
-    /// Returns the most likely offset of `start`, and describes it.
-    pub fn expected(&self, key: &str, start: Start) -> (i64, String) {
-        let (offset, words) = match start {
+    /// Returns the most likely offset of `start`.
+    pub fn expected(&self, key: &str, start: Start) -> ExpectedOffset {
+        let (offset, label) = match start {
             Start::At(offset) => (offset, "offset"),
             Start::End(since_ns) => (
                 self.sends.end_at(key, since_ns),
                 "the start of a batch at or after offset",
             ),
             Start::Committed(since_ns) if self.settings.commit == CommitMode::Auto => {
-                let committed = self.reading(key, since_ns).map_or(0, |reading| reading.1);
+                let committed = self
+                    .reading(key, since_ns)
+                    .map_or(0, |reading| reading.offset);
                 (
                     committed,
                     "a position that its group had been at since offset",
@@ -209,18 +239,21 @@ impl<'a> Shared<'a> {
                 None => return self.expected(key, self.reset(since_ns)),
             },
         };
-        (offset, format!("{words} {offset}"))
+        ExpectedOffset { offset, label }
     }
 
     /// Returns the earliest time whose state a request that began at `since_ns` can have returned.
-    fn stale(&self, since_ns: u64, read: &Op) -> u64 {
+    fn oldest_visible_ns(&self, since_ns: u64, read: &Op) -> u64 {
         let onset_ns = |effect, member| {
             let period_ns = since_ns..=read.time;
-            self.disturbances.onset_ns(effect, member, period_ns)
+            self.effects.onset_ns(effect, member, period_ns)
         };
         let of_brokers = onset_ns(Effect::Failure, None).map(|ns| ns.saturating_sub(STALE_NS));
         let of_member = onset_ns(Effect::Delay, Some(member(read)));
-        (of_brokers.into_iter().chain(of_member)).fold(since_ns, u64::min)
+        of_brokers
+            .into_iter()
+            .chain(of_member)
+            .fold(since_ns, u64::min)
     }
 
     /// Checks a committed offset that was read between `since_ns` and `read`.
@@ -234,17 +267,24 @@ impl<'a> Shared<'a> {
         if self.settings.commit == CommitMode::Auto {
             return self.check_automatic(key, offset, since_ns, read);
         }
-        let stale_ns = self.stale(since_ns, read);
+        let stale_ns = self.oldest_visible_ns(since_ns, read);
         if self.was_deleted(key) || self.commits.may_hold(key, offset, stale_ns, read) {
             return None;
         }
         let last = self.commits.last_acked(key, since_ns);
-        let overlaps = |(offset, last)| self.commits.overlaps(key, offset, last);
-        let is_reordered = offset.zip(last).is_some_and(overlaps);
-        let expected = last.map_or("no commit had been acknowledged".to_owned(), |commit| {
-            let (name, time) = (member(commit.invocation), at(commit.invocation));
-            format!("{name} had committed {} at {time}", commit.offset)
-        });
+        let is_reordered = match (offset, last) {
+            (Some(offset), Some(last)) => self.commits.overlaps(key, offset, last),
+            _ => false,
+        };
+        let expected = match last {
+            Some(commit) => format!(
+                "{} had committed {} at {}",
+                member(commit.invocation),
+                commit.offset,
+                at(commit.invocation)
+            ),
+            None => "no commit had been acknowledged".to_owned(),
+        };
         let message = describe_committed(key, offset, read, &expected);
         let events = last.and_then(|commit| commit.ack).into_iter().chain([read]);
         let finding =
@@ -270,22 +310,26 @@ impl<'a> Shared<'a> {
             return None;
         }
         let earlier = self
-            .reading(key, self.stale(since_ns, read))
-            .map(|reading| reading.1);
-        let (expected, evidence, cause_kind) = match offset {
-            None => (format!("it had been {}", earlier?), LOST_EVIDENCE, None),
-            Some(_) if offset <= earlier => return None,
-            Some(offset) if self.allows_automatic(key, since_ns, offset, read) => return None,
-            Some(_) => {
-                let expected = "no member had reached that position".to_owned();
-                (expected, AHEAD_EVIDENCE, Some(CauseKind::NeverDelivered))
-            }
+            .reading(key, self.oldest_visible_ns(since_ns, read))
+            .map(|reading| reading.offset);
+        let finding = |expected: &str| {
+            let message = describe_committed(key, offset, read, expected);
+            Finding::from_events(Anomaly::WrongCommittedOffset, message, [read]).with_key(key)
         };
-        let message = describe_committed(key, offset, read, &expected);
-        let finding = Finding::from_events(Anomaly::WrongCommittedOffset, message, [read])
-            .with_key(key)
-            .caused_by(Component::Unknown, evidence);
-        Some(finding.through(cause_kind))
+        let Some(offset) = offset else {
+            let vanished = finding(&format!("it had been {}", earlier?));
+            return Some(vanished.caused_by(Component::Unknown, LOST_EVIDENCE));
+        };
+        let has_advanced = earlier.is_none_or(|earlier| offset > earlier);
+        if !has_advanced || self.allows_automatic(key, since_ns, offset, read) {
+            return None;
+        }
+        let ahead = finding("no member had reached that position");
+        Some(
+            ahead
+                .caused_by(Component::Unknown, AHEAD_EVIDENCE)
+                .through(CauseKind::NeverDelivered),
+        )
     }
 
     /// Checks what the harness fetched from the coordinator, and returns the first finding of each partition.
@@ -308,23 +352,18 @@ impl<'a> Shared<'a> {
         .collect()
     }
 
-    /// Returns what the coordinator said before `now` about a partition that no member consumes.
-    pub fn unowned_cause(&self, key: &str, now: &Op) -> Option<CauseKind> {
-        unowned_partition::cause_kind(self.facts, key, now)
-    }
-
     /// Returns whether `op` follows the drain, after which the harness stops the members.
     pub fn has_ended(&self, op: &Op) -> bool {
-        (self.facts.drain.as_ref()).is_some_and(|drain| drain.op.index < op.index)
+        self.facts
+            .drain_event()
+            .is_some_and(|drain| drain.index < op.index)
     }
 
     /// Returns when the period without faults began that lasts from `since_ns` or later until `now`.
     pub fn calm_since(&self, since_ns: u64, now: &Op) -> u64 {
         let faults = self
             .facts
-            .timeline
-            .faults
-            .iter()
+            .faults()
             .filter(|fault| fault.from_ns <= now.time);
         faults.map(|fault| fault.end_ns()).fold(since_ns, u64::max)
     }
@@ -332,8 +371,10 @@ impl<'a> Shared<'a> {
     /// Returns for how many seconds `key` has been accepting records without a fault since `since_ns`, if
     /// that is long enough for any library to recover.
     pub fn overdue_seconds(&self, key: &str, since_ns: u64, now: &Op) -> Option<u64> {
-        let acks = (self.sends).acks(key, self.calm_since(since_ns, now), now.time);
-        let span_ns = accepting_ns(acks.iter().map(|ack| ack.0));
+        let acks = self
+            .sends
+            .acks(key, self.calm_since(since_ns, now), now.time);
+        let span_ns = accepting_ns(acks.iter().map(|ack| ack.time_ns));
         let is_overdue = span_ns / MILLISECOND_NS >= self.settings.assignment_limit_ms;
         (is_overdue && acks.len() >= ACKS_MIN).then_some(span_ns / SECOND_NS)
     }

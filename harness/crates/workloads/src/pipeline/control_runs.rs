@@ -98,8 +98,14 @@ pub(super) async fn missing_output(
             is_recorded(control_runs, &outputs, &diverted, feeder)
         }
         control_runs => {
-            let known = (control_runs.clone(), cx.config.declared.outputs_per_input);
-            let expected = Expected::new(known, diverted, feeder.malformed(), &delivered);
+            let declared = cx.config.declared.outputs_per_input;
+            let expected = Expected::new(
+                control_runs.clone(),
+                declared,
+                diverted,
+                feeder.malformed(),
+                &delivered,
+            );
             return Ok(feeder.missing_from(&|id| expected.count(id) > 0, &delivered));
         }
     };

@@ -1,14 +1,33 @@
 //! What the disturbances of a run can do to a member's requests.
 
-use std::ops::RangeInclusive;
-
 use plimsoll_checkers_core::history::pipeline::Coordinator;
 use plimsoll_checkers_core::history::{FaultAction, FaultEffect, HistoryError, Op};
 use plimsoll_checkers_core::timeline::FaultWindow;
 
-use super::member;
 use crate::disturbance::{Disturbance, RECOVERY_NS};
+use crate::events::member;
+use crate::time::{Period, SECOND_NS};
 use crate::{Facts, Observed};
+
+/// A member whose operation takes this long may have been evicted in the meantime.
+const SLOW_NS: u64 = 2 * SECOND_NS;
+
+/// An operation that took so long that its member may have missed something.
+pub(super) struct SlowOp<'h> {
+    pub invocation: &'h Op,
+    pub completion: &'h Op,
+}
+
+impl<'h> SlowOp<'h> {
+    /// Returns `None` if the operation was not slow.
+    pub fn new(invocation: &'h Op, completion: &'h Op) -> Option<Self> {
+        let is_slow = completion.time.saturating_sub(invocation.time) >= SLOW_NS;
+        is_slow.then_some(Self {
+            invocation,
+            completion,
+        })
+    }
+}
 
 /// What can happen to requests. Each effect includes the preceding ones.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -29,15 +48,20 @@ struct Entry {
     is_error_response: bool,
 }
 
-/// Faults, coordinator changes and slow operations.
-pub(super) struct Disturbances(Vec<Entry>);
+/// The faults, coordinator changes and slow operations of a run, each with its effect on requests.
+pub(super) struct RequestEffects {
+    entries: Vec<Entry>,
+}
 
-impl Disturbances {
-    /// Collects the disturbances of a run. `slow_ops` are invocations with their completions.
-    pub fn new(facts: &Facts<'_>, slow_ops: &[(&Op, &Op)]) -> Result<Self, HistoryError> {
-        let faults = facts.timeline.faults.iter();
+impl RequestEffects {
+    pub fn new(facts: &Facts<'_>, slow_ops: &[SlowOp<'_>]) -> Result<Self, HistoryError> {
+        let faults = facts.faults();
         let mut entries = Vec::from_iter(faults.map(|fault| Entry::from_fault(fault, facts)));
-        for (invocation, completion) in slow_ops {
+        for SlowOp {
+            invocation,
+            completion,
+        } in slow_ops
+        {
             let slow = Disturbance::new(invocation.time, completion.time);
             entries.push(Entry::new(
                 slow.only_of([member(invocation)]),
@@ -50,23 +74,18 @@ impl Disturbances {
             let disturbance = Disturbance::new(seen_ns.saturating_sub(RECOVERY_NS), seen_ns);
             entries.push(Entry::new(disturbance, Effect::Failure));
         }
-        Ok(Self(entries))
+        Ok(Self { entries })
     }
 
     /// Leaves out the faults that can neither make a response stale nor a request late.
     pub fn without_error_responses(mut self) -> Self {
-        self.0.retain(|entry| !entry.is_error_response);
+        self.entries.retain(|entry| !entry.is_error_response);
         self
     }
 
     /// Returns the start of the earliest disturbance that can have `effect` during `period_ns`.
     /// Without a `member`, only disturbances of all clients count.
-    pub fn onset_ns(
-        &self,
-        effect: Effect,
-        member: Option<&str>,
-        period_ns: RangeInclusive<u64>,
-    ) -> Option<u64> {
+    pub fn onset_ns(&self, effect: Effect, member: Option<&str>, period_ns: Period) -> Option<u64> {
         let applies = |disturbance: &&Disturbance| match member {
             Some(member) => disturbance.affects(member),
             None => disturbance.affects_all(),
@@ -76,23 +95,19 @@ impl Disturbances {
     }
 
     /// Returns whether a disturbance can have `effect` on `member` during `period_ns`.
-    pub fn affects(&self, effect: Effect, member: &str, period_ns: RangeInclusive<u64>) -> bool {
+    pub fn affects(&self, effect: Effect, member: &str, period_ns: Period) -> bool {
         self.onset_ns(effect, Some(member), period_ns).is_some()
     }
 
     /// Returns whether the messages of any member can be delayed during `period_ns`.
-    pub fn delays_any(&self, period_ns: RangeInclusive<u64>) -> bool {
+    pub fn delays_any(&self, period_ns: Period) -> bool {
         self.during(Effect::Delay, period_ns).next().is_some()
     }
 
     /// Returns the disturbances that can have `effect` during `period_ns`.
-    fn during(
-        &self,
-        effect: Effect,
-        period_ns: RangeInclusive<u64>,
-    ) -> impl Iterator<Item = &Disturbance> {
-        let entries = self.0.iter();
-        entries
+    fn during(&self, effect: Effect, period_ns: Period) -> impl Iterator<Item = &Disturbance> {
+        self.entries
+            .iter()
             .filter(move |entry| entry.effect >= effect && entry.disturbance.overlaps(&period_ns))
             .map(|entry| &entry.disturbance)
     }

@@ -1,61 +1,71 @@
 //! Finds what a run could not show about an application. An audit counts such a run as not tested.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::RangeInclusive;
 
+use plimsoll_checkers_core::guarantees::Delivery;
+use plimsoll_checkers_core::history::Outcome;
+use plimsoll_checkers_core::history::pipeline::Shape;
 use plimsoll_checkers_core::history::request_log::{Api, RequestLog};
-use plimsoll_checkers_core::history::{Outcome, record_key};
 use plimsoll_checkers_core::timeline::FaultWindow;
 
 use crate::requests::{Request, Requests, fetched_ids};
+use crate::time::Period;
 use crate::{Facts, Input, PipelineVerdict};
 
 /// The count that a verdict has if its crashes, pauses and rebalances met no work in flight.
 pub const MISSED_COUNT: &str = "missed_count";
 
-pub(super) fn report_misses(facts: &Facts<'_>, requests: &Requests, verdict: &mut PipelineVerdict) {
+pub(super) fn report(
+    facts: &Facts<'_>,
+    requests: Option<&Requests>,
+    delivery: Delivery,
+    verdict: &mut PipelineVerdict,
+) {
+    let forbids_loss = delivery.permits_loss().is_none();
+    if let Some(requests) = requests {
+        report_missed_work(facts, requests, verdict);
+        if forbids_loss && facts.expected.shape() == Some(&Shape::Latest) {
+            report_hidden_losses(facts, requests, verdict);
+        }
+    }
+    if forbids_loss {
+        report_acks(facts, verdict);
+    }
+}
+
+/// Notes if instances were interrupted, but only ever while they had nothing to lose.
+fn report_missed_work(facts: &Facts<'_>, requests: &Requests, verdict: &mut PipelineVerdict) {
     // A fault on a dependency is recorded only if it hit a request, which is work in flight.
-    if !facts.is_consumed()
-        || facts
-            .timeline
-            .faults
-            .iter()
-            .any(|fault| facts.hits_dependency(fault))
-    {
+    if !facts.is_consumed() || facts.faults().any(|fault| facts.hits_dependency(fault)) {
         return;
     }
     let work = Work { facts, requests };
-    let results = Vec::from_iter(
-        facts
-            .timeline
-            .faults
-            .iter()
-            .filter_map(|fault| work.is_met_by(fault)),
-    );
-    if !results.is_empty() && !results.contains(&true) {
-        verdict.counts.insert(MISSED_COUNT, results.len() as u64);
+    let met_work: Vec<bool> = facts
+        .faults()
+        .filter_map(|fault| work.is_met_by(fault))
+        .collect();
+    if !met_work.is_empty() && !met_work.contains(&true) {
+        verdict.counts.insert(MISSED_COUNT, met_work.len() as u64);
         verdict.note("no crash, pause or rebalance met an unfinished input that needs an output");
     }
 }
 
-/// Where only the last output of a key counts, a later input hides the loss of an update. An update is in
-/// doubt if it was committed before any output of it, or of a later input, had reached the topic.
-pub(super) fn report_hidden_losses(
-    facts: &Facts<'_>,
-    requests: &Requests,
-    verdict: &mut PipelineVerdict,
-) {
+/// Where only the last output of a key counts, a later input hides the loss of an update. An update may have
+/// been lost if it was committed before any output of it, or of a later input, had reached the topic.
+fn report_hidden_losses(facts: &Facts<'_>, requests: &Requests, verdict: &mut PipelineVerdict) {
     // An application with a changelog or several stages may hold the update there.
-    let control_runs = facts.expected.control_runs.as_ref();
+    let control_runs = facts.control_runs();
     let is_plain = control_runs
         .is_some_and(|control_runs| control_runs.has_ids && !control_runs.writes_other_topics);
-    let Some(keys) = facts.info.keys.filter(|_| is_plain) else {
+    if !is_plain || facts.info.keys.is_none() {
         return;
-    };
+    }
     let delivered = BTreeSet::from_iter(facts.output_log.ids());
-    let (mut successors, mut hidden) = (BTreeMap::new(), Vec::new());
+    // By key, the nearest later input that has an output.
+    let mut successors = BTreeMap::new();
+    let mut hidden = Vec::new();
     for input in facts.inputs.iter().rev() {
-        let key = record_key(input.id, keys);
+        let key = facts.key_of(input.id);
         if delivered.contains(&input.id) {
             successors.insert(key, input.id);
         } else if successors
@@ -75,8 +85,9 @@ pub(super) fn report_hidden_losses(
 
 /// Returns whether a process committed `input` although the output of `next` did not include it.
 fn is_given_up(requests: &Requests, input: &Input<'_>, next: i64) -> bool {
-    let (sends, fetches) = (requests.sends(next), requests.fetches(input.id));
-    let Some((commit, first)) = requests.commit_past(input).zip(sends.first()) else {
+    let sends = requests.sends(next);
+    let fetches = requests.fetches(input.id);
+    let (Some(commit), Some(first)) = (requests.commit_past(input), sends.first()) else {
         return false;
     };
     let is_merged = requests.sends(input.id).is_empty()
@@ -86,37 +97,40 @@ fn is_given_up(requests: &Requests, input: &Input<'_>, next: i64) -> bool {
     commit.sent_ns < first.sent_ns && !is_merged
 }
 
+/// The inputs that the application had fetched and not yet finished, over time.
 struct Work<'f> {
     facts: &'f Facts<'f>,
     requests: &'f Requests,
 }
 
 impl Work<'_> {
-    /// Returns `None` for a fault that interrupts no instance.
+    /// Returns whether `fault` interrupted unfinished work, or `None` if it interrupts no instance.
     fn is_met_by(&self, fault: &FaultWindow) -> Option<bool> {
         let processes = &self.requests.processes;
         let target = processes.iter().rposition(|process| {
             fault.has_target(&process.instance) && process.start_ns <= fault.from_ns
         });
-        let end_ns = target.map_or(u64::MAX, |target| processes[target].end_ns());
         if self.facts.adds_instance(fault) {
-            Some(self.is_in_flight(None, self.rebalance(fault)))
-        } else if fault.description.freezes_node() {
-            Some(self.is_in_flight(Some(target?), fault.from_ns..=fault.end_ns()))
+            return Some(self.is_in_flight(None, self.rebalance(fault)));
+        }
+        let target = target?;
+        if fault.description.freezes_node() {
+            Some(self.is_in_flight(Some(target), fault.from_ns..=fault.end_ns()))
         } else if !fault.description.stops_node() {
             None
-        } else if let Some(commit) = self.withheld_commit(target?) {
-            Some(self.inputs().any(|input| {
-                let own = self.requests.commit_past(input);
-                own.is_some_and(|own| own.id == commit.id)
-            }))
+        } else if let Some(withheld) = self.withheld_commit(target) {
+            let mut commits = self
+                .inputs()
+                .filter_map(|input| self.requests.commit_past(input));
+            Some(commits.any(|commit| commit.id == withheld.id))
         } else {
-            Some(self.is_in_flight(target, fault.from_ns.min(end_ns)..=end_ns))
+            let exit_ns = processes[target].end_ns();
+            Some(self.is_in_flight(Some(target), fault.from_ns.min(exit_ns)..=exit_ns))
         }
     }
 
     /// Returns the time from the start of `fault` until the group had taken in the new instance.
-    fn rebalance(&self, fault: &FaultWindow) -> RangeInclusive<u64> {
+    fn rebalance(&self, fault: &FaultWindow) -> Period {
         let states = self.facts.group_states.iter();
         let mut changes = states.skip_while(|state| state.op.time < fault.from_ns);
         let from_ns = changes
@@ -144,7 +158,7 @@ impl Work<'_> {
     }
 
     /// Returns whether `process`, or else any, held an unfinished input at some time in `period`.
-    fn is_in_flight(&self, process: Option<usize>, period: RangeInclusive<u64>) -> bool {
+    fn is_in_flight(&self, process: Option<usize>, period: Period) -> bool {
         let fetches = self.requests.all.iter().rev().filter(|request| {
             process.is_none_or(|process| request.process == process)
                 && request.ended_ns <= *period.end()
@@ -156,7 +170,8 @@ impl Work<'_> {
         })
     }
 
-    /// Without commits, the application's own record of its progress is invisible.
+    /// Returns whether `input` was committed, and its output acknowledged, before `time_ns`. Without commits,
+    /// the application's own record of its progress is invisible.
     fn is_done(&self, input: &Input<'_>, time_ns: u64) -> bool {
         let is_before = |request: &Request| request.is_acknowledged() && request.ended_ns < time_ns;
         let is_committed = self.requests.commit_past(input).is_some_and(is_before);
@@ -167,8 +182,8 @@ impl Work<'_> {
     }
 }
 
-/// A request log with gaps still shows the `acks` of the other requests.
-pub(super) fn report_acks(facts: &Facts<'_>, verdict: &mut PipelineVerdict) {
+/// Notes weak `acks`. Even an incomplete request log shows  them.
+fn report_acks(facts: &Facts<'_>, verdict: &mut PipelineVerdict) {
     let events = facts.history.observations::<RequestLog>();
     let requests = events.flat_map(|(_, event)| event.requests);
     let all_acks = requests.filter_map(|request| facts.output_acks(&request));
