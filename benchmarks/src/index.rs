@@ -85,7 +85,7 @@ fn sample(dir: &Path, acks: &str) -> anyhow::Result<PathBuf> {
     let out = dir.join(format!("acks-{acks}"));
     let options = format!("simulate seed=3 acks={acks}").parse::<Overrides>()?;
     let run = run_child::<()>(&options, &out, &AtomicBool::new(false));
-    run.verdict.map_err(anyhow::Error::msg)?;
+    run.verdict?;
     Ok(out.join("latest"))
 }
 

@@ -36,8 +36,7 @@ impl Runner {
     /// Runs `plimsoll test` on real processes. Fails if the run produces no verdict.
     pub fn run_real(&self, options: &str, seed: u64) -> anyhow::Result<StoredVerdict> {
         let overrides = parse_options(options)?.with(Setting::Seed(seed));
-        let run = run_child(&overrides, &self.out, &self.interrupted);
-        run.verdict.map_err(anyhow::Error::msg)
+        run_child(&overrides, &self.out, &self.interrupted).verdict
     }
 }
 

@@ -7,19 +7,9 @@ use plimsoll_engine::exit::Exit;
 use plimsoll_engine::usage::{UsageError, usage_error};
 use plimsoll_spec::options::Format;
 
+use crate::compare::{self, CompareManifest};
 use crate::driver::Manifest;
-use crate::{compare, soak};
-
-type MergeFn = fn(&[PathBuf], &Path, Format) -> anyhow::Result<Exit>;
-
-/// Returns the command that produced `path`, and the function that merges its shards.
-fn detect(path: &Path) -> Option<(&'static str, MergeFn)> {
-    fn probe<M: Manifest>(path: &Path, merge: MergeFn) -> Option<(&'static str, MergeFn)> {
-        M::exists(path).then_some((M::COMMAND, merge))
-    }
-    probe::<soak::SoakManifest>(path, soak::merge)
-        .or_else(|| probe::<compare::CompareManifest>(path, compare::merge))
-}
+use crate::soak::{self, SoakManifest};
 
 /// Merges the shards at or directly inside `dirs`, and writes the result under `out`.
 ///
@@ -30,31 +20,51 @@ pub fn run(dirs: &[PathBuf], out: &Path, format: Format) -> anyhow::Result<Exit>
     for dir in dirs {
         paths.extend(find_shards(dir)?);
     }
-    let mut kinds = paths
-        .iter()
-        .filter_map(|path| Some((path.display(), detect(path)?)));
-    let Some((first, (command, merge))) = kinds.next() else {
+    let Some(first) = paths.first() else {
         bail!(usage_error(
             "no shards found; pass the --out directories of `soak` or `compare`"
         ));
     };
-    if let Some((second, (other, _))) = kinds.find(|(_, (other, _))| *other != command) {
+    if let Some(other) = paths
+        .iter()
+        .find(|path| command_of(path) != command_of(first))
+    {
         bail!(UsageError(format!(
-            "{first} is from `{command}` but {second} is from `{other}`; merge them separately"
+            "{} is from `{}` but {} is from `{}`; merge them separately",
+            first.display(),
+            command_of(first),
+            other.display(),
+            command_of(other)
         )));
     }
-    merge(&paths, out, format)
+    if SoakManifest::exists(first) {
+        soak::merge(&paths, out, format)
+    } else {
+        compare::merge(&paths, out, format)
+    }
+}
+
+fn is_shard(path: &Path) -> bool {
+    SoakManifest::exists(path) || CompareManifest::exists(path)
+}
+
+fn command_of(shard: &Path) -> &'static str {
+    if SoakManifest::exists(shard) {
+        SoakManifest::COMMAND
+    } else {
+        CompareManifest::COMMAND
+    }
 }
 
 fn find_shards(path: &Path) -> Result<Vec<PathBuf>, UsageError> {
-    if detect(path).is_some() {
+    if is_shard(path) {
         return Ok(vec![path.to_owned()]);
     }
     let entries = std::fs::read_dir(path)
         .map_err(|error| UsageError(format!("cannot read {}: {error}", path.display())))?;
     let mut shards = Vec::from_iter(entries.flatten().map(|entry| entry.path()));
     // `latest` is a link to another entry, or a copy of it if a transfer followed links.
-    shards.retain(|path| !path.ends_with("latest") && detect(path).is_some());
+    shards.retain(|path| !path.ends_with("latest") && is_shard(path));
     shards.sort();
     if shards.is_empty() {
         say!("merge: no shards in {}", path.display());

@@ -67,7 +67,8 @@ impl CapClass {
 
 /// Returns whether a minority side stayed available, or `None` if that is inconclusive.
 fn minority_served(figures: &Figures, share: fn(&SideAvailability) -> Share) -> Option<bool> {
-    let (leader, follower) = (&figures.leader_alone, &figures.follower_alone);
+    let leader = &figures.leader_alone;
+    let follower = &figures.follower_alone;
     let is_available = |partition: &PartitionFigures| {
         !partition.too_short && share(&partition.minority) >= Some(AVAILABLE)
     };
@@ -76,7 +77,11 @@ fn minority_served(figures: &Figures, share: fn(&SideAvailability) -> Share) -> 
     }
     // An isolated follower that refuses requests says nothing about an isolated leader.
     let highest = share(&leader.minority)?.max(share(&follower.minority).unwrap_or(0.0));
-    (highest <= UNAVAILABLE).then_some(false)
+    if highest <= UNAVAILABLE {
+        Some(false)
+    } else {
+        None
+    }
 }
 
 /// Describes how a scheme behaved during the partitions.

@@ -85,7 +85,8 @@ pub(crate) type RowVerdict = StoredVerdict<StoreFigures>;
 impl Figures {
     /// Extracts the figures from a run of `cuts.toml`.
     pub(crate) fn from_verdict(verdict: &RowVerdict) -> anyhow::Result<Figures> {
-        let (totals, store) = (&verdict.totals, &verdict.detail);
+        let totals = &verdict.totals;
+        let store = &verdict.detail;
         let windows = &store.windows;
         // By position in cuts.toml, because either partition may have been skipped.
         let partition = |id| {

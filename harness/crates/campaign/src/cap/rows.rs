@@ -41,19 +41,17 @@ impl Scheme {
     ///
     /// # Errors
     /// If the mode is unknown or a quorum exceeds the number of replicas.
-    pub fn parse(text: &str) -> Result<Scheme, String> {
+    pub fn parse(text: &str) -> anyhow::Result<Scheme> {
         let (mode, reads) = match text.strip_suffix("/local") {
             Some(mode) => (mode, ReadLevel::Local),
             None => (text, ReadLevel::Newest),
         };
-        let mode = ModeChoice::parse(mode)?;
-        if mode.writes.max(mode.reads) > REPLICAS {
-            Err(format!(
-                "a key has {REPLICAS} replicas, so W and R are at most {REPLICAS}"
-            ))
-        } else {
-            Ok(Scheme { mode, reads })
-        }
+        let mode = ModeChoice::parse(mode).map_err(anyhow::Error::msg)?;
+        anyhow::ensure!(
+            mode.writes.max(mode.reads) <= REPLICAS,
+            "a key has {REPLICAS} replicas, so W and R are at most {REPLICAS}"
+        );
+        Ok(Scheme { mode, reads })
     }
 
     fn row(&self) -> Row {
@@ -78,9 +76,10 @@ pub(crate) fn rows(schemes: &[Scheme], systems: &[SystemChoice]) -> Vec<Row> {
         label: system.to_string(),
         overrides: Overrides::default().with(Setting::System(system.clone())),
     });
-    let built_in: Vec<Row> = match (schemes.is_empty(), systems.is_empty()) {
-        (true, true) => defaults.collect(),
-        _ => schemes.iter().map(Scheme::row).collect(),
+    let built_in: Vec<Row> = if schemes.is_empty() && systems.is_empty() {
+        defaults.collect()
+    } else {
+        schemes.iter().map(Scheme::row).collect()
     };
     built_in.into_iter().chain(third_party).collect()
 }

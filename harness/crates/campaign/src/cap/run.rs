@@ -61,7 +61,7 @@ pub(crate) fn run_row(
     let overrides = overrides(options, row, &std::path::absolute(scenario)?);
     if !capabilities(&options.test).has_virtual_time {
         let child = run_child(&overrides, &scenario.with_file_name("runs"), interrupted);
-        return child.verdict.map_err(anyhow::Error::msg);
+        return child.verdict;
     }
     let test = SimulatedTest::new(&overrides)?;
     let simulation = test.simulation(options.seed())?;

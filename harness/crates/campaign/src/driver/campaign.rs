@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use super::directory::{CampaignDir, resume_command};
 use super::interrupt::interrupt_flag;
 use super::manifest::Manifest;
-use super::pool::Pool;
+
 use super::progress::Pace;
 use super::queue::{self, RunPlan};
 use super::record::RunRecord;
@@ -29,11 +29,6 @@ impl<M: Manifest> Campaign<M> {
 
     pub(crate) fn is_interrupted(&self) -> bool {
         self.interrupted.load(Ordering::Relaxed)
-    }
-
-    /// Returns a pool of `jobs` workers that stops when the campaign is interrupted.
-    pub(crate) fn pool(&self, jobs: usize) -> Pool<'_> {
-        Pool::new(jobs, &self.interrupted)
     }
 
     /// Executes the runs that `plan` lacks. Returns all records, including those from before a resume.

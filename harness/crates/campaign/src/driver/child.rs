@@ -3,6 +3,7 @@
 use std::path::Path;
 use std::sync::atomic::AtomicBool;
 
+use anyhow::anyhow;
 use plimsoll_checkers::StoredVerdict;
 use plimsoll_run::{Finished, RunResult, child_spec, run_tests};
 use plimsoll_spec::options::Overrides;
@@ -13,7 +14,7 @@ use serde::de::DeserializeOwned;
 #[derive(Debug)]
 pub struct ChildRun<T: Serialize = ()> {
     /// The verdict, or the reason that there is none.
-    pub verdict: Result<StoredVerdict<T>, String>,
+    pub verdict: anyhow::Result<StoredVerdict<T>>,
     /// The other results, if there is a verdict.
     pub finished: Option<Box<Finished>>,
     /// Whether the cluster or the client does not support the test.
@@ -30,37 +31,36 @@ pub fn run_child<T: Serialize + DeserializeOwned>(
     out: &Path,
     interrupted: &AtomicBool,
 ) -> ChildRun<T> {
-    let (mut results, mut max_rss_kib) = (Vec::new(), 0);
+    let mut results = Vec::new();
+    let mut max_rss_kib = 0;
     match child_spec(given, out) {
         Ok(spec) => {
             max_rss_kib = run_tests(vec![spec], interrupted, &mut |result| results.push(result))
         }
         Err(error) => results.push(RunResult::from_error(&error)),
     }
-    // A further result is about the cleanup, which does not change the verdict.
-    let first = results.into_iter().next();
-    let is_refused = matches!(
-        first,
-        Some(RunResult::Unsupported(..) | RunResult::NotApplicable(..) | RunResult::Usage(..))
-    );
-    let (finished, culprits) = match first {
-        Some(RunResult::Finished(finished)) => (Ok(finished), Vec::new()),
-        Some(
-            RunResult::Unsupported(reason, names)
-            | RunResult::NotApplicable(reason, names)
-            | RunResult::Usage(reason, names)
-            | RunResult::Failed(reason, names),
-        ) => (Err(reason), names),
-        None => (Err("the run has no result".to_owned()), Vec::new()),
-    };
-    ChildRun {
-        verdict: finished
-            .as_ref()
-            .map_err(String::clone)
-            .and_then(|run| run.verdict()),
-        finished: finished.ok(),
+    let without_verdict = |reason: String, is_refused, culprits| ChildRun {
+        verdict: Err(anyhow!(reason)),
+        finished: None,
         is_refused,
         culprits,
         max_rss_kib,
+    };
+    // A further result is about the cleanup, which does not change the verdict.
+    match results.into_iter().next() {
+        Some(RunResult::Finished(finished)) => ChildRun {
+            verdict: finished.verdict().map_err(anyhow::Error::msg),
+            finished: Some(finished),
+            is_refused: false,
+            culprits: Vec::new(),
+            max_rss_kib,
+        },
+        Some(
+            RunResult::Unsupported(reason, culprits)
+            | RunResult::NotApplicable(reason, culprits)
+            | RunResult::Usage(reason, culprits),
+        ) => without_verdict(reason, true, culprits),
+        Some(RunResult::Failed(reason, culprits)) => without_verdict(reason, false, culprits),
+        None => without_verdict("the run has no result".to_owned(), false, Vec::new()),
     }
 }

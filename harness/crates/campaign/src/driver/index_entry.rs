@@ -1,7 +1,6 @@
 //! Fills in the fields that all kinds of index entries have.
 
 use std::collections::BTreeSet;
-
 use std::path::Path;
 
 use plimsoll_engine::exit::Exit;
@@ -23,7 +22,7 @@ pub(crate) fn outcome(exit: Exit, is_finished: bool) -> Outcome {
         Exit::Violation => Outcome::Invalid,
         Exit::MissedCanary => Outcome::MissedCanary,
         Exit::HarnessFailure | Exit::Usage => Outcome::HarnessFailure,
-        _ if !is_finished => Outcome::Incomplete,
+        Exit::Unknown | Exit::Valid if !is_finished => Outcome::Incomplete,
         Exit::Unknown => Outcome::Unknown,
         Exit::Valid => Outcome::Valid,
     }

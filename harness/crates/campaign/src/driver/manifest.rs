@@ -38,7 +38,7 @@ impl Header {
     /// Returns the header of a campaign that starts now.
     pub(crate) fn new(shard: Shard) -> Self {
         Self {
-            version: version(&[INCIDENTS, MIRROR_INCIDENTS].concat()),
+            version: current_version(),
             started_utc: humantime::format_rfc3339_seconds(SystemTime::now()).to_string(),
             shard,
             finished: false,
@@ -50,7 +50,7 @@ impl Header {
     /// Refuses to build on the campaign at `path` if another version started it. Its runs may have
     /// passed tests that were weaker than those of the same name are now.
     pub(crate) fn check_version(&self, path: &Path) -> anyhow::Result<()> {
-        let current = version(&[INCIDENTS, MIRROR_INCIDENTS].concat());
+        let current = current_version();
         ensure!(
             self.version == current,
             UsageError(format!(
@@ -66,7 +66,8 @@ impl Header {
     /// keeps a campaign that starts in the same second from choosing it too.
     pub(crate) fn unused_dir(&self, parent: &Path, command: &str) -> PathBuf {
         let name = format!("{}-{command}", self.started_utc.replace(['-', ':'], ""));
-        let (mut path, mut suffix) = (parent.join(&name), 1);
+        let mut path = parent.join(&name);
+        let mut suffix = 1;
         // Any other error occurs again when the campaign starts, and is reported then.
         let _ = fs::create_dir_all(parent);
         while fs::create_dir(&path).is_err() && path.exists() {
@@ -75,6 +76,10 @@ impl Header {
         }
         path
     }
+}
+
+fn current_version() -> String {
+    version(&[INCIDENTS, MIRROR_INCIDENTS].concat())
 }
 
 /// Returns a version such as `0.1.0+1a2b3c4d`. The checksum tells apart the builds between two

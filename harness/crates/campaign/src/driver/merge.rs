@@ -64,9 +64,15 @@ impl<M: Manifest> StoredShard<M> {
     }
 
     fn duplicate(&self, other: &Self) -> Option<String> {
-        let (shard, first, second) = (self.header.shard, self.path.display(), other.path.display());
-        (shard == other.header.shard)
-            .then(|| format!("shard {shard} is in both {first} and {second}; omit one"))
+        let shard = self.header.shard;
+        if shard != other.header.shard {
+            return None;
+        }
+        Some(format!(
+            "shard {shard} is in both {} and {}; omit one",
+            self.path.display(),
+            other.path.display()
+        ))
     }
 }
 
@@ -86,9 +92,8 @@ impl<M: Manifest> Shards<M> {
         }
         parts.sort_by_key(|part| part.header.shard);
         let first = parts.first().context("there are no shards to merge")?;
-        let duplicates = parts
-            .windows(2)
-            .filter_map(|pair| pair[0].duplicate(&pair[1]));
+        let neighbors = parts.iter().zip(&parts[1..]);
+        let duplicates = neighbors.filter_map(|(part, next)| part.duplicate(next));
         let mismatches = parts.iter().filter_map(|part| part.mismatch(first));
         let errors = Vec::from_iter(duplicates.chain(mismatches));
         ensure!(errors.is_empty(), UsageError(errors.join("; ")));

@@ -126,7 +126,10 @@ impl<'a> Pool<'a> {
                 match result.unwrap_or_else(|_| Err(anyhow!("a run panicked"))) {
                     Ok(true) => {}
                     Ok(false) => break,
-                    Err(error) => drop(failure.set(error)),
+                    Err(error) => {
+                        // Only the first error is reported.
+                        failure.get_or_init(|| error);
+                    }
                 }
             }
         };

@@ -79,9 +79,11 @@ pub(crate) fn line<K>(
         return line;
     };
     let qualifier = text_if(plan.may_cause_reruns(&last.key), " before reruns");
-    match time.as_millis().div_ceil(1000) {
-        seconds @ ..90 => format!("{line}; about {seconds} s left{qualifier}"),
-        seconds => format!("{line}; about {} min left{qualifier}", seconds.div_ceil(60)),
+    let seconds = time.as_millis().div_ceil(1000);
+    if seconds < 90 {
+        format!("{line}; about {seconds} s left{qualifier}")
+    } else {
+        format!("{line}; about {} min left{qualifier}", seconds.div_ceil(60))
     }
 }
 
@@ -100,7 +102,8 @@ fn time_left<K>(
     weights_left: &[u32],
     pace: Pace,
 ) -> Option<Duration> {
-    let (mut weight_done, mut wall_ms) = (0, 0);
+    let mut weight_done = 0;
+    let mut wall_ms = 0;
     for record in records {
         if let Some(weight) = plan.weight(&record.key)
             && record.measurements().is_some()

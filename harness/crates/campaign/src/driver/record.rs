@@ -132,36 +132,22 @@ impl Measurements {
     /// Extracts what the reports need from the result of a run.
     pub(crate) fn new(run: Finished) -> anyhow::Result<Self> {
         let verdict: StoredVerdict<WorkloadFigures> = run.verdict().map_err(anyhow::Error::msg)?;
-        let (reordered, steps) = (reordered(&verdict), run.scenario.as_ref());
+        let reordered = reordered(&verdict);
+        let steps = run.scenario.as_ref();
         let has_sentences = run.tests_application || verdict.detail.mirror.is_some();
-        let finding = verdict
-            .findings
-            .iter()
-            .find(|finding| !finding.is_permitted() && has_sentences);
-        let finding = finding.map(|finding| {
-            format!(
-                "{}: {}",
-                finding.anomaly,
-                finding.message.trim_end_matches('.')
-            )
-        });
-        let (mut totals, mut detail) = (verdict.totals, verdict.detail);
+        let finding = if has_sentences {
+            first_violation(&verdict)
+        } else {
+            None
+        };
+        let mut totals = verdict.totals;
+        let mut detail = verdict.detail;
         detail.malformed_count = verdict.counts.get(MALFORMED_COUNT).copied();
         detail.missed_count = verdict.counts.get(MISSED_COUNT).copied();
         if let Some(steps) = steps {
             totals.latency_ms = steps.healthy_latency_ms;
         }
-        // With acks=0, no acknowledged record can be lost and no send waits for a broker. Neither
-        // count is known without a final read.
-        detail.unacknowledged.take_if(|sent| *sent == 0);
-        let was_read = detail.unacknowledged.and(totals.lost_acked).is_some();
-        if !was_read {
-            detail.missing_unacknowledged = None;
-        }
-        if detail.unacknowledged.is_some() {
-            (totals.lost_acked, totals.latency_ms) = (None, Latency::default());
-            totals.lost_ms = None;
-        }
+        remove_unmeasured(&mut totals, &mut detail);
         Ok(Self {
             valid: verdict.valid,
             reason: verdict.reason,
@@ -184,6 +170,36 @@ impl Measurements {
             services: run.services,
         })
     }
+}
+
+fn first_violation(verdict: &StoredVerdict<WorkloadFigures>) -> Option<String> {
+    let finding = verdict
+        .findings
+        .iter()
+        .find(|finding| !finding.is_permitted())?;
+    Some(format!(
+        "{}: {}",
+        finding.anomaly,
+        finding.message.trim_end_matches('.')
+    ))
+}
+
+/// With acks=0, no acknowledged record can be lost and no send waits for a broker. What is missing
+/// instead is not known without a final read.
+fn remove_unmeasured(totals: &mut Totals, detail: &mut WorkloadFigures) {
+    let has_acks_0 = detail.unacknowledged.is_some_and(|sent| sent > 0);
+    if !has_acks_0 {
+        detail.unacknowledged = None;
+        detail.missing_unacknowledged = None;
+        return;
+    }
+    let has_final_read = totals.lost_acked.is_some();
+    if !has_final_read {
+        detail.missing_unacknowledged = None;
+    }
+    totals.lost_acked = None;
+    totals.lost_ms = None;
+    totals.latency_ms = Latency::default();
 }
 
 /// Sums the findings of the order checks, if any of them ran.

@@ -1,4 +1,4 @@
-//! Hands out the numbers of a shard's runs, so that a resumed campaign fills its gaps first.
+//! Hands out the numbers of a shard's runs, so that a resumed campaign repeats its unfinished runs first.
 
 use std::collections::BTreeSet;
 

@@ -4,7 +4,7 @@
 use std::fmt;
 use std::str::FromStr;
 
-use plimsoll_engine::usage::UsageError;
+use plimsoll_engine::usage::{UsageError, usage_error};
 use serde::{Deserialize, Serialize};
 
 const SHARDS_MAX: u64 = 100_000;
@@ -36,12 +36,12 @@ impl Shard {
     /// # Errors
     /// If it has none, because each machine would then plan different runs.
     pub(crate) fn check_seed(self, seed: Option<u64>) -> Result<(), UsageError> {
-        match seed {
-            None if !self.is_whole() => Err(UsageError(format!(
+        if seed.is_none() && !self.is_whole() {
+            return Err(UsageError(format!(
                 "--shard {self} needs --seed, with the same value on every machine"
-            ))),
-            _ => Ok(()),
+            )));
         }
+        Ok(())
     }
 
     /// Returns whether `seed` belongs to this shard. The campaign's first seed does not matter.
@@ -82,24 +82,27 @@ impl fmt::Display for Shard {
 }
 
 impl FromStr for Shard {
-    type Err = String;
+    type Err = UsageError;
 
     /// Parses `I/N`. `0/N` means `N/N`, for job arrays that start at 0.
-    fn from_str(text: &str) -> Result<Shard, String> {
-        let parsed = text.split_once('/').and_then(|(number, count)| {
-            let (number, count): (u64, u64) = (number.parse().ok()?, count.parse().ok()?);
-            let number = if number == 0 { count } else { number };
-            ((1..=SHARDS_MAX).contains(&count) && number <= count)
-                .then_some(Shard { number, count })
-        });
-        parsed.ok_or_else(|| "expected a shard number and a shard count, such as 1/4".to_owned())
+    fn from_str(text: &str) -> Result<Shard, UsageError> {
+        let invalid = || usage_error("expected a shard number and a shard count, such as 1/4");
+        let (number, count) = text.split_once('/').ok_or_else(invalid)?;
+        let (Ok(number), Ok(count)) = (number.parse::<u64>(), count.parse::<u64>()) else {
+            return Err(invalid());
+        };
+        if !(1..=SHARDS_MAX).contains(&count) || number > count {
+            return Err(invalid());
+        }
+        let number = if number == 0 { count } else { number };
+        Ok(Shard { number, count })
     }
 }
 
 impl TryFrom<String> for Shard {
-    type Error = String;
+    type Error = UsageError;
 
-    fn try_from(text: String) -> Result<Shard, String> {
+    fn try_from(text: String) -> Result<Shard, UsageError> {
         text.parse()
     }
 }
@@ -157,7 +160,7 @@ mod tests {
             })
         );
         for text in ["5/4", "3", "1/0", "0/0", "-1/4", "1/4/2", "a/b", "1/100001"] {
-            let error = text.parse::<Shard>().expect_err(text);
+            let error = text.parse::<Shard>().expect_err(text).to_string();
             assert!(error.contains("such as 1/4"), "{text}: {error}");
         }
     }

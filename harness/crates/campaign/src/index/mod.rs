@@ -206,8 +206,10 @@ fn campaign<M: Manifest>(
     describe: fn(&Path, M) -> anyhow::Result<Entry>,
     path: &Path,
 ) -> anyhow::Result<Option<Entry>> {
-    let entry = M::exists(path).then(|| describe(path, M::read(path)?));
-    entry.transpose()
+    if !M::exists(path) {
+        return Ok(None);
+    }
+    describe(path, M::read(path)?).map(Some)
 }
 
 /// Converts the prefix of a name such as `20260102T030405Z-cap-1` to RFC 3339.

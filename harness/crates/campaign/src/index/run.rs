@@ -46,11 +46,8 @@ pub(crate) fn entry(dir: &Path) -> anyhow::Result<Option<Entry>> {
     let result = read_json::<StoredResult>(&dir.join("verdict.json"))?;
     let known = test.options.iter().filter_map(|option| option.parse().ok());
     let overrides = Overrides::from_iter(known).with(Setting::Seed(test.seed));
-    let system = match overrides
-        .get(Key::System)
-        .filter(|system| !system.is_custom())
-    {
-        Some(system) => system_names([Some(system.text())]),
+    let system = match overrides.get(Key::System) {
+        Some(system) if !system.is_custom() => system_names([Some(system.text())]),
         // A scenario or a program can choose the system.
         _ => recorded_system(dir).unwrap_or_default(),
     };
@@ -97,9 +94,13 @@ impl StoredResult {
 /// Reads the system's name from the first line of the history.
 fn recorded_system(dir: &Path) -> Option<String> {
     let open = |name| {
-        Some(dir.join(name))
-            .filter(|path| path.is_file())
-            .and_then(|path| File::open(path).ok())
+        let path = dir.join(name);
+        // Opening a FIFO would block.
+        if path.is_file() {
+            File::open(path).ok()
+        } else {
+            None
+        }
     };
     let history: Box<dyn Read> = match open("history.jsonl.zst") {
         Some(file) => Box::new(zstd::Decoder::new(file).ok()?),

@@ -192,7 +192,8 @@ impl Case {
 
     /// Returns when the last fault of a timed case starts or ends, in milliseconds.
     pub fn ends_ms(&self) -> u64 {
-        let (mut at_ms, mut ends_ms) = (0, 0);
+        let mut at_ms = 0;
+        let mut ends_ms = 0;
         for step in &self.steps {
             match step.action {
                 Action::At(ms) => at_ms = ms,

@@ -27,7 +27,7 @@ use plimsoll_report::numbers::counted;
 
 use self::case::Case;
 use self::oracle::Oracle;
-pub(crate) use self::steps::{cut_after, episode_alone, reduce_steps, without_faults};
+pub(crate) use self::steps::{cut_after, fault_group_alone, reduce_steps, without_faults};
 use self::stored_run::StoredRun;
 use self::target::Target;
 use crate::driver::{check_writable, interrupt_flag};
@@ -167,18 +167,19 @@ fn title(oracle: &Oracle<'_>, case: &Case) -> anyhow::Result<String> {
     let spec = oracle.resolve(case)??;
     let run = Simulation::new(&spec, &oracle.system, case.seed)?
         .run_log(Observer::until(&AtomicBool::new(false)));
-    Ok(run
-        .map(|(history, verdict)| event_sequence(&history, &verdict, anomaly))
-        .unwrap_or_default())
+    // The scenario is worth saving even without a title.
+    Ok(run.map_or(String::new(), |(history, verdict)| {
+        event_sequence(&history, &verdict, anomaly)
+    }))
 }
 
 fn not_reproducible(options: &ShrinkOptions, target: &Target) -> UsageError {
-    let advice = match options.real_runs {
+    let hint = match options.real_runs {
         None => format!("with {INITIAL_SEEDS} simulated seeds; add --real 3 to use real processes"),
         Some(_) => "on real processes; increase --real".to_owned(),
     };
     UsageError(format!(
-        "{}: cannot reproduce {} {advice}",
+        "{}: cannot reproduce {} {hint}",
         options.run.display(),
         target.anomaly
     ))

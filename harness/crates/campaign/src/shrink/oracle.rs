@@ -120,6 +120,9 @@ impl Oracle<'_> {
                 .run_key_value(self.interrupted)
                 .map(|verdict| self.target.is_in(&verdict))
         };
-        found.or_else(|error| error.downcast::<HarnessError>().map(|_| false))
+        match found {
+            Err(error) if error.is::<HarnessError>() => Ok(false),
+            result => result,
+        }
     }
 }

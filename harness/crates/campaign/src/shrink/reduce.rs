@@ -16,7 +16,7 @@ const TAIL_MS: u64 = 500;
 /// The earliest start of a fault.
 const FIRST_MS_MIN: u64 = 500;
 const DURATIONS_MS: [u64; 4] = [200, 500, 1_000, 2_000];
-const GAPS_MS: [u64; 4] = [0, 100, 500, 1_000];
+const PAUSES_MS: [u64; 4] = [0, 100, 500, 1_000];
 const RATES: [f64; 4] = [5.0, 10.0, 30.0, 100.0];
 const CLIENTS: [u16; 4] = [2, 4, 8, 16];
 
@@ -36,7 +36,7 @@ pub fn reduce(oracle: &mut Oracle<'_>, case: Case) -> anyhow::Result<Case> {
         reducer.reduce_steps()?;
         reducer.reduce_settings()?;
         reducer.simplify_faults()?;
-        reducer.reduce_gaps()?;
+        reducer.reduce_pauses()?;
         reducer.reduce_time()?;
         let after = reducer.case.scenario("").to_toml();
         if before == after || reducer.oracle.should_stop() {
@@ -161,7 +161,8 @@ impl Reducer<'_, '_> {
         let named = std::iter::once(TargetRole::Leader).chain(nodes);
         self.try_values(named, |mut case, target| {
             let selector = case.injections().swap_remove(index).fault.selector_mut();
-            (selector.role, selector.salt) = (target, 0);
+            selector.role = target;
+            selector.salt = 0;
             case
         })
     }
@@ -179,19 +180,19 @@ impl Reducer<'_, '_> {
     }
 
     /// Shortens the idle time before each fault.
-    fn reduce_gaps(&mut self) -> anyhow::Result<()> {
+    fn reduce_pauses(&mut self) -> anyhow::Result<()> {
         for index in 0..self.case.times_ms().len() {
             let times_ms = self.case.times_ms();
             let before_ms = times_ms[..index].last().map_or(0, |ms| **ms);
-            let gap_ms = times_ms[index].saturating_sub(before_ms);
+            let pause_ms = times_ms[index].saturating_sub(before_ms);
             // A real cluster needs time to elect its first leaders.
             let min_ms = if before_ms == 0 { FIRST_MS_MIN } else { 0 };
-            let smaller = GAPS_MS
+            let smaller = PAUSES_MS
                 .into_iter()
-                .filter(|ms| (min_ms..gap_ms).contains(ms));
+                .filter(|ms| (min_ms..pause_ms).contains(ms));
             self.try_values(smaller, |mut earlier, ms| {
                 for at_ms in earlier.times_ms().into_iter().skip(index) {
-                    *at_ms = at_ms.saturating_sub(gap_ms - ms);
+                    *at_ms = at_ms.saturating_sub(pause_ms - ms);
                 }
                 earlier
             })?;

@@ -1,15 +1,16 @@
 //! Removes steps from a scenario for as long as it still reproduces an anomaly.
 //!
-//! A run on a real system takes a minute, so the candidates that remove the most come first: single
-//! episodes, then all faults, each fault, and the other steps. An *episode* ends when all faults have
-//! been healed and the next one is prepared, or when the wait for the next fault's turn begins.
+//! A run on a real system takes a minute, so the candidates that remove the most come first: whole fault
+//! groups, then all faults, each fault, and the other steps. A *fault group* is a stretch of steps that
+//! injects some faults and heals them. It ends when all faults have been healed and the next one is
+//! prepared, or when the wait for the next fault's turn begins.
 
 use std::ops::Range;
 
 use plimsoll_nemesis::schedule::script::{Action, ApplicationState, Condition, Step, is_timed};
 
-/// More episodes than this are removed in groups before they are tried one by one.
-const FEW_EPISODES: usize = 8;
+/// More fault groups than this are removed in batches before they are tried one by one.
+const FEW_GROUPS: usize = 8;
 
 /// Returns whether a scenario with these steps reproduces the anomaly.
 pub type Test<'a> = dyn FnMut(&[Step]) -> anyhow::Result<bool> + 'a;
@@ -17,9 +18,9 @@ pub type Test<'a> = dyn FnMut(&[Step]) -> anyhow::Result<bool> + 'a;
 /// Returns the fewest steps found for which `reproduces` holds. It must hold for `steps`.
 pub fn reduce_steps(steps: Vec<Step>, reproduces: &mut Test<'_>) -> anyhow::Result<Vec<Step>> {
     let mut reduction = Reduction { steps, reproduces };
-    reduction.remove_groups_of_episodes()?;
-    reduction.keep_one_episode()?;
-    reduction.remove_each_episode()?;
+    reduction.remove_batches_of_groups()?;
+    reduction.keep_one_group()?;
+    reduction.remove_each_group()?;
     reduction.remove_all_faults()?;
     reduction.remove_each_step(starts_fault)?;
     reduction.remove_each_step(|step| !starts_fault(step))?;
@@ -51,38 +52,39 @@ impl Reduction<'_, '_> {
         Ok(())
     }
 
-    /// Removes groups of decreasing size (delta debugging; Zeller and Hildebrandt 2002).
-    fn remove_groups_of_episodes(&mut self) -> anyhow::Result<()> {
+    /// Removes batches of fault groups of decreasing size (delta debugging; Zeller and Hildebrandt 2002).
+    fn remove_batches_of_groups(&mut self) -> anyhow::Result<()> {
         let mut size = usize::MAX;
         loop {
-            let episodes = episodes(&self.steps);
-            size = size.min(episodes.len()).div_ceil(2);
-            if episodes.len() <= FEW_EPISODES || size == 1 {
+            let groups = fault_groups(&self.steps);
+            size = size.min(groups.len()).div_ceil(2);
+            if groups.len() <= FEW_GROUPS || size == 1 {
                 return Ok(());
             }
-            let groups = episodes
+            let batches = groups
                 .chunks(size)
-                .map(|group| group[0].start..group[group.len() - 1].end);
-            self.remove_each(&Vec::from_iter(groups))?;
+                .map(|batch| batch[0].start..batch[batch.len() - 1].end);
+            self.remove_each(&Vec::from_iter(batches))?;
         }
     }
 
-    fn keep_one_episode(&mut self) -> anyhow::Result<()> {
-        let episodes = episodes(&self.steps);
-        if (2..=FEW_EPISODES).contains(&episodes.len()) {
-            for episode in &episodes {
-                if self.try_candidate(with_warm_up(&self.steps, episode))? {
-                    break;
-                }
+    fn keep_one_group(&mut self) -> anyhow::Result<()> {
+        let groups = fault_groups(&self.steps);
+        if !(2..=FEW_GROUPS).contains(&groups.len()) {
+            return Ok(());
+        }
+        for group in &groups {
+            if self.try_candidate(with_warm_up(&self.steps, group))? {
+                break;
             }
         }
         Ok(())
     }
 
-    fn remove_each_episode(&mut self) -> anyhow::Result<()> {
-        let episodes = episodes(&self.steps);
-        if episodes.len() > 1 {
-            self.remove_each(&episodes)?;
+    fn remove_each_group(&mut self) -> anyhow::Result<()> {
+        let groups = fault_groups(&self.steps);
+        if groups.len() > 1 {
+            self.remove_each(&groups)?;
         }
         Ok(())
     }
@@ -123,19 +125,19 @@ impl Reduction<'_, '_> {
     }
 }
 
-/// Returns a scenario with only the episode of the step at `index`, unless it has no other.
-pub fn episode_alone(steps: &[Step], index: usize) -> Option<Vec<Step>> {
-    let episodes = episodes(steps);
-    let episode = episodes.iter().find(|episode| index < episode.end)?;
-    (episodes.len() > 1).then(|| with_warm_up(steps, episode))
+/// Returns a scenario with only the fault group of the step at `index`, unless it has no other.
+pub fn fault_group_alone(steps: &[Step], index: usize) -> Option<Vec<Step>> {
+    let groups = fault_groups(steps);
+    let group = groups.iter().find(|group| index < group.end)?;
+    (groups.len() > 1).then(|| with_warm_up(steps, group))
 }
 
-/// Returns the steps up to the one at `index`, and the rest of its episode without further faults.
+/// Returns the steps up to the one at `index`, and the rest of its fault group without further faults.
 pub fn cut_after(steps: &[Step], index: usize) -> Vec<Step> {
-    let episode = episodes(steps)
+    let group = fault_groups(steps)
         .into_iter()
-        .find(|episode| index < episode.end);
-    let end = episode.map_or(steps.len(), |episode| episode.end);
+        .find(|group| index < group.end);
+    let end = group.map_or(steps.len(), |group| group.end);
     retain(steps, |other| {
         other <= index || (other < end && !involves_fault(&steps[other]))
     })
@@ -167,9 +169,10 @@ fn involves_fault(step: &Step) -> bool {
     }
 }
 
-fn with_warm_up(steps: &[Step], episode: &Range<usize>) -> Vec<Step> {
-    let warm_up = episodes(steps).first().map_or(0, |first| first.start);
-    retain(steps, |index| index < warm_up || episode.contains(&index))
+/// Returns the steps of `group`, after those that precede the first fault group.
+fn with_warm_up(steps: &[Step], group: &Range<usize>) -> Vec<Step> {
+    let warm_up = fault_groups(steps).first().map_or(0, |first| first.start);
+    retain(steps, |index| index < warm_up || group.contains(&index))
 }
 
 fn starts_fault(step: &Step) -> bool {
@@ -190,21 +193,21 @@ fn begins_turn(step: &Step) -> bool {
 
 /// Returns whether the only purpose of `step` is to delay the fault after it.
 fn only_delays_fault(step: &Step) -> bool {
-    match &step.action {
-        Action::Wait(wait)
-            if matches!(
-                wait.condition,
-                Condition::Recovered { .. } | Condition::Replicated
-            ) =>
-        {
-            wait.is_optional
-        }
-        _ => begins_turn(step),
+    if let Action::Wait(wait) = &step.action
+        && matches!(
+            wait.condition,
+            Condition::Recovered { .. } | Condition::Replicated
+        )
+    {
+        return wait.is_optional;
     }
+    begins_turn(step)
 }
 
-fn episodes(steps: &[Step]) -> Vec<Range<usize>> {
-    let (mut starts, mut is_healed) = (Vec::new(), true);
+/// Returns the indices of the steps of each fault group.
+fn fault_groups(steps: &[Step]) -> Vec<Range<usize>> {
+    let mut starts = Vec::new();
+    let mut is_healed = true;
     for (index, step) in steps.iter().enumerate() {
         let prepares_fault = starts_fault(step) || matches!(step.action, Action::Assign(_));
         if begins_turn(step) || (is_healed && prepares_fault) {
@@ -265,7 +268,7 @@ mod tests {
     }
 
     #[test]
-    fn the_episode_with_the_anomaly_is_tried_alone_and_then_loses_its_other_steps() {
+    fn the_fault_group_with_the_anomaly_is_tried_alone_and_then_loses_its_other_steps() {
         let all = steps(
             "{wait='isr-full'}, {inject='kill'}, {heal='all'}, {wait='writes'},
              {inject='pause', name='a'}, {inject='power', name='b'}, {heal='a'}, {heal='b'}, {heal='all'}",
@@ -331,12 +334,12 @@ mod tests {
     }
 
     #[test]
-    fn a_step_selects_its_episode() {
+    fn a_step_selects_its_fault_group() {
         let all =
             steps("{wait='writes'}, {inject='kill'}, {heal='all'}, {inject='pause'}, {heal='all'}");
-        let alone = |index| episode_alone(&all, index);
+        let alone = |index| fault_group_alone(&all, index);
         assert_eq!(alone(0).unwrap(), all[..3]);
         assert_eq!(alone(4).unwrap(), [&all[..1], &all[3..]].concat());
-        assert_eq!((alone(5), episode_alone(&all[..3], 1)), (None, None));
+        assert_eq!((alone(5), fault_group_alone(&all[..3], 1)), (None, None));
     }
 }

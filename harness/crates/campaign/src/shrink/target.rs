@@ -1,5 +1,6 @@
 //! The anomaly that every smaller run must still show.
 
+use anyhow::{Context, bail};
 use plimsoll_checkers::{Anomaly, StoredVerdict, Verdict};
 use plimsoll_report::text::join;
 
@@ -14,7 +15,7 @@ impl Target {
     ///
     /// # Errors
     /// If the workload has no anomaly named `requested`, or the run shows none.
-    pub fn choose(verdict: &StoredVerdict, requested: Option<&str>) -> Result<Target, String> {
+    pub fn choose(verdict: &StoredVerdict, requested: Option<&str>) -> anyhow::Result<Target> {
         // The checkers list causes before the anomalies that follow from them.
         let known = Vec::from_iter(
             verdict
@@ -30,15 +31,13 @@ impl Target {
         };
         let anomaly = match requested.map(Anomaly::named) {
             Some(anomaly) if known.contains(&anomaly) => anomaly,
-            Some(anomaly) => {
-                return Err(format!(
-                    "--anomaly {anomaly}: expected one of {}",
-                    join(&known, ", ")
-                ));
-            }
+            Some(anomaly) => bail!(
+                "--anomaly {anomaly}: expected one of {}",
+                join(&known, ", ")
+            ),
             None => first_of(&verdict.violations)
                 .or_else(|| first_of(&Vec::from_iter(verdict.anomaly_counts.keys().copied())))
-                .ok_or("the run has no anomaly to shrink")?,
+                .context("the run has no anomaly to shrink")?,
         };
         Ok(Target {
             anomaly,

@@ -82,7 +82,9 @@ impl ClientLogs {
 
     fn text(&self, log: &[u8]) -> String {
         let text = String::from_utf8_lossy(log).into_owned();
-        (self.secrets.iter()).fold(text, |text, secret| text.replace(secret, "[hidden]"))
+        self.secrets
+            .iter()
+            .fold(text, |text, secret| text.replace(secret, "[hidden]"))
     }
 }
 

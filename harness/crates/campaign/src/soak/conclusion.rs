@@ -39,7 +39,7 @@ pub(crate) fn conclude(ledger: &Ledger, manifest: &SoakManifest, phase: Phase) -
         Phase::Finished => None,
     };
     let shards = manifest.header.incomplete_shards.iter().cloned();
-    let gaps = untested_configurations(ledger)
+    let not_tested = untested_configurations(ledger)
         .into_iter()
         .chain(mostly_inconclusive(total))
         .chain(refused_profiles(ledger, manifest))
@@ -48,7 +48,10 @@ pub(crate) fn conclude(ledger: &Ledger, manifest: &SoakManifest, phase: Phase) -
         .chain(no_acknowledgment(ledger, manifest))
         .chain(shards.chain(unfinished).map(NotTested::from));
     let runs = (total.conclusive() > 0).then_some(Coverage::Exercised);
-    Conclusion::new(total.invalid > 0, gaps.map(Coverage::NotTested).chain(runs))
+    Conclusion::new(
+        total.invalid > 0,
+        not_tested.map(Coverage::NotTested).chain(runs),
+    )
 }
 
 /// Returns the exit code of a soak whose runs have this result and these `outcomes`.
@@ -73,9 +76,12 @@ fn untested_configurations(ledger: &Ledger) -> Option<NotTested> {
         .inconclusive
         .iter()
         .rfind(|record| record.configuration == *name);
-    let reason = last.map(|record| truncate(&record.finding, REASON_CHARS_MAX));
-    let reason = reason.unwrap_or_default();
-    let reason = text_if(!reason.is_empty(), format!(" ({reason})"));
+    let reason = match last {
+        Some(record) if !record.finding.is_empty() => {
+            format!(" ({})", truncate(&record.finding, REASON_CHARS_MAX))
+        }
+        _ => String::new(),
+    };
     Some(NotTested::new(
         format!("no run of \"{name}\"{others} was conclusive{reason}"),
         "Remove the cause, or resume the soak with more runs",
@@ -85,18 +91,20 @@ fn untested_configurations(ledger: &Ledger) -> Option<NotTested> {
 fn mostly_inconclusive(total: Outcomes) -> Option<NotTested> {
     let conclusive = total.conclusive();
     let others = total.runs.saturating_sub(conclusive);
-    (conclusive > 0 && others >= conclusive.max(INCONCLUSIVE_RUNS_MIN)).then(|| {
-        NotTested::new(
-            format!("{} runs were not conclusive", count(others)),
-            "Their reasons are in summary.md",
-        )
-    })
+    if conclusive == 0 || others < conclusive.max(INCONCLUSIVE_RUNS_MIN) {
+        return None;
+    }
+    Some(NotTested::new(
+        format!("{} runs were not conclusive", count(others)),
+        "Their reasons are in summary.md",
+    ))
 }
 
-/// Returns a gap for the profiles without a run that the system has refused: either their own scenarios,
+/// Reports the profiles without a run that the system has refused: either their own scenarios,
 /// or something that they need and another profile tried first.
 fn refused_profiles(ledger: &Ledger, manifest: &SoakManifest) -> Option<NotTested> {
-    let (mut names, mut reasons) = (Vec::new(), Vec::new());
+    let mut names = Vec::new();
+    let mut reasons = Vec::new();
     for profile in ledger.without_runs(&manifest.profiles) {
         let own = ledger.refusals.get(profile).map(String::as_str);
         if let Some(reason) = own.or_else(|| profile_refusal(profile, &ledger.search_state)) {
@@ -104,23 +112,24 @@ fn refused_profiles(ledger: &Ledger, manifest: &SoakManifest) -> Option<NotTeste
             reasons.push(reason);
         }
     }
-    let (reason, names) = (reasons.first()?, join(names, ", "));
+    let reason = reasons.first()?;
+    let names = join(names, ", ");
     Some(NotTested::new(
         format!("these profiles could not run: {names} ({reason})"),
         "Remove the cause, or narrow the soak with --workload or --faults",
     ))
 }
 
-/// Returns a gap if generated scenarios have to do without a basic fault.
+/// Reports a basic fault that generated scenarios have to do without.
 fn refused_fault(ledger: &Ledger, manifest: &SoakManifest) -> Option<NotTested> {
     if manifest.source != Source::Generated {
         return None;
     }
     let cluster = capabilities(&manifest.options.options());
     BASIC_FAULTS.into_iter().find_map(|kind| {
-        let mut observed = ledger.search_state.refusals();
-        let observed = observed.find(|(need, _)| *need == kind.name());
-        let reason = cluster.refusal(kind).or(observed.map(|(_, error)| error))?;
+        let reason = cluster
+            .refusal(kind)
+            .or(ledger.search_state.refusal(kind.name()))?;
         Some(NotTested::new(
             format!("no {} fault could be injected ({reason})", kind.name()),
             "Remove the cause, or choose the faults with --faults",
@@ -128,7 +137,7 @@ fn refused_fault(ledger: &Ledger, manifest: &SoakManifest) -> Option<NotTested> 
     })
 }
 
-/// Returns a gap if the runs recorded no fault, unless the user asked for none.
+/// Reports that the runs recorded no fault, unless the user asked for none.
 fn no_fault(ledger: &Ledger, manifest: &SoakManifest) -> Option<NotTested> {
     let is_baseline = |configuration: &WeightedConfiguration| {
         let spec = resolve(&configuration.overrides);
@@ -140,15 +149,16 @@ fn no_fault(ledger: &Ledger, manifest: &SoakManifest) -> Option<NotTested> {
             .is_ok_and(|suite| suite.configurations.iter().all(is_baseline))
     };
     let total = &ledger.total;
-    (total.outcomes.conclusive() > 0 && total.faults == Some(0) && !are_baselines()).then(|| {
-        NotTested::new(
-            "no fault was recorded, so fault tolerance was not tested",
-            "Resume the soak with more runs",
-        )
-    })
+    if total.outcomes.conclusive() == 0 || total.faults != Some(0) || are_baselines() {
+        return None;
+    }
+    Some(NotTested::new(
+        "no fault was recorded, so fault tolerance was not tested",
+        "Resume the soak with more runs",
+    ))
 }
 
-/// Returns a gap if runs passed without an acknowledgment. A suite may have such runs beside others.
+/// Reports runs that passed without an acknowledgment. A suite may have such runs beside others.
 fn no_acknowledgment(ledger: &Ledger, manifest: &SoakManifest) -> Option<NotTested> {
     let has_none = |configuration: &ConfigurationTally| {
         configuration.outcomes.valid > 0 && configuration.acked == Some(0)
@@ -220,8 +230,8 @@ mod tests {
             finding: "no FUSE".to_owned(),
             ..passed(1, "b")
         });
-        let gap = reason(&ledger).expect("a gap");
-        assert!(gap.starts_with("no run of \"b\" was conclusive (no FUSE)"));
+        let untested = reason(&ledger).expect("a reason");
+        assert!(untested.starts_with("no run of \"b\" was conclusive (no FUSE)"));
         ledger.add(&passed(2, "b"));
         assert_eq!(reason(&ledger), None);
     }
@@ -248,8 +258,11 @@ mod tests {
                 needs: vec![need.to_owned()],
                 ..passed(1, configuration)
             });
-            let gap = reason(&ledger).expect(need);
-            assert!(gap.contains(&format!("run: {profiles} (why)")), "{gap}");
+            let untested = reason(&ledger).expect(need);
+            assert!(
+                untested.contains(&format!("run: {profiles} (why)")),
+                "{untested}"
+            );
         }
     }
 
@@ -280,16 +293,16 @@ mod tests {
         };
         assert_eq!(reason(&ledger, &manifest), None);
         manifest.options = "isolation=none".parse().expect("valid");
-        let gap = reason(&ledger, &manifest).expect("a gap");
-        assert!(gap.starts_with("no partition fault"), "{gap}");
+        let untested = reason(&ledger, &manifest).expect("a reason");
+        assert!(untested.starts_with("no partition fault"), "{untested}");
         ledger.add(&Record {
             status: Refused,
             finding: "tmpfs".to_owned(),
             needs: vec!["kill".to_owned()],
             ..passed(1, "a")
         });
-        let gap = reason(&ledger, &manifest).expect("a gap");
-        assert!(gap.starts_with("no kill fault could be injected (tmpfs)"));
+        let untested = reason(&ledger, &manifest).expect("a reason");
+        assert!(untested.starts_with("no kill fault could be injected (tmpfs)"));
     }
 
     #[test]

@@ -25,14 +25,13 @@ pub(crate) struct Coverage {
 impl Coverage {
     /// An inconclusive run does not count: it could have hidden a bug in any of its situations.
     pub(crate) fn add(&mut self, record: &Record) {
-        if record.status.is_conclusive() {
-            self.workloads.insert(record.workload.clone());
-            record.add_fault_kinds(&mut self.fault_kinds);
-            for situation in record
-                .situations
-                .iter()
-                .filter(|situation| applies(**situation, &record.workload))
-            {
+        if !record.status.is_conclusive() {
+            return;
+        }
+        self.workloads.insert(record.workload.clone());
+        record.add_fault_kinds(&mut self.fault_kinds);
+        for situation in &record.situations {
+            if applies(*situation, &record.workload) {
                 *self.runs.entry(*situation).or_default() += 1;
             }
         }

@@ -8,6 +8,7 @@ use plimsoll_nemesis::schedule::script::Step;
 use plimsoll_report::text::{join, text_if};
 use plimsoll_run::{ClientFacts, Finished};
 use plimsoll_spec::options::{Options, Overrides};
+use plimsoll_spec::scenario::Scenario;
 use serde::{Deserialize, Serialize};
 
 use super::client_log::{ClientLogs, LogLine};
@@ -41,55 +42,79 @@ pub(crate) struct Evidence {
 }
 
 impl Evidence {
-    /// `explained` has the position of each signature among the run's examples.
+    /// `positions` has the position of each signature among the run's examples.
     pub(crate) fn new(
         run: &Finished,
         verdict: &StoredVerdict,
-        explained: Vec<(String, usize)>,
+        positions: &BTreeMap<String, usize>,
         options: &Options,
     ) -> Self {
-        let mut anomalies = Vec::from_iter(&verdict.findings);
-        anomalies.retain(|anomaly| !anomaly.is_permitted() || verdict.violations.is_empty());
-        // One example of each anomaly says more than several of the first.
-        let mut seen = BTreeSet::new();
-        anomalies.sort_by_cached_key(|anomaly| !seen.insert(anomaly.anomaly));
-        let sentences = anomalies
-            .iter()
-            .map(|anomaly| format!("{}: {}", anomaly.anomaly, anomaly.message));
-        let reason = verdict.reason.clone().into_iter();
-        let example =
-            |(name, position): (String, usize)| Some((name, run.examples.get(position)?.clone()));
-        let violated = verdict.checked_anomalies.iter();
-        let violated =
-            violated.filter(|summary| summary.violations > 0 && !summary.definition.is_empty());
-        let examples = BTreeMap::from_iter(explained.into_iter().filter_map(example));
         let dir = run.client.as_ref().map(|client| run.dir.join(&client.logs));
         let logs = ClientLogs::new(dir.as_deref(), options.client_config.secrets());
         let narrative = run.verdict["loss_report"]["narrative"].as_str();
         let decision = join([run.headline.as_str(), narrative.unwrap_or_default()], " ");
-        Self {
-            decision: text_if(verdict.valid != Validity::Unknown, decision),
-            cited_logs: (examples.iter())
-                .map(|(name, example)| (name.clone(), logs.condensed(&example.requests)))
-                .collect(),
-            last_lines: (examples.iter())
-                .filter_map(|(name, example)| {
-                    Some((name.clone(), logs.last_lines(example.exit.as_ref()?)?))
-                })
-                .collect(),
-            examples,
-            definitions: violated
-                .map(|summary| (summary.anomaly, summary.definition.to_string()))
-                .collect(),
-            client: run.client.clone(),
-            tested: Vec::new(),
-            client_log: logs.condensed(&[]),
+        let mut evidence = Self {
             system: run.system.clone(),
             upgrade_version: run.upgrade_version.clone().unwrap_or_default(),
             settings: run.settings.clone(),
-            sentences: reason.chain(sentences).take(SENTENCES_MAX).collect(),
+            sentences: sentences(verdict),
+            decision: text_if(verdict.valid != Validity::Unknown, decision),
+            definitions: definitions(verdict),
+            client: run.client.clone(),
+            client_log: logs.condensed(&[]),
+            ..Self::default()
+        };
+        for (signature, position) in positions {
+            if let Some(example) = run.examples.get(*position) {
+                evidence.add_example(signature, example, &logs);
+            }
+        }
+        evidence
+    }
+
+    fn add_example(&mut self, signature: &str, example: &ExampleFinding, logs: &ClientLogs) {
+        self.examples.insert(signature.to_owned(), example.clone());
+        self.cited_logs
+            .insert(signature.to_owned(), logs.condensed(&example.requests));
+        if let Some(exit) = &example.exit
+            && let Some(lines) = logs.last_lines(exit)
+        {
+            self.last_lines.insert(signature.to_owned(), lines);
         }
     }
+}
+
+/// Returns the reason for an inconclusive verdict, and the messages of the most telling findings.
+fn sentences(verdict: &StoredVerdict) -> Vec<String> {
+    let mut findings = Vec::from_iter(&verdict.findings);
+    if !verdict.violations.is_empty() {
+        findings.retain(|finding| !finding.is_permitted());
+    }
+    // One example of each anomaly says more than several of the first.
+    let mut seen = BTreeSet::new();
+    let (first_of_anomaly, repeats): (Vec<_>, Vec<_>) = findings
+        .into_iter()
+        .partition(|finding| seen.insert(finding.anomaly));
+    let findings = first_of_anomaly.into_iter().chain(repeats);
+    let messages = findings.map(|finding| format!("{}: {}", finding.anomaly, finding.message));
+    let reason = verdict.reason.clone().into_iter();
+    reason.chain(messages).take(SENTENCES_MAX).collect()
+}
+
+fn definitions(verdict: &StoredVerdict) -> BTreeMap<Anomaly, String> {
+    verdict
+        .checked_anomalies
+        .iter()
+        .filter(|summary| summary.violations > 0 && !summary.definition.is_empty())
+        .map(|summary| (summary.anomaly, summary.definition.to_string()))
+        .collect()
+}
+
+/// How often a scenario repeated a finding.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct HitRate {
+    pub hits: u64,
+    pub runs: u64,
 }
 
 /// The result of shrinking and repeating a finding.
@@ -118,13 +143,23 @@ pub(crate) struct Triage {
 }
 
 impl Triage {
-    /// Returns the hits and the runs without those that selected the steps, which always have a hit.
-    pub(crate) fn hit_rate(&self) -> (u64, u64) {
+    /// Returns the hit rate without the runs that selected the steps, which always have a hit.
+    pub(crate) fn hit_rate(&self) -> HitRate {
         let selection_hits = u64::from(self.selection_runs > 0);
-        (
-            self.hits.saturating_sub(selection_hits),
-            self.runs.saturating_sub(self.selection_runs),
-        )
+        HitRate {
+            hits: self.hits.saturating_sub(selection_hits),
+            runs: self.runs.saturating_sub(self.selection_runs),
+        }
+    }
+
+    /// Returns the text of a scenario file with these settings and `steps`.
+    pub(crate) fn scenario_file(&self, steps: &[Step]) -> String {
+        let scenario = Scenario {
+            options: self.settings.clone(),
+            steps: steps.to_vec(),
+            ..Scenario::default()
+        };
+        scenario.to_toml()
     }
 
     pub(crate) fn is_shrunk(&self) -> bool {

@@ -2,12 +2,11 @@
 
 use std::path::Path;
 
-use plimsoll_checkers::{Conclusion, Coverage};
+use plimsoll_engine::exit::Exit;
 use plimsoll_report::index::{Entry, TrendPoint};
 use plimsoll_spec::options::{Key, Setting};
 use serde::Deserialize;
 
-use super::conclusion::exit;
 use super::ledger::Outcomes;
 use super::manifest::SoakManifest;
 use crate::driver::index_entry::{first_existing, outcome, system_names};
@@ -18,9 +17,7 @@ struct StoredSummary {
     headline: String,
     #[serde(flatten)]
     outcomes: Outcomes,
-    missed_canary: bool,
-    /// What a pass lacks.
-    not_tested: Vec<String>,
+    exit_code: Option<i32>,
     configurations: Vec<StoredConfiguration>,
 }
 
@@ -31,7 +28,9 @@ struct StoredConfiguration {
 
 pub(crate) fn index_entry(dir: &Path, manifest: SoakManifest) -> anyhow::Result<Entry> {
     let tests = manifest.to_suite().unwrap_or_default();
-    let (header, suite, options) = (manifest.header, manifest.suite, manifest.options);
+    let header = manifest.header;
+    let suite = manifest.suite;
+    let options = manifest.options;
     let summary: StoredSummary = read_json(&dir.join("summary.json"))?.unwrap_or_default();
     let title = if tests.title.is_empty() {
         &suite
@@ -42,14 +41,12 @@ pub(crate) fn index_entry(dir: &Path, manifest: SoakManifest) -> anyhow::Result<
         .configurations
         .iter()
         .map(|configuration| configuration.overrides.get(Key::System).map(Setting::text));
-    let (outcomes, configurations) = (summary.outcomes, summary.configurations.iter());
-    let untested = summary
-        .not_tested
-        .into_iter()
-        .map(|missing| Coverage::NotTested(missing.into()));
-    let exercised = (outcomes.conclusive() > 0).then_some(Coverage::Exercised);
-    let valid = Conclusion::new(outcomes.invalid > 0, untested.chain(exercised)).valid;
-    let exit = exit(valid, outcomes, summary.missed_canary);
+    let outcomes = summary.outcomes;
+    let configurations = summary.configurations.iter();
+    let exit = summary
+        .exit_code
+        .and_then(Exit::from_code)
+        .unwrap_or(Exit::Unknown);
     let point = TrendPoint {
         suite: title.clone(),
         valid: outcomes.valid,
@@ -67,7 +64,7 @@ pub(crate) fn index_entry(dir: &Path, manifest: SoakManifest) -> anyhow::Result<
             "suite {suite}, seed {}{}{}",
             manifest.seed,
             header.shard.label_suffix(),
-            options.clone().without(&[Key::System]).flags()
+            options.without(&[Key::System]).flags()
         ),
         summary: summary.headline,
         // The runs of a shard count in the merged soak.

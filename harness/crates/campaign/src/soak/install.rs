@@ -23,7 +23,8 @@ impl Installer {
             return Duration::ZERO;
         };
         // A scenario file can choose these too.
-        let (system, client) = (&spec.options().system, &spec.options().client);
+        let system = &spec.options().system;
+        let client = &spec.options().client;
         if self.seen.insert(format!("{system} {client}")) {
             drop(ResolvedSystem::find(spec.options(), None));
         }

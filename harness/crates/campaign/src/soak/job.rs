@@ -31,7 +31,6 @@ pub(crate) struct Job<'a> {
     name: String,
     seed: u64,
     overrides: &'a Overrides,
-
     canary: Option<CanaryAttempt<'a>>,
     /// The generated scenario.
     plan: Option<Plan>,
@@ -40,34 +39,45 @@ pub(crate) struct Job<'a> {
 }
 
 impl<'a> Job<'a> {
-    pub(crate) fn for_configuration(
-        run: u64,
-        configuration: &'a WeightedConfiguration,
-        seed: u64,
-    ) -> Self {
+    fn new(run: u64, name: String, overrides: &'a Overrides, seed: u64) -> Self {
         Self {
             delay: Duration::ZERO,
             run,
-            name: configuration.name.clone(),
+            name,
             seed,
-            overrides: &configuration.overrides,
-
+            overrides,
             canary: None,
             plan: None,
             documented: BTreeSet::new(),
         }
     }
 
-    pub(crate) fn for_plan(run: u64, given: &'a Overrides, plan: Plan, seed: u64) -> Self {
-        Self {
-            delay: Duration::ZERO,
+    pub(crate) fn for_configuration(
+        run: u64,
+        configuration: &'a WeightedConfiguration,
+        seed: u64,
+    ) -> Self {
+        Self::new(
             run,
-            name: plan.profile.clone(),
+            configuration.name.clone(),
+            &configuration.overrides,
             seed,
-            overrides: given,
-            canary: None,
+        )
+    }
+
+    pub(crate) fn for_plan(run: u64, given: &'a Overrides, plan: Plan, seed: u64) -> Self {
+        let name = plan.profile.clone();
+        Self {
             plan: Some(plan),
-            documented: BTreeSet::new(),
+            ..Self::new(run, name, given, seed)
+        }
+    }
+
+    pub(crate) fn for_canary(round: u64, canary: &'a Canary, number: u32, seed: u64) -> Self {
+        let name = format!("canary {}", canary.bug);
+        Self {
+            canary: Some(CanaryAttempt { canary, number }),
+            ..Self::new(round, name, &canary.overrides, seed)
         }
     }
 
@@ -75,20 +85,6 @@ impl<'a> Job<'a> {
     pub(crate) fn scenario_file(&self, soak_dir: &Path) -> Option<PathBuf> {
         let name = format!("{SCENARIOS}/{}-{}.toml", self.run, self.seed);
         self.plan.is_some().then(|| soak_dir.join(name))
-    }
-
-    pub(crate) fn for_canary(round: u64, canary: &'a Canary, number: u32, seed: u64) -> Self {
-        Self {
-            delay: Duration::ZERO,
-            run: round,
-            name: format!("canary {}", canary.bug),
-            seed,
-            overrides: &canary.overrides,
-
-            canary: Some(CanaryAttempt { canary, number }),
-            plan: None,
-            documented: BTreeSet::new(),
-        }
     }
 
     /// Returns the options of the run, including those of its generated scenario.
@@ -163,17 +159,20 @@ impl<'a> Job<'a> {
             record.status.is_conclusive()
                 && signatures.all(|signature| self.documented.contains(signature))
         };
-        let mut simulated = runner.simulate(overrides, self.seed);
-        if let Some(record) = simulated.take_if(|record| needs_no_report(record)) {
-            return record;
-        }
+        let simulated = match runner.simulate(overrides, self.seed) {
+            Some(record) if needs_no_report(&record) => return record,
+            other => other,
+        };
         let repeated = runner.run(overrides, self.seed, &self.scratch_dir(runner.dir.path()));
         // A violation stands even if its report cannot be written.
-        simulated
-            .filter(|record| {
-                record.status == RunStatus::Invalid && !repeated.status.is_conclusive()
-            })
-            .unwrap_or(repeated)
+        match simulated {
+            Some(record)
+                if record.status == RunStatus::Invalid && !repeated.status.is_conclusive() =>
+            {
+                record
+            }
+            _ => repeated,
+        }
     }
 
     /// Evaluates a canary run. Only an expected anomaly counts as catching the bug.

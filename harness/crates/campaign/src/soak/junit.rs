@@ -13,14 +13,11 @@ use super::record::{Record, RunStatus};
 
 /// Returns the content of `junit.xml`. `error` says why the soak as a whole is inconclusive.
 pub(crate) fn render(ledger: &Ledger, error: Option<String>) -> std::io::Result<String> {
-    let configurations = ledger
-        .configurations
-        .iter()
-        .filter(|configuration| configuration.outcomes.runs > 0);
-    let mut suites = Vec::from_iter(
-        configurations.map(|configuration| configuration_suite(configuration, ledger)),
-    );
-    let findings = ledger.findings.0.iter();
+    let mut suites: Vec<_> = ledger
+        .started()
+        .map(|configuration| configuration_suite(configuration, ledger))
+        .collect();
+    let findings = ledger.findings.iter();
     let accepted = findings
         .filter(|finding| finding.first.status != RunStatus::Invalid)
         .map(|finding| TestCase {
@@ -29,45 +26,42 @@ pub(crate) fn render(ledger: &Ledger, error: Option<String>) -> std::io::Result<
             result: TestResult::Skipped(finding.sentence()),
             ..TestCase::default()
         });
-    let cases = Vec::from_iter(accepted);
-    if !cases.is_empty() {
-        let name = "findings that do not fail the soak".into();
-        suites.push(TestSuite {
-            name,
-            cases,
-            ..TestSuite::default()
-        });
+    let accepted = Vec::from_iter(accepted);
+    if !accepted.is_empty() {
+        suites.push(suite("findings that do not fail the soak", accepted));
     }
     if !ledger.canaries.is_empty() {
-        suites.push(TestSuite {
-            name: "canaries".into(),
-            cases: ledger.canaries.iter().filter_map(canary_case).collect(),
-            ..TestSuite::default()
-        });
+        suites.push(suite(
+            "canaries",
+            ledger.canaries.iter().filter_map(canary_case).collect(),
+        ));
     }
-    suites.extend(error.map(error_suite));
+    if let Some(error) = error {
+        suites.push(suite("soak", vec![error_case(error)]));
+    }
     plimsoll_report::render::junit("plimsoll soak", &suites)
 }
 
-fn error_suite(error: String) -> TestSuite {
-    let case = TestCase {
-        class: "soak".into(),
-        name: "the soak is complete and conclusive".into(),
-        result: TestResult::Error(error),
-        ..TestCase::default()
-    };
+fn suite(name: &str, cases: Vec<TestCase>) -> TestSuite {
     TestSuite {
-        name: "soak".into(),
-        cases: vec![case],
+        name: name.into(),
+        cases,
         ..TestSuite::default()
     }
 }
 
+fn error_case(error: String) -> TestCase {
+    TestCase {
+        class: "soak".into(),
+        name: "the soak is complete and conclusive".into(),
+        result: TestResult::Error(error),
+        ..TestCase::default()
+    }
+}
+
 fn configuration_suite(configuration: &ConfigurationTally, ledger: &Ledger) -> TestSuite {
-    let (valid, permitted) = (
-        configuration.outcomes.valid,
-        configuration.outcomes.permitted_losses,
-    );
+    let valid = configuration.outcomes.valid;
+    let permitted = configuration.outcomes.permitted_losses;
     let passed = (valid > 0).then(|| TestCase {
         class: configuration.name.clone(),
         name: format!(
@@ -119,10 +113,8 @@ fn canary_case(canary: &CanaryTally) -> Option<TestCase> {
             TestResult::Passed,
         ),
         (_, missed) => {
-            let (times, runs) = (
-                counted(missed, "time"),
-                counted(canary.runs_allowed.into(), "run"),
-            );
+            let times = counted(missed, "time");
+            let runs = counted(canary.runs_allowed.into(), "run");
             let reason = format!("canary missed {times}: {bug} was not caught within {runs}");
             (bug.clone(), TestResult::Failed(reason))
         }

@@ -99,8 +99,9 @@ impl ConfigurationTally {
         self.acked = sum_measured([self.acked, record.acked]);
         self.lost_acked = sum_measured([self.lost_acked, record.lost_acked]);
         self.faults = sum_measured([self.faults, record.faults]);
-        self.writes_unavailable_ms_max =
-            (self.writes_unavailable_ms_max).max(record.writes_unavailable_ms);
+        self.writes_unavailable_ms_max = self
+            .writes_unavailable_ms_max
+            .max(record.writes_unavailable_ms);
         self.changed_timers = ChangedTimers::union([&self.changed_timers, &record.changed_timers]);
         if let (Some(acked), Some(_)) = (record.acked, record.lost_acked) {
             self.acked_verified += acked;
@@ -176,6 +177,7 @@ pub(crate) struct Ledger {
     pub numbered: u64,
     runs: RunNumbers,
     rounds: RunNumbers,
+    /// The canary rounds that have had a run and need another.
     open: BTreeMap<u64, Round>,
 }
 
@@ -242,29 +244,8 @@ impl Ledger {
         if let Some(ms) = record.scenario_ms {
             *self.scenario_ms.get_or_insert(0) += ms;
         }
-        // The configurations of generated runs are their profiles.
-        if !record.part_labels.is_empty()
-            && self
-                .configurations
-                .iter()
-                .all(|configuration| configuration.name != record.configuration)
-        {
-            self.configurations
-                .retain(|configuration| configuration.outcomes.runs > 0);
-            self.configurations
-                .push(ConfigurationTally::new(&record.configuration));
-        }
-        if let Some(configuration) = self
-            .configurations
-            .iter_mut()
-            .find(|configuration| configuration.name == record.configuration)
-        {
-            configuration.add(record);
-            self.total.add(record);
-        }
+        self.add_to_configuration(record);
         match record.status {
-            RunStatus::Valid | RunStatus::PermittedLoss | RunStatus::Known | RunStatus::Refused => {
-            }
             RunStatus::Invalid => {
                 self.violations_count += 1;
                 push_recent(&mut self.violations, record);
@@ -272,7 +253,30 @@ impl Ledger {
             RunStatus::Unknown | RunStatus::HarnessFailure => {
                 push_recent(&mut self.inconclusive, record)
             }
+            _ => {}
         }
+    }
+
+    fn add_to_configuration(&mut self, record: &Record) {
+        let is_own = |tally: &ConfigurationTally| tally.name == record.configuration;
+        let is_generated = !record.part_labels.is_empty();
+        if is_generated && !self.configurations.iter().any(is_own) {
+            // The configurations of generated runs are their profiles, which replace the suite's placeholder.
+            self.configurations.retain(|tally| tally.outcomes.runs > 0);
+            self.configurations
+                .push(ConfigurationTally::new(&record.configuration));
+        }
+        if let Some(tally) = self.configurations.iter_mut().find(|tally| is_own(tally)) {
+            tally.add(record);
+            self.total.add(record);
+        }
+    }
+
+    /// Iterates over the configurations that have had a run.
+    pub(crate) fn started(&self) -> impl Iterator<Item = &ConfigurationTally> {
+        self.configurations
+            .iter()
+            .filter(|tally| tally.outcomes.runs > 0)
     }
 
     fn add_canary_run(&mut self, record: &Record, canary_run: &CanaryRun) {
@@ -281,7 +285,10 @@ impl Ledger {
         let round = self.open.entry(canary_run.round).or_default();
         round.attempts += 1;
         round.with_verdict += u32::from(record.status.has_verdict());
-        let (with_verdict, attempts) = (round.with_verdict, round.attempts);
+        let Round {
+            with_verdict,
+            attempts,
+        } = *round;
         let Some(tally) = self
             .canaries
             .iter_mut()
@@ -381,7 +388,7 @@ mod tests {
     }
 
     #[test]
-    fn a_resumed_soak_fills_gaps_first() {
+    fn a_resumed_soak_repeats_its_unfinished_runs_first() {
         let mut ledger = Ledger::new(&suite(), Shard::WHOLE);
         for run in [0, 1, 3] {
             ledger.add(&passed(run, "a"));

@@ -110,7 +110,8 @@ impl SoakOptions {
 
     /// The generated scenarios of an application or a compose file would share its sink or its ports.
     fn default_jobs(&self) -> usize {
-        let (source, test) = (self.source(), self.test.options());
+        let source = self.source();
+        let test = self.test.options();
         let is_shared = test.app.is_some() || capabilities(&test).is_discovered;
         match source {
             Source::Test | Source::Generated if test.simulate => default_jobs(true),

@@ -20,7 +20,6 @@ mod manifest;
 mod memory;
 mod merge;
 mod plan;
-
 mod record;
 mod retention;
 mod run_order;
@@ -28,7 +27,6 @@ mod runner;
 mod search;
 mod series;
 mod strategy;
-
 mod suite;
 mod summary;
 
@@ -52,7 +50,7 @@ use self::strategy::SoakStrategy;
 pub(crate) use self::summary::summarize_log;
 
 pub use self::suite::{SUITE_KEYS, Suite};
-use crate::driver::{Campaign, Manifest};
+use crate::driver::{Campaign, Manifest, Pool};
 
 /// Starts or resumes a soak, and writes its summaries.
 ///
@@ -60,25 +58,24 @@ use crate::driver::{Campaign, Manifest};
 /// If the suite is invalid, or the directory is in use or not writable.
 pub fn run(options: &SoakOptions) -> anyhow::Result<Exit> {
     let mut campaign = Campaign::start(open(options)?)?;
-    let (dir, interrupted) = (&campaign.dir, &campaign.interrupted);
+    let dir = &campaign.dir;
+    let interrupted = &campaign.interrupted;
     let suite = dir.manifest.to_suite()?;
     retention::reset(dir.path())?;
-    let is_generated = dir.manifest.source == Source::Generated;
-    let given = is_generated
-        .then(|| search::run_options(dir, interrupted))
-        .transpose()?;
     // It may install a library, so it precedes the start of the strategy's clock.
-    let search = given
-        .as_ref()
-        .map(|given| Search::new(dir, given))
-        .transpose()?;
+    let given;
+    let mut search = None;
+    if dir.manifest.source == Source::Generated {
+        given = search::run_options(dir, interrupted)?;
+        search = Some(Search::new(dir, &given)?);
+    }
     let mut strategy = SoakStrategy::load(&suite, dir)?;
     strategy.search = search;
     print_banner(dir, &suite, &strategy.ledger);
     strategy.save(Phase::Running)?;
 
     let runner = Runner::new(dir, interrupted);
-    let pool = campaign.pool(dir.manifest.jobs);
+    let pool = Pool::new(dir.manifest.jobs, interrupted);
     pool.run(&mut strategy, &|task, report| report(task.execute(&runner)))?;
 
     retention::reset(dir.path())?;
@@ -100,9 +97,10 @@ fn open(options: &SoakOptions) -> anyhow::Result<SoakDir> {
         // The runs of a soak get absolute paths.
         let path = path.canonicalize().unwrap_or_else(|_| path.clone());
         // The other shards have spent the time budget, so the missing runs would never start.
+        let is_incomplete_merge = SoakManifest::read(&path)
+            .is_ok_and(|manifest| !manifest.header.incomplete_shards.is_empty());
         anyhow::ensure!(
-            !SoakManifest::read(&path)
-                .is_ok_and(|manifest| !manifest.header.incomplete_shards.is_empty()),
+            !is_incomplete_merge,
             usage_error(
                 "--resume: this merge is incomplete; run or resume its shards, and merge them again"
             )
@@ -126,7 +124,8 @@ fn open(options: &SoakOptions) -> anyhow::Result<SoakDir> {
 }
 
 fn print_banner(dir: &SoakDir, suite: &Suite, ledger: &ledger::Ledger) {
-    let (manifest, completed) = (&dir.manifest, ledger.total.outcomes.runs);
+    let manifest = &dir.manifest;
+    let completed = ledger.total.outcomes.runs;
     let title = text_if(!suite.title.is_empty(), format!(" ({})", suite.title));
     match (manifest.source, manifest.options.first_of(&FAULT_OPTIONS)) {
         (Source::Generated, _) => say!(

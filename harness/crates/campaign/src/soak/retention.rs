@@ -80,7 +80,8 @@ pub(crate) fn disk_usage(soak_dir: &Path) -> u64 {
 /// Thins kept runs, oldest first, until the directory fits in `max_bytes`. The newest run is never
 /// thinned. Returns a message for each change.
 pub(crate) fn thin(soak_dir: &Path, max_bytes: u64) -> io::Result<Vec<String>> {
-    let (mut total, mut messages) = (disk_usage(soak_dir), Vec::new());
+    let mut total = disk_usage(soak_dir);
+    let mut messages = Vec::new();
     let mut runs = Vec::from_iter(entries(&soak_dir.join(KEPT)));
     runs.sort();
     runs.pop();
@@ -97,7 +98,9 @@ pub(crate) fn thin(soak_dir: &Path, max_bytes: u64) -> io::Result<Vec<String>> {
                 continue;
             }
             let before = size(run);
-            excess.iter().for_each(|path| remove(path));
+            for path in &excess {
+                remove(path);
+            }
             fs::write(run.join(THINNED), format!("This run was {description}.\n"))?;
             total = total.saturating_sub(before.saturating_sub(size(run)));
             let name = run.file_name().unwrap_or_default().to_string_lossy();

@@ -4,11 +4,12 @@ use std::path::Path;
 use std::sync::OnceLock;
 use std::sync::atomic::AtomicBool;
 
-use plimsoll_checkers::{Anomaly, Finding};
+use plimsoll_checkers::{Anomaly, Finding, StoredVerdict};
+use plimsoll_clusters::{capabilities, resolve};
 use plimsoll_engine::duration::Duration;
 use plimsoll_nemesis::faults::FaultKind;
 use plimsoll_report::ChangedTimers;
-use plimsoll_run::ScenarioMeasures;
+use plimsoll_run::{Finished, ScenarioMeasures};
 use plimsoll_spec::Invocation;
 use plimsoll_spec::options::{Key, Overrides, Setting};
 
@@ -65,7 +66,8 @@ impl<'a> Runner<'a> {
             }
         };
         let run = test.run(seed, self.interrupted).ok()?;
-        let (causes, violations) = (run.causes.clone(), run.violations.clone());
+        let causes = run.causes.clone();
+        let violations = run.violations.clone();
         let inputs = SignatureInputs::from_simulation(test.spec.options(), causes, violations);
         let mut record = Record::from_simulation(run);
         record.changed_timers.clone_from(&test.changed_timers);
@@ -89,43 +91,10 @@ impl<'a> Runner<'a> {
         };
         match (child.verdict, child.finished) {
             (Ok(verdict), Some(finished)) => {
-                record.apply_verdict(&verdict);
-                record.changed_timers = ChangedTimers::union([&finished.facts.changed_timers]);
-                record.situations.clone_from(&finished.situations);
-                record.fault_kinds.clone_from(&finished.fault_kinds);
-                // Virtual time is no share of the run's real time.
-                let is_real = !plimsoll_clusters::capabilities(&limited.options()).has_virtual_time;
-                if is_real {
-                    record.scenario_ms = finished
-                        .scenario
-                        .as_ref()
-                        .map(|scenario| scenario.active_ms);
-                }
-                if finished
-                    .scenario
-                    .iter()
-                    .any(|scenario| scenario.is_wipe_fatal)
-                {
-                    record.culprits.push(FaultKind::Wipe.name().to_owned());
-                }
-                let options =
-                    plimsoll_clusters::resolve(&limited).map(|spec| spec.options().clone());
-                let options = options.unwrap_or_else(|_| limited.options());
-                record.workload = options.workload.name().to_owned();
-                let explained =
-                    SignatureInputs::new(&finished, &verdict, &options).apply_to(&mut record);
-                let steps = explained.iter().filter_map(|(signature, position)| {
-                    let violation = &finished.examples.get(*position)?.violation;
-                    let steps = locate(violation, finished.scenario.as_ref()?);
-                    Some((signature.clone(), steps))
-                });
-                record.violation_steps = steps.collect();
-                record.evidence = (!record.signatures.is_empty()).then(|| Evidence {
-                    tested: already_tested(&options),
-                    ..Evidence::new(&finished, &verdict, explained, &options)
-                });
+                add_results(&mut record, &finished, &verdict, &limited)
             }
-            (verdict, _) => record.finding = verdict.err().unwrap_or_default(),
+            (Ok(_), None) => {}
+            (Err(error), _) => record.finding = error.to_string(),
         }
         if child.is_refused
             && self.dir.manifest.source == Source::Generated
@@ -134,6 +103,50 @@ impl<'a> Runner<'a> {
             record.status = RunStatus::Refused;
         }
         record
+    }
+}
+
+/// Fills in `record` from a run that has a verdict, and had these `overrides`.
+fn add_results(
+    record: &mut Record,
+    run: &Finished,
+    verdict: &StoredVerdict,
+    overrides: &Overrides,
+) {
+    // Resolving adds the options of the scenario.
+    let options = match resolve(overrides) {
+        Ok(spec) => spec.options().clone(),
+        Err(_) => overrides.options(),
+    };
+    record.apply_verdict(verdict);
+    record.workload = options.workload.name().to_owned();
+    record.changed_timers = ChangedTimers::union([&run.facts.changed_timers]);
+    record.situations.clone_from(&run.situations);
+    record.fault_kinds.clone_from(&run.fault_kinds);
+    if let Some(scenario) = &run.scenario {
+        // Virtual time is no share of the run's real time.
+        if !capabilities(&overrides.options()).has_virtual_time {
+            record.scenario_ms = Some(scenario.active_ms);
+        }
+        if scenario.is_wipe_fatal {
+            record.culprits.push(FaultKind::Wipe.name().to_owned());
+        }
+    }
+    let positions = SignatureInputs::new(run, verdict, &options).apply_to(record);
+    for (signature, position) in &positions {
+        if let Some(scenario) = &run.scenario
+            && let Some(example) = run.examples.get(*position)
+        {
+            record
+                .violation_steps
+                .insert(signature.clone(), locate(&example.violation, scenario));
+        }
+    }
+    if !record.signatures.is_empty() {
+        record.evidence = Some(Evidence {
+            tested: already_tested(&options),
+            ..Evidence::new(run, verdict, &positions, &options)
+        });
     }
 }
 

@@ -121,9 +121,9 @@ impl<'a> Search<'a> {
         if has_runs_left && is_early {
             return None;
         }
-        let new = ledger.findings.0.iter().filter(|finding| {
+        let new = ledger.findings.iter().filter(|finding| {
             let is_explained = finding.is_recognized()
-                || finding.is_by_design() && !manifest.is_simulated_search();
+                || (finding.is_by_design() && !manifest.is_simulated_search());
             !is_explained && !manifest.known.contains(&finding.signature)
         });
         let (stage, finding) = new
@@ -167,24 +167,26 @@ impl Clock {
     /// Shrinking waits until the search has caught up, and gets what is left.
     fn budget(&self, stage: TriageStage, has_runs_left: bool) -> Option<Duration> {
         let remaining = Duration::from_millis(self.limit_ms.saturating_sub(self.elapsed_ms));
-        let unspent = |ms: u64| {
-            let share_ms = ms.saturating_mul(self.jobs) / TRIAGE_SHARE;
-            if has_runs_left {
-                share_ms
-                    .checked_sub(self.triage_ms)
-                    .map(Duration::from_millis)
-            } else {
-                Some(Duration::MAX)
-            }
+        let left = if has_runs_left {
+            self.unspent(self.limit_ms)?
+        } else {
+            Duration::MAX
         };
-        let left = unspent(self.limit_ms)?;
-        match stage {
-            TriageStage::Examine => Some(remaining),
-            TriageStage::Shrink => {
-                let has_caught_up = unspent(self.elapsed_ms).is_some();
-                has_caught_up.then(|| left.min(remaining).min(SHRINK_MAX))
-            }
+        if stage == TriageStage::Examine {
+            return Some(remaining);
         }
+        if has_runs_left && self.unspent(self.elapsed_ms).is_none() {
+            return None;
+        }
+        Some(left.min(remaining).min(SHRINK_MAX))
+    }
+
+    /// Returns what is left of triage's share of the soak's first `period_ms`, or `None` if it has used more.
+    fn unspent(&self, period_ms: u64) -> Option<Duration> {
+        let share_ms = period_ms.saturating_mul(self.jobs) / TRIAGE_SHARE;
+        share_ms
+            .checked_sub(self.triage_ms)
+            .map(Duration::from_millis)
     }
 }
 

@@ -189,7 +189,8 @@ impl<'a> SoakStrategy<'a> {
     pub(crate) fn save(&mut self, phase: Phase) -> anyhow::Result<()> {
         self.dir.append(&self.batches.take())?;
         let size = self.ledger.search_state.corpus_size();
-        if std::mem::replace(&mut self.saved_entries, size) != size {
+        if size != self.saved_entries {
+            self.saved_entries = size;
             self.ledger
                 .search_state
                 .save(&corpus_file(self.dir), &self.dir.manifest.subject())?;
@@ -199,7 +200,8 @@ impl<'a> SoakStrategy<'a> {
     }
 
     fn next_run(&mut self) -> Option<Job<'a>> {
-        let (run, manifest) = (self.ledger.take_run(), &self.dir.manifest);
+        let run = self.ledger.take_run();
+        let manifest = &self.dir.manifest;
         let mut job = match &mut self.search {
             Some(search) => search.job(run, &mut self.ledger)?,
             // Consecutive seeds let a search start from the seed of any earlier run.
@@ -275,7 +277,8 @@ impl<'a> SoakStrategy<'a> {
     /// Adds a result to the log and the totals, and reports it.
     fn log(&mut self, mut record: Record) -> anyhow::Result<()> {
         record.at_ms = self.elapsed_ms();
-        if !(self.dir.manifest.is_simulated_search() && self.batches.add(&record)) {
+        let is_batched = self.dir.manifest.is_simulated_search() && self.batches.add(&record);
+        if !is_batched {
             self.dir.append(std::slice::from_ref(&record))?;
         }
         self.ledger.add(&record);
@@ -298,19 +301,18 @@ impl<'a> SoakStrategy<'a> {
     }
 
     fn check_health(&mut self, record: &Record) {
-        let count = |status, count: u32| {
+        let streak = |status, count: u32| {
             if record.status == status {
                 count + 1
             } else {
                 0
             }
         };
-        self.consecutive_failures = count(RunStatus::HarnessFailure, self.consecutive_failures);
-        self.consecutive_refusals = count(RunStatus::Refused, self.consecutive_refusals);
+        self.consecutive_failures = streak(RunStatus::HarnessFailure, self.consecutive_failures);
+        self.consecutive_refusals = streak(RunStatus::Refused, self.consecutive_refusals);
         let outcomes = self.ledger.total.outcomes;
-        if outcomes.only_failures() && outcomes.runs >= INITIAL_FAILURES_MAX
-            || self.consecutive_refusals >= REFUSALS_MAX
-        {
+        let never_started = outcomes.only_failures() && outcomes.runs >= INITIAL_FAILURES_MAX;
+        if never_started || self.consecutive_refusals >= REFUSALS_MAX {
             say!(
                 "soak: stopping because no run produced a verdict; last error: {}",
                 record.finding
@@ -357,7 +359,8 @@ impl<'a> Strategy for SoakStrategy<'a> {
                 }
                 self.start += time_lost(job.install_time(), self.dir.manifest.jobs);
                 if let Some(mut violation) = job.into_violation() {
-                    (violation.nth, record.nth) = (record.nth, record.nth + 1);
+                    violation.nth = record.nth;
+                    record.nth += 1;
                     self.classify(&mut violation);
                     self.log(violation)?;
                 }

@@ -54,9 +54,11 @@ pub(crate) fn figure(rows: &[(Cell, &Figures)]) -> Markup {
         .flat_map(|(_, figures)| [stale_rate(figures), loss_rate(figures)]);
     let max_rate = rates.fold(0.0, f64::max);
     let members = |class| {
-        let mut members =
-            Vec::from_iter(rows.iter().filter(|row| CapClass::classify(row.1) == class));
-        members.sort_by(|a, b| sort_key(a.1).total_cmp(&sort_key(b.1)));
+        let mut members = Vec::from_iter(
+            rows.iter()
+                .filter(|(_, figures)| CapClass::classify(figures) == class),
+        );
+        members.sort_by(|(_, a), (_, b)| sort_key(a).total_cmp(&sort_key(b)));
         members
     };
     html! {

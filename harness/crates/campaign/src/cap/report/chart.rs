@@ -13,11 +13,18 @@ const MIN_HEIGHT_PX: f64 = 380.0;
 const MIN_TICK_GAP_PERCENT: f64 = 20.0;
 const MAX_GRID_LINES: u32 = 5;
 
+/// A latency at one round-trip time.
+#[derive(Clone, Copy)]
+pub(crate) struct Point {
+    pub rtt_ms: f64,
+    pub latency_ms: f64,
+}
+
 /// The latency of one scheme.
 pub(crate) struct Line<'a> {
     pub name: &'a str,
-    /// Round-trip time and latency in milliseconds, by ascending round-trip time.
-    pub points: Vec<(f64, f64)>,
+    /// By ascending round-trip time.
+    pub points: Vec<Point>,
     pub is_highlighted: bool,
 }
 
@@ -82,7 +89,7 @@ fn axes(scale: &Scale) -> Markup {
     let step = round_step(scale.top_ms / f64::from(MAX_GRID_LINES));
     let y_ticks = (0..=MAX_GRID_LINES).map(|index| f64::from(index) * step);
     let mut x_ticks = Vec::from_iter(scale.rtts_ms.iter().map(|&rtt| (rtt, scale.x(rtt as f64))));
-    x_ticks.dedup_by(|next, previous| next.1 - previous.1 < MIN_TICK_GAP_PERCENT);
+    x_ticks.dedup_by(|(_, x), (_, previous_x)| *x - *previous_x < MIN_TICK_GAP_PERCENT);
     html! {
         @for ms in y_ticks.filter(|ms| *ms <= scale.top_ms) {
             div.y-tick style=(format!("top:{:.1}px", scale.y(ms))) {
@@ -95,7 +102,13 @@ fn axes(scale: &Scale) -> Markup {
 }
 
 fn curve(line: &Line<'_>, scale: &Scale) -> Markup {
-    let position = |&(rtt, ms): &(f64, f64)| format!("{:.2} {:.1}", scale.x(rtt), scale.y(ms));
+    let position = |point: &Point| {
+        format!(
+            "{:.2} {:.1}",
+            scale.x(point.rtt_ms),
+            scale.y(point.latency_ms)
+        )
+    };
     let points = Vec::from_iter(line.points.iter().map(position));
     html! {
         path.(line.class()) d={ "M" (points.join("L")) } {}
@@ -108,9 +121,9 @@ fn labels(lines: &[Line<'_>], scale: &Scale) -> Markup {
     let mut ends = Vec::from_iter(
         lines
             .iter()
-            .filter_map(|line| Some((line, line.points.last()?.1))),
+            .filter_map(|line| Some((line, line.points.last()?.latency_ms))),
     );
-    ends.sort_by(|a, b| b.1.total_cmp(&a.1));
+    ends.sort_by(|(_, a_ms), (_, b_ms)| b_ms.total_cmp(a_ms));
     let preferred = Vec::from_iter(ends.iter().map(|(_, ms)| scale.y(*ms)));
     let positions = spread(&preferred, LABEL_HEIGHT_PX, scale.height_px);
     html! {

@@ -5,7 +5,7 @@ use plimsoll_report::document::{Block, Document, Headline, Section, Table};
 use plimsoll_report::numbers::{counted, duration_ms};
 use plimsoll_report::row;
 
-use super::chart::{Line, Scale, chart};
+use super::chart::{Line, Point, Scale, chart};
 use super::format::{read_write, wrappable};
 use crate::cap::latency::{Curve, Latency};
 
@@ -47,14 +47,19 @@ pub(crate) fn document(curves: &[Curve]) -> Document {
 /// Estimates the round trips per operation from the slope of the curve.
 fn round_trips(curve: &Curve, metric: Metric) -> Option<f64> {
     let points = measured_points(curve, metric);
-    let [(min_rtt, first_ms), .., (max_rtt, last_ms)] = points[..] else {
+    let [first, .., last] = points[..] else {
         return None;
     };
-    Some(((last_ms - first_ms) / (max_rtt - min_rtt)).max(0.0))
+    Some(((last.latency_ms - first.latency_ms) / (last.rtt_ms - first.rtt_ms)).max(0.0))
 }
 
-fn measured_points(curve: &Curve, metric: Metric) -> Vec<(f64, f64)> {
-    let point = |point: &Latency| Some((point.rtt_ms as f64, metric(point)?));
+fn measured_points(curve: &Curve, metric: Metric) -> Vec<Point> {
+    let point = |point: &Latency| {
+        Some(Point {
+            rtt_ms: point.rtt_ms as f64,
+            latency_ms: metric(point)?,
+        })
+    };
     curve.points.iter().filter_map(point).collect()
 }
 

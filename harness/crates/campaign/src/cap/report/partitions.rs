@@ -100,7 +100,7 @@ fn worst_anomalies(rows: &[(Cell, &Figures)]) -> String {
     let worst = |rate: fn(&Figures) -> f64| {
         let affected = rows
             .iter()
-            .map(|row| row.1)
+            .map(|(_, figures)| *figures)
             .filter(|figures| rate(figures) > 0.0);
         affected.max_by(|a, b| rate(a).total_cmp(&rate(b)))
     };
@@ -131,7 +131,8 @@ fn availability(rows: &[(Cell, &Figures)]) -> Section {
     ];
     let mut table = Table::new(&header).align_right(2..);
     for (name, figures) in rows {
-        let (leader, follower) = (figures.leader_alone, figures.follower_alone);
+        let leader = figures.leader_alone;
+        let follower = figures.follower_alone;
         let mut row = row![name.clone(), CapClass::classify(figures).name()];
         for side in [
             leader.minority,

@@ -6,7 +6,7 @@
 
 use plimsoll_nemesis::schedule::script::Step;
 
-use crate::shrink::{episode_alone, reduce_steps, without_faults};
+use crate::shrink::{fault_group_alone, reduce_steps, without_faults};
 use crate::soak::evidence::{Replay, Triage};
 
 /// The runs that shrinking may spend on a scenario.
@@ -55,15 +55,15 @@ impl Triage {
         runs: &impl CandidateRuns,
     ) -> anyhow::Result<()> {
         let mut attempts = effort.attempts + 1;
-        if let Some(steps) = suspect_step.and_then(|step| episode_alone(&self.steps, step)) {
+        if let Some(steps) = suspect_step.and_then(|step| fault_group_alone(&self.steps, step)) {
             self.try_candidate(&steps, effort, runs)?;
             attempts -= 1;
         }
         self.measure(attempts, runs, |triage| triage.hits > 0)?;
         self.replays = runs.replay(self)?;
-        let calm = without_faults(&self.steps);
-        if !calm.is_empty() && calm.len() < self.steps.len() {
-            let candidate = self.try_candidate(&calm, effort, runs)?;
+        let faultless = without_faults(&self.steps);
+        if !faultless.is_empty() && faultless.len() < self.steps.len() {
+            let candidate = self.try_candidate(&faultless, effort, runs)?;
             if candidate.hits == 0 {
                 self.misses_without_faults = candidate.runs;
             }
@@ -136,6 +136,7 @@ mod tests {
     use plimsoll_spec::scenario::Scenario;
 
     use super::*;
+    use crate::soak::evidence::HitRate;
 
     /// Decides the result of a run from the numbers of its steps and from its seed.
     type Bug = fn(&[&str], u64) -> Option<bool>;
@@ -163,11 +164,11 @@ mod tests {
         fn report(&self, _: usize) {}
     }
 
-    /// Triages three episodes of two steps, of which the last is suspected.
+    /// Triages three fault groups of two steps, of which the last is suspected.
     fn triage(runs_max: usize, bug: Bug) -> (Triage, Vec<String>) {
-        let episodes =
+        let groups =
             ["kill", "pause", "power"].map(|fault| format!("{{inject='{fault}'}}, {{heal='all'}}"));
-        let text = format!("title = 't'\nsteps = [{}]", episodes.join(","));
+        let text = format!("title = 't'\nsteps = [{}]", groups.join(","));
         let mut found = Triage {
             steps: Scenario::parse("t", &text).unwrap().steps,
             ..Triage::default()
@@ -182,7 +183,7 @@ mod tests {
     }
 
     #[test]
-    fn the_suspect_episode_is_replayed_and_tried_without_faults_before_it_is_shrunk() {
+    fn the_suspect_fault_group_is_replayed_and_tried_without_faults_before_it_is_shrunk() {
         let (found, log) = triage(99, |steps, _| Some(steps.contains(&"5")));
         assert_eq!(log[..4], ["56", "replay", "6", "56"]);
         assert_eq!((found.steps.len(), found.hits, found.runs), (1, 3, 3));
@@ -190,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn another_episode_is_found_if_the_suspect_is_innocent() {
+    fn another_fault_group_is_found_if_the_suspect_is_innocent() {
         let (found, log) = triage(99, |steps, _| Some(steps.contains(&"1")));
         assert_eq!(log[..3], ["56", "123456", "replay"]);
         assert_eq!((found.steps.len(), found.hits), (1, 3));
@@ -213,11 +214,11 @@ mod tests {
     #[test]
     fn the_hit_rate_leaves_out_the_run_that_selected_the_steps() {
         let (once, _) = triage(99, |steps, seed| Some(steps.contains(&"5") && seed == 0));
-        assert_eq!(once.hit_rate(), (0, 2));
+        assert_eq!(once.hit_rate(), HitRate { hits: 0, runs: 2 });
         let (always, _) = triage(99, |steps, _| Some(steps.contains(&"5")));
-        assert_eq!(always.hit_rate(), (2, 2));
+        assert_eq!(always.hit_rate(), HitRate { hits: 2, runs: 2 });
         let (unshrunk, _) = triage(99, |steps, _| Some(steps.len() == 6));
-        assert_eq!(unshrunk.hit_rate(), (3, 3));
+        assert_eq!(unshrunk.hit_rate(), HitRate { hits: 3, runs: 3 });
     }
 
     #[test]

@@ -23,7 +23,7 @@ pub use self::signature::read_known;
 pub use self::signature_inputs::SignatureInputs;
 use self::track_record::KnownBug;
 pub use self::triage::{TriageJob, TriageStage};
-use super::evidence::Triage;
+use super::evidence::{HitRate, Triage};
 use super::record::{Record, RunStatus};
 
 /// The runs with one main signature.
@@ -40,22 +40,24 @@ pub struct FindingGroup {
 
 impl FindingGroup {
     pub fn kind(&self) -> &'static str {
-        match (self.first.status, signature::anomaly(&self.signature)) {
-            (RunStatus::Invalid, _) => "violation",
-            (RunStatus::Known, _) => "known violation",
-            _ if self.is_permitted_loss() => "permitted loss",
-            (_, Anomaly::NoProgress) => "no progress",
-            _ => "no recovery",
+        if self.first.status == RunStatus::Invalid {
+            "violation"
+        } else if self.first.status == RunStatus::Known {
+            "known violation"
+        } else if self.is_permitted_loss() {
+            "permitted loss"
+        } else if signature::anomaly(&self.signature) == Anomaly::NoProgress {
+            "no progress"
+        } else {
+            "no recovery"
         }
     }
 
     fn is_permitted_loss(&self) -> bool {
-        let anomaly = signature::anomaly(&self.signature);
-        [
-            Anomaly::PermittedLossOneNode,
-            Anomaly::PermittedLossSeveralNodes,
-        ]
-        .contains(&anomaly)
+        matches!(
+            signature::anomaly(&self.signature),
+            Anomaly::PermittedLossOneNode | Anomaly::PermittedLossSeveralNodes
+        )
     }
 
     /// Returns whether the finding matches a bug of the track record, so that it needs no triage.
@@ -98,17 +100,17 @@ impl FindingGroup {
         if let Some(ExampleFinding { violation, .. }) = self.example() {
             return format!("{}: {}", violation.anomaly, violation.message);
         }
-        let mut sentences = self
+        let sentences = self
             .first
             .evidence
-            .iter()
-            .flat_map(|evidence| &evidence.sentences);
+            .as_ref()
+            .map_or(&[][..], |evidence| &evidence.sentences);
         let prefix = format!("{}: ", signature::anomaly(&self.signature));
-        let named = sentences
-            .clone()
+        let about_anomaly = sentences
+            .iter()
             .find(|sentence| sentence.starts_with(&prefix));
-        named
-            .or(sentences.next())
+        about_anomaly
+            .or(sentences.first())
             .unwrap_or(&self.first.finding)
             .clone()
     }
@@ -118,7 +120,26 @@ impl FindingGroup {
     fn prefers(&self, record: &Record) -> bool {
         let is_new = record.signatures.contains(&self.signature)
             && !record.recognized.contains_key(&self.signature);
-        self.first.evidence.is_none() || self.is_recognized() && is_new
+        self.first.evidence.is_none() || (self.is_recognized() && is_new)
+    }
+
+    fn add_run(&mut self, record: &Record) {
+        self.runs += 1;
+        self.signatures.extend(record.signatures.iter().cloned());
+        if record.evidence.is_some() && self.prefers(record) {
+            self.first = record.clone();
+        }
+    }
+
+    /// Keeps the better result, because several shards can shrink the same finding.
+    fn add_triage(&mut self, triage: &Triage) {
+        if self
+            .triage
+            .as_ref()
+            .is_none_or(|earlier| triage.is_better_than(earlier))
+        {
+            self.triage = Some(triage.clone());
+        }
     }
 
     /// Says what keeps a violation from being accepted, if `known` has only some of its signatures.
@@ -148,42 +169,36 @@ impl FindingGroup {
 
     /// Returns how often the scenario repeats the finding, such as `2 of 3`.
     pub fn hit_rate(&self) -> Option<String> {
-        let (hits, runs) = self.triage.as_ref()?.hit_rate();
+        let HitRate { hits, runs } = self.triage.as_ref()?.hit_rate();
         (runs > 0).then(|| format!("{hits} of {runs}"))
     }
 }
 
 /// The findings in the order in which they appeared.
 #[derive(Clone, Debug, Default)]
-pub struct FindingGroups(pub Vec<FindingGroup>);
+pub struct FindingGroups {
+    groups: Vec<FindingGroup>,
+}
 
 impl FindingGroups {
+    pub fn iter(&self) -> impl Iterator<Item = &FindingGroup> {
+        self.groups.iter()
+    }
+
+    /// Adds a run to the finding of its main signature, or the result of a triage to its finding.
     pub fn add(&mut self, record: &Record) {
-        let main = record.triage.as_ref().map(|triage| &triage.signature);
-        let Some(main) = main.or(record.signatures.first()) else {
+        if let Some(triage) = &record.triage {
+            if let Some(index) = self.position(&triage.signature, record) {
+                self.groups[index].add_triage(triage);
+            }
+            return;
+        }
+        let Some(main) = record.signatures.first() else {
             return;
         };
-        let index = self.position(main, record);
-        match (index.map(|index| &mut self.0[index]), &record.triage) {
-            // Several shards can shrink the same finding.
-            (Some(finding), Some(triage)) => {
-                if finding
-                    .triage
-                    .as_ref()
-                    .is_none_or(|earlier| triage.is_better_than(earlier))
-                {
-                    finding.triage = Some(triage.clone());
-                }
-            }
-            (Some(finding), None) => {
-                finding.runs += 1;
-                finding.signatures.extend(record.signatures.iter().cloned());
-                if record.evidence.is_some() && finding.prefers(record) {
-                    finding.first = record.clone();
-                }
-            }
-            (None, Some(_)) => {}
-            (None, None) => self.0.push(FindingGroup {
+        match self.position(main, record) {
+            Some(index) => self.groups[index].add_run(record),
+            None => self.groups.push(FindingGroup {
                 signature: main.clone(),
                 signatures: record.signatures.iter().cloned().collect(),
                 runs: 1,
@@ -201,8 +216,11 @@ impl FindingGroups {
                 && signature::may_follow(main, &group.signature)
                 && (!group.is_recognized() || record.recognized.contains_key(main))
         };
-        let named = self.0.iter().position(|group| group.signature == *main);
-        named.or_else(|| self.0.iter().position(has_had))
+        let named = self
+            .groups
+            .iter()
+            .position(|group| group.signature == *main);
+        named.or_else(|| self.groups.iter().position(has_had))
     }
 
     /// Puts the signature first that is most likely a new bug, and the `known` ones last.
@@ -221,8 +239,7 @@ impl FindingGroups {
                 && (name == main || !signature::may_follow(name, main))
                 && self.position(name, record).is_none()
         };
-        let index = signatures.iter().position(is_new);
-        if let Some(index) = index {
+        if let Some(index) = signatures.iter().position(is_new) {
             signatures[..=index].rotate_right(1);
         }
         record.signatures = signatures;
@@ -232,12 +249,12 @@ impl FindingGroups {
     pub fn is_first(&self, record: &Record) -> bool {
         record.signatures.first().is_some_and(|main| {
             let index = self.position(main, record);
-            index.is_none_or(|index| self.0[index].prefers(record))
+            index.is_none_or(|index| self.groups[index].prefers(record))
         })
     }
 
     pub fn signatures(&self) -> BTreeSet<String> {
-        self.0
+        self.groups
             .iter()
             .flat_map(|group| group.signatures.iter().cloned())
             .collect()
@@ -265,7 +282,7 @@ mod tests {
             findings.add(&record);
         }
         findings
-            .0
+            .groups
             .into_iter()
             .map(|group| group.signature)
             .collect()
@@ -279,7 +296,7 @@ mod tests {
         ];
         let mut findings = FindingGroups::default();
         findings.add(&run(&all));
-        let note = |known: &str| findings.0[0].partly_known_note(&[known.to_owned()]);
+        let note = |known: &str| findings.groups[0].partly_known_note(&[known.to_owned()]);
         assert!(note(all[1]).ends_with("--known: lost-write.log.unclassified"));
         assert_eq!(note("duplicate.log.new-epoch"), "");
     }
@@ -289,7 +306,7 @@ mod tests {
         use crate::soak::evidence::{Replay, ReplayResult, ReplayTarget};
         let mut findings = FindingGroups::default();
         findings.add(&run(&["duplicate.log.new-epoch.sarama"]));
-        let finding = &mut findings.0[0];
+        let finding = &mut findings.groups[0];
         assert_eq!(finding.replays_note(), "");
         finding.triage = Some(Triage {
             replays: vec![Replay {
@@ -320,7 +337,7 @@ mod tests {
                 situations: [situation].into(),
                 ..run(&["any.log.power-loss"])
             });
-            assert_eq!(findings.0[0].is_by_design(), expected, "{status:?}");
+            assert_eq!(findings.groups[0].is_by_design(), expected, "{status:?}");
         }
     }
 
@@ -336,7 +353,7 @@ mod tests {
                 }),
                 ..run(&["lost-write.log.leader-change"])
             });
-            let title = findings.0[0].title();
+            let title = findings.groups[0].title();
             assert!(title.starts_with(expected), "{title}");
         }
     }
@@ -384,10 +401,10 @@ mod tests {
         };
         let mut findings = FindingGroups::default();
         findings.add(&affected);
-        assert!(findings.0[0].is_recognized() && !findings.is_first(&affected));
+        assert!(findings.groups[0].is_recognized() && !findings.is_first(&affected));
         assert!(findings.is_first(&unaffected));
         findings.add(&unaffected);
         findings.add(&affected);
-        assert!(!findings.0[0].is_recognized());
+        assert!(!findings.groups[0].is_recognized());
     }
 }

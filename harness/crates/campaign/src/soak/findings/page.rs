@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use plimsoll_checkers::cause::Cause;
 use plimsoll_checkers::clients::library_causes::ExampleFinding;
 use plimsoll_checkers::{CauseKind, Component};
 use plimsoll_report::document::{Block, Cell, Document, Fact, Headline, Section};
@@ -35,13 +36,11 @@ impl FindingGroup {
 
     /// Returns a scenario that repeats the finding without any other option, if it was generated.
     fn scenario(&self, manifest: &SoakManifest) -> Option<Scenario> {
-        let (steps, settings, seed) = match self
-            .triage
-            .as_ref()
-            .filter(|triage| !triage.steps.is_empty())
-        {
-            Some(triage) => (triage.steps.clone(), &triage.settings, triage.seed),
-            None => {
+        let (steps, settings, seed) = match &self.triage {
+            Some(triage) if !triage.steps.is_empty() => {
+                (triage.steps.clone(), &triage.settings, triage.seed)
+            }
+            _ => {
                 let plan = self.first.plan.as_ref()?;
                 (
                     plan.steps().cloned().collect(),
@@ -67,10 +66,8 @@ impl FindingGroup {
 
     /// Returns the responsible component with its version, or the candidates, and what happened.
     pub fn title(&self) -> String {
-        let (evidence, anomaly) = (
-            self.first.evidence.as_ref(),
-            signature::anomaly(&self.signature),
-        );
+        let evidence = self.first.evidence.as_ref();
+        let anomaly = signature::anomaly(&self.signature);
         let system =
             evidence.map(|evidence| join([&evidence.system, &evidence.upgrade_version], " or "));
         let system = system.unwrap_or_default();
@@ -90,13 +87,12 @@ impl FindingGroup {
     /// Returns the bug of the track record that the finding matches, with a link to its report.
     pub fn known_bug_fact(&self) -> Option<Fact> {
         let bug = self.known_bug()?;
-        Some(match bug.link {
-            "" => Fact::new("Likely cause", format!("{}, in {TRACK_RECORD}", bug.name)),
-            link => Fact::new(
-                "Likely cause",
-                Cell::from(format!("{}: {link}", bug.name)).link(link),
-            ),
-        })
+        let cell = if bug.link.is_empty() {
+            Cell::from(format!("{}, in {TRACK_RECORD}", bug.name))
+        } else {
+            Cell::from(format!("{}: {}", bug.name, bug.link)).link(bug.link)
+        };
+        Some(Fact::new("Likely cause", cell))
     }
 }
 
@@ -116,7 +112,7 @@ impl Page<'_> {
         let mut document = Document::new(Headline {
             label: "Finding",
             text: finding.title(),
-            explanation: self.story(),
+            explanation: self.what_happened(),
             context: format!("{}, {}", finding.signature, finding.kind()),
             ..Headline::default()
         });
@@ -153,7 +149,7 @@ impl Page<'_> {
     }
 
     /// Says what happened, and how.
-    fn story(&self) -> String {
+    fn what_happened(&self) -> String {
         match self.example {
             Some(example) => {
                 let cause_kind = self.cause_kind().map_or("", CauseKind::description);
@@ -167,87 +163,92 @@ impl Page<'_> {
     }
 
     fn facts(&self) -> Vec<Fact> {
-        let (finding, evidence) = (self.finding, self.evidence);
-        let client = evidence.client.as_ref().map_or("", |client| &client.title);
-        let component = self.example.map(|example| {
-            let cause = &example.violation.cause;
-            let component = cause.component.name();
-            if cause.kind.known().map(CauseKind::description) == Some(cause.evidence.as_str()) {
-                format!("{component}, as its requests show.")
-            } else {
-                format!("{component}. {}", cause.evidence)
-            }
-        });
-        let shrunk = finding.triage.as_ref().filter(|triage| triage.is_shrunk());
-        let shrunk = shrunk.map(|triage| {
-            format!(
-                "from {} steps to {}",
-                triage.original_steps,
-                triage.steps.len()
-            )
-        });
+        let Self {
+            finding, evidence, ..
+        } = *self;
+        let mut facts = Vec::new();
+        if let Some(client) = &evidence.client
+            && !client.title.is_empty()
+        {
+            facts.push(Fact::new("Client", client.title.clone()));
+        }
+        let cluster = join(
+            [&evidence.system, &evidence.upgrade_version],
+            ", with an upgrade to ",
+        );
+        if !cluster.is_empty() {
+            facts.push(Fact::new("Cluster", cluster));
+        }
+        if let Some(example) = self.example {
+            facts.push(Fact::new(
+                "Component",
+                describe_component(&example.violation.cause),
+            ));
+        }
+        facts.extend(finding.known_bug_fact());
+        if finding.suspects_client() {
+            facts.push(Fact::new(
+                "On Apache Kafka",
+                self.replay(ReplayTarget::ApacheKafka),
+            ));
+            facts.push(Fact::new(
+                "Newest version",
+                self.replay(ReplayTarget::NewestVersion),
+            ));
+        }
         let seen = format!(
             "{}, first in run {}",
             counted(finding.runs, "run"),
             finding.first.nth
         );
-        let versions = [&evidence.system, &evidence.upgrade_version];
-        let before = [
-            ("Client", client.to_owned()),
-            ("Cluster", join(versions, ", with an upgrade to ")),
-            ("Component", component.unwrap_or_default()),
-        ];
-        let after = [
-            ("Seen in", seen),
-            (
-                "Hit rate",
-                finding.hit_rate().unwrap_or(NOT_MEASURED.to_owned()),
-            ),
-            ("Shrunk", shrunk.unwrap_or_default()),
-            ("plimsoll", self.manifest.header.version.clone()),
-        ];
-        let fact = |(name, text): (&str, String)| (!text.is_empty()).then(|| Fact::new(name, text));
-        (before.into_iter().filter_map(fact))
-            .chain(finding.known_bug_fact())
-            .chain(self.replays())
-            .chain(after.into_iter().filter_map(fact))
-            .collect()
+        facts.push(Fact::new("Seen in", seen));
+        facts.push(Fact::new(
+            "Hit rate",
+            finding.hit_rate().unwrap_or(NOT_MEASURED.to_owned()),
+        ));
+        if let Some(triage) = &finding.triage
+            && triage.is_shrunk()
+        {
+            let shrunk = format!(
+                "from {} steps to {}",
+                triage.original_steps,
+                triage.steps.len()
+            );
+            facts.push(Fact::new("Shrunk", shrunk));
+        }
+        facts.push(Fact::new("plimsoll", self.manifest.header.version.clone()));
+        facts
     }
 
-    fn replays(&self) -> Vec<Fact> {
-        let finding = self.finding;
-        let reason = match (self.scenario, &finding.triage) {
-            _ if !finding.suspects_client() => return Vec::new(),
-            _ if finding.is_recognized() => "it matches a known bug",
-            _ if self.manifest.known.contains(&finding.signature) => "--known accepts it",
-            (None, _) => "only generated scenarios are replayed",
-            (_, None) => "the soak has had no time for it",
-            (Some(_), Some(_)) => "the library has no bundled adapter, or the triage failed",
+    /// Says what the replay on `target` showed.
+    fn replay(&self, target: ReplayTarget) -> String {
+        let describe = |result: &ReplayResult| wording::replay(result, &self.finding.signatures);
+        let triage = self.finding.triage.as_ref();
+        let replays = triage.into_iter().flat_map(|triage| &triage.replays);
+        let mut replays = replays.chain(&self.evidence.tested);
+        let Some(replay) = replays.find(|replay| replay.target == target) else {
+            return describe(&ReplayResult::NotTried(self.why_not_replayed().to_owned()));
         };
-        let triage = finding.triage.as_ref();
+        let text = format!("{} ({})", describe(&replay.result), replay.subject);
         let is_rare = triage.is_some_and(|triage| triage.runs > 0 && triage.hits == 0);
-        let describe = |result: &ReplayResult| wording::replay(result, &finding.signatures);
-        let fact = |(target, label)| {
-            let replays = finding.triage.iter().flat_map(|triage| &triage.replays);
-            let mut replays = replays.chain(&self.evidence.tested);
-            let text = match replays.find(|replay| replay.target == target) {
-                Some(replay) if is_rare && matches!(replay.result, ReplayResult::Missed { .. }) => {
-                    format!(
-                        "{} ({}), but the finding did not recur where it was found either",
-                        describe(&replay.result),
-                        replay.subject
-                    )
-                }
-                Some(replay) => format!("{} ({})", describe(&replay.result), replay.subject),
-                None => describe(&ReplayResult::NotTried(reason.to_owned())),
-            };
-            Fact::new(label, text)
-        };
-        let targets = [
-            (ReplayTarget::ApacheKafka, "On Apache Kafka"),
-            (ReplayTarget::NewestVersion, "Newest version"),
-        ];
-        targets.map(fact).into()
+        if is_rare && matches!(replay.result, ReplayResult::Missed { .. }) {
+            return format!("{text}, but the finding did not recur where it was found either");
+        }
+        text
+    }
+
+    fn why_not_replayed(&self) -> &'static str {
+        if self.finding.is_recognized() {
+            "it matches a known bug"
+        } else if self.manifest.known.contains(&self.finding.signature) {
+            "--known accepts it"
+        } else if self.scenario.is_none() {
+            "only generated scenarios are replayed"
+        } else if self.finding.triage.is_none() {
+            "the soak has had no time for it"
+        } else {
+            "the library has no bundled adapter, or the triage failed"
+        }
     }
 
     fn faults(&self) -> Vec<Block> {
@@ -256,11 +257,14 @@ impl Page<'_> {
             Some(_) => self.scenario.map(|scenario| scenario.steps.clone()),
             None => self.finding.steps_until_violation(),
         };
-        let faults = steps.as_deref().map(wording::faults);
+        let faults = if self.finding.first.faults == Some(0) {
+            Some(Vec::new())
+        } else {
+            steps.as_deref().map(wording::faults)
+        };
         let need = need_for_faults(triage);
         let is_shrunk = triage.is_some_and(|triage| triage.is_shrunk());
         let text = match &faults {
-            _ if self.finding.first.faults == Some(0) => NO_FAULT.to_owned(),
             Some(faults) if faults.is_empty() => NO_FAULT.to_owned(),
             Some(_) if is_shrunk => {
                 format!("{need} The smallest scenario that showed it has these:")
@@ -270,7 +274,7 @@ impl Page<'_> {
             }
             None => format!("{need} The report of the run lists its faults."),
         };
-        let faults = faults.filter(|_| self.finding.first.faults != Some(0));
+
         let items = faults.into_iter().flatten().map(Into::into);
         vec![Block::Paragraph(text), Block::List(items.collect())]
     }
@@ -320,7 +324,8 @@ impl Page<'_> {
     }
 
     fn client_log(&self) -> Vec<Block> {
-        let (evidence, signature) = (self.evidence, &self.finding.signature);
+        let evidence = self.evidence;
+        let signature = &self.finding.signature;
         let cited = evidence.cited_logs.get(signature);
         let lines = cited.unwrap_or(&evidence.client_log).iter();
         let lines = lines.map(|line| format!("{:>6}x  {}", count(line.count), line.text));
@@ -383,21 +388,32 @@ impl Page<'_> {
     }
 }
 
+fn describe_component(cause: &Cause) -> String {
+    let component = cause.component.name();
+    // The page has the description of the cause already.
+    if cause.kind.known().map(CauseKind::description) == Some(cause.evidence.as_str()) {
+        format!("{component}, as its requests show.")
+    } else {
+        format!("{component}. {}", cause.evidence)
+    }
+}
+
 /// Says what the runs without faults showed. Their misses mean nothing if the runs with faults missed too.
 fn need_for_faults(triage: Option<&Triage>) -> String {
-    let comparable = triage.filter(|triage| triage.hits > 0);
-    match comparable.map_or(0, |triage| triage.misses_without_faults) {
-        0 => "It is not known whether a fault is needed.".to_owned(),
-        runs => format!(
-            "It did not recur in {} without faults.",
-            counted(runs, "run")
-        ),
+    match triage {
+        Some(triage) if triage.hits > 0 && triage.misses_without_faults > 0 => {
+            format!(
+                "It did not recur in {} without faults.",
+                counted(triage.misses_without_faults, "run")
+            )
+        }
+        _ => "It is not known whether a fault is needed.".to_owned(),
     }
 }
 
 /// Replaces the files of every finding.
 pub fn write_pages(findings: &FindingGroups, dir: &SoakDir) -> anyhow::Result<()> {
-    for finding in &findings.0 {
+    for finding in findings.iter() {
         std::fs::create_dir_all(dir.path().join(DIRECTORY))?;
         let scenario = finding.scenario(&dir.manifest);
         if let Some(scenario) = &scenario {
@@ -456,9 +472,9 @@ fn the_page_of_a_crash_names_the_library_and_has_only_its_own_log() {
         ..Record::default()
     });
     let page = Page {
-        finding: &findings.0[0],
+        finding: &findings.groups[0],
         evidence: &evidence,
-        example: findings.0[0].example(),
+        example: findings.groups[0].example(),
         scenario: None,
         manifest: &crate::soak::manifest::tests::manifest(),
         soak_dir: Path::new(""),
@@ -507,7 +523,7 @@ fn the_page_of_a_permitted_loss_has_the_decision_and_no_violations() {
         ..Record::default()
     });
     let page = Page {
-        finding: &findings.0[0],
+        finding: &findings.groups[0],
         evidence: &evidence,
         example: None,
         scenario: None,

@@ -3,11 +3,9 @@
 //! These are the first two questions of a maintainer. The runs test another subject than the soak does,
 //! so their violations never count toward its result.
 
-use super::replay_targets::targets;
-
 use plimsoll_spec::options::{Overrides, Setting};
-use plimsoll_spec::scenario::Scenario;
 
+use super::replay_targets::{Replacement, replacements};
 use super::signature::is_same_bug;
 use crate::soak::evidence::{Replay, ReplayResult, Triage};
 use crate::soak::record::Record;
@@ -28,15 +26,16 @@ pub(super) fn replay(
 ) -> anyhow::Result<Vec<Replay>> {
     let scratch = runner.dir.path().join(RUNNING).join("replay");
     let file = scratch.with_extension("toml");
-    let scenario = Scenario {
-        options: triage.settings.clone(),
-        steps: triage.steps.clone(),
-        ..Scenario::default()
-    };
-    std::fs::write(&file, scenario.to_toml())?;
+    std::fs::write(&file, triage.scenario_file(&triage.steps))?;
     let given = given.clone().with(Setting::Scenario(file.clone()));
     let mut replays = Vec::new();
-    for (target, subject, changes) in targets(plimsoll_clusters::resolve(&given)?.options()) {
+    let spec = plimsoll_clusters::resolve(&given)?;
+    for Replacement {
+        target,
+        subject,
+        changes,
+    } in replacements(spec.options())
+    {
         let Some(changes) = changes else { continue };
         let overrides = given.clone().with_all(&changes);
         let result = repeat(triage, may_run, |seed| {
@@ -62,9 +61,13 @@ fn repeat(
     mut run: impl FnMut(u64) -> Record,
 ) -> ReplayResult {
     let runs_max = if triage.hits > 0 { RUNS_MAX } else { 1 };
-    let (mut runs, mut others) = (0, Vec::new());
+    let mut runs = 0;
+    let mut others = Vec::new();
     let mut obstacle = "the soak had no time left".to_owned();
-    for offset in (0..runs_max).take_while(|_| may_run()) {
+    for offset in 0..runs_max {
+        if !may_run() {
+            break;
+        }
         let record = run(triage.seed.wrapping_add(offset));
         let mut signatures = record.signatures.iter();
         if signatures.any(|signature| is_same_bug(signature, &triage.signature)) {
@@ -81,9 +84,10 @@ fn repeat(
     }
     others.sort_unstable();
     others.dedup();
-    match runs {
-        0 => ReplayResult::NotTried(obstacle),
-        runs => ReplayResult::Missed { runs, others },
+    if runs == 0 {
+        ReplayResult::NotTried(obstacle)
+    } else {
+        ReplayResult::Missed { runs, others }
     }
 }
 
@@ -148,11 +152,11 @@ mod tests {
     #[test]
     fn each_replay_changes_one_component() {
         let flags = |options: &str| {
-            let targets = targets(&options.parse::<Overrides>().unwrap().options());
+            let targets = replacements(&options.parse::<Overrides>().unwrap().options());
             Vec::from_iter(
                 targets
                     .into_iter()
-                    .map(|target| target.2.map(|overrides| overrides.options())),
+                    .map(|target| target.changes.map(|overrides| overrides.options())),
             )
         };
         let mut old = flags("client=sarama:1.45.2").into_iter().flatten();

@@ -1,55 +1,83 @@
 //! The subjects on which a client's finding is replayed.
 
-use super::track_record::parse_version;
-use crate::soak::evidence::{Replay, ReplayResult, ReplayTarget};
+use std::cmp::max_by_key;
+
 use plimsoll_spec::options::{Options, Overrides, Setting};
 use plimsoll_systems::SystemChoice;
-use plimsoll_systems::client_library::ClientChoice;
-use std::cmp::max_by_key;
+use plimsoll_systems::client_library::{ClientChoice, Library};
+
+use super::track_record::parse_version;
+use crate::soak::evidence::{Replay, ReplayResult, ReplayTarget};
+
+/// A component that a replay uses in place of the run's own.
+pub(super) struct Replacement {
+    pub target: ReplayTarget,
+    /// Its name and version.
+    pub subject: String,
+    /// The options that select it, or `None` if the run has it already.
+    pub changes: Option<Overrides>,
+}
 
 /// Returns the replays that a run with `options` makes unnecessary.
 pub fn already_tested(options: &Options) -> Vec<Replay> {
-    let tested = targets(options)
+    replacements(options)
         .into_iter()
-        .filter(|target| target.2.is_none());
-    let replay = |(target, subject, _)| Replay {
-        target,
-        subject,
-        result: ReplayResult::FoundThere,
-    };
-    tested.map(replay).collect()
+        .filter(|replacement| replacement.changes.is_none())
+        .map(|replacement| Replay {
+            target: replacement.target,
+            subject: replacement.subject,
+            result: ReplayResult::FoundThere,
+        })
+        .collect()
 }
 
-/// Returns each target with its name, and the options that select it unless `options` already do.
-pub(super) fn targets(options: &Options) -> Vec<(ReplayTarget, String, Option<Overrides>)> {
-    let library = options.library_version();
-    let client = |library, version: &str| {
-        Setting::Client(ClientChoice::Library(library, Some(version.to_owned())))
+pub(super) fn replacements(options: &Options) -> Vec<Replacement> {
+    [apache_kafka(options)]
+        .into_iter()
+        .chain(newest_version(options))
+        .collect()
+}
+
+fn apache_kafka(options: &Options) -> Replacement {
+    let kafka = match options.system.properties.kafka {
+        Some(_) => None,
+        None => SystemChoice::parse("kafka").ok(),
+    };
+    let subject = match &options.kafka_home {
+        Some(home) => format!("Apache Kafka in {}", home.display()),
+        None => format!(
+            "Apache Kafka {}",
+            kafka.as_ref().unwrap_or(&options.system).kafka_version()
+        ),
     };
     // Unless it is named, the version of the Java client follows that of the brokers.
-    let same_client = library.map(|(library, version)| client(library, version));
-    let is_kafka = options.system.properties.kafka.is_some();
-    let kafka = SystemChoice::parse("kafka").ok().filter(|_| !is_kafka);
-    let version = kafka.as_ref().unwrap_or(&options.system).kafka_version();
-    let on_kafka = (
-        ReplayTarget::ApacheKafka,
-        match &options.kafka_home {
-            Some(home) => format!("Apache Kafka in {}", home.display()),
-            None => format!("Apache Kafka {version}"),
-        },
-        kafka.map(|kafka| {
-            Overrides::from_iter(same_client.into_iter().chain([Setting::System(kafka)]))
+    let same_client = options
+        .library_version()
+        .map(|(library, version)| client(library, version));
+    Replacement {
+        target: ReplayTarget::ApacheKafka,
+        subject,
+        changes: kafka.map(|kafka| {
+            same_client
+                .into_iter()
+                .chain([Setting::System(kafka)])
+                .collect()
         }),
-    );
-    let on_newest = library.map(|(library, version)| {
-        let newest = max_by_key(library.newest_version(), version, |version| {
-            parse_version(version)
-        });
-        (
-            ReplayTarget::NewestVersion,
-            format!("{library} {newest}"),
-            (version != newest).then(|| Overrides::default().with(client(library, newest))),
-        )
+    }
+}
+
+fn newest_version(options: &Options) -> Option<Replacement> {
+    let (library, version) = options.library_version()?;
+    let newest = max_by_key(library.newest_version(), version, |version| {
+        parse_version(version)
     });
-    [on_kafka].into_iter().chain(on_newest).collect()
+    Some(Replacement {
+        target: ReplayTarget::NewestVersion,
+        subject: format!("{library} {newest}"),
+        changes: (version != newest).then(|| Overrides::default().with(client(library, newest))),
+    })
+}
+
+fn client(library: Library, version: &str) -> Setting {
+    Setting::Client(ClientChoice::Library(library, Some(version.to_owned())))
 }

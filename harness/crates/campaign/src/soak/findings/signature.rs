@@ -8,6 +8,7 @@
 use std::fmt;
 use std::path::Path;
 
+use anyhow::ensure;
 use plimsoll_checkers::{Anomaly, CauseKind, Component};
 use plimsoll_engine::usage::UsageError;
 use plimsoll_systems::client_library::Library;
@@ -44,8 +45,10 @@ impl fmt::Display for Signature {
         let cause_kind = self.cause.map_or(UNCLASSIFIED, CauseKind::name);
         write!(f, "{anomaly}.{}.{cause_kind}", self.workload)?;
         let damage = self.damage.filter(|damage| *damage != cause_kind);
-        let mut rest = self.library.into_iter().chain(damage);
-        rest.try_for_each(|part| write!(f, ".{part}"))
+        for part in self.library.into_iter().chain(damage) {
+            write!(f, ".{part}")?;
+        }
+        Ok(())
     }
 }
 
@@ -62,17 +65,18 @@ pub(super) fn library(signature: &str) -> Option<&str> {
 /// Returns whether two signatures differ at most in the damage to storage, of which a smaller scenario
 /// may do less.
 pub(super) fn is_same_bug(left: &str, right: &str) -> bool {
-    let [parts, others] = [left, right].map(|signature| signature.split('.').take(REQUIRED_PARTS));
-    parts.eq(others) && library(left) == library(right)
+    let left_parts = left.split('.').take(REQUIRED_PARTS);
+    let right_parts = right.split('.').take(REQUIRED_PARTS);
+    left_parts.eq(right_parts) && library(left) == library(right)
 }
 
 /// Returns whether `effect` may be a side effect of `cause`, if one run has both. One bug of a cluster
 /// has many anomalies. Those of a library are separate bugs unless they share an observed cause.
 pub(super) fn may_follow(effect: &str, cause: &str) -> bool {
-    let [rest, other] =
-        [effect, cause].map(|signature| Vec::from_iter(signature.split('.').skip(1)));
+    let effect_rest: Vec<&str> = effect.split('.').skip(1).collect();
+    let cause_rest: Vec<&str> = cause.split('.').skip(1).collect();
     let is_of_cluster = library(effect).is_none() && library(cause).is_none();
-    is_of_cluster || rest == other && !rest.contains(&UNCLASSIFIED)
+    is_of_cluster || (effect_rest == cause_rest && !cause_rest.contains(&UNCLASSIFIED))
 }
 
 /// Reads a file of known findings: one signature per line, and comments that begin with `#`.
@@ -80,28 +84,29 @@ pub fn read_known(file: &Path) -> Result<Vec<String>, UsageError> {
     let invalid = |reason: String| UsageError(format!("--known {}: {reason}", file.display()));
     let text =
         plimsoll_broker::small_file::read(file).map_err(|error| invalid(error.to_string()))?;
-    parse_known(&text).map_err(invalid)
+    parse_known(&text).map_err(|error| invalid(error.to_string()))
 }
 
-fn parse_known(text: &str) -> Result<Vec<String>, String> {
-    let lines = text
-        .lines()
-        .map(|line| line.split('#').next().unwrap_or_default().trim());
-    let signature = |(line, number): (&str, u32)| {
-        let problem = match line.split('.').count() {
-            _ if line.contains(|c: char| c.is_whitespace() || c == '*') => "is not a signature",
-            REQUIRED_PARTS.. => return Ok(line.to_owned()),
-            _ => "names no cause, so it would accept new bugs too",
-        };
-        Err(format!(
-            "line {number} {problem}; copy a signature such as duplicate.log.same-sequence from the finding's page"
-        ))
-    };
-    lines
-        .zip(1..)
-        .filter(|(line, _)| !line.is_empty())
-        .map(signature)
-        .collect()
+fn parse_known(text: &str) -> anyhow::Result<Vec<String>> {
+    const HINT: &str =
+        "copy a signature such as duplicate.log.same-sequence from the finding's page";
+    let mut signatures = Vec::new();
+    for (line, number) in text.lines().zip(1_u32..) {
+        let line = line.split('#').next().unwrap_or_default().trim();
+        if line.is_empty() {
+            continue;
+        }
+        ensure!(
+            !line.contains(|c: char| c.is_whitespace() || c == '*'),
+            "line {number} is not a signature; {HINT}"
+        );
+        ensure!(
+            line.split('.').count() >= REQUIRED_PARTS,
+            "line {number} names no cause, so it would accept new bugs too; {HINT}"
+        );
+        signatures.push(line.to_owned());
+    }
+    Ok(signatures)
 }
 
 #[cfg(test)]
@@ -110,7 +115,7 @@ mod tests {
 
     #[test]
     fn a_known_line_without_a_cause_is_refused() {
-        let error = parse_known("# old\nduplicate.log").unwrap_err();
+        let error = parse_known("# old\nduplicate.log").unwrap_err().to_string();
         assert!(error.starts_with("line 2 names no cause"), "{error}");
         let line = "duplicate.log.new-epoch.sarama";
         assert_eq!(parse_known(&format!("{line} # reported")).unwrap(), [line]);

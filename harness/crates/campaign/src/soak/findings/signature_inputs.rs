@@ -1,5 +1,7 @@
 //! Derives the signatures of a run from what it observed.
 
+use std::collections::BTreeMap;
+
 use plimsoll_checkers::history::events::Stall;
 use plimsoll_checkers::{
     Anomaly, CauseKind, Component, Finding, LossCause, Permitted, StoredVerdict,
@@ -25,6 +27,7 @@ const CAUSES: [Anomaly; 9] = [
     Anomaly::LostInput,
     Anomaly::VanishedRead,
 ];
+/// The kinds of damage to storage and their names in a signature, the worst first.
 const DAMAGE: [(Situation, &str); 4] = [
     (Situation::Corruption, "corruption"),
     (Situation::DiskLoss, "disk-loss"),
@@ -33,6 +36,13 @@ const DAMAGE: [(Situation, &str); 4] = [
 ];
 /// Why a stall makes no finding if the cluster lost a leader by itself.
 const UNSTABLE_CLUSTER: &str = "a leader was lost although no fault was injected, so the machine may be too busy for this cluster";
+
+/// One signature of a run.
+struct RunSignature {
+    signature: Signature,
+    /// The position of its violation among the run's examples, if it has one.
+    position: Option<usize>,
+}
 
 /// What decides a run's signatures, apart from its [`Record`].
 pub struct SignatureInputs {
@@ -43,7 +53,7 @@ pub struct SignatureInputs {
     unrecovered: Option<Stall>,
     /// The observed causes of its losses. Empty for workloads that report none.
     causes: Vec<LossCause>,
-    /// The distinct violations, or else a blocked call or stalled clients that have no excuse.
+    /// The distinct violations, or else a blocked call or stalled clients whose stall has no known reason.
     violations: Vec<Finding>,
     library: Option<&'static str>,
     tested: Vec<(Software, String)>,
@@ -51,16 +61,20 @@ pub struct SignatureInputs {
 
 impl SignatureInputs {
     pub fn new(run: &Finished, verdict: &StoredVerdict, options: &Options) -> Self {
-        let system = match options.system.properties.name {
-            _ if options.system.properties.kafka.is_some() => Some(Software::Kafka),
-            "nats" => Some(Software::Nats),
-            _ => None,
+        let properties = &options.system.properties;
+        let system = if properties.kafka.is_some() {
+            Some(Software::Kafka)
+        } else if properties.name == "nats" {
+            Some(Software::Nats)
+        } else {
+            None
         };
         let versions = std::iter::once(&run.system_version).chain(&run.upgrade_version);
         let systems = versions.filter_map(|version| Some((system?, version.clone())));
         let library = options.library_version();
         let library =
             library.map(|(client, version)| (Software::Client(client), version.to_owned()));
+        // Only the verdict of a log has this key.
         let causes = Deserialize::deserialize(&run.verdict["causes"]).unwrap_or_default();
         let violations = run.examples.iter().map(|example| example.violation.clone());
         Self {
@@ -95,12 +109,16 @@ impl SignatureInputs {
     }
 
     /// Gives `record` its signatures, and recognizes them. Returns the position of each one's violation.
-    pub fn apply_to(&self, record: &mut Record) -> Vec<(String, usize)> {
+    pub fn apply_to(&self, record: &mut Record) -> BTreeMap<String, usize> {
         if self.is_stall_of_unstable_cluster(record) {
             record.finding = format!("{}; {UNSTABLE_CLUSTER}", record.finding);
         }
-        let mut positions = Vec::new();
-        for (signature, position) in self.signatures(record) {
+        let mut positions = BTreeMap::new();
+        for RunSignature {
+            signature,
+            position,
+        } in self.signatures(record)
+        {
             let name = signature.to_string();
             if record.signatures.contains(&name) {
                 continue;
@@ -108,7 +126,9 @@ impl SignatureInputs {
             if let Some(bug) = KnownBug::recognize(&signature, &self.tested) {
                 record.recognized.insert(name.clone(), bug.name.to_owned());
             }
-            positions.extend(position.map(|position| (name.clone(), position)));
+            if let Some(position) = position {
+                positions.insert(name.clone(), position);
+            }
             record.signatures.push(name);
         }
         positions
@@ -126,7 +146,6 @@ impl SignatureInputs {
 
     /// Returns the storage fault that caused a loss, and did not merely occur in the same run.
     fn storage_loss(&self, record: &Record) -> Option<CauseKind> {
-        let reached = |situation| record.situations.contains(&situation);
         if !self.causes.is_empty() {
             let is_storage =
                 |cause: &&LossCause| cause.kind.is_storage() && cause.permitted == Permitted::Yes;
@@ -137,82 +156,31 @@ impl SignatureInputs {
                 .map(|cause| cause.kind);
             return kinds.max();
         }
-        match DAMAGE.iter().find(|(situation, _)| reached(*situation))?.0 {
-            _ if reached(Situation::ForcedElection) => None,
-            Situation::PowerLoss => Some(CauseKind::PowerLoss),
+        if record.situations.contains(&Situation::ForcedElection) {
+            return None;
+        }
+        match worst_damage(record)? {
+            (Situation::PowerLoss, _) => Some(CauseKind::PowerLoss),
             _ => Some(CauseKind::DiskLoss),
         }
     }
 
-    /// Returns the signatures of the run's findings, the most serious first, each with the position of
-    /// its violation.
-    fn signatures(&self, record: &Record) -> Vec<(Signature, Option<usize>)> {
-        let reached = |situation| record.situations.contains(&situation);
-        let damage = DAMAGE
-            .into_iter()
-            .find(|(situation, _)| reached(*situation));
-        let signature = |anomaly: Anomaly, cause_kind, component| Signature {
-            anomaly,
-            workload: record.workload.clone(),
-            cause: cause_kind,
-            component,
-            library: (self.library)
-                .filter(|_| matches!(component, Component::Client | Component::Unknown)),
-            damage: damage
-                .map(|damage| damage.1)
-                .filter(|_| component != Component::Client),
+    /// Returns the signatures of the run's findings, the most serious first.
+    fn signatures(&self, record: &Record) -> Vec<RunSignature> {
+        let mut signatures = if record.status == RunStatus::Invalid {
+            self.of_violations(record)
+        } else if let Some(signature) = self.of_permitted_loss(record) {
+            vec![signature]
+        } else if record.status == RunStatus::Unknown && !self.is_stall_of_unstable_cluster(record)
+        {
+            self.of_stall(record)
+        } else {
+            Vec::new()
         };
-        let of_cluster =
-            |anomaly, cause_kind| vec![(signature(anomaly, cause_kind, Component::Broker), None)];
-        let observed = self
-            .violations
-            .iter()
-            .enumerate()
-            .map(|(position, violation)| {
-                let (cause_kind, component) =
-                    (violation.cause.kind.known(), violation.cause.component);
-                (
-                    signature(violation.anomaly, cause_kind, component),
-                    Some(position),
-                )
-            });
-        let has_permitted_loss = record.status == RunStatus::PermittedLoss
-            || self.unrecovered.is_some() && record.lost_acked > Some(0);
-        let loss = self
-            .storage_loss(record)
-            .filter(|_| has_permitted_loss && self.is_durable);
-        let has = |anomaly: Anomaly| {
-            self.violations
+        signatures.sort_by_cached_key(|RunSignature { signature, .. }| {
+            let rank = CAUSES
                 .iter()
-                .any(|violation| violation.anomaly == anomaly)
-        };
-        let mut signatures = match (record.status, self.stall) {
-            (RunStatus::Invalid, _) => observed.collect(),
-            _ if loss.is_some() && reached(Situation::SeveralNodesLostData) => {
-                of_cluster(Anomaly::PermittedLossSeveralNodes, loss)
-            }
-            _ if loss.is_some() => of_cluster(Anomaly::PermittedLossOneNode, loss),
-            _ if self.is_stall_of_unstable_cluster(record) => Vec::new(),
-            (RunStatus::Unknown, Some(stall)) => of_cluster(stall, None),
-            (RunStatus::Unknown, None) if has(Anomaly::BlockedClient) => observed.collect(),
-            (RunStatus::Unknown, None) if self.unrecovered.is_some() => {
-                let is_of_consumers = self.unrecovered == Some(Stall::Consumers);
-                let mut stalls = if is_of_consumers || has(Anomaly::StalledProducer) {
-                    observed.collect()
-                } else {
-                    of_cluster(Anomaly::NotRecovered, None)
-                };
-                for (signature, _) in stalls.iter_mut().filter(|_| record.faults == Some(0)) {
-                    signature.anomaly = Anomaly::NoProgress;
-                }
-                stalls
-            }
-            // A fatal error ends the run before any wait times out.
-            (RunStatus::Unknown, None) if has(Anomaly::StalledProducer) => observed.collect(),
-            _ => Vec::new(),
-        };
-        signatures.sort_by_cached_key(|(signature, _)| {
-            let rank = CAUSES.iter().position(|name| *name == signature.anomaly);
+                .position(|anomaly| *anomaly == signature.anomaly);
             (
                 rank.unwrap_or(CAUSES.len()),
                 signature.anomaly,
@@ -222,6 +190,113 @@ impl SignatureInputs {
         });
         signatures
     }
+
+    fn of_violations(&self, record: &Record) -> Vec<RunSignature> {
+        let of_violation = |(position, violation): (usize, &Finding)| {
+            let Finding { anomaly, cause, .. } = violation;
+            RunSignature {
+                signature: self.signature(record, *anomaly, cause.kind.known(), cause.component),
+                position: Some(position),
+            }
+        };
+        self.violations
+            .iter()
+            .enumerate()
+            .map(of_violation)
+            .collect()
+    }
+
+    /// A loss that a storage fault caused despite durable settings is a finding, although it is permitted.
+    fn of_permitted_loss(&self, record: &Record) -> Option<RunSignature> {
+        let has_permitted_loss = record.status == RunStatus::PermittedLoss
+            || (self.unrecovered.is_some() && record.lost_acked > Some(0));
+        if !has_permitted_loss || !self.is_durable {
+            return None;
+        }
+        let cause = self.storage_loss(record)?;
+        let anomaly = if record.situations.contains(&Situation::SeveralNodesLostData) {
+            Anomaly::PermittedLossSeveralNodes
+        } else {
+            Anomaly::PermittedLossOneNode
+        };
+        Some(self.of_cluster(record, anomaly, Some(cause)))
+    }
+
+    /// Returns the signatures of an inconclusive run in which the cluster or its clients got stuck.
+    fn of_stall(&self, record: &Record) -> Vec<RunSignature> {
+        let has = |anomaly| {
+            self.violations
+                .iter()
+                .any(|violation| violation.anomaly == anomaly)
+        };
+        if let Some(stall) = self.stall {
+            return vec![self.of_cluster(record, stall, None)];
+        }
+        // A fatal error ends the run before any wait times out.
+        let has_fatal_error = self.unrecovered.is_none() && has(Anomaly::StalledProducer);
+        if has(Anomaly::BlockedClient) || has_fatal_error {
+            return self.of_violations(record);
+        }
+        let Some(unrecovered) = self.unrecovered else {
+            return Vec::new();
+        };
+        let mut stalls = if unrecovered == Stall::Consumers || has(Anomaly::StalledProducer) {
+            self.of_violations(record)
+        } else {
+            vec![self.of_cluster(record, Anomaly::NotRecovered, None)]
+        };
+        // Without a fault, there was nothing to recover from.
+        if record.faults == Some(0) {
+            for stall in &mut stalls {
+                stall.signature.anomaly = Anomaly::NoProgress;
+            }
+        }
+        stalls
+    }
+
+    fn of_cluster(
+        &self,
+        record: &Record,
+        anomaly: Anomaly,
+        cause: Option<CauseKind>,
+    ) -> RunSignature {
+        RunSignature {
+            signature: self.signature(record, anomaly, cause, Component::Broker),
+            position: None,
+        }
+    }
+
+    fn signature(
+        &self,
+        record: &Record,
+        anomaly: Anomaly,
+        cause: Option<CauseKind>,
+        component: Component,
+    ) -> Signature {
+        let library = match component {
+            Component::Client | Component::Unknown => self.library,
+            _ => None,
+        };
+        let damage = match component {
+            Component::Client => None,
+            _ => worst_damage(record).map(|(_, name)| name),
+        };
+        Signature {
+            anomaly,
+            workload: record.workload.clone(),
+            cause,
+            component,
+            library,
+            damage,
+        }
+    }
+}
+
+/// Returns the first entry of [`DAMAGE`] that the run reached.
+fn worst_damage(record: &Record) -> Option<(Situation, &'static str)> {
+    DAMAGE
+        .into_iter()
+        .find(|(situation, _)| record.situations.contains(situation))
 }
 
 #[cfg(test)]
@@ -234,7 +309,7 @@ mod tests {
         let signatures = inputs.signatures(record);
         signatures
             .iter()
-            .map(|(signature, _)| signature.to_string())
+            .map(|found| found.signature.to_string())
             .collect()
     }
 
@@ -309,7 +384,7 @@ mod tests {
                 ..SignatureInputs::from_simulation(&options, Vec::new(), Vec::new())
             };
             if stalled == Stall::Consumers {
-                // The checker does not explain a stall that it excuses.
+                // The checker has no example of a stall whose reason it knows.
                 assert!(names(&inputs, &record).is_empty());
                 let stall = violation(Anomaly::StalledConsumers, Component::Unknown, None);
                 inputs.violations.push(stall);

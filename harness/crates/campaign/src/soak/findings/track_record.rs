@@ -4,6 +4,8 @@
 //! only up to the newest version in which it was seen. One whose signature has other common causes,
 //! such as any loss in a leader change, is not listed.
 
+use std::ops::RangeInclusive;
+
 use plimsoll_checkers::CauseKind::{self, *};
 use plimsoll_checkers::{Anomaly, Component};
 use plimsoll_systems::client_library::Library::{self, *};
@@ -25,8 +27,8 @@ pub struct KnownBug {
     /// The upstream report. Empty if we know of none.
     pub link: &'static str,
     software: Software,
-    /// The first and the last affected version.
-    versions: (Version, Version),
+    /// The affected versions.
+    versions: RangeInclusive<Version>,
     workload: &'static str,
     anomalies: &'static [Anomaly],
     /// Empty if the anomaly and the damage identify it.
@@ -47,7 +49,7 @@ const KAFKA: KnownBug = KnownBug {
     name: "",
     link: "",
     software: Software::Kafka,
-    versions: (ANY, ANY),
+    versions: ANY..=ANY,
     workload: "log",
     anomalies: &[Anomaly::LostWrite],
     causes: &[],
@@ -80,7 +82,7 @@ const LATE_END_TXN: KnownBug = KnownBug {
     ..KAFKA
 };
 const LIBRDKAFKA_GROUP: KnownBug = KnownBug {
-    versions: ([2, 3, 0], [2, 16, 2]),
+    versions: [2, 3, 0]..=[2, 16, 2],
     workload: "group",
     ..library(ConfluentKafka)
 };
@@ -97,29 +99,29 @@ static BUGS: &[KnownBug] = &[
     KnownBug {
         name: "KAFKA-6361",
         link: "https://issues.apache.org/jira/browse/KAFKA-6361",
-        versions: (ANY, [1, 1, 1]),
+        versions: ANY..=[1, 1, 1],
         anomalies: &[Anomaly::DivergentReplicas],
         causes: &[DifferentRecords],
         ..KAFKA
     },
     KnownBug {
-        versions: (ANY, [3, 9, 2]),
+        versions: ANY..=[3, 9, 2],
         ..LATE_END_TXN
     },
     KnownBug {
         software: Software::Client(ConfluentKafka),
-        versions: (ANY, [2, 16, 2]),
+        versions: ANY..=[2, 16, 2],
         ..LATE_END_TXN
     },
     KnownBug {
         software: Software::Client(Sarama),
-        versions: (ANY, [1, 62, 0]),
+        versions: ANY..=[1, 62, 0],
         ..LATE_END_TXN
     },
     KnownBug {
         name: "KIP-890",
         link: "https://cwiki.apache.org/confluence/display/KAFKA/KIP-890%3A+Transactions+Server-Side+Defense",
-        versions: (ANY, [3, 5, 2]),
+        versions: ANY..=[3, 5, 2],
         workload: "txn",
         anomalies: &[Anomaly::HangingTransaction],
         causes: &[WriteAfterEnd],
@@ -128,7 +130,7 @@ static BUGS: &[KnownBug] = &[
     KnownBug {
         name: "Compaction, described by Redpanda",
         link: "https://www.redpanda.com/blog/kafka-log-compaction-bug-fix-streaming",
-        versions: ([3, 3, 1], [4, 4, 0]),
+        versions: [3, 3, 1]..=[4, 4, 0],
         workload: "txn",
         anomalies: &[
             Anomaly::ResurrectedKey,
@@ -141,7 +143,7 @@ static BUGS: &[KnownBug] = &[
     },
     KnownBug {
         name: "Kafka's stale coordinator load",
-        versions: ([4, 4, 0], [4, 4, 0]),
+        versions: [4, 4, 0]..=[4, 4, 0],
         workload: "group",
         anomalies: &[Anomaly::UnownedPartition],
         causes: &[ReloadedMember],
@@ -149,7 +151,7 @@ static BUGS: &[KnownBug] = &[
     },
     KnownBug {
         name: "The Java client's revoked manual assignment",
-        versions: ([4, 4, 0], [4, 4, 0]),
+        versions: [4, 4, 0]..=[4, 4, 0],
         workload: "group",
         anomalies: &[Anomaly::StuckPartition],
         causes: &[AfterRevocation],
@@ -157,7 +159,7 @@ static BUGS: &[KnownBug] = &[
     },
     KnownBug {
         name: "The Java client's stopped metadata refresh",
-        versions: ([4, 1, 1], [4, 4, 0]),
+        versions: [4, 1, 1]..=[4, 4, 0],
         workload: "group",
         anomalies: &[Anomaly::UnownedPartition, Anomaly::StuckPartition],
         causes: &[NoMetadataRefresh],
@@ -165,7 +167,7 @@ static BUGS: &[KnownBug] = &[
     },
     KnownBug {
         name: "The Java client's stale NoOffsetForPartitionException",
-        versions: ([4, 4, 0], [4, 4, 0]),
+        versions: [4, 4, 0]..=[4, 4, 0],
         workload: "group",
         anomalies: &[Anomaly::PositionRewind, Anomaly::WrongPosition],
         causes: &[StaleNoOffset],
@@ -173,14 +175,14 @@ static BUGS: &[KnownBug] = &[
     },
     KnownBug {
         name: "The Java client's second epoch bump for an expired batch",
-        versions: ([3, 2, 1], [3, 5, 2]),
+        versions: [3, 2, 1]..=[3, 5, 2],
         anomalies: &[Anomaly::Duplicate],
         causes: &[NewEpoch],
         ..library(Java)
     },
     KnownBug {
         name: "The Java client's premature auto-commit",
-        versions: ([4, 2, 0], [4, 4, 0]),
+        versions: [4, 2, 0]..=[4, 4, 0],
         workload: "group",
         anomalies: &[Anomaly::PrematureCommit],
         causes: &[CommittedBeforeWork],
@@ -189,7 +191,7 @@ static BUGS: &[KnownBug] = &[
     KnownBug {
         name: "KAFKA-14196",
         link: "https://issues.apache.org/jira/browse/KAFKA-14196",
-        versions: ([3, 2, 1], [3, 2, 1]),
+        versions: [3, 2, 1]..=[3, 2, 1],
         workload: "group",
         anomalies: &[Anomaly::Redelivery],
         causes: &[UncommittedRevocation],
@@ -198,7 +200,7 @@ static BUGS: &[KnownBug] = &[
     KnownBug {
         name: "franz-go #1217",
         link: "https://github.com/twmb/franz-go/issues/1217",
-        versions: (ANY, [1, 20, 6]),
+        versions: ANY..=[1, 20, 6],
         anomalies: MISPLACED,
         causes: &[ReusedSequence],
         ..library(FranzGo)
@@ -206,7 +208,7 @@ static BUGS: &[KnownBug] = &[
     KnownBug {
         name: "librdkafka #4953",
         link: "https://github.com/confluentinc/librdkafka/issues/4953",
-        versions: (ANY, [2, 16, 2]),
+        versions: ANY..=[2, 16, 2],
         anomalies: &[Anomaly::Duplicate],
         causes: &[NewEpoch],
         ..library(ConfluentKafka)
@@ -214,7 +216,7 @@ static BUGS: &[KnownBug] = &[
     KnownBug {
         name: "librdkafka #5511",
         link: "https://github.com/confluentinc/librdkafka/issues/5511",
-        versions: ([2, 10, 0], [2, 16, 2]),
+        versions: [2, 10, 0]..=[2, 16, 2],
         workload: "txn",
         anomalies: &[Anomaly::BlockedClient],
         causes: &[BlockedAtOffsets],
@@ -261,28 +263,28 @@ static BUGS: &[KnownBug] = &[
     },
     KnownBug {
         name: "Sarama's reused sequence number",
-        versions: ([1, 45, 2], [1, 60, 0]),
+        versions: [1, 45, 2]..=[1, 60, 0],
         anomalies: MISPLACED,
         causes: &[ReusedSequence],
         ..library(Sarama)
     },
     KnownBug {
         name: "KafkaJS's reused sequence number",
-        versions: ([2, 2, 3], [2, 2, 4]),
+        versions: [2, 2, 3]..=[2, 2, 4],
         anomalies: MISPLACED,
         causes: &[ReusedSequence],
         ..library(KafkaJs)
     },
     KnownBug {
         name: "KafkaJS's unsent records",
-        versions: ([2, 2, 3], [2, 2, 4]),
+        versions: [2, 2, 3]..=[2, 2, 4],
         anomalies: &[Anomaly::ChangedTopicLoss],
         causes: &[NeverSent],
         ..library(KafkaJs)
     },
     KnownBug {
         name: "KafkaJS's aborted reads",
-        versions: ([2, 2, 4], [2, 2, 4]),
+        versions: [2, 2, 4]..=[2, 2, 4],
         workload: "txn",
         anomalies: &[
             Anomaly::G1a,
@@ -294,7 +296,7 @@ static BUGS: &[KnownBug] = &[
     },
     KnownBug {
         name: "KafkaJS's stale commit",
-        versions: ([2, 2, 4], [2, 2, 4]),
+        versions: [2, 2, 4]..=[2, 2, 4],
         workload: "group",
         anomalies: &[Anomaly::CommitRegression],
         causes: &[StaleCommit],
@@ -303,14 +305,14 @@ static BUGS: &[KnownBug] = &[
     KnownBug {
         name: "nats-server #6888",
         link: "https://github.com/nats-io/nats-server/issues/6888",
-        versions: ([2, 10, 20], [2, 10, 22]),
+        versions: [2, 10, 20]..=[2, 10, 22],
         causes: &[TopicDeleted, TopicVanished],
         ..NATS
     },
     KnownBug {
         name: "nats-server #7564",
         link: "https://github.com/nats-io/nats-server/issues/7564",
-        versions: ([2, 12, 1], [2, 12, 1]),
+        versions: [2, 12, 1]..=[2, 12, 1],
         anomalies: &[Anomaly::PermittedLossSeveralNodes],
         damage: Some("power-loss"),
         ..NATS
@@ -318,7 +320,7 @@ static BUGS: &[KnownBug] = &[
     KnownBug {
         name: "nats-server #7549",
         link: "https://github.com/nats-io/nats-server/issues/7549",
-        versions: ([2, 12, 1], [2, 12, 1]),
+        versions: [2, 12, 1]..=[2, 12, 1],
         anomalies: &[Anomaly::DivergentReplicas],
         damage: Some("corruption"),
         ..NATS
@@ -336,9 +338,8 @@ impl KnownBug {
         tested: &[(Software, String)],
     ) -> Option<&'static Self> {
         let affects = |bug: &Self, (software, version): &(Software, String)| {
-            let (first, last) = bug.versions;
             *software == bug.software
-                && parse_version(version).is_some_and(|version| (first..=last).contains(&version))
+                && parse_version(version).is_some_and(|version| bug.versions.contains(&version))
         };
         BUGS.iter()
             .find(|bug| bug.has(signature) && tested.iter().any(|tested| affects(bug, tested)))

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use plimsoll_nemesis::schedule::script::Step;
 use plimsoll_spec::options::{Key, Overrides, Setting};
-use plimsoll_spec::scenario::Scenario;
+
 use plimsoll_spec::system_before_upgrade;
 
 use super::FindingGroup;
@@ -35,10 +35,11 @@ pub enum TriageStage {
 impl FindingGroup {
     /// Returns the stage that its triage needs next.
     pub fn next_stage(&self) -> Option<TriageStage> {
-        self.first.plan.as_ref()?;
+        let is_generated = self.first.plan.is_some();
         match &self.triage {
-            None => Some(TriageStage::Examine),
-            Some(triage) => triage.awaits_shrinking.then_some(TriageStage::Shrink),
+            None if is_generated => Some(TriageStage::Examine),
+            Some(triage) if is_generated && triage.awaits_shrinking => Some(TriageStage::Shrink),
+            _ => None,
         }
     }
 
@@ -47,7 +48,7 @@ impl FindingGroup {
         steps.copied().unwrap_or_default()
     }
 
-    /// Returns the generated scenario without the faults and episodes that followed the violation.
+    /// Returns the generated scenario without the faults that followed the violation.
     pub(super) fn steps_until_violation(&self) -> Option<Vec<Step>> {
         let steps = Vec::from_iter(self.first.plan.as_ref()?.steps().cloned());
         Some(match self.violation_steps().proven {
@@ -91,8 +92,9 @@ pub struct TriageJob<'a> {
     install_ms: AtomicU64,
     /// The index of the finding's first run.
     run: u64,
-    /// The first new violation among this job's runs. Absent if the soak has already failed.
-    violation: Option<OnceLock<Box<Record>>>,
+    has_soak_failed: bool,
+    /// The first new violation among this job's runs, unless the soak had already failed.
+    violation: OnceLock<Box<Record>>,
 }
 
 impl<'a> TriageJob<'a> {
@@ -114,14 +116,18 @@ impl<'a> TriageJob<'a> {
             deadline: Instant::now() + budget,
             install_ms: AtomicU64::new(0),
             run: finding.first.run,
-            violation: (!has_soak_failed).then(OnceLock::new),
+            has_soak_failed,
+            violation: OnceLock::new(),
         })
     }
 
     /// Returns the user's options. They override a scenario's, so they need its version of the system.
     fn given(&self) -> Overrides {
-        let system = self.earlier.settings.get(Key::System).cloned();
-        system.into_iter().fold(self.given.clone(), Overrides::with)
+        let mut given = self.given.clone();
+        if let Some(system) = self.earlier.settings.get(Key::System) {
+            given.set(system.clone());
+        }
+        given
     }
 
     /// Returns the time by which the soak's clock must be set back.
@@ -139,48 +145,7 @@ impl<'a> TriageJob<'a> {
 
     /// Returns a run that the soak must count, because it would otherwise pass despite a violation.
     pub fn into_violation(self) -> Option<Record> {
-        self.violation?.into_inner().map(|record| *record)
-    }
-
-    /// Keeps the run in `scratch` if it has the first violation that is not known.
-    fn keep_violation(
-        &self,
-        record: &Record,
-        seed: u64,
-        scratch: &Path,
-        runner: &Runner<'_>,
-    ) -> anyhow::Result<()> {
-        let (dir, known) = (runner.dir.path(), &runner.dir.manifest.known);
-        let is_new = record.status == RunStatus::Invalid
-            && record
-                .signatures
-                .iter()
-                .any(|signature| !known.contains(signature));
-        let Some(slot) = self
-            .violation
-            .as_ref()
-            .filter(|slot| is_new && slot.get().is_none())
-        else {
-            return Ok(());
-        };
-        let label = format!("shrinking-{seed}");
-        let file = dir.join(SCENARIOS).join(format!("{label}.toml"));
-        std::fs::rename(scratch.join(CANDIDATE), &file)?;
-        let violation = Record {
-            run: self.run,
-            configuration: self.profile.clone(),
-            seed,
-            replay: self
-                .given()
-                .with(Setting::Scenario(file))
-                .replay_command(seed),
-            dir: retention::keep(dir, scratch, &label)?,
-            // Its time counts as triage.
-            scenario_ms: None,
-            ..record.clone()
-        };
-        slot.get_or_init(|| Box::new(violation));
-        Ok(())
+        self.violation.into_inner().map(|record| *record)
     }
 
     pub fn execute(&self, runner: &Runner<'_>) -> Record {
@@ -224,34 +189,6 @@ impl<'a> TriageJob<'a> {
             ..triage
         }
     }
-
-    /// Returns whether a run shows the finding, or `None` if it is inconclusive.
-    fn hits(&self, steps: &[Step], seed: u64, runner: &Runner<'_>) -> anyhow::Result<Option<bool>> {
-        let (signature, scratch) = (&self.earlier.signature, self.scratch_dir(runner));
-        retention::remove(&scratch);
-        std::fs::create_dir_all(&scratch)?;
-        let scenario = Scenario {
-            options: self.earlier.settings.clone(),
-            steps: steps.to_vec(),
-            ..Scenario::default()
-        };
-        let file = scratch.join(CANDIDATE);
-        std::fs::write(&file, scenario.to_toml())?;
-        let overrides = self.given().with(Setting::Scenario(file));
-        let is_stall = |record: &Record| {
-            !record.status.is_conclusive() && NO_RECOVERY.contains(&anomaly(signature))
-        };
-        let record = runner
-            .simulate(&overrides, seed)
-            .filter(|record| !is_stall(record));
-        let record = record.unwrap_or_else(|| runner.run(&overrides, seed, &scratch));
-        self.keep_violation(&record, seed, &scratch, runner)?;
-        let is_hit = record
-            .signatures
-            .iter()
-            .any(|found| is_same_bug(found, signature));
-        Ok((is_hit || record.status.is_conclusive()).then_some(is_hit))
-    }
 }
 
 /// Runs the candidates of a job until its deadline.
@@ -260,9 +197,66 @@ struct JobRuns<'a> {
     runner: &'a Runner<'a>,
 }
 
+impl JobRuns<'_> {
+    /// Keeps the run in `scratch` if it has the first violation that is not known.
+    fn keep_violation(&self, record: &Record, seed: u64, scratch: &Path) -> anyhow::Result<()> {
+        let Self { job, runner } = *self;
+        let known = &runner.dir.manifest.known;
+        let is_new = record.status == RunStatus::Invalid
+            && record
+                .signatures
+                .iter()
+                .any(|signature| !known.contains(signature));
+        if !is_new || job.has_soak_failed || job.violation.get().is_some() {
+            return Ok(());
+        }
+        let dir = runner.dir.path();
+        let label = format!("shrinking-{seed}");
+        let file = dir.join(SCENARIOS).join(format!("{label}.toml"));
+        std::fs::rename(scratch.join(CANDIDATE), &file)?;
+        let violation = Record {
+            run: job.run,
+            configuration: job.profile.clone(),
+            seed,
+            replay: job
+                .given()
+                .with(Setting::Scenario(file))
+                .replay_command(seed),
+            dir: retention::keep(dir, scratch, &label)?,
+            // Its time counts as triage.
+            scenario_ms: None,
+            ..record.clone()
+        };
+        job.violation.get_or_init(|| Box::new(violation));
+        Ok(())
+    }
+}
+
 impl CandidateRuns for JobRuns<'_> {
     fn hits(&self, steps: &[Step], seed: u64) -> anyhow::Result<Option<bool>> {
-        self.job.hits(steps, seed, self.runner)
+        let Self { job, runner } = *self;
+        let signature = &job.earlier.signature;
+        let scratch = job.scratch_dir(runner);
+        retention::remove(&scratch);
+        std::fs::create_dir_all(&scratch)?;
+        let file = scratch.join(CANDIDATE);
+        std::fs::write(&file, job.earlier.scenario_file(steps))?;
+        let overrides = job.given().with(Setting::Scenario(file));
+        // A run in memory does not have the signatures of a stall.
+        let is_about_stall = NO_RECOVERY.contains(&anomaly(signature));
+        let record = match runner.simulate(&overrides, seed) {
+            Some(record) if record.status.is_conclusive() || !is_about_stall => record,
+            _ => runner.run(&overrides, seed, &scratch),
+        };
+        self.keep_violation(&record, seed, &scratch)?;
+        let is_hit = record
+            .signatures
+            .iter()
+            .any(|found| is_same_bug(found, signature));
+        if !is_hit && !record.status.is_conclusive() {
+            return Ok(None);
+        }
+        Ok(Some(is_hit))
     }
 
     fn replay(&self, found: &Triage) -> anyhow::Result<Vec<Replay>> {
@@ -287,7 +281,8 @@ impl CandidateRuns for JobRuns<'_> {
 
     fn report(&self, steps: usize) {
         if !self.runner.dir.manifest.is_simulated_search() {
-            let (signature, all) = (&self.job.earlier.signature, self.job.earlier.original_steps);
+            let signature = &self.job.earlier.signature;
+            let all = self.job.earlier.original_steps;
             say!("soak: {signature} still occurs with {steps} of {all} steps");
         }
     }
@@ -295,6 +290,8 @@ impl CandidateRuns for JobRuns<'_> {
 
 #[cfg(test)]
 mod tests {
+    use plimsoll_spec::scenario::Scenario;
+
     use super::TriageStage::{Examine, Shrink};
     use super::*;
     use crate::soak::plan::{Plan, ScenarioPart};
@@ -352,9 +349,8 @@ mod tests {
         ] {
             let text = format!("title = 't'\nsteps = [{step}]");
             let mut finding = finding("early");
-            let episode = &mut finding.first.plan.as_mut().unwrap().parts[0];
-            episode
-                .steps
+            let part = &mut finding.first.plan.as_mut().unwrap().parts[0];
+            part.steps
                 .extend(Scenario::parse("t", &text).unwrap().steps);
             let job = TriageJob::new(&finding, &given, Duration::ZERO, false).unwrap();
             assert_eq!(job.earlier.steps.len(), 3);

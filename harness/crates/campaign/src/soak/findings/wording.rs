@@ -51,7 +51,9 @@ pub fn faults(steps: &[Step]) -> Vec<String> {
     let mut sentences = Vec::new();
     for step in steps {
         let new = match &step.action {
-            Action::Inject { fault: it, .. } => vec![fault(it)],
+            Action::Inject {
+                fault: injected, ..
+            } => vec![fault(injected)],
             Action::Operate { operation, .. } => {
                 vec![sentence(operation.kind.spec().summary.trim())]
             }
@@ -115,8 +117,10 @@ fn recurred<'a>(result: &'a ReplayResult, own: &BTreeSet<String>) -> Vec<&'a Str
 
 /// Like [`replay`], but in a few words.
 pub fn replay_briefly(result: &ReplayResult, own: &BTreeSet<String>) -> String {
+    if !recurred(result, own).is_empty() {
+        return "its other signatures recurred".to_owned();
+    }
     match result {
-        _ if !recurred(result, own).is_empty() => "its other signatures recurred".to_owned(),
         ReplayResult::Missed { runs, .. } => {
             format!("not reproduced in {}", counted(*runs, "run"))
         }
@@ -187,14 +191,14 @@ pub fn requests(cited: &[CitedRequest]) -> Table {
             ],
             ": ",
         );
-        let (response, received) = responses(request);
+
         table.push(row![
             time(request.sent_ns),
             client(&request.client),
             &request.node,
             Cell::from(text).alert_if(*is_involved),
-            response,
-            received,
+            broker_response(request),
+            client_response(request),
         ]);
     }
     table
@@ -213,31 +217,38 @@ fn time(ns: u64) -> String {
     format!("{:.3}\u{a0}s", ns as f64 / 1e9)
 }
 
-/// Returns what the broker responded, and what the client received.
-fn responses(request: &Request) -> (String, String) {
-    let describe = |response: &Response| match response.error {
-        Some(code) => error_code::name(code),
-        None if request.api == Api::Produce => join(
-            ["OK", &fields(request.api, &response.fields, "base offset")],
-            ", ",
-        ),
-        None => join(
-            ["OK", &fields(request.api, &response.fields, "offset")],
-            ", ",
-        ),
-    };
-    let response = match (&request.response, request.released_ns) {
-        (Some(response), _) => describe(response),
+fn broker_response(request: &Request) -> String {
+    match (&request.response, request.released_ns) {
+        (Some(response), _) => describe_response(request.api, response),
         (None, Some(ns)) => format!("not recorded; the request was delayed until {}", time(ns)),
         (None, None) if request.is_forwarded => "none seen".to_owned(),
         (None, None) => "it did not get the request".to_owned(),
+    }
+}
+
+/// Describes what the client received, which a fault can have changed or dropped.
+fn client_response(request: &Request) -> String {
+    let Some(received) = &request.received else {
+        return "nothing".to_owned();
     };
-    let received = match request.received.as_ref().map(describe) {
-        Some(text) if text == response => "the same".to_owned(),
-        Some(text) => text,
-        None => "nothing".to_owned(),
+    let text = describe_response(request.api, received);
+    if text == broker_response(request) {
+        "the same".to_owned()
+    } else {
+        text
+    }
+}
+
+fn describe_response(api: Api, response: &Response) -> String {
+    if let Some(code) = response.error {
+        return error_code::name(code);
+    }
+    let offset_label = if api == Api::Produce {
+        "base offset"
+    } else {
+        "offset"
     };
-    (response, received)
+    join(["OK", &fields(api, &response.fields, offset_label)], ", ")
 }
 
 fn fields(api: Api, fields: &Fields, offset_label: &str) -> String {
@@ -298,7 +309,7 @@ fn a_held_request_has_the_time_of_its_release() {
         released_ns: Some(63_400_000_000),
         ..Request::default()
     };
-    assert!(responses(&request).0.ends_with("until 63.400\u{a0}s"));
+    assert!(broker_response(&request).ends_with("until 63.400\u{a0}s"));
 }
 
 #[cfg(test)]

@@ -7,7 +7,7 @@ use plimsoll_clusters::capabilities;
 use plimsoll_nemesis::faults::GrudgeShape::{IsolateEach, IsolateOne, OneWay, OneWayDeaf};
 use plimsoll_nemesis::faults::{
     Api, Fault, FaultKind, Impairment, ImpairmentFault, Kill, KillMode, Partition, Plane,
-    TargetRole, TargetSelector,
+    RequestFault, TargetRole, TargetSelector,
 };
 use plimsoll_nemesis::schedule::script::Span::{Millis, PercentOfLag, PercentOfSession};
 use plimsoll_nemesis::schedule::script::{Action, ApplicationState, Condition, Span, Step, Wait};
@@ -37,10 +37,16 @@ pub(crate) struct Stage {
     pub has_dependencies: bool,
     pub has_request_faults: bool,
     pub can_partition: bool,
-    /// The run's subset of its profile's own kinds of fault.
-    pub own_kinds: Vec<Failure>,
-    /// Its subset of the ordinary ones.
-    pub ordinary_kinds: Vec<Failure>,
+    pub kinds: Kinds,
+}
+
+/// The kinds of node fault that one run uses.
+#[derive(Default)]
+pub(crate) struct Kinds {
+    /// A subset of those that only its profile has.
+    pub own: Vec<Failure>,
+    /// A subset of those that any profile may have.
+    pub ordinary: Vec<Failure>,
 }
 
 /// A fault that has not been healed.
@@ -86,13 +92,13 @@ impl<'a> Builder<'a> {
     /// Builds a part from `template`. The first of a run hits a topic that was just created.
     pub(crate) fn build(&mut self, template: StepTemplate, is_first: bool) -> ScenarioPart {
         if is_first {
-            self.ready();
+            self.await_health();
         }
-        self.assign();
+        self.name_replicas();
         template(self);
         self.active.clear();
         self.step(Action::Heal(None));
-        self.ready();
+        self.await_health();
         let mut part = std::mem::take(&mut self.part);
         if is_first && !self.stage.options.workload.is_pipeline() {
             part.label += FIRST;
@@ -102,7 +108,7 @@ impl<'a> Builder<'a> {
 
     /// Returns `part` with a short fault at a random point, unless its steps must be undisturbed.
     pub(crate) fn mutate(&mut self, part: &ScenarioPart) -> ScenarioPart {
-        self.ready();
+        self.await_health();
         self.part.steps.extend_from_slice(&part.steps);
         self.part.label.clone_from(&part.label);
         self.part.needs.clone_from(&part.needs);
@@ -113,7 +119,8 @@ impl<'a> Builder<'a> {
             && first < last
             && !actions().any(needs_calm)
         {
-            let (target, kind) = (self.any_replica(), self.ordinary_kind());
+            let target = self.any_replica();
+            let kind = self.ordinary_kind();
             let lasts = PercentOfSession(self.pick(&[30, 150]));
             self.inject_for(Failure::Of(kind.kind()), target, lasts);
             let index = self.rng.random_range(first..=last);
@@ -122,7 +129,8 @@ impl<'a> Builder<'a> {
         std::mem::take(&mut self.part)
     }
 
-    fn assign(&mut self) {
+    /// Gives the replicas of the first partition the names `A`, `B` and so on, starting with the leader.
+    fn name_replicas(&mut self) {
         let has_leaders = self.stage.has_leaders;
         let role = |index| match (has_leaders, index) {
             (true, 0) => TargetRole::Leader,
@@ -139,7 +147,7 @@ impl<'a> Builder<'a> {
     }
 
     /// Waits until the system is healthy and the clients are working.
-    fn ready(&mut self) {
+    fn await_health(&mut self) {
         if self.stage.has_leaders {
             self.require(Condition::Serving(TargetRole::All));
             self.require(Condition::IsrFull);
@@ -152,7 +160,7 @@ impl<'a> Builder<'a> {
                 self.require(Condition::Application(ApplicationState::Progress))
             }
             Some(_) => self.require(Condition::Consumed),
-            None => self.traffic(50),
+            None => self.await_writes(50),
         }
     }
 
@@ -242,20 +250,21 @@ impl<'a> Builder<'a> {
     }
 
     pub(crate) fn ordinary_kind(&mut self) -> Failure {
-        let kind = self.stage.ordinary_kinds.choose(self.rng);
+        let kind = self.stage.kinds.ordinary.choose(self.rng);
         kind.copied().unwrap_or(Failure::PAUSE)
     }
 
     /// Returns one of the profile's own kinds of node fault, or else an ordinary one.
     pub(crate) fn own_kind(&mut self) -> Failure {
-        let kind = self.stage.own_kinds.choose(self.rng).copied();
+        let kind = self.stage.kinds.own.choose(self.rng).copied();
         kind.unwrap_or_else(|| self.ordinary_kind())
     }
 
     /// Chooses the parameters of a fault. Returns `None` for a packet fault without a strength.
     fn fault(&mut self, failure: Failure, target: Target) -> Option<Fault> {
         self.need(failure.need());
-        let (kind, mut selector) = (failure.kind(), TargetSelector::new(target.role(), 0));
+        let kind = failure.kind();
+        let mut selector = TargetSelector::new(target.role(), 0);
         let shape = match target {
             Target::All => IsolateEach,
             _ => self.pick(&[IsolateOne, IsolateOne, OneWay, OneWayDeaf]),
@@ -277,13 +286,13 @@ impl<'a> Builder<'a> {
             }),
             Failure::Lag => partition(IsolateOne, selector, Plane::Replication),
             Failure::Of(FaultKind::Partition) => partition(shape, selector, Plane::All),
-            _ if kind.is_impairment() => Fault::Impair(ImpairmentFault {
+            Failure::Of(_) if kind.is_impairment() => Fault::Impair(ImpairmentFault {
                 shape: IsolateOne,
                 selector,
                 plane: Plane::All,
                 impairment: Impairment::parse(kind, kind.spec().soak_strength?).ok()?,
             }),
-            _ => Fault::on_nodes(kind, selector)?,
+            Failure::Of(_) => Fault::on_nodes(kind, selector)?,
         })
     }
 
@@ -304,6 +313,18 @@ impl<'a> Builder<'a> {
         }
     }
 
+    /// Injects a request fault. Unless it is in the background, the step ends with the first request that
+    /// it hits.
+    pub(crate) fn intercept(
+        &mut self,
+        fault: RequestFault,
+        name: Option<String>,
+        lasts: Option<Span>,
+    ) {
+        self.need(fault.action.spec().name);
+        self.start(Some(Fault::Request(fault.into())), name, lasts);
+    }
+
     /// Injects a fault that heals by itself.
     pub(crate) fn inject_for(&mut self, kind: Failure, target: Target, lasts: Span) {
         let fault = self.fault(kind, target);
@@ -316,7 +337,7 @@ impl<'a> Builder<'a> {
         // On an impaired link, the heartbeats of a real broker can all time out.
         let is_real = !capabilities(&self.stage.options).has_virtual_time;
         let hides_controller = |fault: &Injected| {
-            fault.kind.silences_node() || is_real && fault.kind.kind().is_impairment()
+            fault.kind.silences_node() || (is_real && fault.kind.kind().is_impairment())
         };
         let may_hang = target != Target::App && self.active.iter().any(hides_controller);
         let kind = match kind {
@@ -394,7 +415,7 @@ impl<'a> Builder<'a> {
     }
 
     /// Waits for about `count` acknowledged writes, if they come.
-    pub(crate) fn traffic(&mut self, count: u32) {
+    pub(crate) fn await_writes(&mut self, count: u32) {
         let timeout_ms = 1000 + (1000.0 * f64::from(count) / self.stage.options.rate) as u64;
         self.allow(
             Condition::Acknowledged(count.into()),
@@ -432,7 +453,7 @@ impl<'a> Builder<'a> {
             match self.pick(&[0, 1, 2]) {
                 0 => {}
                 1 => self.sleep(PercentOfSession(50)),
-                _ => self.traffic(20),
+                _ => self.await_writes(20),
             }
         }
     }

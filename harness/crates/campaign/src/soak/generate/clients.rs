@@ -26,8 +26,8 @@ const PARTIAL_OUTAGE: Span = Millis(SHORT_ASSIGNMENT_LIMIT_MS + 4000);
 /// Chooses a request that changes state in the run's workload. Repeats are weights.
 fn choose_write(b: &mut Builder<'_>) -> Api {
     let roles = Roles::of(&b.stage.options);
-    let api = b.pick(match (roles.produces, roles.consumes) {
-        _ if roles.has_transactions => &[
+    let apis: &[Api] = if roles.has_transactions {
+        &[
             Produce,
             Produce,
             Produce,
@@ -36,17 +36,21 @@ fn choose_write(b: &mut Builder<'_>) -> Api {
             EndTxn,
             TxnOffsetCommit,
             AddOffsetsToTxn,
-        ][..],
-        (true, true) => &[Produce, Produce, OffsetCommit],
-        (false, true) => &[
+        ]
+    } else if !roles.consumes {
+        &[Produce]
+    } else if roles.produces {
+        &[Produce, Produce, OffsetCommit]
+    } else {
+        &[
             OffsetCommit,
             OffsetCommit,
             OffsetCommit,
             Heartbeat,
             SyncGroup,
-        ],
-        (_, false) => &[Produce],
-    });
+        ]
+    };
+    let api = b.pick(apis);
     let api = requests::in_protocol(&b.stage.options, api);
     b.label(&api.to_string());
     api
@@ -69,12 +73,6 @@ fn repeated(action: RequestAction, api: Api) -> RequestFault {
     }
 }
 
-/// Injects a request fault. The step ends with the first request that it hits.
-fn intercept(b: &mut Builder<'_>, fault: RequestFault, name: Option<String>) {
-    b.need(fault.action.spec().name);
-    b.start(Some(Fault::Request(fault.into())), name, None);
-}
-
 /// Returns a time by which a send that keeps failing has expired, and others after it.
 fn expiry(b: &Builder<'_>) -> Span {
     let timeout_ms = b.stage.options.client_config.delivery_timeout_ms();
@@ -88,8 +86,11 @@ pub(crate) fn lost_response(b: &mut Builder<'_>) {
     }
     let api = choose_write(b);
     let errors = api.errors().after_applying;
-    let actions = [DropResponse, ResetConnection, ErrorResponse, ErrorResponse];
-    let action = b.pick(&actions[..if errors.is_empty() { 2 } else { 4 }]);
+    let action = if errors.is_empty() {
+        b.pick(&[DropResponse, ResetConnection])
+    } else {
+        b.pick(&[DropResponse, ResetConnection, ErrorResponse, ErrorResponse])
+    };
     b.label(action.spec().name);
     let mut fault = repeated(action, api);
     if action == ErrorResponse {
@@ -105,7 +106,7 @@ pub(crate) fn lost_response(b: &mut Builder<'_>) {
     ]);
     fault.chance = chance;
     requests::overlap(b, Occasion::Failover);
-    intercept(b, fault, None);
+    b.intercept(fault, None, None);
     if b.replicas().len() > 1 && b.chance(0.3) {
         b.fail(A);
     }
@@ -130,7 +131,7 @@ pub(crate) fn late_request(b: &mut Builder<'_>) {
         fault.release_after = Some(round(b, api).into());
     }
     requests::overlap(b, Occasion::Failover);
-    intercept(b, fault, None);
+    b.intercept(fault, None, None);
     b.sleep(Millis(8000));
 }
 
@@ -159,9 +160,9 @@ pub(crate) fn abandoned_request(b: &mut Builder<'_>) {
         delay_ms: Some(1000),
         ..once(HoldRequest, begin)
     };
-    intercept(b, held, None);
+    b.intercept(held, None, None);
     let name = Some("retries".to_owned());
-    intercept(b, repeated(ResetConnection, begin), name.clone());
+    b.intercept(repeated(ResetConnection, begin), name.clone(), None);
     b.sleep(expiry(b));
     b.step(Action::Heal(name));
     b.sleep(Millis(5000));
@@ -212,7 +213,7 @@ pub(crate) fn refused_batch(b: &mut Builder<'_>) {
             error: Some(error),
             ..once(RejectRequest, Produce)
         };
-        intercept(b, fault, None);
+        b.intercept(fault, None, None);
         b.sleep(Millis(2000));
         b.step(Action::Heal(None));
         b.fill(50);
@@ -260,7 +261,7 @@ pub(crate) fn partial_outage(b: &mut Builder<'_>) {
     b.label("leaderless");
     requests::hide_leaders(b);
     restart(b, Target::App);
-    // A member that leaves or calls by itself would excuse every stall and rebalance.
+    // A member that leaves or calls by itself would explain every stall and rebalance.
     if b.stage.options.churn == Churn::None {
         b.sleep(PARTIAL_OUTAGE);
     }
@@ -282,7 +283,7 @@ pub(crate) fn disconnection(b: &mut Builder<'_>) {
         ..once(BlackHole, Produce)
     };
     let fault = b.choose(&[(2, "by resets", resets), (1, "silently", silence)]);
-    intercept(b, fault, None);
+    b.intercept(fault, None, None);
     // The longer time outlasts a member's session.
     let lasts = b.pick(&[Millis(1500), Millis(8000), Millis(8000)]);
     b.sleep(lasts);
@@ -304,8 +305,7 @@ pub(crate) fn last_sends(b: &mut Builder<'_>) {
     for failure in [once(ResetConnection, Produce), rejection] {
         // They heal by themselves, because the workload would resume for a step that healed them.
         for fault in [slow.clone(), failure] {
-            b.need(fault.action.spec().name);
-            b.start(Some(Fault::Request(fault.into())), None, Some(Millis(2000)));
+            b.intercept(fault, None, Some(Millis(2000)));
         }
         b.sleep(Millis(50));
         b.require(Condition::Flushed);
@@ -343,7 +343,7 @@ fn restart(b: &mut Builder<'_>, target: Target) {
     b.sleep(Millis(2500));
 }
 
-/// Members leave and rejoin by themselves, with nothing to excuse a redelivery.
+/// Members leave and rejoin by themselves, without a fault that could permit a redelivery.
 pub(crate) fn calm(b: &mut Builder<'_>) {
     b.label("calm");
     b.sleep(Millis(25_000));
@@ -418,7 +418,7 @@ pub(crate) fn stalled_output(b: &mut Builder<'_>) {
         (1, "stalled", repeated(ResetConnection, Produce)),
         (1, "rejected", once(RejectRequest, Produce)),
     ]);
-    intercept(b, fault, None);
+    b.intercept(fault, None, None);
     b.require(Condition::Application(ApplicationState::CommitInterval));
     if b.chance(0.7) {
         b.inject(Failure::KILL, Target::App);

@@ -73,14 +73,6 @@ pub(crate) fn profile_refusal<'e>(name: &str, state: &'e SearchState) -> Option<
 
 /// Generates scenarios for one system.
 pub(crate) struct Generator {
-    planner: Planner,
-    /// The same, but it keeps a library on the built-in broker.
-    light_planner: Planner,
-}
-
-/// Draws the scenarios of one [`Subject`].
-#[derive(Clone)]
-struct Planner {
     subject: Subject,
     profiles: Vec<Candidate>,
     /// The profiles that this shard runs first, so that short shards together try them all.
@@ -94,57 +86,39 @@ impl Generator {
         let profiles = subject.candidates();
         let own = (0..).map_while(|nth| profiles.get(usize::try_from(shard.run(nth)).ok()?));
         let own_profiles = own.map(|candidate| candidate.profile.name).collect();
-        let planner = Planner {
+        Ok(Self {
             subject,
             profiles,
             own_profiles,
-        };
-        let light_planner = Planner {
-            subject: planner.subject.clone().without_moves_to_kafka(),
-            ..planner.clone()
-        };
-        Ok(Self {
-            planner,
-            light_planner,
         })
     }
 
     /// Returns the resolved options if the user named a library. Any other client can change from run to run.
     pub(crate) fn library_options(&self) -> Option<&Options> {
-        let subject = &self.planner.subject;
+        let subject = &self.subject;
         subject.names_client().then_some(&subject.options)
     }
 
     /// Leaves out the settings that need a feature which `library` lacks.
     pub(crate) fn for_library(mut self, library: Option<Ready>) -> Self {
-        self.light_planner.subject.library.clone_from(&library);
-        self.planner.subject.library = library;
+        self.subject.library = library;
         self
     }
 
     /// Returns whether every profile that the system accepts has had a run.
     pub(crate) fn has_tried_all(&self, state: &SearchState) -> bool {
-        let mut profiles = self
-            .planner
-            .profiles
-            .iter()
-            .map(|candidate| candidate.profile);
+        let mut profiles = self.profiles.iter().map(|candidate| candidate.profile);
         profiles.all(|profile| state.runs(profile.name) > 0 || profile.refusal(state).is_some())
-    }
-
-    /// Returns the next scenario, unless the system has refused every profile.
-    pub(crate) fn plan(&mut self, state: &SearchState, rng: &mut ChaCha8Rng) -> Option<Plan> {
-        self.planner.plan(state, rng)
     }
 
     /// Like [`Self::plan`], but a library stays on the built-in broker unless every other profile was refused.
     pub(crate) fn light_plan(&mut self, state: &SearchState, rng: &mut ChaCha8Rng) -> Option<Plan> {
-        let plan = self.light_planner.plan(state, rng);
+        self.subject.may_move_to_kafka = false;
+        let plan = self.plan(state, rng);
+        self.subject.may_move_to_kafka = true;
         plan.or_else(|| self.plan(state, rng))
     }
-}
 
-impl Planner {
     /// Returns the profile that is furthest behind its share, so that each comes once before any comes twice.
     ///
     /// The profiles of a library share the time, and others the runs. A library's runs differ tenfold in
@@ -152,7 +126,7 @@ impl Planner {
     fn profile(&mut self, state: &SearchState, rng: &mut ChaCha8Rng) -> Option<&'static Profile> {
         let mut profiles = Vec::from_iter(&self.profiles);
         profiles.retain(|candidate| candidate.profile.refusal(state).is_none());
-        if !self.subject.may_move_to_kafka() {
+        if !self.subject.may_move_to_kafka {
             profiles.retain(|candidate| self.subject.base(candidate.profile).is_some());
         }
         // Until an unknown system has run the plainest profile, a failure says nothing about the others.
@@ -160,7 +134,7 @@ impl Planner {
             profiles.truncate(1);
         }
         profiles.shuffle(rng);
-        let lag = |candidate: &&Candidate| {
+        let progress = |candidate: &&Candidate| {
             let spent = if self.subject.names_client() {
                 state.spent_ms(candidate.profile.name)
             } else {
@@ -175,11 +149,12 @@ impl Planner {
         };
         profiles
             .into_iter()
-            .min_by_key(lag)
+            .min_by_key(progress)
             .map(|candidate| candidate.profile)
     }
 
-    fn plan(&mut self, state: &SearchState, rng: &mut ChaCha8Rng) -> Option<Plan> {
+    /// Returns the next scenario, unless the system has refused every profile.
+    pub(crate) fn plan(&mut self, state: &SearchState, rng: &mut ChaCha8Rng) -> Option<Plan> {
         let profile = self.profile(state, rng)?;
         let is_mutation = state.runs(profile.name) >= FRESH_RUNS && rng.random_bool(MUTATED_SHARE);
         let parent = state.parent(profile.name, rng);
@@ -234,7 +209,8 @@ impl Planner {
         let mut settings = self.subject.base(profile).unwrap_or_default();
         let data_types = self.subject.is_store().then_some(&DATA_TYPES);
         for choices in data_types.into_iter().chain(profile.settings) {
-            let (mut texts, mut usable) = (Vec::new(), Vec::new());
+            let mut texts = Vec::new();
+            let mut usable = Vec::new();
             for text in *choices {
                 if let Some(varied) = self.subject.vary_unless_refused(&settings, text, state) {
                     texts.push(*text);
@@ -263,7 +239,8 @@ fn choose_alternative(
 ) -> usize {
     let count = texts.len().max(1);
     // Taking the less tried of only two keeps the order of the runs unpredictable.
-    let (first, second) = (rng.random_range(0..count), rng.random_range(0..count));
+    let first = rng.random_range(0..count);
+    let second = rng.random_range(0..count);
     // A store has few runs of each profile, so its workloads take turns across the profiles.
     if is_data_type {
         return state.total_runs() as usize % count;
@@ -294,7 +271,8 @@ fn can_be_drawn(subject: &mut Subject, settings: &Overrides) -> bool {
 
 /// Returns the least tried of a few random parts.
 fn next_part(profile: &Profile, plan: &Plan, mut builder: Builder<'_>) -> Option<ScenarioPart> {
-    let (state, mut parts) = (builder.state, Vec::new());
+    let state = builder.state;
+    let mut parts = Vec::new();
     while parts.len() < ALTERNATIVES {
         let opening = if plan.parts.is_empty() {
             profile.opening.as_ref()

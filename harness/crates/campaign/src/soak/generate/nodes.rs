@@ -27,7 +27,7 @@ pub(crate) fn failovers(b: &mut Builder<'_>) {
     b.label("failovers");
     if b.can_lag() && b.choose(&[(2, "unreplicated", true), (1, "replicated", false)]) {
         b.inject(Failure::Lag, A);
-        b.traffic(100);
+        b.await_writes(100);
     }
     let kind = b.ordinary_kind();
     b.label(kind.name());
@@ -35,13 +35,13 @@ pub(crate) fn failovers(b: &mut Builder<'_>) {
     for _ in 0..b.pick(&[1, 1, 2]) {
         b.react(LeaderChanges);
         let count = b.pick(&[10, 10, 150]);
-        b.traffic(count);
+        b.await_writes(count);
         let next = b.fail(b.current_leader());
         b.heal(&previous);
         previous = next;
     }
     b.react(LeaderChanges);
-    b.traffic(20);
+    b.await_writes(20);
     b.restore();
 }
 
@@ -51,7 +51,7 @@ pub(crate) fn comeback(b: &mut Builder<'_>) {
     b.label("comeback");
     if b.can_lag() {
         b.inject(Failure::Lag, A);
-        b.traffic(100);
+        b.await_writes(100);
     }
     let deposed = b.fail(A);
     b.react(LeaderChanges);
@@ -62,7 +62,7 @@ pub(crate) fn comeback(b: &mut Builder<'_>) {
     }
     b.heal(&deposed);
     b.react(Leader(A.role()));
-    b.traffic(50);
+    b.await_writes(50);
     b.restore();
 }
 
@@ -71,7 +71,7 @@ pub(crate) fn catch_up(b: &mut Builder<'_>) {
     b.label("catch-up");
     let follower = b.followers().pop().unwrap_or(A);
     let absence = fall_behind(b, follower);
-    b.traffic(150);
+    b.await_writes(150);
     if b.choose(&[(1, "under a new leader", true), (1, "", false)]) && b.has_quorum(1) {
         b.fail(A);
     }
@@ -87,7 +87,7 @@ pub(crate) fn catch_up(b: &mut Builder<'_>) {
     let kind = b.own_kind();
     b.inject(kind, b.current_leader());
     b.react(LeaderChanges);
-    b.traffic(20);
+    b.await_writes(20);
     b.restore();
 }
 
@@ -96,7 +96,7 @@ pub(crate) fn last_replica(b: &mut Builder<'_>) {
     b.label("last-replica");
     for follower in b.followers() {
         fall_behind(b, follower);
-        b.traffic(30);
+        b.await_writes(30);
     }
     let kind = b.own_kind();
     b.label(kind.name());
@@ -107,10 +107,13 @@ pub(crate) fn last_replica(b: &mut Builder<'_>) {
 }
 
 fn crash_kind(b: &mut Builder<'_>) -> Failure {
-    match b.own_kind() {
-        power @ Failure::Of(FaultKind::Power) => power,
-        _ if b.state.is_refused(Failure::KILL.need()) => Failure::PAUSE,
-        _ => Failure::KILL,
+    let own = b.own_kind();
+    if own == Failure::Of(FaultKind::Power) {
+        own
+    } else if b.state.is_refused(Failure::KILL.need()) {
+        Failure::PAUSE
+    } else {
+        Failure::KILL
     }
 }
 
@@ -131,12 +134,13 @@ pub(crate) fn blackout(b: &mut Builder<'_>) {
 /// The leader crashes, its followers fail at the same time, and they come back in random order.
 pub(crate) fn outage_in_turn(b: &mut Builder<'_>) {
     b.label("staggered-outage");
-    let (followers, kind) = (b.followers(), crash_kind(b));
+    let followers = b.followers();
+    let kind = crash_kind(b);
     if let Some(&follower) = followers.first()
         && b.chance(0.5)
     {
         fall_behind(b, follower);
-        b.traffic(50);
+        b.await_writes(50);
     }
     b.inject(kind, A);
     for follower in followers {
@@ -148,12 +152,13 @@ pub(crate) fn outage_in_turn(b: &mut Builder<'_>) {
 
 /// One disk fails. Sometimes the leader fails too, before the node has been repaired.
 pub(crate) fn damage(b: &mut Builder<'_>) {
-    let (kind, node) = (b.own_kind(), b.any_replica());
+    let kind = b.own_kind();
+    let node = b.any_replica();
     b.label(kind.name());
     b.label(if node == A { "leader" } else { "follower" });
     b.fill(600);
     let fault = b.inject(kind, node);
-    b.traffic(100);
+    b.await_writes(100);
     b.heal(&fault);
     if b.chance(0.4) {
         b.fail(b.current_leader());
@@ -163,14 +168,15 @@ pub(crate) fn damage(b: &mut Builder<'_>) {
 
 /// One node is slow or has a wrong clock, while leadership moves.
 pub(crate) fn degradation(b: &mut Builder<'_>) {
-    let (kind, node) = (b.own_kind(), b.any_replica());
+    let kind = b.own_kind();
+    let node = b.any_replica();
     b.label(kind.name());
     b.inject(kind, node);
     b.sleep(PercentOfSession(150));
     match b.pick(&[0, 1, 2]) {
         0 => {
             b.label("alone");
-            b.traffic(300);
+            b.await_writes(300);
         }
         1 => {
             b.label("with a failover");
@@ -184,7 +190,7 @@ pub(crate) fn degradation(b: &mut Builder<'_>) {
             b.fail(A);
         }
     }
-    b.traffic(50);
+    b.await_writes(50);
     b.restore();
 }
 
@@ -197,14 +203,19 @@ pub(crate) fn walk(b: &mut Builder<'_>) {
             let mut targets = b.replicas();
             targets.extend([b.current_leader(), Target::Controller]);
             let mut kinds = vec![b.own_kind(), b.ordinary_kind()];
-            kinds.extend(b.can_lag().then_some(Failure::Lag));
-            let (kind, target) = (b.pick(&kinds), b.pick(&targets));
-            b.label(if number == 0 { kind.name() } else { "" });
+            if b.can_lag() {
+                kinds.push(Failure::Lag);
+            }
+            let kind = b.pick(&kinds);
+            let target = b.pick(&targets);
+            if number == 0 {
+                b.label(kind.name());
+            }
             b.inject(kind, target);
         }
         match b.pick(&[0, 1, 2, 3]) {
             0 => b.sleep(PercentOfSession(30)),
-            1 => b.traffic(30),
+            1 => b.await_writes(30),
             2 => b.react(IsrShrinks(None)),
             _ => b.react(LeaderChanges),
         }
@@ -222,7 +233,7 @@ pub(crate) fn maintenance(b: &mut Builder<'_>) {
     if kind == ForceElection {
         last_replica_down(b);
         b.step(operate(kind, node, false));
-        return b.traffic(50);
+        return b.await_writes(50);
     }
     if kind == ElectLeaders {
         // The preferred replica gets its partition back as soon as it has rejoined the ISR.
@@ -234,10 +245,8 @@ pub(crate) fn maintenance(b: &mut Builder<'_>) {
     b.step(operate(kind, node, true));
     let delay = Millis(b.pick(&[500, 2000, 4000]));
     b.sleep(delay);
-    let (failure, target) = (
-        b.ordinary_kind(),
-        if kind == ElectLeaders { node } else { A },
-    );
+    let failure = b.ordinary_kind();
+    let target = if kind == ElectLeaders { node } else { A };
     b.inject_for(failure, target, PercentOfSession(200));
     b.require(OperationsDone);
 }
@@ -269,7 +278,8 @@ fn last_replica_down(b: &mut Builder<'_>) {
 
 /// A replica is away for longer than the others keep their tombstones and transaction markers.
 pub(crate) fn absence(b: &mut Builder<'_>) {
-    let (kind, node) = (b.ordinary_kind(), b.any_replica());
+    let kind = b.ordinary_kind();
+    let node = b.any_replica();
     b.label("absence");
     b.label(kind.name());
     b.sleep(Millis(2000));

@@ -384,7 +384,7 @@ pub(crate) static PROFILES: [Profile; 16] = [
             clients::fenced_epoch,
             coordinators::handovers,
         ],
-        // A fault excuses a redelivery for a long time afterward.
+        // A fault permits a redelivery for a long time afterward.
         opening: Some(clients::calm),
         part_counts: PartCounts {
             quick_start: 3,
@@ -600,16 +600,18 @@ impl Profile {
         };
         let base = setting_parts(&format!("{workload} {}", self.requires));
         let of_setting = base.iter().find_map(|part| state.refusal(part));
+        of_setting.or_else(|| self.refusal_of_all_kinds(state))
+    }
+
+    /// Returns the first error if the system has refused each of the profile's own kinds of fault.
+    fn refusal_of_all_kinds<'e>(&self, state: &'e SearchState) -> Option<&'e str> {
+        let kinds = (self.own_kinds)();
         // An operation stands for all of them, and a system refuses them one by one.
-        let of_kind = |kind: FaultKind| {
-            if kind.is_operation() {
-                None
-            } else {
-                state.refusal(kind.name())
-            }
-        };
-        let of_kinds: Option<Vec<_>> = (self.own_kinds)().into_iter().map(of_kind).collect();
-        of_setting.or(of_kinds.and_then(|errors| errors.first().copied()))
+        let is_refused = |kind: &FaultKind| !kind.is_operation() && state.is_refused(kind.name());
+        if !kinds.iter().all(is_refused) {
+            return None;
+        }
+        state.refusal(kinds.first()?.name())
     }
 }
 

@@ -8,7 +8,7 @@ use plimsoll_checkers::history::member::RebalanceProtocol;
 use plimsoll_nemesis::faults::RequestAction::{
     self, DelayResponse, DropResponse, HoldRequest, RejectRequest, ResetConnection, StaleMetadata,
 };
-use plimsoll_nemesis::faults::{Api, ErrorCode, Fault, Percent, RequestFault, TargetSelector};
+use plimsoll_nemesis::faults::{Api, ErrorCode, Percent, RequestFault, TargetSelector};
 use plimsoll_spec::options::Options;
 
 use super::builder::Builder;
@@ -133,7 +133,11 @@ fn until_healed(action: RequestAction, apis: Vec<Api>) -> RequestFault {
 
 /// Returns a fault on the next `count` requests of `api`, or on all of them if that is 0.
 fn draw(b: &mut Builder<'_>, action: RequestAction, api: Api, count: u32) -> RequestFault {
-    let apis = Vec::from_iter((action != StaleMetadata).then_some(api));
+    let apis = if action == StaleMetadata {
+        Vec::new()
+    } else {
+        vec![api]
+    };
     let mut fault = RequestFault {
         count: NonZeroU32::new(count),
         ..until_healed(action, apis)
@@ -162,16 +166,11 @@ fn draw(b: &mut Builder<'_>, action: RequestAction, api: Api, count: u32) -> Req
     fault
 }
 
-fn arm(b: &mut Builder<'_>, fault: RequestFault) {
-    b.need(fault.action.spec().name);
-    b.start(Some(Fault::Request(fault.into())), None, None);
-}
-
 /// Rejects some or all requests of `api`.
 pub(crate) fn reject(b: &mut Builder<'_>, api: Api) {
     let count = b.pick(&[1, 3, 0, 0]);
     let fault = draw(b, RejectRequest, api, count);
-    arm(b, fault);
+    b.intercept(fault, None, None);
 }
 
 /// Returns `FENCED_LEADER_EPOCH` for the next requests of `api`. A newer epoch must follow.
@@ -181,15 +180,16 @@ pub(crate) fn fence(b: &mut Builder<'_>, api: Api) {
         count: NonZeroU32::new(b.pick(&[1, 3, 10])),
         ..until_healed(RejectRequest, vec![api])
     };
-    arm(b, fault);
+    b.intercept(fault, None, None);
 }
 
 /// Arms any fault on a few of the requests of `occasion`.
 pub(crate) fn disturb(b: &mut Builder<'_>, occasion: Occasion) {
     let api = choose_api(b, occasion);
-    let (action, count) = (choose_action(b, api), b.pick(&[1, 1, 2, 5]));
+    let action = choose_action(b, api);
+    let count = b.pick(&[1, 1, 2, 5]);
     let fault = draw(b, action, api, count);
-    arm(b, fault);
+    b.intercept(fault, None, None);
 }
 
 /// Sometimes disturbs the requests with which clients react to the part.
@@ -228,7 +228,7 @@ pub(crate) fn slow_recovery(b: &mut Builder<'_>, occasion: Occasion) {
         delay_ms: Some(delay_ms),
         ..until_healed(DelayResponse, apis)
     };
-    arm(b, fault);
+    b.intercept(fault, None, None);
 }
 
 /// Makes Metadata name no leader for all partitions but one, unless there is only one.
@@ -243,5 +243,5 @@ pub(crate) fn hide_leaders(b: &mut Builder<'_>) {
         partitions,
         ..until_healed(RejectRequest, vec![Api::Metadata])
     };
-    arm(b, fault);
+    b.intercept(fault, None, None);
 }

@@ -207,7 +207,9 @@ impl SearchState {
     fn admit(&mut self, entry: Entry) -> bool {
         let is_new = self.is_new(&entry.situations);
         if is_new {
-            pairs(&entry.situations).for_each(|pair| *self.pairs.entry(pair).or_default() += 1);
+            for pair in pairs(&entry.situations) {
+                *self.pairs.entry(pair).or_default() += 1;
+            }
             self.corpus.push(entry);
         }
         is_new
@@ -220,20 +222,10 @@ impl SearchState {
             .iter()
             .filter(|need| !self.proven.contains(*need));
         let unproven = Vec::from_iter(unproven.map(String::as_str));
-        let named = record.culprits.iter().map(|culprit| {
-            let is_named = |need: &&str| {
-                let rest = need.strip_prefix(culprit.as_str());
-                rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('='))
-            };
-            let values = Vec::from_iter(unproven.iter().copied().filter(is_named));
-            // An error can also name kinds of fault that the run did not have.
-            let is_untried = !self.proven.contains(culprit) && culprit.parse::<FaultKind>().is_ok();
-            if values.is_empty() && is_untried {
-                vec![culprit.as_str()]
-            } else {
-                values
-            }
-        });
+        let named = record
+            .culprits
+            .iter()
+            .map(|culprit| self.needs_named_by(culprit, &unproven));
         let mut groups = Vec::from_iter(named.filter(|group| !group.is_empty()));
         if groups.is_empty() {
             groups.push(unproven);
@@ -242,6 +234,24 @@ impl SearchState {
             for need in &suspects {
                 self.add_blame(need, blame.div_ceil(suspects.len() as u32), record);
             }
+        }
+    }
+
+    /// Returns the `unproven` needs that an error means if it names `culprit`: a kind of fault, or an option
+    /// with any value.
+    fn needs_named_by<'r>(&self, culprit: &'r str, unproven: &[&'r str]) -> Vec<&'r str> {
+        let is_named = |need: &&str| {
+            let rest = need.strip_prefix(culprit);
+            rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('='))
+        };
+        let needs: Vec<&str> = unproven.iter().copied().filter(is_named).collect();
+        // An error can also name kinds of fault that the run did not have.
+        let is_untried_fault =
+            !self.proven.contains(culprit) && culprit.parse::<FaultKind>().is_ok();
+        if needs.is_empty() && is_untried_fault {
+            vec![culprit]
+        } else {
+            needs
         }
     }
 
@@ -271,7 +281,8 @@ impl SearchState {
         let lock =
             File::create(file.with_file_name(".corpus.lock")).context("locking the corpus")?;
         lock.lock().context("locking the corpus")?;
-        let (mut stored, mut all) = (read(file)?, Self::default());
+        let mut stored = read(file)?;
+        let mut all = Self::default();
         let entries = stored
             .remove(subject)
             .into_iter()
@@ -289,18 +300,15 @@ impl SearchState {
 
 /// Leaves the entries unparsed, because some may have a fault that only another program knows.
 fn read(file: &Path) -> anyhow::Result<StoredCorpus<Value>> {
-    let parsed = match std::fs::read(file) {
-        Err(error) if error.kind() == std::io::ErrorKind::NotFound => {
-            return Ok(StoredCorpus::new());
-        }
-        bytes => bytes
-            .map_err(anyhow::Error::from)
-            .and_then(|bytes| Ok(serde_json::from_slice(&bytes)?)),
-    };
-    parsed.with_context(|| {
+    let context = || {
         format!(
             "reading the corpus {}; delete it to start a new one",
             file.display()
         )
-    })
+    };
+    match std::fs::read(file) {
+        Ok(bytes) => serde_json::from_slice(&bytes).with_context(context),
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(StoredCorpus::new()),
+        Err(error) => Err(error).with_context(context),
+    }
 }

@@ -14,7 +14,7 @@ use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::SliceRandom;
 
-use super::builder::Stage;
+use super::builder::{Kinds, Stage};
 use super::failure::Failure;
 use super::profile::{self, Candidate, PROFILES, Profile};
 use super::search_state::SearchState;
@@ -58,7 +58,6 @@ pub(crate) fn kafka_is_at_least(options: &Options, minor: (u32, u32)) -> bool {
 }
 
 /// The system under test, with the options that the user gave.
-#[derive(Clone)]
 pub(crate) struct Subject {
     given: Overrides,
     pub options: Options,
@@ -67,7 +66,7 @@ pub(crate) struct Subject {
     /// What the user's library says that it supports, if it was asked.
     pub library: Option<Ready>,
     /// Whether a run may move from the built-in broker to Apache Kafka.
-    may_move_to_kafka: bool,
+    pub may_move_to_kafka: bool,
     /// The result of adding settings to the given options, by their flags.
     resolved: BTreeMap<String, Option<Options>>,
 }
@@ -76,7 +75,7 @@ impl Subject {
     pub(crate) fn new(given: &Overrides) -> anyhow::Result<Self> {
         let options = resolve(given)?.options().clone();
         let description =
-            Description::load(&options.system).map_err(|error| anyhow::anyhow!(error.0))?;
+            Description::load(&options.system).map_err(|error| anyhow::anyhow!("{error}"))?;
         Ok(Self {
             given: given.clone(),
             is_discovered: capabilities(&options).is_discovered,
@@ -86,18 +85,6 @@ impl Subject {
             may_move_to_kafka: true,
             resolved: BTreeMap::new(),
         })
-    }
-
-    /// Returns the same subject, whose runs stay on the system that the options select.
-    pub(crate) fn without_moves_to_kafka(self) -> Self {
-        Self {
-            may_move_to_kafka: false,
-            ..self
-        }
-    }
-
-    pub(crate) fn may_move_to_kafka(&self) -> bool {
-        self.may_move_to_kafka
     }
 
     pub(crate) fn is_apache_kafka(&self) -> bool {
@@ -131,7 +118,8 @@ impl Subject {
 
     /// Returns whether `setting` may be one of the `settings` of a run.
     fn may_vary(&self, setting: &Setting, settings: &Overrides) -> bool {
-        let (key, moves_to_kafka) = (setting.key(), settings.contains(Key::System));
+        let key = setting.key();
+        let moves_to_kafka = settings.contains(Key::System);
         let is_fixed = |(given, fixed): &(&[Key], &[Key])| {
             fixed.contains(&key) && self.given.first_of(given).is_some()
         };
@@ -150,9 +138,11 @@ impl Subject {
             Setting::ClientConfig(_) if setting.text().contains("cancel") => {
                 self.options.client.bundled() == Some(Library::FranzGo)
             }
-            Setting::Churn(churn) if churn.makes_calls() => {
-                (self.options.client.bundled()).is_none_or(Library::has_consumer_calls)
-            }
+            Setting::Churn(churn) if churn.makes_calls() => self
+                .options
+                .client
+                .bundled()
+                .is_none_or(Library::has_consumer_calls),
             // Older brokers have KIP-848 at most as a preview, which is off by default.
             Setting::Rebalance(RebalanceProtocol::Consumer)
                 if !kafka_is_at_least(&self.options, (4, 0)) =>
@@ -293,12 +283,7 @@ impl Subject {
     }
 
     /// Returns what the parts of a run with `settings` can use, unless the settings are invalid.
-    pub(crate) fn stage(
-        &mut self,
-        settings: &Overrides,
-        kinds: [Vec<Failure>; 2],
-    ) -> Option<Stage> {
-        let [own_kinds, ordinary_kinds] = kinds;
+    pub(crate) fn stage(&mut self, settings: &Overrides, kinds: Kinds) -> Option<Stage> {
         let request_fault = FaultKind::Request(RequestAction::DropResponse);
         Some(Stage {
             options: self.resolve(settings)?.clone(),
@@ -307,8 +292,7 @@ impl Subject {
             has_dependencies: self.supports(settings, FaultKind::DependencyRefuses),
             has_request_faults: self.supports(settings, request_fault),
             can_partition: self.supports(settings, FaultKind::Partition),
-            own_kinds,
-            ordinary_kinds,
+            kinds,
         })
     }
 
@@ -319,10 +303,10 @@ impl Subject {
         profile: &Profile,
         state: &SearchState,
         rng: &mut ChaCha8Rng,
-    ) -> [Vec<Failure>; 2] {
+    ) -> Kinds {
         let settings = self.base(profile).unwrap_or_default();
         let own = (profile.own_kinds)().into_iter().map(Failure::Of).collect();
-        [own, profile::ordinary_kinds()].map(|mut kinds| {
+        let mut draw = |mut kinds: Vec<Failure>| {
             kinds.retain(|failure| {
                 self.supports(&settings, failure.kind()) && !state.is_refused(failure.need())
             });
@@ -333,6 +317,10 @@ impl Subject {
                 .min_by_key(|failure| state.tries(profile.name, failure.need()));
             kinds.retain(|failure| Some(*failure) == certain || rng.random_bool(KIND_SHARE));
             kinds
-        })
+        };
+        Kinds {
+            own: draw(own),
+            ordinary: draw(profile::ordinary_kinds()),
+        }
     }
 }

@@ -9,7 +9,7 @@ use plimsoll_run::Situation;
 use plimsoll_spec::options::{Key, Setting};
 use rand::SeedableRng;
 
-use super::builder::StepTemplate;
+use super::builder::{Kinds, StepTemplate};
 use super::failure::{A, Failure};
 use super::*;
 use crate::soak::record::{Record, RunStatus};
@@ -187,7 +187,7 @@ fn a_refused_batch_is_the_only_fault_and_a_fenced_epoch_precedes_an_outage() {
     let (given, state) = ("system=kafka client=java", SearchState::default());
     let mut subject = Subject::new(&given.parse().unwrap()).unwrap();
     let stage = subject
-        .stage(&Overrides::default(), [Vec::new(), Vec::new()])
+        .stage(&Overrides::default(), Kinds::default())
         .unwrap();
     let (mut missing, mut rng) = (Vec::from(STATE_ERRORS), ChaCha8Rng::seed_from_u64(1));
     for part in many_plans(given).iter().flat_map(|plan| &plan.parts) {
@@ -220,7 +220,7 @@ fn a_transactional_producer_is_never_told_that_it_is_unknown() {
 fn a_broker_is_not_asked_to_shut_down_while_a_link_is_impaired() {
     let (state, mut rng) = (SearchState::default(), ChaCha8Rng::seed_from_u64(1));
     let mut subject = Subject::new(&"system=kafka".parse().unwrap()).unwrap();
-    let stage = subject.stage(&Overrides::default(), [Vec::new(), Vec::new()]);
+    let stage = subject.stage(&Overrides::default(), Kinds::default());
     let stage = stage.unwrap();
     let mut shuts_down = |template: StepTemplate| {
         let part = Builder::new(&stage, &state, &mut rng).build(template, false);
@@ -290,7 +290,7 @@ fn the_runs_of_a_library_draw_every_variation_with_the_steps_that_it_needs() {
         assert_eq!(text.contains("idle = "), expires, "{text}");
         assert_eq!(text.contains("kafka:3"), text.contains("\"upgrade\""));
         assert!(
-            can_be_drawn(&mut generator.planner.subject, &plan.settings),
+            can_be_drawn(&mut generator.subject, &plan.settings),
             "{text}"
         );
         all.push(text);
@@ -324,9 +324,7 @@ fn a_steady_group_begins_with_the_newest_protocol_of_its_library() {
             .find(|profile| profile.name == "steady group")
             .unwrap();
         let mut rng = ChaCha8Rng::seed_from_u64(1);
-        let settings = generator
-            .planner
-            .settings(profile, &SearchState::default(), &mut rng);
+        let settings = generator.settings(profile, &SearchState::default(), &mut rng);
         let protocol = settings.get(Key::Rebalance).map(Setting::text);
         assert_eq!(protocol.as_deref(), expected);
     }

@@ -268,7 +268,11 @@ static BACKGROUND_WORK: [Variation; 4] = [
     // Nodes start from a snapshot of the metadata log, or fetch one after its prefix was deleted.
     Variation {
         applies: |options| {
-            (options.system.properties.kafka).is_some_and(|kafka| !kafka.uses_zookeeper)
+            options
+                .system
+                .properties
+                .kafka
+                .is_some_and(|kafka| !kafka.uses_zookeeper)
         },
         choices: &[
             "broker-config=metadata.log.max.record.bytes.between.snapshots=2048,\
@@ -348,7 +352,7 @@ pub(crate) fn draw(
     let all = VARIATIONS.iter().chain(background);
     // While Kafka is busy, its variations wait for a later run. The built-in broker would end an
     // idempotent producer's run on a recreated topic, because it is stricter about sequence numbers.
-    let is_kafka_busy = !subject.may_move_to_kafka() && !subject.is_apache_kafka();
+    let is_kafka_busy = !subject.may_move_to_kafka && !subject.is_apache_kafka();
     let is_allowed = |variation: &&Variation| {
         (may_expire || !variation.expires) && !(is_kafka_busy && variation.prefers_kafka)
     };
@@ -410,7 +414,7 @@ fn mixes_versions(b: &mut Builder<'_>, profile: &Profile, settings: &Overrides) 
         && options.elr.is_none()
         && options.kafka_home.is_none();
     can_upgrade
-        && (is_older || may_start_older && !options.system.names_version())
+        && (is_older || (may_start_older && !options.system.names_version()))
         && b.state.runs(profile.name) > 0
         && b.chance(UPGRADE_SHARE)
 }
@@ -433,7 +437,8 @@ fn idle(b: &mut Builder<'_>) {
 
 /// One broker gets the newest version, and the later parts move leaders between the versions.
 fn upgrade(b: &mut Builder<'_>) {
-    let (kind, node) = (OperationKind::Upgrade, b.any_replica());
+    let kind = OperationKind::Upgrade;
+    let node = b.any_replica();
     b.label(kind.spec().name);
     b.need(kind.spec().name);
     b.step(operate(kind, node, false));

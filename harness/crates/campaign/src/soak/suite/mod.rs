@@ -62,7 +62,8 @@ impl Suite {
                 .take(key)
                 .map_or(Ok(Vec::new()), |entry| entry.tables())
         };
-        let (runs, canaries) = (tables("run")?, tables("canary")?);
+        let runs = tables("run")?;
+        let canaries = tables("canary")?;
         if runs.is_empty() {
             return Err(table.error("a suite needs at least one [[soak.run]]"));
         }
@@ -145,7 +146,7 @@ impl Suite {
                 .combinations(CONFIGURATIONS_MAX)
                 .ok_or_else(too_many)?
             {
-                check(&overrides).map_err(|error| invalid(&error.0))?;
+                check(&overrides).map_err(|error| invalid(&error.to_string()))?;
                 let varied = axes.iter().filter_map(|key| overrides.get(*key));
                 let varied = join(varied.map(Setting::to_string), " ");
                 let name = name.clone() + &text_if(!varied.is_empty(), format!(" [{varied}]"));
@@ -188,7 +189,9 @@ fn canary(mut table: Table) -> Result<Canary, UsageError> {
         return Err(incomplete());
     }
     let options = table.options(&["runs", "anomalies"], refusal)?;
-    let overrides = options.single().map_err(|error| invalid(&error.0))?;
+    let overrides = options
+        .single()
+        .map_err(|error| invalid(&error.to_string()))?;
     let bug = overrides.options().bug.ok_or_else(incomplete)?;
     let known = plimsoll_checkers::log_anomalies();
     let expect = Vec::from_iter(expect.iter().map(|name| Anomaly::named(name)));
@@ -199,7 +202,7 @@ fn canary(mut table: Table) -> Result<Canary, UsageError> {
             join(&known, ", ")
         )));
     }
-    check(&overrides).map_err(|error| invalid(&error.0))?;
+    check(&overrides).map_err(|error| invalid(&error.to_string()))?;
     Ok(Canary {
         bug,
         expect,
@@ -223,15 +226,15 @@ fn count(table: &mut Table, key: &str, default: u16, max: u16) -> Result<u16, Us
 
 /// Says why a run or a canary cannot have an option.
 fn refusal(key: Key) -> Option<String> {
-    match key {
-        Key::BootstrapServer => {
-            Some("a soak starts its own clusters; use `plimsoll watch`".to_owned())
-        }
-        _ if PER_RUN_OPTIONS.contains(&key) => Some(format!(
+    if key == Key::BootstrapServer {
+        Some("a soak starts its own clusters; use `plimsoll watch`".to_owned())
+    } else if PER_RUN_OPTIONS.contains(&key) {
+        Some(format!(
             "the soak sets `{}` for each run; move it to [soak]",
             key.name()
-        )),
-        _ => None,
+        ))
+    } else {
+        None
     }
 }
 

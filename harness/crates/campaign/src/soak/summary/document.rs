@@ -9,9 +9,9 @@ use plimsoll_report::numbers::{NOT_MEASURED, count, counted, measured};
 use plimsoll_report::text::{join, text_if};
 use plimsoll_report::{Screen, render, row};
 
+use super::Summary;
 use super::format::{bytes, excerpt, kib_as_mib, seconds};
 use super::search::{self, Files};
-use super::state::Summary;
 use crate::driver::{LOG_FILE, resume_command};
 use crate::soak::conclusion::Phase;
 use crate::soak::ledger::{CanaryTally, Ledger};
@@ -24,7 +24,8 @@ const MAX_RUNS_IN_MARKDOWN: usize = 20;
 impl Summary<'_> {
     /// Returns the content of `summary.md` and `summary.html`.
     pub(super) fn document(&self, files: Files<'_>) -> Document {
-        let (manifest, ledger) = (self.manifest, self.ledger);
+        let manifest = self.manifest;
+        let ledger = self.ledger;
         let title = if self.title.is_empty() {
             &manifest.suite
         } else {

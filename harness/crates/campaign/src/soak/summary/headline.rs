@@ -12,15 +12,15 @@ use crate::soak::manifest::SoakManifest;
 pub(crate) fn headline(ledger: &Ledger, manifest: &SoakManifest, phase: Phase) -> String {
     let conclusion = conclude(ledger, manifest, phase);
     let label = text_if(conclusion.valid == Validity::Unknown, "Inconclusive: ");
-    let gaps = conclusion
+    let not_tested = conclusion
         .not_tested
         .iter()
-        .map(|gap| capitalize(&gap.to_string()));
+        .map(|missing| capitalize(&missing.to_string()));
     let opening = [label + &result(ledger), sample_size(ledger, manifest)];
     join(
         opening
             .into_iter()
-            .chain(gaps)
+            .chain(not_tested)
             .chain(caveats(ledger, conclusion.valid)),
         ". ",
     ) + "."
@@ -28,11 +28,7 @@ pub(crate) fn headline(ledger: &Ledger, manifest: &SoakManifest, phase: Phase) -
 
 /// Says how many profiles ran. For a suite, it says how many configurations did, unless all did.
 fn sample_size(ledger: &Ledger, manifest: &SoakManifest) -> String {
-    let started = ledger
-        .configurations
-        .iter()
-        .filter(|tally| tally.outcomes.runs > 0)
-        .count();
+    let started = ledger.started().count();
     let of = |all: usize, noun| format!("{started} of {} ran", counted(all as u64, noun));
     match (manifest.profiles.len(), ledger.configurations.len()) {
         (0, configurations) => text_if(

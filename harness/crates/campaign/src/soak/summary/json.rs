@@ -4,12 +4,13 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-use super::state::Summary;
+use super::Summary;
 use crate::soak::conclusion::Phase;
 
 impl Summary<'_> {
     pub(crate) fn json(&self) -> Value {
-        let (ledger, outcomes) = (self.ledger, self.ledger.total.outcomes);
+        let ledger = self.ledger;
+        let outcomes = self.ledger.total.outcomes;
         let profiles = self.manifest.unsupported_profiles.iter();
         let profiles = profiles.map(|name| {
             (
@@ -19,6 +20,7 @@ impl Summary<'_> {
         });
         json!({
             "headline": self.headline(),
+            "exit_code": self.exit().code(),
             "not_tested": Vec::from_iter(self.conclusion().not_tested.iter().map(ToString::to_string)),
             "profiles": self.manifest.profiles,
             "suite": self.manifest.suite,

@@ -6,24 +6,53 @@ mod headline;
 mod json;
 mod progress;
 mod search;
-mod state;
+
 #[cfg(test)]
 mod tests;
 
+use std::path::Path;
+
 use anyhow::Context;
+use plimsoll_checkers::Conclusion;
 use plimsoll_engine::exit::Exit;
 use plimsoll_report::render;
 use plimsoll_spec::options::Format;
 
 pub(crate) use self::progress::{progress_line, summarize_log};
 use self::search::Files;
-pub(crate) use self::state::Summary;
-use super::conclusion::Phase;
+use super::conclusion::{self, Phase, conclude};
 use super::junit;
-use super::manifest::SoakDir;
+use super::ledger::Ledger;
+use super::manifest::{SoakDir, SoakManifest};
 use crate::driver::print_json;
 
+/// The state of a soak, from which its reports are rendered.
+pub(crate) struct Summary<'a> {
+    pub title: &'a str,
+    pub manifest: &'a SoakManifest,
+    pub dir: &'a Path,
+    pub ledger: &'a Ledger,
+    pub elapsed_ms: u64,
+    pub kept: usize,
+    pub thinned: usize,
+    pub phase: Phase,
+}
+
 impl Summary<'_> {
+    fn headline(&self) -> String {
+        headline::headline(self.ledger, self.manifest, self.phase)
+    }
+
+    fn conclusion(&self) -> Conclusion {
+        conclude(self.ledger, self.manifest, self.phase)
+    }
+
+    pub(crate) fn exit(&self) -> Exit {
+        let outcomes = self.ledger.total.outcomes;
+        let valid = self.conclusion().valid;
+        conclusion::exit(valid, outcomes, self.ledger.missed_canary())
+    }
+
     fn is_inconclusive(&self) -> bool {
         self.phase != Phase::Finished || self.exit() == Exit::Unknown
     }

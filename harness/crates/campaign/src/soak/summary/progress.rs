@@ -8,7 +8,7 @@ use super::headline::headline;
 use crate::driver::progress::LogSummary;
 use crate::soak::batch::unbatch;
 use crate::soak::conclusion::Phase;
-use crate::soak::evidence::Triage;
+use crate::soak::evidence::{HitRate, Triage};
 use crate::soak::ledger::Ledger;
 use crate::soak::manifest::SoakManifest;
 use crate::soak::record::{CanaryRun, Record, RunStatus};
@@ -63,8 +63,9 @@ pub(crate) fn progress_line(ledger: &Ledger, record: &Record) -> String {
 
 /// `error` is empty unless it ended the triage early.
 fn triage_result(triage: &Triage, error: &str) -> String {
-    let (before, after) = (triage.original_steps, triage.steps.len());
-    let (hits, runs) = triage.hit_rate();
+    let before = triage.original_steps;
+    let after = triage.steps.len();
+    let HitRate { hits, runs } = triage.hit_rate();
     if !error.is_empty() {
         excerpt(error)
     } else if runs == 0 {

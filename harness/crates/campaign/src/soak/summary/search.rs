@@ -13,13 +13,13 @@ use super::format::excerpt;
 use crate::soak::coverage::Missing;
 use crate::soak::evidence::Triage;
 use crate::soak::findings::FindingGroup;
-use crate::soak::ledger::Ledger;
+use crate::soak::ledger::{Ledger, SearchTime};
 use crate::soak::manifest::SoakManifest;
 
 /// The terminal names this many of the situations that were never reached.
 const LISTED_MAX: usize = 4;
 /// The settings that select what is tested.
-const GAP_SETTINGS: [&str; 6] = [
+const SUBJECT_SETTINGS: [&str; 6] = [
     "workload",
     "compaction",
     "client",
@@ -60,15 +60,15 @@ pub(crate) fn findings(ledger: &Ledger, known: &[String], files: Files<'_>) -> V
             )),
             Block::Note(finding.partly_known_note(known)),
         ];
-        blocks.extend(references(finding, files));
+        blocks.extend(file_blocks(finding, files));
         let replay = text_if(finding.first.plan.is_none(), &finding.first.replay);
         blocks.push(Block::Command("Repeat".into(), replay));
         blocks
     };
-    ledger.findings.0.iter().flat_map(describe).collect()
+    ledger.findings.iter().flat_map(describe).collect()
 }
 
-fn references(finding: &FindingGroup, files: Files<'_>) -> Vec<Block> {
+fn file_blocks(finding: &FindingGroup, files: Files<'_>) -> Vec<Block> {
     let mut facts = Vec::from_iter(finding.known_bug_fact());
     match files {
         Files::Paths(base) => {
@@ -138,7 +138,7 @@ pub(crate) fn never_reached(ledger: &Ledger) -> Block {
 /// Lists the features and profiles that could not be tried.
 pub(crate) fn not_tested(ledger: &Ledger, manifest: &SoakManifest) -> Block {
     let refusals = ledger.search_state.refusals();
-    let refusals = refusals.filter(|(feature, _)| is_gap(feature));
+    let refusals = refusals.filter(|(feature, _)| counts_as_not_tested(feature));
     let refusals = refusals.map(|(feature, error)| format!("{feature} ({})", excerpt(error)));
     let profiles = manifest.unsupported_profiles.join(", ");
     let profiles = (!profiles.is_empty()).then(|| {
@@ -154,10 +154,11 @@ pub(crate) fn not_tested(ledger: &Ledger, manifest: &SoakManifest) -> Block {
     )
 }
 
-/// A variation that does not apply, such as a flush policy, leaves no gap.
-fn is_gap(feature: &str) -> bool {
+/// Returns whether the refusal of `feature` leaves something untested. That of a variation, such as a flush
+/// policy, does not.
+fn counts_as_not_tested(feature: &str) -> bool {
     !feature.contains('=')
-        || GAP_SETTINGS
+        || SUBJECT_SETTINGS
             .iter()
             .any(|setting| feature.starts_with(setting))
 }
@@ -178,11 +179,8 @@ pub(crate) fn coverage(ledger: &Ledger, manifest: &SoakManifest) -> Vec<Block> {
         ]);
     }
     let others = join(others.iter().map(|situation| situation.description()), "; ");
-    let time = ledger.search_time().map(|time| {
-let time = share(time.in_scenarios_ms, time.total_ms);
-        format!("The soak spent {time} of its time in scenarios, and the rest on starts, final reads and the triage of findings.")
-    });
-    let mut blocks = vec![
+    let time = ledger.search_time().map(describe_time);
+    vec![
         Block::Paragraph(format!(
             "The conclusive runs {}. A soak says nothing about a situation that it never reached.",
             reached(ledger)
@@ -193,15 +191,21 @@ let time = share(time.in_scenarios_ms, time.total_ms);
             format!("These need a workload that did not run: {others}."),
         )),
         Block::Note(time.unwrap_or_default()),
-    ];
-    blocks.push(not_tested(ledger, manifest));
-    blocks
+        not_tested(ledger, manifest),
+    ]
+}
+
+fn describe_time(time: SearchTime) -> String {
+    let share = share(time.in_scenarios_ms, time.total_ms);
+    format!(
+        "The soak spent {share} of its time in scenarios, and the rest on starts, final reads and the triage of findings."
+    )
 }
 
 pub(crate) fn findings_json(ledger: &Ledger) -> Value {
     let describe = |finding: &FindingGroup| {
         let hit_rate = finding.triage.as_ref().map(Triage::hit_rate);
-        let (hits, repeated_runs) = hit_rate.unzip();
+
         json!({
             "signature": finding.signature,
             "signatures": finding.signatures,
@@ -212,20 +216,20 @@ pub(crate) fn findings_json(ledger: &Ledger) -> Value {
             "replays": finding.triage.as_ref().map(|triage| &triage.replays),
             "runs": finding.runs,
             "first_at_ms": finding.first.at_ms,
-            "hits": hits,
-            "repeated_runs": repeated_runs,
+            "hits": hit_rate.map(|rate| rate.hits),
+            "repeated_runs": hit_rate.map(|rate| rate.runs),
             "page": finding.file("md"),
             "scenario": finding.first.plan.is_some().then(|| finding.file("toml")),
         })
     };
-    ledger.findings.0.iter().map(describe).collect()
+    ledger.findings.iter().map(describe).collect()
 }
 
 #[cfg(test)]
 #[test]
-fn a_refused_feature_is_a_gap_and_a_refused_variation_is_not() {
+fn a_refused_feature_is_listed_as_not_tested_and_a_refused_variation_is_not() {
     for feature in ["kill", "system=kafka", "churn=calls", "rebalance=consumer"] {
-        assert!(is_gap(feature), "{feature}");
+        assert!(counts_as_not_tested(feature), "{feature}");
     }
-    assert!(!is_gap("flush=batch"));
+    assert!(!counts_as_not_tested("flush=batch"));
 }
