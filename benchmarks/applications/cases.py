@@ -154,17 +154,17 @@ def debezium():
     ]  # fmt: skip
 
 
-def twins(name, diagnoses, options=list, environment=""):
+def twins(name, causes, options=list, environment=""):
     def case(variant):
         return lambda: python(name, variant, environment=environment) + options()
 
-    return [(f"{name} buggy", diagnoses, case("buggy")), (f"{name} correct", None, case("correct"))]
+    return [(f"{name} buggy", causes, case("buggy")), (f"{name} correct", None, case("correct"))]
 
 
 SLOW_HANDLERS = "-Dwork.ms=4000 -Dslow.from=2"
 COOPERATIVE = "--spring.kafka.consumer.properties.partition.assignment.strategy=org.apache.kafka.clients.consumer.CooperativeStickyAssignor"
 EARLY_COMMIT = "committed-before-work committed-before-ack committed-at-shutdown"
-# The name, the diagnoses that are true or None if the audit must pass, and the options.
+# The name, the causes that are true or None if the audit must pass, and the options.
 CASES = [
     *twins("delivery_errors", "ignored-delivery-error"),
     *twins("thread_pool", EARLY_COMMIT),

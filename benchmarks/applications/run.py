@@ -58,10 +58,10 @@ def audit(binary, options, expected, out):
         return False, f"no result (exit code {process.returncode})"
     result = json.loads(process.stdout)
     names = lambda status: [it["name"] for it in result["incidents"] if it["status"] == status]
-    diagnoses = [it["example"]["kind"] for it in result.get("findings", [])]
-    lists = [("diagnosed", diagnoses), ("failed", names("failed")), ("not tested", names("inconclusive"))]
+    causes = [finding["example"]["kind"] for finding in result.get("findings", [])]
+    lists = [("causes", causes), ("failed", names("failed")), ("not tested", names("inconclusive"))]
     parts = [f"{label} {', '.join(items)}" for label, items in lists if items]
-    is_right = bool(diagnoses) and set(diagnoses) <= set(expected.split()) if expected else process.returncode == 0
+    is_right = bool(causes) and set(causes) <= set(expected.split()) if expected else process.returncode == 0
     return is_right, "; ".join(parts) or "passed"
 
 

@@ -52,7 +52,7 @@ fn nightly_finds_a_coordinator_that_does_not_load_offsets() {
 
 #[test]
 fn conflicting_options_are_usage_errors() {
-    for (options, advice) in [
+    for (options, hint) in [
         (
             "--workload group --set rebalance=consumer",
             "use --system kafka",
@@ -66,7 +66,7 @@ fn conflicting_options_are_usage_errors() {
     ] {
         let output = Sandbox::new().run(&format!("test {options}"));
         assert_exit_code(&output, 64);
-        assert!(stderr(&output).contains(advice), "{}", stderr(&output));
+        assert!(stderr(&output).contains(hint), "{}", stderr(&output));
     }
 }
 

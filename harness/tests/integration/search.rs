@@ -61,7 +61,7 @@ fn a_finding_gets_a_page_and_a_smaller_scenario_that_repeats_it() {
 
 #[test]
 #[ignore = "nightly: requires Go"]
-fn nightly_a_known_bug_of_a_library_is_attributed_and_recognized_but_fails_the_soak() {
+fn nightly_a_known_bug_of_a_library_gets_its_cause_and_is_recognized_but_fails_the_soak() {
     let dir = tempfile::tempdir().unwrap();
     let line = "soak --scenario canceled-after-timeout --runs 3 --jobs 1 --stop-on-violation";
     let summary = soak(dir.path(), line, 1);

@@ -45,7 +45,7 @@ fn assert_client(class: &str, options: &str, violations: &[&str]) -> Value {
 
 #[test]
 fn conflicting_options_are_usage_errors() {
-    for (options, advice) in [
+    for (options, hint) in [
         ("--workload txn", "--system kafka"),
         ("--set after-abort=continue", "requires --workload txn"),
         (
@@ -55,7 +55,7 @@ fn conflicting_options_are_usage_errors() {
     ] {
         let output = Sandbox::new().run(&format!("test {options}"));
         assert_exit_code(&output, 64);
-        assert!(stderr(&output).contains(advice), "{}", stderr(&output));
+        assert!(stderr(&output).contains(hint), "{}", stderr(&output));
     }
 }
 

@@ -28,8 +28,8 @@ fn finds_a_commit_ahead_of_the_work_and_passes_the_fix() {
         let app = example(&sandbox, "consumer-app.py", mode, "0.05");
         let audit = verdict(sandbox.command(&line).args(["--app", &app]), code);
         assert_eq!(audit["incidents"][0]["status"], status, "{audit}");
-        let diagnosis = &audit["findings"][0]["example"]["kind"];
-        assert_eq!(diagnosis == "committed-before-work", code == 1, "{audit}");
+        let cause = &audit["findings"][0]["example"]["kind"];
+        assert_eq!(cause == "committed-before-work", code == 1, "{audit}");
         assert!(
             audit["control_runs"]
                 .as_str()

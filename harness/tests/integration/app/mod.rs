@@ -50,11 +50,11 @@ fn explains_the_loss_of_records_that_were_committed_before_a_crash() {
     assert_eq!(loss["cause"]["component"], "application");
     assert_eq!(loss["count"], found["lost_acked"]);
     assert!((loss["first_id"].as_u64()..=loss["last_id"].as_u64()).contains(&Some(300)));
-    let diagnosed = &found["input_causes"][0];
-    assert_eq!(diagnosed["kind"], "committed-before-work");
+    let cause = &found["input_causes"][0];
+    assert_eq!(cause["kind"], "committed-before-work");
     assert!(
-        diagnosed["life"].to_string().contains("exit status: 9"),
-        "{diagnosed}"
+        cause["life"].to_string().contains("exit status: 9"),
+        "{cause}"
     );
 
     let stored = verdict(
@@ -110,12 +110,12 @@ fn nightly_kafka_streams_is_exactly_once_only_with_transactions() {
 
 #[test]
 #[ignore = "requires confluent-kafka"]
-fn reads_several_topics_and_excuses_only_the_retries_that_still_wait() {
+fn reads_several_topics_and_needs_no_output_only_for_retries_that_still_wait() {
     let (python, script) = (
         require_python("confluent_kafka"),
         fixture_path("apps/retrying.py"),
     );
-    // The topic is called `shop-dlt`, which must not excuse anything.
+    // The topic is called `shop-dlt`, which must not hide any loss.
     for (mode, declared, code) in [
         ("keep", "", 0),
         ("drop", "", 1),

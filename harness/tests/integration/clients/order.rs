@@ -1,4 +1,4 @@
-//! Producer order and attribution, with confluent-kafka as the client library.
+//! Producer order and the responsible component, with confluent-kafka as the client library.
 
 use std::path::Path;
 
@@ -20,7 +20,7 @@ fn run_producer(directory: &Path, argument: &str, options: &str) -> Value {
     ))
 }
 
-/// Asserts that `anomaly` is a violation and that every report attributes it to the client.
+/// Asserts that `anomaly` is a violation and that every report names the client as its cause.
 fn assert_due_to_the_client(directory: &Path, verdict: &Value, anomaly: &str) {
     assert_eq!(verdict["violations"], serde_json::json!([anomaly]));
     let findings = verdict["findings"].as_array().unwrap();
@@ -71,7 +71,7 @@ fn nightly_reversed_batches_violate_producer_order_on_kafka() {
 
 #[test]
 #[ignore = "nightly: requires confluent-kafka; the scenario takes 45 s"]
-fn nightly_duplicates_after_an_epoch_bump_are_attributed_to_the_client() {
+fn nightly_duplicates_after_an_epoch_bump_are_caused_by_the_client() {
     let options = format!(
         "--scenario {ROOT}/tests/real-world/freeze-two-brokers.toml --set concurrency=400 --rate 40"
     );

@@ -40,7 +40,7 @@ pub fn evidence(found: &CauseSummary, payload: Option<&str>, is_page: bool) -> V
     blocks
 }
 
-/// Returns the blocks of a run's report for one diagnosis.
+/// Returns the blocks of a run's report for one cause.
 pub(crate) fn of_run(found: &CauseSummary, is_page: bool) -> Vec<Block> {
     let heading = format!("{}: {}", found.anomaly, found.kind.title());
     let mut blocks = vec![Block::Heading(Item::from(heading))];

@@ -20,11 +20,11 @@ pub(super) fn document(context: &Context<'_>, verdict: &ModelVerdict) -> Documen
     let mut document = Document::new(headline(context, verdict));
     let notes = verdict.notes.iter().map(|note| format!("Note: {note}."));
     document.summary.extend(notes.map(Block::Note));
-    let diagnoses = verdict.input_causes.iter();
-    let diagnoses = diagnoses.flat_map(|cause| input_cause::of_run(cause, context.is_page()));
+    let causes = verdict.input_causes.iter();
+    let causes = causes.flat_map(|cause| input_cause::of_run(cause, context.is_page()));
     document.sections = vec![
         Section::new("", vec![Block::Metrics(metrics(context, verdict))]),
-        Section::new("Diagnosis", diagnoses.collect()),
+        Section::new("Causes", causes.collect()),
         context.timeline(String::new()),
         operations(context),
         faults(context),
