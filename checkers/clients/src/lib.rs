@@ -11,6 +11,7 @@ mod app;
 mod disturbance;
 mod downtime;
 mod end_to_end;
+mod events;
 mod facts;
 mod fencing;
 mod group;
@@ -24,6 +25,7 @@ mod requests;
 mod stability;
 #[cfg(test)]
 mod test_run;
+mod time;
 mod txn;
 mod verdict;
 
@@ -32,7 +34,6 @@ pub use app::{
     learn_control_runs,
 };
 
-pub(crate) use end_to_end::Expectation;
 pub use facts::SINK;
 pub(crate) use facts::{BLOCKED_COUNT, Facts, FinalRead, Input, StoredRecord};
 pub(crate) use fencing::FENCED_COUNT;
@@ -44,7 +45,6 @@ use std::borrow::Cow;
 
 use plimsoll_checkers_core::coverage::missing_features;
 use plimsoll_checkers_core::history::{History, HistoryError};
-use plimsoll_checkers_core::statistics::seconds;
 use plimsoll_checkers_core::timeline::Timeline;
 use plimsoll_checkers_core::verdict::{ModelVerdict, Unit};
 
@@ -66,10 +66,10 @@ pub fn check(history: &History, timeline: &Timeline) -> Result<ModelVerdict, His
     if let Some(reason) = facts.incomplete_reason() {
         verdict.add_not_tested(reason);
     }
-    if let Some(reason) = fencing::explain_timeout(&facts) {
+    if let Some(reason) = fencing::timeout_reason(&facts) {
         verdict.add_not_tested(reason);
         verdict.counts.insert(FENCED_COUNT, 1);
-    } else if facts.blocked_member().is_some() {
+    } else if facts.blocked_call().is_some() {
         verdict.counts.insert(BLOCKED_COUNT, 1);
     }
     input::check(&facts, &mut verdict);
@@ -97,4 +97,9 @@ fn offsets_were(partition: &str, first: i64, last: i64) -> String {
     } else {
         format!("Offsets {first} to {last} of {partition} were")
     }
+}
+
+/// Iterates over each item together with the next one.
+fn pairs<T>(items: &[T]) -> impl DoubleEndedIterator<Item = (&T, &T)> {
+    items.windows(2).map(|pair| (&pair[0], &pair[1]))
 }
