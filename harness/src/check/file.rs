@@ -5,8 +5,12 @@ use std::path::{Path, PathBuf};
 use plimsoll_checkers::history::events::PhaseStart;
 use plimsoll_checkers::history::{History, HistoryError, Observation};
 use plimsoll_checkers::key_value::{StoreOptions, check_store, is_store};
-use plimsoll_checkers::models::{Model, ModelOptions, ModelSelection, SettingSource, check_model, require_log_ops};
-use plimsoll_checkers::{AnyVerdict, ModelChecker, check, check_all, evaluate, workload_checker, Timeline};
+use plimsoll_checkers::models::{
+    Model, ModelOptions, ModelSelection, SettingSource, check_model, require_log_ops,
+};
+use plimsoll_checkers::{
+    AnyVerdict, ModelChecker, Timeline, check, check_all, evaluate, workload_checker,
+};
 use plimsoll_engine::run_dir;
 use plimsoll_engine::usage::UsageError;
 use plimsoll_report::escape::printable;

@@ -8,7 +8,7 @@ use plimsoll_checkers::history::events::MissingFeature;
 use plimsoll_checkers::history::{FaultGoal, Header, OpType, Outcome, Requirement};
 use plimsoll_checkers::{Checker, LogChecker};
 use plimsoll_clusters::{BoundWorkload, Effective, MissingFeatureFiles};
-use plimsoll_engine::session::{Phase, ObservedCluster};
+use plimsoll_engine::session::{ObservedCluster, Phase};
 use plimsoll_engine::tasks::{AsyncWorkload, LocalFuture, TaskContext};
 use plimsoll_kafka_client::KafkaClient;
 use plimsoll_kafka_client::messages::NewTopic;

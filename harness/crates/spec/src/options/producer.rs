@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use plimsoll_kafka_client::Security;
 use plimsoll_engine::usage::UsageError;
+use plimsoll_kafka_client::Security;
 use plimsoll_systems::client_library::{ClientChoice, Library};
 
 use super::client_config::names;

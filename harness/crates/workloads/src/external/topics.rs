@@ -71,15 +71,19 @@ impl Topics {
     }
 
     /// Like [`Self::observe`] for a condition. Returns whether it came to hold.
-    async fn wait_until(&self, holds: impl Fn(&ObservedCluster) -> bool + Clone + Send + 'static) -> bool {
+    async fn wait_until(
+        &self,
+        holds: impl Fn(&ObservedCluster) -> bool + Clone + Send + 'static,
+    ) -> bool {
         let find = move |cluster: &ObservedCluster| if holds(cluster) { Some(()) } else { None };
         self.observe(find).await.is_some()
     }
 
     /// Waits until every broker serves and every ISR is full, and returns whether that happened.
     pub async fn await_health(&self) -> bool {
-        let is_healthy =
-            |cluster: &ObservedCluster| cluster.are_all_serving() && cluster.first_not_in_sync().is_none();
+        let is_healthy = |cluster: &ObservedCluster| {
+            cluster.are_all_serving() && cluster.first_not_in_sync().is_none()
+        };
         self.wait_until(is_healthy).await
     }
 

@@ -21,7 +21,9 @@ use std::collections::VecDeque;
 
 use plimsoll_checkers::history::{Header, Model, error_code};
 use plimsoll_checkers::{Checker, MirrorChecker};
-use plimsoll_engine::session::{self, ClientId, NodeIndex, NodeInfo, Phase, SessionSettings, Side, TimerKind, WorkloadSteps};
+use plimsoll_engine::session::{
+    self, ClientId, NodeIndex, NodeInfo, Phase, SessionSettings, Side, TimerKind, WorkloadSteps,
+};
 use plimsoll_engine::{ClientError, Workload};
 
 use self::arrivals::Arrivals;

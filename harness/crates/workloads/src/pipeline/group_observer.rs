@@ -1,8 +1,12 @@
 //! Discovers the subject's group, and records its committed offsets and members.
 
-use plimsoll_checkers::history::pipeline::{CommittedOffsets, GroupMember, GroupState, Observation, Offsets};
+use plimsoll_checkers::history::pipeline::{
+    CommittedOffsets, GroupMember, GroupState, Observation, Offsets,
+};
 use plimsoll_engine::session::{GroupReport, NodeIndex};
-use plimsoll_kafka_client::messages::groups::{CoordinatorKey, GroupRequest, GroupResponse, MemberDescription};
+use plimsoll_kafka_client::messages::groups::{
+    CoordinatorKey, GroupRequest, GroupResponse, MemberDescription,
+};
 
 use super::PipelineContext;
 use super::pacing::{POLL_INTERVAL, SLOW_INTERVAL};
