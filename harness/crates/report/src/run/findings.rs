@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 
 use maud::html;
 use plimsoll_checkers::guarantees::Scope;
-use plimsoll_checkers::{AnomalySummary, AnyVerdict, Component, Finding, Permitted, Validity};
+use plimsoll_checkers::{
+    AnomalySummary, AnyVerdict, Component, Finding, Permitted, Recommendation, Validity,
+};
 
 use super::context::{Context, omission_note};
 use crate::document::{Block, Item, Section, Status, Table};
@@ -90,7 +92,10 @@ fn as_text(context: &Context<'_>, found: &[&AnomalySummary]) -> Vec<Block> {
                 kind.anomaly,
                 count(kind.found - kind.violations - undecided)
             );
-            let reason = why_permitted(context, &allowed);
+            let reason = join(
+                [why_permitted(context, &allowed), recommendations(&allowed)],
+                " ",
+            );
             match permitted.iter_mut().find(|(other, _)| *other == reason) {
                 Some((_, names)) => names.push(name),
                 None => permitted.push((reason, vec![name])),
@@ -110,6 +115,7 @@ fn examples(context: &Context<'_>, kind: &AnomalySummary, violations: &[&Finding
         Block::Paragraph(sentence(&kind.definition)),
     ];
     blocks.extend(component_lines(violations).into_iter().map(Block::Note));
+    blocks.push(Block::Paragraph(recommendations(violations)));
     let shown = &violations[..violations.len().min(MAX_EXAMPLES)];
     for found in shown {
         // The messages of models and custom checkers need their key and operations as context.
@@ -151,6 +157,7 @@ fn with_figures(context: &Context<'_>, found: &[&AnomalySummary]) -> Vec<Block> 
         ]);
         blocks.push(heading(context, kind));
         blocks.push(Block::Paragraph(sentence(&kind.definition)));
+        blocks.push(Block::Paragraph(recommendations(&findings)));
         if kind.violations > 0 {
             blocks.extend(evidence);
         } else {
@@ -184,6 +191,25 @@ fn message_with_ops(found: &Finding) -> String {
     let indices = join(ops.iter().take(MAX_OP_INDICES).map(u64::to_string), ", ");
     let more = text_if(ops.len() > MAX_OP_INDICES, ", ...");
     message(found) + &text_if(!ops.is_empty(), format!(" (ops {indices}{more})"))
+}
+
+/// Returns the distinct recommendations of `findings`, or an empty text if they have none of their own.
+fn recommendations(findings: &[&Finding]) -> String {
+    let mut distinct = Vec::new();
+    // The consequence of a loss has the fix of that loss.
+    for finding in findings
+        .iter()
+        .filter(|finding| finding.scope != Scope::Lost)
+    {
+        match finding.recommendation {
+            // The bugs of an application have a section of their own.
+            None | Some(Recommendation::FixApplication { .. }) => {}
+            Some(recommendation) if distinct.contains(&recommendation) => {}
+            Some(recommendation) => distinct.push(recommendation),
+        }
+    }
+    let sentences = join(distinct.iter().map(Recommendation::to_string), " ");
+    text_if(!distinct.is_empty(), format!("Recommendation: {sentences}"))
 }
 
 /// Explains why `findings` are permitted.

@@ -29,6 +29,8 @@ pub(super) fn section(context: &Context<'_>) -> Section {
     let steps = context.events.all::<StepDone>();
     let mut rows =
         Vec::from_iter(steps.filter_map(|(time_ns, step)| describe(context, time_ns, step)));
+    // A step is recorded when it ends, and an operation can outlast the steps that follow it.
+    rows.sort_by_key(|row| row.time_ns);
     let is_brief = context.medium == Medium::Terminal;
     rows.retain(|row| row.is_disruptive || !is_brief);
     let limit = if is_brief {

@@ -103,6 +103,20 @@ fn a_failed_restart_claims_no_loss_only_after_a_final_read() {
 }
 
 #[test]
+fn every_format_has_the_recommendation_of_a_finding_even_without_a_run() {
+    for name in [PERMITTED, "lost-write-strict-counts-a-permitted-loss"] {
+        let history = golden(name);
+        let mut report = log_report(&history);
+        assert_contains(&unwrapped(&report), &["Recommendation: Set acks=all."]);
+        let files = files(&mut report);
+        for file in ["report.md", "report.html"] {
+            assert_contains(&files[file], &["Recommendation: Set acks=all."]);
+        }
+    }
+    assert!(!unwrapped(&log_report(&golden(VALID))).contains("Recommendation"));
+}
+
+#[test]
 fn permitted_loss() {
     let history = Script::leader_killed().fail_over().history();
     let report = run_report(&history, "Kafka");

@@ -41,7 +41,7 @@ fn the_cause_of_a_loss_names_the_fault_that_stopped_its_leader() {
         .history();
     let mut report = log_report(&history);
     assert_eq!(loss_json(&report)["causes"], json!({"leader-change": 1}));
-    assert_contains(&files(&mut report)["lost.csv"], &["leader change,kill n1,"]);
+    assert_contains(&files(&mut report)["lost.csv"], &["leader-change,kill n1,"]);
 }
 
 #[test]

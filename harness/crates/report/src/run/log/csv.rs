@@ -59,6 +59,12 @@ fn finding_row(finding: &Finding) -> Vec<Cell> {
     let offset = optional(finding.offset);
     let time = seconds(finding.time_ns);
     let mut row = row![finding.anomaly.name(), &finding.key, offset, values, time];
+    row.extend(row![
+        "",
+        finding.cause.kind.name(),
+        "",
+        &finding.cause.evidence
+    ]);
     row.resize_with(PERMITTED_COLUMN, Cell::default);
     let op = optional(finding.ops.first());
     row.extend(row![
@@ -91,7 +97,7 @@ fn lost_row(
         record.value.to_string(),
         seconds(record.acked_ns),
         optional(record.node.as_ref()),
-        cause.kind.label(),
+        cause.kind.name(),
         &faults[record.cause],
         &cause.evidence,
         optional(context.losses.disk_location(index)),
