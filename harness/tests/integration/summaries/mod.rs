@@ -184,6 +184,16 @@ fn soak_reports_the_losses_of_its_runs() {
 }
 
 #[test]
+fn shrink_says_that_its_time_ran_out() {
+    let dir = directory();
+    let line = "test --scenario partition.toml --mode primary-async --strict --seed 1";
+    run(dir.path(), line, 1);
+    let line = "shrink results/latest --time-budget 1ms --out small";
+    let shrunk = stderr(&plimsoll(dir.path(), line));
+    assert!(shrunk.contains("the time ran out"), "{shrunk}");
+}
+
+#[test]
 fn shrunk_scenario_reproduces_the_violation() {
     for workload in WORKLOADS {
         let dir = directory();

@@ -105,6 +105,9 @@ fn print_result(oracle: &Oracle<'_>, case: &Case) -> anyhow::Result<()> {
         oracle.elapsed.as_secs_f64(),
         counted(oracle.runs, "run")
     );
+    if Instant::now() >= oracle.deadline {
+        say!("shrink: the time ran out; a smaller run may exist, so raise --time-budget");
+    }
     if oracle.interrupted.load(Ordering::Relaxed) {
         say!("shrink: interrupted; a smaller run may exist");
     } else if let Some(runs) = oracle.real_runs {
