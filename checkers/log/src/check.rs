@@ -58,7 +58,7 @@ pub fn check_full(history: &History) -> Findings {
 fn find_all(history: &History, timeline: &Timeline) -> Findings {
     let facts = Facts::new(history, timeline);
     let mut sink = FindingSink::default();
-    for checker in &CHECKS {
+    for checker in CHECKS {
         checker.run(&facts, &mut sink);
     }
     let untested_topics = changing_topics::check(history, &mut sink);
@@ -108,7 +108,7 @@ pub fn check_transactions(
 ) -> Vec<Finding> {
     let facts = Facts::of_partitions(history, timeline, includes, last_offset);
     let mut sink = FindingSink::default();
-    for check in &TRANSACTION_CHECKS {
+    for check in TRANSACTION_CHECKS {
         verdict.checked(check.anomaly, check.definition);
         check.run(&facts, &mut sink);
     }

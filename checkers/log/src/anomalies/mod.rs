@@ -61,7 +61,7 @@ pub(crate) enum Detector {
 }
 
 /// All checks, most severe first. Reports use this order.
-pub(crate) const CHECKS: [AnomalyCheck; 36] = [
+pub(crate) const CHECKS: &[AnomalyCheck] = &[
     lost_write::CHECK,
     vanished_read::CHECK,
     phantom_read::CHECK,
@@ -105,7 +105,7 @@ pub(crate) const CHECKS: [AnomalyCheck; 36] = [
 /// Its transactions never read the output, so they cannot form a `G1c` cycle. Such a cycle needs a
 /// read before a commit, which `precommitted-read` reports directly. The forbidden form of `G1b` is
 /// a torn transaction.
-pub(crate) const TRANSACTION_CHECKS: [AnomalyCheck; 10] = [
+pub(crate) const TRANSACTION_CHECKS: &[AnomalyCheck] = &[
     aborted_read::CHECK,
     precommitted_read::CHECK,
     vanished_read::CHECK,
@@ -119,7 +119,7 @@ pub(crate) const TRANSACTION_CHECKS: [AnomalyCheck; 10] = [
 ];
 
 /// The checks that can report a record which one offset held for a time, and no final log has.
-pub(crate) const LOSS_CHECKS: [AnomalyCheck; 3] = [
+pub(crate) const LOSS_CHECKS: &[AnomalyCheck] = &[
     lost_write::CHECK,
     vanished_read::CHECK,
     inconsistent_offsets::CHECK,

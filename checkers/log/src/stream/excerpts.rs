@@ -154,7 +154,7 @@ impl Excerpts {
         let timeline = Timeline::default();
         let facts = Facts::new(&history, &timeline);
         let mut sink = FindingSink::default();
-        for check in &LOSS_CHECKS {
+        for check in LOSS_CHECKS {
             check.run(&facts, &mut sink);
         }
         let is_sound = facts

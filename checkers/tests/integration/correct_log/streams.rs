@@ -4,7 +4,7 @@
 //! most valid histories. It must give the same result for operations and for JSON lines.
 
 use plimsoll_checkers::guarantees::{Acks, Guarantees};
-use plimsoll_checkers::history::{History, HistoryReader};
+use plimsoll_checkers::history::{History, HistoryReader, ReadInfo};
 use plimsoll_checkers::models::Level;
 use plimsoll_checkers::stream::{Accuracy, LogStream, StreamReader, StreamResult, check_lines};
 use plimsoll_checkers::{Anomaly, Findings, LogVerdict, Validity, check, check_full, evaluate};
@@ -174,6 +174,30 @@ fn both_checkers_report_identical_measurements() {
     assert!(seen.iter().all(|seen| seen * 2 > seeds), "{seen:?}");
 }
 
+/// Makes the invocation of each poll name its partition, as in a real run. Without that the stream
+/// leaves the whole history to the full checker, and none of its own checks is tested.
+fn with_partitions_in_invocations(history: &History) -> History {
+    let mut ops = history.ops().to_vec();
+    for operation in history.operations() {
+        let Some(completion) = operation.completion else {
+            continue;
+        };
+        if !operation.invocation.reads.is_empty() {
+            continue;
+        }
+        let position = ops.partition_point(|op| op.index < operation.invocation.index);
+        for (key, read) in completion.reads.iter() {
+            let request = ReadInfo {
+                from: read.from,
+                is_final: read.is_final,
+                ..ReadInfo::default()
+            };
+            ops[position].reads.insert(key.clone(), request);
+        }
+    }
+    History::new(history.header().cloned(), ops).unwrap()
+}
+
 #[test]
 fn no_golden_history_with_a_finding_passes_the_stream() {
     let dir = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/golden");
@@ -187,7 +211,9 @@ fn no_golden_history_with_a_finding_passes_the_stream() {
         reader.push_bytes(&std::fs::read(&path).unwrap()).unwrap();
         let history = reader.finish().unwrap();
         if history.header().is_some() {
-            compare(&path.display().to_string(), &history);
+            let name = path.display().to_string();
+            compare(&name, &history);
+            compare(&name, &with_partitions_in_invocations(&history));
             compared += 1;
         }
     }
