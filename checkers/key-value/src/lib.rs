@@ -120,8 +120,8 @@ pub fn check_store(
 ) -> Result<StoreVerdict, HistoryError> {
     let mut store = recorded_store(history)?.unwrap_or_default();
     let configured = store.clone();
-    store.guarantees.keeps_acknowledged |= options.strict;
-    if options.strict {
+    if options.strict || store.strict {
+        store.guarantees.keeps_acknowledged = true;
         store.vulnerable_to.clear();
     }
     let deadline_ms = options

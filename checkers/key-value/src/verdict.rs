@@ -100,28 +100,26 @@ pub(super) fn check(
     let covered_reads = covered_reads(guarantees.level, &analysis.levels);
     let failed = harness_failure(indexed.history);
     let failures = Failures::new(indexed, &store, &analysis.findings);
-    let decide_by = |guarantees: &StoreGuarantees, anomaly, subject| {
-        failures.decide(
-            anomaly,
-            subject,
-            permits(guarantees, anomaly, subject, covered_reads),
-        )
-    };
     let decide = |anomaly: Anomaly, subject: Subject| match &failed {
         Some(_) => Decision::new(Permitted::Yes, UNRELIABLE_RUN),
-        None => decide_by(&guarantees, anomaly, subject),
+        None => failures.decide(
+            anomaly,
+            subject,
+            permits(&guarantees, anomaly, subject, covered_reads),
+        ),
     };
     let data_loss = failures.data_loss();
-    let needs_only_sync = data_loss
-        .as_ref()
+    // `--strict` changes the verdict on a loss, but neither its cause nor its recommendation.
+    let without_strict =
+        (store != *configured).then(|| Failures::new(indexed, configured, &analysis.findings));
+    let configured_failures = without_strict.as_ref().unwrap_or(&failures);
+    let by_configuration = |anomaly, subject| {
+        let by_guarantees = permits(&configured.guarantees, anomaly, subject, covered_reads);
+        configured_failures.decide(anomaly, subject, by_guarantees)
+    };
+    let needs_only_sync = configured_failures
+        .data_loss()
         .is_some_and(|cause| cause.kind == CauseKind::PowerLoss);
-    // `--strict` blames the store even for storage faults that it is not configured to survive.
-    let ignores_storage_faults = store.vulnerable_to != configured.vulnerable_to
-        && indexed
-            .timeline
-            .faults
-            .iter()
-            .any(|fault| fault.description.can_destroy_data());
     let recommend = |anomaly, subject, component| {
         let is_guaranteed =
             permits(&configured.guarantees, anomaly, subject, covered_reads).is_none();
@@ -129,9 +127,7 @@ pub(super) fn check(
             Component::Configuration if is_guaranteed && needs_only_sync => {
                 Some(Recommendation::SyncWrites)
             }
-            Component::Broker if is_guaranteed && !ignores_storage_faults => {
-                Some(Recommendation::ReportServerBug)
-            }
+            Component::Broker if is_guaranteed => Some(Recommendation::ReportServerBug),
             _ => None,
         }
     };
@@ -139,7 +135,7 @@ pub(super) fn check(
         let anomaly = finding.anomaly;
         let cause = match &failed {
             Some(_) => Cause::for_failed_harness(),
-            None => Cause::for_store(&decide_by(&configured.guarantees, anomaly, subject)),
+            None => Cause::for_store(&by_configuration(anomaly, subject)),
         };
         finding
             .with_recommendation(recommend(anomaly, subject, cause.component))

@@ -325,7 +325,7 @@ fn an_incident_with_a_usage_error_does_not_let_an_audit_pass() {
 const LOSES_RECORDS: &str = "--simulate --bug ack-all-on-local-append --faults partition --fault-target leader --time-limit 10s --rate 50 --seed 3";
 
 #[test]
-fn the_file_does_not_excuse_a_violation() {
+fn the_file_does_not_permit_a_violation() {
     let sandbox = with_config("acks = 1\n");
     fs::write(sandbox.path().join("all.properties"), "acks=all").unwrap();
     assert_exit_code(&sandbox.run(&format!("test {LOSES_RECORDS}")), 0);

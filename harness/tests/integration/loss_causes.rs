@@ -12,7 +12,7 @@ use plimsoll_clusters::{Observer, ResolvedSystem, resolve};
 use plimsoll_engine::runner::simulated::Inspector;
 use plimsoll_run::simulated::Simulation;
 
-use crate::binary::{assert_exit_code, plimsoll, stderr};
+use crate::binary::{assert_exit_code, plimsoll, stderr, stdout_json};
 use crate::fixtures::fixture_path;
 
 const ALL_FAULTS: &str = "faults=process,network,machine";
@@ -247,7 +247,7 @@ fn overlapping_power_losses_and_unclean_elections_cause_no_violation() {
 }
 
 #[test]
-fn a_later_fault_or_a_setting_does_not_excuse_an_earlier_loss() {
+fn a_later_fault_or_a_setting_does_not_permit_an_earlier_loss() {
     for more in [
         "faults=kill,partition,power",
         "faults=kill,partition,wipe",
@@ -327,7 +327,7 @@ fn verdict_of(options: &str) -> String {
 }
 
 #[test]
-fn a_later_storage_fault_does_not_excuse_a_store() {
+fn a_later_storage_fault_does_not_permit_the_loss_of_a_store() {
     for options in [
         "--bug old-primary-unfenced --workload register --set client-placement=pinned --faults partition,wipe --seed 364",
         "--bug ack-all-on-local-append --workload set --faults partition,power --seed 372",
@@ -366,4 +366,61 @@ fn an_unclean_election_that_no_broker_reported_is_deduced() {
         report.contains("No broker reported that election"),
         "{report}"
     );
+}
+
+/// Runs a simulation, and returns the exit code and the first finding of `anomaly`.
+fn first_finding(command: &str, anomaly: &str) -> (Option<i32>, serde_json::Value) {
+    let dir = tempfile::tempdir().unwrap();
+    let line = format!("{command} --simulate --seed 1 --format json");
+    let output = plimsoll(dir.path(), &line);
+    let verdict = stdout_json(&output);
+    let mut findings = verdict["findings"].as_array().unwrap().iter();
+    let finding = findings.find(|finding| finding["anomaly"] == anomaly);
+    let finding = finding.unwrap_or_else(|| panic!("no {anomaly}: {}", verdict["anomaly_counts"]));
+    (output.status.code(), finding.clone())
+}
+
+#[test]
+fn a_store_may_lose_writes_in_an_unclean_election_and_strict_does_not_blame_it() {
+    for (strict, code) in [("", 0), ("--strict", 1)] {
+        let command = format!(
+            "scenario isr-shrink-kill-leader --unclean-elections --workload set --mode isr --min-insync 1 {strict}"
+        );
+        let (exit, loss) = first_finding(&command, "lost-update");
+        assert_eq!(exit, Some(code), "{command}");
+        assert_eq!(loss["cause"]["component"], "configuration", "{command}");
+        assert_ne!(loss["recommendation"]["kind"], "report-server-bug");
+    }
+}
+
+#[test]
+fn a_store_is_not_blamed_when_its_only_in_sync_replica_loses_power() {
+    let command = "scenario audit-lagging-followers --workload set --mode isr --min-insync 1";
+    let (exit, stale) = first_finding(command, "stale-read");
+    assert_ne!(exit, Some(1));
+    assert_eq!(stale["permitted"], true);
+
+    let (exit, stale) = first_finding(&format!("{command} --strict"), "stale-read");
+    assert_eq!(exit, Some(1));
+    assert_eq!(stale["recommendation"]["kind"], "sync-writes");
+}
+
+#[test]
+fn the_recommendation_after_an_unclean_election_also_survives_the_power_loss() {
+    let scenario = "scenario audit-lagging-followers --min-insync 1";
+    let (_, loss) = first_finding(&format!("{scenario} --unclean-elections"), "lost-write");
+    let settings = serde_json::json!(["clean-elections", "flush"]);
+    assert_eq!(loss["recommendation"]["settings"], settings);
+
+    let dir = tempfile::tempdir().unwrap();
+    let line = format!("{scenario} --flush batch --simulate --seed 1 --format json");
+    assert_eq!(stdout_json(&plimsoll(dir.path(), &line))["lost_acked"], 0);
+}
+
+#[test]
+fn a_mirror_run_does_not_blame_the_broker_for_a_loss_with_acks_1() {
+    let command = "test --workload mirror --set sites=east=n1+n2+n3,west=mirror --acks 1 \
+                   --faults kill,partition --fault-target leader --time-limit 20 --rate 100";
+    let (_, loss) = first_finding(command, "lost-in-primary");
+    assert_eq!(loss["cause"]["component"], "configuration");
 }

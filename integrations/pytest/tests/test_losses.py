@@ -143,7 +143,7 @@ def test_a_power_loss_after_a_check_is_found_by_the_next(kafka):
 
 
 @pytest.mark.kafka(system="builtin", enable_faults="power", bug="ack-before-fsync")
-def test_a_weak_topic_does_not_excuse_a_loss_in_the_checked_one(kafka):
+def test_a_weak_topic_does_not_permit_a_loss_in_the_checked_one(kafka):
     kafka.create_topic("orders", config={"flush.messages": 1})
     kafka.create_topic("scratch")
     for topic in ["orders", "scratch"]:

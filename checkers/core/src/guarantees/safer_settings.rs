@@ -96,35 +96,40 @@ impl Guarantees {
         if is_due_to_retry && !self.settings.as_ref()?.idempotent {
             return self.settings_against_retries(anomaly, scope);
         }
-        match cause {
-            CauseKind::LeaderChange | CauseKind::UncleanElection => {
-                self.settings_against_loss(&[cause])
-            }
-            CauseKind::PowerLoss if self.classes.only_unsynced => {
-                self.settings_against_loss(&[cause])
-            }
-            _ => None,
-        }
+        self.settings_against_loss(&[cause])
     }
 
     /// Returns the settings that would forbid every loss through these `causes`, if any would.
     pub fn settings_against_loss(&self, causes: &[CauseKind]) -> Option<SaferSettings> {
+        if !causes.iter().all(|cause| self.is_preventable(*cause)) {
+            return None;
+        }
         let mut proposal = Proposal::new(self)?;
         proposal.replicate_before_acknowledging();
         // The header has the settings at the start, which the topic may not have kept.
         let was_unclean_enabled = proposal.settings.mode == Replication::Isr
             && causes.contains(&CauseKind::UncleanElection)
             && !self.classes.forced_election;
-        if proposal.settings.unclean_elections || was_unclean_enabled {
+        if proposal.settings.allows_unclean_election() || was_unclean_enabled {
             proposal.add(SaferSetting::CleanElections);
         }
-        if !causes.iter().any(|kind| kind.is_storage()) {
-            // A fault that destroyed no record needs no recommendation.
+        // Without an unclean election the partition waits for its ISR, whose copies must then survive.
+        if causes.iter().all(|cause| *cause == CauseKind::LeaderChange) {
+            // The records were not committed, so no storage fault was needed to lose them.
             proposal.classes.disk = false;
         } else if self.classes.only_unsynced {
             proposal.add(SaferSetting::Flush);
         }
         proposal.if_it_forbids(Anomaly::LostWrite, Scope::Any)
+    }
+
+    /// Returns whether any setting bears on a loss through `cause`.
+    fn is_preventable(&self, cause: CauseKind) -> bool {
+        match cause {
+            CauseKind::LeaderChange | CauseKind::UncleanElection => true,
+            CauseKind::PowerLoss => self.classes.only_unsynced,
+            _ => false,
+        }
     }
 
     /// Idempotence relies on producer state in the log, so nothing may truncate the log either.
@@ -144,7 +149,7 @@ impl Guarantees {
         if proposal.settings.acks != Acks::All {
             proposal.add(SaferSetting::AcksAll);
         }
-        if proposal.settings.unclean_elections {
+        if proposal.settings.allows_unclean_election() {
             proposal.add(SaferSetting::CleanElections);
         }
         if self.classes.only_unsynced {
@@ -257,8 +262,12 @@ mod tests {
         };
         assert_eq!(
             against_loss(both, CauseKind::UncleanElection),
-            [AcksAll, CleanElections]
+            [AcksAll, CleanElections, SaferSetting::Flush],
+            "a power loss can destroy the copies that a clean election waits for"
         );
+        let needed = guarantees(NO_STORAGE_FAULTS, both)
+            .settings_against_loss(&[CauseKind::UncleanElection]);
+        assert_eq!(needed, Some(vec![AcksAll, CleanElections].into()));
         let asynchronous = |settings: &mut Settings| settings.mode = Replication::PrimaryAsync;
         assert_eq!(
             against_loss(asynchronous, CauseKind::LeaderChange),
@@ -275,6 +284,28 @@ mod tests {
         let needed = against_loss(acks_1, CauseKind::DiskLoss);
         assert_eq!(needed, [], "a disk fault can destroy the last copy");
         assert_eq!(against_loss(|_| (), CauseKind::LeaderChange), []);
+    }
+
+    #[test]
+    fn one_loss_that_no_setting_prevents_leaves_the_run_without_a_suggestion() {
+        let guarantees = guarantees(NO_STORAGE_FAULTS, acks_1);
+        // These settings survive a power loss, so the topic must have lost its flush setting.
+        for other in [CauseKind::PowerLoss, CauseKind::TopicDeleted] {
+            let causes = [CauseKind::LeaderChange, other];
+            assert_eq!(guarantees.settings_against_loss(&causes), None, "{other:?}");
+        }
+    }
+
+    #[test]
+    fn raft_needs_no_clean_elections() {
+        let raft = |settings: &mut Settings| {
+            settings.mode = Replication::Raft;
+            settings.unclean_elections = true;
+        };
+        assert_eq!(
+            against_loss(raft, CauseKind::PowerLoss),
+            [SaferSetting::Flush]
+        );
     }
 
     #[test]

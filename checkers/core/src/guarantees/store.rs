@@ -85,6 +85,9 @@ pub struct Store {
     pub mode: String,
     /// The guarantees to check.
     pub guarantees: StoreGuarantees,
+    /// Whether every loss is a violation, regardless of the guarantees and of storage faults.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub strict: bool,
     /// The kinds of data loss that can destroy a copy.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub vulnerable_to: Vec<DataLoss>,

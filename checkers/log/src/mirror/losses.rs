@@ -198,8 +198,12 @@ fn finding(facts: &Facts<'_>, range: &[Missing<'_>], alarm: Option<&Alarm>) -> O
     finding.values = range.iter().map(|record| record.value).collect();
     finding.recommendation = recommendation(facts, first.loss, alarm);
     Some(match first.loss {
-        Loss::Primary => finding.caused_by(
-            Component::Broker,
+        Loss::Primary if settings_permit_loss(facts) == Some(true) => finding.caused_by(
+Component::Configuration,
+"The final read of the primary lacks them too, which its settings permit.",
+),
+Loss::Primary => finding.caused_by(
+Component::Broker,
             "The final read of the primary lacks them too.",
         ),
         Loss::Backup => finding.caused_by(
@@ -217,6 +221,13 @@ fn finding(facts: &Facts<'_>, range: &[Missing<'_>], alarm: Option<&Alarm>) -> O
     })
 }
 
+/// Returns whether the primary's settings permit the loss of an acknowledged record, if they are known.
+fn settings_permit_loss(facts: &Facts<'_>) -> Option<bool> {
+    let configured = facts.history.header()?.guarantees.without_strict();
+    let permits_loss = configured.permits(Anomaly::LostWrite, Scope::Any).is_some();
+    configured.settings.is_some().then_some(permits_loss)
+}
+
 /// The gap's own check has the recommendation for records that the mirror skipped after a gap.
 fn recommendation(facts: &Facts<'_>, loss: Loss, alarm: Option<&Alarm>) -> Option<Recommendation> {
     match loss {
@@ -225,9 +236,7 @@ fn recommendation(facts: &Facts<'_>, loss: Loss, alarm: Option<&Alarm>) -> Optio
             Some(Recommendation::MirrorBeforeDeleting)
         }
         Loss::Primary => {
-            let configured = facts.history.header()?.guarantees.without_strict();
-            let forbids_loss = configured.settings.is_some()
-                && configured.permits(Anomaly::LostWrite, Scope::Any).is_none();
+            let forbids_loss = !settings_permit_loss(facts)?;
             forbids_loss.then_some(Recommendation::ReportServerBug)
         }
         // The settings of the backup are not known, and neither is the cause of the others.

@@ -68,7 +68,7 @@ pub(super) fn of(
     })
 }
 
-/// A life first_and_last with its `last` request, or with the exit of that request's process if it was cut short.
+/// A life ends with its `last` request, or with the exit of that request's process if it was cut short.
 fn life_end_ns(context: &Context<'_>, last: &Request) -> u64 {
     if context.has_lived_on(last.process, last.ended_ns) {
         last.ended_ns

@@ -3,6 +3,7 @@
 use plimsoll_checkers::DataLoss;
 use plimsoll_checkers::guarantees::{GuaranteedLevel, Store, StoreGuarantees};
 use plimsoll_clusters::BoundWorkload;
+use plimsoll_nemesis::faults::FaultKind;
 use plimsoll_report::text::text_if;
 use plimsoll_workloads::DataType;
 use plimsoll_workloads::clients::registers::{
@@ -62,11 +63,15 @@ fn key_value_config(run: Run<'_>, kind: DataType) -> KeyValueConfig {
     let options = run.options;
 
     let (protocol, _) = key_value_protocol(run);
-    let mut guarantees = match protocol {
-        StoreProtocol::Builtin => mode_guarantees(&options.mode, options.replication_factor),
+    let guarantees = match protocol {
+        StoreProtocol::Builtin => mode_guarantees(
+            &options.mode,
+            options.replication_factor,
+            may_elect_unclean(run),
+        ),
         _ => run.cluster.system.description.guarantees(),
     };
-    guarantees.keeps_acknowledged |= options.strict;
+
     let is_leaderless =
         protocol == StoreProtocol::Builtin && options.mode.properties.is_leaderless();
     let vulnerable_to = vulnerable_to(run, protocol);
@@ -83,6 +88,7 @@ fn key_value_config(run: Run<'_>, kind: DataType) -> KeyValueConfig {
         store: Store {
             mode: text_if(protocol == StoreProtocol::Builtin, options.mode.to_string()),
             guarantees: for_reads(options.reads, guarantees),
+            strict: options.strict,
             copies: (!vulnerable_to.is_empty()).then(|| copies(options).into()),
             vulnerable_to,
             deadline_ms: None,
@@ -91,14 +97,23 @@ fn key_value_config(run: Run<'_>, kind: DataType) -> KeyValueConfig {
     }
 }
 
+/// Returns whether a replica that lacks committed writes can become leader.
+fn may_elect_unclean(run: Run<'_>) -> bool {
+    let mode = run.options.mode.properties;
+    let is_forced = run.effective.faults().contains(FaultKind::FORCE_ELECTION);
+    !mode.is_leaderless() && !mode.uses_consensus && (run.options.unclean_elections || is_forced)
+}
+
 /// Returns the fewest replicas that an operation must reach.
 fn copies(options: &Options) -> u16 {
     let mode = options.mode;
+    let majority = options.replication_factor / 2 + 1;
     match (mode.properties.is_leaderless(), options.reads) {
         (true, ReadLevel::Local) => 1,
         (true, ReadLevel::Newest) => mode.writes.min(mode.reads),
         (false, _) if mode.properties.acknowledges_alone => 1,
-        (false, _) => options.replication_factor / 2 + 1,
+        (false, _) if mode.properties.has_isr => majority.min(options.min_insync()),
+        (false, _) => majority,
     }
 }
 
@@ -112,7 +127,7 @@ fn vulnerable_to(run: Run<'_>, protocol: StoreProtocol) -> Vec<DataLoss> {
         .effective
         .faults()
         .any(|kind| kind.loses_records(synced));
-    match (can_lose && !run.options.strict, synced) {
+    match (can_lose, synced) {
         (false, _) => Vec::new(),
         (true, true) => vec![DataLoss::Any],
         (true, false) => vec![DataLoss::Any, DataLoss::Unsynced],
@@ -145,9 +160,10 @@ fn for_reads(reads: ReadLevel, guarantees: StoreGuarantees) -> StoreGuarantees {
 }
 
 /// Returns the guarantees of a replication mode of the built-in broker.
-fn mode_guarantees(mode: &ModeChoice, replicas: u16) -> StoreGuarantees {
-    // Last-write-wins and asynchronous failover both discard acknowledged writes.
-    let keeps_acknowledged = !mode.last_write_wins && !mode.properties.acknowledges_alone;
+fn mode_guarantees(mode: &ModeChoice, replicas: u16, may_elect_unclean: bool) -> StoreGuarantees {
+    // Last-write-wins, asynchronous failover and unclean elections all discard acknowledged writes.
+    let keeps_acknowledged =
+        !mode.last_write_wins && !mode.properties.acknowledges_alone && !may_elect_unclean;
     let (level, fresh_reads) = if !keeps_acknowledged {
         (GuaranteedLevel::Eventual, false)
     } else if mode.properties.is_leaderless() {
@@ -170,7 +186,7 @@ mod tests {
 
     #[test]
     fn local_reads_weaken_consistency_but_not_durability() {
-        let raft = mode_guarantees(&ModeChoice::parse("raft").expect("a mode"), 3);
+        let raft = mode_guarantees(&ModeChoice::parse("raft").expect("a mode"), 3, false);
         assert_eq!(for_reads(ReadLevel::Newest, raft), raft);
         let local = for_reads(ReadLevel::Local, raft);
         assert_eq!(local.level, GuaranteedLevel::Eventual);
