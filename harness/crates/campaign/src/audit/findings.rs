@@ -16,7 +16,7 @@ pub(crate) const NO_FAULT: &str = "no fault";
 pub(crate) struct ApplicationBug {
     /// The evidence of the run in which most inputs had this cause.
     pub example: CauseSummary,
-    /// The other causes that the same bug showed as.
+    /// The other causes that were found for the same bug.
     pub related: Vec<CauseKind>,
     /// The incidents, in the order of the audit.
     pub incidents: Vec<String>,

@@ -26,6 +26,14 @@ struct StoredConfiguration {
     writes_unavailable_ms_max: Option<u64>,
 }
 
+/// A soak has the exit codes of a single run, and one of its own.
+fn soak_exit(code: i32) -> Option<Exit> {
+    if code == i32::from(Exit::MissedCanary.code()) {
+        return Some(Exit::MissedCanary);
+    }
+    Exit::from_code(code)
+}
+
 pub(crate) fn index_entry(dir: &Path, manifest: SoakManifest) -> anyhow::Result<Entry> {
     let tests = manifest.to_suite().unwrap_or_default();
     let header = manifest.header;
@@ -45,7 +53,7 @@ pub(crate) fn index_entry(dir: &Path, manifest: SoakManifest) -> anyhow::Result<
     let configurations = summary.configurations.iter();
     let exit = summary
         .exit_code
-        .and_then(Exit::from_code)
+        .and_then(soak_exit)
         .unwrap_or(Exit::Unknown);
     let point = TrendPoint {
         suite: title.clone(),
