@@ -199,11 +199,11 @@ fn finding(facts: &Facts<'_>, range: &[Missing<'_>], alarm: Option<&Alarm>) -> O
     finding.recommendation = recommendation(facts, first.loss, alarm);
     Some(match first.loss {
         Loss::Primary if settings_permit_loss(facts) == Some(true) => finding.caused_by(
-Component::Configuration,
-"The final read of the primary lacks them too, which its settings permit.",
-),
-Loss::Primary => finding.caused_by(
-Component::Broker,
+            Component::Configuration,
+            "The final read of the primary lacks them too, which its settings permit.",
+        ),
+        Loss::Primary => finding.caused_by(
+            Component::Broker,
             "The final read of the primary lacks them too.",
         ),
         Loss::Backup => finding.caused_by(
