@@ -701,7 +701,9 @@ fn workloads_use_no_io_or_nondeterminism() {
         "log",
         "key_value",
         "clients",
-        "clients/kafka",
+        "../../kafka-client/src/codec",
+        "../../kafka-client/src/codec/apis",
+        "../../kafka-client/src/messages",
     ] {
         for entry in std::fs::read_dir(sources.join(dir))
             .expect("sources")
