@@ -7,12 +7,12 @@
 //! Other reports can use the same model:
 //!
 //! ```
-//! use plimsoll_report::document::{Document, Headline, Section, Status, Table};
-//! use plimsoll_report::{render, row};
+//! use plimsoll_report::document::{Document, Headline, Section, Table};
+//! use plimsoll_report::{Outcome, render, row};
 //!
 //! let mut table = Table::new(&["acks", "lost"]).align_right(1..);
 //! table.push(row!["all", "0"]);
-//! let mut document = Document::new(Headline::new(Status::Valid, "No run lost a record."));
+//! let mut document = Document::new(Headline::new(Outcome::Passed, "No run lost a record."));
 //! document.sections.push(Section::new("Runs", vec![table.into()]));
 //! assert!(render::markdown(&document).contains("| all | 0 |"));
 //! ```
@@ -27,6 +27,7 @@ pub mod input_cause;
 mod losses;
 mod meta;
 pub mod numbers;
+mod outcome;
 pub mod render;
 mod run;
 pub mod say;
@@ -42,6 +43,7 @@ mod witness;
 
 pub use losses::{LOSS_REPORT, TO_FIRST_ACK, event_sequence, unmeasured_by_stream};
 pub use meta::RunMeta;
+pub use outcome::{Effect, Outcome};
 pub use render::Screen;
 pub use run::{FUSE_LATENCY_NOTE, ORDER_ANOMALIES, RunReport, WriteError};
 pub use timers::{ChangedTimers, RAW_CLIENT_TIMER, RAW_CONSUMER_TIMER, RAW_PRODUCER_TIMER};

@@ -143,6 +143,7 @@ pub fn finished(
     let upgrade = run.cluster.system.upgrade.as_ref();
     Ok(Box::new(Finished {
         verdict: serde_json::from_str(&report.json())?,
+        outcome: report.outcome(),
         headline: report.headline(),
         dir: run.record.dir.path().to_owned(),
         system: run.cluster.title.clone(),

@@ -11,6 +11,7 @@ use plimsoll_checkers::clients::library_causes::ExampleFinding;
 use plimsoll_checkers::history::events::MissingFeature;
 use plimsoll_engine::exit::error_chain;
 use plimsoll_engine::usage::{Culprits, NotApplicable, Unsupported, UsageError};
+use plimsoll_report::Outcome;
 use plimsoll_report::sites::SiteMap;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -41,6 +42,8 @@ pub enum RunResult {
 pub struct Finished {
     /// The contents of `verdict.json`.
     pub verdict: serde_json::Value,
+    /// The result that the run's report shows.
+    pub outcome: Outcome,
     /// The first sentence of the report. Only for display.
     pub headline: String,
     /// The run directory.

@@ -10,7 +10,7 @@ use super::catalog::application::{self, Incident};
 use super::placement::{UntestedSite, spared_sites};
 use super::setup::workload;
 use super::thresholds::Thresholds;
-use crate::driver::record::{Measurements, Outcome};
+use crate::driver::record::{Measurements, RunEnd};
 
 /// Notes in a valid `run` if it could not have shown the loss that its `incident` is about.
 pub(crate) fn note_hidden_loss(setup: &Overrides, incident: &str, run: &mut Measurements) {
@@ -37,14 +37,14 @@ pub(crate) fn note_hidden_loss(setup: &Overrides, incident: &str, run: &mut Meas
 
 /// Returns how a run counts toward the survival of its incident. `site` is one that it left untested.
 pub(crate) fn coverage(
-    outcome: &Outcome,
+    outcome: &RunEnd,
     site: Option<&UntestedSite>,
     limits: &Thresholds,
 ) -> Coverage {
     let reason = match outcome {
-        Outcome::NotApplicable(_) => return Coverage::NotApplicable,
-        Outcome::Unsupported(reason) | Outcome::Error(reason) => Some(reason.as_str()),
-        Outcome::Measured(run) => untested_incident(run)
+        RunEnd::NotApplicable(_) => return Coverage::NotApplicable,
+        RunEnd::Unsupported(reason) | RunEnd::Error(reason) => Some(reason.as_str()),
+        RunEnd::Measured(run) => untested_incident(run)
             .or_else(|| untested_downtime(run, limits))
             .or_else(|| untested_duplicates(run, limits))
             .or_else(|| Some(&site?.reason)),

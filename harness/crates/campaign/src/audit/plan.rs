@@ -16,7 +16,7 @@ use super::placement::{SiteFacts, controllers};
 use super::run_key::{AuditRecord, RunKey};
 use crate::driver::RunPlan;
 use crate::driver::progress::PlanProgress;
-use crate::driver::record::{Measurements, Outcome};
+use crate::driver::record::{Measurements, RunEnd};
 
 /// An audit in progress.
 pub(crate) struct AuditPlan<'a> {
@@ -36,7 +36,7 @@ impl RunPlan for AuditPlan<'_> {
         first.changes == next.changes
     }
 
-    fn check(&self, key: &RunKey, mut run: Measurements) -> Outcome {
+    fn check(&self, key: &RunKey, mut run: Measurements) -> RunEnd {
         note_hidden_loss(&self.setup, &key.incident, &mut run);
         check_changes(key, run)
     }
@@ -119,7 +119,7 @@ fn with_sites(setup: Overrides, sites: Sites, known: &Measurements) -> Overrides
 }
 
 /// A rerun verifies nothing unless the cluster reports the new values.
-fn check_changes(key: &RunKey, run: Measurements) -> Outcome {
+fn check_changes(key: &RunKey, run: Measurements) -> RunEnd {
     let is_ignored = |change: &&Change| match change {
         Change::Idempotence if !run.tests_producer => false,
         Change::SpreadControllers => {
@@ -128,7 +128,7 @@ fn check_changes(key: &RunKey, run: Measurements) -> Outcome {
         _ => !change.is_in_effect(&run.facts),
     };
     match key.changes.iter().find(is_ignored) {
-        Some(change) => Outcome::Unsupported(format!("the cluster ignored {change}")),
-        None => Outcome::Measured(Box::new(run)),
+        Some(change) => RunEnd::Unsupported(format!("the cluster ignored {change}")),
+        None => RunEnd::Measured(Box::new(run)),
     }
 }

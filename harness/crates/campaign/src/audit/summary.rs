@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::not_tested;
 use super::placement::UntestedSite;
 use super::thresholds::{Failure, FailureKind, Thresholds};
-use crate::driver::record::{Measurements, Outcome, RunRecord};
+use crate::driver::record::{Measurements, RunEnd, RunRecord};
 
 /// Why an incident with fewer runs than planned is not tested.
 pub(crate) const RUNS_MISSING: &str = "not every run has ended";
@@ -105,7 +105,7 @@ fn conclude<K>(runs: &[CheckedRun<'_, K>], planned: usize) -> (Status, Option<St
     match (conclusion.valid, unexercised.map(|run| &run.record.outcome)) {
         (Validity::Invalid, _) => (Status::Failed, None),
         // Only a first run may reveal the facts that make the later ones pointless.
-        (_, Some(Outcome::NotApplicable(reason))) => (Status::NotApplicable, Some(reason.clone())),
+        (_, Some(RunEnd::NotApplicable(reason))) => (Status::NotApplicable, Some(reason.clone())),
         (Validity::Unknown, _) => (
             Status::Inconclusive,
             conclusion.not_tested.first().map(ToString::to_string),

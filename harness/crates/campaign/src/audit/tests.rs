@@ -26,7 +26,7 @@ use super::summary::Status;
 use super::thresholds::Thresholds;
 use crate::driver::Header;
 use crate::driver::progress::{self, Pace};
-use crate::driver::record::{Measurements, Outcome};
+use crate::driver::record::{Measurements, RunEnd};
 
 fn overrides(line: &str) -> Overrides {
     line.parse().unwrap()
@@ -50,8 +50,9 @@ pub(super) fn manifest(incidents: &[&str]) -> AuditManifest {
 }
 
 /// Returns a valid run on three brokers with Kafka's default `min.insync.replicas`.
-pub(crate) fn run(edit: impl FnOnce(&mut Measurements)) -> Outcome {
+pub(crate) fn run(edit: impl FnOnce(&mut Measurements)) -> RunEnd {
     let mut run = Measurements {
+        result: plimsoll_report::Outcome::Passed,
         finding: None,
         valid: Validity::Valid,
         reason: None,
@@ -88,20 +89,20 @@ pub(crate) fn run(edit: impl FnOnce(&mut Measurements)) -> Outcome {
         detail: Default::default(),
     };
     edit(&mut run);
-    Outcome::Measured(Box::new(run))
+    RunEnd::Measured(Box::new(run))
 }
 
-fn losing(count: u64) -> Outcome {
+fn losing(count: u64) -> RunEnd {
     run(|run| run.totals.lost_acked = Some(count))
 }
 
-pub(super) fn audit(manifest: &AuditManifest, outcome: impl Fn(&RunKey) -> Outcome) -> AuditResult {
+pub(super) fn audit(manifest: &AuditManifest, outcome: impl Fn(&RunKey) -> RunEnd) -> AuditResult {
     audit_with_progress(manifest, outcome).0
 }
 
 fn audit_with_progress(
     manifest: &AuditManifest,
-    outcome: impl Fn(&RunKey) -> Outcome,
+    outcome: impl Fn(&RunKey) -> RunEnd,
 ) -> (AuditResult, Vec<String>) {
     let (mut records, mut lines) = (Vec::new(), Vec::new());
     loop {
@@ -177,12 +178,12 @@ fn an_incident_does_not_apply_if_the_control_runs_lack_what_it_acts_on() {
 fn an_incident_without_a_conclusive_run_never_counts_as_survived() {
     let manifest = manifest(&["broker-crash", "long-pause"]);
     for (outcome, valid) in [
-        (Outcome::Error("no Java".to_owned()), Validity::Unknown),
+        (RunEnd::Error("no Java".to_owned()), Validity::Unknown),
         (run(|run| run.valid = Validity::Unknown), Validity::Unknown),
         (run(|run| run.totals.faults = Some(0)), Validity::Unknown),
-        (Outcome::Unsupported("no lab".to_owned()), Validity::Unknown),
+        (RunEnd::Unsupported("no lab".to_owned()), Validity::Unknown),
         (
-            Outcome::NotApplicable("no racks".to_owned()),
+            RunEnd::NotApplicable("no racks".to_owned()),
             Validity::Valid,
         ),
     ] {
@@ -197,7 +198,7 @@ fn an_incident_without_a_conclusive_run_never_counts_as_survived() {
         );
         assert!(result.incidents[1].summary.reason.is_some());
     }
-    let nothing = audit(&manifest, |_| Outcome::NotApplicable(String::new()));
+    let nothing = audit(&manifest, |_| RunEnd::NotApplicable(String::new()));
     assert_eq!(nothing.valid, Validity::Unknown);
     assert_eq!(evaluate(&manifest, None, &[]).valid, Validity::Unknown);
 }
@@ -248,7 +249,7 @@ fn a_known_failure_does_not_stand_in_for_the_other_runs() {
     assert_eq!(audit(&manifest, |_| losing(31)).valid, Validity::Valid);
     let result = audit(&manifest, |key| match key.number {
         0 => losing(31),
-        _ => Outcome::Error("no Java".to_owned()),
+        _ => RunEnd::Error("no Java".to_owned()),
     });
     assert_eq!(result.valid, Validity::Unknown);
 }
@@ -436,7 +437,7 @@ fn only_a_regression_from_the_baseline_fails_an_audit() {
         reruns: false,
         ..manifest(&["long-pause", "power-outage"])
     };
-    let with = |pause: Outcome, outage: Outcome| {
+    let with = |pause: RunEnd, outage: RunEnd| {
         move |key: &RunKey| {
             if key.incident == "long-pause" {
                 pause.clone()
@@ -473,14 +474,14 @@ fn only_a_regression_from_the_baseline_fails_an_audit() {
             Validity::Invalid,
         ),
         (
-            Outcome::NotApplicable(String::new()),
+            RunEnd::NotApplicable(String::new()),
             losing(0),
             Validity::Invalid,
         ),
-        (Outcome::Error(String::new()), losing(0), Validity::Unknown),
+        (RunEnd::Error(String::new()), losing(0), Validity::Unknown),
         (
             losing(0),
-            Outcome::Unsupported(String::new()),
+            RunEnd::Unsupported(String::new()),
             Validity::Unknown,
         ),
     ] {
@@ -770,7 +771,7 @@ fn a_cluster_that_turns_out_to_have_no_sites_gets_one_row_for_them() {
     let mut manifest = manifest(&["broker-crash", "rack-outage", "link-cut", "site-destroyed"]);
     let outcome = |key: &RunKey| match key.incident.as_str() {
         "broker-crash" => losing(0),
-        _ => Outcome::NotApplicable(String::new()),
+        _ => RunEnd::NotApplicable(String::new()),
     };
     assert_eq!(audit(&manifest, outcome).count(Status::NotApplicable), 1);
     manifest.are_required = true;

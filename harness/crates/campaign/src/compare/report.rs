@@ -29,9 +29,9 @@ impl ComparisonResult<'_> {
         let runs = counted(self.runs.len() as u64, "run");
         let has_violation = self.results().any(|result| result.invalid > 0);
         let mut document = Document::new(Headline {
-            // Permitted loss is expected in a comparison, so only a violation sets the status.
-            status: has_violation.then_some(document::Status::Invalid),
-            label: "Comparison",
+            outcome: has_violation.then_some(plimsoll_report::Outcome::Forbidden(
+                plimsoll_report::Effect::Anomaly,
+            )),
             text: self.headline(),
             context: format!(
                 "plimsoll {}, {}, {runs}",

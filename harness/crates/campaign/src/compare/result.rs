@@ -21,7 +21,7 @@ use super::manifest::{CompareManifest, CompareRecord};
 use crate::audit::summary::{Status, Summary};
 use crate::audit::thresholds::{FailureKind, Thresholds};
 use crate::driver::exit_code;
-use crate::driver::record::{Measurements, Metric, Outcome};
+use crate::driver::record::{Measurements, Metric, RunEnd};
 
 /// The runs of one configuration under one incident. docs/reference/results.md describes the fields.
 #[derive(Debug, Serialize)]
@@ -89,7 +89,7 @@ impl ConfigurationResult {
         let latencies = runs.iter().map(|run| run.totals.latency_ms);
         let errors = records
             .iter()
-            .filter(|record| matches!(record.outcome, Outcome::Error(_)));
+            .filter(|record| matches!(record.outcome, RunEnd::Error(_)));
         let summary = Summary::new(records, 1, &Thresholds::default());
 
         Self {
@@ -266,7 +266,7 @@ impl<'a> ComparisonResult<'a> {
         for record in &records {
             let key = (record.key.configuration, &record.key.incident);
             groups.entry(key).or_default().push(record);
-            if let Outcome::Error(reason) = &record.outcome {
+            if let RunEnd::Error(reason) = &record.outcome {
                 let label = &comparison.configurations[record.key.configuration].label;
                 failures.push(format!("{label}, seed {}: {reason}", record.key.seed));
             }

@@ -11,7 +11,7 @@ use super::manifest::{CompareManifest, CompareRecord, RunKey};
 use super::plan::ComparePlan;
 use super::result::{ComparisonResult, ConfigurationResult};
 use crate::audit::tests::run;
-use crate::driver::record::Outcome;
+use crate::driver::record::RunEnd;
 use crate::driver::{Header, Medium, RunPlan};
 
 const STRETCH: &str = "sites=east=n1+n2+c1+c2,west=n3+n4+c3";
@@ -41,7 +41,7 @@ fn plan(comparison: &Comparison) -> ComparePlan<'_> {
     }
 }
 
-fn record(key: RunKey, outcome: Outcome) -> CompareRecord {
+fn record(key: RunKey, outcome: RunEnd) -> CompareRecord {
     CompareRecord {
         key,
         run_dir: None,
@@ -51,13 +51,13 @@ fn record(key: RunKey, outcome: Outcome) -> CompareRecord {
 }
 
 /// Returns the exit code and the Markdown report of a comparison with these outcomes.
-fn compare(line: &str, outcome: impl Fn(&RunKey) -> Outcome) -> (Exit, String) {
+fn compare(line: &str, outcome: impl Fn(&RunKey) -> RunEnd) -> (Exit, String) {
     compare_manifest(manifest(line), outcome)
 }
 
 fn compare_manifest(
     manifest: CompareManifest,
-    outcome: impl Fn(&RunKey) -> Outcome,
+    outcome: impl Fn(&RunKey) -> RunEnd,
 ) -> (Exit, String) {
     let (exit, document) = report(manifest, Medium::Markdown, outcome);
     (exit, render::markdown(&document))
@@ -66,7 +66,7 @@ fn compare_manifest(
 fn report(
     manifest: CompareManifest,
     medium: Medium,
-    outcome: impl Fn(&RunKey) -> Outcome,
+    outcome: impl Fn(&RunKey) -> RunEnd,
 ) -> (Exit, Document) {
     let comparison = Comparison::new(&manifest).unwrap();
     let ended = |key: RunKey| record(key.clone(), outcome(&key));
@@ -173,10 +173,10 @@ fn a_result_marks_what_is_not_a_plain_measurement() {
             run(|run| run.writes_stalled_ms = Some(1)),
             "0 of 100 lost, down until healed",
         ),
-        (Outcome::Error(String::new()), "no verdict, inconclusive"),
-        (Outcome::NotApplicable(String::new()), "not applicable"),
+        (RunEnd::Error(String::new()), "no verdict, inconclusive"),
+        (RunEnd::NotApplicable(String::new()), "not applicable"),
         (
-            Outcome::Unsupported(String::new()),
+            RunEnd::Unsupported(String::new()),
             "no verdict, inconclusive",
         ),
     ] {
@@ -266,8 +266,8 @@ fn a_setting_is_exercised_only_if_every_value_met_its_situation() {
 fn runs_without_a_definite_verdict_support_no_conclusion() {
     for (outcome, expected) in [
         (run(|run| run.valid = Validity::Unknown), Exit::Unknown),
-        (Outcome::Error("no Java".to_owned()), Exit::HarnessFailure),
-        (Outcome::NotApplicable("no racks".to_owned()), Exit::Unknown),
+        (RunEnd::Error("no Java".to_owned()), Exit::HarnessFailure),
+        (RunEnd::NotApplicable("no racks".to_owned()), Exit::Unknown),
     ] {
         let (exit, text) = compare("retries=0 retries=1", |key| match key.configuration {
             0 => run(|_| {}),
@@ -355,11 +355,11 @@ fn compose_files_are_layouts_only_if_all_have_racks() {
 }
 
 /// The first layout loses records, and no writes resume in its site `west`. The second has no rack outage.
-fn site_outcome(key: &RunKey) -> Outcome {
+fn site_outcome(key: &RunKey) -> RunEnd {
     let is_first = key.configuration == 0;
     let incident = key.incident.as_deref().unwrap();
     if incident == "rack-outage" && !is_first {
-        return Outcome::NotApplicable("it has a mirror".to_owned());
+        return RunEnd::NotApplicable("it has a mirror".to_owned());
     }
     let writes = |resumes: bool| SiteWrites {
         fault_ms: 20_000,
@@ -415,7 +415,7 @@ fn one_table_has_the_latency_loss_and_outages_of_each_layout() {
 #[test]
 fn a_layout_that_was_not_tested_supports_no_headline() {
     for outcome in [
-        Outcome::NotApplicable("no racks".to_owned()),
+        RunEnd::NotApplicable("no racks".to_owned()),
         run(|run| (run.valid, run.totals.lost_acked) = (Validity::Unknown, None)),
     ] {
         let line = format!("{STRETCH} {THREE_SITES}");

@@ -13,7 +13,7 @@ use super::directory::CampaignDir;
 use super::manifest::{Manifest, millis};
 use super::pool::{Pool, Strategy};
 use super::progress::{self, Pace, PlanProgress};
-use super::record::{Measurements, Outcome, RunRecord};
+use super::record::{Measurements, RunEnd, RunRecord};
 
 /// If this many runs fail before any has a verdict, the cause is the setup and not the run.
 const FAILED_STARTS_MAX: usize = 2;
@@ -36,8 +36,8 @@ pub(crate) trait RunPlan: Sync {
     fn progress(&self) -> &dyn PlanProgress<Self::Key>;
 
     /// Rejects the measurements of a run that did not test what `key` asked for.
-    fn check(&self, _key: &Self::Key, run: Measurements) -> Outcome {
-        Outcome::Measured(Box::new(run))
+    fn check(&self, _key: &Self::Key, run: Measurements) -> RunEnd {
+        RunEnd::Measured(Box::new(run))
     }
 }
 
@@ -241,15 +241,15 @@ where
     }
 
     /// Any error leaves the result inconclusive, unless it says that the run does not apply.
-    fn outcome(&self, key: &P::Key, result: RunResult) -> Outcome {
+    fn outcome(&self, key: &P::Key, result: RunResult) -> RunEnd {
         match result {
             RunResult::Finished(run) => match Measurements::new(*run) {
                 Ok(run) => self.plan.check(key, run),
-                Err(error) => Outcome::Error(error.to_string()),
+                Err(error) => RunEnd::Error(error.to_string()),
             },
-            RunResult::NotApplicable(reason, _) => Outcome::NotApplicable(reason),
-            RunResult::Unsupported(reason, _) => Outcome::Unsupported(reason),
-            RunResult::Usage(reason, _) | RunResult::Failed(reason, _) => Outcome::Error(reason),
+            RunResult::NotApplicable(reason, _) => RunEnd::NotApplicable(reason),
+            RunResult::Unsupported(reason, _) => RunEnd::Unsupported(reason),
+            RunResult::Usage(reason, _) | RunResult::Failed(reason, _) => RunEnd::Error(reason),
         }
     }
 }

@@ -7,8 +7,8 @@ use plimsoll_checkers::clients::{MALFORMED_COUNT, MISSED_COUNT};
 use plimsoll_checkers::mirror::MirrorFigures;
 use plimsoll_checkers::models::Unit;
 use plimsoll_checkers::{Anomaly, Latency, SiteMeasures, StoredVerdict, Totals, Validity};
-use plimsoll_report::ORDER_ANOMALIES;
 use plimsoll_report::sites::SiteMap;
+use plimsoll_report::{ORDER_ANOMALIES, Outcome};
 use plimsoll_run::{ClusterFacts, Finished, Situation};
 use serde::{Deserialize, Serialize};
 
@@ -21,14 +21,24 @@ pub(crate) struct RunRecord<K> {
     pub run_dir: Option<String>,
     /// The time since the previous run ended, which includes starting a cluster.
     pub wall_ms: u64,
-    pub outcome: Outcome,
+    pub outcome: RunEnd,
 }
 
 impl<K> RunRecord<K> {
     pub(crate) fn measurements(&self) -> Option<&Measurements> {
         match &self.outcome {
-            Outcome::Measured(measurements) => Some(measurements),
-            Outcome::NotApplicable(_) | Outcome::Unsupported(_) | Outcome::Error(_) => None,
+            RunEnd::Measured(measurements) => Some(measurements),
+            RunEnd::NotApplicable(_) | RunEnd::Unsupported(_) | RunEnd::Error(_) => None,
+        }
+    }
+
+    /// Returns the result of the run, or `None` if its incident does not apply.
+    pub(crate) fn result(&self) -> Option<Outcome> {
+        match &self.outcome {
+            RunEnd::Measured(run) => Some(run.result),
+            RunEnd::NotApplicable(_) => None,
+            RunEnd::Unsupported(_) => Some(Outcome::Inconclusive),
+            RunEnd::Error(_) => Some(Outcome::HarnessFailed),
         }
     }
 
@@ -41,7 +51,7 @@ impl<K> RunRecord<K> {
     pub(crate) fn is_refused(&self) -> bool {
         matches!(
             self.outcome,
-            Outcome::NotApplicable(_) | Outcome::Unsupported(_)
+            RunEnd::NotApplicable(_) | RunEnd::Unsupported(_)
         )
     }
 }
@@ -49,7 +59,7 @@ impl<K> RunRecord<K> {
 /// How a run ended.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub(crate) enum Outcome {
+pub(crate) enum RunEnd {
     Measured(Box<Measurements>),
     /// The incident does not apply to the setup, for this reason.
     NotApplicable(String),
@@ -62,6 +72,8 @@ pub(crate) enum Outcome {
 /// The results of a run that has a verdict. `None` means not measured.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Measurements {
+    /// The result that the run's own report shows.
+    pub result: Outcome,
     pub valid: Validity,
     /// The reason for an unknown verdict.
     pub reason: Option<String>,
@@ -151,6 +163,7 @@ impl Measurements {
         }
         remove_unmeasured(&mut totals, &mut detail);
         Ok(Self {
+            result: run.outcome,
             valid,
             reason,
             not_tested: None,

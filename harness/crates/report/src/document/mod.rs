@@ -8,12 +8,17 @@ mod test_suite;
 
 use maud::Markup;
 
+use crate::outcome::Outcome;
+pub use crate::outcome::Status;
+use crate::text::join;
 pub use table::{Cell, NarrowLayout, Table};
 pub use test_suite::{TestCase, TestResult, TestSuite};
 
 /// A complete report.
 #[derive(Debug)]
 pub struct Document {
+    /// The pages above this one, the outermost first. Shown only in HTML.
+    pub links: Vec<Link>,
     /// The main result.
     pub headline: Headline,
     /// The blocks directly below the headline.
@@ -28,6 +33,7 @@ impl Document {
     /// Returns a document that has only a headline.
     pub fn new(headline: Headline) -> Self {
         Self {
+            links: Vec::new(),
             headline,
             summary: Vec::new(),
             sections: Vec::new(),
@@ -36,52 +42,73 @@ impl Document {
     }
 }
 
-/// The result of checking a guarantee. Each status has its own icon.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Status {
-    /// No anomaly was found.
-    Valid,
-    /// An anomaly was found, and the configuration permits it.
-    Permitted,
-    /// A guarantee was violated.
-    Invalid,
-    /// The result is inconclusive.
-    Unknown,
-}
-
-/// The main result of a report.
+/// The opening of a report: the result, its cause and its fix. Renderers omit the parts that are empty.
 #[derive(Debug, Default)]
 pub struct Headline {
-    /// Selects the color and icon. `None` is neutral.
-    pub status: Option<Status>,
-    /// A short label, such as "Valid". The terminal shows it in uppercase.
-    pub label: &'static str,
-    /// The result in a sentence or two.
+    /// Selects the label, color and icon. `None` is for a report that only measures.
+    pub outcome: Option<Outcome>,
+    /// What happened, in one or two short sentences.
     pub text: String,
     /// A prefix of `text` to highlight in HTML.
     pub highlight: String,
-    /// Further sentences that explain the result.
+    /// Further sentences that qualify the result, such as what was not tested.
     pub explanation: String,
-    /// The system and time of the test. Shown only in HTML.
+    /// The system under test, and the settings that the result depends on.
+    pub system: String,
+    /// Why it happened, or why the result is inconclusive.
+    pub cause: String,
+    /// What to change.
+    pub fix: String,
+    /// What the fix costs.
+    pub cost: String,
+    /// The command and time of the test. Shown only in HTML.
     pub context: String,
 }
 
 impl Headline {
-    /// Returns a headline with the standard label for `status`.
-    pub fn new(status: Status, text: impl Into<String>) -> Self {
-        let label = match status {
-            Status::Valid => "Valid",
-            Status::Permitted => "Valid, with permitted anomalies",
-            Status::Invalid => "Invalid",
-            Status::Unknown => "Unknown",
-        };
+    /// Returns a headline that has only an outcome and a text.
+    pub fn new(outcome: Outcome, text: impl Into<String>) -> Self {
         Self {
-            status: Some(status),
-            label,
+            outcome: Some(outcome),
             text: text.into(),
             ..Self::default()
         }
     }
+
+    /// Returns the outcome and the text, as in `Loss, permitted: 3 of 90 records were lost.`
+    pub fn title(&self) -> String {
+        join([&self.label(), &self.text], ": ")
+    }
+
+    /// Returns the words of the outcome, or an empty string.
+    pub(crate) fn label(&self) -> String {
+        self.outcome.map(Outcome::label).unwrap_or_default()
+    }
+
+    pub(crate) fn status(&self) -> Option<Status> {
+        self.outcome.map(Outcome::status)
+    }
+
+    /// Returns the labeled lines below the text.
+    pub(crate) fn answers(&self) -> Vec<Fact> {
+        let answers = [
+            ("Cause", &self.cause),
+            ("Fix", &self.fix),
+            ("Cost", &self.cost),
+            ("System", &self.system),
+        ];
+        let present = answers.into_iter().filter(|(_, text)| !text.is_empty());
+        present.map(|(name, text)| Fact::new(name, text)).collect()
+    }
+}
+
+/// A link to a related page, such as the campaign of a run.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Link {
+    /// What the page is.
+    pub text: String,
+    /// Its path, relative to the page that has the link.
+    pub href: String,
 }
 
 /// A group of blocks.

@@ -11,25 +11,31 @@ use crate::document::{
     Block, Cell, Document, Fact, Headline, Item, NarrowLayout, Section, Status, Table,
 };
 use crate::escape::printable;
-use crate::text::{capitalize, join};
+use crate::text::capitalize;
 
 const CSS: &str = include_str!("../../assets/page.css");
 const SCRIPT: &str = include_str!("../../assets/copy.js");
 
 /// Renders `document` as a complete page.
 pub fn html(document: &Document) -> String {
+    let headline = &document.headline;
     let Headline {
-        status,
-        label,
         text,
         highlight,
         explanation,
         context,
-    } = &document.headline;
+        ..
+    } = headline;
+    let status = headline.status();
     let body = html! {
+        @if !document.links.is_empty() {
+            nav.links aria-label="Related pages" {
+                @for link in &document.links { a href=(link.href) { (link.text) } }
+            }
+        }
         header.verdict.(status.map_or("", status_class)) {
             div.tag {
-                b { @if let Some(status) = status { (status) " " } (label) }
+                @if let Some(status) = status { b { (status) " " (headline.label()) } }
                 span { (context) }
             }
             h1 {
@@ -37,16 +43,13 @@ pub fn html(document: &Document) -> String {
                 @else { (text) }
             }
             p.why { (explanation) }
+            (definition_list("answers", &headline.answers()))
             (blocks(&document.summary))
         }
         (sections(&document.sections))
         footer { "plimsoll " (env!("CARGO_PKG_VERSION")) }
     };
-    page(
-        &join([label, text.as_str()], ": "),
-        document.stylesheet,
-        &body,
-    )
+    page(&headline.title(), document.stylesheet, &body)
 }
 
 /// Wraps `body` in a page that has the standard styles followed by `stylesheet`.

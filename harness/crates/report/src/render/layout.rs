@@ -27,6 +27,15 @@ pub fn hanging_paragraph(text: &str, indent: &str, columns: usize) -> String {
     )
 }
 
+/// Wraps `text` to the right of a label, so that it lines up with the commands at the end of a report.
+pub(super) fn labeled_paragraph(label: &str, text: &str, columns: usize) -> String {
+    let label = format!("{:<8} ", format!("{label}:"));
+    let width = columns.min(MAX_PROSE_COLUMNS).saturating_sub(label.len());
+    let lines = fill(text, at_spaces(width).break_words(false));
+    let line_break = format!("\n{}", " ".repeat(label.len()));
+    format!("{label}{}\n", lines.replace('\n', &line_break))
+}
+
 /// Wraps each line of `text` that is not blank, and splits words that are longer than `width`.
 fn wrap_cell(text: &str, width: usize) -> String {
     let lines = text.lines().filter(|line| !line.trim().is_empty());

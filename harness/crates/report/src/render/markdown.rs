@@ -7,10 +7,15 @@ use crate::text::{join, text_if};
 /// Renders `document`. The headline is a second-level heading, to fit into a CI job summary.
 pub fn markdown(document: &Document) -> String {
     let headline = &document.headline;
-    let title = join([headline.label, &headline.text], ": ");
+    let answer = |fact: &Fact| format!("- **{}:** {}", fact.name, escape(&fact.value.text));
     let parts = [
-        format!("## {}{}", icon(headline.status), escape(&title)),
+        format!(
+            "## {}{}",
+            icon(headline.status()),
+            escape(&headline.title())
+        ),
         escape(&headline.explanation),
+        join(headline.answers().iter().map(answer), "\n"),
         markdown_blocks(&document.summary),
         join(document.sections.iter().map(section), "\n\n"),
     ];

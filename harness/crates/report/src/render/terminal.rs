@@ -4,7 +4,8 @@ use tabled::settings::object::Columns;
 use tabled::settings::{Alignment, Style};
 
 use super::layout::{
-    column_widths, fit_table, hanging_paragraph, natural_width, paragraph, total_width,
+    column_widths, fit_table, hanging_paragraph, labeled_paragraph, natural_width, paragraph,
+    total_width,
 };
 use super::screen::Screen;
 use crate::document::{Block, Document, Fact, Section, Status, Table, metrics_table};
@@ -17,15 +18,18 @@ const MAX_WORD_CHARS: usize = 20;
 /// Renders `document` with a trailing newline. Only commands and paths can exceed the width.
 pub fn terminal(document: &Document, screen: Screen) -> String {
     let headline = &document.headline;
-    let label = headline.label.to_uppercase();
+    let label = headline.label().to_uppercase();
     let opening = [
         join([&label, &headline.text], ": "),
         headline.explanation.clone(),
     ];
     let mut text = terminal_blocks(&opening.map(Block::Paragraph), screen.columns);
+    for answer in headline.answers() {
+        text += &labeled_paragraph(&answer.name, &printable(&answer.value.text), screen.columns);
+    }
     text += &terminal_blocks(&document.summary, screen.columns);
     text = join([text, sections(&document.sections, screen.columns)], "\n");
-    match (headline.status, text.strip_prefix(&label)) {
+    match (headline.status(), text.strip_prefix(&label)) {
         (Some(status), Some(rest)) if screen.color => paint(status, &label) + rest,
         _ => text,
     }

@@ -9,6 +9,7 @@ use crate::events::RunEvents;
 use crate::losses::{LossReport, UninjectedFault, uninjected_faults};
 use crate::meta::RunMeta;
 use crate::numbers::{counted, seconds};
+use crate::outcome::Outcome;
 use crate::text::text_if;
 use crate::timeline;
 
@@ -25,6 +26,7 @@ pub(super) struct Context<'a> {
     pub history: &'a History,
     pub events: &'a RunEvents<'a>,
     pub verdict: &'a AnyVerdict,
+    pub outcome: Outcome,
     pub meta: &'a RunMeta,
     pub losses: &'a LossReport,
     /// The anomalies that were checked or found.

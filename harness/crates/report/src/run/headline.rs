@@ -5,13 +5,10 @@ use plimsoll_checkers::{AnomalySummary, AnyVerdict, Component, Validity, missing
 
 use super::context::{Context, Medium};
 use super::environment::facts;
-use crate::document::{Block, Document, Fact, Headline, Section, Status};
+use crate::document::{Block, Document, Fact, Headline, Section};
 use crate::numbers::{count, duration_ms};
 use crate::scenario;
 use crate::text::{join, sentence, text_if};
-
-/// The label of a valid run that lost acknowledged writes.
-pub(super) const LOSS_PERMITTED: &str = "Loss, permitted";
 
 /// The number of characters to keep at each end of a cause, which may quote a long command.
 const CAUSE_HEAD_CHARS: usize = 100;
@@ -35,9 +32,8 @@ pub(super) fn failed_start(context: &Context<'_>) -> Option<Headline> {
         cause.splice(middle, " ... ".chars());
     }
     Some(Headline {
-        label: "Harness failed",
         explanation: sentence(&format!("Cause: {}", String::from_iter(cause))),
-        ..Headline::new(Status::Unknown, text)
+        ..Headline::new(context.outcome, text)
     })
 }
 
@@ -45,7 +41,7 @@ pub(super) fn unknown(context: &Context<'_>) -> Headline {
     let reason = context.verdict.reason().unwrap_or("unknown");
     Headline {
         explanation: sentence(&format!("Reason: {reason}")),
-        ..Headline::new(Status::Unknown, "The run is inconclusive.")
+        ..Headline::new(context.outcome, "The run is inconclusive.")
     }
 }
 
@@ -55,7 +51,7 @@ pub(super) fn invalid(context: &Context<'_>, prefix: &str) -> Headline {
     let first = context.findings.iter().find(|found| !found.is_permitted());
     Headline {
         explanation: first.map(|found| found.message.clone()).unwrap_or_default(),
-        ..Headline::new(Status::Invalid, format!("{prefix}: {violations}."))
+        ..Headline::new(context.outcome, format!("{prefix}: {violations}."))
     }
 }
 
@@ -112,9 +108,6 @@ pub(super) fn add_run_details(document: &mut Document, context: &Context<'_>) {
     let Context { verdict, meta, .. } = context;
     let headline = &mut document.headline;
     if let Some(stopped) = verdict.stopped() {
-        if headline.status == Some(Status::Valid) {
-            headline.label = "Valid so far";
-        }
         if !verdict.reason().unwrap_or("").contains(stopped) {
             headline.explanation = join([&sentence(stopped), &headline.explanation], " ");
         }

@@ -26,6 +26,7 @@ use crate::escape::printable_json;
 use crate::events::RunEvents;
 use crate::losses::LossReport;
 use crate::meta::RunMeta;
+use crate::outcome::Outcome;
 use crate::render::{self, Screen};
 use crate::timers::ChangedTimers;
 use context::{Context, Medium};
@@ -46,6 +47,7 @@ pub struct RunReport<'h> {
     history: &'h History,
     events: RunEvents<'h>,
     verdict: AnyVerdict,
+    outcome: Outcome,
     meta: RunMeta,
     /// Empty unless the workload is a log.
     losses: LossReport,
@@ -68,6 +70,7 @@ pub struct WriteError {
 /// The contents of `verdict.json`.
 #[derive(Serialize)]
 struct VerdictFile<'a> {
+    result: Outcome,
     #[serde(flatten)]
     verdict: &'a AnyVerdict,
     #[serde(skip_serializing_if = "<[_]>::is_empty")]
@@ -101,6 +104,7 @@ impl<'h> RunReport<'h> {
         Self {
             history,
             events,
+            outcome: Outcome::of_verdict(&verdict),
             verdict,
             meta,
             losses,
@@ -114,6 +118,11 @@ impl<'h> RunReport<'h> {
         &self.verdict
     }
 
+    /// Returns the result of the run, which every report of it shows.
+    pub fn outcome(&self) -> Outcome {
+        self.outcome
+    }
+
     /// Returns the timeline of the history, so that other measurements need not index it again.
     pub fn timeline(&self) -> &Timeline {
         &self.events.timeline
@@ -122,6 +131,7 @@ impl<'h> RunReport<'h> {
     /// Returns the verdict as JSON, without a trailing newline.
     pub fn json(&self) -> String {
         let json = serde_json::to_string_pretty(&VerdictFile {
+            result: self.outcome,
             verdict: &self.verdict,
             changed_timers: &self.meta.header.changed_timers,
             log: matches!(self.verdict, AnyVerdict::Log(_)).then_some(LogFields {
@@ -228,6 +238,7 @@ impl<'h> RunReport<'h> {
             history: self.history,
             events: &self.events,
             verdict: &self.verdict,
+            outcome: self.outcome,
             meta: &self.meta,
             losses: &self.losses,
             anomalies: context::anomalies(&self.verdict),

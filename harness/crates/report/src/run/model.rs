@@ -10,7 +10,7 @@ use plimsoll_checkers::{Validity, quantile};
 use super::context::{Context, omission_note, time_link};
 use super::metrics::{if_nonzero, problem_count};
 use super::{findings, headline};
-use crate::document::{Block, Document, Fact, Headline, Section, Status, Table};
+use crate::document::{Block, Document, Fact, Headline, Section, Table};
 use crate::events::{fault_label, summarize_faults};
 use crate::numbers::{NOT_MEASURED, count, duration_ms, elapsed, measured, outage_ms};
 use crate::text::{join, text_if};
@@ -68,16 +68,8 @@ fn headline(context: &Context<'_>, verdict: &ModelVerdict) -> Headline {
     let coverage = summarize_faults(&context.events.faults, leader_changes);
     let coverage = text_if(verdict.totals.faults.is_some(), coverage);
     let text = format!("The {} checker found no violation.", verdict.checker_name());
-    let status = if verdict.permitted.is_empty() {
-        Status::Valid
-    } else {
-        Status::Permitted
-    };
-    let mut headline = Headline::new(status, verdict.summary.clone().unwrap_or(text));
+    let mut headline = Headline::new(context.outcome, verdict.summary.clone().unwrap_or(text));
     headline.explanation = join([caveat, coverage], " ");
-    if verdict.has_permitted_loss() {
-        headline.label = headline::LOSS_PERMITTED;
-    }
     headline
 }
 

@@ -1,7 +1,7 @@
 //! Tests the renderers on hand-built documents.
 
 use super::*;
-use crate::document::{Block, Cell, Document, Headline, Section, Status, Table};
+use crate::document::{Block, Cell, Document, Headline, Section, Table};
 use crate::{render, row};
 
 #[test]
@@ -31,7 +31,7 @@ fn wide_table_is_split_without_losing_a_column() {
 
 #[test]
 fn empty_sections_are_omitted() {
-    let mut document = Document::new(Headline::new(Status::Valid, "Done."));
+    let mut document = Document::new(Headline::new(crate::Outcome::Passed, "Done."));
     let blocks = vec![Table::new(&["a"]).into(), Block::Note(String::new())];
     document.sections.push(Section::new("Unused", blocks));
     assert_eq!(render::terminal(&document, Screen::PLAIN), "VALID: Done.\n");

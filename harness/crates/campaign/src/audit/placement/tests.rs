@@ -15,7 +15,7 @@ use crate::audit::result::AuditResult;
 use crate::audit::run_key::RunKey;
 use crate::audit::summary::Status;
 use crate::audit::tests::{audit, manifest, recommendation, run};
-use crate::driver::record::{Measurements, Outcome};
+use crate::driver::record::{Measurements, RunEnd};
 
 const TWO_SITES: &str = "a=n1+n2+c1+c2,b=n3+n4+c3";
 const WITH_TIEBREAKER: &str = "a=n1+n2+c1,b=n3+n4+c3,third=c2";
@@ -25,7 +25,7 @@ const THREE_SITES: &str = "a=n1+n2,b=n3+n4,c=n5+n6";
 
 /// Returns a valid run in `sites`, whose replicas were not observed.
 fn cluster(sites: &str, replication_factor: u16, min_insync: u16) -> Measurements {
-    let (Ok(Sites::List(list)), Outcome::Measured(mut run)) = (sites.parse::<Sites>(), run(|_| {}))
+    let (Ok(Sites::List(list)), RunEnd::Measured(mut run)) = (sites.parse::<Sites>(), run(|_| {}))
     else {
         panic!("invalid sites: {sites}");
     };

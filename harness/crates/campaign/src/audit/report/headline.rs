@@ -1,7 +1,7 @@
 //! The first lines of an audit's report: the result, what it covers, and what a pass still lacks.
 
 use plimsoll_checkers::{Coverage, NotTested, Validity};
-use plimsoll_report::document::{self, Headline};
+use plimsoll_report::document::Headline;
 use plimsoll_report::numbers::counted;
 use plimsoll_report::text::{and_list, join, text_if};
 use plimsoll_workloads::WorkloadChoice;
@@ -16,14 +16,7 @@ use crate::audit::summary::Status;
 impl Report<'_> {
     pub(super) fn headline(&self) -> Headline {
         let result = self.result;
-        let (status, label) = match result.valid {
-            Validity::Valid if result.count(Status::Failed) > 0 => {
-                (document::Status::Permitted, "Passed, with known failures")
-            }
-            Validity::Valid => (document::Status::Valid, "Passed"),
-            Validity::Invalid => (document::Status::Invalid, "Failed"),
-            Validity::Unknown => (document::Status::Unknown, "Inconclusive"),
-        };
+        let outcome = plimsoll_report::Outcome::conclude(result.valid, result.is_complete, []);
         let system = result.setup.as_ref().map_or("", |run| &run.system);
         let explanation = match result.valid {
             Validity::Valid => limits_of_pass(self.manifest, result),
@@ -40,10 +33,9 @@ impl Report<'_> {
             _ => (system.to_owned(), self.counts(), explanation),
         };
         Headline {
-            label,
             explanation,
             context: format!("Audit of {subject}, {}", self.manifest.header.started_utc),
-            ..Headline::new(status, text)
+            ..Headline::new(outcome, text)
         }
     }
 

@@ -29,12 +29,12 @@ pub(crate) fn document(curves: &[Curve]) -> Document {
     }
     Document {
         headline: Headline {
-            label: "PACELC",
             text: headline(&curves),
             explanation: EXPLANATION.into(),
             context: format!("{}, no faults", counted(curves.len() as u64, "scheme")),
             ..Headline::default()
         },
+        links: Vec::new(),
         summary: Vec::new(),
         sections: vec![
             Section::new("", vec![charts(&curves)]),

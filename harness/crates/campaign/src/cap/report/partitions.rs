@@ -35,7 +35,6 @@ pub(crate) fn document(results: &[RowResult], dir: &Path) -> Document {
     );
     let failed = results.len() - rows.len();
     let mut document = Document::new(Headline {
-        label: "CAP",
         text: headline(&rows),
         explanation: join([EXPLANATION, &worst_anomalies(&rows)], " "),
         context: counted(results.len() as u64, "scheme")

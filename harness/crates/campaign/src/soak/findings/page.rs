@@ -110,7 +110,6 @@ impl Page<'_> {
     fn document(&self) -> Document {
         let finding = self.finding;
         let mut document = Document::new(Headline {
-            label: "Finding",
             text: finding.title(),
             explanation: self.what_happened(),
             context: format!("{}, {}", finding.signature, finding.kind()),

@@ -32,7 +32,6 @@ impl Summary<'_> {
             self.title
         };
         let mut document = Document::new(Headline {
-            label: "Soak",
             text: self.headline(),
             explanation: format!(
                 "{title}. Seed {}{}, started {}, ran for {} with {}.",

@@ -74,10 +74,7 @@ fn headline(context: &Context<'_>, verdict: &StoreVerdict) -> Headline {
             list => format!("{store} met its guarantees: {list}."),
         }
     };
-    let mut headline = Headline::new(status, text);
-    if verdict.has_permitted_loss() {
-        headline.label = headline::LOSS_PERMITTED;
-    }
+    let mut headline = Headline::new(context.outcome, text);
     // The built-in broker reports a leader even for quorum replication, which does not use it.
     let has_leaders = !(is_built_in && verdict.mode.starts_with("quorum"));
     let leader_changes = if has_leaders {

@@ -5,12 +5,10 @@ use plimsoll_checkers::{
     Anomaly, CauseKind, Component, LogVerdict, Measures, Permitted, Validity, log_anomalies,
 };
 
-use crate::document::{Headline, Status};
+use crate::document::Headline;
 use crate::numbers::{count, counted};
 use crate::run::context::Context;
-use crate::run::headline::{
-    LOSS_PERMITTED, invalid, responsible_component, unknown, violation_list,
-};
+use crate::run::headline::{invalid, responsible_component, unknown, violation_list};
 use crate::text::{and_list, capitalize, join, text_if, was_or_were};
 
 pub(super) fn headline(context: &Context<'_>, verdict: &LogVerdict) -> Headline {
@@ -23,27 +21,21 @@ pub(super) fn headline(context: &Context<'_>, verdict: &LogVerdict) -> Headline 
         Validity::Unknown => unknown(context),
         Validity::Invalid if has_loss && verdict.violations.contains(&Anomaly::LostWrite) => {
             let comment = join([why_forbidden(verdict), custom_violations(context)], " ");
-            loss(Status::Invalid, measures, &comment)
+            loss(context, measures, &comment)
         }
         Validity::Invalid => super::other_topics::headline(verdict)
+            .map(|text| Headline::new(context.outcome, text))
             .unwrap_or_else(|| invalid(context, &violated_guarantee(context))),
         Validity::Valid if verdict.permitted.is_empty() => {
-            Headline::new(Status::Valid, no_loss(verdict))
+            Headline::new(context.outcome, no_loss(verdict))
         }
-        Validity::Valid if has_loss => Headline {
-            label: LOSS_PERMITTED,
-            ..loss(
-                Status::Permitted,
-                measures,
-                &why_permitted(context, verdict),
-            )
-        },
+        Validity::Valid if has_loss => loss(context, measures, &why_permitted(context, verdict)),
         Validity::Valid => {
             let text = format!("The settings permit: {}.", join(&verdict.permitted, ", "));
             let first = verdict.findings.first().map(|found| found.message.clone());
             Headline {
                 explanation: first.unwrap_or_default(),
-                ..Headline::new(Status::Permitted, text)
+                ..Headline::new(context.outcome, text)
             }
         }
     };
@@ -67,14 +59,14 @@ pub(super) fn headline(context: &Context<'_>, verdict: &LogVerdict) -> Headline 
     headline
 }
 
-fn loss(status: Status, measures: &Measures, comment: &str) -> Headline {
+fn loss(context: &Context<'_>, measures: &Measures, comment: &str) -> Headline {
     let lost = count(measures.lost_acked);
     let verb = was_or_were(measures.lost_acked);
     let highlight = format!("{lost} of {}", count(measures.acked));
     let text = format!("{highlight} acknowledged records {verb} lost. {comment}");
     Headline {
         highlight,
-        ..Headline::new(status, text)
+        ..Headline::new(context.outcome, text)
     }
 }
 

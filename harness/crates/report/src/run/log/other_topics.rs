@@ -4,7 +4,7 @@ use plimsoll_checkers::history::events::{NameList, TopicsFollowed, topic_of};
 use plimsoll_checkers::other_topics::first_names;
 use plimsoll_checkers::{Anomaly, Finding, LogVerdict, Permitted};
 
-use crate::document::{Block, Headline, Section, Status};
+use crate::document::{Block, Section};
 use crate::numbers::{count, counted};
 use crate::text::{join, text_if};
 
@@ -16,7 +16,7 @@ fn truncations(verdict: &LogVerdict) -> impl Iterator<Item = &Finding> {
 }
 
 /// Returns the headline of a run in which a log was truncated.
-pub(super) fn headline(verdict: &LogVerdict) -> Option<Headline> {
+pub(super) fn headline(verdict: &LogVerdict) -> Option<String> {
     let topics = truncations(verdict).map(|found| topic_of(&found.key));
     let topics = NameList::from_iter(std::collections::BTreeSet::from_iter(topics));
     let noun = if topics.count == 1 { "topic" } else { "topics" };
@@ -24,7 +24,7 @@ pub(super) fn headline(verdict: &LogVerdict) -> Option<Headline> {
         "The {noun} {} lost committed records.",
         first_names(&topics)
     );
-    (topics.count > 0).then(|| Headline::new(Status::Invalid, text))
+    (topics.count > 0).then_some(text)
 }
 
 /// Returns the sentences that qualify any headline. Empty if the run followed no other topics.
