@@ -69,9 +69,7 @@ fn random_kills_support_no_conclusion_about_min_insync() {
 fn an_election_is_forced_only_if_a_partition_has_no_leader() {
     for (elr, is_forced) in [(false, true), (true, false)] {
         let sandbox = Sandbox::new();
-        let output = sandbox.run(&format!(
-            "scenario audit-forced-election {SIMULATED} --elr={elr}"
-        ));
+        let output = sandbox.run(&format!("scenario forced-election {SIMULATED} --elr={elr}"));
         assert_exit_code(&output, 0);
         let report = std::fs::read_to_string(sandbox.results().join("latest/report.md")).unwrap();
         assert_eq!(

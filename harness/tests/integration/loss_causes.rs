@@ -395,7 +395,7 @@ fn a_store_may_lose_writes_in_an_unclean_election_and_strict_does_not_blame_it()
 
 #[test]
 fn a_store_is_not_blamed_when_its_only_in_sync_replica_loses_power() {
-    let command = "scenario audit-lagging-followers --workload set --mode isr --min-insync 1";
+    let command = "scenario lagging-followers --workload set --mode isr --min-insync 1";
     let (exit, stale) = first_finding(command, "stale-read");
     assert_ne!(exit, Some(1));
     assert_eq!(stale["permitted"], true);
@@ -407,7 +407,7 @@ fn a_store_is_not_blamed_when_its_only_in_sync_replica_loses_power() {
 
 #[test]
 fn the_recommendation_after_an_unclean_election_also_survives_the_power_loss() {
-    let scenario = "scenario audit-lagging-followers --min-insync 1";
+    let scenario = "scenario lagging-followers --min-insync 1";
     let (_, loss) = first_finding(&format!("{scenario} --unclean-elections"), "lost-write");
     let settings = serde_json::json!(["clean-elections", "flush"]);
     assert_eq!(loss["recommendation"]["settings"], settings);

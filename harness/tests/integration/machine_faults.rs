@@ -36,7 +36,7 @@ fn each_on_a_leader(faults: &[&str]) -> String {
 
 fn power_outage_loses_only_unsynced_records(sandbox: &Sandbox, system: &str) {
     // At this rate, the brokers checkpoint their high watermarks before the outage.
-    let line = format!("--scenario power-outage --rate 120 --system {system}");
+    let line = format!("--scenario replicated-but-unsynced --rate 120 --system {system}");
     let (code, verdict) = sandbox.verdict(&line);
     assert_eq!(code, 0, "{verdict:#}");
     assert!(verdict["lost_acked"].as_u64().unwrap() > 0, "{verdict:#}");
@@ -74,7 +74,7 @@ fn nightly_a_power_outage_loses_only_unsynced_records_on_kafka_and_without_root(
 #[test]
 #[ignore = "requires FUSE"]
 fn acknowledging_before_the_sync_is_a_violation() {
-    let line = "--scenario power-outage --flush batch --bug ack-before-fsync";
+    let line = "--scenario replicated-but-unsynced --flush batch --bug ack-before-fsync";
     let (code, verdict) = Sandbox::new().verdict(line);
     assert_eq!(code, 1, "{verdict:#}");
     assert!(
@@ -151,7 +151,7 @@ fn a_wipe_of_one_rack_loses_nothing_and_a_wipe_of_all_nodes_does() {
         let steps = format!(
             "{{wait='acknowledged', count=50}}, {{wait='isr-full'}}, {{inject='wipe', target='{target}'}}, {{heal='all'}}"
         );
-        let (code, verdict) = run_steps(&Sandbox::new(), &steps, "--set racks=3 --strict");
+        let (code, verdict) = run_steps(&Sandbox::new(), &steps, "--set sites=3 --strict");
         assert_eq!(code, expected, "{verdict:#}");
     }
 }

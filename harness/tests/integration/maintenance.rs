@@ -46,7 +46,7 @@ fn nightly_brokers_and_disks_can_be_replaced() {
 #[ignore = "requires Java, Maven and FUSE"]
 fn nightly_a_rack_outage_loses_nothing() {
     assert_valid(
-        "rack-outage --system kafka",
+        "rack-cut-then-power-loss --system kafka",
         &["partition n1", "power loss n2"],
     );
 }

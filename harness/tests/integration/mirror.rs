@@ -42,7 +42,7 @@ fn a_lost_tail_fails_with_max_lost() {
 
 #[test]
 fn a_seed_determines_the_run() {
-    let line = format!("{SIMULATED} {MIRRORED} --scenario mirror-site-destroyed");
+    let line = format!("{SIMULATED} {MIRRORED} --scenario site-destroyed");
     let [first, second] = [(); 2].map(|()| {
         let (code, verdict) = Sandbox::new().verdict(&line);
         assert_eq!(code, 0, "{verdict:#}");

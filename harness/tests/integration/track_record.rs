@@ -89,7 +89,7 @@ bugs! {
 bugs! {
     nightly_nats_6888: "scenario new-stream-then-crash", "--system nats:2.10.22"
         => "lost-write", Some("--system nats:2.10.23");
-    nightly_nats_7564: "scenario power-outage --system nats:2.12.1", ""
+    nightly_nats_7564: "scenario replicated-but-unsynced --system nats:2.12.1", ""
         => "lost-write", Some("--flush batch");
     nightly_nats_7549: "scenario minority-corrupted", ""
         => "divergent-replicas", None;

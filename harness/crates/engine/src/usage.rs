@@ -1,5 +1,8 @@
 //! The error type for invalid options and input files.
 
+use std::io;
+use std::path::Path;
+
 /// A mistake in the user's options or input files. The process exits with code 64.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
@@ -8,6 +11,23 @@ pub struct UsageError(pub String);
 /// Creates a [`UsageError`]. The message should say what is wrong and how to fix it.
 pub fn usage_error(message: &str) -> UsageError {
     UsageError(message.to_owned())
+}
+
+/// Returns the error for an input file that is missing or unreadable, with what to do about it.
+///
+/// `role` says what the file is for, such as `--config`. It may be empty.
+pub fn unreadable(role: &str, path: &Path, error: &io::Error) -> UsageError {
+    let hint = match error.kind() {
+        io::ErrorKind::NotFound if path.is_relative() => {
+            "; check the path, which is relative to the working directory"
+        }
+        io::ErrorKind::NotFound => "; check the path",
+        io::ErrorKind::PermissionDenied => "; change its permissions, or run as another user",
+        _ => "",
+    };
+    let space = if role.is_empty() { "" } else { " " };
+    let path = path.display();
+    UsageError(format!("cannot read {role}{space}{path}: {error}{hint}"))
 }
 
 /// Marks a [`UsageError`] whose request is valid, but is not supported by this cluster.

@@ -56,7 +56,7 @@ fn nightly_a_service_that_the_application_names_is_a_dependency() {
         let services = [app, other("prices"), other("dashboard")].concat();
         let fixture = with_services(&services, &fixture_path("apps/priced.py"));
         let mut run = fixture
-            .test("--app-service copier --scenario audit-dependency-drops --set control-runs=none");
+            .test("--app-service copier --scenario dependency-drops --set control-runs=none");
         let output = run.output().unwrap();
         assert_exit_code(&output, code);
     }

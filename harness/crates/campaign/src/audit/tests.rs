@@ -135,9 +135,9 @@ pub(super) fn recommendation(result: &AuditResult, index: usize) -> &Recommendat
 fn the_catalog_lists_every_incident_scenario() {
     let others = catalog::all_incident_names().filter(|name| !mirror::OWN_INCIDENTS.contains(name));
     let options = Overrides::default().options();
-    let mut names = Vec::from_iter(others.map(|name| catalog::scenario_name(name, &options)));
+    let mut names = Vec::from_iter(others);
     let mut scenarios = Vec::from_iter(INCIDENTS.iter().map(|(name, _)| *name));
-    names.sort();
+    names.sort_unstable();
     scenarios.sort_unstable();
     assert_eq!(names, scenarios);
     assert!(catalog::all_incident_names().all(|name| !catalog::title(name, &options).is_empty()));
@@ -214,7 +214,7 @@ fn an_incident_that_cannot_be_injected_differs_from_one_that_cannot_happen() {
         ("replication-factor=1", "lagging-followers", false),
         ("system=kafka", "rack-outage", false),
         ("system=kafka", "link-cut", false),
-        ("system=kafka racks=1", "site-destroyed", false),
+        ("system=kafka sites=1", "site-destroyed", false),
         ("system=kafka", "recreated-containers", false),
         ("system=kafka", "zombie", false),
     ] {
@@ -754,9 +754,9 @@ fn a_loss_without_faults_fails_an_audit_whose_incidents_were_all_survived() {
 fn the_defaults_leave_out_the_incidents_of_other_kinds_of_cluster() {
     for (setup, has_sites, has_containers) in [
         ("system=kafka", false, false),
-        ("system=kafka racks=2", true, false),
+        ("system=kafka sites=2", true, false),
         ("sites=east=n1+n2+n3,west=n4+n5+n6", true, false),
-        ("racks=3 workload=set", false, false),
+        ("sites=3 workload=set", false, false),
         ("system=compose:x.yml", true, true),
     ] {
         let incidents = catalog::default_incidents(&overrides(setup).options());

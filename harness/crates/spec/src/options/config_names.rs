@@ -71,6 +71,18 @@ pub fn suggestion<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> S
     nearest_name(name, known).map_or_else(String::new, |name| format!(" (did you mean {name}?)"))
 }
 
+/// Returns the message for a `name` that is not a known `noun`. It has the nearest of the `known` names,
+/// and the command `plimsoll list` with the argument `list`.
+pub fn unknown_name<'a>(
+    noun: &str,
+    name: &str,
+    known: impl IntoIterator<Item = &'a str>,
+    list: &str,
+) -> String {
+    let meant = suggestion(name, known);
+    format!("unknown {noun} \"{name}\"{meant}; see `plimsoll list {list}`")
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

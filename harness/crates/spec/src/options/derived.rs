@@ -32,9 +32,14 @@ impl Options {
         self.sites.as_ref()?.mirror_site()
     }
 
+    /// Returns whether an application is named, as a command or as a compose service.
+    pub fn names_application(&self) -> bool {
+        self.app.is_some() || self.app_service.is_some()
+    }
+
     /// Returns the workload that an application or a key-value store needs.
     pub fn implied_workload(&self, protocol: Protocol) -> Option<WorkloadChoice> {
-        if self.app.is_some() || self.app_service.is_some() {
+        if self.names_application() {
             Some(WorkloadChoice::Pipeline(PipelineKind::App))
         } else {
             protocol

@@ -242,10 +242,10 @@ mod tests {
     #[test]
     fn an_incident_is_not_tested_if_the_only_voter_may_lead_no_partition() {
         for (name, voters, partitions, is_tested) in [
-            ("audit-broker-crash", 1, 4, false),
-            ("audit-broker-crash", 1, 5, true),
-            ("audit-broker-crash", 3, 1, true),
-            ("audit-controller-loss", 1, 4, true),
+            ("broker-crash", 1, 4, false),
+            ("broker-crash", 1, 5, true),
+            ("broker-crash", 3, 1, true),
+            ("controller-loss", 1, 4, true),
             ("two-quick-failovers", 1, 4, true),
         ] {
             let mut layout = Layout::new(5, 0);
@@ -253,7 +253,7 @@ mod tests {
                 node.is_controller = index < voters;
             }
             let given: Overrides = format!("partitions={partitions}").parse().unwrap();
-            let scenario = crate::scenario::find(name.as_ref()).unwrap();
+            let scenario = crate::scenario::find(name.as_ref(), &given.options()).unwrap();
             let result = check_nodes(&given.options(), Some(&scenario), Some(&layout));
             assert_eq!(result.is_ok(), is_tested, "{name}: {result:?}");
         }

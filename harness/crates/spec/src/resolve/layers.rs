@@ -5,6 +5,7 @@ use plimsoll_broker::server::BrokerSetting;
 use plimsoll_engine::system::Sites;
 use plimsoll_engine::usage::{UsageError, unsupported, usage_error};
 use plimsoll_systems::{Description, Protocol};
+use plimsoll_workloads::{PipelineKind, WorkloadChoice};
 
 use crate::capabilities::Capabilities;
 use crate::options::config_names::suggestion;
@@ -26,6 +27,7 @@ const OPTIONAL_IN_SCENARIOS: [Key; 4] = [
     Key::ReplicaLagTimeMax,
     Key::TornWrites,
 ];
+const GROUP: WorkloadChoice = WorkloadChoice::Pipeline(PipelineKind::Group);
 
 /// The result of merging the sources so far.
 pub(super) struct Layers<'a> {
@@ -52,7 +54,7 @@ impl<'a> Layers<'a> {
         let Some(path) = &self.options.scenario else {
             return Ok(None);
         };
-        let mut scenario = scenario::find(path)?;
+        let mut scenario = scenario::find(path, &self.options)?;
         scenario.adjust_expectation(self.given);
         if cluster.is_discovered && !scenario.is_timed() {
             scenario.options = scenario.options.without(&DISCOVERED);
@@ -62,6 +64,10 @@ impl<'a> Layers<'a> {
             || self.options.workload.properties().is_supplied
         {
             scenario.options = scenario.options.without(&[Key::Simulate]);
+        }
+        // An application brings its own consumer group.
+        if self.options.names_application() && scenario.options.options().workload == GROUP {
+            scenario.options = scenario.options.without(&[Key::Workload]);
         }
         // The user's sites replace the scenario's, and so does what they imply.
         let replaced = Vec::from_iter(self.given.first_of(&[Key::Sites]));

@@ -1,7 +1,8 @@
 //! Scenarios: TOML files that script faults as steps.
 //!
 //! The `[test]` table sets options, which the user can override. The files in `harness/scenarios`
-//! are compiled into the binary.
+//! are compiled into the binary. Those in its directory `audit` are the incidents, and a name selects
+//! them like any other.
 
 mod bounds;
 mod error;
@@ -23,18 +24,24 @@ pub use write::step_table;
 use std::path::Path;
 
 use plimsoll_broker::small_file;
-use plimsoll_engine::usage::UsageError;
+use plimsoll_engine::usage::{UsageError, unreadable};
+
+use crate::options::Options;
+use crate::options::config_names::{nearest_name, unknown_name};
 
 macro_rules! bundled {
     ($name:literal) => {
+        bundled!("", $name)
+    };
+    ($dir:literal, $name:literal) => {
         (
             $name,
-            include_str!(concat!("../../../../scenarios/", $name, ".toml")),
+            include_str!(concat!("../../../../scenarios/", $dir, $name, ".toml")),
         )
     };
 }
 
-/// The name and TOML text of each bundled scenario.
+/// The name and TOML text of each bundled scenario that is not an incident.
 pub const BUILT_IN: &[(&str, &str)] = &[
     bundled!("isr-shrink-kill-leader"),
     bundled!("isr-shrink-isolate-leader"),
@@ -42,7 +49,7 @@ pub const BUILT_IN: &[(&str, &str)] = &[
     bundled!("controller-partition"),
     bundled!("last-isr-restarts-last"),
     bundled!("whole-cluster-restart"),
-    bundled!("rolling-restart"),
+    bundled!("rolling-restart-then-kill"),
     bundled!("leader-isolated-beyond-lag"),
     bundled!("truncation-then-leader-lost"),
     bundled!("pause-beyond-session"),
@@ -52,10 +59,10 @@ pub const BUILT_IN: &[(&str, &str)] = &[
     bundled!("wiped-follower-returns"),
     bundled!("last-isr-loses-power"),
     bundled!("unsynced-tail"),
-    bundled!("power-outage"),
+    bundled!("replicated-but-unsynced"),
     bundled!("minority-corrupted"),
     bundled!("recreate-cluster"),
-    bundled!("rack-outage"),
+    bundled!("rack-cut-then-power-loss"),
     bundled!("rolling-upgrade"),
     bundled!("replace-broker"),
     bundled!("replace-disk"),
@@ -74,17 +81,11 @@ pub const BUILT_IN: &[(&str, &str)] = &[
 
 macro_rules! incident {
     ($name:literal) => {
-        (
-            concat!("audit-", $name),
-            include_str!(concat!("../../../../scenarios/audit/", $name, ".toml")),
-        )
+        bundled!("audit/", $name)
     };
 }
 
-/// The prefix that turns the name of an audit's incident into the name of its scenario.
-pub const INCIDENT_PREFIX: &str = "audit-";
-
-/// The scenarios of `plimsoll audit`. They take every setting from the user or the cluster.
+/// The incidents of a cluster and of an application. They set only the options that their steps need.
 pub const INCIDENTS: &[(&str, &str)] = &[
     incident!("broker-crash"),
     incident!("long-pause"),
@@ -126,60 +127,85 @@ pub const INCIDENTS: &[(&str, &str)] = &[
     incident!("malformed-input"),
 ];
 
-/// The incidents of a mirror's audit, in execution order. Each is named `mirror-` and its incident,
-/// unless that has the prefix already.
+/// The incidents of a mirror, in execution order. A cluster has the first two as well, with other steps.
 pub const MIRROR_INCIDENTS: &[(&str, &str)] = &[
-    bundled!("mirror-link-cut"),
-    bundled!("mirror-site-destroyed"),
-    bundled!("mirror-crash"),
-    bundled!("mirror-retention-gap"),
-    bundled!("mirror-topic-recreated"),
-    bundled!("mirror-group-failover"),
+    bundled!("audit/mirror/", "link-cut"),
+    bundled!("audit/mirror/", "site-destroyed"),
+    bundled!("audit/mirror/", "mirror-crash"),
+    bundled!("audit/mirror/", "retention-gap"),
+    bundled!("audit/mirror/", "topic-recreated"),
+    bundled!("audit/mirror/", "group-failover"),
 ];
 
 impl Scenario {
     /// Returns whether this is one of the [`INCIDENTS`].
-    pub(crate) fn is_incident(&self) -> bool {
-        INCIDENTS.iter().any(|(name, _)| *name == self.name)
+    pub fn is_incident(&self) -> bool {
+        has_name(INCIDENTS, &self.name)
     }
 }
 
-/// Loads the scenario file at `name`, or else the bundled scenario with the same file stem.
+fn has_name(table: &[(&str, &str)], name: &str) -> bool {
+    table.iter().any(|(known, _)| *known == name)
+}
+
+/// Returns the name of every bundled scenario and incident.
+pub fn bundled_names() -> impl Iterator<Item = &'static str> {
+    let of_mirrors = MIRROR_INCIDENTS
+        .iter()
+        .filter(|(name, _)| !has_name(INCIDENTS, name));
+    let all = BUILT_IN.iter().chain(INCIDENTS).chain(of_mirrors);
+    all.map(|(name, _)| *name)
+}
+
+/// Loads the bundled scenario or incident called `name`, or else the file with that path. If `options`
+/// select a mirror, an incident has the steps for a mirror.
 ///
 /// # Errors
 /// If neither exists, or the scenario is invalid.
-pub fn find(name: &Path) -> Result<Scenario, UsageError> {
+pub fn find(name: &Path, options: &Options) -> Result<Scenario, UsageError> {
     let shown = name.display().to_string();
-    let read_error = match small_file::read(name) {
-        Ok(text) => return Scenario::parse(&shown, &text),
-        Err(error) => error,
+    let tables = if options.workload.is_mirror() {
+        [MIRROR_INCIDENTS, INCIDENTS, BUILT_IN]
+    } else {
+        [INCIDENTS, MIRROR_INCIDENTS, BUILT_IN]
     };
-    let stem = name
-        .file_stem()
-        .and_then(|stem| stem.to_str())
-        .unwrap_or_default();
-    let mut bundled = BUILT_IN.iter().chain(INCIDENTS).chain(MIRROR_INCIDENTS);
-    match bundled.find(|(known, _)| *known == stem) {
-        Some((known, text)) => Scenario::parse(known, text),
-        None => Err(UsageError(format!(
-            "no bundled scenario or file is named {shown} ({read_error}){}; bundled scenarios: {} (see `plimsoll scenario --list`)",
-            crate::options::config_names::suggestion(
-                stem,
-                BUILT_IN.iter().map(|(known, _)| *known)
-            ),
-            Vec::from_iter(BUILT_IN.iter().map(|(known, _)| *known)).join(", "),
-        ))),
+    let mut bundled = tables.into_iter().flatten();
+    if let Some((_, text)) = bundled.find(|(known, _)| *known == shown) {
+        return Scenario::parse(&shown, text);
     }
+    let is_path = shown.contains(['/', '.']) || name.exists();
+    if !is_path {
+        return Err(unknown(&shown));
+    }
+    let text = small_file::read(name).map_err(|error| unreadable("the scenario", name, &error))?;
+    Scenario::parse(&shown, &text)
+}
+
+/// Returns the error for a name that is not bundled. It points to the list that has the nearest name.
+fn unknown(name: &str) -> UsageError {
+    let list = match nearest_name(name, bundled_names()) {
+        Some(nearest) if !has_name(BUILT_IN, nearest) => "incidents",
+        _ => "scenarios",
+    };
+    UsageError(unknown_name("scenario", name, bundled_names(), list))
 }
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeSet;
+
     use super::*;
+    use crate::options::Overrides;
+
+    fn find_with(name: &str, options: &str) -> Result<Scenario, UsageError> {
+        let given: Overrides = options.parse().unwrap();
+        find(Path::new(name), &given.options())
+    }
 
     #[test]
     fn every_built_in_scenario_parses_and_has_an_expectation() {
         for (name, _) in BUILT_IN {
-            let scenario = find(Path::new(name)).expect(name);
+            let scenario = find_with(name, "").expect(name);
             assert!(
                 !scenario.title.is_empty() && !scenario.expect.is_empty(),
                 "{name}"
@@ -190,10 +216,40 @@ mod tests {
     }
 
     #[test]
-    fn an_unknown_name_lists_the_bundled_scenarios() {
-        let error = find(Path::new("no-such.toml"))
-            .expect_err("unknown")
-            .to_string();
-        assert!(error.contains("rolling-restart"), "{error}");
+    fn no_two_bundled_scenarios_have_the_same_name() {
+        let mut seen = BTreeSet::new();
+        for name in bundled_names() {
+            assert!(seen.insert(name), "{name}");
+        }
+    }
+
+    #[test]
+    fn an_incident_of_sites_has_other_steps_for_a_mirror() {
+        for (name, options, is_for_mirror) in [
+            ("link-cut", "", false),
+            ("link-cut", "workload=mirror", true),
+            ("retention-gap", "", true),
+        ] {
+            let scenario = find_with(name, options).expect(name);
+            assert_eq!(scenario.needs_mirror(), is_for_mirror, "{name} {options}");
+        }
+    }
+
+    #[test]
+    fn an_unknown_name_gets_the_nearest_one_and_its_list() {
+        for (name, meant, list) in [
+            ("broker-crush", "broker-crash?", "list incidents"),
+            ("unsynced-tale", "unsynced-tail?", "list scenarios"),
+        ] {
+            let error = find_with(name, "").expect_err(name).to_string();
+            assert!(error.contains(meant) && error.contains(list), "{error}");
+        }
+    }
+
+    #[test]
+    fn a_missing_file_is_not_replaced_by_a_bundled_scenario_of_its_name() {
+        let path = "mine/unsynced-tail.toml";
+        let error = find_with(path, "").expect_err(path).to_string();
+        assert!(error.starts_with("cannot read the scenario"), "{error}");
     }
 }

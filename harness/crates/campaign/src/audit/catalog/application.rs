@@ -73,11 +73,6 @@ pub(crate) fn find(name: &str) -> Option<&'static Incident> {
     CATALOG.iter().find(|incident| incident.name == name)
 }
 
-/// Returns whether `options` name an application.
-pub(super) fn is_named(options: &Options) -> bool {
-    options.app.is_some() || options.app_service.is_some()
-}
-
 /// Returns the incidents that run unless others are named.
 pub(super) fn default_incidents(options: &Options) -> Vec<&'static str> {
     CATALOG
@@ -131,7 +126,7 @@ impl Incident {
         options: &Options,
         control_runs: Option<&ControlRuns>,
     ) -> Option<&'static str> {
-        if !is_named(options) {
+        if !options.names_application() {
             return Some("it requires --app");
         }
         let is_relevant = self.is_relevant(options);

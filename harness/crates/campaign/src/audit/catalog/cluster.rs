@@ -10,7 +10,7 @@ use plimsoll_run::ClusterFacts;
 use plimsoll_spec::options::{
     Key, Options, Overrides, Setting, is_consumer_only, is_producer_only,
 };
-use plimsoll_spec::scenario::{self, INCIDENT_PREFIX};
+use plimsoll_spec::scenario;
 use plimsoll_systems::Protocol;
 use plimsoll_workloads::{PipelineKind, WorkloadChoice};
 
@@ -101,11 +101,6 @@ fn may_apply(incident: &str, options: &Options) -> bool {
     }
 }
 
-/// Returns the value of `--scenario` that runs `incident`.
-pub(crate) fn scenario_name(incident: &str) -> String {
-    format!("{INCIDENT_PREFIX}{incident}")
-}
-
 /// Returns the typical duration of `incident` relative to the others, if it is one for clusters.
 pub(super) fn weight(incident: &str) -> Option<u32> {
     let (_, weight) = CATALOG.iter().find(|(name, _)| *name == incident)?;
@@ -127,9 +122,9 @@ pub(super) fn for_incident(
     let has_followers =
         facts.map_or(options.replication_factor, |facts| facts.replication_factor) > 1;
     let lacks_sites = facts.is_some_and(|facts| facts.site_count < 2);
-    let name = scenario_name(incident);
-    let faults = scenario::find(Path::new(&name))?.fault_kinds();
-    let mut test = setup.clone().with(Setting::Scenario(name.into()));
+    let may_have_sites = options.sites.is_some() || capabilities(&options).is_discovered;
+    let faults = scenario::find(Path::new(incident), &options)?.fault_kinds();
+    let mut test = setup.clone().with(Setting::Scenario(incident.into()));
     if !faults.contains(&FaultKind::Power) {
         test = test.without(&[Key::TornWrites]);
     }
@@ -164,6 +159,10 @@ pub(super) fn for_incident(
         }
         FORCED_ELECTION | SITE_DESTROYED if !workload.explains_losses => {
             unsupported("only the log workload can check a forced election; use --workload log")
+        }
+        // The scenario would add sites of its own, and so test another setup.
+        RACK_OUTAGE | LINK_CUT | SITE_DESTROYED if !may_have_sites => {
+            not_applicable("it requires sites; add --set sites=N")
         }
         _ => {
             let is_used = |name: &str| !workload.only_produces() || !is_consumer_only(name);

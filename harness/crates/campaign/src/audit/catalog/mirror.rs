@@ -17,7 +17,6 @@ pub(crate) const OWN_INCIDENTS: [&str; 4] = [
 ];
 /// Their typical duration, relative to those that a mirror shares with a stretch cluster.
 pub(crate) const WEIGHT: u32 = 6;
-const SCENARIO_PREFIX: &str = "mirror-";
 
 /// Returns the incidents that the mirror in `options` can be tested with, in execution order.
 pub(super) fn default_incidents(options: &Options) -> Vec<&'static str> {
@@ -26,12 +25,6 @@ pub(super) fn default_incidents(options: &Options) -> Vec<&'static str> {
         incidents.extend(OWN_INCIDENTS);
     }
     incidents
-}
-
-/// Returns the value of `--scenario` that runs `incident` against a mirror.
-pub(super) fn scenario_name(incident: &str) -> String {
-    let name = incident.trim_start_matches(SCENARIO_PREFIX);
-    format!("{SCENARIO_PREFIX}{name}")
 }
 
 /// Returns the options of the test that runs `incident` against the mirror in `setup`.
@@ -48,9 +41,7 @@ pub(super) fn for_incident(setup: &Overrides, incident: &str) -> anyhow::Result<
             "the simulated mirror stores no position and translates no offsets; use --system compose:FILE with two clusters",
         ));
     }
-    let mut test = setup
-        .clone()
-        .with(Setting::Scenario(scenario_name(incident).into()));
+    let mut test = setup.clone().with(Setting::Scenario(incident.into()));
     edit_pairs(&mut test, Key::ClientConfig, |pairs| {
         pairs.filter(|name| !is_consumer_only(name))
     });

@@ -30,8 +30,6 @@ pub(crate) struct Catalog {
     test_options: fn(&Overrides, &str, Option<&ClusterFacts>) -> anyhow::Result<Overrides>,
     /// An incident that applies to every subject of this kind.
     any_incident: &'static str,
-    /// The incidents of a cluster that are other scenarios for this subject.
-    replaced_incidents: &'static [&'static str],
     /// The number of records that a run may lose, unless the user sets a limit.
     max_lost: u64,
     /// Whether the subject is the cluster's own settings, so that weak ones are reported.
@@ -48,7 +46,6 @@ const CLUSTER: Catalog = Catalog {
     default_incidents: cluster::default_incidents,
     test_options: test_on_one_cluster,
     any_incident: BROKER_CRASH,
-    replaced_incidents: &[],
     max_lost: 0,
     tests_settings: true,
     tests_application: false,
@@ -67,7 +64,6 @@ const MIRROR: Catalog = Catalog {
     default_incidents: mirror::default_incidents,
     test_options: |setup, incident, _| mirror::for_incident(setup, incident),
     any_incident: LINK_CUT,
-    replaced_incidents: &BETWEEN_SITES,
     // Every mirror loses a tail with its primary, so only the user can say how much is too much.
     max_lost: u64::MAX,
     tests_settings: false,
@@ -81,7 +77,7 @@ impl Catalog {
     pub(crate) fn of(options: &Options) -> &'static Self {
         if options.workload.is_mirror() {
             &MIRROR
-        } else if application::is_named(options) {
+        } else if options.names_application() {
             &APPLICATION
         } else {
             &CLUSTER
@@ -160,19 +156,9 @@ pub(crate) fn resolve_any_incident(setup: &Overrides) -> anyhow::Result<RunSpec>
     resolve(&for_incident(setup, incident, None)?)
 }
 
-/// Returns the value of `--scenario` that runs `incident` against the subject in `options`.
-pub(crate) fn scenario_name(incident: &str, options: &Options) -> String {
-    let is_replaced = Catalog::of(options).replaced_incidents.contains(&incident);
-    if is_replaced || mirror::OWN_INCIDENTS.contains(&incident) {
-        mirror::scenario_name(incident)
-    } else {
-        cluster::scenario_name(incident)
-    }
-}
-
 /// Returns a one-line description of what `incident` does to the subject in `options`.
 pub(crate) fn title(incident: &str, options: &Options) -> String {
-    let scenario = scenario::find(Path::new(&scenario_name(incident, options)));
+    let scenario = scenario::find(Path::new(incident), options);
     scenario.map(|scenario| scenario.title).unwrap_or_default()
 }
 

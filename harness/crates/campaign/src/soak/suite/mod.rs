@@ -240,11 +240,14 @@ fn refusal(key: Key) -> Option<String> {
 
 /// Returns the options that a run's scenario sets. [`check`] reports a scenario that does not load.
 fn scenario_options(run: &Overrides) -> Overrides {
-    let found = run
-        .options()
-        .scenario
-        .and_then(|path| scenario::find(&path).ok());
-    found.map(|scenario| scenario.options).unwrap_or_default()
+    let options = run.options();
+    let name = options.scenario.as_deref();
+    match name.and_then(|name| scenario::find(name, &options).ok()) {
+        // An incident's sites are only for a run that has none.
+        Some(found) if found.is_incident() => found.options.without(&[Key::Sites]),
+        Some(found) => found.options,
+        None => Overrides::default(),
+    }
 }
 
 #[cfg(test)]

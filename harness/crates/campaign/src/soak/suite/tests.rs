@@ -93,6 +93,16 @@ fn given_options_replace_those_of_a_run_but_not_those_of_a_canary() {
 }
 
 #[test]
+fn an_incident_runs_on_the_sites_of_the_suite() {
+    let text = format!("[soak]\nsites=2\n{RUN}scenario='rack-outage'");
+    let suite = Suite::parse("mine.toml", &text).unwrap();
+    assert_eq!(
+        configurations(&suite),
+        ["a --set sites=2 --scenario rack-outage"]
+    );
+}
+
+#[test]
 fn the_scenario_of_a_run_overrides_the_defaults() {
     let text = format!("[soak]\ntime-limit='9s'\nrate=100\n{RUN}scenario='rolling-restart'");
     let suite = Suite::parse("mine.toml", &text).unwrap();
