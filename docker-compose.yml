@@ -47,7 +47,7 @@ services:
       - --controller-listen=172.30.77.11:9094
       - --admin-listen=172.30.77.11:9095
       - --controllers=1@172.30.77.11:9094,2@172.30.77.12:9094,3@172.30.77.13:9094
-      - --session-timeout=${PLIMSOLL_SESSION_TIMEOUT_MS:-1500}ms
+      - --broker-session-timeout=${PLIMSOLL_SESSION_TIMEOUT_MS:-1500}ms
       - --replica-lag-time-max=${PLIMSOLL_REPLICA_LAG_TIME_MAX_MS:-2000}ms
       - --min-insync=${PLIMSOLL_MIN_INSYNC:-2}
       - --flush=${PLIMSOLL_FLUSH:-never}
@@ -72,7 +72,7 @@ services:
       - --controller-listen=172.30.77.12:9094
       - --admin-listen=172.30.77.12:9095
       - --controllers=1@172.30.77.11:9094,2@172.30.77.12:9094,3@172.30.77.13:9094
-      - --session-timeout=${PLIMSOLL_SESSION_TIMEOUT_MS:-1500}ms
+      - --broker-session-timeout=${PLIMSOLL_SESSION_TIMEOUT_MS:-1500}ms
       - --replica-lag-time-max=${PLIMSOLL_REPLICA_LAG_TIME_MAX_MS:-2000}ms
       - --min-insync=${PLIMSOLL_MIN_INSYNC:-2}
       - --flush=${PLIMSOLL_FLUSH:-never}
@@ -97,7 +97,7 @@ services:
       - --controller-listen=172.30.77.13:9094
       - --admin-listen=172.30.77.13:9095
       - --controllers=1@172.30.77.11:9094,2@172.30.77.12:9094,3@172.30.77.13:9094
-      - --session-timeout=${PLIMSOLL_SESSION_TIMEOUT_MS:-1500}ms
+      - --broker-session-timeout=${PLIMSOLL_SESSION_TIMEOUT_MS:-1500}ms
       - --replica-lag-time-max=${PLIMSOLL_REPLICA_LAG_TIME_MAX_MS:-2000}ms
       - --min-insync=${PLIMSOLL_MIN_INSYNC:-2}
       - --flush=${PLIMSOLL_FLUSH:-never}

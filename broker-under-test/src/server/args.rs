@@ -58,7 +58,7 @@ pub struct BrokerArgs {
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(i64).range(1..))]
     pub replica_lag_max_messages: Option<i64>,
     /// Fence a broker after this long without a heartbeat [default: 1500ms]
-    #[arg(long, value_name = "TIME", value_parser = parse_time)]
+    #[arg(long = "broker-session-timeout", value_name = "TIME", value_parser = parse_time)]
     pub session_timeout: Option<Duration>,
     /// Time that an empty consumer group waits for further members [default: 0s]
     #[arg(long, value_name = "TIME", value_parser = parse_time)]
@@ -86,7 +86,7 @@ pub struct BrokerArgs {
     /// Accept data loss in these damaged partitions and continue with the remaining records
     #[arg(long, value_name = "TOPIC-N,...|all", value_delimiter = ',')]
     pub accept_loss: Vec<String>,
-    /// Enable known bugs; `plimsoll zoo` lists them
+    /// Enable known bugs. `plimsoll list bugs` describes them
     #[arg(long, value_name = "NAME,...", value_delimiter = ',')]
     pub bug: Vec<Bug>,
 }
@@ -233,7 +233,7 @@ impl BrokerArgs {
             timers.replica_lag_time_max_ms = millis("--replica-lag-time-max", time)?;
         }
         if let Some(time) = self.session_timeout {
-            timers.session_timeout_ms = millis("--session-timeout", time)?;
+            timers.session_timeout_ms = millis("--broker-session-timeout", time)?;
         }
         if let Some(time) = self
             .initial_rebalance_delay
@@ -616,7 +616,7 @@ mod tests {
                 ..args()
             };
             let error = args.resolve().unwrap_err().to_string();
-            assert!(error.contains("--session-timeout"), "{error}");
+            assert!(error.contains("--broker-session-timeout"), "{error}");
         }
     }
 

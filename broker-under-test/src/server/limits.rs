@@ -25,7 +25,7 @@ const STALL_MAX: Duration = Duration::from_secs(1);
 /// A client connection that is idle for this long can be evicted.
 const CLIENT_IDLE_MAX: Duration = Duration::from_secs(10);
 /// Any other connection that is idle for this long can be evicted. Healthy peers are never idle,
-/// and a restarted node must get a connection well within `--session-timeout`.
+/// and a restarted node must get a connection well within `--broker-session-timeout`.
 const PEER_IDLE_MAX: Duration = Duration::from_millis(500);
 
 /// A class of traffic with a separate listener and separate limits.

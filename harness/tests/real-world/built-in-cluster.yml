@@ -10,7 +10,7 @@ x-broker: &broker
       /plimsoll broker --node-id=$$ID --listen=0.0.0.0:$${ID}02 --advertise=$$NAME:$${ID}02
       --replication-listen=$$NAME:$${ID}03 --controller-listen=$$NAME:9094
       --controllers=$$(/busybox cat /shared/voters) --data-dir=/data
-      --session-timeout=1500ms --replica-lag-time-max=2s; exit $$?
+      --broker-session-timeout=1500ms --replica-lag-time-max=2s; exit $$?
   depends_on:
     init: {condition: service_completed_successfully}
 services:

@@ -175,11 +175,13 @@ pub(crate) struct SoakManifest {
     pub known: Vec<String>,
     pub options: Overrides,
     pub seed: u64,
+    #[serde(rename = "time_budget_ms")]
     pub time_limit_ms: u64,
     pub runs: Option<u64>,
     pub jobs: usize,
     pub stop_on_violation: bool,
     pub max_disk_bytes: u64,
+    #[serde(rename = "run_timeout_ms")]
     pub run_limit_ms: Option<u64>,
 }
 
@@ -305,8 +307,8 @@ pub(super) mod tests {
     /// The manifest of a soak that runs a suite.
     pub(crate) fn manifest() -> SoakManifest {
         serde_json::from_value(json!({ "plimsoll": "0", "suite": "mine.toml", "seed": 7,
-            "started_utc": "2026-01-01T00:00:00Z", "time_limit_ms": 1000, "runs": null, "jobs": 1,
-            "stop_on_violation": false, "max_disk_bytes": 2_000_000_000, "run_limit_ms": null,
+            "started_utc": "2026-01-01T00:00:00Z", "time_budget_ms": 1000, "runs": null, "jobs": 1,
+            "stop_on_violation": false, "max_disk_bytes": 2_000_000_000, "run_timeout_ms": null,
             "finished": false, "options": [], "source": "suite", "definition": Suite::default() }))
         .expect("manifest")
     }
