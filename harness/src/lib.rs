@@ -23,7 +23,6 @@ mod cli;
 mod convert;
 mod doctor;
 mod walkthrough;
-mod zoo;
 
 use plimsoll_engine::{exit, usage};
 use plimsoll_report::say;

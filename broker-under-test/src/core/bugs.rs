@@ -1,4 +1,4 @@
-//! The bug zoo: known bugs of real replicated systems, each enabled with `--bug NAME`.
+//! Known bugs of real replicated systems, each enabled with `--bug NAME`.
 //!
 //! All bugs are off by default but always compiled in, so that the harness's detection rate is
 //! measured on the binary that is shipped.

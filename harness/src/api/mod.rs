@@ -103,7 +103,8 @@ impl Test {
     }
 
     /// Runs the test as a program with the standard options, prints the report and returns the exit
-    /// code: 0 valid, 1 violation, 2 unknown, 3 harness failure or 64 usage error.
+    /// code: 0 if it passed or found only what is permitted, 1 for a violation, 2 if it is inconclusive
+    /// or incomplete, 3 if the harness failed, and 64 for a usage error.
     ///
     /// The program also has the subcommands `scenario`, `compare` and `soak`, for its own system.
     pub fn main(self) -> ExitCode {

@@ -20,11 +20,14 @@ use super::error;
 /// Arguments of `plimsoll check`.
 #[derive(Debug, Clone, Args)]
 pub struct CheckArgs {
-    /// Histories, directories that contain them, or `-` for stdin. Accepts JSON lines, EDN and
-    /// Jepsen's history.txt or log, optionally compressed with zstd or gzip
+    /// Histories, directories that contain them, or `-` for standard input
+    ///
+    /// A history may be JSON lines, EDN, or Jepsen's history.txt or log. It may be compressed with zstd or
+    /// gzip.
     #[arg(required = true, value_name = "FILE")]
     pub files: Vec<PathBuf>,
-    /// Model to check against [default: from the header, or inferred from the operations]
+    /// Kind of object that the operations act on [default: from the history's header, or inferred from
+    /// its operations]
     #[arg(long, value_name = "NAME", value_parser = model_parser())]
     pub model: Option<Model>,
     /// Treat values as key-value pairs and check each key separately, like jepsen.independent
@@ -34,12 +37,13 @@ pub struct CheckArgs {
         value_name = "BOOL",
         num_args = 0..=1,
         require_equals = true,
-        default_missing_value = "true"
+        default_missing_value = "true",
+        hide_short_help = true
     )]
     pub independent: Option<bool>,
     /// Whether a compare-and-set that failed without an error proves that the register had a
     /// different value [default: from the header, or `observes` for Jepsen logs]
-    #[arg(long, value_name = "MEANING", value_parser = failed_cas_parser())]
+    #[arg(long, value_name = "MEANING", value_parser = failed_cas_parser(), hide_short_help = true)]
     pub failed_cas: Option<FailedCas>,
     /// Initial value of the register, counter or keys, as JSON or a bare string. Use a JSON object
     /// for multi-register
@@ -47,20 +51,21 @@ pub struct CheckArgs {
         long,
         value_name = "VALUE",
         allow_hyphen_values = true,
-        value_parser = parse_initial
+        value_parser = parse_initial,
+        hide_short_help = true
     )]
     pub initial: Option<serde_json::Value>,
     /// Read the guarantees from this JSON file instead of the history's header
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", hide_short_help = true)]
     pub guarantees: Option<PathBuf>,
-    /// Count every loss as a violation
+    /// Forbid every loss, even one that the settings permit
     #[arg(long)]
     pub strict: bool,
     /// Use the low-memory streaming checker, which is the default for large log histories. It falls
     /// back to the full checker if it suspects an anomaly other than a loss
-    #[arg(long)]
+    #[arg(long, hide_short_help = true)]
     pub stream: bool,
-    /// Output format
+    /// Output format. The report for people goes to stderr, and JSON to stdout
     #[arg(long, value_parser = crate::cli::args::format_parser(), default_value = "human")]
     pub format: Format,
     /// Also write the report as HTML

@@ -4,11 +4,11 @@ use std::io;
 use std::path::Path;
 
 use plimsoll_checkers::history::HistoryError;
-use plimsoll_engine::usage::UsageError;
+use plimsoll_engine::usage::{self, UsageError};
 
 /// Returns a function that attaches `path` to a read error.
 pub(super) fn unreadable(path: &Path) -> impl Fn(io::Error) -> UsageError + Copy {
-    |source| UsageError(format!("cannot read {}: {source}", path.display()))
+    move |source| usage::unreadable("", path, &source)
 }
 
 /// Returns a function that attaches `path` to a parse error.

@@ -8,10 +8,12 @@ use clap::builder::{PossibleValue, PossibleValuesParser, StringValueParser, Type
 use clap::{Arg, ArgAction, ArgMatches, Command};
 use plimsoll_engine::usage::UsageError;
 use plimsoll_spec::options::{CONFIG_FILE, Format, Key, Matrix, Overrides, Setting, SettingError};
+use plimsoll_spec::scenario::bundled_names;
 
 use super::config_file::{CONFIG, ConfigFile, not_accepted};
 
-const SET: &str = "set";
+/// The name of the flag `--set`.
+pub const SET: &str = "set";
 const HEADING: &str = "Configuration";
 
 /// Adds a flag for each of `keys` that has one, unless `command` has its own flag of that name. The
@@ -36,8 +38,11 @@ pub fn add_options(command: Command, keys: &[Key], defaults: &Overrides) -> Comm
         .long(CONFIG)
         .value_name("FILE")
         .value_parser(clap::value_parser!(PathBuf))
-        .help(format!("Read options from this TOML file, or from `none`. Flags override it [default: {CONFIG_FILE}, if it exists]"));
-    let set_help = "Set any option of the config file";
+        .help(format!("Read options from this TOML file [default: {CONFIG_FILE}]"))
+        .long_help(format!(
+            "Read options from this TOML file. Flags override it. With `none`, no file is read [default: {CONFIG_FILE}, if it exists]"
+        ));
+    let set_help = "Set an option by its name in the config file";
     let set = Arg::new(SET)
         .long(SET)
         .value_name("NAME=VALUE")
@@ -45,7 +50,7 @@ pub fn add_options(command: Command, keys: &[Key], defaults: &Overrides) -> Comm
         .value_parser(move |pair: &str| parse_pair(pair, splits))
         .help(set_help)
         .long_help(format!(
-            "{set_help}. These have no flag; docs/reference/cli.md describes them: {}",
+            "{set_help}. The following options have no flag, and docs/reference/cli.md describes them: {}",
             others.join(", ")
         ));
     command
@@ -99,6 +104,7 @@ impl OptionArgs<'_> {
             .options(self.command, self.matches, &self.keys, &flags)?;
         let matrix = flags.over(&file).over(&Matrix::from(&self.defaults));
         matrix.iter().try_for_each(Setting::refuse_redacted)?;
+        matrix.iter().try_for_each(Setting::check_files)?;
         if matrix
             .iter()
             .any(|setting| matches!(setting, Setting::Workload(workload) if workload.is_external()))
@@ -170,6 +176,8 @@ fn flag(key: Key, defaults: &Overrides, splits: bool) -> Arg {
         .long_help(format!("{}{default}", info.help))
         .help_heading(info.heading)
         .hide_short_help(!info.is_common);
+    // The names of scenarios are only for completions.
+    let arg = arg.hide_possible_values(key == Key::Scenario);
     match info.value_name {
         Some(value_name) => arg.value_name(value_name).allow_negative_numbers(true),
         None => arg
@@ -215,6 +223,9 @@ impl TypedValueParser for SettingParser {
 
     fn possible_values(&self) -> Option<Box<dyn Iterator<Item = PossibleValue> + '_>> {
         match self.key.info().choices {
+            [] if self.key == Key::Scenario => {
+                Some(Box::new(bundled_names().map(PossibleValue::new)))
+            }
             [] => None,
             choices => Some(Box::new(choices.iter().map(PossibleValue::new))),
         }

@@ -3,63 +3,60 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use clap::builder::PossibleValuesParser;
-use plimsoll_campaign::audit::{
-    self, AuditOptions, Thresholds, all_incident_names, incident_names,
-};
+use plimsoll_campaign::audit::{self, AuditOptions, Thresholds};
 use plimsoll_clusters::{copy, with_mirror};
 use plimsoll_engine::duration::{Duration, parse_duration};
 use plimsoll_engine::exit::Exit;
 use plimsoll_engine::usage::usage_error;
 
 use super::args::OptionArgs;
+use super::names::NameParser;
 use super::values::count_up_to;
 use plimsoll_spec::options::{Key, Overrides};
 
 /// Arguments of `plimsoll audit`.
 #[derive(Debug, Args)]
-
 pub struct AuditArgs {
-    /// Run only these incidents
-    #[arg(long, value_name = "NAME,...", value_delimiter = ',', value_parser = PossibleValuesParser::new(all_incident_names()))]
+    /// Run only these incidents. `plimsoll list incidents` describes them
+    #[arg(long, value_name = "NAME,...", value_delimiter = ',', value_parser = NameParser::incident(), hide_possible_values = true)]
     incident: Vec<String>,
     /// Leave out these incidents
-    #[arg(long, value_name = "NAME,...", value_delimiter = ',', value_parser = PossibleValuesParser::new(all_incident_names()), hide_possible_values = true)]
+    #[arg(long, value_name = "NAME,...", value_delimiter = ',', value_parser = NameParser::incident(), hide_possible_values = true)]
     skip: Vec<String>,
-    /// Audit a local copy of the cluster at --bootstrap-server, with a topic like this one. The
-    /// live cluster is only read
+    /// Audit a local copy of the cluster at --bootstrap-server, with a topic like this one
+    ///
+    /// The running cluster is only asked for its settings.
     #[arg(long, value_name = "TOPIC", conflicts_with = "resume")]
     like_topic: Option<String>,
-    /// Runs per incident and per verified change
-    #[arg(long, value_name = "N", default_value_t = 1, value_parser = count_up_to(100))]
+    /// Number of runs for each incident, and for each change that the audit verifies
+    #[arg(long, value_name = "N", default_value_t = 1, value_parser = count_up_to(100), hide_short_help = true)]
     runs: usize,
-    /// Fail an incident if a run loses more acknowledged records [default: 0, or any tail of a mirror]
+    /// Fail if a run loses more than N acknowledged records [default: 0]
+    ///
+    /// A mirror always loses the most recent records with its primary cluster, so by default it may lose
+    /// any number of those.
     #[arg(long, value_name = "N")]
     max_lost: Option<u64>,
-    /// Fail an incident if a run duplicates more records [default: whatever the settings permit]
-    #[arg(long, value_name = "N")]
+    /// Fail if a run duplicates more than N records [default: whatever the settings permit]
+    #[arg(long, value_name = "N", hide_short_help = true)]
     max_duplicates: Option<u64>,
-    /// Fail an incident if producers or consumers are down for longer, such as 15s
+    /// Fail if the downtime of producers or consumers exceeds this, such as 15s
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     max_downtime: Option<Duration>,
-    /// Fail only on regressions from an earlier audit: its directory, or its audit.json
-    #[arg(long, value_name = "PATH")]
+    /// Fail only if an incident is worse than in an earlier audit. Name its directory, or its audit.json
+    #[arg(long, value_name = "PATH", hide_short_help = true)]
     baseline: Option<PathBuf>,
-    /// Do not rerun failed incidents, so that recommendations are not verified
-    #[arg(long)]
+    /// Save time by not running failed incidents again. The recommended changes are then not verified
+    #[arg(long, hide_short_help = true)]
     no_reruns: bool,
-    /// Continue an interrupted audit with its original options
-    #[arg(long, value_name = "DIR", conflicts_with_all = [
+    /// Continue the interrupted audit in this directory, with its original options
+    #[arg(long, value_name = "DIR", hide_short_help = true, conflicts_with_all = [
         "incident", "skip", "runs", "max_lost", "max_duplicates", "max_downtime", "baseline", "no_reruns",
     ])]
     resume: Option<PathBuf>,
-    /// Directory for the audit [default: results/TIMESTAMP-audit]
+    /// New directory for this audit [default: results/TIMESTAMP-audit]
     #[arg(long = "out", value_name = "DIR", conflicts_with = "resume")]
     dir: Option<PathBuf>,
-}
-
-pub(super) fn incident_parser() -> PossibleValuesParser {
-    PossibleValuesParser::new(incident_names())
 }
 
 /// Returns the options of the cluster to audit, and notes for the report.

@@ -5,6 +5,7 @@ use plimsoll_campaign::cap::{self, CapOptions, Scheme};
 use plimsoll_engine::exit::Exit;
 
 use plimsoll_engine::usage::{UsageError, usage_error};
+use plimsoll_spec::options::Setting;
 use plimsoll_systems::SystemChoice;
 
 use super::args::OptionArgs;
@@ -13,20 +14,24 @@ use super::values::count_up_to;
 /// Arguments of `plimsoll cap`.
 #[derive(Debug, Args)]
 pub struct CapArgs {
-    /// Replication mode of the built-in broker, as in `test --mode`; append /local to read from any
-    /// replica. Repeatable [default: nine modes, from most consistent to most available]
+    /// Replication mode to include, as in `plimsoll test --mode` [default: nine modes, from the most
+    /// consistent to the most available]
+    ///
+    /// With /local at its end, clients read from any replica. Repeat the option for several modes.
     #[arg(long = "mode", value_name = "MODE[/local]", value_parser = Scheme::parse)]
     schemes: Vec<Scheme>,
-    /// Third-party system to include: etcd, zookeeper, redis, cassandra or postgresql, optionally
-    /// with settings (postgresql:synchronous=yes). Repeatable
+    /// Key-value store to include: etcd, zookeeper, redis, cassandra or postgresql
+    ///
+    /// Settings may follow its name, as in postgresql:synchronous=yes. Repeat the option for several
+    /// stores.
     #[arg(long = "system", value_name = "NAME", value_parser = parse_system)]
     systems: Vec<SystemChoice>,
-    /// Instead of partitioning the network, measure latency at these round-trip times between nodes
+    /// Instead of partitioning the network, measure latency with these round-trip times between
+    /// the nodes, in milliseconds
     #[arg(long, value_name = "MS,...", value_delimiter = ',', num_args = 0..=1, require_equals = false,
           default_missing_value = "0,10,50,100", value_parser = clap::value_parser!(u64).range(0..=1000))]
     rtt: Vec<u64>,
-
-    /// Parallel runs
+    /// Number of runs at a time
     #[arg(long, default_value_t = 2, value_name = "N", value_parser = count_up_to(64))]
     jobs: usize,
 }
@@ -39,6 +44,9 @@ impl CapArgs {
             !test.simulate || self.systems.is_empty(),
             usage_error("--simulate cannot be used with --system; remove one of them")
         );
+        for system in &self.systems {
+            Setting::System(system.clone()).check_files()?;
+        }
         let options = CapOptions {
             schemes: self.schemes,
             systems: self.systems,

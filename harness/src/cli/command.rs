@@ -5,103 +5,137 @@ use clap::{ArgAction, Parser, Subcommand};
 use super::scenario::ScenarioArgs;
 use super::{examples, manual};
 
-/// Fault-injection testing for Kafka and other replicated systems
+/// Finds out whether Kafka and other replicated systems lose data when things fail
 #[derive(Debug, Parser)]
-#[command(name = "plimsoll", version, about, max_term_width = 100, after_help = examples::ALL)]
+#[command(name = "plimsoll", version, max_term_width = 100, after_help = examples::overview())]
 pub struct Cli {
     #[command(subcommand)]
     pub command: Command,
-    /// Log to stderr: -v for major events, -vv for details. RUST_LOG sets levels per module
+    /// Log to stderr: -v for major events, -vv for details
     #[arg(short, long, global = true, action = ArgAction::Count)]
     pub verbose: u8,
 }
 
-/// A subcommand with its arguments.
+/// A subcommand with its arguments. The first line of each is also its line in the program's help, so
+/// it has at most 65 characters.
 #[derive(Debug, Subcommand)]
 pub enum Command {
-    /// Find out which incidents a setup survives, and verify the settings that fix the rest
+    /// Which incidents make my cluster lose data, and what is the fix?
+    ///
+    /// An audit starts a cluster and puts it through a series of incidents, such as a broker crash or a
+    /// power outage. It measures the loss and the downtime of each. After an incident fails, it changes
+    /// the settings and runs the incident again to verify the fix. With --app, it audits your
+    /// application instead.
+    ///
+    /// An audit has limits of its own. By default, it exits with 1 after any loss, even one that the
+    /// settings permit.
     #[command(after_help = examples::AUDIT)]
     Audit(super::audit::AuditArgs),
-    /// Run a cluster under faults and check its guarantees
-    #[command(after_help = examples::TEST)]
-    Test,
-    /// Watch a running cluster for losses, without injecting faults
+    /// Does a long search, such as a nightly one, find any new bugs?
     ///
-    /// The run writes to a new topic with a partition per broker and the cluster's default settings,
-    /// and lasts until Ctrl-C.
-    #[command(after_help = examples::WATCH)]
-    Watch,
-    /// Start a cluster for your own clients, and report what it loses of their records
-    ///
-    /// It prints the bootstrap servers, and then takes scenario steps as JSON lines on standard input.
-    /// It stops when the input closes. docs/reference/up.md describes the protocol.
-    #[command(after_help = examples::UP)]
-    Up,
-    /// Compare what configurations lose, and how long they are down, in the same incidents
-    #[command(after_help = examples::COMPARE)]
-    Compare(super::compare::CompareArgs),
-    /// Compare the consistency and availability of replication modes in a network partition
-    #[command(after_help = examples::CAP)]
-    Cap(super::cap::CapArgs),
-    /// Search for bugs with generated scenarios, or repeat a test or a suite with new seeds
+    /// A soak starts one run after another until its time budget is spent, and generates a new scenario
+    /// for each. With --faults, --fault-target, --fault-interval, --time-limit or --scenario, it repeats
+    /// that one test with new seeds instead. If the config file has `[[soak.run]]` tables, it runs that
+    /// suite of tests.
     #[command(after_help = examples::SOAK)]
     Soak(super::soak::SoakArgs),
-    /// Reduce a run with an anomaly to a minimal scenario
-    #[command(after_help = examples::SHRINK)]
-    Shrink(super::shrink::ShrinkArgs),
-    /// Merge the shards of a `soak` or `compare`
-    #[command(after_help = examples::MERGE)]
-    Merge(super::merge::MergeArgs),
-    /// Rebuild the page that lists the runs and campaigns in a results directory
-    #[command(after_help = examples::INDEX)]
-    Index(super::index::IndexArgs),
-    /// List the known bugs that `--bug` enables in the built-in broker
-    #[command(after_help = examples::ZOO)]
-    Zoo(crate::zoo::ZooArgs),
-    /// Run a scripted sequence of faults: a bundled scenario or a TOML file
+    /// Which settings are safer, and what does that cost?
+    ///
+    /// A comparison puts several configurations through the same incidents. Give a test option several
+    /// values to compare them, as in --min-insync 1,2,3. If the option takes a list or a command, repeat
+    /// the option instead. Each combination of values is one configuration.
+    ///
+    /// By default, it compares acks=0, acks=1 and acks=all, the last with min.insync.replicas 1, 2 and 3.
+    /// An option that chooses faults, such as --faults or --scenario, replaces the incidents.
+    #[command(after_help = examples::COMPARE)]
+    Compare(super::compare::CompareArgs),
+    /// How many records are lost under random faults, and why?
+    ///
+    /// A test starts a cluster, writes and reads records while it injects faults, and then checks what
+    /// became of every record. Its report says what was lost, why, and which setting prevents it.
+    #[command(after_help = examples::TEST)]
+    Test,
+    /// What happens in one incident, or in a scenario of my own?
+    ///
+    /// A scenario is a script of faults, which replaces the random faults of `plimsoll test`. It may set
+    /// options too, and those on the command line override them. An incident gets the sites or the
+    /// consumer group that it needs, but keeps the short timers of a test. To measure its downtime with
+    /// Kafka's default timers, use `plimsoll audit --incident NAME`.
     #[command(after_help = examples::SCENARIO)]
     Scenario(ScenarioArgs),
-    /// Check a stored history
+    /// Is a cluster that is already running losing records?
+    ///
+    /// It creates a topic with one partition per broker and the cluster's default settings, and writes
+    /// to it until you press Ctrl-C. It injects no faults unless you pass --fault-commands.
+    #[command(after_help = examples::WATCH)]
+    Watch,
+    /// Do my own clients and tests lose records when brokers fail?
+    ///
+    /// It starts a cluster and prints its bootstrap servers. It then takes the steps of a scenario as
+    /// JSON lines on standard input, and stops when the input closes. The fixtures for pytest and JUnit
+    /// use it, and docs/reference/up.md describes the protocol.
+    #[command(after_help = examples::UP)]
+    Up,
+    /// Which replication modes stay consistent, and which available?
+    ///
+    /// It runs the same key-value workload under the same network partitions in each replication mode of
+    /// the built-in broker, to show the trade-off of the CAP theorem.
+    #[command(after_help = examples::CAP)]
+    Cap(super::cap::CapArgs),
+    /// Which faults, incidents, scenarios, systems and bugs can I name?
+    #[command(after_help = examples::LIST)]
+    List(super::list::ListArgs),
+    /// Can this machine run tests? Can this broker be tested?
+    #[command(after_help = examples::DOCTOR)]
+    Doctor(crate::doctor::DoctorArgs),
+    /// How far along is an audit, a soak or a comparison?
+    #[command(after_help = examples::STATUS)]
+    Status(super::status::StatusArgs),
+    /// What is the smallest scenario that repeats a finding?
+    ///
+    /// It removes steps, nodes, partitions and clients from a stored run for as long as the anomaly
+    /// still occurs, and writes what remains as a scenario file.
+    #[command(after_help = examples::SHRINK)]
+    Shrink(super::shrink::ShrinkArgs),
+    /// Does a stored history have anomalies?
+    ///
+    /// A history is the record of the operations of one run. It may come from plimsoll or from Jepsen.
     #[command(after_help = examples::CHECK)]
     Check(crate::check::CheckArgs),
+    /// What did the shards of a soak or a comparison find together?
+    ///
+    /// A shard is the part of a soak or a comparison that one machine ran with --shard.
+    #[command(after_help = examples::MERGE)]
+    Merge(super::merge::MergeArgs),
+    /// Which results are in a directory?
+    ///
+    /// It rebuilds index.html, the page that lists them. Other commands update that page by themselves,
+    /// so you need this only after you have copied or deleted results.
+    #[command(after_help = examples::INDEX)]
+    Index(super::index::IndexArgs),
     /// Convert a history between JSON lines and Jepsen's EDN
     #[command(after_help = examples::CONVERT)]
     Convert(crate::convert::ConvertArgs),
-    /// Show the progress of an audit, soak or comparison
-    #[command(after_help = examples::STATUS)]
-    Status(super::status::StatusArgs),
-    /// Heal the faults that a killed `watch --fault-commands` left on an existing cluster
+    /// Undo the faults that a killed `watch` left on a running cluster
+    ///
+    /// A `watch --fault-commands` heals its own faults, even if it is killed. You need this command only
+    /// if its machine went down, or if one of its commands to heal a fault failed.
     #[command(after_help = examples::HEAL)]
     Heal {
-        /// Print the pending heal commands without running them
+        /// Print the commands that would heal the faults, and do not run them
         #[arg(long)]
         dry_run: bool,
     },
-    /// Check this machine's prerequisites, or whether a running broker can be tested
-    #[command(after_help = examples::DOCTOR)]
-    Doctor(crate::doctor::DoctorArgs),
     /// Run one node of the built-in broker
+    ///
+    /// The built-in broker speaks Kafka's protocol, but it is not Kafka. Other commands start it by
+    /// themselves, so you need this one only to run it by hand or in a container.
     #[command(after_help = examples::BROKER)]
     Broker(Box<plimsoll_broker::server::BrokerArgs>),
-    /// Run the tests in a job file
-    #[command(hide = true, name = plimsoll_run::JOB_COMMAND)]
-    RunJob { file: std::path::PathBuf },
-    /// Serve a compose run from inside its helper container
-    #[command(hide = true)]
-    ComposeHelper,
-    /// Serve a fault-injecting file system until standard input closes
-    #[command(hide = true)]
-    DiskServer,
-    /// Clean up after a compose run once standard input closes
-    #[command(hide = true)]
-    ComposeGuard { project: String },
-    /// Complete a run's pending heals once standard input closes
-    #[command(hide = true, name = plimsoll_clusters::GUARD_COMMAND)]
-    HealGuard { dir: std::path::PathBuf },
-    /// Print completions for a shell
+    /// Print the script that completes commands in a shell
     #[command(after_help = examples::COMPLETIONS)]
     Completions(manual::CompletionsArgs),
-    /// Print a manual page (roff)
+    /// Print a manual page, for `man` to display
     #[command(after_help = examples::MAN)]
     Man(manual::ManArgs),
 }
@@ -122,18 +156,14 @@ mod tests {
     }
 
     #[test]
-    fn every_visible_command_has_examples() {
+    fn every_command_has_examples() {
         for command in documented()
             .get_subcommands()
             .filter(|command| command.get_name() != "help")
         {
             let footer = command.get_after_help().map(ToString::to_string);
             let has_examples = footer.is_some_and(|text| text.contains("Example"));
-            assert!(
-                command.is_hide_set() || has_examples,
-                "{}",
-                command.get_name()
-            );
+            assert!(has_examples, "{}", command.get_name());
         }
     }
 }

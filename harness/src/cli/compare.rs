@@ -10,32 +10,44 @@ use plimsoll_engine::exit::Exit;
 use plimsoll_engine::usage::UsageError;
 
 use super::args::OptionArgs;
-use super::audit::incident_parser;
+use super::names::NameParser;
 use super::values::{count_up_to, parse_budget};
 
 /// Arguments of `plimsoll compare`.
 #[derive(Debug, Args)]
-
 pub struct CompareArgs {
-    /// Run these incidents of `plimsoll audit` [default: those that bear on the varied settings]
-    #[arg(long, value_name = "NAME,...", value_delimiter = ',', value_parser = incident_parser(), hide_possible_values = true, conflicts_with = "resume")]
+    /// Run these incidents [default: those in which the compared settings matter]
+    ///
+    /// `plimsoll list incidents` describes them.
+    #[arg(long, value_name = "NAME,...", value_delimiter = ',', value_parser = NameParser::cluster_incident(), hide_possible_values = true, conflicts_with = "resume")]
     incident: Vec<String>,
-    /// Runs per configuration and incident, with the same seeds for all [default: 1, or 3 with fault options]
+    /// Number of runs for each configuration and incident [default: 1, or 3 with --faults or --scenario]
+    ///
+    /// Every configuration gets the same seeds.
     #[arg(long, value_name = "N", value_parser = count_up_to(1000))]
     runs: Option<usize>,
-    /// Start no run after this time, such as 15m
+    /// Start no more runs after this much time, such as 15m
     #[arg(long, value_name = "TIME", value_parser = parse_budget)]
     time_budget: Option<Duration>,
-    /// Parallel runs [default: half of the cores, or all with --simulate or for incidents on the built-in broker]
+    /// Number of runs at a time
+    ///
+    /// The default is half of the cores. It is all of them with --simulate, and for incidents on the
+    /// built-in broker.
     #[arg(long, value_name = "N", value_parser = count_up_to(1000))]
     jobs: Option<usize>,
-    /// Run only shard I of N, such as 1/4
-    #[arg(long, value_name = "I/N")]
+    /// Run only part I of N, such as 1/4, so that N machines can share the work. `plimsoll merge`
+    /// combines their results
+    #[arg(long, value_name = "I/N", hide_short_help = true)]
     shard: Option<Shard>,
-    /// Continue an interrupted comparison with its original test options
-    #[arg(long, value_name = "DIR", conflicts_with = "shard")]
+    /// Continue the interrupted comparison in this directory, with its original test options
+    #[arg(
+        long,
+        value_name = "DIR",
+        conflicts_with = "shard",
+        hide_short_help = true
+    )]
     resume: Option<PathBuf>,
-    /// Directory for the comparison [default: results/TIMESTAMP-compare]
+    /// New directory for this comparison [default: results/TIMESTAMP-compare]
     #[arg(long = "out", value_name = "DIR", conflicts_with = "resume")]
     dir: Option<PathBuf>,
 }
@@ -95,7 +107,7 @@ mod tests {
                 "--min-insync 1 --min-insync 2 --min-insync 3",
             ),
             ("--elr=false,true", "--elr=false --elr"),
-            ("--set racks=1,3", "--set sites=1 --set sites=3"),
+            ("--set sites=1,3", "--set sites=1 --set sites=3"),
             (
                 "--set sites=a=n1,b=n2 --set sites=a=n1+n2",
                 "--set sites=a=n1,b=n2 --set sites=a=n1+n2",

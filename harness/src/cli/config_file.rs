@@ -11,16 +11,16 @@ use clap::{Arg, ArgMatches, Command};
 use plimsoll_broker::small_file;
 use plimsoll_campaign::audit::FAULT_OPTIONS;
 use plimsoll_campaign::soak::SUITE_KEYS;
-use plimsoll_engine::usage::UsageError;
+use plimsoll_engine::usage::{UsageError, unreadable};
 use plimsoll_spec::options::config_names::nearest_name;
 use plimsoll_spec::options::{CONFIG_FILE, Entry, Key, Matrix, Overrides, Setting, Table};
 
 /// The name of the flag `--config`.
 pub const CONFIG: &str = "config";
-/// With one of these flags, a command does not read the file.
-const WITHOUT_FILE: [&str; 2] = ["resume", "list"];
-/// The other flags that are not options.
-const NOT_OPTIONS: [&str; 4] = [CONFIG, "set", "help", "verbose"];
+/// With this flag, a command does not read the file.
+const RESUME: &str = "resume";
+/// The flags that are not options.
+const NOT_OPTIONS: [&str; 5] = [CONFIG, RESUME, "set", "help", "verbose"];
 
 /// What the config file has for one command.
 #[derive(Default)]
@@ -65,7 +65,7 @@ impl ConfigFile {
         };
         let name = path.display().to_string();
         let text =
-            small_file::read(path).map_err(|e| UsageError(format!("cannot read {name}: {e}")))?;
+            small_file::read(path).map_err(|error| unreadable("the config file", path, &error))?;
         let mut top = Table::parse(&name, &text)?;
         let table = top.take_table(command.get_name()).unwrap_or_default();
         let tables = Vec::from_iter(readers().map(Command::get_name));
@@ -188,7 +188,7 @@ fn reads_file(command: &Command) -> bool {
 
 fn chosen_path(matches: &ArgMatches) -> Option<&Path> {
     let named = matches.get_one::<PathBuf>(CONFIG).map(PathBuf::as_path);
-    let is_read = !WITHOUT_FILE.iter().any(|id| is_given(matches, id));
+    let is_read = !is_given(matches, RESUME);
     named
         .or(default_path())
         .filter(|path| is_read && *path != Path::new("none"))
@@ -202,9 +202,7 @@ fn is_given(matches: &ArgMatches, id: &str) -> bool {
 /// Returns the flags of `command` that a table can set and that are not test options.
 fn own_flags<'a>(command: &'a Command, keys: &[Key]) -> Vec<(&'a str, &'a Arg)> {
     let is_own = |(name, arg): &(&str, &Arg)| {
-        !keys.iter().any(|key| arg.get_id() == key.name())
-            && !WITHOUT_FILE.contains(name)
-            && !NOT_OPTIONS.contains(name)
+        !keys.iter().any(|key| arg.get_id() == key.name()) && !NOT_OPTIONS.contains(name)
     };
     let flags = command
         .get_arguments()

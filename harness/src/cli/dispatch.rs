@@ -1,10 +1,8 @@
 //! Calls the implementation of each subcommand.
 
-use std::path::Path;
-
 use nix::sys::signal::{SigSet, Signal};
-use plimsoll_clusters::{resolve, serve_guard, serve_helper, with_mirror};
-use plimsoll_run::{Components, Job};
+use plimsoll_clusters::{resolve, with_mirror};
+use plimsoll_run::Components;
 use plimsoll_spec::options::{Key, Overrides, Setting};
 use plimsoll_workloads::WorkloadChoice;
 
@@ -15,13 +13,13 @@ use super::tree::documented;
 use super::{logging, manual};
 use crate::exit::Exit;
 use crate::usage::usage_error;
-use crate::{check, convert, doctor, zoo};
+use crate::{check, convert, doctor};
 
 impl Cli {
     /// Runs the selected subcommand.
     pub fn run(self, options: &OptionArgs<'_>, components: Components) -> anyhow::Result<Exit> {
-        // The broker installs a subscriber for its log file, and a job has its own verbosity.
-        if !matches!(self.command, Command::Broker(_) | Command::RunJob { .. }) {
+        // The broker installs a subscriber for its log file.
+        if !matches!(self.command, Command::Broker(_)) {
             logging::init(self.verbose);
         }
         match self.command {
@@ -32,7 +30,6 @@ impl Cli {
                 test(&options.overrides()?.with(workload), components)
             }
             Command::Audit(args) => args.run(options),
-            Command::RunJob { file } => run_job(&file, components),
             Command::Compare(args) => args.run(options),
             Command::Cap(args) => args.run(options),
             Command::Shrink(args) => args.run(options),
@@ -40,16 +37,12 @@ impl Cli {
             Command::Merge(args) => args.run(),
             Command::Index(args) => args.run(),
             Command::Status(args) => plimsoll_campaign::status::run(args.dir, args.follow),
-            Command::Zoo(args) => zoo::zoo(&args),
+            Command::List(args) => args.run(),
             Command::Doctor(args) => doctor::doctor(&args),
             Command::Scenario(args) => args.run(options, |given| test(given, components)),
             Command::Check(args) => Ok(check::command(&args)),
             Command::Convert(args) => Ok(convert::command(&args)),
-            Command::ComposeHelper => serve_helper().map(|()| Exit::Valid),
-            Command::DiskServer => Ok(plimsoll_nemesis::disk::serve().map(|()| Exit::Valid)?),
-            Command::ComposeGuard { project } => serve_guard(&project).map(|()| Exit::Valid),
             Command::Heal { dry_run } => plimsoll_clusters::heal(dry_run),
-            Command::HealGuard { dir } => plimsoll_clusters::guard_heals(dir),
             Command::Completions(args) => manual::completions(documented(), &args),
             Command::Man(args) => manual::man(documented(), &args),
             Command::Broker(args) => {
@@ -77,12 +70,4 @@ fn watch(given: &Overrides, components: Components) -> anyhow::Result<Exit> {
         usage_error("name the cluster with --bootstrap-server HOST:PORT")
     );
     test(given, components)
-}
-
-/// Runs the job that a parent process has written to `file`.
-pub fn run_job(file: &Path, components: Components) -> anyhow::Result<Exit> {
-    let job = Job::read(file)?;
-    logging::init(job.invocation.verbosity);
-    job.invocation.clone().install();
-    plimsoll_run::run_job_file(file, &job, components)
 }

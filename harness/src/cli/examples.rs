@@ -1,27 +1,61 @@
-//! The examples at the end of each command's help.
+//! The examples at the end of each command's help, and the exit codes at the end of the program's.
 
-pub const ALL: &str = "\
+use crate::exit::Exit;
+
+/// Each exit code with the results that have it, in the words of [`plimsoll_report::Outcome`].
+pub const EXIT_CODES: [(Exit, &str); 6] = [
+    (
+        Exit::Valid,
+        "passed, or found only what is permitted, or only known findings",
+    ),
+    (
+        Exit::Violation,
+        "found something that is forbidden, or an audit exceeded its limits",
+    ),
+    (
+        Exit::Unknown,
+        "inconclusive, or incomplete because it was interrupted or lacks shards",
+    ),
+    (
+        Exit::HarnessFailure,
+        "harness failed, which says nothing about the system under test",
+    ),
+    (
+        Exit::MissedCanary,
+        "canary missed: a soak did not find a bug that it had enabled on purpose",
+    ),
+    (
+        Exit::Usage,
+        "usage error: an option is invalid, or an input file cannot be read",
+    ),
+];
+
+const FIRST_STEPS: &str = "\
 Examples:
-  plimsoll audit            find out which incidents a setup survives, and what to change
-  plimsoll test             test three brokers under kills, pauses and network partitions
-  plimsoll test --acks 1    measure what acks=1 loses when leaders change
-  plimsoll doctor           check this machine's prerequisites
+  plimsoll doctor                 # check this machine
+  plimsoll test --acks 1          # see what acks=1 loses on the built-in broker
+  plimsoll audit --system kafka   # audit Apache Kafka, which it downloads
+  plimsoll audit -h               # show the main options; --help shows all";
 
-Exit codes: 0 valid, 1 violation, 2 unknown, 3 harness failure, 4 a soak missed a known bug,
-64 usage error. Run `plimsoll COMMAND --help` for options and more examples.";
+/// Returns the end of the program's help.
+pub fn overview() -> String {
+    let rows = EXIT_CODES.map(|(exit, meaning)| format!("\n  {:<4}{meaning}", exit.code()));
+    format!("{FIRST_STEPS}\n\nExit codes:{}", rows.concat())
+}
 
 pub const AUDIT: &str = "\
 Examples:
   plimsoll audit
   plimsoll audit --system compose:docker-compose.yml --replication-factor 3
   plimsoll audit --system kafka --client java --client-config producer.properties
+  plimsoll audit --app 'python app.py' --input orders --output invoices
   plimsoll audit --max-downtime 20s --baseline audit.json --no-reruns";
 
 pub const TEST: &str = "\
 Examples:
-  plimsoll test --seed 7 --time-limit 60
+  plimsoll test --seed 7 --time-limit 60s
   plimsoll test --acks 1 --faults kill,partition --fault-target leader
-  plimsoll test --faults delay=100ms/20ms,packet-loss=5% --fault-interval 3
+  plimsoll test --faults delay=100ms/20ms,packet-loss=5% --fault-interval 3s
   plimsoll test --system kafka --acks all --min-insync 2
   plimsoll test --app 'python app.py' --input orders --output invoices
   plimsoll test --config results/latest/plimsoll.toml";
@@ -37,19 +71,11 @@ Examples:
   plimsoll up --system kafka --faults kill,partition";
 
 pub const HEAL: &str = "\
-A run heals its own faults, even if it is killed. This command is for when its machine went down, or
-a heal command failed.
-
 Examples:
   plimsoll heal --dry-run
   plimsoll heal";
 
 pub const COMPARE: &str = "\
-Give a test option several values to compare them, as in --min-insync 1,2,3. Repeat an option that
-takes a list or a command. Each combination of values is one configuration. By default they are
-acks 0, 1 and all, the last with min.insync.replicas 1, 2 and 3. A fault option, such as --faults or
---scenario, replaces the incidents.
-
 Examples:
   plimsoll compare
   plimsoll compare --system kafka --min-insync 1,2,3
@@ -57,15 +83,11 @@ Examples:
   plimsoll compare --resume results/20260101T000000Z-compare";
 
 pub const SOAK: &str = "\
-A soak generates a scenario for each run. With --faults, --fault-target, --fault-interval,
---time-limit or --scenario, it repeats that test instead. If the config file has [[soak.run]] tables,
-it runs that suite.
-
 Examples:
   plimsoll soak --system kafka --time-budget 8h
   plimsoll soak --client franz-go --known known-findings.txt
   plimsoll soak --simulate --bug truncate-to-hw --stop-on-violation
-  plimsoll soak --system kafka --fault-target leader --runs 20
+  plimsoll soak --system kafka --scenario broker-crash --runs 20
   plimsoll soak --config nightly.toml --jobs 2 --stop-on-violation
   plimsoll soak --time-budget 8h --seed 1 --shard 1/4
   plimsoll soak --resume results/20260101T000000Z-soak-7";
@@ -74,12 +96,12 @@ pub const SHRINK: &str = "\
 Examples:
   plimsoll shrink results/latest
   plimsoll shrink results/latest --anomaly vanished-read --time-budget 5m
-  plimsoll shrink results/latest --real 3 --time-budget 2h";
+  plimsoll shrink results/latest --real --runs 5 --time-budget 2h";
 
 pub const MERGE: &str = "\
 Examples:
-  plimsoll soak --simulate --seed 1 --time-budget 8h --shard 1/2 --out one     on the first machine
-  plimsoll soak --simulate --seed 1 --time-budget 8h --shard 2/2 --out two     on the second
+  plimsoll soak --seed 1 --time-budget 8h --shard 1/2 --out one   # on one machine
+  plimsoll soak --seed 1 --time-budget 8h --shard 2/2 --out two   # on another
   plimsoll merge one two";
 
 pub const INDEX: &str = "\
@@ -87,17 +109,17 @@ Examples:
   plimsoll index
   plimsoll index nightly";
 
-pub const ZOO: &str = "\
+pub const LIST: &str = "\
 Examples:
-  plimsoll zoo
-  plimsoll soak --simulate --bug unclean-always --stop-on-violation
-  plimsoll zoo --format json | jq -r '.[].name'";
+  plimsoll list
+  plimsoll list incidents
+  plimsoll list bugs --format json | jq -r '.[].name'";
 
 pub const SCENARIO: &str = "\
 Examples:
-  plimsoll scenario --list
-  plimsoll scenario isr-recovery
+  plimsoll scenario lagging-followers --acks 1
   plimsoll scenario isr-shrink-kill-leader --unclean-elections
+  plimsoll scenario isr-recovery
   plimsoll scenario my-scenario.toml --seed 3";
 
 pub const CHECK: &str = "\
@@ -109,9 +131,9 @@ Examples:
 
 pub const CAP: &str = "\
 Examples:
-  plimsoll cap --simulate                   simulate every replication mode
-  plimsoll cap                              use real processes
-  plimsoll cap --mode raft --system etcd    include a third-party system
+  plimsoll cap --simulate                  # simulate every replication mode
+  plimsoll cap                             # use real processes
+  plimsoll cap --mode raft --system etcd   # include a key-value store
   plimsoll cap --mode raft --mode raft/local --mode quorum:W=1,R=1";
 
 pub const CONVERT: &str = "\
@@ -127,7 +149,7 @@ Examples:
 pub const DOCTOR: &str = "\
 Examples:
   plimsoll doctor && plimsoll test
-  plimsoll doctor localhost:9092    check a running broker with read-only requests";
+  plimsoll doctor localhost:9092   # check a running broker, and change nothing";
 
 pub const BROKER: &str = "\
 Examples:

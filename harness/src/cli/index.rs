@@ -14,7 +14,7 @@ use plimsoll_report::numbers::counted;
 /// Arguments of `plimsoll index`.
 #[derive(Debug, Args)]
 pub struct IndexArgs {
-    /// Directory that contains the runs and campaigns
+    /// Directory that contains the results
     #[arg(default_value = "results")]
     dir: PathBuf,
 }

@@ -20,7 +20,7 @@ pub struct CompletionsArgs {
 /// Arguments of `plimsoll man`.
 #[derive(Debug, Args)]
 pub struct ManArgs {
-    /// Subcommand to document [default: plimsoll itself]
+    /// Command whose page to print [default: plimsoll itself]
     pub command: Option<String>,
 }
 

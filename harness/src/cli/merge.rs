@@ -14,10 +14,10 @@ pub struct MergeArgs {
     /// Directory of each shard, or the --out directory that contains it
     #[arg(value_name = "DIR", required = true)]
     dirs: Vec<PathBuf>,
-    /// Parent directory for the merged results
+    /// Directory in which the merged result gets a directory of its own
     #[arg(long, value_name = "DIR", default_value = "results")]
     out: PathBuf,
-    /// Output format
+    /// Output format. The report for people goes to stderr, and JSON to stdout
     #[arg(long, value_parser = format_parser(), default_value = "human")]
     format: Format,
 }

@@ -9,31 +9,36 @@ mod config_file;
 mod dispatch;
 mod examples;
 pub mod index;
+mod internal;
+mod list;
 mod logging;
 mod manual;
 mod merge;
+mod names;
 #[cfg(test)]
 mod reference;
 mod scenario;
-
 mod shrink;
 mod soak;
 mod status;
 mod tree;
 mod values;
 
-use clap::FromArgMatches;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
+use clap::{FromArgMatches, Parser, Subcommand};
 use plimsoll_broker::server::BrokerError;
 use plimsoll_nemesis::lab;
 use plimsoll_report::secret::redact;
+use plimsoll_report::text::text_if;
 use plimsoll_spec::Invocation;
 use plimsoll_spec::options::{CONFIG_FILE, Key, shell_quote};
+use plimsoll_spec::scenario::bundled_names;
 
 use self::args::OptionArgs;
 use self::command::Cli;
 use self::config_file::{ConfigFile, not_accepted};
-pub use self::dispatch::run_job;
+use self::internal::Internal;
+pub use self::internal::run_job;
 pub use self::tree::Program;
 use crate::exit::{Exit, error_chain, is_interruption};
 use crate::usage::UsageError;
@@ -60,6 +65,14 @@ pub fn run_program(program: impl FnOnce() -> anyhow::Result<Exit>) -> Exit {
 pub fn run(program: Program) -> anyhow::Result<Exit> {
     let mut root = program.command();
     let mut argv = Vec::from_iter(std::env::args());
+    if argv
+        .get(1)
+        .is_some_and(|name| Internal::has_subcommand(name))
+    {
+        let result = Internal::try_parse_from(&argv)?.run(program.components);
+        // The options of a job are those of a test.
+        return result.map_err(|error| with_usage(error, root, "test"));
+    }
     let position = argv
         .iter()
         .skip(1)
@@ -70,11 +83,6 @@ pub fn run(program: Program) -> anyhow::Result<Exit> {
         argv.insert(argv.len().min(1), name.clone());
     }
     let matches = root.try_get_matches_from_mut(&argv);
-    let shown = if name == plimsoll_run::JOB_COMMAND {
-        "test"
-    } else {
-        &name
-    };
     let keys = program.options_of(&name);
     let run = || {
         anyhow::ensure!(
@@ -86,19 +94,17 @@ pub fn run(program: Program) -> anyhow::Result<Exit> {
         let matches =
             root.try_get_matches_from_mut(with_arguments(&argv, &name, &file.arguments))?;
         let cli = Cli::from_arg_matches(&matches)?;
-        if name != plimsoll_run::JOB_COMMAND {
-            let own_name = if program.is_named() {
-                argv.first()
-            } else {
-                None
-            };
-            Invocation {
-                program: own_name.map_or("plimsoll".to_owned(), |name| shell_quote(name)),
-                verbosity: cli.verbose,
-                has_config_file: config_file::default_path().is_some(),
-            }
-            .install();
+        let own_name = if program.is_named() {
+            argv.first()
+        } else {
+            None
+        };
+        Invocation {
+            program: own_name.map_or("plimsoll".to_owned(), |name| shell_quote(name)),
+            verbosity: cli.verbose,
+            has_config_file: config_file::default_path().is_some(),
         }
+        .install();
         let (command, matches) = matches.subcommand().unwrap_or((&name, &matches));
         cli.run(
             &OptionArgs {
@@ -111,14 +117,17 @@ pub fn run(program: Program) -> anyhow::Result<Exit> {
             program.components,
         )
     };
-    run().map_err(|error| match error.downcast_ref::<UsageError>() {
-        Some(usage) => {
-            root.build();
-            let mut command = root.find_subcommand(shown).cloned().unwrap_or(root);
-            command.error(ErrorKind::ValueValidation, usage).into()
-        }
-        None => error,
-    })
+    run().map_err(|error| with_usage(error, root, &name))
+}
+
+/// Turns a usage error into a clap error that ends with the usage line of the subcommand `name`.
+fn with_usage(error: anyhow::Error, mut root: clap::Command, name: &str) -> anyhow::Error {
+    let Some(usage) = error.downcast_ref::<UsageError>() else {
+        return error;
+    };
+    root.build();
+    let mut command = root.find_subcommand(name).cloned().unwrap_or(root);
+    command.error(ErrorKind::ValueValidation, usage).into()
 }
 
 /// Inserts `arguments` after the subcommand `name`, where a `--` cannot make them positional.
@@ -129,12 +138,23 @@ fn with_arguments(argv: &[String], name: &str, arguments: &[String]) -> Vec<Stri
 }
 
 /// Replaces clap's error if the unknown flag is an option that has no flag, or none in this command,
-/// or is another tool's name for an option.
+/// or is another tool's name for an option. It also replaces the error for a value without its flag.
 fn explain(error: clap::Error, command: &str, keys: &[Key]) -> anyhow::Error {
     let flag = match (error.kind(), error.get(ContextKind::InvalidArg)) {
         (ErrorKind::UnknownArgument, Some(ContextValue::String(flag))) if !keys.is_empty() => flag,
         _ => return error.into(),
     };
+    let unexpected = |meant: String| {
+        UsageError(format!(
+            "unexpected argument '{flag}'; did you mean {meant}?"
+        ))
+    };
+    if !flag.starts_with('-') {
+        return match with_flag(flag, command, keys) {
+            Some(meant) => unexpected(meant).into(),
+            None => error.into(),
+        };
+    }
     let name = flag.trim_start_matches('-');
     let meant = Key::synonyms(name).iter().filter_map(|key| {
         if keys.contains(key) {
@@ -147,10 +167,7 @@ fn explain(error: clap::Error, command: &str, keys: &[Key]) -> anyhow::Error {
     });
     let meant = Vec::from_iter(meant).join(" or ");
     match name.parse::<Key>().ok() {
-        None if !meant.is_empty() => UsageError(format!(
-            "unexpected argument '{flag}'; did you mean {meant}?"
-        ))
-        .into(),
+        None if !meant.is_empty() => unexpected(meant).into(),
         Some(key) if keys.contains(&key) => UsageError(format!(
             "{key} has no flag; use --set {}=VALUE, or put it in {CONFIG_FILE}",
             key.name()
@@ -159,6 +176,22 @@ fn explain(error: clap::Error, command: &str, keys: &[Key]) -> anyhow::Error {
         Some(key) => UsageError(not_accepted(key, command)).into(),
         None => error.into(),
     }
+}
+
+/// Returns `word` after the flag that `command` takes it with, if it is a TOML file or a scenario.
+fn with_flag(word: &str, command: &str, keys: &[Key]) -> Option<String> {
+    let takes_scenario = keys.contains(&Key::Scenario);
+    if word.ends_with(".toml") {
+        let or_scenario = text_if(takes_scenario, format!(" or --scenario {word}"));
+        return Some(format!("--config {word}{or_scenario}"));
+    }
+    if !bundled_names().any(|name| name == word) {
+        return None;
+    }
+    if command == "audit" {
+        return Some(format!("--incident {word}"));
+    }
+    takes_scenario.then(|| format!("--scenario {word}"))
 }
 
 /// Prints `error` and returns its exit code. Help and version requests, which clap reports as

@@ -1,25 +1,19 @@
-//! `plimsoll scenario`: lists or runs scenarios and walkthroughs.
+//! `plimsoll scenario`: runs a scenario, an incident or a walkthrough.
 
 use clap::Args;
-use plimsoll_nemesis::faults::FaultKind;
 use plimsoll_spec::options::{Key, Overrides, Setting};
-use plimsoll_spec::scenario::{BUILT_IN, INCIDENTS, MIRROR_INCIDENTS, Scenario};
 
 use super::args::OptionArgs;
-use super::manual::print;
+use super::names::NameParser;
 use crate::exit::Exit;
 use crate::walkthrough::{self, isr_recovery};
 
 /// Arguments of `plimsoll scenario`.
 #[derive(Debug, Args)]
-
 pub struct ScenarioArgs {
-    /// A name from --list, or a TOML file. Its options replace the defaults of `plimsoll test`
-    #[arg(required_unless_present = "list")]
-    name: Option<String>,
-    /// List the bundled scenarios
-    #[arg(long, exclusive = true)]
-    list: bool,
+    /// A name from `plimsoll list incidents` or `plimsoll list scenarios`, or a TOML file
+    #[arg(value_name = "NAME|FILE", value_parser = NameParser::scenario(), hide_possible_values = true)]
+    name: String,
 }
 
 impl ScenarioArgs {
@@ -29,9 +23,7 @@ impl ScenarioArgs {
         options: &OptionArgs<'_>,
         test: impl FnOnce(&Overrides) -> anyhow::Result<Exit>,
     ) -> anyhow::Result<Exit> {
-        let Some(name) = self.name else {
-            return print(list()?.as_bytes());
-        };
+        let name = self.name;
         let context = format!("the walkthrough {name}");
         if name == isr_recovery::NAME {
             return isr_recovery::run(
@@ -47,44 +39,4 @@ impl ScenarioArgs {
         let scenario = Overrides::default().with(Setting::Scenario(name.into()));
         test(&scenario.with_all(&options.overrides()?))
     }
-}
-
-/// Returns the name and title of every bundled scenario and walkthrough, one per line.
-fn list() -> anyhow::Result<String> {
-    let row = |name: &str, title: &str| format!("  {name:<32}{title}\n");
-    let mut text = "Scenarios (they accept the options of `plimsoll test`):\n".to_owned();
-    for (name, file) in BUILT_IN {
-        let scenario = Scenario::parse(name, file)?;
-        let note = match scenario.options.get(Key::System) {
-            Some(system) => format!(" [{}]", system.text()),
-            None if scenario.fault_kinds().contains(&FaultKind::Recreate) => {
-                " [compose]".to_owned()
-            }
-            None if scenario.options.contains(Key::Simulate) => {
-                " [simulated by default]".to_owned()
-            }
-            None if scenario
-                .fault_kinds()
-                .iter()
-                .any(|kind| kind.affects_requests()) =>
-            {
-                " [no simulation]".to_owned()
-            }
-            None => String::new(),
-        };
-        text += &row(name, &(scenario.title + &note));
-    }
-    text += "\nIncidents of `plimsoll audit`:\n";
-    for (name, file) in INCIDENTS.iter().chain(MIRROR_INCIDENTS) {
-        text += &row(name, &Scenario::parse(name, file)?.title);
-    }
-    text += "\nWalkthroughs (built-in broker only; they print each replica after every step):\n";
-    text += &row(
-        isr_recovery::NAME,
-        "A committed record survives failover and an uncommitted one is truncated",
-    );
-    for (name, title, _) in walkthrough::SIMULATED {
-        text += &row(name, title);
-    }
-    Ok(text)
 }

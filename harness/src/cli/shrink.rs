@@ -13,18 +13,24 @@ use super::values::{count_up_to, parse_budget};
 /// Arguments of `plimsoll shrink`.
 #[derive(Debug, Args)]
 pub struct ShrinkArgs {
-    /// Directory of a run with an anomaly
+    /// Directory of a run that found an anomaly
     #[arg(value_name = "RUN")]
     run: PathBuf,
-    /// Anomaly to preserve [default: the first violation, or else the first permitted anomaly]
+    /// Anomaly that the scenario must still show [default: the first that is forbidden, or else the
+    /// first that is permitted]
     #[arg(long, value_name = "NAME")]
     anomaly: Option<String>,
-    /// Stop after this time and keep the smallest run so far
+    /// Start no more runs after this much time, and keep the smallest scenario so far
     #[arg(long, value_name = "TIME", default_value = "60s", value_parser = parse_budget)]
     time_budget: Duration,
-    /// Run each candidate up to N times on real processes instead of simulating it
-    #[arg(long, value_name = "N", value_parser = count_up_to(100))]
-    real: Option<usize>,
+    /// Try each smaller scenario on real processes instead of simulating it
+    ///
+    /// Only the built-in broker and the raw client can be simulated, so any other run needs this.
+    #[arg(long)]
+    real: bool,
+    /// With --real, the number of runs in which a smaller scenario may show the anomaly
+    #[arg(long, value_name = "N", default_value_t = 3, value_parser = count_up_to(100), requires = "real")]
+    runs: usize,
 }
 
 impl ShrinkArgs {
@@ -33,7 +39,7 @@ impl ShrinkArgs {
             run: self.run,
             anomaly: self.anomaly,
             time_budget: self.time_budget,
-            real_runs: self.real,
+            real_runs: self.real.then_some(self.runs),
             shared: options.overrides()?,
         };
         super::index::indexed(&options.shared.options().out, || shrink::run(&options))

@@ -15,30 +15,37 @@ use super::values::{count_up_to, parse_bytes, parse_time_limit};
 /// Arguments of `plimsoll soak`.
 #[derive(Debug, Args)]
 pub struct SoakArgs {
-    /// Start no run after this time [default: 1h, or unlimited with --runs]
+    /// Start no more runs after this much time, such as 8h [default: 1h, or no limit with --runs]
     #[arg(long, value_name = "TIME", value_parser = parse_time_limit)]
     time_budget: Option<Duration>,
-    /// Maximum runs across all shards, excluding canaries
+    /// Stop after this number of runs
+    ///
+    /// The runs of all shards count. Canaries, the runs with which a soak checks that it can find a known
+    /// bug, do not.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     runs: Option<u64>,
-    /// Parallel runs [default: half of the cores, or all with --simulate; for generated scenarios at least 2, or 4 on NATS or the built-in broker without --client java]
+    /// Number of runs at a time
+    ///
+    /// The default is half of the cores, or all of them with --simulate. Generated scenarios mostly wait,
+    /// so on two or more cores at least 2 run at a time, or 4 on NATS or the built-in broker without
+    /// --client java. Those of an application or a compose cluster run one at a time.
     #[arg(long, value_name = "N", value_parser = count_up_to(256))]
     jobs: Option<usize>,
-
-    /// File with the signatures of findings that do not fail the soak, one per line
+    /// Do not fail for the known findings in this file
+    ///
+    /// It has one signature per line. A signature is the name that a finding's page shows, such as
+    /// duplicate.log.same-sequence.
     #[arg(long, value_name = "FILE")]
     known: Option<PathBuf>,
-
-    /// Above this size, delete files from the oldest failing runs [default: 2GB]
-    #[arg(long, value_name = "BYTES", value_parser = parse_bytes)]
+    /// When the soak's directory exceeds this size, delete files of the oldest runs [default: 2GB]
+    #[arg(long, value_name = "SIZE", value_parser = parse_bytes, hide_short_help = true)]
     max_disk: Option<u64>,
-
-    /// Run only shard I of N, such as 1/4; requires --seed
-    #[arg(long, value_name = "I/N")]
+    /// Run only part I of N, such as 1/4, so that N machines can share the work. All need the same
+    /// --seed, and `plimsoll merge` combines their results
+    #[arg(long, value_name = "I/N", hide_short_help = true)]
     shard: Option<Shard>,
-
-    /// Continue an interrupted soak
-    #[arg(long, value_name = "DIR", conflicts_with_all = ["shard", "known"])]
+    /// Continue the interrupted soak in this directory, with its original test options
+    #[arg(long, value_name = "DIR", conflicts_with_all = ["shard", "known"], hide_short_help = true)]
     resume: Option<PathBuf>,
 }
 

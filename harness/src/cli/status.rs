@@ -7,9 +7,9 @@ use clap::Args;
 /// Arguments of `plimsoll status`.
 #[derive(Debug, Args)]
 pub struct StatusArgs {
-    /// Directory of a soak or comparison [default: the newest one in results]
+    /// Directory of an audit, a soak or a comparison [default: the newest one in results]
     pub dir: Option<PathBuf>,
-    /// Keep printing completed runs until the campaign ends
+    /// Keep printing each run as it completes, until the last one
     #[arg(long, short)]
     pub follow: bool,
 }

@@ -13,25 +13,17 @@ use super::command::Cli;
 
 /// The subcommands in the order of the help.
 const GROUPS: [(&str, &[&str]); 5] = [
+    ("Start here", &["audit", "soak", "compare", "test"]),
+    ("Other ways to test", &["scenario", "watch", "up", "cap"]),
+    ("Before a test", &["list", "doctor"]),
+    ("Results", &["status", "shrink", "check", "merge", "index"]),
     (
-        "Test a cluster or an application",
-        &[
-            "audit", "watch", "test", "compare", "soak", "scenario", "up",
-        ],
+        "Tools",
+        &["convert", "heal", "broker", "completions", "man"],
     ),
-    (
-        "Work with results",
-        &["check", "shrink", "status", "merge", "index", "convert"],
-    ),
-    (
-        "Study replication with the built-in broker",
-        &["cap", "zoo", "broker"],
-    ),
-    ("Repair", &["doctor", "heal"]),
-    ("Shell integration", &["completions", "man"]),
 ];
 /// The subcommands that would ignore a program's own system, workload, checkers or faults.
-const BUNDLED_ONLY: [&str; 6] = ["audit", "watch", "up", "shrink", "cap", "zoo"];
+const BUNDLED_ONLY: [&str; 5] = ["audit", "watch", "up", "shrink", "cap"];
 const WATCH_ONLY: [Key; 4] = [
     Key::BootstrapServer,
     Key::KeepTopic,
@@ -99,8 +91,7 @@ impl Program {
         if self.is_named() {
             let others =
                 "Other commands, such as scenario, compare and soak, are listed by `help`.";
-            let is_hidden = command.is_hide_set() || !self.offers(&name);
-            command = command.hide(is_hidden).after_help(None);
+            command = command.hide(!self.offers(&name)).after_help(None);
             if name == "test" {
                 command = command.after_help(others);
             }
@@ -117,55 +108,57 @@ impl Program {
             "cap" => Overrides::default().with(Setting::Seed(1)),
             _ => self.defaults.clone(),
         };
-        match self.options_of(&name) {
-            keys if keys.is_empty() => command,
-            keys if name == "watch" => describe_watch(add_options(command, &keys, &defaults)),
-            keys if name == "up" => describe_up(add_options(command, &keys, &defaults)),
-            keys => add_options(command, &keys, &defaults),
+        let keys = self.options_of(&name);
+        if keys.is_empty() {
+            return command;
         }
+        replace_help(add_options(command, &keys, &defaults), own_help(&name))
     }
 }
 
-/// Replaces the help of the options that mean something else on an existing cluster.
-fn describe_watch(command: Command) -> Command {
-    let helps = [
-        (
-            Key::Partitions,
-            "Number of topic partitions [default: one per broker]",
-        ),
-        (
-            Key::ReplicationFactor,
-            "Number of replicas per partition [default: the cluster's]",
-        ),
-        (Key::Rate, "Operations per second [default: 50]"),
-        (
-            Key::Faults,
-            "With `none`, the run can be valid although the cluster did not change",
-        ),
-        (
-            Key::TimeLimit,
-            "Duration of the workload [default: until Ctrl-C]",
-        ),
-    ];
-    replace_help(command, &helps)
-}
-
-fn describe_up(command: Command) -> Command {
-    let helps = [
-        (
-            Key::Faults,
-            "Keep injecting these faults at random, instead of taking steps. See `plimsoll test --help`",
-        ),
-        (
-            Key::Partitions,
-            "Number of partitions of a new topic, unless its creator chooses one [default: 1]",
-        ),
-        (
-            Key::TopicConfig,
-            "Settings of a topic that a `topic` request creates",
-        ),
-    ];
-    replace_help(command, &helps)
+/// Returns the help of the test options that mean something else in `command`.
+fn own_help(command: &str) -> &'static [(Key, &'static str)] {
+    match command {
+        "audit" => &[(
+            Key::BootstrapServer,
+            "Brokers of a running cluster to copy. It requires --like-topic",
+        )],
+        "cap" => &[(Key::Seed, "Seed for the random choices [default: 1]")],
+        "watch" => &[
+            (
+                Key::Partitions,
+                "Number of partitions of the topic [default: one per broker]",
+            ),
+            (
+                Key::ReplicationFactor,
+                "Number of replicas per partition [default: the cluster's]",
+            ),
+            (Key::Rate, "Operations per second [default: 50]"),
+            (
+                Key::Faults,
+                "With `none`, the run can pass even if nothing happened to the cluster",
+            ),
+            (
+                Key::TimeLimit,
+                "How long to write and read [default: until Ctrl-C]",
+            ),
+        ],
+        "up" => &[
+            (
+                Key::Faults,
+                "Keep injecting these faults at random, instead of taking steps. `plimsoll list faults` describes them",
+            ),
+            (
+                Key::Partitions,
+                "Number of partitions of a new topic, unless its creator chooses one [default: 1]",
+            ),
+            (
+                Key::TopicConfig,
+                "Settings of a topic that a `topic` request creates",
+            ),
+        ],
+        _ => &[],
+    }
 }
 
 fn replace_help(command: Command, helps: &[(Key, &'static str)]) -> Command {
@@ -214,14 +207,19 @@ mod tests {
     #[test]
     fn every_command_is_in_one_group() {
         let root = Program::default().command();
-        for command in root
-            .get_subcommands()
-            .filter(|command| !command.is_hide_set())
-        {
+        for command in root.get_subcommands() {
             let groups = GROUPS
                 .iter()
                 .filter(|(_, names)| names.contains(&command.get_name()));
             assert_eq!(groups.count(), 1, "{}", command.get_name());
+        }
+    }
+
+    #[test]
+    fn the_list_of_commands_fits_80_columns() {
+        let help = Program::default().command().render_help().to_string();
+        for line in help.lines() {
+            assert!(line.len() <= 80, "{line}");
         }
     }
 

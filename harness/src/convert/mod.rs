@@ -23,10 +23,10 @@ pub struct ConvertArgs {
     #[arg(value_name = "OUT")]
     pub output: PathBuf,
     /// Output format [default: from the extension of OUT]
-    #[arg(long, value_enum)]
+    #[arg(long, value_enum, value_name = "FORMAT")]
     pub to: Option<OutputFormat>,
     /// Input format [default: detected from the contents]
-    #[arg(long, value_enum)]
+    #[arg(long, value_enum, value_name = "FORMAT")]
     pub from: Option<InputFormat>,
     /// Replace OUT if it exists
     #[arg(long)]

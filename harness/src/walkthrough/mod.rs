@@ -20,7 +20,7 @@ use self::script::Script;
 type Walkthrough = (&'static str, &'static str, fn() -> anyhow::Result<()>);
 
 /// All simulated walkthroughs.
-pub const SIMULATED: [Walkthrough; 10] = [
+const SIMULATED: [Walkthrough; 10] = [
     (
         "cap-theorem",
         "An isolated node must either return stale data or fail the read",
@@ -72,6 +72,12 @@ pub const SIMULATED: [Walkthrough; 10] = [
         lost_update::in_every_mode,
     ),
 ];
+
+/// Returns the name and the title of every walkthrough.
+pub fn titles() -> impl Iterator<Item = (&'static str, &'static str)> {
+    let simulated = SIMULATED.into_iter().map(|(name, title, _)| (name, title));
+    std::iter::once((isr_recovery::NAME, isr_recovery::TITLE)).chain(simulated)
+}
 
 /// Returns whether there is a simulated walkthrough called `name`.
 pub fn is_simulated(name: &str) -> bool {

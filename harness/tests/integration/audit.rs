@@ -118,10 +118,10 @@ fn the_result_of_a_rack_outage_does_not_depend_on_the_seed() {
             "--simulate --seed {seed} --rate 20 --partitions 1 --incident rack-outage --no-reruns"
         );
         for layout in ["", two_data_centers] {
-            let result = audit(&sandbox, &format!("{options} {layout} --set racks=2"), 1);
+            let result = audit(&sandbox, &format!("{options} {layout} --set sites=2"), 1);
             assert_stopped_without(&result, "r1");
         }
-        audit(&sandbox, &format!("{options} --set racks=3"), 0);
+        audit(&sandbox, &format!("{options} --set sites=3"), 0);
     }
 }
 
@@ -232,6 +232,7 @@ fn a_system_without_leaders_is_audited_too() {
 #[test]
 fn options_that_an_audit_cannot_use_are_refused() {
     let sandbox = Sandbox::new();
+    fs::write(sandbox.path().join("a.yml"), "services: {}").unwrap();
     for (options, hint) in [
         ("--faults kill", "plimsoll test"),
         ("--acks 0", "acknowledges none"),

@@ -207,8 +207,8 @@ fn a_mistake_in_a_table_gets_its_line_and_a_fix() {
         ),
         (
             "shrink x",
-            "[shrink]\nreal = 'yes'",
-            "line 2: invalid value 'yes' for '--real",
+            "[shrink]\nruns = 'yes'",
+            "line 2: invalid value 'yes' for '--runs",
         ),
         (
             "audit",

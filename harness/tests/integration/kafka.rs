@@ -82,7 +82,7 @@ fn invalid_kafka_home_is_rejected() {
     let home = format!("kafka-home={}", out.path().display());
     let output = test_kafka(&["--set", &home], out.path());
     let message = stderr(&output);
-    assert_eq!(output.status.code(), Some(3), "{message}");
+    assert_eq!(output.status.code(), Some(64), "{message}");
     assert!(
         message.contains("kafka-home") && message.contains("libs"),
         "{message}"

@@ -47,7 +47,14 @@ fn a_soak_generates_scenarios_for_a_program() {
 
 #[test]
 fn a_command_that_would_ignore_the_programs_parts_is_refused() {
-    assert_exit_code(&run_example("zoo"), 64);
+    assert_exit_code(&run_example("cap"), 64);
+}
+
+#[test]
+fn a_program_lists_its_own_fault() {
+    let faults = stdout_json(&run_example("list faults --format json"));
+    let mut entries = faults.as_array().unwrap().iter();
+    assert!(entries.any(|entry| entry["name"] == "abort"), "{faults:#}");
 }
 
 #[test]

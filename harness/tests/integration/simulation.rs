@@ -133,12 +133,11 @@ fn nightly_bundled_scenarios_pass_with_default_kafka_timers() {
 
 fn assert_bundled_scenarios_pass(timers: &str) {
     let dir = tempfile::tempdir().unwrap();
-    let list = String::from_utf8(plimsoll(dir.path(), "scenario --list").stdout).unwrap();
-    let rows = list.lines().skip(1).take_while(|row| !row.is_empty());
-    let simulated =
-        rows.filter(|row| !row.ends_with(']') || row.ends_with("[simulated by default]"));
-    let names: Vec<&str> = simulated
-        .filter_map(|row| row.split_whitespace().next())
+    let list = stdout_json(&plimsoll(dir.path(), "list scenarios --format json"));
+    let entries = list.as_array().unwrap().iter();
+    let names: Vec<&str> = entries
+        .filter(|entry| entry["can_be_simulated"] == true)
+        .filter_map(|entry| entry["name"].as_str())
         .collect();
     assert!(names.len() >= 15, "{list}");
     for name in names {
@@ -153,9 +152,22 @@ fn assert_bundled_scenarios_pass(timers: &str) {
 }
 
 #[test]
+fn an_incident_runs_by_its_name_and_is_repeated_by_it() {
+    for name in ["lagging-followers", "rack-outage"] {
+        let dir = tempfile::tempdir().unwrap();
+        let line = format!("scenario {name} --simulate --seed 1 --rate 30");
+        let output = plimsoll(dir.path(), &line);
+        let text = stderr(&output);
+        assert!(output.status.success(), "{line}: {text}");
+        assert!(text.contains(&format!("--scenario {name} ")), "{text}");
+    }
+}
+
+#[test]
 fn rolling_restart_waits_for_each_broker_to_recover() {
     let dir = tempfile::tempdir().unwrap();
-    let line = "scenario rolling-restart --simulate --nodes 5 --seed 1 --rate 30 --format json";
+    let line =
+        "scenario rolling-restart-then-kill --simulate --nodes 5 --seed 1 --rate 30 --format json";
     let output = plimsoll(dir.path(), line);
     let verdict: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
     let windows = verdict["fault_windows"].as_array().unwrap();
@@ -250,18 +262,13 @@ fn incomplete_scenario_is_unknown() {
 
 #[test]
 #[ignore = "slow: many simulated runs"]
-fn nightly_every_zoo_bug_is_found_by_its_documented_search() {
+fn nightly_every_known_bug_is_found_by_its_documented_search() {
     let dir = tempfile::tempdir().unwrap();
-    let listed = plimsoll(dir.path(), "zoo --format json");
-    let bugs: serde_json::Value = serde_json::from_slice(&listed.stdout).unwrap();
-    let listed = plimsoll(dir.path(), "zoo");
-    let text = String::from_utf8(listed.stdout).unwrap();
-    let commands = text
-        .lines()
-        .filter_map(|line| line.strip_prefix("  reproduce: "));
+    let bugs = stdout_json(&plimsoll(dir.path(), "list bugs --format json"));
     let mut found = 0;
-    for (bug, command) in bugs.as_array().unwrap().iter().zip(commands) {
+    for bug in bugs.as_array().unwrap() {
         let (name, expected) = (bug["name"].as_str().unwrap(), &bug["shows"]);
+        let command = bug["command"].as_str().unwrap_or_default();
         // Bugs that require a client library cannot be simulated. The group tests cover them.
         if command.starts_with("plimsoll test ") {
             continue;

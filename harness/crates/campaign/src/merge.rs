@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::bail;
 use plimsoll_engine::exit::Exit;
-use plimsoll_engine::usage::{UsageError, usage_error};
+use plimsoll_engine::usage::{UsageError, unreadable, usage_error};
 use plimsoll_spec::options::Format;
 
 use crate::compare::{self, CompareManifest};
@@ -60,8 +60,7 @@ fn find_shards(path: &Path) -> Result<Vec<PathBuf>, UsageError> {
     if is_shard(path) {
         return Ok(vec![path.to_owned()]);
     }
-    let entries = std::fs::read_dir(path)
-        .map_err(|error| UsageError(format!("cannot read {}: {error}", path.display())))?;
+    let entries = std::fs::read_dir(path).map_err(|error| unreadable("", path, &error))?;
     let mut shards = Vec::from_iter(entries.flatten().map(|entry| entry.path()));
     // `latest` is a link to another entry, or a copy of it if a transfer followed links.
     shards.retain(|path| !path.ends_with("latest") && is_shard(path));

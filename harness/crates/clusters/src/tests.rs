@@ -1,7 +1,7 @@
 //! Tests of how options resolve against each kind of cluster.
 
 use plimsoll_engine::session::UNTIL_STOPPED_MS;
-use plimsoll_engine::system::{Layout, NodeSpec};
+use plimsoll_engine::system::{Layout, NodeSpec, Sites};
 use plimsoll_engine::usage::{NotApplicable, Unsupported, UsageError};
 use plimsoll_spec::RunSpec;
 use plimsoll_spec::options::{Key, Options};
@@ -173,9 +173,9 @@ fn client_rack_is_refused_by_the_built_in_broker_and_accepted_by_kafka() {
 
 #[test]
 fn a_rack_outage_needs_the_rack_of_every_node_unless_none_has_one() {
-    let no_racks = parse("scenario=audit-rack-outage").unwrap_err();
+    let no_racks = parse("fault-target=rack").unwrap_err();
     assert!(no_racks.is::<NotApplicable>());
-    let spec = parse("scenario=audit-rack-outage racks=3 controllers=1").unwrap();
+    let spec = parse("scenario=rack-outage sites=3 controllers=1").unwrap();
     let mut layout = spec.faults().layout(spec.options());
     layout.nodes[3].rack = None;
     let error = plimsoll_spec::check_nodes(spec.options(), spec.scenario(), Some(&layout));
@@ -185,9 +185,45 @@ fn a_rack_outage_needs_the_rack_of_every_node_unless_none_has_one() {
 }
 
 #[test]
+fn an_incident_gets_the_sites_and_the_workload_that_it_needs() {
+    for (line, sites, workload) in [
+        ("scenario=broker-crash", 0, "log"),
+        ("scenario=rack-outage", 3, "log"),
+        ("scenario=link-cut system=kafka", 3, "log"),
+        ("scenario=site-destroyed nodes=4 sites=2", 2, "log"),
+        ("scenario=rack-outage system=compose:x.yml", 0, "log"),
+        ("scenario=coordinator-loss", 0, "group"),
+        ("scenario=coordinator-loss app=cat", 0, "app"),
+    ] {
+        let spec = parse(line).expect(line);
+        let options = spec.options();
+        let site_count = options.sites.as_ref().map_or(0, Sites::site_count);
+        assert_eq!(
+            (site_count, options.workload.name()),
+            (sites, workload),
+            "{line}"
+        );
+    }
+}
+
+#[test]
+fn an_incident_that_lacks_something_says_what_to_add() {
+    assert_refused(
+        "",
+        &[
+            ("scenario=coordinator-loss simulate", "remove --simulate"),
+            ("scenario=coordinator-loss workload=log", "--workload app"),
+            ("scenario=recreated-containers", "compose:FILE"),
+            ("scenario=retention-gap", "compose:FILE"),
+            ("scenario=zombie", "--app"),
+        ],
+    );
+}
+
+#[test]
 fn only_a_request_that_the_cluster_cannot_serve_is_unsupported() {
     for (line, is_unsupported) in [
-        ("scenario=audit-rack-outage", true),
+        ("fault-target=rack", true),
         ("simulate workload=group", true),
         ("system=compose:x.yml faults=clock-jump", true),
         ("acks=1 idempotent", false),
@@ -326,8 +362,8 @@ fn a_fault_that_could_not_work_is_refused_with_the_reason() {
         &[
             ("faults=recreate", "compose:FILE"),
             ("fault-target=rack", "--set sites=N"),
-            ("racks=4", "exceeds --nodes"),
-            ("system=compose:x.yml racks=3", "`sites` does not apply"),
+            ("sites=4", "exceeds --nodes"),
+            ("system=compose:x.yml sites=3", "`sites` does not apply"),
             ("system=compose:x.yml faults=clock-jump", "host's clock"),
             ("scenario=replace-broker system=builtin", "--system kafka"),
             ("upgrade-to=4.1.0", "upgrade step"),
@@ -449,13 +485,14 @@ fn errors_suggest_a_fix() {
         ("acks=0 strict", "remove --strict"),
         ("client=java idempotent retries=0", "remove --retries"),
         ("client=java settle-limit=5", "20 s or more"),
-        ("client=samara", "exec:COMMAND"),
+        ("client=samara", "did you mean sarama?"),
+        ("client=mine", "exec:COMMAND"),
         ("time-limit=0", "--time-limit"),
-        ("faults=earthquake", "kill, pause, partition"),
-        ("scenario=nowhere.toml", "bundled scenarios"),
+        ("faults=earthquake", "plimsoll list faults"),
+        ("scenario=nowhere", "plimsoll list scenarios"),
         ("system=nowhere.toml", "nowhere.toml"),
         ("system=kafka:0.10.2", "1.1.0 or later"),
-        ("racks=4", "raise --nodes"),
+        ("sites=4", "raise --nodes"),
         ("simulate isolation=none", "`isolation` does not apply"),
         (
             "workload=set topic-config=retention.ms=300",

@@ -7,6 +7,8 @@ use crate::kafka_version::{DEFAULT_VERSION, DEFAULT_WITH_ZOOKEEPER};
 pub struct SystemProperties {
     /// The name in `--system`.
     pub name: &'static str,
+    /// What it is and what it requires, for `plimsoll list`. Empty if users do not name it.
+    pub summary: &'static str,
     /// The description as TOML.
     pub(crate) description: &'static str,
     /// Whether the user defines how its nodes start, so that nothing is known to work.
@@ -52,11 +54,12 @@ pub struct KafkaDefaults {
     pub uses_zookeeper: bool,
 }
 
-/// Expands to `properties` with the name and the text of `systems/NAME.toml`.
+/// Expands to `properties` with the name, the summary and the text of `systems/NAME.toml`.
 macro_rules! described {
-    ($name:literal, $properties:expr) => {
+    ($name:literal, $summary:literal, $properties:expr) => {
         SystemProperties {
             name: $name,
+            summary: $summary,
             description: include_str!(concat!("../../../../systems/", $name, ".toml")),
             ..$properties
         }
@@ -65,6 +68,7 @@ macro_rules! described {
 
 const THIRD_PARTY: SystemProperties = SystemProperties {
     name: "",
+    summary: "",
     // A placeholder for a system that describes itself later.
     description: include_str!("../../../../systems/builtin.toml"),
     is_user_defined: false,
@@ -95,7 +99,11 @@ pub(crate) const BUILTIN: SystemProperties = SystemProperties {
     can_be_simulated: true,
     is_fast: true,
     is_light: true,
-    ..described!("builtin", THIRD_PARTY)
+    ..described!(
+        "builtin",
+        "The built-in broker, which speaks Kafka's protocol but is not Kafka. It needs no installation.",
+        THIRD_PARTY
+    )
 };
 
 pub(crate) const KAFKA: SystemProperties = SystemProperties {
@@ -105,7 +113,11 @@ pub(crate) const KAFKA: SystemProperties = SystemProperties {
         uses_zookeeper: false,
     }),
     may_be_kafka: true,
-    ..described!("kafka", THIRD_PARTY)
+    ..described!(
+        "kafka",
+        "Apache Kafka in KRaft mode. kafka:VERSION selects a release. It requires Java and Maven.",
+        THIRD_PARTY
+    )
 };
 
 pub(crate) const KAFKA_ZOOKEEPER: SystemProperties = SystemProperties {
@@ -114,13 +126,21 @@ pub(crate) const KAFKA_ZOOKEEPER: SystemProperties = SystemProperties {
         uses_zookeeper: true,
     }),
     has_consumer_protocol: false,
-    ..described!("kafka-zookeeper", KAFKA)
+    ..described!(
+        "kafka-zookeeper",
+        "Apache Kafka 1.1 to 3.9 with ZooKeeper. It also takes a :VERSION, and requires Java and Maven.",
+        KAFKA
+    )
 };
 
 pub(crate) const NATS: SystemProperties = SystemProperties {
     own_options: &["mode"],
     is_light: true,
-    ..described!("nats", THIRD_PARTY)
+    ..described!(
+        "nats",
+        "NATS JetStream. It also takes a :VERSION, and requires Go and a build with `--features nats`.",
+        THIRD_PARTY
+    )
 };
 
 pub(crate) const CUSTOM: SystemProperties = SystemProperties {
@@ -176,14 +196,34 @@ pub(crate) const NAMED: &[SystemProperties] = &[
     NATS,
     EXISTING,
     CUSTOM,
-    described!("etcd", STORE),
-    described!("redis", STORE),
-    described!("zookeeper", STORE),
+    described!(
+        "etcd",
+        "The key-value store etcd, which must be installed.",
+        STORE
+    ),
+    described!(
+        "redis",
+        "Redis with Sentinel as a key-value store. Redis must be installed.",
+        STORE
+    ),
+    described!(
+        "zookeeper",
+        "Apache ZooKeeper as a key-value store. It requires Java and Maven.",
+        STORE
+    ),
     SystemProperties {
         has_cas: false,
-        ..described!("cassandra", STORE)
+        ..described!(
+            "cassandra",
+            "Apache Cassandra as a key-value store. It requires Java and Maven.",
+            STORE
+        )
     },
-    described!("postgresql", STORE),
+    described!(
+        "postgresql",
+        "PostgreSQL with streaming replication as a key-value store. It must be installed.",
+        STORE
+    ),
 ];
 
 pub(crate) fn find(name: &str) -> Option<&'static SystemProperties> {
@@ -191,6 +231,11 @@ pub(crate) fn find(name: &str) -> Option<&'static SystemProperties> {
 }
 
 impl SystemProperties {
+    /// Returns the bundled systems that a user can name in `--system`.
+    pub fn listed() -> impl Iterator<Item = &'static Self> {
+        NAMED.iter().filter(|system| !system.summary.is_empty())
+    }
+
     /// Returns whether it supports maintenance operations, such as a reassignment or an upgrade.
     pub fn has_operations(&self) -> bool {
         self.kafka.is_some_and(|kafka| !kafka.uses_zookeeper)

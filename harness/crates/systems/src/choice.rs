@@ -83,6 +83,14 @@ impl SystemChoice {
         matches!(self.argument, Argument::Version(_))
     }
 
+    /// Returns the compose file or the description file, if the choice names one.
+    pub fn file(&self) -> Option<&Path> {
+        match &self.argument {
+            Argument::ComposeFile(path) | Argument::DescriptionFile(path) => Some(path),
+            _ => None,
+        }
+    }
+
     /// Returns the compose file whose containers are the nodes, if there is one.
     pub fn compose_file(&self) -> Option<&Path> {
         match &self.argument {
@@ -107,10 +115,8 @@ fn kafka(name: &str, version: &str) -> Result<&'static SystemProperties, String>
 }
 
 fn unknown_system(text: &str) -> String {
-    let stores = bundled::NAMED.iter().filter(|system| system.may_be_store);
     format!(
-        "unknown system \"{text}\"; use builtin, kafka, kafka:VERSION, kafka-zookeeper:VERSION, nats, nats:VERSION, {}, compose:FILE.yml, or a system description FILE.toml (see docs/reference/systems.md)",
-        Vec::from_iter(stores.map(|store| store.name)).join(", ")
+        "unknown system \"{text}\"; use a name from `plimsoll list systems`, compose:FILE.yml, or a system description FILE.toml"
     )
 }
 

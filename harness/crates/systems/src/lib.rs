@@ -38,6 +38,6 @@ pub use kafka::{Kafka, Maintenance, MaintenanceTool, kafka_tools};
 pub use kafka_version::{
     DEFAULT_VERSION, PREVIOUS_VERSION, check_version, has_kraft, has_zookeeper, minor_version,
 };
-pub use program_source::ProgramSource;
+pub use program_source::{ProgramSource, can_start};
 
 pub use toml_system::{ClusterSettings, TomlSystem, admin_token};

@@ -45,6 +45,15 @@ impl ProgramSource {
     }
 }
 
+/// Returns whether `program` can be started. It is a path, or else a name to search for on `PATH`.
+pub fn can_start(program: &str) -> bool {
+    if program.contains('/') {
+        return is_executable(Path::new(program));
+    }
+    let path = std::env::var_os("PATH").unwrap_or_default();
+    std::env::split_paths(&path).any(|dir| is_executable(&dir.join(program)))
+}
+
 fn is_executable(file: &Path) -> bool {
     let metadata = file.metadata();
     metadata.is_ok_and(|metadata| metadata.is_file() && metadata.permissions().mode() & 0o111 != 0)

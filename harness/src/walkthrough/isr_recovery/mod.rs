@@ -26,6 +26,8 @@ use self::cluster::Cluster;
 
 /// The name on the command line.
 pub const NAME: &str = "isr-recovery";
+/// What it shows.
+pub const TITLE: &str = "A committed record survives failover and an uncommitted one is truncated";
 /// Long enough that held followers stay in the ISR.
 const LAG_LIMIT_MS: u64 = 60_000;
 const SESSION_TIMEOUT_MS: u64 = 1500;

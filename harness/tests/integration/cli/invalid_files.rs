@@ -8,6 +8,7 @@ use assert_cmd::Command;
 
 use crate::binary::{PLIMSOLL, stderr};
 use crate::prerequisites::require_docker;
+use crate::sandbox::Sandbox;
 
 /// Turns a hang into a test failure.
 const TIMEOUT: Duration = Duration::from_secs(120);
@@ -59,6 +60,70 @@ fn devices_and_fifos_are_rejected_as_configuration_files() {
         &pipe,
     ];
     assert_rejected(&args, 64, &[&pipe, "not a regular file"]);
+}
+
+/// Each command line names one file or directory that does not exist, and that is called `absent`.
+const MISSING_INPUTS: &[&str] = &[
+    "check absent.jsonl",
+    "check empty.jsonl --guarantees absent.json",
+    "convert absent.jsonl out.edn",
+    "shrink absent",
+    "merge absent",
+    "status absent",
+    "index absent",
+    "scenario absent.toml",
+    "scenario absent/broker-crash.toml",
+    "compare --scenario absent.toml",
+    "soak --scenario absent.toml",
+    "soak absent.toml",
+    "soak --config absent.toml",
+    "soak --config suite.toml",
+    "soak --simulate --known absent.txt",
+    "audit --simulate --baseline absent.json",
+    "audit --resume absent",
+    "compare --resume absent",
+    "soak --resume absent",
+    "test --system compose:absent.yml",
+    "audit --system compose:absent.yml",
+    "compare --system builtin --system compose:absent.yml",
+    "soak --system compose:absent.yml",
+    "up --system compose:absent.yml",
+    "test --system compose:compose.yml --compose-override absent.yml",
+    "test --system compose:compose.yml --command-config absent.properties",
+    "test --system absent.toml",
+    "cap --system absent.toml",
+    "test --system kafka --set kafka-home=absent",
+    "watch --bootstrap-server localhost:1 --command-config absent.properties",
+    "watch --bootstrap-server localhost:1 --fault-commands absent.toml",
+    "test --client-config absent.properties",
+    "test --client exec:./absent",
+    "soak --client exec:absent",
+    "test --app ./absent",
+    "audit --app ./absent",
+    "test --app true --input-file absent.txt",
+    "audit --app true --input-file absent.txt",
+    "test --app true --set control-runs=absent.json",
+];
+
+#[test]
+fn a_missing_input_is_a_usage_error_with_a_hint_before_anything_starts() {
+    let sandbox = Sandbox::new();
+    let suite = "[[soak.run]]\nname = 'a'\nsystem = 'compose:absent.yml'";
+    for (name, text) in [
+        ("empty.jsonl", ""),
+        ("compose.yml", "services: {}"),
+        ("suite.toml", suite),
+    ] {
+        std::fs::write(sandbox.path().join(name), text).unwrap();
+    }
+    for line in MISSING_INPUTS {
+        let output = sandbox.run(line);
+        let text = stderr(&output);
+        assert_eq!(output.status.code(), Some(64), "{line}: {text}");
+        let (_, after_name) = text.split_once("absent").expect(line);
+        assert!(after_name.contains("; "), "{line} has no hint: {text}");
+        assert!(!sandbox.results().join("latest").exists(), "{line}");
+    }
 }
 
 /// Writes a system description with the given sections and returns its path.

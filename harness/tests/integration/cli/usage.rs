@@ -2,7 +2,7 @@
 
 use assert_cmd::Command;
 
-use crate::binary::{PLIMSOLL, stderr};
+use crate::binary::{PLIMSOLL, stderr, stdout_json};
 
 fn plimsoll(line: &str) -> Command {
     let mut command = Command::new(PLIMSOLL);
@@ -26,6 +26,7 @@ fn help_and_version_succeed() {
         "test --help",
         "compare --help",
         "scenario --help",
+        "list --help",
         "check --help",
         "convert --help",
         "doctor --help",
@@ -62,16 +63,22 @@ fn usage_errors_include_a_hint() {
     assert_usage_error("test --nodes 0", "--nodes");
     assert_usage_error("test --min-insync 5", "--replication-factor 3");
     assert_usage_error("test --acks 2", "all");
-    assert_usage_error("test --faults quake", "kill, pause, partition");
+    assert_usage_error("test --faults quake", "plimsoll list faults");
     assert_usage_error("test --time-limit soon", "30s");
     assert_usage_error(
         "test --set isolation=none --faults partition",
         "`isolation` to namespaces",
     );
-    assert_usage_error("test --system postgres", "builtin");
-    assert_usage_error("test --scenario nowhere.toml", "rolling-restart");
-    assert_usage_error("test --bug no-such-bug", "ack-all-on-local-append");
-    assert_usage_error("scenario nowhere", "rolling-restart");
+    assert_usage_error("test --system compose.yml", "compose:FILE.yml");
+    assert_usage_error("test --scenario nowhere.toml", "check the path");
+    assert_usage_error("test --bug no-such-bug", "plimsoll list bugs");
+    assert_usage_error("scenario nowhere", "plimsoll list scenarios");
+    assert_usage_error("test broker-crash", "mean --scenario broker-crash?");
+    assert_usage_error("audit broker-crash", "mean --incident broker-crash?");
+    assert_usage_error("audit --incident unsynced-tail", "plimsoll scenario");
+    assert_usage_error("compare --incident mine.toml", "is a scenario");
+    assert_usage_error("compare --incident zombie", "use --scenario zombie");
+    assert_usage_error("shrink x --runs 5", "--real");
     assert_usage_error("compare --acks 1 --acks 7", "acks");
     assert_usage_error("compare --runs many", "--runs");
     assert_usage_error("compare --nope 1", "unexpected argument '--nope'");
@@ -84,6 +91,80 @@ fn usage_errors_include_a_hint() {
 }
 
 #[test]
+fn a_misspelled_name_gets_the_nearest_one_and_its_list() {
+    for (line, meant, list) in [
+        ("test --faults kil", "kill", "faults"),
+        ("test --faults netwrok", "network", "faults"),
+        ("audit --incident broker-crush", "broker-crash", "incidents"),
+        ("scenario broker-crush", "broker-crash", "incidents"),
+        ("scenario unsynced-tale", "unsynced-tail", "scenarios"),
+        ("scenario cap-theorm", "cap-theorem", "scenarios"),
+        ("test --system postgres", "postgresql", "systems"),
+        ("test --client jav:4.1.0", "java", "systems"),
+        ("test --bug read-abov-hw", "read-above-hw", "bugs"),
+    ] {
+        let hint = format!("(did you mean {meant}?); see `plimsoll list {list}`");
+        assert_usage_error(line, &hint);
+    }
+}
+
+#[test]
+fn the_list_has_every_kind_and_goes_to_stdout() {
+    let output = plimsoll("list").output().unwrap();
+    let text = String::from_utf8_lossy(&output.stdout);
+    for name in [
+        "kill",
+        "broker-crash",
+        "unsynced-tail",
+        "kafka",
+        "franz-go",
+        "read-above-hw",
+    ] {
+        assert!(text.contains(&format!("\n  {name} ")), "{name}: {text}");
+    }
+    let json = stdout_json(&plimsoll("list --format json").output().unwrap());
+    for kind in ["faults", "incidents", "scenarios", "systems", "bugs"] {
+        assert!(json[kind][0]["name"].is_string(), "{kind}: {json:#}");
+    }
+}
+
+#[test]
+fn internal_commands_are_never_offered() {
+    for line in [
+        "run-jo",
+        "compose",
+        "disk",
+        "heal-guar",
+        "--help",
+        "man",
+        "completions bash",
+        "completions zsh",
+        "completions fish",
+    ] {
+        let output = plimsoll(line).output().unwrap();
+        let text = stderr(&output) + &String::from_utf8_lossy(&output.stdout);
+        for name in [
+            "run-job",
+            "compose-helper",
+            "compose-guard",
+            "disk-server",
+            "heal-guard",
+        ] {
+            assert!(!text.contains(name), "`{line}` offers {name}");
+        }
+    }
+    assert_usage_error("man disk-server", "unknown command");
+}
+
+#[test]
+fn completions_offer_the_names_of_incidents_and_scenarios() {
+    let output = plimsoll("completions bash").output().unwrap();
+    let script = String::from_utf8_lossy(&output.stdout);
+    let has_both = |line: &str| line.contains("broker-crash") && line.contains("unsynced-tail");
+    assert!(script.lines().any(has_both));
+}
+
+#[test]
 fn usage_errors_show_the_subcommand_usage() {
     for (line, usage) in [
         ("test --nodes 2", "plimsoll test [OPTIONS]"),
@@ -91,7 +172,10 @@ fn usage_errors_show_the_subcommand_usage() {
         ("compare --min-insync 5", "plimsoll compare [OPTIONS]"),
         ("soak --config nowhere.toml", "plimsoll soak [OPTIONS]"),
         ("soak --resume nowhere", "plimsoll soak [OPTIONS]"),
-        ("scenario nowhere", "plimsoll scenario [OPTIONS] [NAME]"),
+        (
+            "scenario nowhere",
+            "plimsoll scenario [OPTIONS] <NAME|FILE>",
+        ),
     ] {
         assert_usage_error(line, &format!("Usage: {usage}"));
     }

@@ -4,6 +4,7 @@ mod libraries;
 mod order;
 mod traffic;
 
+use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::{Command, Output};
 
@@ -160,7 +161,7 @@ fn a_fatal_error_ends_the_run_with_its_reason() {
 #[test]
 fn client_protocol_error_is_a_harness_failure() {
     for (client, reason) in [
-        ("exec:/no/such/producer", "could not be started"),
+        ("exec:./no-interpreter", "could not be started"),
         ("exec:true", "exited before it was ready (exit status: 0)"),
         ("exec:true", "its stderr is empty"),
         ("exec:cat", "instead of a ready line"),
@@ -168,6 +169,9 @@ fn client_protocol_error_is_a_harness_failure() {
         ("exec:head -c 100 /bin/true", "not UTF-8"),
     ] {
         let dir = tempfile::tempdir().unwrap();
+        let script = dir.path().join("no-interpreter");
+        std::fs::write(&script, "#!/no/such/interpreter\n").unwrap();
+        std::fs::set_permissions(&script, PermissionsExt::from_mode(0o755)).unwrap();
         let output = run(dir.path(), client, LOCAL);
         let message = stderr(&output);
         assert_eq!(output.status.code(), Some(3), "{client}: {message}");

@@ -203,7 +203,7 @@ fn missing_compose_file_is_named_in_the_error() {
         .output()
         .unwrap();
     let stderr = stderr(&output);
-    assert_eq!(output.status.code(), Some(3), "{stderr}");
+    assert_eq!(output.status.code(), Some(64), "{stderr}");
     assert!(stderr.contains("/nowhere/compose.yml"), "{stderr}");
 }
 

@@ -77,7 +77,7 @@ fn a_campaign_passes_the_password_to_its_runs_and_is_not_resumed_without_it() {
         run(
             &sandbox,
             &line,
-            &["--client", "exec:./client --token exec-secret-47"],
+            &["--client", "exec:false --token exec-secret-47"],
         );
         let name = command.split(' ').next().unwrap();
         assert_refused(&run(

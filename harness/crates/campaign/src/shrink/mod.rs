@@ -178,8 +178,8 @@ fn title(oracle: &Oracle<'_>, case: &Case) -> anyhow::Result<String> {
 
 fn not_reproducible(options: &ShrinkOptions, target: &Target) -> UsageError {
     let hint = match options.real_runs {
-        None => format!("with {INITIAL_SEEDS} simulated seeds; add --real 3 to use real processes"),
-        Some(_) => "on real processes; increase --real".to_owned(),
+        None => format!("with {INITIAL_SEEDS} simulated seeds; add --real to use real processes"),
+        Some(_) => "on real processes; increase --runs".to_owned(),
     };
     UsageError(format!(
         "{}: cannot reproduce {} {hint}",

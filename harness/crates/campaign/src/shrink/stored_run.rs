@@ -15,7 +15,7 @@ use super::case::Case;
 use super::target::Target;
 use crate::driver::read_json;
 
-const CANNOT_SIMULATE: &str = "only the built-in broker and client can be simulated; add --real 3";
+const CANNOT_SIMULATE: &str = "only the built-in broker and client can be simulated; add --real";
 
 /// The relevant fields of `test.json`.
 #[derive(Deserialize)]
@@ -145,7 +145,7 @@ mod tests {
         for options in ["system=kafka:4.1.0 isolation=namespaces", "client=java"] {
             let error = simulated(&stored(options)).expect_err(options).to_string();
             assert!(
-                error.contains("add --real 3") && !error.contains("remove"),
+                error.contains("add --real") && !error.contains("remove"),
                 "{error}"
             );
         }

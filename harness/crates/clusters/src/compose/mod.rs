@@ -128,13 +128,9 @@ impl ComposeCluster {
     /// If Docker or Compose fails, the file cannot be run safely, or no cluster forms.
     /// [`plimsoll_engine::exit::Interrupted`] after Ctrl-C. Cleanup has finished in every case.
     pub(crate) fn up(file: &Path, options: &ClusterOptions<'_>) -> anyhow::Result<ComposeCluster> {
-        ensure!(
-            file.is_file(),
-            "--system compose:{}: there is no such file",
-            file.display()
-        );
-        if let Some(missing) = options.overrides.iter().find(|file| !file.is_file()) {
-            let message = format!("--compose-override {}: no such file", missing.display());
+        let overrides = options.overrides.iter().map(PathBuf::as_path);
+        if let Some(missing) = overrides.chain([file]).find(|path| !path.is_file()) {
+            let message = format!("{} is not a file; name a compose file", missing.display());
             bail!(usage_error(&message));
         }
         let file = &std::path::absolute(file)?;

@@ -263,7 +263,7 @@ fn next_step_depends_on_the_verdict_and_the_system() {
         &text(INVALID, "built-in broker 1"),
         &["`plimsoll shrink results/x`"],
     );
-    assert_contains(&text(INVALID, "Kafka"), &["results/x --real 3`"]);
+    assert_contains(&text(INVALID, "Kafka"), &["results/x --real`"]);
 }
 
 #[test]

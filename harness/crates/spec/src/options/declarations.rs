@@ -39,40 +39,41 @@ use super::value::OptionValue;
 
 declare_options! {
     "Cluster" {
-        /// System under test, such as builtin, kafka or compose:FILE.yml. Also accepts
-        /// kafka:VERSION, kafka-zookeeper:VERSION, nats, nats:VERSION, a system description
-        /// FILE.toml, or a bundled key-value store such as etcd, redis, zookeeper, cassandra or postgresql
-        System system: SystemChoice = "builtin" => "system", SystemChoice::parse, value("SYSTEM").common();
-        /// Number of nodes. Dedicated controllers are not counted
+        /// System to test, such as builtin, kafka or compose:FILE.yml. The built-in broker speaks Kafka's
+        /// protocol, but it is not Kafka. `plimsoll list systems` shows all systems
+        System system: SystemChoice = "builtin" => "system", parse::system, value("SYSTEM").common();
+        /// Number of brokers or other nodes. Dedicated controllers are not counted
         Nodes nodes: u16 = "3" => "nodes", number::<u16>(1..=50), value("N").common().generic();
         /// Number of dedicated controllers. With 0, the brokers are also controllers
         Controllers controllers: u16 = "0" => "controllers", number::<u16>(0..=9), value("N");
-        /// Sites of the nodes, which set broker.rack. Either a number of sites, named r1, r2 and so on,
-        /// or a list such as east=n1+n2+c1,west=n3+n4+c2,third=c3, which implies --nodes and --controllers.
-        /// Two listed sites with several brokers each have --replication-factor 4 by default.
-        /// With --simulate, west=mirror is a site with a backup cluster and a mirror
+        /// The sites (racks or data centers) that the nodes are in, which set broker.rack. A number spreads
+        /// the nodes over that many sites, named r1, r2 and so on. A list such as
+        /// east=n1+n2+c1,west=n3+n4+c2,third=c3 places each broker (n) and controller (c), and implies
+        /// --nodes and --controllers. If two listed sites have several brokers each, --replication-factor
+        /// defaults to 4. With --simulate, west=mirror is a site with a backup cluster and a mirror
         Sites sites: Sites => "sites", Sites::from_str, value("N|SITE=NODES,...").word_or_pairs().generic().tuning();
         /// One-way delay between nodes of different sites, such as 20ms. Clients are not delayed
         SiteLatency site_latency: Duration = "0s" => "site-latency", parse::site_latency, value("TIME").generic().tuning();
-        /// Run nodes in rootless namespaces (the lab), or as plain processes, which support no
-        /// network faults
+        /// How nodes are kept apart. With namespaces, each has a network of its own, which does not require
+        /// root. With none, they are plain processes, and network faults are not possible
         Isolation isolation: Isolation = "namespaces"
             => "isolation", Isolation::from_str,
             value("KIND").one_of(Isolation::VARIANTS).generic().tuning();
         /// Use this unpacked Kafka distribution instead of downloading one with Maven
         KafkaHome kafka_home: PathBuf => "kafka-home", parse::path, value("DIR").tuning();
-        /// Kafka version that a scenario's upgrade steps install. Defaults to that of --system kafka
+        /// Kafka version that a scenario's upgrade steps install. It defaults to the version of --system
+        /// kafka
         UpgradeTo upgrade_to: String => "upgrade-to", parse::kafka_version, value("VERSION").tuning();
         /// Compose files to apply on top of the one in --system, as with `docker compose -f`
         ComposeOverride compose_override: String => "compose-override", parse::command, value("FILE,...").list();
-        /// Enable known bugs in the built-in broker. `plimsoll zoo` lists them
+        /// Enable known bugs in the built-in broker. `plimsoll list bugs` describes them
         Bug bug: String => "bug", parse::bugs, value("NAME,...").list();
     }
     "Existing cluster" {
         /// Brokers of the running cluster
         BootstrapServer bootstrap_server: Bootstrap
             => "bootstrap-server", Bootstrap::parse, value("HOST:PORT,...").list().common();
-        /// Client properties with the TLS and SASL settings of the cluster, as in Kafka's tools
+        /// File of client properties with the cluster's TLS and SASL settings, as in Kafka's own tools
         CommandConfig command_config: PathBuf => "command-config", parse::path, value("FILE");
         /// Keep the run's topic instead of deleting it
         KeepTopic keep_topic: bool = "false" => "keep-topic", boolean, switch();
@@ -82,7 +83,8 @@ declare_options! {
         DryRun dry_run: bool = "false" => "dry-run", boolean, switch();
     }
     "Replication" {
-        /// The producer's acks setting
+        /// The producer's acks setting. It says how many replicas must have a record before it is
+        /// acknowledged
         Acks acks: Acks = "all"
             => "acks", Acks::parse_with_alias, value("ACKS").one_of(Acks::VARIANTS).common();
         /// The topic's min.insync.replicas. Defaults to the cluster's setting, or to 2 in a cluster
@@ -91,11 +93,11 @@ declare_options! {
         /// Number of replicas per partition
         ReplicationFactor replication_factor: u16 = "3"
             => "replication-factor", number(1..=u16::MAX), value("N").common();
-        /// Replication mode of the built-in broker: isr, primary-sync, primary-async, raft,
-        /// raft:lease or quorum. Quorum mode requires a key-value workload and takes parameters, as
-        /// in quorum:W=2,R=2,sloppy,last-write-wins
+        /// Replication mode of the built-in broker: isr, primary-sync, primary-async, raft, raft:lease or
+        /// quorum. The mode isr replicates as Kafka does. The mode quorum requires a key-value workload and
+        /// takes parameters, as in quorum:W=2,R=2,sloppy,last-write-wins
         Mode mode: ModeChoice = "isr" => "mode", ModeChoice::parse, value("MODE");
-        /// Number of topic partitions
+        /// Number of partitions of the topic
         Partitions partitions: u16 = "4" => "partitions", number::<u16>(1..=1000), value("N");
         /// Default to the brokers' default.replication.factor and num.partitions
         ClusterDefaults cluster_defaults: bool = "false" => "cluster-defaults", boolean, switch().tuning();
@@ -103,7 +105,8 @@ declare_options! {
         Topic topic: String = "log" => "topic", parse::topic, value("NAME").tuning();
         /// Allow out-of-sync replicas to become leader. Sets unclean.leader.election.enable
         UncleanElections unclean_elections: bool = "false" => "unclean-elections", boolean, switch().common();
-        /// Sync each batch to disk before acknowledging it, or leave syncing to the OS
+        /// When brokers sync records to disk. With batch, they sync each batch before they acknowledge it,
+        /// as with flush.messages=1. With never, they leave it to the operating system
         Flush flush: Flush = "never"
             => "flush", Flush::from_str, value("POLICY").one_of(Flush::VARIANTS);
         /// Leave the timers of Kafka and of the client library at their defaults, instead of
@@ -119,7 +122,8 @@ declare_options! {
         /// time that they take to detect a failed node
         BrokerSessionTimeout session_timeout: Duration = "1500ms"
             => "broker-session-timeout", parse_duration, value("TIME").generic().tuning();
-        /// Additional broker settings, as `NAME=VALUE,NAME=[A,B]`
+        /// Further broker settings, as `NAME=VALUE,NAME=VALUE`. A value that has commas goes in brackets,
+        /// as in `NAME=[A,B]`
         BrokerConfig broker_config: BrokerConfig = "" => "broker-config", BrokerConfig::parse, value("PAIRS").list();
         /// Topic settings, such as `retention.ms=4000,cleanup.policy=[compact,delete]`
         TopicConfig topic_config: BrokerConfig = "" => "topic-config", BrokerConfig::parse, value("PAIRS").list();
@@ -130,49 +134,55 @@ declare_options! {
         Elr elr: bool => "elr", boolean, switch();
     }
     "Workload" {
-        /// Workload: log, app, group, txn, mirror, register, set or counter. They test a replicated
-        /// log, your application, consumer groups, transactions, a mirror between two clusters, and
-        /// (the last three) a key-value store. It defaults to app with --app, to mirror if the
-        /// compose file or `sites` has one, and to register on a key-value store
+        /// What the clients do: log, app, group, txn, mirror, register, set or counter. The log workload
+        /// writes records and reads them back. The app workload tests your application, group tests
+        /// consumer groups, txn tests transactions, and mirror tests a mirror between two clusters. The
+        /// last three test a key-value store. The default is app with --app, mirror if the compose file or
+        /// `sites` has a mirror, and register on a key-value store
         Workload workload: WorkloadChoice = "log"
             => "workload", WorkloadChoice::parse, value("NAME").common();
-        /// Topic that the app, group and txn workloads feed. Defaults to `input`. For an application
-        /// it can be several topics, or a URL that takes POST requests, such as `http://localhost:8080/orders`
+        /// Topic to which the app, group and txn workloads write their input records. It defaults to
+        /// `input`. For an application, it can also be several topics, or a URL that takes POST requests,
+        /// such as `http://localhost:8080/orders`
         Input input: String => "input", parse::input, value("TOPIC,...|URL").list();
-        /// Topic that the application or the transactions write. Defaults to `output`
+        /// Topic to which the application or the transactions write. It defaults to `output`
         Output output: String => "output", parse::output, value("TOPIC");
-        /// Consistency of key-value reads. Local reads may be stale
+        /// Which value a key-value read asks for. With newest, it asks for the latest one. With local, any
+        /// replica may answer from its own copy, which may be stale
         Reads reads: ReadLevel = "newest"
             => "reads", ReadLevel::from_str, value("LEVEL").one_of(ReadLevel::VARIANTS).tuning();
-        /// Operations per second. For app, group and txn: input records per second, by default 200
+        /// Operations per second. For the app, group and txn workloads, it is the number of input records
+        /// per second, and defaults to 200
         Rate rate: f64 = "500" => "rate", number::<f64>(0.1..=1e6), value("OPS").common().generic();
         /// Number of clients, each with at most one operation in flight
         Concurrency concurrency: u16 = "24"
             => "concurrency", number::<u16>(2..=2000), value("N").generic().tuning();
-        /// Client placement. During a network partition, clients reach all nodes (everywhere), stay
-        /// on one node's side (pinned), or are split between the two (mixed)
+        /// Which nodes the clients can reach during a network partition. With everywhere, they reach all
+        /// nodes. With pinned, each stays on the side of one node. With mixed, there are clients of both
+        /// kinds
         ClientPlacement client_placement: Placement = "mixed"
             => "client-placement", Placement::from_str, value("PLACEMENT").one_of(Placement::VARIANTS).generic().tuning();
-        /// Client: raw, java, confluent-kafka, franz-go, sarama, kafkajs or exec:COMMAND. A library
-        /// takes an optional :VERSION and uses its own defaults for acks, idempotence and retries
-        Client client: ClientChoice = "raw" => "client", ClientChoice::parse, value("CLIENT");
-        /// Maximum retries per record. Defaults to 0, or to the client library's default
+        /// Client that writes and reads, such as raw, java or franz-go. The raw client is built in, and
+        /// `plimsoll list systems` shows the others. A library takes an optional :VERSION, and uses its own
+        /// defaults for acks, idempotence and retries
+        Client client: ClientChoice = "raw" => "client", parse::client, value("CLIENT");
+        /// How often the producer may retry a record. It defaults to 0, or to the client library's default
         Retries retries: u32 => "retries", number(0..=u32::MAX), value("N");
         /// Enable the idempotent producer (KIP-98). On NATS, records get a Nats-Msg-Id
         Idempotent idempotent: bool = "false" => "idempotent", boolean, switch();
         /// Producer and consumer settings, as NAME=VALUE pairs or a .properties file
         ClientConfig client_config: ClientConfig = ""
             => "client-config", ClientConfig::parse, value("PAIRS|FILE").list();
-        /// Size of each record value, such as 500 or 16KiB. With up-to-16KiB, sizes, keys and headers vary.
-        /// By default it holds only a number
+        /// Size of each record's value, such as 500 or 16KiB. With up-to-16KiB, the sizes, keys and headers
+        /// vary. By default, a value holds only a number
         RecordSize record_size: RecordSize => "record-size", RecordSize::parse, value("BYTES").tuning();
         /// Number of distinct record keys. Defaults to 0 (null keys), or 100 on a compacted topic
         /// and for an application. With --ordered, the default is two per partition
         Keys keys: u32 => "keys", number(0..=u32::MAX), value("N").tuning();
     }
     "Application" {
-        /// Shell command that starts the application. The brokers' addresses are in
-        /// KAFKA_BOOTSTRAP_SERVERS and replace {bootstrap}
+        /// Shell command that starts your application. It finds the brokers' addresses in the environment
+        /// variable KAFKA_BOOTSTRAP_SERVERS, and they also replace {bootstrap} in the command
         App app: String => "app", parse::command, value("COMMAND").text().common();
         /// Delivery guarantee that the application must keep
         Expect expect: Delivery = "at-least-once"
@@ -182,45 +192,55 @@ declare_options! {
         /// Value of each input record. A unique number replaces {id}, as in {"order":{id}}
         RecordTemplate record_template: RecordTemplate = "{id}"
             => "record-template", RecordTemplate::from_str, value("TEXT").text();
-        /// Replay these records instead: a file with one per line, or a directory with one per file
+        /// Take the input records from this path instead of --record-template. A file has one record per
+        /// line, and a directory has one per file
         InputFile input_file: PathBuf => "input-file", parse::path, value("PATH");
-        /// Shell command that stores the inputs that it reads, one per line, for a source other than a topic
+        /// Shell command that puts inputs into a source that is not a topic. It gets them on standard
+        /// input, one per line
         InputCommand input_command: String => "input-command", parse::command, value("COMMAND").text();
-        /// Where an output has its id: value, key, header:NAME, json:POINTER or regex:PATTERN
+        /// Where an output record has the id of its input: value, key, header:NAME, json:POINTER or
+        /// regex:PATTERN
         OutputId output_id: OutputId = "value" => "output-id", OutputId::from_str, value("SOURCE").text();
-        /// Shell command that prints one line per output, for a sink other than a topic
+        /// Shell command that prints the outputs in a sink that is not a topic, such as a database. It
+        /// prints one per line
         OutputCommand output_command: String => "output-command", parse::command, value("COMMAND").text();
         /// Shell command that empties the application's sink and state before each run
         SetupCommand setup_command: String => "setup-command", parse::command, value("COMMAND").text();
-        /// Shell command that checks an invariant once all input is processed, and exits with 0 if it holds
+        /// Shell command that checks a rule of your own after all input is processed. It must exit with 0
+        /// if the rule holds
         CheckCommand check_command: String => "check-command", parse::command, value("COMMAND").text();
-        /// The `control-runs.json` of an earlier run, or none to assume one output per input. By default,
-        /// two runs without faults come first
+        /// Reuse the `control-runs.json` of an earlier run. By default, the application first runs twice
+        /// without faults, to show what it normally writes. With none, those control runs are skipped, and
+        /// each input must have one output
         ControlRuns control_runs: PathBuf => "control-runs", parse::path, value("FILE").tuning();
         /// Fields of the output that may differ from the runs without faults, such as /cache_hit
         IgnoreFields ignore_fields: String => "ignore-fields", parse::fields, value("FIELD,...").list().tuning();
-        /// Number of outputs that each input must have, or `latest` for the last one of each key. By default, it is learned
+        /// Number of outputs that each input must have. With `latest`, only the last output of each key
+        /// counts. By default, the control runs show the number
         OutputsPerInput outputs_per_input: OutputsPerInput => "outputs-per-input", parse::outputs_per_input, value("N").tuning();
-        /// Topics in which an input waits for another attempt, even if nothing reads them during the test
+        /// Topics in which a failed input waits for another attempt. Name those that nothing reads during
+        /// the test
         RetryTopics retry_topics: String => "retry-topics", parse::topics, value("TOPIC,...").list().tuning();
-        /// Topics in which an input has ended, even if something consumes them
+        /// Topics that hold the inputs that the application has given up on. Name those that something
+        /// reads during the test
         DeadLetterTopics dead_letter_topics: String => "dead-letter-topics", parse::topics, value("TOPIC,...").list().tuning();
-        /// Wait for the application's first output before the faults start, instead of only for its group
+        /// Wait for the application's first output before the faults start. Otherwise the run waits only
+        /// until its group has formed
         WarmUp warm_up: bool = "true" => "warm-up", boolean, switch().tuning();
     }
     "Instances" {
         /// Number of application instances or group members
         AppInstances app_instances: u16 = "2" => "app-instances", number::<u16>(1..=50), value("N");
-        /// Host ports that the application and --output-command can reach on localhost, such as
-        /// 5432. PORT:HOST:PORT forwards to another host or port
+        /// Ports of this machine that the application and --output-command can reach on localhost, such as
+        /// 5432 for a database. PORT:HOST:PORT forwards to another host or port
         AppForward app_forward: Forwards = "" => "app-forward", parse::forwards, value("PORT,...").list();
-        /// Test this service of the compose file as the application, instead of --app. With two
-        /// clusters, it is the mirror
+        /// Test this service of the compose file as the application, instead of --app. If the file has two
+        /// clusters, this names the mirror
         AppService app_service: String => "app-service", parse::topic, value("NAME");
     }
     "Consumer group" {
-        /// When members commit: before or after processing, after it without waiting (async), or
-        /// with enable.auto.commit
+        /// When the group's members commit their offsets. They can commit before processing, after it,
+        /// after it without waiting for the response (async), or with enable.auto.commit (auto)
         Commit commit: CommitMode = "after"
             => "commit", CommitMode::from_str, value("WHEN").one_of(CommitMode::VARIANTS).tuning();
         /// Rebalance protocol: eager, cooperative (KIP-429) or consumer (KIP-848, requires Kafka 4)
@@ -228,37 +248,41 @@ declare_options! {
             value("PROTOCOL").one_of(RebalanceProtocol::VARIANTS).tuning();
         /// Give each member a group.instance.id (KIP-345)
         StaticMembership static_membership: bool = "false" => "static-membership", boolean, switch().tuning();
-        /// Whether members also leave, rejoin and stall, about once per fault interval, or make
-        /// random calls such as pause and seek. In a scenario it defaults to none.
-        /// With topics, a log workload's library also writes to changing topics
+        /// How the group's members disturb the group, about once per fault interval. With leave, they leave
+        /// and rejoin. With stall, they stop polling for a while. With calls, they make random calls such
+        /// as pause and seek. With topics, the client library of a log workload also writes to topics that
+        /// change. In a scenario, it defaults to none
         Churn churn: Churn = "all" => "churn", Churn::from_str, value("KIND").one_of(Churn::VARIANTS).tuning();
     }
     "Transactions" {
-        /// Whether members also abort transactions, let them time out, and get fenced by a second
-        /// producer. With empty, some transactions lack records, offsets or both
+        /// How the members disturb their own transactions. They can abort them, let them time out, or get
+        /// fenced by a second producer. With empty, some transactions lack records, offsets or both
         TxnFaults txn_faults: TxnFaults = "all"
             => "txn-faults", TxnFaults::from_str, value("KIND").one_of(TxnFaults::VARIANTS).tuning();
-        /// Whether a member that aborted seeks to the committed offsets, restarts with a new
-        /// transactional.id, or keeps polling (unsafe with most libraries)
+        /// What a member does after it aborts a transaction. It can seek to the committed offsets (rewind),
+        /// restart with a new transactional.id, or keep polling (continue), which is unsafe with most
+        /// libraries
         AfterAbort after_abort: AfterAbort = "rewind"
             => "after-abort", AfterAbort::from_str, value("ACTION").one_of(AfterAbort::VARIANTS).tuning();
         /// Also write tombstones and transactions to a compacted topic, and compare its replicas
         Compaction compaction: bool = "false" => "compaction", boolean, switch().tuning();
     }
     "Faults" {
-        /// Faults to inject, or none. docs/reference/faults.md lists the faults, and their groups such as
-        /// network, storage and request. Packet faults accept a strength, as in
-        /// delay=100ms/20ms,packet-loss=5%, and request faults accept APIs, as in hold-request=Produce/EndTxn
+        /// Faults to inject at random, or none. `plimsoll list faults` describes them, and the groups that
+        /// select several at once. A fault on packets takes a strength, as in
+        /// delay=100ms/20ms,packet-loss=5%. A fault on requests takes the APIs to hit, as in
+        /// hold-request=Produce/EndTxn
         Faults faults: FaultSet = "kill,pause,partition"
             => "faults", parse_faults, value("KIND,...").list().common().generic();
-        /// Further faults that the steps of `plimsoll up` may inject, such as power or clock. They
-        /// change how the nodes are started
+        /// Further faults that the steps of `plimsoll up` may inject, such as power or clock. They must be
+        /// named in advance, because they change how the nodes are started
         EnableFaults enable_faults: FaultSet => "enable-faults", parse_faults, value("KIND,...").list().common();
-        /// Mean time between faults. The default is raised to the failover time if that is longer
+        /// Average time between faults. If a failover takes longer than the default, the default is raised
+        /// to that time
         FaultInterval fault_interval: Duration = "5s"
             => "fault-interval", parse_duration, value("TIME").generic();
-        /// Nodes that faults target. With the app, group and txn workloads, random includes the
-        /// instances and app selects only them
+        /// Nodes that the faults hit. With the app, group and txn workloads, random also hits the instances
+        /// of the application, and app hits only those
         FaultTarget fault_target: TargetRole = "random" => "fault-target", variant::<TargetRole>(TARGETS),
             value("ROLE").one_of(TARGETS).common().generic();
         /// Traffic that network faults affect
@@ -269,33 +293,37 @@ declare_options! {
         /// Trigger faults right after appends, ISR changes, elections and truncations, and let them
         /// overlap. Requires --simulate
         TriggeredFaults triggered_faults: bool = "false" => "triggered-faults", boolean, switch().tuning();
-        /// Run a bundled scenario or a TOML file instead of random faults
+        /// Run this incident, bundled scenario or scenario file instead of random faults. `plimsoll list
+        /// incidents` and `plimsoll list scenarios` show the names
         Scenario scenario: PathBuf => "scenario", parse::path, value("NAME|FILE").generic();
     }
     "Run" {
-        /// Duration of the workload. The default is 60s for app, group and txn, and is raised to 12
-        /// failover times if that is longer
+        /// How long the clients write and read in one run. For the app, group and txn workloads, the
+        /// default is 60s. If 12 failovers take longer than the default, it is raised to that time
         TimeLimit time_limit: Duration = "30s"
             => "time-limit", parse::time_limit, value("TIME").common().generic();
-        /// Time allowed for recovery after the faults are healed. Defaults to 30s (90s for Kafka),
-        /// or more if the cluster has long timeouts. For app, group and txn it defaults to 90s, and
-        /// also limits how long the clients may make no progress
+        /// Time that the cluster gets to recover after the faults are healed. It defaults to 30s, to 90s
+        /// for Kafka, and to more if the cluster has long timeouts. For the app, group and txn workloads it
+        /// defaults to 90s, and also limits how long the clients may make no progress
         SettleLimit settle_limit: Duration
             => "settle-limit", parse_duration, value("TIME").generic().tuning();
-        /// Seed for the workload and faults. By default a random seed is chosen and printed
+        /// Seed for the random choices of the workload and the faults. By default, a random seed is chosen
+        /// and printed
         Seed seed: u64 => "seed", number(0..=u64::MAX), value("N").common().generic();
-        /// Simulate the built-in broker in virtual time. A seed then reproduces the run exactly
+        /// Simulate the built-in broker, which is much faster than running it. The same seed then repeats a
+        /// run exactly
         Simulate simulate: bool = "false" => "simulate", boolean, switch().common();
-        /// Treat every lost acknowledged record as a violation, even if the settings permit it
+        /// Forbid every loss of an acknowledged record, even one that the settings permit
         Strict strict: bool = "false" => "strict", boolean, switch();
-        /// Stop at the first violation. A single run then checks its history while it runs
+        /// Stop at the first finding that the settings forbid. A single run then checks its history while
+        /// it runs
         StopOnViolation stop_on_violation: bool = "false" => "stop-on-violation", boolean, switch().generic();
-        /// Wall-clock time after which a run of an audit, soak or other campaign is killed. By
-        /// default it is derived from the run's time limits
+        /// Time after which an audit, a comparison or a soak kills one of its runs. By default, it follows
+        /// from the run's time limits
         RunTimeout run_timeout: Duration => "run-timeout", parse_duration, value("TIME").generic().tuning();
-        /// Directory for results
+        /// Directory in which each result gets a directory of its own
         Out out: PathBuf = "results" => "out", parse::path, value("DIR").common().generic();
-        /// Output format. The human summary goes to stderr and JSON goes to stdout
+        /// Output format. The report for people goes to stderr, and JSON to stdout
         Format format: Format = "human"
             => "format", Format::from_str, value("FORMAT").one_of(Format::VARIANTS).common().generic();
     }
@@ -311,6 +339,7 @@ impl Key {
     pub fn synonyms(name: &str) -> &'static [Key] {
         match name {
             "duration" => &[Key::TimeLimit],
+            "racks" => &[Key::Sites],
             "compression" | "compression.type" => &[Key::ClientConfig],
             "brokers" => &[Key::Nodes, Key::BootstrapServer],
             _ => &[],
@@ -339,10 +368,6 @@ impl FromStr for Key {
     type Err = SettingError;
 
     fn from_str(name: &str) -> Result<Self, SettingError> {
-        // Stored runs and scenarios use the earlier name.
-        if name == "racks" {
-            return Ok(Key::Sites);
-        }
         let key = Key::ALL.iter().find(|key| key.name() == name);
         key.copied().ok_or_else(|| Key::unknown(name))
     }

@@ -3,7 +3,9 @@
 use plimsoll_nemesis::faults::{
     Api, FaultGroup, FaultKind, Impairment, RequestFault, TargetSelector,
 };
+use plimsoll_nemesis::registry;
 
+use super::config_names::unknown_name;
 use super::error::ValueError;
 
 /// The fault kinds that a random schedule chooses from.
@@ -83,6 +85,12 @@ pub(super) fn parse_faults(text: &str) -> Result<FaultSet, ValueError> {
             .into_iter()
             .find(|group| group.name() == name)
         {
+            Some(group) if strength.is_some() => {
+                let name = group.name();
+                return Err(ValueError::Refused(format!(
+                    "{name} is a group of faults, and takes no value; name one of its faults"
+                )));
+            }
             Some(group) => set.add(group.kinds()),
             None => set.add([parse_kind(name)?]),
         }
@@ -94,10 +102,17 @@ pub(super) fn parse_faults(text: &str) -> Result<FaultSet, ValueError> {
 }
 
 fn parse_kind(name: &str) -> Result<FaultKind, ValueError> {
-    let groups = FaultGroup::ALL.map(FaultGroup::name).join(", ");
-    name.parse().map_err(|error| {
-        ValueError::Refused(format!("{error}; or one of the groups {groups} and none"))
+    name.parse().map_err(|_| {
+        let groups = FaultGroup::ALL.map(FaultGroup::name);
+        let known = fault_names().chain(groups).chain(["none"]);
+        ValueError::Refused(unknown_name("fault", name, known, "faults"))
     })
+}
+
+/// Returns the names of the built-in faults, and of those that the running program has added.
+pub(crate) fn fault_names() -> impl Iterator<Item = &'static str> {
+    let kinds = FaultKind::built_in().chain(registry::registered());
+    kinds.map(FaultKind::name)
 }
 
 /// The roles that random faults can target. Only a scenario can name a node or a rack.

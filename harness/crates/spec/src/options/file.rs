@@ -360,7 +360,7 @@ mod tests {
         for (text, flags) in [
             ("acks = [1, 'all']", " --acks 1 --acks all"),
             ("seed = 0xff", " --seed 255"),
-            ("racks = [2, 3]", " --set sites=2 --set sites=3"),
+            ("sites = [2, 3]", " --set sites=2 --set sites=3"),
             ("sites = ['a=n1+c1', 'b=n2']", " --set sites=a=n1+c1,b=n2"),
             (
                 "sites = [['a=n1', 'b=n2'], ['a=n1+n2']]",

@@ -10,8 +10,12 @@ use plimsoll_checkers::history::pipeline::OutputsPerInput;
 use plimsoll_engine::duration::{Duration, parse_duration};
 use plimsoll_engine::forward::Forwards;
 use plimsoll_engine::session::UNTIL_STOPPED_MS;
+use plimsoll_systems::client_library::{ClientChoice, Library};
+use plimsoll_systems::{SystemChoice, SystemProperties};
 use plimsoll_workloads::pipeline::{InputChoice, OutputChoice};
+use strum::VariantNames;
 
+use super::config_names::{nearest_name, unknown_name};
 use super::error::ValueError;
 
 /// The smallest record value, in bytes, that can hold the record's number.
@@ -138,12 +142,33 @@ pub(super) fn output(text: &str) -> Result<String, ValueError> {
     }
 }
 
+pub(super) fn system(text: &str) -> Result<SystemChoice, ValueError> {
+    let known = Vec::from_iter(SystemProperties::listed().map(|system| system.name));
+    SystemChoice::parse(text).map_err(|error| typo("system", text, &known).unwrap_or(error).into())
+}
+
+pub(super) fn client(text: &str) -> Result<ClientChoice, ValueError> {
+    ClientChoice::parse(text).map_err(|error| {
+        typo("client", text, Library::VARIANTS)
+            .unwrap_or(error)
+            .into()
+    })
+}
+
+/// Returns the message for a `NAME` or `NAME:VERSION` whose name is nearly one of the `known` ones.
+fn typo(noun: &str, text: &str, known: &[&str]) -> Option<String> {
+    let name = text.split_once(':').map_or(text, |(name, _)| name);
+    let meant = nearest_name(name, known.iter().copied())?;
+    Some(unknown_name(noun, name, [meant], "systems"))
+}
+
 /// Parses comma-separated bug names. Some bugs have an effect only in combination.
 pub(super) fn bugs(text: &str) -> Result<String, ValueError> {
-    let names = text
-        .split(',')
-        .map(|name| Bug::from_str(name).map(|bug| bug.name()));
-    Ok(names.collect::<Result<Vec<_>, _>>()?.join(","))
+    let known = Bug::ALL.map(Bug::name);
+    match text.split(',').find(|name| !known.contains(name)) {
+        Some(name) => Err(unknown_name("bug", name, known, "bugs").into()),
+        None => Ok(text.to_owned()),
+    }
 }
 
 /// Parses a size in bytes, with an optional unit.

@@ -13,6 +13,8 @@ use toml::{Table, Value};
 
 use super::error::StepError;
 use super::fault::{fault, partition, target, time};
+use crate::options::config_names::unknown_name;
+use crate::options::fault_names;
 
 pub(super) const ACTIONS: [&str; 15] = [
     "inject",
@@ -164,6 +166,12 @@ impl StepParser {
             return Err(StepError::invalid(
                 "`at` is a step of its own; put `{ at = TIME }` before this one",
             ));
+        }
+        if let Some(text) = kind.as_str()
+            && text.parse::<FaultKind>().is_err()
+        {
+            let message = unknown_name("fault", text, fault_names(), "faults");
+            return Err(StepError::Invalid(message));
         }
         if fields.0.insert("kind".to_owned(), kind).is_some() {
             return Err(StepError::UnusedKey("kind".to_owned()));
@@ -361,6 +369,7 @@ mod tests {
             ("meanwhile=[{at=3}]", "use `sleep`"),
             ("meanwhile=[{meanwhile=[]}]", "cannot be nested"),
             ("inject='kill', targe='n1'", "targe"),
+            ("inject='kil'", "did you mean kill?"),
             ("inject='kill', api='Produce'", "only to request faults"),
             ("inject='drop-response', api='Prodce'", "unknown API"),
             ("inject='drop-response', count=0", "positive integer"),

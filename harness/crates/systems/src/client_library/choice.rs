@@ -35,6 +35,17 @@ impl Library {
         self.into()
     }
 
+    /// Returns what the library is and what it requires, for `plimsoll list`.
+    pub fn summary(self) -> &'static str {
+        match self {
+            Self::Java => "Apache Kafka's own client, kafka-clients. It requires a JDK and Maven.",
+            Self::ConfluentKafka => "The Python binding of librdkafka. It requires Python and pip.",
+            Self::FranzGo => "The Go client franz-go. It requires Go.",
+            Self::Sarama => "The Go client Sarama. It requires Go.",
+            Self::KafkaJs => "The JavaScript client KafkaJS. It requires Node.js and npm.",
+        }
+    }
+
     /// Returns the newest version that the adapter was tested with. Except for Java, it is the default.
     pub fn newest_version(self) -> &'static str {
         match self {
@@ -114,7 +125,7 @@ impl ClientChoice {
                 Err("expected a command, such as \"exec:./my-producer ARGS\"".to_owned())
             }
             _ => Err(format!(
-                "unknown client \"{text}\"; use raw, exec:COMMAND, or one of {} with an optional :VERSION",
+                "unknown client \"{text}\"; use raw, exec:COMMAND, or one of {} with an optional :VERSION (see `plimsoll list systems`)",
                 Library::VARIANTS.join(", ")
             )),
         }

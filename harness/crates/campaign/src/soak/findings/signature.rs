@@ -10,7 +10,7 @@ use std::path::Path;
 
 use anyhow::ensure;
 use plimsoll_checkers::{Anomaly, CauseKind, Component};
-use plimsoll_engine::usage::UsageError;
+use plimsoll_engine::usage::{UsageError, unreadable};
 use plimsoll_systems::client_library::Library;
 
 /// Stands in for a cause that was not observed.
@@ -82,8 +82,8 @@ pub(super) fn may_follow(effect: &str, cause: &str) -> bool {
 /// Reads a file of known findings: one signature per line, and comments that begin with `#`.
 pub fn read_known(file: &Path) -> Result<Vec<String>, UsageError> {
     let invalid = |reason: String| UsageError(format!("--known {}: {reason}", file.display()));
-    let text =
-        plimsoll_broker::small_file::read(file).map_err(|error| invalid(error.to_string()))?;
+    let text = plimsoll_broker::small_file::read(file)
+        .map_err(|error| unreadable("--known", file, &error))?;
     parse_known(&text).map_err(|error| invalid(error.to_string()))
 }
 

@@ -174,7 +174,8 @@ impl Suite {
 /// Checks that a run with these options could start.
 fn check(overrides: &Overrides) -> Result<(), UsageError> {
     resolve(overrides).map_err(|error| UsageError(error.to_string()))?;
-    overrides.iter().try_for_each(Setting::refuse_redacted)
+    overrides.iter().try_for_each(Setting::refuse_redacted)?;
+    overrides.iter().try_for_each(Setting::check_files)
 }
 
 fn canary(mut table: Table) -> Result<Canary, UsageError> {

@@ -73,7 +73,7 @@ fn shrink(context: &Context<'_>, verdict: &LogVerdict, run: &str) -> Option<Stri
     }
     let setup = context.meta.setup();
     let can_simulate = setup.is_built_in_broker && setup.uses_client_library != Some(true);
-    let real = text_if(!can_simulate, " --real 3");
+    let real = text_if(!can_simulate, " --real");
     Some(format!(
         "`plimsoll shrink {run}{real}` finds a minimal fault schedule"
     ))
