@@ -19,7 +19,7 @@ inputs:
     description: A client library to test, such as franz-go:1.22.4 (docs/reference/clients.md)
     default: ""
   config:
-    description: A config file, which the other inputs override (docs/how-to/config-file.md). Defaults to plimsoll.toml, if it exists
+    description: A config file, which the other inputs override (docs/reference/config-file.md). Defaults to plimsoll.toml, if it exists
     default: ""
   known:
     description: A file with the signatures of findings that do not fail the job

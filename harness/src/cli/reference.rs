@@ -33,7 +33,7 @@ fn options_without_a_flag() -> String {
         )
     };
     let rows = Key::ALL.iter().filter(|key| !key.info().has_flag).map(row);
-    "\n## Options without a flag\n\nSet these in [`plimsoll.toml`](../how-to/config-file.md), or with `--set NAME=VALUE`.\n\n\
+    "\n## Options without a flag\n\nSet these in [`plimsoll.toml`](config-file.md), or with `--set NAME=VALUE`.\n\n\
      | Option | Value | Default | Description |\n|---|---|---|---|\n".to_owned() + &String::from_iter(rows)
 }
 
