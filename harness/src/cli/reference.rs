@@ -22,7 +22,7 @@ const COMMON_SYNTAX: &str = "
 
 - A `TIME` is a number with a unit, such as `500ms`, `30s`, `15m` or `8h`. A number alone is seconds.
 - An option that is shown with `[=<BOOL>]` is turned on by its name alone, and turned off with `=false`.
-- The commands that start runs also read their options from [`plimsoll.toml`](../how-to/install.md), by the same
+- The commands that start runs also read their options from [`plimsoll.toml`](config-file.md), by the same
   names without the dashes. Flags override that file.
 
 Every command accepts the following option. The environment variable `RUST_LOG` also sets the level of single modules.
@@ -123,7 +123,7 @@ fn shared_options(name: &str) -> String {
 
 fn options_without_a_flag() -> String {
     let mut text = "\n## Options without a flag\n\n\
-        Set these in [`plimsoll.toml`](../how-to/install.md), or with `--set NAME=VALUE`.\n"
+        Set these in [`plimsoll.toml`](config-file.md), or with `--set NAME=VALUE`.\n"
         .to_owned();
     let keys = Vec::from_iter(Key::ALL.iter().filter(|key| !key.info().has_flag));
     for group in keys.chunk_by(|a, b| a.info().heading == b.info().heading) {
