@@ -1,4 +1,4 @@
-# Builds an image with plimsoll and the Docker client. See docs/how-to/container.md.
+# Builds an image with plimsoll and the Docker client. See docs/how-to/install.md.
 #
 #   docker build -t plimsoll .                                         compiles the sources
 #   docker build -t plimsoll --target prebuilt -f Dockerfile DIR       uses the binary DIR/plimsoll

@@ -23,6 +23,7 @@ jobs:
       matrix:
         include:
           - { name: lint, stages: fmt clippy doc }
+          - { name: docs, stages: links book }
           - { name: test, stages: build test }
           - { name: simulation, stages: simulation corpus }
           - { name: real-time, stages: install real-time }
@@ -34,6 +35,9 @@ jobs:
           if [ -e /proc/sys/kernel/apparmor_restrict_unprivileged_userns ]; then
             sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
           fi
+      # mdbook and lychee come from conda-forge.
+      - if: matrix.name == 'docs'
+        uses: mamba-org/setup-micromamba@v2
       - uses: actions/cache@v4
         with:
           path: |

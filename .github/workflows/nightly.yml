@@ -17,6 +17,6 @@ jobs:
       - uses: actions/checkout@v4
       - name: Allow unprivileged user namespaces
         run: sudo sysctl -e -w kernel.apparmor_restrict_unprivileged_userns=0
-      # The deployment checks install their tools from conda-forge.
+      # The checks of the documentation and the deployment files install their tools from conda-forge.
       - uses: mamba-org/setup-micromamba@v2
       - run: sudo --preserve-env=PATH,HOME,CARGO_HOME,RUSTUP_HOME bash .ci/run all
