@@ -123,6 +123,13 @@ def check_links(page, path):
             yield f"broken link: {href}"
 
 
+def save_screenshots(page, prefix):
+    # Light comes last, because the checks run in it.
+    for scheme in ["dark", "light"]:
+        page.emulate_media(color_scheme=scheme)
+        page.screenshot(path=f"{prefix}-{scheme}.png", full_page=True)
+
+
 def check_page(page, path, screenshot):
     """Returns the distinct problems of one page on one device."""
     problems = []
@@ -145,7 +152,7 @@ def check_page(page, path, screenshot):
     try:
         page.goto(path.as_uri())
         if screenshot:
-            page.screenshot(path=screenshot, full_page=True)
+            save_screenshots(page, screenshot)
         problems.extend(check_links(page, path))
         problems.extend(check_disclosures(page))
         page.eval_on_selector_all("details", "all => all.forEach(details => details.open = true)")
@@ -161,7 +168,7 @@ def check_page(page, path, screenshot):
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("pages", nargs="+", type=Path)
-    parser.add_argument("--screenshots", type=Path, metavar="DIR", help="save a picture of each page here")
+    parser.add_argument("--screenshots", type=Path, metavar="DIR", help="save each page here, in light and dark")
     args = parser.parse_args()
     count = 0
     with sync_playwright() as playwright:
@@ -169,7 +176,7 @@ def main():
         for device, options in DEVICES.items():
             context = browser.new_context(permissions=["clipboard-read", "clipboard-write"], **options)
             for index, path in enumerate(args.pages):
-                screenshot = args.screenshots and args.screenshots / f"{index}-{path.stem}-{device}.png"
+                screenshot = args.screenshots and args.screenshots / f"{index}-{path.stem}-{device}"
                 with context.new_page() as page:
                     for problem in check_page(page, path.resolve(), screenshot):
                         print(f"{path} ({device}): {problem}", flush=True)
