@@ -105,11 +105,13 @@ fn spawn(given: Overrides) -> anyhow::Result<TestResult> {
     let args = lab::current_test_args()
         .context("call `Test::run` on the thread of a #[test]; in a program, use `Test::main`")?;
     let test = std::thread::current().name().unwrap_or_default().to_owned();
+    let out = spec.options().out.clone();
     let mut job = Job::new(vec![spec]);
     job.replay = Some(format!(
         "{SEED_VARIABLE}={seed} cargo test -- --include-ignored --exact {test}"
     ));
     let child = Child::new(job)?;
+    plimsoll_report::index::create_if_missing(&out);
     let restart = Restart {
         earlier: RESULTS.with_borrow(Clone::clone),
         job: child.job_file().to_owned(),

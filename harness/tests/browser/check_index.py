@@ -26,8 +26,8 @@ def check_filters(page):
     page.fill("#search", "acks 1, seed 9996")
     assert column(page, 5) == ["--acks 1 --seed 9996"]
     page.fill("#search", "")
-    page.select_option("[data-filter=outcome]", label="INVALID")
-    assert column(page, 2) == ["INVALID"] * 11
+    page.select_option("[data-filter=outcome]", label="loss, forbidden")
+    assert column(page, 2) == ["loss, forbidden"] * 11
     page.select_option("[data-filter=system]", "kafka")
     assert column(page, 3) == ["soak"]
     page.select_option("[data-filter=kind]", "test")
@@ -38,7 +38,7 @@ def check_filters(page):
 
 def check_sorting(page):
     page.click("[data-sort=outcome]")
-    assert column(page, 2)[:13] == ["INVALID"] * 11 + ["CANARY MISSED", "VALID"]
+    assert column(page, 2)[:13] == ["loss, forbidden"] * 11 + ["canary missed", "passed"]
     page.click("[data-sort=started]")
     page.click("[data-sort=started]")
     assert column(page, 1)[0] == "2026-01-01 00:00:00"
@@ -46,7 +46,8 @@ def check_sorting(page):
 
 
 def check_trend(page):
-    expect(page.locator(".trend h3")).to_have_text("<b>Nightly on kafka: 2 of the last 4 soaks passed")
+    tally = "1 loss, forbidden; 1 canary missed; 2 passed"
+    expect(page.locator(".trend h3")).to_have_text(f"<b>Nightly on kafka, last 4 soaks: {tally}")
     runs, outages = page.locator(".bars").all()
     heights = "bars => bars.map((bar) => bar.getBoundingClientRect().height)"
     valid = runs.locator(".valid").evaluate_all(heights)

@@ -1,10 +1,11 @@
-//! Every command adds its result to `results/index.html`, with the verdict of its exit code.
+//! Every command adds its result to `results/index.html`, and its pages link back to it.
 
 use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use plimsoll_report::index::{self, Entry, Outcome, TrendPoint};
+use plimsoll_report::index::{self, Entry, TrendPoint};
+use plimsoll_report::{Effect, Outcome};
 
 use crate::binary::{assert_exit_code, stderr};
 use crate::fixtures::fixture_path;
@@ -13,6 +14,7 @@ use crate::sandbox::Sandbox;
 
 const SHORT: &str = "--time-limit 10 --rate 30 --partitions 2 --fault-target leader --fault-interval 2 --faults partition --seed 1";
 const BUG: &str = "ack-all-on-local-append";
+const FORBIDDEN: Outcome = Outcome::Forbidden(Effect::Loss);
 
 fn entries(results: &Path) -> Vec<Entry> {
     let page = fs::read_to_string(results.join("index.html")).unwrap();
@@ -25,6 +27,23 @@ fn entries(results: &Path) -> Vec<Entry> {
         .collect()
 }
 
+/// Returns the links from `page` to the pages above it, and asserts that they exist.
+#[track_caller]
+fn links_of(page: &Path) -> Vec<String> {
+    let html = fs::read_to_string(page).unwrap();
+    let Some((_, rest)) = html.split_once("<nav class=\"links\"") else {
+        return Vec::new();
+    };
+    let (nav, _) = rest.split_once("</nav>").unwrap();
+    let mut links = Vec::new();
+    for link in nav.split("href=\"").skip(1) {
+        let (href, _) = link.split_once('"').unwrap();
+        assert!(page.with_file_name(href).is_file(), "{page:?}: {href}");
+        links.push(href.to_owned());
+    }
+    links
+}
+
 fn write_suite(sandbox: &Sandbox, name: &str, option: &str) {
     let suite = format!(
         "[[soak.run]]\nname = 'a'\nsimulate = true\ntime-limit = 10\nrate = 30\npartitions = 2\n\
@@ -34,54 +53,50 @@ fn write_suite(sandbox: &Sandbox, name: &str, option: &str) {
 }
 
 #[test]
-fn each_command_adds_one_entry_with_its_verdict() {
+fn each_command_adds_one_entry_with_its_result() {
     let sandbox = Sandbox::new();
     write_suite(&sandbox, "good.toml", "");
     write_suite(&sandbox, "bad.toml", &format!("bug = '{BUG}'"));
     let mut known = Vec::new();
     for (line, code, outcome) in [
-        (format!("test --simulate {SHORT}"), 0, Outcome::Valid),
-        (
-            format!("test --simulate {SHORT} --bug {BUG}"),
-            1,
-            Outcome::Invalid,
-        ),
+        (format!("test --simulate {SHORT}"), 0, Outcome::Passed),
+        (format!("test --simulate {SHORT} --bug {BUG}"), 1, FORBIDDEN),
         (
             "scenario power-outage --simulate --rate 30 --flush batch".into(),
             0,
-            Outcome::Valid,
+            Outcome::Passed,
         ),
         (
             format!("compare --simulate {SHORT} --acks 1 --acks all --runs 1"),
             0,
-            Outcome::Valid,
+            Outcome::Permitted(Effect::Loss),
         ),
         (
             format!(
                 "compare --simulate {SHORT} --bug {BUG} --retries 0 --retries 1 --runs 1 --out results/mine"
             ),
             1,
-            Outcome::Invalid,
+            FORBIDDEN,
         ),
         (
             "audit --simulate --incident broker-crash --seed 1".into(),
             0,
-            Outcome::Valid,
+            Outcome::Passed,
         ),
         (
             "cap --simulate --seed 2 --mode raft".into(),
             0,
-            Outcome::Valid,
+            Outcome::Passed,
         ),
         (
             "soak --config good.toml --runs 2 --seed 1".into(),
             0,
-            Outcome::Valid,
+            Outcome::Passed,
         ),
         (
             "soak --config bad.toml --runs 4 --seed 2".into(),
             1,
-            Outcome::Invalid,
+            FORBIDDEN,
         ),
     ] {
         assert_exit_code(&sandbox.run(&line), code);
@@ -100,13 +115,8 @@ fn each_command_adds_one_entry_with_its_verdict() {
             entry.started.ends_with('Z') && !entry.settings.is_empty(),
             "{entry:?}"
         );
-        assert!(
-            sandbox
-                .results()
-                .join(entry.link.as_ref().unwrap())
-                .is_file(),
-            "{entry:?}"
-        );
+        let page = sandbox.results().join(entry.link.as_ref().unwrap());
+        assert_eq!(links_of(&page), ["../index.html"], "{entry:?}");
         assert_eq!(entry.trend.is_some(), entry.kind == "soak");
         known.push(entry.clone());
     }
@@ -115,6 +125,43 @@ fn each_command_adds_one_entry_with_its_verdict() {
     fs::remove_file(sandbox.results().join("index.html")).unwrap();
     assert_exit_code(&sandbox.run("index"), 0);
     assert_eq!(entries(&sandbox.results()), before);
+}
+
+#[test]
+fn a_run_links_to_its_campaign_and_to_the_index_if_there_is_one() {
+    let audit = "audit --simulate --seed 1 --rate 30 --partitions 1 --incident long-pause";
+    let run = "incidents/long-pause/report.html";
+    let sandbox = Sandbox::new();
+    let latest = sandbox.results().join("latest");
+
+    let mut without_index = sandbox.command(audit);
+    without_index.env("PLIMSOLL_NO_INDEX", "1");
+    assert_exit_code(&without_index.output().unwrap(), 0);
+    assert!(!sandbox.results().join("index.html").exists());
+    assert!(links_of(&latest.join("audit.html")).is_empty());
+    assert_eq!(links_of(&latest.join(run)), ["../../audit.html"]);
+
+    assert_exit_code(&sandbox.run(audit), 0);
+    assert_eq!(
+        links_of(&latest.join(run)),
+        ["../../../index.html", "../../audit.html"]
+    );
+
+    assert_exit_code(&sandbox.run(&format!("{audit} --out elsewhere")), 0);
+    let elsewhere = sandbox.path().join("elsewhere");
+    assert_eq!(links_of(&elsewhere.join(run)), ["../../audit.html"]);
+
+    let check = "check elsewhere/incidents/long-pause/ --html results/page.html";
+    assert_exit_code(&sandbox.run(check), 0);
+    assert!(links_of(&sandbox.results().join("page.html")).is_empty());
+
+    write_suite(&sandbox, "bad.toml", &format!("bug = '{BUG}'"));
+    assert_exit_code(&sandbox.run("soak --config bad.toml --runs 4 --seed 2"), 1);
+    let kept = fs::read_dir(latest.join("kept")).unwrap().next().unwrap();
+    assert_eq!(
+        links_of(&kept.unwrap().path().join("report.html")),
+        ["../../../index.html", "../../summary.html"]
+    );
 }
 
 #[test]
@@ -137,9 +184,9 @@ fn many_entries() -> Vec<Entry> {
         link: Some(format!("run-{number:05}/report.html")),
         kind: "test".into(),
         outcome: if number % 1000 == 7 {
-            Outcome::Invalid
+            FORBIDDEN
         } else {
-            Outcome::Valid
+            Outcome::Passed
         },
         system: ["kafka", "built-in broker"][number % 2].into(),
         settings: format!(
@@ -155,10 +202,10 @@ fn many_entries() -> Vec<Entry> {
         ..Entry::default()
     });
     let nights = [
-        (Outcome::Valid, 0, Some(1000)),
-        (Outcome::Invalid, 1, Some(4000)),
-        (Outcome::MissedCanary, 0, None),
-        (Outcome::Valid, 0, Some(2000)),
+        (Outcome::Passed, 0, Some(1000)),
+        (FORBIDDEN, 1, Some(4000)),
+        (Outcome::CanaryMissed, 0, None),
+        (Outcome::Passed, 0, Some(2000)),
     ];
     let soaks = nights
         .into_iter()

@@ -42,10 +42,10 @@
 
   function row(entry) {
     const summary = entry.link ? entry.summary : `${entry.summary} (files deleted)`;
-    const verdict = outcomes.get(entry.outcome).content.cloneNode(true);
+    const result = outcomes.get(entry.outcome).content.cloneNode(true);
     // Each span keeps an option and its value on one line.
     const options = element("div", "", ...entry.settings.split(/( )(?=--)/).map((part) => (part === " " ? part : element("span", "", part))));
-    const cells = [link(entry, "", date(entry)), verdict, entry.kind, entry.system || "not recorded", options, summary];
+    const cells = [link(entry, "", date(entry)), result, entry.kind, entry.system || "not recorded", options, summary];
     return element("tr", "", ...cells.map((cell) => element("td", "", cell)));
   }
 
@@ -96,7 +96,8 @@
 
   // Trend
 
-  const MARKS = { "missed-canary": "×", incomplete: "?" };
+  const MARKS = { "canary-missed": "×", incomplete: "?" };
+  const SEGMENTS = { valid: "passed or permitted", inconclusive: "inconclusive or harness failed", invalid: "forbidden" };
   const runs = ({ valid, invalid, inconclusive }) => valid + invalid + inconclusive;
   const seconds = (ms) => (ms === null ? "not measured" : `${(ms / 1000).toFixed(1)} s`);
 
@@ -119,9 +120,9 @@
   function runsChart(soaks) {
     const max = Math.max(...soaks.map((soak) => runs(soak.trend)));
     return chart(`Runs (up to ${count(max)})`, soaks, max, ({ outcome, trend }) => {
-      const segments = ["valid", "inconclusive", "invalid"].map((name) => [name, trend[name]]);
-      const counts = segments.map(([name, size]) => `${count(size)} ${name}`);
-      return { text: [outcomes.get(outcome).label, ...counts].join(", "), segments, mark: MARKS[outcome] };
+      const segments = Object.keys(SEGMENTS).map((name) => [name, trend[name]]);
+      const counts = segments.map(([name, size]) => `${count(size)} ${SEGMENTS[name]}`);
+      return { text: [outcomes.get(outcome).label, ...counts].join("; "), segments, mark: MARKS[outcome] };
     });
   }
 
@@ -143,8 +144,11 @@
   }
   for (const [title, soaks] of trends) {
     if (soaks.length < 2) continue;
-    const passed = soaks.filter((soak) => soak.outcome === "valid").length;
-    const heading = element("h3", "", `${title}: ${passed} of the last ${soaks.length} soaks passed`);
+    const tally = [...outcomes].flatMap(([name, { label }]) => {
+      const number = soaks.filter((soak) => soak.outcome === name).length;
+      return number ? [`${number} ${label}`] : [];
+    });
+    const heading = element("h3", "", `${title}, last ${soaks.length} soaks: ${tally.join("; ")}`);
     byId("trends").append(element("div", "trend", heading, element("div", "columns", runsChart(soaks), outageChart(soaks))));
     byId("trends").hidden = false;
   }

@@ -3,13 +3,24 @@
 //! The page embeds its entries as JSON and shows a part of them at a time, so that it stays
 //! responsive with thousands. [`entries`] reads them back, so the index needs no other file.
 
+use std::fs::{self, File};
+use std::io::{Read, Write};
+use std::path::Path;
+
 use maud::{Markup, PreEscaped, html};
 use serde::{Deserialize, Serialize};
 
-use crate::document::Status;
 use crate::escape::printable_json;
+use crate::outcome::Outcome;
 use crate::render::html::{page, status_class};
 
+/// The name of the page.
+pub const FILE: &str = "index.html";
+/// If this variable is set and not empty, only `plimsoll index` writes an index.
+const DISABLE_VARIABLE: &str = "PLIMSOLL_NO_INDEX";
+/// Identifies an index without reading all of it. It is within the first [`HEAD_BYTES`].
+const TITLE_ELEMENT: &str = "<title>plimsoll: results</title>";
+const HEAD_BYTES: u64 = 512;
 const CSS: &str = include_str!("../assets/index.css");
 const SCRIPT: &str = include_str!("../assets/index.js");
 /// Precedes the entries, and identifies a page as an index.
@@ -18,47 +29,15 @@ const DATA_END: &str = "</script>";
 /// The key and heading of each column.
 const COLUMNS: [(&str, &str); 6] = [
     ("started", "started (UTC)"),
-    ("outcome", "verdict"),
+    ("outcome", "result"),
     ("kind", "command"),
     ("system", "system"),
     ("settings", "settings"),
-    ("summary", "result"),
-];
-
-/// How a run or campaign ended. The variants are ordered by severity.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum Outcome {
-    /// A guarantee was violated.
-    Invalid,
-    /// A soak missed a known bug.
-    MissedCanary,
-    /// The harness failed.
-    HarnessFailure,
-    /// The result is inconclusive, or cannot be read.
-    Unknown,
-    /// It is still running, was interrupted, or lacks shards.
-    #[default]
-    Incomplete,
-    /// Records were lost, and the settings permit that.
-    LossPermitted,
-    /// No guarantee was violated.
-    Valid,
-}
-
-/// Each outcome with its label and icon, in order of severity.
-const OUTCOMES: [(Outcome, &str, Status); 7] = [
-    (Outcome::Invalid, "INVALID", Status::Invalid),
-    (Outcome::MissedCanary, "CANARY MISSED", Status::Invalid),
-    (Outcome::HarnessFailure, "HARNESS FAILED", Status::Unknown),
-    (Outcome::Unknown, "UNKNOWN", Status::Unknown),
-    (Outcome::Incomplete, "INCOMPLETE", Status::Unknown),
-    (Outcome::LossPermitted, "LOSS PERMITTED", Status::Permitted),
-    (Outcome::Valid, "VALID", Status::Valid),
+    ("summary", "summary"),
 ];
 
 /// One row of the index.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Entry {
     /// The name of the directory or file, which is next to the index.
     pub name: String,
@@ -66,7 +45,7 @@ pub struct Entry {
     pub link: Option<String>,
     /// The subcommand, such as `test`.
     pub kind: String,
-    /// The verdict.
+    /// The result that its report shows.
     pub outcome: Outcome,
     /// The system under test. Empty if it was not recorded.
     pub system: String,
@@ -83,19 +62,69 @@ pub struct Entry {
     pub modified_ns: Option<u64>,
 }
 
+impl Default for Entry {
+    fn default() -> Self {
+        Self {
+            name: String::new(),
+            link: None,
+            kind: String::new(),
+            outcome: Outcome::Incomplete,
+            system: String::new(),
+            settings: String::new(),
+            summary: String::new(),
+            started: String::new(),
+            trend: None,
+            modified_ns: None,
+        }
+    }
+}
+
 /// The figures of one soak.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TrendPoint {
     /// Soaks of the same suite and system form a trend.
     pub suite: String,
-    /// Valid runs.
+    /// Runs that passed, or found only what their settings permit.
     pub valid: u64,
-    /// Runs with a violation.
+    /// Runs that found something that their settings forbid.
     pub invalid: u64,
-    /// Runs that were UNKNOWN, or in which the harness failed.
+    /// Runs that were inconclusive, or in which the harness failed.
     pub inconclusive: u64,
     /// The write downtime of the worst run, if it was measured.
     pub outage_ms_max: Option<u64>,
+}
+
+/// Returns whether the environment tells commands to leave the index alone.
+pub fn is_disabled() -> bool {
+    std::env::var_os(DISABLE_VARIABLE).is_some_and(|value| !value.is_empty())
+}
+
+/// Returns whether the directory `out` has an index, as opposed to none or another page of that name.
+pub fn exists_in(out: &Path) -> bool {
+    let path = out.join(FILE);
+    // Opening a FIFO would block.
+    if !path.is_file() {
+        return false;
+    }
+    let mut head = Vec::new();
+    let read = File::open(path).and_then(|file| file.take(HEAD_BYTES).read_to_end(&mut head));
+    read.is_ok() && String::from_utf8_lossy(&head).contains(TITLE_ELEMENT)
+}
+
+/// Writes an empty index into the results directory `out`, so that the pages of its first result can
+/// link to it. A failure is ignored, because the update after the command reports it.
+pub fn create_if_missing(out: &Path) {
+    let path = out.join(FILE);
+    if is_disabled() || path.exists() {
+        return;
+    }
+    let text = render(&[]);
+    if let Ok(mut file) = File::create_new(&path)
+        && file.write_all(text.as_bytes()).is_err()
+    {
+        // A partial page would be taken for one of the user's, and never be replaced.
+        let _ = fs::remove_file(&path);
+    }
 }
 
 /// Renders the page.
@@ -112,9 +141,9 @@ pub fn render(entries: &[Entry]) -> String {
         section #trends hidden {
             h2 { "Soak trend" }
             div.legend {
-                span { i.sw.valid {} "valid" }
-                span { i.sw.invalid {} "violation" }
-                span { i.sw.inconclusive {} "unknown or harness failure" }
+                span { i.sw.valid {} "passed or permitted" }
+                span { i.sw.invalid {} "forbidden" }
+                span { i.sw.inconclusive {} "inconclusive or harness failed" }
                 span { "One bar per soak, oldest first. × marks a missed canary, and ? an incomplete soak." }
             }
         }
@@ -138,14 +167,15 @@ fn filters() -> Markup {
     html! {
         div.filters {
             label.search { "Search" input #search type="search" placeholder="acks 1"; }
-            @for (key, name) in [("outcome", "Verdict"), ("kind", "Command"), ("system", "System")] {
+            @for (key, name) in [("outcome", "Result"), ("kind", "Command"), ("system", "System")] {
                 label { (name) select data-filter=(key) { option value="" { "all" } } }
             }
         }
         p #count .cap aria-live="polite" {}
-        @for (outcome, label, status) in OUTCOMES {
-            template data-outcome=[serde_json::json!(outcome).as_str()] {
-                span.status.(status_class(status)) { (status) (label) }
+        @for outcome in Outcome::all() {
+            @let status = outcome.status();
+            template data-outcome=(outcome.name()) {
+                span.status.(status_class(status)) { (status) (outcome.to_string()) }
             }
         }
     }

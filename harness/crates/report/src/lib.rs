@@ -24,6 +24,7 @@ mod events;
 pub mod evidence;
 pub mod index;
 pub mod input_cause;
+pub mod links;
 mod losses;
 mod meta;
 pub mod numbers;

@@ -183,6 +183,13 @@ impl Outcome {
         }
     }
 
+    /// Returns the outcome of a campaign that has come this far but has not ended. Only what is more
+    /// severe than that stands.
+    #[must_use]
+    pub fn unfinished(self) -> Self {
+        self.min(Self::Incomplete)
+    }
+
     /// Returns what happened, if the outcome is a finding.
     pub fn effect(self) -> Option<Effect> {
         match self {

@@ -90,6 +90,10 @@ impl Executor<'_> {
             .unwrap_or(spec.options().workload.name());
         let (dir, started_utc) = RunDir::create(out, name, seed)
             .with_context(|| format!("creating the run directory in {}", out.display()))?;
+        // The directory of a child's run is usually a campaign's, which has no index.
+        if self.job.results.is_none() {
+            plimsoll_report::index::create_if_missing(out);
+        }
         let replay = self
             .job
             .replay

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::process::Stdio;
 
 use nix::sys::signal::Signal;
-use plimsoll_report::index::{self, Outcome};
+use plimsoll_report::{Outcome, index};
 use serde_json::Value;
 
 use crate::binary::{send_signal, stderr};
@@ -129,7 +129,7 @@ fn missed_canary_fails_the_soak() {
     assert!(read_file(&dir, "summary.md").contains("CANARY MISSED"));
     assert!(read_file(&dir, "junit.xml").contains("<failure message=\"canary missed"));
     let entries = index::entries(&read_file(&sandbox.results(), "index.html")).unwrap();
-    assert_eq!(entries[0].outcome, Outcome::MissedCanary);
+    assert_eq!(entries[0].outcome, Outcome::CanaryMissed);
 }
 
 #[test]

@@ -1,6 +1,5 @@
-//! The part of `audit.json` that baselines and the results index read.
+//! The part of `audit.json` that a baseline reads.
 
-use plimsoll_checkers::Validity;
 use serde::Deserialize;
 
 use super::summary::Summary;
@@ -10,7 +9,6 @@ pub(crate) const JSON_FILE: &str = "audit.json";
 #[derive(Deserialize)]
 pub(crate) struct StoredAudit {
     pub incidents: Vec<StoredIncident>,
-    pub valid: Validity,
 }
 
 #[derive(Deserialize)]
@@ -18,5 +16,4 @@ pub(crate) struct StoredIncident {
     pub name: String,
     #[serde(flatten)]
     pub summary: Summary,
-    pub regression: Option<String>,
 }

@@ -2,20 +2,16 @@
 
 use std::path::Path;
 
-use plimsoll_engine::exit::Exit;
 use plimsoll_report::index::Entry;
 use plimsoll_spec::options::Key;
 
 use super::manifest::CompareManifest;
-use super::result::StoredResult;
-use crate::driver::index_entry::{first_existing, outcome, system_names};
+use crate::driver::index_entry::{StoredHeadline, first_existing, system_names};
 use crate::driver::read_json;
 
 pub(crate) fn index_entry(dir: &Path, mut manifest: CompareManifest) -> anyhow::Result<Entry> {
-    let report = read_json::<StoredResult>(&dir.join("compare.json"))?;
-    let exit = report
-        .as_ref()
-        .and_then(|report| Exit::from_code(report.exit_code?));
+    let stored = read_json(&dir.join("compare.json"))?;
+    let (outcome, summary) = StoredHeadline::describe(stored, manifest.header.finished);
     let mut systems = Vec::from_iter(
         manifest
             .matrix
@@ -28,13 +24,10 @@ pub(crate) fn index_entry(dir: &Path, mut manifest: CompareManifest) -> anyhow::
     manifest.matrix = manifest.matrix.without(&[Key::System, Key::Format]);
     Ok(Entry {
         link: first_existing(dir, &["compare.html", "compare-plan.json"]),
-        outcome: outcome(
-            exit.unwrap_or(Exit::Unknown),
-            manifest.header.finished && report.is_some(),
-        ),
+        outcome,
         system: system_names(systems),
         settings: manifest.arguments(),
-        summary: report.map(|report| report.headline).unwrap_or_default(),
+        summary,
         started: manifest.header.started_utc,
         ..Entry::default()
     })

@@ -69,12 +69,9 @@ pub(crate) struct ComparisonResult<'a> {
     pub exit: Exit,
 }
 
-/// The part of `compare.json` that merging and the results index read.
+/// The part of `compare.json` that merging reads.
 #[derive(Default, Deserialize)]
 pub(crate) struct StoredResult {
-    pub exit_code: Option<i32>,
-
-    pub headline: String,
     pub failures: Vec<String>,
 }
 

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use super::directory::{CampaignDir, resume_command};
 use super::interrupt::interrupt_flag;
 use super::manifest::Manifest;
-
+use super::output::reserve_page;
 use super::progress::Pace;
 use super::queue::{self, RunPlan};
 use super::record::RunRecord;
@@ -23,6 +23,7 @@ impl<M: Manifest> Campaign<M> {
     pub(crate) fn start(dir: CampaignDir<M>) -> anyhow::Result<Self> {
         let shard = dir.manifest.header().shard.label_suffix();
         say!("{}: {}{shard}", M::COMMAND, dir.path().display());
+        reserve_page(dir.path(), M::COMMAND)?;
         let interrupted = interrupt_flag(M::COMMAND)?;
         Ok(Self { dir, interrupted })
     }

@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, ensure};
 use plimsoll_engine::run_dir::{point_latest, replace};
 use plimsoll_engine::usage::UsageError;
-use plimsoll_report::secret;
+use plimsoll_report::{index, secret};
 use plimsoll_spec::Invocation;
 use plimsoll_spec::options::shell_quote;
 
@@ -41,8 +41,11 @@ impl<M: Manifest> CampaignDir<M> {
         );
         fs::create_dir_all(path).with_context(|| format!("creating {}", path.display()))?;
         // A directory that the user named need not be in a results directory.
-        if has_timestamp(&path.file_name().unwrap_or_default().to_string_lossy()) {
+        if has_timestamp(&path.file_name().unwrap_or_default().to_string_lossy())
+            && let Some(out) = path.parent()
+        {
             point_latest(path);
+            index::create_if_missing(out);
         }
         Self::open(path, manifest)
     }

@@ -3,29 +3,38 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use plimsoll_engine::exit::Exit;
-use plimsoll_report::index::Outcome;
+use plimsoll_report::Outcome;
 use plimsoll_report::text::join;
 use plimsoll_spec::options::{Key, Overrides};
+use serde::Deserialize;
 
 pub(crate) const BUILT_IN: &str = "built-in broker";
+/// The summary of a run or a campaign that has no result.
+pub(crate) const NO_REPORT: &str = "Still running, or ended without a report";
+
+/// The opening of a campaign's report, as its JSON file has it.
+#[derive(Deserialize)]
+pub(crate) struct StoredHeadline {
+    result: Outcome,
+    headline: String,
+}
+
+impl StoredHeadline {
+    /// Returns the outcome and the summary of a campaign's entry. `stored` is `None` if it has no
+    /// report yet. The report of an unfinished one may be older than its latest runs.
+    pub(crate) fn describe(stored: Option<Self>, is_finished: bool) -> (Outcome, String) {
+        match stored {
+            None => (Outcome::Incomplete, NO_REPORT.to_owned()),
+            Some(Self { result, headline }) if is_finished => (result, headline),
+            Some(Self { result, headline }) => (result.unfinished(), headline),
+        }
+    }
+}
 
 /// Returns the first of `names` that exists in `dir`.
 pub(crate) fn first_existing(dir: &Path, names: &[&str]) -> Option<String> {
     let name = names.iter().find(|name| dir.join(name).exists())?;
     Some((*name).to_owned())
-}
-
-/// Returns the outcome of a campaign. A finding counts even if the campaign did not finish.
-pub(crate) fn outcome(exit: Exit, is_finished: bool) -> Outcome {
-    match exit {
-        Exit::Violation => Outcome::Invalid,
-        Exit::MissedCanary => Outcome::MissedCanary,
-        Exit::HarnessFailure | Exit::Usage => Outcome::HarnessFailure,
-        Exit::Unknown | Exit::Valid if !is_finished => Outcome::Incomplete,
-        Exit::Unknown => Outcome::Unknown,
-        Exit::Valid => Outcome::Valid,
-    }
 }
 
 /// Names the distinct values of `--system`, in which `None` is the default.

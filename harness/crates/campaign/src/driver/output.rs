@@ -7,13 +7,16 @@ use anyhow::Context;
 use plimsoll_checkers::Validity;
 use plimsoll_engine::exit::Exit;
 use plimsoll_engine::run_dir::replace;
-use plimsoll_report::document::{Block, Document};
+use plimsoll_report::document::{Block, Document, Headline};
 use plimsoll_report::escape::printable_json;
 use plimsoll_report::sites::SiteMap;
 use plimsoll_report::text::join;
-use plimsoll_report::{Screen, render};
+use plimsoll_report::{Screen, links, render};
 use plimsoll_spec::options::Format;
 use serde_json::Value;
+
+/// A longer report scrolls its headline off a small terminal.
+const SCREEN_LINES: usize = 24;
 
 /// The format that a document is built for.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -34,6 +37,11 @@ impl Medium {
         }
     }
 
+    /// Returns whether it has neither links nor much room.
+    pub(crate) fn is_terminal(self) -> bool {
+        matches!(self, Self::NarrowTerminal | Self::Terminal)
+    }
+
     /// Returns `map` as a drawing, or else as a table.
     pub(crate) fn site_map(self, map: &SiteMap) -> Vec<Block> {
         match self {
@@ -48,6 +56,15 @@ impl Medium {
     }
 }
 
+/// Gives the campaign in `dir` a page unless it has one, so that the pages of its runs can link to it.
+pub(crate) fn reserve_page(dir: &Path, command: &str) -> anyhow::Result<()> {
+    let page = dir.join(links::campaign_page(command));
+    if !page.exists() {
+        replace(&page, links::unfinished_page(command, dir).as_bytes())?;
+    }
+    Ok(())
+}
+
 /// Writes the result of `command` to `dir` as JSON, Markdown and HTML, and prints it.
 pub(crate) fn publish(
     dir: &Path,
@@ -57,18 +74,36 @@ pub(crate) fn publish(
     format: Format,
 ) -> anyhow::Result<()> {
     let json = format!("{json:#}");
+    let mut page = document(Medium::Html);
+    page.links = links::from_campaign(dir);
     for (extension, text) in [
         ("json", printable_json(&json) + "\n"),
         ("md", render::markdown(&document(Medium::Markdown))),
-        ("html", render::html(&document(Medium::Html))),
+        ("html", render::html(&page)),
     ] {
         replace(&dir.join(format!("{command}.{extension}")), text.as_bytes())?;
     }
     let screen = Screen::stderr();
-    let summary = render::terminal(&document(Medium::terminal(screen)), screen);
+    let summary = terminal_text(document(Medium::terminal(screen)), screen);
     plimsoll_report::say::raw(&format!("\n{summary}"));
     say!("Report:  {}/{command}.html", dir.display());
     print_json(format, &json)
+}
+
+/// Renders `document`. A reader sees the end of the output first, so a long one repeats its result
+/// and its fix there.
+fn terminal_text(document: Document, screen: Screen) -> String {
+    let text = render::terminal(&document, screen);
+    if text.lines().count() <= SCREEN_LINES {
+        return text;
+    }
+    let closing = Document::new(Headline {
+        outcome: document.headline.outcome,
+        text: document.headline.text,
+        fix: document.headline.fix,
+        ..Headline::default()
+    });
+    format!("{text}\n{}", render::terminal(&closing, screen))
 }
 
 /// Prints `json` to stdout if `format` selects it. Human-readable output goes to stderr.
@@ -85,5 +120,23 @@ pub(crate) fn exit_code(valid: Validity, has_harness_failure: bool) -> Exit {
         Exit::HarnessFailure
     } else {
         Exit::from_validity(valid)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use plimsoll_report::Outcome;
+
+    use super::*;
+
+    #[test]
+    fn only_a_long_report_repeats_its_headline_at_the_end() {
+        for (lines, headlines) in [(3, 1), (SCREEN_LINES, 2)] {
+            let mut document = Document::new(Headline::new(Outcome::Passed, "Nothing was lost."));
+            let details = (0..lines).map(|_| Block::Paragraph("A detail.".to_owned()));
+            document.summary.extend(details);
+            let text = terminal_text(document, Screen::PLAIN);
+            assert_eq!(text.matches("PASSED: Nothing was lost.").count(), headlines);
+        }
     }
 }

@@ -19,22 +19,19 @@ use std::time::{Duration, Instant, SystemTime};
 
 use anyhow::{Context, bail};
 use plimsoll_engine::run_dir::replace;
-use plimsoll_report::index::{self, Entry, Outcome};
+use plimsoll_report::Outcome;
+pub use plimsoll_report::index::FILE;
+use plimsoll_report::index::{self, Entry};
 use plimsoll_report::text::join;
 
 use crate::driver::Manifest;
 use crate::{audit, cap, compare, soak};
 
-/// The name of the page.
-pub const FILE: &str = "index.html";
-/// If this variable is set and not empty, only `plimsoll index` updates the index.
-const DISABLE_VARIABLE: &str = "PLIMSOLL_NO_INDEX";
 const LOCK_FILE: &str = ".index.lock";
 /// Bounds the wait for a writer that is stopped while it holds the lock.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(30);
 /// Timestamps are coarse, so a result this recent could change again without a new timestamp.
 const RECENT: Duration = Duration::from_secs(2);
-const TEXT_CHARS_MAX: usize = 300;
 
 /// Describes the result at a path, or returns `None` if it is of another kind. The entry's link is
 /// relative to that path.
@@ -50,8 +47,7 @@ const READERS: [(&str, Reader); 5] = [
 
 /// Updates the index of `out`, if that directory exists. A failure is only a warning.
 pub fn update_or_warn(out: &Path) {
-    let is_disabled = std::env::var_os(DISABLE_VARIABLE).is_some_and(|value| !value.is_empty());
-    if is_disabled || !out.is_dir() {
+    if index::is_disabled() || !out.is_dir() {
         return;
     }
     if let Err(error) = update(out) {
@@ -63,7 +59,7 @@ pub fn update_or_warn(out: &Path) {
 /// chose is not necessarily a results directory.
 pub fn update_parent_or_warn(dir: &Path) {
     let dir = dir.canonicalize().unwrap_or_default();
-    if let Some(out) = dir.parent().filter(|out| out.join(LOCK_FILE).exists()) {
+    if let Some(out) = dir.parent().filter(|out| index::exists_in(out)) {
         update_or_warn(out);
     }
 }
@@ -174,12 +170,12 @@ fn settled_modification_ns(item: &DirEntry) -> Option<u64> {
     u64::try_from(since_epoch.as_nanos()).ok()
 }
 
-/// Describes the result `name`. One that cannot be read is listed as UNKNOWN, with the reason.
+/// Describes the result `name`. One that cannot be read is listed as inconclusive, with the reason.
 fn read_entry(out: &Path, name: String) -> Option<Entry> {
     let path = out.join(&name);
     let (kind, mut entry) = READERS.iter().find_map(|(kind, read)| {
         let entry = read(&path).transpose()?.unwrap_or_else(|error| Entry {
-            outcome: Outcome::Unknown,
+            outcome: Outcome::Inconclusive,
             summary: format!("Cannot be read: {}", error.root_cause()),
             ..Entry::default()
         });
@@ -190,11 +186,6 @@ fn read_entry(out: &Path, name: String) -> Option<Entry> {
     }
     if entry.started.is_empty() {
         entry.started = start_time_in(&name).unwrap_or_default();
-    }
-    for text in [&mut entry.system, &mut entry.settings, &mut entry.summary] {
-        if let Some((end, _)) = text.char_indices().nth(TEXT_CHARS_MAX) {
-            text.replace_range(end.., "…");
-        }
     }
     let report = entry.link.take().unwrap_or_default();
     entry.link = Some(join([&name, &report], "/"));

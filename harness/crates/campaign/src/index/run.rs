@@ -4,16 +4,16 @@ use std::fs::File;
 use std::io::{BufRead, BufReader, Read};
 use std::path::Path;
 
-use plimsoll_checkers::Validity;
 use plimsoll_checkers::history::Header;
-use plimsoll_report::index::{Entry, Outcome};
-use plimsoll_report::numbers::labeled;
+use plimsoll_report::Outcome;
+use plimsoll_report::index::Entry;
+use plimsoll_report::numbers::{labeled, outage_ms};
 use plimsoll_report::text::join;
 use plimsoll_spec::options::{Key, Overrides, Setting};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
-use crate::driver::index_entry::{BUILT_IN, first_existing, settings, system_names};
+use crate::driver::index_entry::{BUILT_IN, NO_REPORT, first_existing, settings, system_names};
 use crate::driver::read_json;
 
 const HEADER_BYTES_MAX: u64 = 1 << 20;
@@ -30,20 +30,23 @@ struct StoredTest {
 
 #[derive(Deserialize)]
 struct StoredResult {
-    valid: Validity,
+    result: Outcome,
     reason: Option<String>,
-    harness_failure: Option<String>,
     #[serde(default)]
     violations: Vec<String>,
     acked: Option<u64>,
     lost_acked: Option<u64>,
+    /// The records that were sent with acks=0, and those of them that are not in the log.
+    unacknowledged: Option<u64>,
+    missing_unacknowledged: Option<u64>,
+    unavailable_ms: Option<u64>,
 }
 
 pub(crate) fn entry(dir: &Path) -> anyhow::Result<Option<Entry>> {
     let Some(test) = read_json::<StoredTest>(&dir.join("test.json"))? else {
         return Ok(None);
     };
-    let result = read_json::<StoredResult>(&dir.join("verdict.json"))?;
+    let verdict = read_json::<StoredResult>(&dir.join("verdict.json"))?;
     let known = test.options.iter().filter_map(|option| option.parse().ok());
     let overrides = Overrides::from_iter(known).with(Setting::Seed(test.seed));
     let system = match overrides.get(Key::System) {
@@ -54,40 +57,39 @@ pub(crate) fn entry(dir: &Path) -> anyhow::Result<Option<Entry>> {
     Ok(Some(Entry {
         link: first_existing(dir, &["report.html", "test.json"]),
         kind: test.scenario.map_or("test", |_| "scenario").to_owned(),
-        outcome: result
+        outcome: verdict
             .as_ref()
-            .map_or(Outcome::Incomplete, StoredResult::outcome),
+            .map_or(Outcome::Incomplete, |verdict| verdict.result),
         system,
         settings: settings(&overrides),
-        summary: result.map_or_else(
-            || "Still running, or ended without a verdict".to_owned(),
-            |result| result.summary(),
-        ),
+        summary: verdict.map_or_else(|| NO_REPORT.to_owned(), |verdict| verdict.summary()),
         started: test.started_utc,
         ..Entry::default()
     }))
 }
 
 impl StoredResult {
-    fn outcome(&self) -> Outcome {
-        match self.valid {
-            Validity::Invalid => Outcome::Invalid,
-            Validity::Unknown if self.harness_failure.is_some() => Outcome::HarnessFailure,
-            Validity::Unknown => Outcome::Unknown,
-            Validity::Valid if self.lost_acked > Some(0) => Outcome::LossPermitted,
-            Validity::Valid => Outcome::Valid,
-        }
-    }
-
     fn summary(&self) -> String {
-        if self.valid == Validity::Unknown {
-            return self.reason.clone().unwrap_or_default();
+        if let Some(reason) = &self.reason {
+            // An excerpt of a log may follow the first line.
+            return reason.lines().next().unwrap_or_default().to_owned();
         }
-        let counts = [
-            labeled(self.acked, "acknowledged"),
-            labeled(self.lost_acked, "lost"),
-        ];
-        join([self.violations.join(", "), counts.join(", ")], "; ")
+        let counts = if self.unacknowledged > Some(0) {
+            [
+                labeled(self.unacknowledged, "sent with acks=0"),
+                labeled(self.missing_unacknowledged, "missing"),
+            ]
+        } else {
+            [
+                labeled(self.acked, "acknowledged"),
+                labeled(self.lost_acked, "lost"),
+            ]
+        };
+        let downtime = self
+            .unavailable_ms
+            .map(|ms| format!("write downtime: {}", outage_ms(ms)));
+        let figures = join(counts.into_iter().chain(downtime), ", ");
+        join([self.violations.join(", "), figures], "; ")
     }
 }
 

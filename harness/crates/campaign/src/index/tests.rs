@@ -1,8 +1,10 @@
 //! Tests how the index follows the contents of its directory.
 
+use plimsoll_report::Effect;
 use serde_json::json;
 
 use super::*;
+use crate::driver::index_entry::StoredHeadline;
 
 const NAME: &str = "20260102T030405Z-log-7";
 
@@ -19,7 +21,7 @@ fn write_run(out: &Path, name: &str, verdict: Option<serde_json::Value>) -> anyh
 }
 
 fn valid() -> Option<serde_json::Value> {
-    Some(json!({ "valid": true, "acked": 5, "lost_acked": 0 }))
+    Some(json!({ "result": "passed", "acked": 5, "lost_acked": 0 }))
 }
 
 fn set_modified(path: &Path, seconds: u64) -> std::io::Result<()> {
@@ -29,34 +31,47 @@ fn set_modified(path: &Path, seconds: u64) -> std::io::Result<()> {
 #[test]
 fn each_kind_of_verdict_has_its_own_outcome() -> anyhow::Result<()> {
     let out = tempfile::tempdir()?;
-    let unknown = |reason| Some(json!({ "valid": "unknown", "reason": reason }));
+    let without_result = |result, reason| Some(json!({ "result": result, "reason": reason }));
     for (verdict, outcome, summary) in [
         (None, Outcome::Incomplete, "Still running"),
-        (valid(), Outcome::Valid, "5 acknowledged, 0 lost"),
+        (valid(), Outcome::Passed, "5 acknowledged, 0 lost"),
         (
-            Some(json!({ "valid": true, "acked": 5, "lost_acked": 2 })),
-            Outcome::LossPermitted,
-            "2 lost",
+            Some(json!({ "result": "loss-permitted", "lost_acked": 2, "unavailable_ms": 1500 })),
+            Outcome::Permitted(Effect::Loss),
+            "2 lost, write downtime: 1.5 s",
         ),
         (
-            Some(json!({ "valid": false, "violations": ["g1a"] })),
-            Outcome::Invalid,
+            Some(json!({
+                "result": "loss-permitted", "unacknowledged": 5, "missing_unacknowledged": 2
+            })),
+            Outcome::Permitted(Effect::Loss),
+            "5 sent with acks=0, 2 missing",
+        ),
+        (
+            Some(json!({ "result": "anomaly-forbidden", "violations": ["g1a"] })),
+            Outcome::Forbidden(Effect::Anomaly),
             "not measured",
         ),
-        (unknown("no final read"), Outcome::Unknown, "no final read"),
         (
-            unknown("the harness failed: disk full"),
-            Outcome::Unknown,
+            without_result("inconclusive", "no final read"),
+            Outcome::Inconclusive,
+            "no final read",
+        ),
+        (
+            without_result("inconclusive", "the harness failed: disk full"),
+            Outcome::Inconclusive,
             "disk full",
         ),
         (
-            Some(
-                json!({ "valid": "unknown", "reason": "disk full", "harness_failure": "disk full" }),
-            ),
-            Outcome::HarnessFailure,
+            without_result("harness-failed", "disk full"),
+            Outcome::HarnessFailed,
             "disk full",
         ),
-        (Some(json!("garbage")), Outcome::Unknown, "Cannot be read"),
+        (
+            Some(json!("garbage")),
+            Outcome::Inconclusive,
+            "Cannot be read",
+        ),
     ] {
         write_run(out.path(), NAME, verdict)?;
         let entries = update(out.path())?;
@@ -64,6 +79,24 @@ fn each_kind_of_verdict_has_its_own_outcome() -> anyhow::Result<()> {
         assert!(entries[0].summary.contains(summary), "{entries:?}");
         assert_eq!(entries[0].started, "2026-01-02T03:04:05Z");
     }
+    Ok(())
+}
+
+#[test]
+fn an_unfinished_campaign_is_incomplete_unless_it_has_a_violation() -> anyhow::Result<()> {
+    for (result, is_finished, outcome) in [
+        ("loss-permitted", true, Outcome::Permitted(Effect::Loss)),
+        ("loss-permitted", false, Outcome::Incomplete),
+        ("passed", false, Outcome::Incomplete),
+        ("loss-forbidden", false, Outcome::Forbidden(Effect::Loss)),
+    ] {
+        let stored = serde_json::from_value(json!({ "result": result, "headline": "Text." }))?;
+        assert_eq!(
+            StoredHeadline::describe(Some(stored), is_finished),
+            (outcome, "Text.".to_owned())
+        );
+    }
+    assert_eq!(StoredHeadline::describe(None, true).0, Outcome::Incomplete);
     Ok(())
 }
 
@@ -79,14 +112,14 @@ fn only_new_and_changed_results_are_read() -> anyhow::Result<()> {
         ("kafka", "--acks 1 --seed 7")
     );
     // Writing in place leaves the directory's timestamp alone.
-    fs::write(old.join("verdict.json"), r#"{"valid": false}"#)?;
+    fs::write(old.join("verdict.json"), r#"{"result": "loss-forbidden"}"#)?;
     write_run(out, "recent", valid())?;
     let entries = update(out)?;
     assert_eq!((entries.len(), &entries[0]), (2, &first));
-    assert_eq!(rebuild(out)?[0].outcome, Outcome::Invalid);
+    assert_eq!(rebuild(out)?[0].outcome, Outcome::Forbidden(Effect::Loss));
     write_run(out, "old", valid())?;
     set_modified(&old, 2)?;
-    assert_eq!(update(out)?[0].outcome, Outcome::Valid);
+    assert_eq!(update(out)?[0].outcome, Outcome::Passed);
     Ok(())
 }
 
@@ -134,7 +167,7 @@ fn concurrent_writers_lose_no_entry() -> anyhow::Result<()> {
     assert_eq!(
         entries
             .values()
-            .filter(|entry| entry.outcome == Outcome::Valid)
+            .filter(|entry| entry.outcome == Outcome::Passed)
             .count(),
         40
     );

@@ -149,6 +149,7 @@ fn save_and_run(
     if options.real_runs.is_none() {
         return plimsoll_run::run(&spec, Components::default());
     }
+    plimsoll_report::index::create_if_missing(&spec.options().out);
     let child = Child::new(Job::new(vec![spec]))?;
     let mut command = child.command()?;
     command.stdout(Stdio::inherit()).stderr(Stdio::inherit());

@@ -2,22 +2,20 @@
 
 use std::path::Path;
 
-use plimsoll_engine::exit::Exit;
 use plimsoll_report::index::{Entry, TrendPoint};
 use plimsoll_spec::options::{Key, Setting};
 use serde::Deserialize;
 
 use super::ledger::Outcomes;
 use super::manifest::SoakManifest;
-use crate::driver::index_entry::{first_existing, outcome, system_names};
+use crate::driver::index_entry::{StoredHeadline, first_existing, system_names};
 use crate::driver::read_json;
 
+/// The figures of the trend.
 #[derive(Default, Deserialize)]
 struct StoredSummary {
-    headline: String,
     #[serde(flatten)]
     outcomes: Outcomes,
-    exit_code: Option<i32>,
     configurations: Vec<StoredConfiguration>,
 }
 
@@ -26,20 +24,14 @@ struct StoredConfiguration {
     writes_unavailable_ms_max: Option<u64>,
 }
 
-/// A soak has the exit codes of a single run, and one of its own.
-fn soak_exit(code: i32) -> Option<Exit> {
-    if code == i32::from(Exit::MissedCanary.code()) {
-        return Some(Exit::MissedCanary);
-    }
-    Exit::from_code(code)
-}
-
 pub(crate) fn index_entry(dir: &Path, manifest: SoakManifest) -> anyhow::Result<Entry> {
     let tests = manifest.to_suite().unwrap_or_default();
     let header = manifest.header;
     let suite = manifest.suite;
     let options = manifest.options;
-    let summary: StoredSummary = read_json(&dir.join("summary.json"))?.unwrap_or_default();
+    let file = dir.join("summary.json");
+    let (outcome, headline) = StoredHeadline::describe(read_json(&file)?, header.finished);
+    let summary: StoredSummary = read_json(&file)?.unwrap_or_default();
     let title = if tests.title.is_empty() {
         &suite
     } else {
@@ -51,10 +43,6 @@ pub(crate) fn index_entry(dir: &Path, manifest: SoakManifest) -> anyhow::Result<
         .map(|configuration| configuration.overrides.get(Key::System).map(Setting::text));
     let outcomes = summary.outcomes;
     let configurations = summary.configurations.iter();
-    let exit = summary
-        .exit_code
-        .and_then(soak_exit)
-        .unwrap_or(Exit::Unknown);
     let point = TrendPoint {
         suite: title.clone(),
         valid: outcomes.valid,
@@ -66,7 +54,7 @@ pub(crate) fn index_entry(dir: &Path, manifest: SoakManifest) -> anyhow::Result<
     };
     Ok(Entry {
         link: first_existing(dir, &["summary.html", "summary.md"]),
-        outcome: outcome(exit, header.finished),
+        outcome,
         system: system_names(systems),
         settings: format!(
             "suite {suite}, seed {}{}{}",
@@ -74,7 +62,7 @@ pub(crate) fn index_entry(dir: &Path, manifest: SoakManifest) -> anyhow::Result<
             header.shard.label_suffix(),
             options.without(&[Key::System]).flags()
         ),
-        summary: summary.headline,
+        summary: headline,
         // The runs of a shard count in the merged soak.
         trend: header.shard.is_whole().then_some(point),
         started: header.started_utc,

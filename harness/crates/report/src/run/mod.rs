@@ -170,6 +170,12 @@ impl<'h> RunReport<'h> {
         self.document(&self.context(Medium::Terminal)).headline.text
     }
 
+    /// Returns the cause that the report gives, or an empty string. It may quote the history unescaped.
+    pub fn cause(&self) -> String {
+        let document = self.document(&self.context(Medium::Terminal));
+        document.headline.cause
+    }
+
     /// Returns a Markdown summary of bounded length, for a CI job.
     pub fn markdown(&self) -> String {
         render::markdown(&self.document(&self.context(Medium::Markdown)))
@@ -229,6 +235,7 @@ impl<'h> RunReport<'h> {
         let mut document = self.document(&context);
         document.sections.push(environment::section(&context, dir));
         document.stylesheet = FIGURE_CSS;
+        document.links = dir.map(crate::links::from_run).unwrap_or_default();
         render::html(&document)
     }
 

@@ -67,12 +67,11 @@ impl Summary<'_> {
     /// Replaces each summary file in `dir` atomically.
     pub(crate) fn write(&self, dir: &SoakDir) -> anyhow::Result<()> {
         let error = self.is_inconclusive().then(|| self.headline());
+        let mut page = self.document(Files::Links(self.dir));
+        page.links = plimsoll_report::links::from_campaign(self.dir);
         let files = [
             ("summary.md", self.markdown()),
-            (
-                "summary.html",
-                render::html(&self.document(Files::Links(self.dir))),
-            ),
+            ("summary.html", render::html(&page)),
             ("summary.json", format!("{:#}\n", self.json())),
             ("junit.xml", junit::render(self.ledger, error)?),
         ];
