@@ -59,7 +59,14 @@ fn the_verified_changes_make_the_whole_audit_pass() {
     );
     assert_eq!(first["costly_changes"], json!({"flush.messages": "1"}));
     let read = |name: &str| fs::read_to_string(sandbox.path().join("first").join(name)).unwrap();
-    assert!(read("audit.md").contains("survives with flush.messages=1 (verified)"));
+    assert_eq!(first["result"], "loss-permitted");
+    for part in [
+        "Loss, permitted: 2 of 14 incidents lost acknowledged records.",
+        "For power-outage, set flush.messages=1 (verified)",
+        "power-outage: needs flush.messages=1 (verified)",
+    ] {
+        assert!(read("audit.md").contains(part), "{}", read("audit.md"));
+    }
     let properties = read("recommended.properties");
     assert!(properties.contains("eligible") && !properties.contains("flush"));
     let junit = read("junit.xml");
@@ -74,7 +81,17 @@ fn the_verified_changes_make_the_whole_audit_pass() {
         .as_str()
         .unwrap();
     assert!(read("audit.html").contains(&format!("href=\"{evidence}\"")));
-    assert_eq!(read(evidence), read("power-outage/report.html"));
+    assert_eq!(read(evidence), read("incidents/power-outage/report.html"));
+
+    let outage = incident(&first, "power-outage");
+    let replay = outage["replay"].as_str().unwrap();
+    assert!(read("audit.md").contains(replay) && junit.contains(replay));
+    let line = replay.strip_prefix("plimsoll ").unwrap();
+    let again = stdout_json(&sandbox.run(&format!("{line} --format json")));
+    assert_eq!(
+        (&again["result"], &again["lost_acked"]),
+        (&outage["result"], &outage["lost"])
+    );
 
     let fixed = audit(
         &sandbox,
@@ -97,9 +114,10 @@ fn an_incident_that_could_not_be_tested_prevents_a_pass_unless_it_is_skipped() {
     let output = sandbox.run(&format!("{line} --out gap"));
     assert_exit_code(&output, 2);
     let report = fs::read_to_string(sandbox.path().join("gap/audit.md")).unwrap();
-    let opening = String::from_iter(report.lines().take(3));
+    let (opening, _) = report.split_once("| incident |").unwrap();
     for part in [
-        "Survived 1 of 3 incidents, 1 not tested, 1 not applicable",
+        "Inconclusive: 1 of 2 incidents could not be tested.",
+        "1 incident does not apply",
         "remove --simulate",
         "--skip coordinator-loss",
     ] {
@@ -261,7 +279,7 @@ fn options_that_an_audit_cannot_use_are_refused() {
 }
 
 #[test]
-fn an_interrupted_audit_is_inconclusive_and_resumes_on_a_shared_cluster() {
+fn an_interrupted_audit_is_incomplete_and_resumes_on_a_shared_cluster() {
     let sandbox = Sandbox::new();
     let line = "audit --out audit --rate 100 --incident long-pause,isolated-leader,rack-outage";
     let child = sandbox
@@ -276,6 +294,7 @@ fn an_interrupted_audit_is_inconclusive_and_resumes_on_a_shared_cluster() {
     let output = child.wait_with_output().unwrap();
     assert_exit_code(&output, 2);
     assert!(stderr(&output).contains("plimsoll audit --resume audit"));
+    assert!(stderr(&output).contains("INCOMPLETE: "));
 
     let first_line = log();
     let result = audit(&sandbox, "--resume audit", 0);

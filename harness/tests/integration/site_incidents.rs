@@ -52,7 +52,7 @@ fn only_the_side_with_the_quorum_takes_writes_during_a_cut() {
     assert_only_one_side_writes(&audit(&sandbox, &options, 0), "r1", "r2");
     for (file, part) in [
         ("cut/audit.md", "in r2: no"),
-        ("cut/link-cut/report.md", "not during the cut"),
+        ("cut/incidents/link-cut/report.md", "not during the cut"),
     ] {
         let report = fs::read_to_string(sandbox.path().join(file)).unwrap();
         assert!(report.contains(part), "{report}");

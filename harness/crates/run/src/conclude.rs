@@ -146,6 +146,7 @@ pub fn finished(
         outcome: report.outcome(),
         headline: report.headline(),
         dir: run.record.dir.path().to_owned(),
+        cause: report.cause(),
         system: run.cluster.title.clone(),
         system_version: run.cluster.system.version.clone(),
         upgrade_version: upgrade.map(|upgrade| upgrade.version.clone()),

@@ -48,6 +48,8 @@ pub struct Finished {
     pub headline: String,
     /// The run directory.
     pub dir: PathBuf,
+    /// The cause that the report gives. Only for display.
+    pub cause: String,
     /// The system's name and version.
     pub system: String,
     /// The system's version. Empty if it is unknown.

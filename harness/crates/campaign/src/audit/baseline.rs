@@ -71,7 +71,7 @@ pub(crate) fn regression(
     let before = before?;
     if now.status == Status::NotApplicable && before.status == Status::Survived {
         return Some(regression(
-            "it survived in the baseline, and no longer applies",
+            "it was tested in the baseline, and no longer applies",
             false,
         ));
     }
@@ -84,17 +84,17 @@ pub(crate) fn regression(
     }
     let downtimes = [
         (
-            "producer",
+            "write",
             before.producer_downtime_ms,
             now.producer_downtime_ms,
         ),
         (
-            "consumer",
+            "read",
             before.consumer_downtime_ms,
             now.consumer_downtime_ms,
         ),
     ];
-    downtimes.into_iter().find_map(|(who, before_ms, now_ms)| {
+    downtimes.into_iter().find_map(|(kind, before_ms, now_ms)| {
         let limit_ms = before_ms?
             .saturating_mul(NOISE_FACTOR)
             .saturating_add(DOWNTIME_MARGIN_MS);
@@ -102,7 +102,7 @@ pub(crate) fn regression(
         (is_comparable && now_ms? > limit_ms).then(|| {
             let [before, now] = [before_ms, now_ms].map(outage_ms);
             regression(
-                &format!("{who} downtime rose from {before} to {now}"),
+                &format!("{kind} downtime rose from {before} to {now}"),
                 false,
             )
         })

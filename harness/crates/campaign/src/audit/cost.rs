@@ -14,7 +14,7 @@ type Measure = (&'static str, fn(&Measurements) -> Option<f64>);
 const MEASURES: [Measure; 3] = [
     ("median latency", |run| run.totals.latency_ms.p50),
     ("p99 latency", |run| run.totals.latency_ms.p99),
-    ("producer downtime in a broker crash", |run| {
+    ("write downtime in a broker crash", |run| {
         Some(run.totals.unavailable_ms? as f64)
     }),
 ];

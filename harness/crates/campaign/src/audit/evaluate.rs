@@ -88,6 +88,8 @@ fn incident_result(log: &mut RunLog<'_>, name: &str) -> IncidentResult {
     let baseline = manifest.baseline.as_ref();
     let regression = baseline
         .and_then(|before| baseline::regression(before.get(name), &summary, &manifest.thresholds));
+    let record = log.decided_by(name, &summary);
+    let run = record.and_then(AuditRecord::measurements);
     IncidentResult {
         name: name.to_owned(),
         title: catalog::title(name, &manifest.overrides.options()),
@@ -95,6 +97,21 @@ fn incident_result(log: &mut RunLog<'_>, name: &str) -> IncidentResult {
         summary,
         regression,
         recommendation: None,
+        replay: record.and_then(|record| replay(manifest, record)),
+        cause: run.map(|run| run.cause.clone()).unwrap_or_default(),
+    }
+}
+
+/// Returns the command that repeats one run, unless it would only be refused again.
+fn replay(manifest: &AuditManifest, record: &AuditRecord) -> Option<String> {
+    if record.is_refused() {
+        return None;
+    }
+    // The command of an application's run needs the control runs in the audit's directory.
+    let tests_application = Catalog::of(&manifest.overrides.options()).tests_application;
+    match record.measurements().and_then(|run| run.replay.clone()) {
+        Some(command) if !tests_application => Some(command),
+        _ => Some(manifest.replay_run(&record.key)),
     }
 }
 

@@ -3,14 +3,20 @@
 use std::time::Duration;
 
 use plimsoll_checkers::Coverage;
-use plimsoll_report::document::{TestCase, TestResult, TestSuite};
+use plimsoll_report::document::{Headline, TestCase, TestResult, TestSuite};
+use plimsoll_report::text::{capitalize, join, sentence};
+use plimsoll_report::{Effect, Outcome};
 
 use super::findings::NO_FAULT;
 use super::manifest::AuditManifest;
 use super::result::{AuditResult, IncidentResult};
 use super::summary::Status;
 
-pub(crate) fn suite(manifest: &AuditManifest, result: &AuditResult) -> TestSuite {
+pub(crate) fn suite(
+    manifest: &AuditManifest,
+    result: &AuditResult,
+    headline: &Headline,
+) -> TestSuite {
     let options = manifest.overrides.iter();
     let cases = result
         .incidents
@@ -19,7 +25,7 @@ pub(crate) fn suite(manifest: &AuditManifest, result: &AuditResult) -> TestSuite
     let skipped = result.skipped.iter().map(|name| TestCase {
         class: "audit".to_owned(),
         name: (*name).to_owned(),
-        result: TestResult::Skipped("left out with --skip or --incident".to_owned()),
+        result: TestResult::Skipped("Skipped: left out with --skip or --incident".to_owned()),
         ..TestCase::default()
     });
     let mut cases = Vec::from_iter(cases.chain(skipped));
@@ -30,14 +36,17 @@ pub(crate) fn suite(manifest: &AuditManifest, result: &AuditResult) -> TestSuite
     cases.extend(without_faults.take(1).map(|finding| TestCase {
         class: "audit".to_owned(),
         name: NO_FAULT.to_owned(),
-        result: TestResult::Failed(finding.example.message.clone()),
+        result: TestResult::Failed(message(
+            Outcome::Forbidden(Effect::Loss),
+            &finding.example.message,
+        )),
         ..TestCase::default()
     }));
     if result.count(Status::NotApplicable) == result.incidents.len() as u64 {
         cases.push(TestCase {
             class: "audit".to_owned(),
             name: "an incident was tested".to_owned(),
-            result: TestResult::Error("no incident applies".to_owned()),
+            result: TestResult::Error(message(Outcome::Inconclusive, "no incident applies")),
             ..TestCase::default()
         });
     }
@@ -49,40 +58,48 @@ pub(crate) fn suite(manifest: &AuditManifest, result: &AuditResult) -> TestSuite
             .map(|setting| (setting.key().name().to_owned(), setting.text()))
             .collect(),
         cases,
-        output: String::new(),
+        output: headline.title(),
     }
 }
 
+fn message(outcome: Outcome, reason: &str) -> String {
+    format!("{}: {reason}", outcome.label())
+}
+
 fn test_result(manifest: &AuditManifest, incident: &IncidentResult) -> TestResult {
-    let summary = &incident.summary;
-    let reasons = summary.reasons();
+    let labeled = |reason: String| join([capitalize(&incident.label()), reason], ": ");
     if incident.fails_audit {
-        let regression = incident.regression.as_ref();
-        return TestResult::Failed(
-            regression.map_or(reasons, |regression| regression.message.clone()),
-        );
+        return TestResult::Failed(labeled(incident.reasons()));
     }
-    match manifest.coverage(summary) {
-        Coverage::Exercised if summary.status == Status::Survived => TestResult::Passed,
-        Coverage::Exercised => TestResult::Skipped(format!("fails as in the baseline: {reasons}")),
-        Coverage::NotTested(reason) => TestResult::Error(format!("not tested: {reason}")),
-        Coverage::NotApplicable => TestResult::Skipped(format!("does not apply: {reasons}")),
+    match manifest.coverage(&incident.summary) {
+        Coverage::Exercised if incident.summary.status == Status::Survived => TestResult::Passed,
+        Coverage::Exercised | Coverage::NotApplicable => {
+            TestResult::Skipped(labeled(incident.reasons()))
+        }
+        Coverage::NotTested(reason) => TestResult::Error(labeled(reason.to_string())),
     }
 }
 
 fn case(manifest: &AuditManifest, incident: &IncidentResult) -> TestCase {
     let summary = &incident.summary;
-
-    let evidence = summary
-        .evidence
-        .as_ref()
-        .map(|path| format!(" Evidence: {path}"));
+    let mut lines = vec![sentence(&incident.label()), sentence(&incident.title)];
+    lines.extend(
+        summary
+            .evidence
+            .iter()
+            .map(|path| format!("Evidence: {path}")),
+    );
+    if let Some(command) = &incident.replay
+        && !incident.is_clean()
+    {
+        lines.push(format!("Repeat: {command}"));
+    }
     TestCase {
         class: "audit".to_owned(),
         name: incident.name.clone(),
         duration: Some(Duration::from_millis(summary.wall_ms)),
         result: test_result(manifest, incident),
         failure_type: None,
-        output: format!("{}.{}", incident.title, evidence.unwrap_or_default()),
+        output: lines.join("\n"),
     }
 }

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use plimsoll_checkers::Coverage;
-use plimsoll_spec::options::Overrides;
+use plimsoll_spec::options::{Overrides, Setting, shell_quote};
 use serde::{Deserialize, Serialize};
 
 use super::baseline::Baseline;
@@ -63,6 +63,57 @@ impl AuditManifest {
     /// Returns whether `run` was planned from the start, unlike a rerun.
     pub(crate) fn plans(&self, key: &RunKey) -> bool {
         key.changes.is_empty() && key.number < self.runs && self.incidents.contains(&key.incident)
+    }
+
+    /// Returns the seed of the run with this `key`.
+    pub(crate) fn seed_of(&self, key: &RunKey) -> u64 {
+        self.seed.wrapping_add(key.number as u64)
+    }
+
+    /// Returns the command that repeats the audit.
+    pub(crate) fn replay(&self) -> String {
+        let mut command = self.command(self.seed);
+        let skipped = self.skipped();
+        if self.are_required {
+            command += &format!(" --incident {}", self.incidents.join(","));
+        } else if !skipped.is_empty() {
+            command += &format!(" --skip {}", skipped.join(","));
+        }
+        if self.runs > 1 {
+            command += &format!(" --runs {}", self.runs);
+        }
+        if let Some(path) = &self.baseline_path {
+            command += &format!(" --baseline {}", shell_quote(&path.to_string_lossy()));
+        }
+        if !self.reruns {
+            command += " --no-reruns";
+        }
+        command
+    }
+
+    /// Returns the command of an audit that has only the run with this `key`.
+    pub(crate) fn replay_run(&self, key: &RunKey) -> String {
+        let command = self.command(self.seed_of(key));
+        format!("{command} --no-reruns --incident {}", key.incident)
+    }
+
+    /// Returns the command of an audit with the same setup and limits.
+    fn command(&self, seed: u64) -> String {
+        let overrides = self.overrides.clone().with(Setting::Seed(seed));
+        let mut command = overrides.command_line("audit");
+        let limits = &self.thresholds;
+        // No limit at all follows from the other options.
+        let implied = [catalog::default_max_lost(&overrides.options()), u64::MAX];
+        if !implied.contains(&limits.max_lost) {
+            command += &format!(" --max-lost {}", limits.max_lost);
+        }
+        if let Some(count) = limits.max_duplicates {
+            command += &format!(" --max-duplicates {count}");
+        }
+        if let Some(ms) = limits.max_downtime_ms {
+            command += &format!(" --max-downtime {ms}ms");
+        }
+        command
     }
 }
 

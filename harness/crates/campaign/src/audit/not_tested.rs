@@ -58,7 +58,7 @@ pub(crate) fn coverage(
 /// Says why `run` shows nothing about its incident, whatever the thresholds.
 fn untested_incident(run: &Measurements) -> Option<&str> {
     if run.valid == Validity::Unknown {
-        return Some(run.reason.as_deref().unwrap_or("the verdict is unknown"));
+        return Some(run.reason.as_deref().unwrap_or("the run is inconclusive"));
     }
     if let Some(reason) = &run.not_tested {
         return Some(reason);
@@ -80,7 +80,7 @@ fn untested_downtime(run: &Measurements, limits: &Thresholds) -> Option<&'static
         return None;
     }
     if run.totals.unavailable_ms.is_none() {
-        return Some("--max-downtime is set, but producer downtime was not measured");
+        return Some("--max-downtime is set, but write downtime was not measured");
     }
     if run.totals.reads_unavailable_ms.is_none() {
         return Some(

@@ -10,7 +10,7 @@ use plimsoll_spec::options::Format;
 use serde_json::json;
 
 use super::manifest::AuditDir;
-use super::report::{OVERRIDE_FILE, PROPERTIES_FILE, Report};
+use super::report::{INCIDENTS_DIR, OVERRIDE_FILE, PROPERTIES_FILE, Report};
 use super::result::AuditResult;
 use super::{junit, setup};
 use crate::driver;
@@ -32,14 +32,17 @@ pub(crate) fn publish(
         names_kafka_settings: setup::speaks_kafka(options),
         dir: dir.path(),
     };
+    let headline = report.headline();
     let mut json = serde_json::to_value(result)?;
+    json["result"] = json!(result.outcome());
+    json["headline"] = json!(headline.text);
     json["plimsoll"] = json!(manifest.header.version);
     json["started_utc"] = json!(manifest.header.started_utc);
     json["system"] = json!(result.setup.as_ref().map(|run| &run.system));
     json["settings"] = json!(result.setup.as_ref().map(|run| &run.facts));
     json["site_map"] = json!(result.setup.as_ref().map(|run| &run.site_map));
     json["notes"] = json!(manifest.notes);
-    json["replay"] = json!(report.replay());
+    json["replay"] = json!(manifest.replay());
 
     for (name, text) in [
         (OVERRIDE_FILE, report.compose_override()),
@@ -50,7 +53,7 @@ pub(crate) fn publish(
     link_evidence(dir, result);
     dir.write(
         "junit.xml",
-        &render::junit("plimsoll", &[junit::suite(manifest, result)])?,
+        &render::junit("plimsoll", &[junit::suite(manifest, result, &headline)])?,
     )?;
     driver::publish(
         dir.path(),
@@ -62,14 +65,17 @@ pub(crate) fn publish(
 }
 
 /// Links each incident's name to its decisive run, because a terminal table has no room for paths.
+/// The links are as deep as the runs, so that the relative links of a run's page work from both.
 fn link_evidence(dir: &AuditDir, result: &AuditResult) {
+    let links = dir.path().join(INCIDENTS_DIR);
+    // The other reports have the real paths, so a file system without links loses nothing.
+    let _ = fs::create_dir(&links);
     for incident in &result.incidents {
-        let link = dir.path().join(&incident.name);
+        let link = links.join(&incident.name);
         let report = incident.summary.evidence.as_deref();
         if let Some(run_dir) = report.and_then(|path| Path::new(path).parent()) {
-            // The other reports have the real paths, so a file system without links loses nothing.
             let _ = fs::read_link(&link).and_then(|_| fs::remove_file(&link));
-            let _ = symlink(run_dir, &link);
+            let _ = symlink(Path::new("..").join(run_dir), &link);
         }
     }
 }

@@ -57,7 +57,7 @@ impl RunPlan for AuditPlan<'_> {
             }
             _ => catalog::for_incident(&self.setup, &key.incident, known.map(|run| &run.facts))?,
         };
-        let seed = manifest.seed.wrapping_add(key.number as u64);
+        let seed = manifest.seed_of(key);
         child_spec(&test.with(Setting::Seed(seed)), &self.dir.runs_dir())
     }
 }

@@ -24,9 +24,9 @@ impl PlanProgress<RunKey> for AuditManifest {
             !changes.is_empty(),
             format!(" with {}", change::describe(changes)),
         );
-        let status = Summary::new(&[record], 1, &self.thresholds).status;
+        let result = Summary::new(&[record], 1, &self.thresholds).audit_label();
         let time = duration_ms(record.wall_ms as f64);
-        format!("{incident}{with}: {} ({time})", status.label())
+        format!("{incident}{with}: {result} ({time})")
     }
 
     fn weight(&self, key: &RunKey) -> Option<u32> {

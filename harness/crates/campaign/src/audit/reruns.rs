@@ -227,7 +227,7 @@ fn verification(reruns: &[CombinedRerun]) -> Verification {
                 survived.push(incident);
                 continue;
             }
-            Status::Failed => "failed",
+            Status::Failed => "did not pass",
             Status::Inconclusive | Status::NotApplicable => "was not tested",
         };
         let reason = summary.reasons();

@@ -1,7 +1,7 @@
 //! The result of an audit, from which all of its reports are rendered.
 
 use plimsoll_checkers::Validity;
-use plimsoll_report::ChangedTimers;
+use plimsoll_report::{ChangedTimers, Effect, Outcome};
 use serde::Serialize;
 
 use super::baseline;
@@ -94,6 +94,40 @@ pub(crate) struct IncidentResult {
     /// Whether the incident makes the audit fail.
     pub fails_audit: bool,
     pub recommendation: Option<Recommendation>,
+    /// The command that repeats the run that decided the result. `None` if the incident cannot run.
+    pub replay: Option<String>,
+    /// The cause that the report of that run gives. It may be empty.
+    #[serde(skip)]
+    pub cause: String,
+}
+
+impl IncidentResult {
+    /// Returns the words of the result, and what the audit makes of it where they do not imply that.
+    pub(crate) fn label(&self) -> String {
+        let words = self.summary.result_words();
+        if self.regression.is_some() {
+            format!("{words}; regression")
+        } else if self.summary.status == Status::Failed && !self.fails_audit {
+            format!("{words}; as in the baseline")
+        } else {
+            self.summary.audit_label()
+        }
+    }
+
+    /// Returns the regression, or else the failures, or else the reason that it was not tested.
+    pub(crate) fn reasons(&self) -> String {
+        match &self.regression {
+            Some(regression) => regression.message.clone(),
+            None => self.summary.reasons(),
+        }
+    }
+
+    /// Returns whether it passed, was tested in full and is within the audit's limits.
+    pub(crate) fn is_clean(&self) -> bool {
+        self.summary.result == Some(Outcome::Passed)
+            && self.summary.status == Status::Survived
+            && !self.fails_audit
+    }
 }
 
 /// What to do about a failed incident.
@@ -148,6 +182,38 @@ fn as_properties<S: serde::Serializer>(changes: &[Change], out: S) -> Result<S::
 }
 
 impl AuditResult {
+    /// Returns the result of the audit: that of its worst incident, with the user's own settings.
+    pub(crate) fn outcome(&self) -> Outcome {
+        let has_loss_without_faults = self.findings.iter().any(ApplicationBug::needs_no_fault);
+        let without_faults = has_loss_without_faults.then_some(Outcome::Forbidden(Effect::Loss));
+        let results = self.tested().filter_map(|incident| incident.summary.result);
+        // An inconclusive run can exceed a limit, and an incident that no longer applies is a regression.
+        let is_proven = has_loss_without_faults || self.failing().any(has_conclusive_run);
+        let valid = match self.valid {
+            Validity::Invalid if !is_proven => Validity::Unknown,
+            valid => valid,
+        };
+        let outcome = Outcome::conclude(valid, self.is_complete, results.chain(without_faults));
+        if self.is_complete {
+            outcome
+        } else {
+            outcome.unfinished()
+        }
+    }
+
+    /// Returns the incidents that were tested, whatever they showed.
+    pub(crate) fn tested(&self) -> impl Iterator<Item = &IncidentResult> {
+        let incidents = self.incidents.iter();
+        incidents
+            .filter(|incident| matches!(incident.summary.status, Status::Survived | Status::Failed))
+    }
+
+    /// Returns the incidents that make the audit exit with 1.
+    pub(crate) fn failing(&self) -> impl Iterator<Item = &IncidentResult> {
+        let incidents = self.incidents.iter();
+        incidents.filter(|incident| incident.fails_audit)
+    }
+
     /// Returns the number of incidents with this status.
     pub(crate) fn count(&self, status: Status) -> u64 {
         let incidents = self.incidents.iter();
@@ -155,4 +221,9 @@ impl AuditResult {
             .filter(|incident| incident.summary.status == status)
             .count() as u64
     }
+}
+
+fn has_conclusive_run(incident: &IncidentResult) -> bool {
+    let result = incident.summary.result;
+    result.is_some_and(|result| result == Outcome::Passed || result.effect().is_some())
 }

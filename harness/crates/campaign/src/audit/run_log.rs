@@ -46,6 +46,12 @@ impl<'a> RunLog<'a> {
         records.filter_map(AuditRecord::measurements).collect()
     }
 
+    /// Returns the run without changes that decided the `summary` of `incident`.
+    pub(crate) fn decided_by(&self, incident: &str, summary: &Summary) -> Option<&'a AuditRecord> {
+        let mut records = self.decisive(incident, &[]).into_iter();
+        records.find(|record| record.report() == summary.evidence)
+    }
+
     /// Returns the record of a run, or else adds the run to the missing ones.
     pub(crate) fn require(
         &mut self,

@@ -3,6 +3,8 @@
 use plimsoll_checkers::mirror::MirrorFigures;
 use plimsoll_checkers::{Conclusion, Coverage, SiteMeasures, Validity};
 use plimsoll_report::numbers::{after_ms, sum_measured};
+use plimsoll_report::text::join;
+use plimsoll_report::{Effect, Outcome};
 use serde::{Deserialize, Serialize};
 
 use super::not_tested;
@@ -13,7 +15,7 @@ use crate::driver::record::{Measurements, RunEnd, RunRecord};
 /// Why an incident with fewer runs than planned is not tested.
 pub(crate) const RUNS_MISSING: &str = "not every run has ended";
 
-/// The result of an incident.
+/// How an incident counts toward the exit code. Reports show its [`Summary::result`] instead.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Status {
@@ -31,6 +33,8 @@ pub(crate) enum Status {
 /// worst run. `None` means not measured.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Summary {
+    /// The result of the run that decided the status. `None` if the incident does not apply.
+    pub result: Option<Outcome>,
     pub status: Status,
     /// Why the incident was not tested.
     pub reason: Option<String>,
@@ -114,6 +118,16 @@ fn conclude<K>(runs: &[CheckedRun<'_, K>], planned: usize) -> (Status, Option<St
     }
 }
 
+/// Returns the worst run that failed, or else the first that was not tested, or else the worst of all.
+fn decisive<'a, K>(runs: &[CheckedRun<'a, K>]) -> Option<&'a RunRecord<K>> {
+    let failed = runs.iter().filter(|run| run.has_failed());
+    let run = failed
+        .min_by_key(|run| run.record.result())
+        .or_else(|| runs.iter().find(|run| !run.is_exercised()))
+        .or_else(|| runs.iter().min_by_key(|run| run.record.result()))?;
+    Some(run.record)
+}
+
 /// Returns the first failure of each kind.
 fn distinct_failures<K>(runs: &[CheckedRun<'_, K>]) -> Vec<Failure> {
     let mut failures: Vec<Failure> = Vec::new();
@@ -133,12 +147,7 @@ impl Summary {
             .map(|record| CheckedRun::new(record, limits))
             .collect();
         let (status, reason) = conclude(&checked, planned);
-        let decisive = checked
-            .iter()
-            .find(|run| run.has_failed())
-            .or_else(|| checked.iter().find(|run| !run.is_exercised()))
-            .or(checked.first())
-            .map(|run| run.record);
+        let decisive = decisive(&checked);
         let untested_site = match status {
             Status::Inconclusive => checked.iter().find_map(|run| run.untested_site.clone()),
             _ => None,
@@ -154,7 +163,12 @@ impl Summary {
             runs.iter().filter_map(|run| get(run)).reduce(f64::max)
         };
         let decisive_run = decisive.and_then(|record| record.measurements());
+        let result = match status {
+            Status::NotApplicable => None,
+            _ => decisive.map_or(Some(Outcome::Incomplete), RunRecord::result),
+        };
         Self {
+            result,
             status,
             reason,
             untested_site,
@@ -236,16 +250,42 @@ impl Summary {
         let failures = self.failures.iter().map(|failure| failure.message.as_str());
         Vec::from_iter(failures.chain(self.reason.as_deref())).join("; ")
     }
-}
 
-impl Status {
-    /// Returns the word for a table.
-    pub(crate) fn label(self) -> &'static str {
-        match self {
-            Self::Survived => "survived",
-            Self::Failed => "FAILED",
-            Self::Inconclusive => "not tested",
-            Self::NotApplicable => "n/a",
+    /// Returns the words of the result, as the page of the run that decided it has them.
+    pub(crate) fn result_words(&self) -> String {
+        self.result
+            .map_or_else(|| "not applicable".to_owned(), |result| result.to_string())
+    }
+
+    /// Returns the words of the result, and what the audit makes of it where they do not imply that.
+    pub(crate) fn audit_label(&self) -> String {
+        join([self.result_words().as_str(), self.audit_remark()], "; ")
+    }
+
+    fn audit_remark(&self) -> &'static str {
+        let is_limit = |failure: &Failure| {
+            matches!(
+                failure.kind,
+                FailureKind::Downtime | FailureKind::Duplicates
+            )
+        };
+        let Some(result) = self.result else {
+            return "";
+        };
+        match (self.status, result) {
+            (_, Outcome::Forbidden(_)) => "",
+            (Status::Failed, Outcome::Permitted(_)) if !self.failures.iter().all(is_limit) => "",
+            (Status::Failed, _) => "over the limit",
+            (Status::Inconclusive, Outcome::Passed | Outcome::Permitted(_)) => "not fully tested",
+            (Status::Survived, Outcome::Permitted(Effect::Loss)) if self.has_gap() => "on purpose",
+            (Status::Survived, Outcome::Permitted(Effect::Loss | Effect::Outage)) => "accepted",
+            _ => "",
         }
+    }
+
+    /// Returns whether the harness deleted records before a mirror had copied them.
+    pub(crate) fn has_gap(&self) -> bool {
+        let mirror = self.mirror.as_ref();
+        mirror.is_some_and(|mirror| mirror.gap.is_some())
     }
 }

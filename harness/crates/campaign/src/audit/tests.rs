@@ -8,6 +8,7 @@ use plimsoll_checkers::mirror::{Alarm, GapFigures, MirrorFigures};
 use plimsoll_checkers::{Anomaly, LostSite, Totals, Validity};
 use plimsoll_clusters::resolve;
 use plimsoll_engine::usage::{NotApplicable, Unsupported};
+use plimsoll_report::{Effect, Outcome};
 use plimsoll_run::ClusterFacts;
 use plimsoll_spec::options::{Key, Overrides};
 use plimsoll_spec::scenario::{INCIDENTS, MIRROR_INCIDENTS};
@@ -52,7 +53,9 @@ pub(super) fn manifest(incidents: &[&str]) -> AuditManifest {
 /// Returns a valid run on three brokers with Kafka's default `min.insync.replicas`.
 pub(crate) fn run(edit: impl FnOnce(&mut Measurements)) -> RunEnd {
     let mut run = Measurements {
-        result: plimsoll_report::Outcome::Passed,
+        result: Outcome::Passed,
+        cause: String::new(),
+        replay: None,
         finding: None,
         valid: Validity::Valid,
         reason: None,
@@ -89,10 +92,30 @@ pub(crate) fn run(edit: impl FnOnce(&mut Measurements)) -> RunEnd {
         detail: Default::default(),
     };
     edit(&mut run);
+    if run.result == Outcome::Passed {
+        run.result = result_of(&run);
+    }
     RunEnd::Measured(Box::new(run))
 }
 
-fn losing(count: u64) -> RunEnd {
+/// Returns the result that the report of a run with these measurements would show.
+fn result_of(run: &Measurements) -> Outcome {
+    let lost = run.totals.lost_acked.or(run.detail.missing_unacknowledged);
+    let has_stalled = run.writes_stalled_ms.or(run.consumers_stalled_ms).is_some();
+    match run.valid {
+        Validity::Invalid if lost > Some(0) => Outcome::Forbidden(Effect::Loss),
+        Validity::Invalid => Outcome::Forbidden(Effect::Anomaly),
+        Validity::Unknown => Outcome::Inconclusive,
+        Validity::Valid if lost > Some(0) => Outcome::Permitted(Effect::Loss),
+        Validity::Valid if has_stalled => Outcome::Permitted(Effect::Outage),
+        Validity::Valid if run.totals.duplicates > Some(0) => {
+            Outcome::Permitted(Effect::Duplicates)
+        }
+        Validity::Valid => Outcome::Passed,
+    }
+}
+
+pub(super) fn losing(count: u64) -> RunEnd {
     run(|run| run.totals.lost_acked = Some(count))
 }
 
@@ -746,6 +769,10 @@ fn a_loss_without_faults_fails_an_audit_whose_incidents_were_all_survived() {
         assert_eq!(
             (result.valid, result.findings.len()),
             (valid, control_runs.losses.len())
+        );
+        assert_eq!(
+            result.outcome() == Outcome::Forbidden(Effect::Loss),
+            valid == Validity::Invalid
         );
     }
 }

@@ -83,6 +83,10 @@ pub(crate) struct Measurements {
     pub violations: Vec<Anomaly>,
     /// The first violation of an application or a mirror, as a sentence.
     pub finding: Option<String>,
+    /// The cause that the run's own report gives. Only for display.
+    pub cause: String,
+    /// The command that repeats the run.
+    pub replay: Option<String>,
     /// If a scenario has steps, the latency is that before the first fault.
     pub totals: Totals,
     pub reordered: Option<u64>,
@@ -169,6 +173,8 @@ impl Measurements {
             not_tested: None,
             violations: verdict.violations,
             finding,
+            cause: run.cause,
+            replay: verdict.replay,
             totals,
             reordered,
             detail,

@@ -5,7 +5,7 @@ use plimsoll_checkers::history::pipeline::{ControlRuns, Shape, SideRole};
 use plimsoll_report::document::{Block, Cell, Fact, Item, Status};
 use plimsoll_report::input_cause::evidence;
 use plimsoll_report::numbers::counted;
-use plimsoll_report::text::{and_list, capitalize, join, text_if, truncate};
+use plimsoll_report::text::{and_list, capitalize, join, text_if};
 use plimsoll_spec::options::{Key, Overrides, Setting};
 
 use super::inputs::Report;
@@ -16,7 +16,7 @@ const NAME_WORDS_MAX: usize = 3;
 const NAME_CHARS_MAX: usize = 50;
 
 /// Returns a short name for the application in `setup`: its command without directories and options.
-pub(super) fn name(setup: &Overrides) -> Option<String> {
+fn name(setup: &Overrides) -> Option<String> {
     let setting = setup.get(Key::App).or(setup.get(Key::AppService));
     let command = setting.map(Setting::text)?;
     let commands = command.split(';').flat_map(|command| command.split("&&"));
@@ -27,12 +27,23 @@ pub(super) fn name(setup: &Overrides) -> Option<String> {
         .split_whitespace()
         .map(|word| word.trim_matches(['"', '\'']));
     let words = words.filter(|word| !word.starts_with('-') && !word.contains(['=', '*', '>']));
-    let name = words.filter_map(|word| word.rsplit('/').next());
-    let name = join(name.take(NAME_WORDS_MAX), " ");
-    Some(truncate(&name, NAME_CHARS_MAX))
+    let words = words.filter_map(|word| word.rsplit('/').next());
+    let mut words = Vec::from_iter(words.take(NAME_WORDS_MAX));
+    while words.len() > 1 && words.join(" ").chars().count() > NAME_CHARS_MAX {
+        words.pop();
+    }
+    Some(join(words, " "))
 }
 
 impl Report<'_> {
+    /// Returns a short name for the application, if that is what the audit tests.
+    pub(super) fn application_name(&self) -> Option<String> {
+        if !self.catalog().tests_application {
+            return None;
+        }
+        name(&self.manifest.overrides)
+    }
+
     pub(super) fn findings(&self, medium: Medium) -> Vec<Block> {
         let findings = self.result.findings.iter().zip(1..);
         let blocks = findings.flat_map(|(finding, number)| self.finding(finding, number, medium));
@@ -72,7 +83,8 @@ impl Report<'_> {
     }
 }
 
-fn describe(finding: &ApplicationBug) -> String {
+/// Says in which incidents, and to how many inputs, `finding` happened.
+pub(super) fn occurrence(finding: &ApplicationBug) -> String {
     let example = &finding.example;
     let incidents = Vec::from_iter(
         finding
@@ -93,12 +105,16 @@ fn describe(finding: &ApplicationBug) -> String {
         finding.inputs > 0 && !is_stall,
         format!(" to {}", counted(finding.inputs, "input")),
     );
+    format!("It happened{inputs} {}.", join(occasions, ", and "))
+}
+
+fn describe(finding: &ApplicationBug) -> String {
+    let example = &finding.example;
     let related = finding.related.iter().map(|kind| kind.title());
     let related = text_if(
         !finding.related.is_empty(),
         format!("It also showed as: {}.", join(related, "; ")),
     );
-    let seen = format!("It happened{inputs} {}.", join(occasions, ", and "));
     let (with, without) = (finding.runs_with, finding.runs_without);
     let varied = format!(
         "It showed in {with} of {} runs, so the result varied.",
@@ -106,7 +122,7 @@ fn describe(finding: &ApplicationBug) -> String {
     );
     join(
         [
-            seen,
+            occurrence(finding),
             text_if(without > 0, varied),
             related,
             format!("Example ({}): {}", example.anomaly, example.message),

@@ -1,97 +1,187 @@
-//! The first lines of an audit's report: the result, what it covers, and what a pass still lacks.
+//! The first lines of an audit's report: what the incidents did, and what the result covers.
 
-use plimsoll_checkers::{Coverage, NotTested, Validity};
+use plimsoll_checkers::{Coverage, Validity};
 use plimsoll_report::document::Headline;
 use plimsoll_report::numbers::counted;
 use plimsoll_report::text::{and_list, join, text_if};
+use plimsoll_report::{Effect, Outcome};
 use plimsoll_workloads::WorkloadChoice;
 
-use super::application;
 use super::inputs::Report;
 use crate::audit::manifest::AuditManifest;
 use crate::audit::result::AuditResult;
 use crate::audit::setup;
 use crate::audit::summary::Status;
 
+/// The number of sentences in the headline itself. The others open its explanation.
+const TEXT_SENTENCES: usize = 2;
+
 impl Report<'_> {
-    pub(super) fn headline(&self) -> Headline {
+    pub(crate) fn headline(&self) -> Headline {
         let result = self.result;
-        let outcome = plimsoll_report::Outcome::conclude(result.valid, result.is_complete, []);
-        let system = result.setup.as_ref().map_or("", |run| &run.system);
-        let explanation = match result.valid {
-            Validity::Valid => limits_of_pass(self.manifest, result),
-            Validity::Unknown => self.not_tested(),
-            Validity::Invalid => String::new(),
-        };
-        let name = application::name(&self.manifest.overrides);
-        let (subject, text, explanation) = match name {
-            Some(name) if self.catalog().tests_application => (
-                format!("{name} on {system}"),
-                format!("{name} has {}.", self.findings_count()),
-                join([self.counts(), explanation], " "),
-            ),
-            _ => (system.to_owned(), self.counts(), explanation),
-        };
-        Headline {
-            explanation,
-            context: format!("Audit of {subject}, {}", self.manifest.header.started_utc),
-            ..Headline::new(outcome, text)
+        let outcome = result.outcome();
+        let mut sentences = self.sentences(outcome);
+        let mut explanation = sentences.split_off(sentences.len().min(TEXT_SENTENCES));
+        explanation.extend([self.deliberate_gaps(), self.exit_reason(), self.left_out()]);
+        if result.valid == Validity::Valid {
+            explanation.push(limits_of_pass(self.manifest, result));
         }
+        Headline {
+            explanation: join(explanation, " "),
+            cause: self.cause(outcome),
+            fix: self.fix(outcome),
+            cost: self.cost(),
+            system: self.system(),
+            context: format!("plimsoll audit, {}", self.manifest.header.started_utc),
+            ..Headline::new(outcome, sentences.join(" "))
+        }
+    }
+
+    /// Says what happened, the most important first.
+    fn sentences(&self, outcome: Outcome) -> Vec<String> {
+        let mut sentences = vec![self.findings_count(), self.overall()];
+        sentences.extend(self.effects());
+        let is_gap_first = matches!(outcome, Outcome::Incomplete | Outcome::Inconclusive);
+        let position = if is_gap_first { 0 } else { sentences.len() };
+        sentences.insert(position, self.untested_count(is_gap_first));
+        sentences.retain(|sentence| !sentence.is_empty());
+        sentences
     }
 
     fn findings_count(&self) -> String {
-        match self.result.findings.len() as u64 {
-            0 if self.result.count(Status::Failed) > 0 => "failed an incident".to_owned(),
-            0 => "no findings".to_owned(),
-            count => counted(count, "finding"),
+        let findings = self.result.findings.len() as u64;
+        match self.application_name() {
+            Some(name) if findings > 0 => format!("{name} has {}.", counted(findings, "finding")),
+            _ => String::new(),
         }
     }
 
-    fn counts(&self) -> String {
+    /// Says that nothing was lost, or why an audit in which no incident had a finding did not pass.
+    fn overall(&self) -> String {
         let result = self.result;
-        let total = counted(result.incidents.len() as u64, "incident");
-        let mut text = format!("Survived {} of {total}", result.count(Status::Survived));
-        for (number, what) in [
-            (result.count(Status::Failed), "failed"),
-            (result.count(Status::Inconclusive), "not tested"),
-            (result.count(Status::NotApplicable), "not applicable"),
-        ] {
-            text += &text_if(number > 0, format!(", {number} {what}"));
+        if result.valid == Validity::Valid {
+            return self.no_loss();
         }
-        let skipped = result.skipped.len();
-        text += &text_if(skipped > 0, format!("; skipped {skipped} more"));
-        text.push('.');
-        if self.manifest.baseline.is_some() {
-            let regressions = result
-                .incidents
-                .iter()
-                .filter(|incident| incident.regression.is_some());
-            let regressions = counted(regressions.count() as u64, "regression");
-            text += &format!(" {regressions} from the baseline.");
+        let failing = result.failing().count();
+        if failing == 0 || !self.effects().is_empty() {
+            return String::new();
         }
-        text + &text_if(!result.is_complete, " The audit was interrupted.")
+        let incidents = counted(result.tested().count().max(failing) as u64, "incident");
+        match self.manifest.baseline {
+            Some(_) => format!("{failing} of {incidents} got worse since the baseline."),
+            None => format!("{failing} of {incidents} exceeded a limit of the audit."),
+        }
     }
 
-    /// Says why each incident was not tested, once per reason, and how to pass without them.
-    fn not_tested(&self) -> String {
-        let mut reasons: Vec<(NotTested, Vec<&str>)> = Vec::new();
+    fn no_loss(&self) -> String {
+        let summaries = Vec::from_iter(self.result.tested().map(|incident| &incident.summary));
+        if summaries.iter().any(|summary| summary.lost != Some(0)) {
+            return text_if(self.effects().is_empty(), "No incident had a finding.");
+        }
+        let incidents = counted(summaries.len() as u64, "incident");
+        match self.application_name() {
+            Some(name) => format!("{name} lost no input in the {incidents} tested."),
+            None => format!("No acknowledged record was lost in the {incidents} tested."),
+        }
+    }
+
+    /// Says how many incidents had each effect, in the order of their results.
+    fn effects(&self) -> Vec<String> {
+        let tested = self.result.tested();
+        let mut results = Vec::from_iter(tested.filter_map(|incident| incident.summary.result));
+        results.sort_unstable();
+        let incidents = counted(results.len() as u64, "incident");
+        let mut remaining = results;
+        remaining.retain(|result| result.effect().is_some());
+        let mut sentences = Vec::new();
+        while let Some(&worst) = remaining.first() {
+            let before = remaining.len();
+            remaining.retain(|result| result.effect() != worst.effect());
+            let number = before - remaining.len();
+            let did = self.effect_phrase(worst);
+            let sentence = if sentences.is_empty() {
+                format!("{number} of {incidents} {did}.")
+            } else {
+                format!("{number} more {did}.")
+            };
+            sentences.push(sentence);
+        }
+        sentences
+    }
+
+    fn effect_phrase(&self, result: Outcome) -> &'static str {
+        let catalog = self.catalog();
+        if catalog.has_backup_cluster && result == Outcome::Permitted(Effect::Loss) {
+            return "lost records that the mirror had not copied yet";
+        }
+        match (result.effect(), catalog.tests_application) {
+            (Some(Effect::Loss), true) => "lost inputs",
+            (Some(Effect::Loss), false) => "lost acknowledged records",
+            (Some(Effect::Outage), _) => "stopped writes or reads until the fault ended",
+            (Some(Effect::Duplicates), true) => "duplicated outputs",
+            (Some(Effect::Duplicates), false) => "duplicated records",
+            (Some(Effect::Reordering), true) => "reordered outputs",
+            (Some(Effect::Reordering), false) => "reordered records",
+            (Some(Effect::Anomaly) | None, _) => "had an anomaly",
+        }
+    }
+
+    /// Says how much was not tested. Unless the sentence `is_first`, it refers to the one before.
+    fn untested_count(&self, is_first: bool) -> String {
+        let result = self.result;
+        if !result.is_complete {
+            let tested = result.tested().count();
+            let all = counted(result.incidents.len() as u64, "incident");
+            return format!("The audit was interrupted after it had tested {tested} of {all}.");
+        }
+        let untested = self.untested().len();
+        let applicable = result.incidents.len() - self.inapplicable_count();
+        if applicable == 0 {
+            "No incident applies to this setup.".to_owned()
+        } else if untested == 0 {
+            String::new()
+        } else if is_first {
+            let all = counted(applicable as u64, "incident");
+            format!("{untested} of {all} could not be tested.")
+        } else {
+            format!("{untested} more could not be tested.")
+        }
+    }
+
+    /// Returns the number of incidents that do not apply, and that the user did not ask for.
+    fn inapplicable_count(&self) -> usize {
+        let incidents = self.result.incidents.iter();
+        incidents
+            .filter(|incident| self.manifest.coverage(&incident.summary) == Coverage::NotApplicable)
+            .count()
+    }
+
+    fn left_out(&self) -> String {
+        let sentence = |number: usize, singular: &str, plural: &str| match number {
+            0 => String::new(),
+            1 => format!("1 incident {singular}."),
+            _ => format!("{number} incidents {plural}."),
+        };
+        let sentences = [
+            sentence(self.inapplicable_count(), "does not apply", "do not apply"),
+            sentence(self.result.skipped.len(), "was skipped", "were skipped"),
+        ];
+        join(sentences, " ")
+    }
+
+    /// Keeps the records that the harness deletes from reading as a mirror's fault.
+    fn deliberate_gaps(&self) -> String {
+        let mut names = Vec::new();
         for incident in &self.result.incidents {
-            if let Coverage::NotTested(reason) = self.manifest.coverage(&incident.summary) {
-                match reasons.iter_mut().find(|(known, _)| *known == reason) {
-                    Some((_, names)) => names.push(&incident.name),
-                    None => reasons.push((reason, vec![&incident.name])),
-                }
+            if incident.summary.status == Status::Survived && incident.summary.has_gap() {
+                names.push(&incident.name);
             }
         }
-        let untested = Vec::from_iter(reasons.iter().flat_map(|(_, names)| names));
-        let sentences = reasons.iter().map(|(reason, names)| {
-            let reason = reason.missing.trim_end_matches('.');
-            format!("Could not test {}: {reason}.", and_list(names))
-        });
-        let can_skip = !untested.is_empty() && self.result.setup.is_some();
-        let skip = format!("To accept that, add --skip {}.", join(untested, ","));
-        let skip = text_if(can_skip && self.result.is_complete, skip);
-        join(sentences.chain([skip]), " ")
+        let text = format!(
+            "In {}, the harness deleted records on purpose, to see whether the mirror reports the gap.",
+            and_list(&names)
+        );
+        text_if(!names.is_empty(), text)
     }
 }
 

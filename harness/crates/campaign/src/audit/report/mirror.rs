@@ -10,10 +10,9 @@ use crate::audit::result::IncidentResult;
 use crate::driver::Medium;
 
 impl Report<'_> {
-    /// Returns the settings, and the sentences about duplicates, the group and the gaps.
+    /// Returns the sentences about duplicates, the group and the gaps.
     pub(super) fn mirror_results(&self, medium: Medium) -> Vec<Block> {
         vec![
-            Block::Settings(self.settings()),
             self.result.changed_timers.note(),
             Block::List(self.result.incidents.iter().flat_map(sentences).collect()),
             Block::List(self.reason_items()),

@@ -1,7 +1,9 @@
 //! Builds an audit's report: one table of incidents, and what to do about each failure.
 
+mod answers;
 mod application;
 mod changes;
+mod exit;
 pub(super) mod headline;
 mod inputs;
 mod mirror;
@@ -9,6 +11,8 @@ mod recommendations;
 mod results;
 mod sites;
 mod table;
+#[cfg(test)]
+mod tests;
 
 use plimsoll_report::document::{Block, Document, Fact, Item, Section};
 use plimsoll_report::input_cause;
@@ -16,6 +20,7 @@ use plimsoll_report::text::capitalize;
 
 pub(super) use self::changes::{OVERRIDE_FILE, PROPERTIES_FILE};
 pub(super) use self::inputs::Report;
+pub(super) use self::results::INCIDENTS_DIR;
 pub(crate) use self::results::SETTINGS;
 pub(crate) use self::table::summary_table;
 use super::catalog::application::LONG_OUTAGE;
@@ -54,15 +59,34 @@ impl Report<'_> {
             Section::new("Learned shape", self.shape()),
             Section::new("Notes", vec![Block::List(self.notes())]),
         ]);
-        if matches!(medium, Medium::Markdown | Medium::Html) {
-            let describe = |incident: &IncidentResult| Fact::new(&incident.name, &incident.title);
-            let titles = Block::Facts(self.result.incidents.iter().map(describe).collect());
-            let repeat = Block::Command("Repeat".to_owned(), self.replay());
-            document
-                .sections
-                .push(Section::new("Incidents", vec![titles, repeat]));
+        let commands = self.repeat_commands(medium);
+        if medium.is_terminal() {
+            document.sections.push(Section::new("", commands));
+        } else {
+            document.sections.extend([
+                Section::new("Repeat an incident", commands),
+                Section::new("Incidents", self.incident_titles()),
+                Section::new("Setup", self.setup()),
+            ]);
         }
         document
+    }
+
+    fn incident_titles(&self) -> Vec<Block> {
+        let describe = |incident: &IncidentResult| Fact::new(&incident.name, &incident.title);
+        let mut titles = Vec::from_iter(self.result.incidents.iter().map(describe));
+        let skipped = &self.result.skipped;
+        if !skipped.is_empty() {
+            titles.push(Fact::new("skipped", skipped.join(", ")));
+        }
+        vec![Block::Facts(titles)]
+    }
+
+    fn setup(&self) -> Vec<Block> {
+        vec![
+            Block::Settings(self.settings()),
+            Block::Listing("Repeat the whole audit".to_owned(), self.manifest.replay()),
+        ]
     }
 
     fn notes(&self) -> Vec<Item> {

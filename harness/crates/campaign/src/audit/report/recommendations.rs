@@ -2,11 +2,11 @@
 
 use plimsoll_report::document::{self, Block, Item};
 use plimsoll_report::numbers::duration_ms;
-use plimsoll_report::text::join;
+use plimsoll_report::text::and_list;
 use plimsoll_spec::options::Overrides;
 
 use super::inputs::Report;
-use super::table::summary_table;
+use super::table::{Row, results_table};
 use crate::audit::change::{self, Change};
 use crate::audit::cost::Cost;
 use crate::audit::result::{IncidentResult, Recommendation};
@@ -52,7 +52,7 @@ impl Report<'_> {
     }
 
     /// Names changes as Kafka settings, or for other systems as options.
-    fn describe(&self, changes: &[Change]) -> String {
+    pub(super) fn describe(&self, changes: &[Change]) -> String {
         if self.names_kafka_settings {
             return change::describe(changes);
         }
@@ -81,7 +81,7 @@ impl Report<'_> {
         let changes = self.describe(&recommendation.changes);
         let heading = match (recommendation.verified, &recommendation.text) {
             (true, _) if recommendation.is_costly() => {
-                format!("{name}: survives with {changes} (verified)")
+                format!("{name}: needs {changes} (verified)")
             }
             (true, _) => format!("{name}: set {changes} (verified)"),
             (_, Some(_)) => format!("{name}: no verified change"),
@@ -92,21 +92,21 @@ impl Report<'_> {
         } else {
             document::Status::Unknown
         };
-        let mut rows = vec![("before".to_owned(), &incident.summary)];
+        let mut rows = vec![Row::new("before", &incident.summary)];
         let mut notes = Vec::from_iter(recommendation.placement.clone());
         for (attempt, number) in recommendation.attempts.iter().zip(1..) {
             let summary = &attempt.summary;
             if summary.status == Status::Survived {
-                rows.push(("after".to_owned(), summary));
+                rows.push(Row::new("after", summary));
             } else {
-                rows.push((format!("attempt {number}"), summary));
+                rows.push(Row::new(format!("attempt {number}"), summary));
                 let changes = self.describe(&attempt.changes);
                 let reason = summary.reasons();
                 notes.push(format!("Attempt {number}, with {changes}: {reason}."));
             }
         }
         if let Some(summary) = &recommendation.with_all_changes {
-            rows.push(("combined".to_owned(), summary));
+            rows.push(Row::new("combined", summary));
             if summary.status != Status::Survived {
                 notes.push(format!(
                     "It did not pass with all recommended changes combined: {}.",
@@ -120,7 +120,7 @@ impl Report<'_> {
             .zip(recommendation.harm.as_ref())
         {
             notes.push(format!(
-                "It survived with {}, but that breaks broker-crash: {harm}.",
+                "{} fixed it, but breaks broker-crash: {harm}.",
                 self.describe(&last.changes)
             ));
         }
@@ -133,8 +133,9 @@ impl Report<'_> {
             );
             notes.extend(self.alternative(*change));
         }
-        let costs = describe_costs(recommendation.costs.as_deref(), self.options.simulate);
-        notes.extend(recommendation.verified.then_some(costs));
+        if recommendation.verified {
+            notes.push(self.measured_cost(recommendation));
+        }
         notes.extend(
             recommendation
                 .text
@@ -148,7 +149,7 @@ impl Report<'_> {
         if self.names_kafka_settings {
             notes.extend(caveats.map(str::to_owned));
         }
-        let table = (rows.len() > 1).then(|| summary_table("", rows.into_iter(), medium).into());
+        let table = (rows.len() > 1).then(|| results_table("", &rows, medium).into());
         let list = Block::List(notes.into_iter().map(Item::from).collect());
         let heading = Block::Heading(Item::new(status, heading));
         [Some(heading), table, Some(list)]
@@ -156,32 +157,38 @@ impl Report<'_> {
             .flatten()
             .collect()
     }
+
+    /// Says what the changes of `recommendation` cost in repeated runs of a broker crash.
+    pub(super) fn measured_cost(&self, recommendation: &Recommendation) -> String {
+        let changes = self.describe(&recommendation.changes);
+        let place = if self.options.simulate {
+            "in the simulator"
+        } else {
+            "on this machine"
+        };
+        match recommendation.costs.as_deref() {
+            None => format!(
+                "The cost of {changes} was not measured, because a run of broker-crash has no result."
+            ),
+            Some([]) => format!(
+                "With {changes}, no rise in latency or downtime exceeded the noise {place}."
+            ),
+            Some(costs) => {
+                let costs = Vec::from_iter(costs.iter().map(describe_cost));
+                format!("With {changes}, {} {place}.", and_list(&costs))
+            }
+        }
+    }
 }
 
-fn describe_costs(costs: Option<&[Cost]>, is_simulated: bool) -> String {
-    let place = if is_simulated {
-        "in the simulator"
-    } else {
-        "on this machine"
-    };
-    let range = |ms: [f64; 2]| ms.map(duration_ms).join(" to ");
-    let describe = |cost: &Cost| {
-        let (before, after) = (range(cost.before_ms), range(cost.after_ms));
-        format!(
-            "{} was {before} without the change, and {after} with it",
-            cost.measure
-        )
-    };
-    match costs {
-        None => {
-            "The cost was not measured, because a run of broker-crash has no result.".to_owned()
+fn describe_cost(cost: &Cost) -> String {
+    let [before, after] = [cost.before_ms, cost.after_ms].map(|range| {
+        let [low, high] = range.map(duration_ms);
+        if low == high {
+            low
+        } else {
+            format!("{low} to {high}")
         }
-        Some([]) => {
-            format!("In broker-crash, no rise in latency or downtime exceeded the noise {place}.")
-        }
-        Some(costs) => format!(
-            "Cost {place}, in repeated runs: {}.",
-            join(costs.iter().map(describe), "; ")
-        ),
-    }
+    });
+    format!("{} was {after} instead of {before}", cost.measure)
 }

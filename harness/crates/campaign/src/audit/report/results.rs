@@ -1,17 +1,22 @@
 //! The part of the report that lists the settings and the result of each incident.
 
-use plimsoll_checkers::{Coverage, Validity};
+use plimsoll_report::Outcome;
 use plimsoll_report::document::{self, Block, Fact, Item};
 use plimsoll_report::text::{join, text_if};
 use plimsoll_run::setting_label;
 use plimsoll_spec::options::Key;
 
 use super::inputs::Report;
-use super::table::{NOT_MEASURED, summary_table};
+use super::table::{NOT_MEASURED, Row, results_table};
 use crate::audit::result::IncidentResult;
 use crate::audit::summary::Status;
 use crate::audit::thresholds::{Failure, FailureKind};
 use crate::driver::Medium;
+
+/// The directory that has a link to the decisive run of each incident.
+pub(crate) const INCIDENTS_DIR: &str = "incidents";
+/// The number of commands that a terminal shows.
+const TERMINAL_COMMANDS_MAX: usize = 3;
 
 /// The settings of a run's report that decide what an incident costs.
 pub(crate) const SETTINGS: [Key; 18] = [
@@ -40,16 +45,19 @@ const APP_SETTINGS: [Key; 4] = [Key::App, Key::Expect, Key::Nodes, Key::Partitio
 const STORE_SETTINGS: [Key; 4] = [Key::Nodes, Key::Sites, Key::SiteLatency, Key::Workload];
 
 impl Report<'_> {
-    /// Returns the settings, the table of incidents and the reasons for their results.
+    /// Returns the table of incidents and the reasons for their results.
     pub(super) fn results(&self, medium: Medium) -> Vec<Block> {
         let incidents = self.result.incidents.iter();
-        let rows = incidents.map(|incident| (incident.name.clone(), &incident.summary));
+        let rows = Vec::from_iter(incidents.map(|incident| Row {
+            name: incident.name.clone(),
+            result: incident.label(),
+            summary: &incident.summary,
+        }));
         vec![
-            Block::Settings(self.settings()),
-            summary_table("incident", rows, medium).into(),
+            results_table("incident", &rows, medium).into(),
+            Block::List(self.reason_items()),
             self.result.changed_timers.note(),
             Block::Note(self.legend(medium)),
-            Block::List(self.reason_items()),
         ]
     }
 
@@ -82,9 +90,10 @@ impl Report<'_> {
 
     /// Says where the reports of the runs are, because a terminal has no links to them.
     pub(super) fn evidence_note(&self, medium: Medium) -> String {
+        let links = self.dir.join(INCIDENTS_DIR);
         text_if(
-            matches!(medium, Medium::NarrowTerminal | Medium::Terminal),
-            format!("Evidence: {}/INCIDENT/report.html", self.dir.display()),
+            medium.is_terminal(),
+            format!("Evidence: {}/NAME/report.html", links.display()),
         )
     }
 
@@ -102,7 +111,7 @@ impl Report<'_> {
             && incident.regression.is_none()
     }
 
-    /// Lists the reason for each failure, regression and untested incident that the headline leaves out.
+    /// Lists the reason for each failure, regression and untested incident.
     pub(super) fn reason_items(&self) -> Vec<Item> {
         let incidents = self.result.incidents.iter();
         incidents
@@ -112,8 +121,10 @@ impl Report<'_> {
 
     fn reason_item(&self, incident: &IncidentResult) -> Option<Item> {
         let summary = &incident.summary;
-        let is_in_headline = self.result.valid == Validity::Unknown
-            && matches!(self.manifest.coverage(summary), Coverage::NotTested(_));
+        // The table says that a run is missing, and there is no other reason.
+        if summary.runs == 0 && summary.result == Some(Outcome::Incomplete) {
+            return None;
+        }
         let (status, mut text) = match summary.status {
             Status::Survived => (
                 document::Status::Invalid,
@@ -121,8 +132,10 @@ impl Report<'_> {
             ),
             // The findings have said why.
             Status::Failed if self.is_explained(incident) => return None,
-            Status::Failed => (document::Status::Invalid, summary.reasons()),
-            Status::NotApplicable | Status::Inconclusive if is_in_headline => return None,
+            Status::Failed => match summary.result {
+                Some(Outcome::Permitted(_)) => (document::Status::Permitted, summary.reasons()),
+                _ => (document::Status::Invalid, summary.reasons()),
+            },
             Status::NotApplicable => (
                 document::Status::Unknown,
                 format!("does not apply: {}", summary.reasons()),
@@ -135,7 +148,7 @@ impl Report<'_> {
         if summary.runs > 1 && summary.failed_runs > 0 {
             let varied = text_if(summary.failed_runs < summary.runs, ", so the result varied");
             text += &format!(
-                " ({} of {} runs failed{varied})",
+                " (in {} of {} runs{varied})",
                 summary.failed_runs, summary.runs
             );
         }
@@ -147,5 +160,28 @@ impl Report<'_> {
             }
         }
         Some(Item::new(status, format!("{}: {text}.", incident.name)))
+    }
+
+    /// Returns the command that repeats each incident that did not pass. A terminal gets only a few.
+    pub(super) fn repeat_commands(&self, medium: Medium) -> Vec<Block> {
+        let mut incidents = Vec::from_iter(&self.result.incidents);
+        incidents.retain(|incident| incident.replay.is_some() && !incident.is_clean());
+        incidents.sort_by_key(|incident| (!incident.fails_audit, incident.summary.result));
+        let mut omitted = 0;
+        if medium.is_terminal() {
+            omitted = incidents.len().saturating_sub(TERMINAL_COMMANDS_MAX);
+            incidents.truncate(TERMINAL_COMMANDS_MAX);
+        }
+        let block = |incident: &IncidentResult| {
+            let command = incident.replay.clone().unwrap_or_default();
+            if medium.is_terminal() {
+                Block::Command("Repeat".to_owned(), command)
+            } else {
+                Block::Listing(format!("{} ({})", incident.name, incident.label()), command)
+            }
+        };
+        let note = format!("The report has the commands for {omitted} more.");
+        let note = Block::Note(text_if(omitted > 0, note));
+        incidents.into_iter().map(block).chain([note]).collect()
     }
 }

@@ -57,7 +57,7 @@ impl Report<'_> {
     ) -> Vec<Block> {
         let mut table = Table::new(&COLUMNS).align_right(2..4);
         for incident in incidents {
-            table.push(cells(&incident.name, &incident.summary, medium));
+            table.push(cells(incident, medium));
         }
         let map = self.site_map();
         let legend = [
@@ -87,8 +87,9 @@ fn spared_sites_note(map: &SiteMap, destruction: &Summary) -> String {
     join(sentences, " ")
 }
 
-fn cells(name: &str, summary: &Summary, medium: Medium) -> Vec<Cell> {
-    let mut status = Cell::from(summary.status.label()).alert_if(summary.status == Status::Failed);
+fn cells(incident: &IncidentResult, medium: Medium) -> Vec<Cell> {
+    let IncidentResult { name, summary, .. } = incident;
+    let mut status = Cell::from(incident.label()).alert_if(summary.status == Status::Failed);
     if let Some(path) = &summary.evidence {
         status = status.link(path);
     }

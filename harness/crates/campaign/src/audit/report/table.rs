@@ -8,64 +8,94 @@ use crate::driver::Medium;
 
 pub(super) const NOT_MEASURED: &str = "-";
 
-const COLUMNS: [&str; 8] = [
-    "result",
-    "lost",
-    "duplicated",
-    "reordered",
-    "producer downtime",
-    "consumer downtime",
-    "runs",
-    "evidence",
-];
+/// One row of the table.
+pub(super) struct Row<'a> {
+    pub name: String,
+    /// The text of the result column.
+    pub result: String,
+    pub summary: &'a Summary,
+}
 
-const NARROW_COLUMNS: [&str; 7] = [
-    "result",
-    "lost",
-    "dup",
-    "reord",
-    "writes down",
-    "reads down",
-    "runs",
-];
+impl<'a> Row<'a> {
+    /// Returns the row of an audit's runs, which its limits apply to.
+    pub(super) fn new(name: impl Into<String>, summary: &'a Summary) -> Self {
+        Self {
+            name: name.into(),
+            result: summary.audit_label(),
+            summary,
+        }
+    }
+}
 
-/// Returns a table with one row of measurements per summary.
+/// Returns a table with one row of measurements per summary, for runs that have no limits.
 pub(crate) fn summary_table<'a>(
     key: &str,
     rows: impl Iterator<Item = (String, &'a Summary)>,
     medium: Medium,
 ) -> Table {
-    let rows = Vec::from_iter(rows);
-    let has_repeats = rows.iter().any(|(_, summary)| summary.runs > 1);
-    let columns: &[&str] = match medium {
-        Medium::NarrowTerminal if has_repeats => &NARROW_COLUMNS,
-        // The longest names of incidents leave no room for the number of runs.
-        Medium::NarrowTerminal => &NARROW_COLUMNS[..NARROW_COLUMNS.len() - 1],
-        Medium::Terminal => &COLUMNS[..COLUMNS.len() - 1],
-        Medium::Markdown | Medium::Html => &COLUMNS,
+    let rows = rows.map(|(name, summary)| Row {
+        name,
+        result: summary.result_words(),
+        summary,
+    });
+    results_table(key, &Vec::from_iter(rows), medium)
+}
+
+/// Returns a table of `rows`, whose first column is called `key`.
+pub(super) fn results_table(key: &str, rows: &[Row<'_>], medium: Medium) -> Table {
+    let is_terminal = medium.is_terminal();
+    let is_narrow = medium == Medium::NarrowTerminal;
+    let any_exceeds = |get: fn(&Summary) -> Option<u64>, number: u64| {
+        rows.iter().any(|row| get(row.summary) > Some(number))
     };
-    let mut table = Table::new(&[&[key], columns].concat()).align_right(2..8);
-    for (name, summary) in rows {
-        let number = |value: Option<u64>| value.map_or(NOT_MEASURED.to_owned(), count);
-        let missing = summary.missing.map(|missing| count(missing) + " missing");
-        let lost = missing.unwrap_or_else(|| number(summary.lost));
-        let writes = match summary.sites.down_until_replaced_ms() {
-            Some(_) => "until replaced".to_owned(),
-            None => downtime(summary.producer_downtime_ms),
-        };
-        table.push(row![
-            name,
-            Cell::from(summary.status.label()).alert_if(summary.status == Status::Failed),
-            Cell::from(lost).alert_if(summary.lost.or(summary.missing) > Some(0)),
-            number(summary.duplicated),
-            number(summary.reordered),
-            writes,
-            downtime(summary.consumer_downtime_ms),
-            summary.runs.to_string(),
-            evidence(summary, medium),
-        ]);
+    let has_duplicates = any_exceeds(|summary| summary.duplicated, 0);
+    let has_reordering = any_exceeds(|summary| summary.reordered, 0);
+    let has_repeats = any_exceeds(|summary| Some(summary.runs as u64), 1);
+    // The line breaks and the columns that are left out give a terminal's width to the result.
+    let [writes, reads] = if is_terminal {
+        ["write\ndowntime", "read\ndowntime"]
+    } else {
+        ["write downtime", "read downtime"]
+    };
+    let columns = [
+        (key, true),
+        ("result", true),
+        ("lost", true),
+        ("duplicated", !is_narrow || has_duplicates),
+        ("reordered", !is_narrow || has_reordering),
+        (writes, true),
+        (reads, true),
+        ("runs", !is_terminal || has_repeats),
+        ("evidence", !is_terminal),
+    ];
+    let mut table = Table::new(&columns.map(|(name, _)| name)).align_right(2..8);
+    for row in rows {
+        table.push(cells(row, medium));
     }
-    table
+    let is_shown = columns.map(|(_, is_shown)| is_shown);
+    table.select(&|index| is_shown[index])
+}
+
+fn cells(row: &Row<'_>, medium: Medium) -> Vec<Cell> {
+    let summary = row.summary;
+    let number = |value: Option<u64>| value.map_or(NOT_MEASURED.to_owned(), count);
+    let missing = summary.missing.map(|missing| count(missing) + " missing");
+    let lost = missing.unwrap_or_else(|| number(summary.lost));
+    let writes = match summary.sites.down_until_replaced_ms() {
+        Some(_) => "until replaced".to_owned(),
+        None => downtime(summary.producer_downtime_ms),
+    };
+    row![
+        &row.name,
+        Cell::from(&row.result).alert_if(summary.status == Status::Failed),
+        Cell::from(lost).alert_if(summary.lost.or(summary.missing) > Some(0)),
+        number(summary.duplicated),
+        number(summary.reordered),
+        writes,
+        downtime(summary.consumer_downtime_ms),
+        summary.runs.to_string(),
+        evidence(summary, medium),
+    ]
 }
 
 fn evidence(summary: &Summary, medium: Medium) -> Cell {

@@ -1,0 +1,238 @@
+//! The lines below an audit's headline: the cause, the fix, its cost and the system.
+
+use plimsoll_checkers::{Coverage, NotTested, Recommendation as RunRecommendation};
+use plimsoll_report::numbers::counted;
+use plimsoll_report::text::{and_list, join, sentence, text_if};
+use plimsoll_report::{Effect, Outcome};
+use plimsoll_run::setting_label;
+use plimsoll_spec::options::Key;
+
+use super::application::occurrence;
+use super::inputs::Report;
+use crate::audit::change::{self, Change};
+use crate::audit::manifest::AuditManifest;
+use crate::audit::result::{IncidentResult, Recommendation};
+use crate::driver::record::Measurements;
+use crate::driver::resume_command;
+
+const DUPLICATES_FIX: &str = "None is needed if an output may appear twice. Otherwise, audit the application with --expect exactly-once.";
+
+/// The settings that every result depends on, and the text before the value of each.
+const DECISIVE_SETTINGS: [(Key, &str); 3] = [
+    (Key::ReplicationFactor, "replication factor "),
+    (Key::Acks, "acks="),
+    (Key::MinInsync, "min.insync.replicas="),
+];
+
+impl Report<'_> {
+    /// Returns the incidents that prevent a pass because they were not tested, each with the reason.
+    pub(super) fn untested(&self) -> Vec<(&str, NotTested)> {
+        let mut untested = Vec::new();
+        for incident in &self.result.incidents {
+            if let Coverage::NotTested(reason) = self.manifest.coverage(&incident.summary) {
+                untested.push((incident.name.as_str(), reason));
+            }
+        }
+        untested
+    }
+
+    pub(super) fn cause(&self, outcome: Outcome) -> String {
+        if outcome == Outcome::Inconclusive
+            && let Some(reason) = self.why_untested()
+        {
+            return reason;
+        }
+        if let Some(finding) = self.result.findings.first() {
+            return join(
+                [sentence(finding.example.kind.title()), occurrence(finding)],
+                " ",
+            );
+        }
+        let Some(incident) = self.worst_incident() else {
+            return String::new();
+        };
+        // A run that passed has no cause to give, although it can exceed a limit.
+        let has_cause =
+            !incident.cause.is_empty() && incident.summary.result != Some(Outcome::Passed);
+        let cause = if has_cause {
+            incident.cause.clone()
+        } else {
+            sentence(&incident.reasons())
+        };
+        text_if(!cause.is_empty(), format!("In {}: {cause}", incident.name))
+    }
+
+    /// Returns the worst of the incidents that fail the audit, or else of those that did not pass.
+    fn worst_incident(&self) -> Option<&IncidentResult> {
+        let tested = self.result.tested().filter(|incident| !incident.is_clean());
+        let failing = self.result.failing();
+        failing
+            .min_by_key(|incident| incident.summary.result.unwrap_or(Outcome::Passed))
+            .or_else(|| tested.min_by_key(|incident| incident.summary.result))
+    }
+
+    /// Gives the first reason that an incident was not tested. The list of incidents has all of them.
+    fn why_untested(&self) -> Option<String> {
+        let untested = self.untested();
+        let (_, first) = untested.first()?;
+        let same = untested.iter().filter(|(_, reason)| reason == first);
+        let names = Vec::from_iter(same.map(|(name, _)| *name));
+        let others = text_if(
+            names.len() < untested.len(),
+            " The other reasons are listed below.",
+        );
+        Some(format!(
+            "Could not test {}: {}.{others}",
+            and_list(&names),
+            first.missing.trim_end_matches('.')
+        ))
+    }
+
+    pub(super) fn fix(&self, outcome: Outcome) -> String {
+        if outcome == Outcome::Incomplete {
+            let command = resume_command::<AuditManifest>(self.dir);
+            return format!("Continue the audit with `{command}`.");
+        }
+        let untested = Vec::from_iter(self.untested().into_iter().map(|(name, _)| name));
+        if outcome == Outcome::Inconclusive && !untested.is_empty() {
+            let can_skip = self.result.tested().next().is_some();
+            let skip = format!(" Or accept the gap with --skip {}.", untested.join(","));
+            return "Remove the cause, and run the audit again.".to_owned()
+                + &text_if(can_skip, skip);
+        }
+        if let Some(finding) = self.result.findings.first() {
+            let recommendation = finding.example.kind.recommendation();
+            return recommendation.unwrap_or_default().to_owned();
+        }
+        let mut fix = self.changes_to_make();
+        if fix.is_empty() {
+            fix = self.advice_for_accepted(outcome);
+        }
+        let weak = self.result.weak_settings.len() as u64;
+        let weak_fix = format!(
+            "To protect other topics, change the {} under Recommendations.",
+            counted(weak, "broker setting")
+        );
+        join([fix, text_if(weak > 0, weak_fix)], " ")
+    }
+
+    /// Returns the incidents whose recommendation satisfies `is_wanted`, and all their changes.
+    fn recommended(&self, is_wanted: fn(&Recommendation) -> bool) -> (Vec<&str>, Vec<Change>) {
+        let mut names = Vec::new();
+        let mut changes = Vec::new();
+        for incident in &self.result.incidents {
+            if let Some(recommendation) = &incident.recommendation
+                && is_wanted(recommendation)
+            {
+                names.push(incident.name.as_str());
+                changes.extend_from_slice(&recommendation.changes);
+            }
+        }
+        (names, change::combine(&changes))
+    }
+
+    fn changes_to_make(&self) -> String {
+        let mut sentences = Vec::new();
+        let (_, changes) = self.recommended(|fix| fix.verified && !fix.is_costly());
+        if !changes.is_empty() {
+            let proof = match &self.result.new_cluster {
+                Some(together) if !together.verified => "verified, but not in combination",
+                _ => "verified",
+            };
+            sentences.push(format!("Set {} ({proof}).", self.describe(&changes)));
+        }
+        let (names, changes) = self.recommended(|fix| fix.verified && fix.is_costly());
+        if !names.is_empty() {
+            let (names, changes) = (and_list(&names), self.describe(&changes));
+            sentences.push(format!(
+                "For {names}, set {changes} (verified), which has a price."
+            ));
+        }
+        let (names, changes) = self.recommended(|fix| !fix.verified && !fix.changes.is_empty());
+        if !names.is_empty() {
+            let (names, changes) = (and_list(&names), self.describe(&changes));
+            sentences.push(format!("For {names}, try {changes} (not verified)."));
+        }
+        let has_room = sentences.is_empty();
+        sentences.push(self.fix_in_words(has_room));
+        join(sentences, " ")
+    }
+
+    /// Names the incidents that no change fixes. If the line `has_room`, it gives the first one's advice.
+    fn fix_in_words(&self, has_room: bool) -> String {
+        let (names, _) = self.recommended(|fix| fix.text.is_some());
+        let mut incidents = self.result.incidents.iter();
+        let first = incidents.find_map(|incident| incident.recommendation.as_ref()?.text.as_ref());
+        match (first, names.first()) {
+            (Some(text), Some(name)) if has_room => format!("For {name}: {text}"),
+            (Some(_), _) => format!("For {}, see Recommendations.", and_list(&names)),
+            (None, _) => String::new(),
+        }
+    }
+
+    /// Says what could be done about a result that fails no incident.
+    fn advice_for_accepted(&self, outcome: Outcome) -> String {
+        let incidents = self.result.incidents.iter();
+        let mut mirrors = incidents.filter_map(|incident| incident.summary.mirror.as_ref());
+        if mirrors.any(|mirror| mirror.tail > 0) {
+            return RunRecommendation::AlertOnMirrorLag.to_string();
+        }
+        let has_accepted_duplicates = self.catalog().tests_application
+            && outcome == Outcome::Permitted(Effect::Duplicates)
+            && self.result.failing().next().is_none();
+        text_if(has_accepted_duplicates, DUPLICATES_FIX)
+    }
+
+    /// Says what each verified set of changes costs.
+    pub(super) fn cost(&self) -> String {
+        let incidents = self.result.incidents.iter();
+        let recommendations = incidents.filter_map(|incident| incident.recommendation.as_ref());
+        let mut sentences: Vec<String> = Vec::new();
+        for fix in recommendations.filter(|fix| fix.verified) {
+            let is_measured = fix.costs.as_ref().is_some_and(|costs| !costs.is_empty());
+            // A broker crash does not show every price.
+            let cost = if fix.is_costly() && !is_measured {
+                join(fix.changes.iter().filter_map(|change| change.price()), " ")
+            } else {
+                self.measured_cost(fix)
+            };
+            if !sentences.contains(&cost) {
+                sentences.push(cost);
+            }
+        }
+        sentences.join(" ")
+    }
+
+    /// Names the system, and the settings that decide most results.
+    pub(super) fn system(&self) -> String {
+        let Some(run) = &self.result.setup else {
+            return String::new();
+        };
+        if let Some(name) = self.application_name() {
+            let delivery = self.options.expect.name();
+            return format!("{name}, with {delivery} delivery, on {}", run.system);
+        }
+        format!("{}; {}", run.system, self.decisive_settings(run))
+    }
+
+    fn decisive_settings(&self, run: &Measurements) -> String {
+        let value = |key| run.settings.get(setting_label(key));
+        let facts = &run.facts;
+        let mut parts = vec![counted(facts.brokers.into(), "node")];
+        if self.options.system.properties.has_log {
+            let settings = DECISIVE_SETTINGS.into_iter();
+            parts.extend(settings.filter_map(|(key, name)| Some(format!("{name}{}", value(key)?))));
+            parts.extend([
+                text_if(facts.unclean_elections, "unclean elections"),
+                text_if(facts.elr, "eligible leader replicas"),
+                text_if(facts.syncs_batches, "a flush of every batch"),
+            ]);
+        }
+        if self.options.client.is_library() {
+            parts.extend(value(Key::Client).cloned());
+        }
+        let bug = self.manifest.overrides.get(Key::Bug);
+        parts.extend(bug.map(|bug| format!("the known bug {}", bug.text())));
+        join(parts, ", ")
+    }
+}

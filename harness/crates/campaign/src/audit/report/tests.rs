@@ -1,0 +1,234 @@
+//! The headlines and result columns of audits of imaginary setups.
+
+use std::path::Path;
+
+use plimsoll_checkers::Validity;
+use plimsoll_checkers::mirror::{Alarm, GapFigures, MirrorFigures};
+use plimsoll_report::document::Headline;
+use plimsoll_report::{Effect, Outcome};
+
+use super::Report;
+use crate::audit::change::Change;
+use crate::audit::evaluate::evaluate;
+use crate::audit::manifest::AuditManifest;
+use crate::audit::result::AuditResult;
+use crate::audit::run_key::{AuditRecord, RunKey};
+use crate::audit::tests::{audit, losing, manifest, run};
+use crate::driver::record::RunEnd;
+
+fn headline(manifest: &AuditManifest, result: &AuditResult) -> Headline {
+    let report = Report {
+        manifest,
+        result,
+        control_runs: None,
+        options: &manifest.overrides.options(),
+        names_kafka_settings: true,
+        dir: Path::new("out"),
+    };
+    report.headline()
+}
+
+fn labels(result: &AuditResult) -> Vec<String> {
+    let incidents = result.incidents.iter();
+    incidents.map(|incident| incident.label()).collect()
+}
+
+#[track_caller]
+fn assert_contains(text: &str, part: &str) {
+    assert!(text.contains(part), "missing {part:?} in: {text}");
+}
+
+#[test]
+fn a_permitted_loss_has_a_cause_a_verified_fix_and_a_reason_for_the_exit_code() {
+    let manifest = manifest(&["long-pause", "lagging-followers", "power-outage"]);
+    let result = audit(&manifest, |key| {
+        let is_fixed = match key.incident.as_str() {
+            "lagging-followers" => key.changes.contains(&Change::MinInsync(2)),
+            "power-outage" => key.changes.contains(&Change::SyncBatches),
+            _ => true,
+        };
+        run(|run| {
+            run.totals.lost_acked = Some(u64::from(!is_fixed));
+            run.cause = "n2 lost power.".to_owned();
+        })
+    });
+    assert_eq!(
+        labels(&result),
+        ["passed", "loss, permitted", "loss, permitted"]
+    );
+    let headline = headline(&manifest, &result);
+    assert_eq!(
+        headline.title(),
+        "Loss, permitted: 2 of 3 incidents lost acknowledged records."
+    );
+    assert_contains(
+        &headline.explanation,
+        "exits with 1, because it accepts no lost record",
+    );
+    assert_eq!(headline.cause, "In lagging-followers: n2 lost power.");
+    assert_contains(&headline.fix, "Set min.insync.replicas=2 (verified).");
+    assert_contains(
+        &headline.fix,
+        "For power-outage, set flush.messages=1 (verified)",
+    );
+    assert_contains(&headline.system, "3 nodes");
+}
+
+#[test]
+fn a_limit_marks_a_result_and_does_not_replace_it() {
+    let mut manifest = manifest(&["long-pause"]);
+    manifest.reruns = false;
+    manifest.thresholds.max_lost = 5;
+    let result = audit(&manifest, |_| losing(5));
+    assert_eq!(labels(&result), ["loss, permitted; accepted"]);
+    assert_contains(&headline(&manifest, &result).explanation, "exits with 0");
+
+    manifest.thresholds.max_downtime_ms = Some(5000);
+    let result = audit(&manifest, |_| losing(0));
+    assert_eq!(labels(&result), ["passed; over the limit"]);
+    let headline = headline(&manifest, &result);
+    assert_eq!(
+        headline.text,
+        "1 of 1 incident exceeded a limit of the audit."
+    );
+    assert_contains(&headline.explanation, "at most 5.0 s of downtime");
+    assert_eq!(
+        headline.cause,
+        "In long-pause: 9.0 s of downtime exceeds 5.0 s."
+    );
+}
+
+#[test]
+fn a_baseline_marks_what_it_accepts_and_what_got_worse() {
+    let mut manifest = manifest(&["long-pause", "power-outage"]);
+    manifest.reruns = false;
+    let known = |key: &RunKey| losing(u64::from(key.incident == "power-outage"));
+    let before = audit(&manifest, known).incidents.into_iter();
+    let before = before.map(|incident| (incident.name, incident.summary));
+    manifest.baseline = Some(before.collect());
+    let result = audit(&manifest, |_| losing(1));
+    assert_eq!(
+        labels(&result),
+        [
+            "loss, permitted; regression",
+            "loss, permitted; as in the baseline"
+        ]
+    );
+    assert_contains(
+        &headline(&manifest, &result).explanation,
+        "because 1 incident got worse",
+    );
+}
+
+#[test]
+fn an_incident_has_the_result_of_its_worst_run_and_repeats_that_one() {
+    let mut manifest = manifest(&["power-outage"]);
+    (manifest.runs, manifest.reruns) = (3, false);
+    let records = [Validity::Valid, Validity::Invalid, Validity::Unknown];
+    let records = records
+        .into_iter()
+        .enumerate()
+        .map(|(number, valid)| AuditRecord {
+            key: RunKey {
+                incident: "power-outage".to_owned(),
+                changes: Vec::new(),
+                number,
+            },
+            run_dir: Some(format!("runs/{number}")),
+            wall_ms: 0,
+            outcome: run(|run| {
+                (run.valid, run.totals.lost_acked) = (valid, Some(1));
+                run.replay = Some(format!("run {number}"));
+            }),
+        });
+    let records = Vec::from_iter(records);
+    let result = evaluate(&manifest, None, &records);
+    assert_eq!(result.outcome(), Outcome::Forbidden(Effect::Loss));
+    assert_eq!(result.incidents[0].replay.as_deref(), Some("run 1"));
+
+    let interrupted = evaluate(&manifest, None, &records[..1]);
+    assert_eq!(interrupted.outcome(), Outcome::Incomplete);
+    assert_contains(&headline(&manifest, &interrupted).fix, "--resume out");
+}
+
+#[test]
+fn a_loss_in_an_inconclusive_run_is_not_called_an_outage() {
+    let mut manifest = manifest(&["power-outage"]);
+    manifest.reruns = false;
+    let result = audit(&manifest, |_| {
+        run(|run| (run.valid, run.totals.lost_acked) = (Validity::Unknown, Some(1)))
+    });
+    assert_eq!(labels(&result), ["inconclusive; over the limit"]);
+    assert_eq!(
+        (result.valid, result.outcome()),
+        (Validity::Invalid, Outcome::Inconclusive)
+    );
+}
+
+#[test]
+fn an_inconclusive_audit_says_why_and_what_to_do() {
+    let manifest = manifest(&["broker-crash", "long-pause", "rack-outage"]);
+    let result = audit(&manifest, |key| match key.incident.as_str() {
+        "long-pause" => RunEnd::Error("no Java".to_owned()),
+        "rack-outage" => RunEnd::NotApplicable("no racks".to_owned()),
+        _ => losing(0),
+    });
+    assert_eq!(
+        labels(&result),
+        ["passed", "harness failed", "not applicable"]
+    );
+    let headline = headline(&manifest, &result);
+    assert_eq!(
+        headline.title(),
+        "Inconclusive: 1 of 2 incidents could not be tested."
+    );
+    assert_eq!(headline.cause, "Could not test long-pause: no Java.");
+    assert_contains(&headline.fix, "--skip long-pause");
+}
+
+#[test]
+fn a_correct_application_is_said_to_have_lost_nothing_before_its_duplicates_are_counted() {
+    let mut manifest = manifest(&["pre-commit-crash", "shutdown"]);
+    manifest.overrides = "app=shop".parse().unwrap();
+    let result = audit(&manifest, |key| {
+        run(|run| {
+            run.totals.duplicates = Some(u64::from(key.incident == "pre-commit-crash"));
+            run.replay = Some("a command that needs the control runs".to_owned());
+        })
+    });
+    let headline = headline(&manifest, &result);
+    assert_eq!(
+        headline.title(),
+        "Duplicates, permitted: shop lost no input in the 2 incidents tested. 1 of 2 incidents duplicated outputs."
+    );
+    assert_contains(&headline.explanation, "exits with 0");
+    assert_eq!(
+        result.incidents[0].replay.as_deref(),
+        Some("plimsoll audit --app shop --seed 1 --no-reruns --incident pre-commit-crash")
+    );
+}
+
+#[test]
+fn a_gap_that_the_harness_caused_is_not_blamed_on_the_mirror() {
+    let mut manifest = manifest(&["retention-gap"]);
+    let mirror = "system=compose:two.yml workload=mirror app-service=copier";
+    manifest.overrides = mirror.parse().unwrap();
+    let result = audit(&manifest, |_| {
+        run(|run| {
+            run.totals.lost_acked = Some(40);
+            run.detail.mirror = Some(MirrorFigures {
+                gap: Some(GapFigures {
+                    deleted: 40,
+                    skipped: 0,
+                    has_stale_position: false,
+                    alarm: Alarm::Exited,
+                }),
+                ..MirrorFigures::default()
+            });
+        })
+    });
+    assert_eq!(labels(&result), ["loss, permitted; on purpose"]);
+    let explanation = headline(&manifest, &result).explanation;
+    assert_contains(&explanation, "the harness deleted records on purpose");
+    assert_contains(&explanation, "exits with 0");
+}
