@@ -122,14 +122,15 @@ impl<'a> Simulation<'a> {
         Ok((history, verdict))
     }
 
-    /// Simulates a key-value workload, and returns its verdict.
+    /// Simulates a key-value workload, and returns its history and verdict.
     ///
     /// # Errors
     /// The same as [`Self::run_log`].
-    pub fn run_key_value(&self, canceled: &AtomicBool) -> anyhow::Result<StoreVerdict> {
+    pub fn run_key_value(&self, canceled: &AtomicBool) -> anyhow::Result<(History, StoreVerdict)> {
         let history = self.record_history(Observer::until(canceled))?;
         let timeline = Timeline::new(&history);
-        Ok(check_store(&history, &timeline, &StoreOptions::default())?)
+        let verdict = check_store(&history, &timeline, &StoreOptions::default())?;
+        Ok((history, verdict))
     }
 
     /// Simulates and checks any workload. A panic or a harness failure becomes [`Outcome::Failed`].

@@ -245,3 +245,19 @@ fn cap_does_not_call_lossy_writes_cp() {
     assert!(verdict["lost_acked"].as_u64() > Some(0));
     assert_eq!(lossy["figures"]["lost"], verdict["lost_acked"]);
 }
+
+#[test]
+fn cap_does_not_call_overlapping_quorums_cp() {
+    let dir = directory();
+    let line = "cap --simulate --seed 1 --mode quorum:W=2,R=2 --mode quorum:W=1,R=1";
+    let table = run(dir.path(), line, 0);
+    assert_eq!(table["rows"][0]["choice"], "fresh reads");
+    assert_eq!(table["rows"][1]["choice"], "AP");
+    let report = std::fs::read_to_string(dir.path().join("results/latest/cap.md")).unwrap();
+    for row in [
+        "R=2 | no stale reads, monotonic reads",
+        "R=1 | monotonic reads",
+    ] {
+        assert!(report.contains(row), "{report}");
+    }
+}

@@ -21,9 +21,12 @@ const NEGLIGIBLE: f64 = 0.05;
 #[strum(serialize_all = "kebab-case")]
 #[strum(parse_err_ty = UnknownChoice, parse_err_fn = UnknownChoice::of::<Self>)]
 pub enum CapClass {
-    /// The minority side rejected requests, and there were no anomalies.
+    /// The minority side rejected requests, and the history is linearizable.
     #[strum(serialize = "CP")]
     Consistent,
+    /// The minority side rejected requests and no read was stale, but the history is not linearizable.
+    #[strum(serialize = "fresh reads")]
+    FreshReads,
     /// The minority side accepted writes.
     #[strum(serialize = "AP")]
     Available,
@@ -59,7 +62,11 @@ impl CapClass {
             (Some(true), Some(false)) if is_valid => CapClass::Mixed,
             (Some(_), Some(false)) if lost || is_invalid => CapClass::Neither,
             (Some(false), Some(false)) if figures.stale_reads > 0 => CapClass::Neither,
-            (Some(false), Some(false)) if is_valid => CapClass::Consistent,
+            (Some(false), Some(false)) if is_valid => match figures.linearizable {
+                Validity::Valid => CapClass::Consistent,
+                Validity::Invalid => CapClass::FreshReads,
+                Validity::Unknown => CapClass::Unknown,
+            },
             _ => CapClass::Unknown,
         }
     }
@@ -107,6 +114,16 @@ pub(crate) fn describe(figures: &Figures) -> String {
                  With the leader isolated, {majority}."
             )
         }
+        CapClass::FreshReads => {
+            let siblings = text_if(
+                figures.sibling_keys > 0,
+                format!(": {} had siblings", counted(figures.sibling_keys, "key")),
+            );
+            format!(
+                "The minority side became unavailable and served no stale reads. \
+                 But the history is not linearizable{siblings}."
+            )
+        }
         CapClass::Available => format!("Both sides stayed available; {anomalies}."),
         CapClass::Mixed | CapClass::LossyWrites => {
             let writes = if leader_served(minority.writes) {
@@ -118,9 +135,10 @@ pub(crate) fn describe(figures: &Figures) -> String {
         }
         CapClass::Neither => format!("The minority side became unavailable, and yet {anomalies}."),
         CapClass::Unknown => {
-            let default = "the run did not establish loss or minority-side availability";
+            let default =
+                "the run did not establish loss, linearizability or minority-side availability";
             format!(
-                "Inconclusive: {}.",
+                "It could not be classified: {}.",
                 figures.reason.as_deref().unwrap_or(default)
             )
         }
@@ -194,6 +212,7 @@ pub(super) mod tests {
             reads: 1_000,
             acknowledged: 500,
             lost: Some(0),
+            linearizable: Validity::Valid,
             valid: Validity::Valid,
             ..Figures::default()
         }
@@ -224,6 +243,29 @@ pub(super) mod tests {
             ..figures(0.0, 0.0)
         };
         assert_eq!(CapClass::classify(&stale), CapClass::Neither);
+    }
+
+    #[test]
+    fn fresh_reads_are_cp_only_if_they_are_linearizable() {
+        let sessions = Figures {
+            linearizable: Validity::Invalid,
+            level: "monotonic-reads".to_owned(),
+            sibling_keys: 5,
+            ..figures(0.0, 0.0)
+        };
+        assert_eq!(CapClass::classify(&sessions), CapClass::FreshReads);
+        assert!(describe(&sessions).ends_with("not linearizable: 5 keys had siblings."));
+        assert_eq!(sessions.consistency(), "no stale reads, monotonic reads");
+        let stale = Figures {
+            stale_reads: 1,
+            ..sessions.clone()
+        };
+        assert_eq!(stale.consistency(), "monotonic reads");
+        let undecided = Figures {
+            linearizable: Validity::Unknown,
+            ..sessions
+        };
+        assert_eq!(CapClass::classify(&undecided), CapClass::Unknown);
     }
 
     #[test]

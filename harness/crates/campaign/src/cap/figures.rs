@@ -7,7 +7,7 @@ use plimsoll_checkers::key_value::{
     Convergence, Evidence, ReadLevel, Siblings, Side, SideStats, Staleness, StoreWindow, WindowKind,
 };
 use plimsoll_checkers::{StoredVerdict, Validity};
-use plimsoll_report::ChangedTimers;
+use plimsoll_report::{ChangedTimers, Outcome};
 use serde::{Deserialize, Serialize};
 
 /// A fraction from 0 to 1, or `None` if there were no requests.
@@ -61,9 +61,11 @@ pub(crate) struct Figures {
     pub write_ms: Option<f64>,
     /// The strongest consistency level that held.
     pub level: String,
+    /// Whether the reads and writes were linearizable, which is what CAP means by consistent.
+    pub linearizable: Validity,
     /// Whether the scheme met its guarantees.
     pub valid: Validity,
-    /// Why the run is UNKNOWN.
+    /// Why the run is inconclusive.
     pub reason: Option<String>,
     pub changed_timers: ChangedTimers,
 }
@@ -71,13 +73,24 @@ pub(crate) struct Figures {
 /// The key-value detail of a verdict, as far as `cap` needs it.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct StoreFigures {
+    pub result: Outcome,
+    /// The system's name and version. The verdict does not have them.
+    #[serde(skip)]
+    pub system: String,
     pub windows: Vec<StoreWindow>,
     staleness: BTreeMap<ReadLevel, Staleness>,
     siblings: Siblings,
     convergence: Convergence,
     level: String,
+    /// The strongest kind of read comes first.
+    levels: BTreeMap<ReadLevel, ReadOrder>,
     #[serde(default)]
     pub changed_timers: ChangedTimers,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+struct ReadOrder {
+    linearizable: Validity,
 }
 
 pub(crate) type RowVerdict = StoredVerdict<StoreFigures>;
@@ -106,6 +119,7 @@ impl Figures {
             let sides = baseline.into_iter().flat_map(|window| &window.sides);
             sides.filter_map(p50).reduce(f64::max)
         };
+        let strongest_reads = store.levels.values().next();
         Ok(Figures {
             leader_alone: partition(1),
             follower_alone: partition(2),
@@ -123,10 +137,23 @@ impl Figures {
             read_ms: median(|side| side.reads.p50_ms),
             write_ms: median(|side| side.writes.p50_ms),
             level: store.level.clone(),
+            linearizable: strongest_reads.map_or(Validity::Unknown, |reads| reads.linearizable),
             valid: verdict.valid(),
             reason: verdict.reason().map(str::to_owned),
             changed_timers: store.changed_timers.clone(),
         })
+    }
+
+    /// Describes the consistency that held. The checker's levels do not say whether reads were stale,
+    /// which is what separates overlapping quorums from smaller ones.
+    pub(crate) fn consistency(&self) -> String {
+        let level = self.level.replace('+', ", ").replace('-', " ");
+        let has_fresh_reads = self.reads > 0 && self.stale_reads == 0 && self.lost == Some(0);
+        if has_fresh_reads && self.linearizable == Validity::Invalid {
+            format!("no stale reads, {level}")
+        } else {
+            level
+        }
     }
 }
 

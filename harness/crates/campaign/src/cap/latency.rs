@@ -7,9 +7,10 @@ use std::sync::atomic::AtomicBool;
 use anyhow::Context;
 use plimsoll_checkers::Validity;
 use plimsoll_engine::run_dir::replace;
-use plimsoll_report::text::join;
+use plimsoll_report::text::{join, sentence};
 use serde::Serialize;
 
+use super::conclusion::RunSummary;
 use super::figures::RowVerdict;
 use super::options::CapOptions;
 use super::rows::Row;
@@ -51,13 +52,13 @@ fn delay_scenario(rtt_ms: u64) -> String {
 }
 
 /// Runs every row at every round-trip time, sequentially to avoid interference.
-/// Returns the complete curves and the status of every run.
+/// Returns the complete curves and the result of every run.
 pub(crate) fn measure(
     options: &CapOptions,
     rows: &[Row],
     dir: &Path,
     interrupted: &AtomicBool,
-) -> anyhow::Result<(Vec<Curve>, Vec<Validity>)> {
+) -> anyhow::Result<(Vec<Curve>, Vec<RunSummary>)> {
     let jobs = Vec::from_iter(
         rows.iter()
             .flat_map(|row| std::iter::repeat(row).zip(&options.rtt_ms)),
@@ -67,15 +68,13 @@ pub(crate) fn measure(
         replace(&scenario, delay_scenario(rtt_ms).as_bytes())?;
         let verdict = run_row(options, row, &scenario, interrupted)
             .with_context(|| format!("{} at {rtt_ms} ms", row.label))?;
+        let run = summary(format!("{} at {rtt_ms} ms", row.label), &verdict);
         if verdict.valid() != Validity::Valid {
-            let reason = verdict
-                .reason()
-                .map_or_else(|| join(&verdict.violations, ", "), str::to_owned);
-            say!("cap: {} at {rtt_ms} ms is not VALID: {reason}", row.label);
+            say!("cap: {}: {}. {}", run.name, run.result, run.description);
         }
-        Ok((point(rtt_ms, &verdict), verdict.valid()))
+        Ok((point(rtt_ms, &verdict), run))
     })?;
-    let (points, statuses): (Vec<_>, Vec<_>) = results.into_iter().unzip();
+    let (points, runs): (Vec<_>, Vec<_>) = results.into_iter().unzip();
     let curves = points
         .chunks_exact(options.rtt_ms.len())
         .zip(rows)
@@ -83,7 +82,27 @@ pub(crate) fn measure(
             scheme: row.label.clone(),
             points: points.to_vec(),
         });
-    Ok((curves.collect(), statuses))
+    Ok((curves.collect(), runs))
+}
+
+fn summary(name: String, verdict: &RowVerdict) -> RunSummary {
+    let anomalies = if verdict.violations.is_empty() {
+        &verdict.permitted
+    } else {
+        &verdict.violations
+    };
+    let description = match verdict.reason() {
+        Some(reason) => sentence(reason),
+        None if anomalies.is_empty() => String::new(),
+        None => format!("It had these anomalies: {}.", join(anomalies, ", ")),
+    };
+    RunSummary {
+        name,
+        result: verdict.detail.result,
+        valid: Some(verdict.valid()),
+        description,
+        system: verdict.detail.system.clone(),
+    }
 }
 
 /// Returns the latencies in the run's longest window.

@@ -2,11 +2,11 @@
 
 use std::path::Path;
 
-use plimsoll_report::document::{Block, Section};
-
+use plimsoll_report::document::{Block, Document, Section};
 use serde_json::{Value, json};
 
 use super::classification::{CapClass, describe};
+use super::conclusion::CapConclusion;
 use super::latency::Curve;
 use super::options::CapOptions;
 use super::report;
@@ -14,14 +14,15 @@ use super::rows::Row;
 use super::run::{RowResult, command};
 use crate::driver::publish;
 
-/// Reports how each row behaved during the network partitions.
+/// Reports how each row behaved during the network partitions. Returns the headline.
 pub(crate) fn publish_partitions(
     options: &CapOptions,
     dir: &Path,
     results: &[RowResult],
-) -> anyhow::Result<()> {
+    conclusion: &CapConclusion,
+) -> anyhow::Result<String> {
     let rows = Vec::from_iter(results.iter().map(|result| result.row.clone()));
-    let document = |_| {
+    let document = || {
         let mut document = report::partitions::document(results, dir);
         document
             .sections
@@ -29,24 +30,44 @@ pub(crate) fn publish_partitions(
         document
     };
     let json = json!({ "rows": Vec::from_iter(results.iter().map(row_json)) });
-    publish(dir, "cap", &document, &json, options.test.format)
+    publish_with_result(options, dir, conclusion, &document, json)
 }
 
-/// Reports each row's latency by round-trip time.
+/// Reports each row's latency by round-trip time. Returns the headline.
 pub(crate) fn publish_latency(
     options: &CapOptions,
     dir: &Path,
     rows: &[Row],
     curves: &[Curve],
-) -> anyhow::Result<()> {
+    conclusion: &CapConclusion,
+) -> anyhow::Result<String> {
     let scenario = format!("rtt-{}ms.toml", options.rtt_ms.iter().max().unwrap_or(&0));
-    let document = |_| {
+    let document = || {
         let mut document = report::latency::document(curves);
         document.sections.push(commands(options, rows, &scenario));
         document
     };
     let json = json!({ "curves": curves });
-    publish(dir, "cap", &document, &json, options.test.format)
+    publish_with_result(options, dir, conclusion, &document, json)
+}
+
+fn publish_with_result(
+    options: &CapOptions,
+    dir: &Path,
+    conclusion: &CapConclusion,
+    measurements: &dyn Fn() -> Document,
+    mut json: Value,
+) -> anyhow::Result<String> {
+    let headline = measurements().headline.text;
+    json["result"] = json!(conclusion.outcome);
+    json["headline"] = json!(headline);
+    let document = |_| {
+        let mut document = measurements();
+        conclusion.add_to(&mut document.headline);
+        document
+    };
+    publish(dir, "cap", &document, &json, options.test.format)?;
+    Ok(headline)
 }
 
 fn commands(options: &CapOptions, rows: &[Row], scenario: &str) -> Section {
@@ -62,11 +83,16 @@ fn row_json(result: &RowResult) -> Value {
     match &result.figures {
         Ok(figures) => json!({
             "scheme": result.row.label,
+            "result": result.result,
             "choice": CapClass::classify(figures).name(),
             "description": describe(figures),
             "figures": figures,
         }),
-        Err(reason) => json!({ "scheme": result.row.label, "error": reason }),
+        Err(reason) => json!({
+            "scheme": result.row.label,
+            "result": result.result,
+            "error": reason,
+        }),
     }
 }
 

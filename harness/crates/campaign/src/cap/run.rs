@@ -6,9 +6,12 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use anyhow::Context;
 use plimsoll_clusters::capabilities;
 use plimsoll_engine::run_dir::replace;
-
+use plimsoll_report::text::sentence;
+use plimsoll_report::{Outcome, RunMeta, RunReport};
 use plimsoll_spec::options::{Overrides, PER_RUN_OPTIONS, Setting};
 
+use super::classification::{CapClass, describe};
+use super::conclusion::RunSummary;
 use super::figures::{Figures, RowVerdict};
 use super::options::CapOptions;
 use super::rows::Row;
@@ -22,6 +25,35 @@ pub(crate) struct RowResult {
     pub figures: Result<Figures, String>,
     /// The name of the run's directory in `runs/`. Simulated runs have none.
     pub run: Option<String>,
+    pub result: Outcome,
+    /// The system's name and version. Empty if the run has no verdict.
+    pub system: String,
+}
+
+impl RowResult {
+    /// Says how the scheme behaved, or why that is not known.
+    pub(crate) fn describe(&self) -> String {
+        let figures = match &self.figures {
+            Ok(figures) => figures,
+            Err(reason) => return sentence(&format!("the harness failed: {reason}")),
+        };
+        match &figures.reason {
+            Some(reason) if CapClass::classify(figures) != CapClass::Unknown => {
+                format!("{} The run is inconclusive: {reason}.", describe(figures))
+            }
+            _ => describe(figures),
+        }
+    }
+
+    pub(crate) fn summary(&self) -> RunSummary {
+        RunSummary {
+            name: self.row.label.clone(),
+            result: self.result,
+            valid: self.figures.as_ref().ok().map(|figures| figures.valid),
+            description: self.describe(),
+            system: self.system.clone(),
+        }
+    }
 }
 
 /// Runs each row under the network partitions in `cuts.toml`. Interrupted rows are omitted.
@@ -42,11 +74,21 @@ pub(crate) fn run_partitions(
         }
         let verdict = run_row(options, row, &scenario, interrupted);
         let run = verdict.as_ref().ok().and_then(run_dir_name);
-        let figures = verdict.and_then(|verdict| Figures::from_verdict(&verdict));
+        let measured = verdict.and_then(|verdict| Ok((Figures::from_verdict(&verdict)?, verdict)));
+        let (figures, result, system) = match measured {
+            Ok((figures, verdict)) => (Ok(figures), verdict.detail.result, verdict.detail.system),
+            Err(error) => (
+                Err(first_line(&error)),
+                Outcome::HarnessFailed,
+                String::new(),
+            ),
+        };
         Ok(RowResult {
             row: row.clone(),
-            figures: figures.map_err(|error| first_line(&error)),
+            figures,
             run,
+            result,
+            system,
         })
     })
 }
@@ -61,14 +103,19 @@ pub(crate) fn run_row(
     let overrides = overrides(options, row, &std::path::absolute(scenario)?);
     if !capabilities(&options.test).has_virtual_time {
         let child = run_child(&overrides, &scenario.with_file_name("runs"), interrupted);
-        return child.verdict;
+        let mut verdict: RowVerdict = child.verdict?;
+        verdict.detail.system = child.finished.map(|run| run.system).unwrap_or_default();
+        return Ok(verdict);
     }
     let test = SimulatedTest::new(&overrides)?;
     let simulation = test.simulation(options.seed())?;
-    let json = serde_json::to_vec(&simulation.run_key_value(interrupted)?)?;
+    let (history, verdict) = simulation.run_key_value(interrupted)?;
+    let meta = RunMeta::from_history(&history, "");
+    let system = meta.header.system.clone();
+    let json = RunReport::new(&history, verdict.into(), meta).json();
     // Read it back exactly like the verdict of a child process.
-    let mut verdict: RowVerdict = serde_json::from_slice(&json).context("reading the verdict")?;
-    verdict.detail.changed_timers = simulation.changed_timers();
+    let mut verdict: RowVerdict = serde_json::from_str(&json).context("reading the verdict")?;
+    verdict.detail.system = system;
     Ok(verdict)
 }
 

@@ -118,7 +118,7 @@ impl Oracle<'_> {
         } else {
             simulation
                 .run_key_value(self.interrupted)
-                .map(|verdict| self.target.is_in(&verdict))
+                .map(|(_, verdict)| self.target.is_in(&verdict))
         };
         match found {
             Err(error) if error.is::<HarnessError>() => Ok(false),

@@ -11,10 +11,14 @@ use crate::cap::figures::{Figures, PartitionFigures, Share};
 /// A shorter bar has its label next to it.
 const MIN_SHARE_FOR_INNER_LABEL: f64 = 0.5;
 
-const CLASSES: [(CapClass, &str); 6] = [
+const CLASSES: [(CapClass, &str); 7] = [
     (
         CapClass::Consistent,
-        "Consistent, but unavailable on the minority side.",
+        "Consistent (linearizable), but unavailable on the minority side.",
+    ),
+    (
+        CapClass::FreshReads,
+        "Unavailable on the minority side. No read was stale, but the history is not linearizable.",
     ),
     (
         CapClass::Mixed,
@@ -32,7 +36,7 @@ const CLASSES: [(CapClass, &str); 6] = [
         CapClass::Neither,
         "Unavailable on the minority side, and still inconsistent.",
     ),
-    (CapClass::Unknown, "The run was inconclusive."),
+    (CapClass::Unknown, "The run supports no class."),
 ];
 
 /// Returns the fraction of reads that were stale.

@@ -31,7 +31,10 @@ pub(crate) fn document(curves: &[Curve]) -> Document {
         headline: Headline {
             text: headline(&curves),
             explanation: EXPLANATION.into(),
-            context: format!("{}, no faults", counted(curves.len() as u64, "scheme")),
+            context: format!(
+                "PACELC, {}, no faults",
+                counted(curves.len() as u64, "scheme")
+            ),
             ..Headline::default()
         },
         links: Vec::new(),

@@ -2,15 +2,14 @@
 
 use std::path::Path;
 
-use plimsoll_checkers::Validity;
-use plimsoll_report::document::{Block, Cell, Document, Fact, Headline, Section, Table};
+use plimsoll_report::document::{Block, Cell, Document, Fact, Headline, Section, Status, Table};
 use plimsoll_report::numbers::{NOT_MEASURED, count, counted, duration_ms, measured, share};
 use plimsoll_report::text::{join, text_if};
 use plimsoll_report::{ChangedTimers, row};
 
 use super::bars;
 use super::format::{read_write, wrappable};
-use crate::cap::classification::{CapClass, describe};
+use crate::cap::classification::CapClass;
 use crate::cap::figures::Figures;
 use crate::cap::run::RowResult;
 
@@ -20,6 +19,9 @@ const AVAILABILITY_NOTE: &str = "Reads / writes: the percentage of the partition
     which requests on that side succeeded within one second.";
 const CONSISTENCY_NOTE: &str = "A stale read missed a write that was acknowledged before the read \
     began. A lost write was acknowledged, is on no replica at the end, and was not overwritten.";
+const LEVEL_NOTE: &str = "Only a linearizable scheme is consistent in the sense of CAP. Each client \
+    uses one node, so monotonic reads and read your writes can hold although reads are stale. \
+    Latencies are medians before the first partition.";
 const METHOD: &str = "Each client is next to one node and uses only that node. The first partition \
     isolates the leader. After it heals, the second isolates a follower. A leaderless scheme has \
     an arbitrary node isolated. Every scheme runs once, with the same clients, operations, \
@@ -34,11 +36,14 @@ pub(crate) fn document(results: &[RowResult], dir: &Path) -> Document {
             .filter_map(|result| Some((name(result, dir), result.figures.as_ref().ok()?))),
     );
     let failed = results.len() - rows.len();
+    let mut sentences = class_counts(&rows);
+    let mut explanation = sentences.split_off(sentences.len().min(2));
+    explanation.extend([EXPLANATION.to_owned(), worst_anomalies(&rows)]);
     let mut document = Document::new(Headline {
-        text: headline(&rows),
-        explanation: join([EXPLANATION, &worst_anomalies(&rows)], " "),
-        context: counted(results.len() as u64, "scheme")
-            + &text_if(failed > 0, format!(", {failed} failed")),
+        text: sentences.join(" "),
+        explanation: join(explanation, " "),
+        context: format!("CAP, {}", counted(results.len() as u64, "scheme"))
+            + &text_if(failed > 0, format!(", {failed} not run")),
         ..Headline::default()
     });
     document.stylesheet = include_str!("bars.css");
@@ -51,9 +56,10 @@ pub(crate) fn document(results: &[RowResult], dir: &Path) -> Document {
             ),
             availability(&rows),
             anomalies(&rows),
-            consistency(&rows),
+            consistency(results, dir),
         ];
     }
+    let conclusion = |result: &RowResult| Fact::new(&result.row.label, result.describe());
     let conclusions = Block::Facts(results.iter().map(conclusion).collect());
     document
         .sections
@@ -73,26 +79,35 @@ fn name(result: &RowResult, dir: &Path) -> Cell {
     }
 }
 
-fn headline(rows: &[(Cell, &Figures)]) -> String {
-    use CapClass::{Available, Consistent, LossyWrites, Mixed, Neither, Unknown};
-    let groups: [(&[CapClass], &str); 5] = [
-        (&[Consistent], "stayed consistent"),
-        (&[Available], "stayed available"),
+/// Returns a sentence for each group of classes that has a scheme.
+fn class_counts(rows: &[(Cell, &Figures)]) -> Vec<String> {
+    use CapClass::{Available, Consistent, FreshReads, LossyWrites, Mixed, Neither, Unknown};
+    if rows.is_empty() {
+        return vec!["No scheme could be run.".to_owned()];
+    }
+    let groups: [(&[CapClass], &str); 6] = [
+        (&[Consistent], "stayed consistent (CP)"),
+        (&[Available], "stayed available (AP)"),
         (&[Mixed, LossyWrites], "stayed available only for reads"),
+        (
+            &[FreshReads],
+            "served no stale reads, without being linearizable",
+        ),
         (&[Neither], "stayed neither consistent nor available"),
         (&[Unknown], "could not be classified"),
     ];
-    let mut sentences = Vec::new();
+    let schemes = counted(rows.len() as u64, "scheme");
+    let mut sentences: Vec<String> = Vec::new();
     for (classes, behavior) in groups {
         let all = rows.iter().map(|(_, figures)| CapClass::classify(figures));
         let subject = match all.filter(|class| classes.contains(class)).count() as u64 {
             0 => continue,
-            number if sentences.is_empty() => counted(number, "scheme"),
+            number if sentences.is_empty() => format!("{number} of {schemes}"),
             number => count(number),
         };
         sentences.push(format!("{subject} {behavior}."));
     }
-    sentences.join(" ") + &text_if(rows.is_empty(), "No scheme could be run.")
+    sentences
 }
 
 fn worst_anomalies(rows: &[(Cell, &Figures)]) -> String {
@@ -184,37 +199,26 @@ fn anomalies(rows: &[(Cell, &Figures)]) -> Section {
     )
 }
 
-fn consistency(rows: &[(Cell, &Figures)]) -> Section {
+fn consistency(results: &[RowResult], dir: &Path) -> Section {
     let header = [
         "scheme",
-        "strongest level that held",
-        "guarantees",
+        "consistency that held",
+        "result",
         "read / write (ms)",
     ];
     let mut table = Table::new(&header).align_right(3..);
-    for (name, figures) in rows {
-        let guarantees = match figures.valid {
-            Validity::Valid => Cell::from("held"),
-            Validity::Invalid => Cell::from("violated").alert_if(true),
-            Validity::Unknown => Cell::from("unknown"),
+    for result in results {
+        let Ok(figures) = &result.figures else {
+            continue;
         };
-        let level = figures.level.replace('+', ", ").replace('-', " ");
-        let latency = read_write([figures.read_ms, figures.write_ms], 1);
-        table.push(row![name.clone(), level, guarantees, latency]);
+        let is_forbidden = result.result.status() == Status::Invalid;
+        table.push(row![
+            name(result, dir),
+            figures.consistency(),
+            Cell::from(result.result.to_string()).alert_if(is_forbidden),
+            read_write([figures.read_ms, figures.write_ms], 1),
+        ]);
     }
-    let note = Block::Note("Latencies are medians before the first partition.".into());
+    let note = Block::Note(LEVEL_NOTE.into());
     Section::new("Consistency and latency", vec![table.into(), note])
-}
-
-fn conclusion(result: &RowResult) -> Fact {
-    let text = match &result.figures {
-        Ok(figures) => match &figures.reason {
-            Some(reason) if CapClass::classify(figures) != CapClass::Unknown => {
-                format!("{} The run is UNKNOWN: {reason}.", describe(figures))
-            }
-            _ => describe(figures),
-        },
-        Err(reason) => format!("The run failed: {reason}"),
-    };
-    Fact::new(&result.row.label, text)
 }

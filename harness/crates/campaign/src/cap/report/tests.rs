@@ -1,6 +1,6 @@
 use std::path::Path;
 
-use plimsoll_report::{Screen, render};
+use plimsoll_report::{Outcome, Screen, render};
 
 use super::{latency, partitions};
 use crate::cap::classification::tests::figures;
@@ -17,12 +17,15 @@ fn completed(label: &str, figures: Figures) -> RowResult {
         },
         figures: Ok(figures),
         run: Some("one".into()),
+        result: Outcome::Passed,
+        system: String::new(),
     }
 }
 
 fn failed(reason: &str) -> RowResult {
     RowResult {
         figures: Err(reason.into()),
+        result: Outcome::HarnessFailed,
         ..completed("zookeeper", Figures::default())
     }
 }
@@ -69,7 +72,8 @@ fn summarizes_and_groups_schemes_by_class() {
     assert_in_order(
         &html,
         &[
-            "1 scheme stayed consistent. 1 stayed available. 1 stayed available only for reads.",
+            "1 of 3 schemes stayed consistent (CP). 1 stayed available (AP).",
+            "1 stayed available only for reads.",
             "At worst, 15.0 % of reads were stale and 8.0 % of writes were lost.",
             "<b>CP</b>",
             "<b>raft</b>",
@@ -109,7 +113,7 @@ fn explains_why_no_scheme_ran() {
     assert_in_order(
         &html,
         &[
-            "2 schemes, 2 failed",
+            "CAP, 2 schemes, 2 not run",
             "No scheme could be run.",
             "disk full",
             "no java",
