@@ -14,6 +14,7 @@ use plimsoll_checkers::{
 use plimsoll_engine::run_dir;
 use plimsoll_engine::usage::UsageError;
 use plimsoll_report::escape::printable;
+use plimsoll_report::progress::Activity;
 use plimsoll_report::{Screen, evidence};
 use plimsoll_spec::options::Format;
 
@@ -32,6 +33,7 @@ pub fn run(
     if let Some(page) = &args.html {
         reject_overwrite(file, page)?;
     }
+    let _activity = Activity::start(&format!("checking {}", file.display()));
     let missing = verify_run_dir(file)?;
     let checked = match streaming::run(args, file)? {
         Some(checked) => checked,

@@ -28,6 +28,7 @@ mod losses;
 mod meta;
 pub mod numbers;
 mod outcome;
+pub mod progress;
 pub mod render;
 mod run;
 pub mod say;

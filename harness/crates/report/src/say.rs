@@ -2,9 +2,10 @@
 //!
 //! Write errors are ignored, so a closed pipe neither ends a run nor changes its exit code.
 
-use std::io::Write;
+use std::io::{self, Write};
 
 use crate::escape::printable;
+use crate::progress::suspend;
 
 /// Like `eprintln!`, but escapes control characters and ignores write errors.
 #[macro_export]
@@ -21,5 +22,20 @@ pub fn line(text: &str) {
 
 /// Prints `text` and a newline. The text must already be escaped, and may contain colors.
 pub fn raw(text: &str) {
-    let _ = writeln!(std::io::stderr(), "{text}");
+    let _ = suspend(|| writeln!(io::stderr(), "{text}"));
+}
+
+/// Stderr for a logger that writes whole lines. They do not mix with the status line.
+#[derive(Debug)]
+pub struct Stderr;
+
+impl Write for Stderr {
+    fn write(&mut self, lines: &[u8]) -> io::Result<usize> {
+        suspend(|| io::stderr().write_all(lines))?;
+        Ok(lines.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
 }

@@ -113,7 +113,8 @@ fn publish(
     match run.options.format {
         Format::Json => {
             let json = report.json();
-            writeln!(std::io::stdout(), "{json}").context("writing the verdict to stdout")?;
+            plimsoll_report::progress::suspend(|| writeln!(std::io::stdout(), "{json}"))
+                .context("writing the verdict to stdout")?;
         }
         Format::Human => {
             say::raw(report.terminal(Screen::stderr()).trim_end());

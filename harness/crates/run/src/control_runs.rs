@@ -17,6 +17,7 @@ use plimsoll_engine::duration::Duration;
 use plimsoll_engine::journal::read_history;
 use plimsoll_engine::run_dir::RunDir;
 use plimsoll_engine::usage::{UsageError, unsupported};
+use plimsoll_report::progress::Activity;
 use plimsoll_spec::RunSpec;
 use plimsoll_spec::options::{FaultSet, Key, Options, Overrides, Setting};
 
@@ -113,6 +114,7 @@ pub fn record_control_runs(
     let draft = dir.join("draft.json");
     if !file.exists() {
         say!("plimsoll: running the application twice without faults, to learn what it writes");
+        let _activity = Activity::start("recording the control runs");
         let calm = given
             .clone()
             .without(&UNUSED)

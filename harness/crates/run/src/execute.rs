@@ -10,6 +10,7 @@ use plimsoll_engine::exit::Exit;
 use plimsoll_nemesis::faults::{FaultKind, Need};
 use plimsoll_nemesis::lab::{Stage, stage};
 use plimsoll_proxy::HostPorts;
+use plimsoll_report::progress::Activity;
 use plimsoll_report::secret;
 use plimsoll_spec::RunSpec;
 use plimsoll_spec::options::Key;
@@ -145,6 +146,9 @@ fn execute(
     }
     let is_external = spec.options().workload.is_external();
     let is_reused = job.tests.len() > 1 || is_external;
+    // Any other cluster opens at once, or in a lab whose process shows its own progress.
+    let is_discovered = capabilities(spec.options()).is_discovered;
+    let opening = is_discovered.then(|| Activity::start("waiting for the cluster"));
     let cluster = match open(OpenRequest {
         spec,
         system,
@@ -154,6 +158,7 @@ fn execute(
         Opened::Cluster(cluster) => cluster,
         Opened::Finished(exit) => return Ok(exit),
     };
+    drop(opening);
     let mut executor = Executor {
         job,
         components,

@@ -8,6 +8,7 @@ use plimsoll_engine::exit::Exit;
 use plimsoll_engine::journal::Recorder;
 use plimsoll_engine::run_dir::RunDir;
 use plimsoll_engine::runner::{LiveChecker, RunOutcome};
+use plimsoll_report::progress::Activity;
 use plimsoll_spec::RunSpec;
 
 use crate::components::{Components, WorkloadFactory};
@@ -45,9 +46,11 @@ impl Executor<'_> {
         write_test_files(Run::new(&effective, info, &record))?;
 
         let outcome = self.record_history(&mut effective, &record, workload);
+        let activity = Activity::start("stopping the cluster");
         let saved = self.cluster.save_evidence(&effective, &record.dir);
         // The check can take long, so nothing should still be running.
         let stopped = (number == self.job.tests.len()).then(|| self.cluster.stop());
+        activity.update("checking the history", None);
 
         let run = Run::new(&effective, self.cluster.info(), &record);
         let concluded = outcome.and_then(|outcome| {
@@ -110,6 +113,7 @@ impl Executor<'_> {
         workload: WorkloadFactory,
     ) -> anyhow::Result<RunOutcome> {
         let start = Instant::now();
+        let starting = Activity::start("starting the cluster");
         self.cluster.start(effective, &record.dir)?;
         let run = Run::new(effective, self.cluster.info(), record);
         // The cluster has now reported its configuration.
@@ -118,6 +122,7 @@ impl Executor<'_> {
         let header = header(run, workload.session.as_ref());
         let recorder =
             Recorder::create(&record.dir.journal(), &header).context("opening the journal")?;
+        drop(starting);
         let execution = Execution {
             workload,
             recorder,

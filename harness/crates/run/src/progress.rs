@@ -1,99 +1,74 @@
-//! Shows a progress bar on a terminal, or prints periodic status lines, for example to a CI log.
+//! Describes a run in the [status line](plimsoll_report::progress).
 
-use std::io::IsTerminal;
 use std::time::Duration;
 
-use indicatif::{ProgressBar, ProgressStyle};
 use plimsoll_clusters::Effective;
 use plimsoll_engine::runner::real::Watcher;
 use plimsoll_engine::session::{Driver, Phase, Stats, UNTIL_STOPPED_MS};
-use plimsoll_report::numbers::counted;
+use plimsoll_report::numbers::{count, counted};
+use plimsoll_report::progress::Activity;
+use plimsoll_report::text::text_if;
 
-use plimsoll_spec::options::Format;
-
-const STATUS_INTERVAL: Duration = Duration::from_secs(30);
-
-/// Reports the progress of a run on stderr.
+/// Shows the phase and the counts of a run until it is dropped.
 pub struct Progress {
-    bar: Option<ProgressBar>,
-    /// Elapsed time at the last status line. `None` disables status lines.
-    last: Option<Duration>,
+    /// `None` if someone may be typing the steps.
+    activity: Option<Activity>,
+    /// How long the clients run, if that is known in advance.
+    time_limit: Option<Duration>,
+    /// The elapsed time at which the time limit began to count.
+    faults_began: Option<Duration>,
     /// Whether the run only watches an existing cluster.
     is_watching: bool,
 }
 
 impl Progress {
-    /// Chooses the display according to the output format and whether stderr is a terminal.
     pub fn new(effective: &Effective<'_>) -> Progress {
-        let options = &effective.options;
-        let is_watching = effective.is_watching();
-        // Someone may be typing the steps.
-        let is_quiet = effective.spec.takes_steps();
-        if is_quiet || !std::io::stderr().is_terminal() {
-            let last = (options.format == Format::Human && !is_quiet).then_some(Duration::ZERO);
-            return Progress {
-                bar: None,
-                last,
-                is_watching,
-            };
-        }
-        let bar = ProgressBar::new(options.time_limit.ms);
-        let template = match options.time_limit.ms {
-            UNTIL_STOPPED_MS => "{prefix:>10} {wide_msg}",
-            _ => "{bar:16} {prefix:>10} {wide_msg}",
-        };
-        if let Ok(style) = ProgressStyle::with_template(template) {
-            bar.set_style(style);
-        }
+        let limit_ms = effective.options.time_limit.ms;
+        let is_timed = limit_ms != UNTIL_STOPPED_MS && !effective.spec.ends_with_last_step();
+        let is_shown = !effective.spec.takes_steps();
         Progress {
-            bar: Some(bar),
-            last: None,
-            is_watching,
+            // The simulator calls no watcher, so it keeps this text.
+            activity: is_shown.then(|| Activity::start("running the test")),
+            time_limit: is_timed.then_some(Duration::from_millis(limit_ms)),
+            faults_began: None,
+            is_watching: effective.is_watching(),
         }
     }
-}
 
-impl Drop for Progress {
-    fn drop(&mut self) {
-        if let Some(bar) = &self.bar {
-            bar.finish_and_clear();
+    /// Returns how much longer the clients run. The phases after that take as long as the cluster needs.
+    fn time_left(&mut self, phase: Phase, elapsed: Duration) -> Option<Duration> {
+        if phase != Phase::Faults {
+            return None;
         }
+        let began = *self.faults_began.get_or_insert(elapsed);
+        self.time_limit?.checked_sub(elapsed.saturating_sub(began))
     }
 }
 
 impl Watcher for Progress {
     fn watch(&mut self, session: &dyn Driver, elapsed: Duration) {
+        let time_left = self.time_left(session.phase(), elapsed);
         let phase = match session.phase() {
             Phase::Faults if self.is_watching => "watching".to_owned(),
             phase => phase.to_string(),
         };
-        if let Some(bar) = &self.bar {
-            bar.set_position(u64::try_from(elapsed.as_millis()).unwrap_or(u64::MAX));
-            bar.set_prefix(phase.clone());
-            bar.set_message(state(session.stats(), elapsed));
-        } else if let Some(last) = &mut self.last
-            && elapsed >= *last + STATUS_INTERVAL
-        {
-            *last = elapsed;
-            say!("{phase}: {}", state(session.stats(), elapsed));
+        if let Some(activity) = &self.activity {
+            activity.update(&format!("{phase}: {}", state(session.stats())), time_left);
         }
     }
 }
 
-fn state(stats: &Stats, elapsed: Duration) -> String {
+/// A narrow terminal shows only the first of these counts.
+fn state(stats: &Stats) -> String {
+    let active = format!(" ({} active)", stats.active_faults);
     format!(
-        "{:.0}s  {} acked  {} failed  {} indeterminate  {} reads  {}{}",
-        elapsed.as_secs_f64(),
-        stats.acked,
-        stats.failed,
-        stats.indeterminate,
-        stats.reads,
+        "{} acked, {}{}, {} failed, {} indeterminate, {}",
+        count(stats.acked),
         counted(stats.faults, "fault"),
-        if stats.active_faults > 0 {
-            " (one is active)"
-        } else {
-            ""
-        },
+        text_if(stats.active_faults > 0, active),
+        count(stats.failed),
+        count(stats.indeterminate),
+        counted(stats.reads, "read"),
     )
 }
 
@@ -107,7 +82,28 @@ mod tests {
             faults: 1,
             ..Stats::default()
         };
-        let line = state(&stats, Duration::from_secs(3));
-        assert!(line.ends_with("0 reads  1 fault"), "{line}");
+        assert_eq!(
+            state(&stats),
+            "0 acked, 1 fault, 0 failed, 0 indeterminate, 0 reads"
+        );
+    }
+
+    #[test]
+    fn the_time_limit_counts_from_the_start_of_the_faults() {
+        let mut progress = Progress {
+            activity: None,
+            time_limit: Some(Duration::from_secs(30)),
+            faults_began: None,
+            is_watching: false,
+        };
+        for (phase, elapsed_s, expected_s) in [
+            (Phase::Setup, 5, None),
+            (Phase::Faults, 12, Some(30)),
+            (Phase::Faults, 22, Some(20)),
+            (Phase::Settle, 23, None),
+        ] {
+            let left = progress.time_left(phase, Duration::from_secs(elapsed_s));
+            assert_eq!(left, expected_s.map(Duration::from_secs));
+        }
     }
 }

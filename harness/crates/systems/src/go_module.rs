@@ -5,6 +5,7 @@ use std::process::{Command, Stdio};
 
 use anyhow::{Context, ensure};
 use plimsoll_engine::system::die_with_thread;
+use plimsoll_report::progress::Activity;
 
 use crate::cache;
 
@@ -35,6 +36,7 @@ impl GoModule {
         let GoModule { path, version } = self;
         let dir = cache::entry(&format!("{file}-{version}"), |dir| {
             say!("building {file} {version} (once)");
+            let _activity = Activity::start(&format!("building {file} {version}"));
             let target = format!("{path}@v{version}");
             let mut command = Command::new("go");
             command.args(["install", &target]).stdin(Stdio::null());

@@ -6,8 +6,8 @@ use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail};
-use indicatif::ProgressBar;
 use nix::unistd::{User, geteuid};
+use plimsoll_report::progress::Activity;
 
 const RESOLVE_TIMEOUT: Duration = Duration::from_secs(900);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
@@ -109,9 +109,9 @@ fn run_maven(dir: &Path, jars: &JarSet) -> anyhow::Result<()> {
             jars.install_hint
         )
     })?;
-    let spinner = ProgressBar::new_spinner();
-    spinner.enable_steady_tick(POLL_INTERVAL);
     say!("resolving {title} with Maven (once)");
+    let downloading = format!("downloading {title}");
+    let activity = Activity::start(&downloading);
     let deadline = Instant::now() + RESOLVE_TIMEOUT;
     let status = loop {
         if let Some(status) = maven.try_wait()? {
@@ -126,10 +126,11 @@ fn run_maven(dir: &Path, jars: &JarSet) -> anyhow::Result<()> {
             );
         }
         let jars = fs::read_dir(dir.join("libs")).map_or(0, Iterator::count);
-        spinner.set_message(format!("{jars} jars"));
+        if jars > 0 {
+            activity.update(&format!("{downloading}, {jars} jars so far"), None);
+        }
         std::thread::sleep(POLL_INTERVAL);
     };
-    spinner.finish_and_clear();
     if status.success() {
         return Ok(());
     }

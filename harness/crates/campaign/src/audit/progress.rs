@@ -16,17 +16,22 @@ impl PlanProgress<RunKey> for AuditManifest {
         self.incidents.len() * self.runs
     }
 
-    fn describe(&self, record: &AuditRecord) -> String {
+    fn name(&self, key: &RunKey) -> String {
         let RunKey {
             incident, changes, ..
-        } = &record.key;
+        } = key;
         let with = text_if(
             !changes.is_empty(),
             format!(" with {}", change::describe(changes)),
         );
+        format!("{incident}{with}")
+    }
+
+    fn describe(&self, record: &AuditRecord) -> String {
+        let name = self.name(&record.key);
         let status = Summary::new(&[record], 1, &self.thresholds).status;
         let time = duration_ms(record.wall_ms as f64);
-        format!("{incident}{with}: {} ({time})", status.label())
+        format!("{name}: {} ({time})", status.label())
     }
 
     fn weight(&self, key: &RunKey) -> Option<u32> {

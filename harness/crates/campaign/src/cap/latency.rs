@@ -15,6 +15,7 @@ use super::options::CapOptions;
 use super::rows::Row;
 use super::run::run_row;
 use crate::driver::Pool;
+use crate::driver::progress::ListProgress;
 
 /// The duration of each run.
 const SECONDS: u64 = 4;
@@ -62,10 +63,12 @@ pub(crate) fn measure(
         rows.iter()
             .flat_map(|row| std::iter::repeat(row).zip(&options.rtt_ms)),
     );
+    let progress = ListProgress::new("cap", jobs.len());
     let results = Pool::new(1, interrupted).map(&jobs, &|&(row, &rtt_ms)| {
         let scenario = dir.join(format!("rtt-{rtt_ms}ms.toml"));
         replace(&scenario, delay_scenario(rtt_ms).as_bytes())?;
-        let verdict = run_row(options, row, &scenario, interrupted)
+        let verdict = progress
+            .track(&row.label, || run_row(options, row, &scenario, interrupted))
             .with_context(|| format!("{} at {rtt_ms} ms", row.label))?;
         if verdict.valid() != Validity::Valid {
             let reason = verdict

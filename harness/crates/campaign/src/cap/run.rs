@@ -1,7 +1,7 @@
 //! Runs the rows, as child processes or in simulation.
 
 use std::path::Path;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::atomic::AtomicBool;
 
 use anyhow::Context;
 use plimsoll_clusters::capabilities;
@@ -12,7 +12,7 @@ use plimsoll_spec::options::{Overrides, PER_RUN_OPTIONS, Setting};
 use super::figures::{Figures, RowVerdict};
 use super::options::CapOptions;
 use super::rows::Row;
-use crate::driver::progress::counted_line;
+use crate::driver::progress::ListProgress;
 use crate::driver::{Pool, SimulatedTest, run_child};
 
 /// A completed row.
@@ -33,14 +33,9 @@ pub(crate) fn run_partitions(
 ) -> anyhow::Result<Vec<RowResult>> {
     let scenario = dir.join("cuts.toml");
     replace(&scenario, include_bytes!("cuts.toml"))?;
-    let started = AtomicUsize::new(0);
+    let progress = ListProgress::new("cap", rows.len());
     Pool::new(options.jobs, interrupted).map(rows, &|row| {
-        if !capabilities(&options.test).has_virtual_time {
-            let number = started.fetch_add(1, Ordering::Relaxed) + 1;
-            let text = format!("running {}", row.label);
-            say!("cap: {}", counted_line(number, rows.len(), &text));
-        }
-        let verdict = run_row(options, row, &scenario, interrupted);
+        let verdict = progress.track(&row.label, || run_row(options, row, &scenario, interrupted));
         let run = verdict.as_ref().ok().and_then(run_dir_name);
         let figures = verdict.and_then(|verdict| Figures::from_verdict(&verdict));
         Ok(RowResult {

@@ -71,12 +71,16 @@ impl PlanProgress<RunKey> for Comparison {
         self.run_count()
     }
 
+    fn name(&self, key: &RunKey) -> String {
+        let configuration = self.configurations.get(key.configuration);
+        let label = configuration.map(|configuration| &configuration.label);
+        join(key.incident.iter().chain(label), " with ")
+    }
+
     fn describe(&self, record: &CompareRecord) -> String {
         let key = &record.key;
         let time = duration_ms(record.wall_ms as f64);
-        let configuration = self.configurations.get(key.configuration);
-        let label = configuration.map(|configuration| &configuration.label);
-        let name = join(key.incident.iter().chain(label), " with ");
+        let name = self.name(key);
         let result = ConfigurationResult::new("", None, &[record]);
         format!("{name}: {result} (seed {}, {time})", key.seed)
     }

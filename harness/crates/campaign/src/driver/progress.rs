@@ -1,8 +1,14 @@
 //! Describes the progress of a campaign, while it runs and for `plimsoll status`.
+//!
+//! A campaign prints a line for each run that ends. Between those, its [`Activity`] says how far it has
+//! come, and each worker has another that says what it is running.
 
 use std::path::Path;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
+use plimsoll_report::numbers::counted;
+use plimsoll_report::progress::{self, Activity};
 use plimsoll_report::text::text_if;
 
 use super::directory::read_log;
@@ -38,6 +44,9 @@ pub(crate) trait PlanProgress<K> {
     /// Returns the number of runs that were planned from the start.
     fn planned_count(&self) -> usize;
 
+    /// Names a run in a few words.
+    fn name(&self, key: &K) -> String;
+
     /// Describes a run and its outcome.
     fn describe(&self, record: &RunRecord<K>) -> String;
 
@@ -52,9 +61,70 @@ pub(crate) trait PlanProgress<K> {
     }
 }
 
-/// Formats a line such as `[2/16] long-pause: survived`.
-pub(crate) fn counted_line(done: usize, total: usize, text: &str) -> String {
-    format!("[{done}/{total}] {text}")
+/// Shows that the run `name` is in progress.
+pub(crate) fn running(name: &str) -> Activity {
+    Activity::start(&format!("running {name}"))
+}
+
+/// Formats the state of a campaign, as in `audit: 2 of 16 runs done`.
+fn runs_done(command: &str, done: usize, total: usize) -> String {
+    format!("{command}: {done} of {} done", counted(total as u64, "run"))
+}
+
+/// Extrapolates from the `elapsed` time of the runs that are `done` to those that are `left`.
+pub(crate) fn extrapolate(elapsed: Duration, done: u64, left: u64) -> Option<Duration> {
+    Duration::try_from_secs_f64(elapsed.as_secs_f64() * left as f64 / done as f64).ok()
+}
+
+/// The progress of a fixed list of runs that take about equally long.
+pub(crate) struct ListProgress {
+    command: &'static str,
+    total: usize,
+    done: AtomicUsize,
+    start: Instant,
+    activity: Activity,
+}
+
+impl ListProgress {
+    pub(crate) fn new(command: &'static str, total: usize) -> Self {
+        Self {
+            command,
+            total,
+            done: AtomicUsize::new(0),
+            start: Instant::now(),
+            activity: Activity::start(&runs_done(command, 0, total)),
+        }
+    }
+
+    /// Calls `run`, and shows it under `name` meanwhile.
+    pub(crate) fn track<T>(&self, name: &str, run: impl FnOnce() -> T) -> T {
+        let _running = running(name);
+        let result = run();
+        let done = self.done.fetch_add(1, Ordering::Relaxed) + 1;
+        let left = self.total.saturating_sub(done);
+        self.activity.update(
+            &runs_done(self.command, done, self.total),
+            extrapolate(self.start.elapsed(), done as u64, left as u64),
+        );
+        result
+    }
+}
+
+/// Returns the text and the time left for the [`Activity`] of a `command` that lacks the `missing` runs.
+pub(super) fn status<K>(
+    command: &str,
+    plan: &dyn PlanProgress<K>,
+    records: &[RunRecord<K>],
+    missing: &[K],
+    pace: Pace,
+) -> (String, Option<Duration>) {
+    let weights_left: Vec<u32> = missing.iter().filter_map(|key| plan.weight(key)).collect();
+    let total = plan.planned_count();
+    let planned = runs_done(command, total.saturating_sub(weights_left.len()), total);
+    let reruns = rerun_count(plan, records) as u64;
+    let reruns = text_if(reruns > 0, format!(", and {}", counted(reruns, "rerun")));
+    let time = time_left(plan, records, &weights_left, pace);
+    (planned + &reruns, time)
 }
 
 /// Describes the last of `records`, and estimates the time for the `missing` runs.
@@ -74,17 +144,13 @@ pub(crate) fn line<K>(
     }
     let weights_left: Vec<u32> = missing.iter().filter_map(|key| plan.weight(key)).collect();
     let total = plan.planned_count();
-    let line = counted_line(total.saturating_sub(weights_left.len()), total, &outcome);
+    let done = total.saturating_sub(weights_left.len());
+    let line = format!("[{done}/{total}] {outcome}");
     let Some(time) = time_left(plan, records, &weights_left, pace) else {
         return line;
     };
     let qualifier = text_if(plan.may_cause_reruns(&last.key), " before reruns");
-    let seconds = time.as_millis().div_ceil(1000);
-    if seconds < 90 {
-        format!("{line}; about {seconds} s left{qualifier}")
-    } else {
-        format!("{line}; about {} min left{qualifier}", seconds.div_ceil(60))
-    }
+    format!("{line}; {}{qualifier}", progress::time_left(time))
 }
 
 /// Returns the number of `records` that were not planned from the start.
@@ -173,5 +239,18 @@ impl Snapshot {
             runs,
             is_running,
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn there_is_no_estimate_before_the_first_run_has_ended() {
+        let minute = Duration::from_secs(60);
+        assert_eq!(extrapolate(minute, 2, 6), Some(3 * minute));
+        assert_eq!(extrapolate(minute, 0, 6), None);
+        assert_eq!(extrapolate(Duration::ZERO, 0, 6), None);
     }
 }

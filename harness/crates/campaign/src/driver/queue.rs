@@ -6,6 +6,7 @@ use std::time::Instant;
 
 use anyhow::bail;
 use plimsoll_engine::usage::UsageError;
+use plimsoll_report::progress::Activity;
 use plimsoll_run::{RunResult, can_share_cluster, run_tests};
 use plimsoll_spec::RunSpec;
 
@@ -59,7 +60,9 @@ where
         records: dir.records()?,
         claimed: Vec::new(),
         failed_starts: 0,
+        activity: Activity::start(M::COMMAND),
     };
+    queue.show_status(&plan.missing(&queue.records));
     Pool::new(pace.jobs, interrupted).run(&mut queue, &|series, report| {
         series.execute(M::COMMAND, interrupted, report);
     })?;
@@ -70,6 +73,8 @@ where
 struct Series<K> {
     keys: Vec<K>,
     specs: Vec<RunSpec>,
+    /// What the status line calls each run.
+    names: Vec<String>,
 }
 
 /// What a [`Series`] reports.
@@ -92,7 +97,10 @@ impl<K: Clone> Series<K> {
     ) {
         let mut keys = self.keys.iter().cloned();
         let mut previous_end = Instant::now();
+        let mut activities = self.names.iter().map(|name| progress::running(name));
+        let mut running = activities.next();
         run_tests(self.specs, interrupted, &mut |result| {
+            running = activities.next();
             if let Some(key) = keys.next() {
                 let wall_ms = millis(previous_end.elapsed());
                 previous_end = Instant::now();
@@ -107,6 +115,7 @@ impl<K: Clone> Series<K> {
                 say!("{command}: after the last run on a cluster: {reason}");
             }
         });
+        drop(running);
         report(SeriesEvent::ClusterStopped { keys: self.keys });
     }
 }
@@ -119,6 +128,7 @@ struct Queue<'a, P: RunPlan, M> {
     /// The runs that have a cluster.
     claimed: Vec<P::Key>,
     failed_starts: usize,
+    activity: Activity,
 }
 
 impl<P, M> Strategy for Queue<'_, P, M>
@@ -181,6 +191,7 @@ where
         let mut series = Series {
             keys: vec![first.clone()],
             specs: vec![spec],
+            names: vec![self.plan.progress().name(first)],
         };
         for key in others {
             if series.keys.len() >= length_max {
@@ -192,6 +203,7 @@ where
             {
                 series.keys.push(key.clone());
                 series.specs.push(spec);
+                series.names.push(self.plan.progress().name(key));
             }
         }
         self.claimed.extend_from_slice(&series.keys);
@@ -216,7 +228,15 @@ where
         let missing = self.plan.missing(&self.records);
         let line = progress::line(self.plan.progress(), &self.records, &missing, self.pace);
         say!("{}: {line}", M::COMMAND);
+        self.show_status(&missing);
         Ok(())
+    }
+
+    fn show_status(&self, missing: &[P::Key]) {
+        let plan = self.plan.progress();
+        let (text, time_left) =
+            progress::status(M::COMMAND, plan, &self.records, missing, self.pace);
+        self.activity.update(&text, time_left);
     }
 
     /// Ends the campaign if its first runs all fail.

@@ -6,6 +6,7 @@ use std::process::{Command, Stdio};
 
 use anyhow::{Context, anyhow, ensure};
 use plimsoll_engine::system::die_with_thread;
+use plimsoll_report::progress::Activity;
 
 use super::AdapterProgram;
 use crate::cache;
@@ -165,6 +166,7 @@ impl Package {
         cache::entry(
             &cache::name(&self.title.replace(' ', "-"), (sources, abi)),
             |dir| {
+                let _activity = Activity::start(&format!("installing {}", self.title));
                 for (name, text) in sources {
                     fs::write(dir.join(name), text)?;
                 }

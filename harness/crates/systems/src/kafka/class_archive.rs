@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
 use plimsoll_engine::system::die_with_thread;
+use plimsoll_report::progress::Activity;
 
 use super::Kafka;
 use crate::{cache, preparation};
@@ -32,6 +33,7 @@ impl Kafka {
                 "caching the classes of Apache Kafka {} (once)",
                 self.version
             );
+            let _activity = Activity::start("caching the classes of Apache Kafka");
             // The entry stays without an archive, so that later runs do not fail again.
             if let Err(error) = self.dump_classes(dir) {
                 say!("Kafka will start more slowly: {error:#}");

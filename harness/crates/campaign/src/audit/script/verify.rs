@@ -48,6 +48,7 @@ pub(crate) fn verify(
 fn run(dir: &AuditDir, interrupted: &AtomicBool) -> anyhow::Result<(String, String)> {
     ensure!(dir.manifest.reruns, "--no-reruns is set");
     say!("audit: running {SCRIPT_FILE} on a copy that has data");
+    let _activity = crate::driver::progress::running(SCRIPT_FILE);
     let quote = |path: &Path| shell_quote(&path.to_string_lossy());
     let tools = quote(&kafka_tools()?);
     let path = quote(&std::path::absolute(dir.path().join(SCRIPT_FILE))?);
