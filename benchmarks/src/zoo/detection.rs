@@ -7,7 +7,6 @@ use nix::time::{ClockId, clock_gettime};
 use plimsoll_broker::core::bugs::BugInfo;
 use plimsoll_campaign::driver::{Pool, SimulatedTest};
 use plimsoll_checkers::quantile;
-use plimsoll_run::simulated::Outcome;
 
 use super::runner::{Runner, prepare_search};
 
@@ -105,9 +104,7 @@ fn search_simulated(
     let (start, mut result) = (cpu_time()?, SearchResult::default());
     while result.anomalies.is_empty() && result.time < limit && !runner.is_interrupted() {
         let run = test.run(first_seed + result.runs, &runner.interrupted)?;
-        if let Outcome::Invalid(anomalies) = run.outcome {
-            result.anomalies = anomalies.iter().map(ToString::to_string).collect();
-        }
+        result.anomalies = run.forbidden.iter().map(ToString::to_string).collect();
         result.runs += 1;
         result.time = cpu_time()? - start;
     }

@@ -3,7 +3,7 @@
 use plimsoll_campaign::driver::Pool;
 use plimsoll_checkers::Validity;
 use plimsoll_engine::exit::Exit;
-use plimsoll_run::simulated::Outcome;
+use plimsoll_report::Outcome;
 
 use super::runner::{Runner, prepare_search};
 
@@ -38,10 +38,10 @@ pub fn simulated(runner: &Runner, runs: u64) -> anyhow::Result<Vec<VerdictCounts
         let command = format!("plimsoll soak --simulate {options}");
         count(runner.pool(true), command.trim_end(), last_seed, &|&seed| {
             Ok(match search.run(seed, &runner.interrupted)?.outcome {
-                Outcome::Valid => Some(Validity::Valid),
-                Outcome::Invalid(_) => Some(Validity::Invalid),
-                Outcome::Unknown(_) => Some(Validity::Unknown),
-                Outcome::Failed(_) => None,
+                Outcome::Passed | Outcome::Permitted(_) => Some(Validity::Valid),
+                Outcome::Forbidden(_) => Some(Validity::Invalid),
+                Outcome::HarnessFailed => None,
+                _ => Some(Validity::Unknown),
             })
         })
     };

@@ -74,7 +74,7 @@ fn nightly_a_known_bug_of_a_library_gets_its_cause_and_is_recognized_but_fails_t
     let page = Path::new(text(&summary["dir"])).join(text(&finding["page"]));
     let page = std::fs::read_to_string(page).unwrap();
     for part in [
-        "Finding: franz-go 1.20.6",
+        "Loss, forbidden: An acknowledged record is lost (franz-go 1.20.6)",
         "**Produce log-0",
         "enable.idempotence=true",
     ] {
@@ -108,6 +108,7 @@ fn known_findings_keep_a_soak_green_until_another_appears() {
             );
         }
         assert!(code == 1 || text(&summary["headline"]).starts_with("No new violation"));
+        assert_eq!(summary["result"] == "known-findings", code == 0);
     }
     std::fs::write(dir.path().join("known"), "# fine\nlost write").unwrap();
     let refused = plimsoll(dir.path(), &format!("{line} --known known"));
@@ -139,6 +140,46 @@ fn nightly_a_correct_broker_passes_and_the_next_night_continues_from_the_corpus(
         "{}",
         stderr(&second)
     );
+}
+
+#[test]
+fn a_soak_needs_only_the_trend_file_to_say_what_changed() {
+    let dir = tempfile::tempdir().unwrap();
+    let line = "soak --simulate --bug ack-all-on-local-append --fault-target leader --jobs 1";
+    let first = soak(
+        dir.path(),
+        &format!("{line} --runs 6 --seed 1 --out one"),
+        1,
+    );
+    assert!(first["since_last_soak"].is_null(), "{first:#}");
+    let page = text(&findings(&first)[0]["page"]).replace(".md", ".html");
+    let page = std::fs::read_to_string(dir.path().join("one/latest").join(page)).unwrap();
+    assert!(page.contains("href=\"../summary.html\""), "{page}");
+
+    // As in a CI job, only this file is restored. A part of it is damaged.
+    let trend = std::fs::read_to_string(dir.path().join("one/soak-trend.jsonl")).unwrap();
+    std::fs::create_dir(dir.path().join("two")).unwrap();
+    std::fs::write(dir.path().join("two/soak-trend.jsonl"), trend + "{\"subj").unwrap();
+    // Seeds are consecutive, so these runs include those of the first soak.
+    let second = soak(
+        dir.path(),
+        &format!("{line} --runs 7 --seed 0 --out two"),
+        1,
+    );
+    let changes = &second["since_last_soak"];
+    assert_ne!(changes["seen_again"], serde_json::json!([]), "{changes:#}");
+    assert_eq!(changes["not_seen"], serde_json::json!([]), "{changes:#}");
+
+    let resumed = soak(dir.path(), "soak --resume two/latest", 1);
+    assert_eq!(resumed["since_last_soak"], *changes);
+}
+
+#[test]
+fn a_damaged_corpus_does_not_fail_a_soak() {
+    let dir = tempfile::tempdir().unwrap();
+    std::fs::create_dir(dir.path().join("results")).unwrap();
+    std::fs::write(dir.path().join("results/corpus.json"), "{\"cut").unwrap();
+    soak(dir.path(), "soak --simulate --runs 1 --seed 1", 0);
 }
 
 #[test]
@@ -265,6 +306,7 @@ fn nightly_a_violation_fails_the_soak_if_it_occurs_while_a_permitted_loss_is_shr
     let lines = std::fs::read_to_string(&log).unwrap();
     let disguised = lines
         .replace("\"invalid\"", "\"permitted-loss\"")
+        .replace("\"loss-forbidden\"", "\"loss-permitted\"")
         .replace("lost-write.log", "permitted-loss-one-node.log");
     std::fs::write(&log, disguised).unwrap();
     let line = format!("soak --resume results/latest --runs {}", first["runs"]);

@@ -37,7 +37,14 @@ fn merged_shards_match_an_unsharded_search() {
     let unsharded = plimsoll(dir.path(), &format!("{line} --format json"));
     assert_exit_code(&unsharded, 0);
     let (merged, unsharded) = (stdout_json(&merged), stdout_json(&unsharded));
-    for name in ["valid", "runs", "seed", "configurations", "coverage"] {
+    for name in [
+        "result",
+        "valid",
+        "runs",
+        "seed",
+        "configurations",
+        "coverage",
+    ] {
         assert_eq!(merged[name], unsharded[name], "{name}: {merged:#}");
     }
     assert_eq!(merged["runs"], 10);
@@ -50,8 +57,9 @@ fn merge_reports_missing_and_mismatched_shards() {
     run_shards(dir.path(), &line, &[1, 3], 3);
     let incomplete = plimsoll(dir.path(), "merge shard-1 shard-3 --format json");
     assert_exit_code(&incomplete, 2);
-    let headline = stdout_json(&incomplete)["headline"].to_string();
-    assert!(headline.contains("Shard 2/3 is missing"), "{headline}");
+    let summary = stdout_json(&incomplete);
+    assert_eq!(summary["result"], "incomplete", "{summary:#}");
+    assert_eq!(summary["cause"], "Shard 2/3 is missing.");
     let other = line.replace("--seed 7", "--seed 8");
     run_shards(dir.path(), &other, &[2], 3);
     let mismatched = plimsoll(dir.path(), "merge shard-1 shard-2 shard-3");

@@ -408,13 +408,14 @@ fn nightly_shrink_reduces_the_faults_and_preserves_the_violation() {
         "{text}"
     );
     let message = stderr(&output);
+    let words = Vec::from_iter(message.split_whitespace()).join(" ");
     assert!(
-        message.contains(" led log-0") && message.contains(" was lost"),
+        words.contains(" led log-0") && words.contains(" was lost"),
         "{message}"
     );
     let again = message
-        .split('`')
-        .find(|part| part.starts_with("plimsoll test"));
+        .lines()
+        .find_map(|line| line.strip_prefix("Repeat:  "));
     let again = again.unwrap().trim_start_matches("plimsoll ");
     assert_eq!(plimsoll(dir.path(), again).status.code(), Some(1));
     let missing = plimsoll(dir.path(), "shrink nowhere");

@@ -29,8 +29,6 @@ fn every_report_of_downtime_names_the_changed_timers() {
         ("cap --mode raft".to_owned(), "cap", "cap"),
     ] {
         let mut texts = vec![stderr(&sandbox.run(&format!("{line} --simulate --seed 1")))];
-        // A soak prints no downtime.
-        texts.retain(|_| page != "summary");
         for name in [
             format!("{page}.md"),
             format!("{page}.html"),

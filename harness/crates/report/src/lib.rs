@@ -35,6 +35,7 @@ pub mod say;
 mod scenario;
 pub mod secret;
 pub mod sites;
+pub mod soak_chart;
 #[cfg(test)]
 mod tests;
 pub mod text;

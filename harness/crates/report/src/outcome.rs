@@ -139,7 +139,7 @@ impl Outcome {
     }
 
     /// Returns the outcome that the verdict of a run shows. A violation stands even if the run did not end.
-    pub(crate) fn of_verdict(verdict: &AnyVerdict) -> Self {
+    pub fn of_verdict(verdict: &AnyVerdict) -> Self {
         if let Some(effect) = Effect::worst(verdict.violations()) {
             return Self::Forbidden(effect);
         }

@@ -11,7 +11,7 @@ use plimsoll_checkers::key_value::{StoreOptions, StoreVerdict, check_store};
 use plimsoll_checkers::stream::{Accuracy, LogStream};
 use plimsoll_checkers::timeline::Timeline;
 use plimsoll_checkers::{
-    Anomaly, Finding, LogVerdict, LossCause, Totals, Validity, Verdict, check, evaluate,
+    Anomaly, AnyVerdict, Finding, LogVerdict, LossCause, Totals, check, evaluate,
 };
 use plimsoll_clusters::{BoundWorkload, Cluster, Effective, Observer, ResolvedSystem, Simulator};
 use plimsoll_engine::run_dir::RunDir;
@@ -19,6 +19,7 @@ use plimsoll_engine::runner::HarnessError;
 use plimsoll_engine::runner::simulated::Journal;
 use plimsoll_engine::usage::usage_error;
 use plimsoll_nemesis::schedule::script::Step;
+use plimsoll_report::Outcome;
 use plimsoll_spec::RunSpec;
 
 use crate::context::{Run, RunRecord};
@@ -34,8 +35,15 @@ use crate::workloads;
 pub struct RunSummary {
     /// Counts of acknowledged, lost and unverified writes.
     pub totals: Totals,
-    /// The verdict or harness failure.
+    /// The result that the run's report would show. If the harness failed or a broker panicked in a
+    /// simulation, that indicates a bug.
     pub outcome: Outcome,
+    /// Why the run is inconclusive, or why the harness failed. Otherwise it is empty.
+    pub reason: String,
+    /// The anomalies that violate the guarantees.
+    pub forbidden: Vec<Anomaly>,
+    /// The system's name and version.
+    pub system: String,
     /// The situations that the run reached.
     pub situations: BTreeSet<Situation>,
     /// Whether each requested kind of random fault was injected.
@@ -44,18 +52,6 @@ pub struct RunSummary {
     pub causes: Vec<LossCause>,
     /// One example of each distinct violation.
     pub violations: Vec<Finding>,
-}
-
-/// The verdict of a simulation, or the reason that it has none.
-pub enum Outcome {
-    /// No guarantee was violated.
-    Valid,
-    /// The run has violations with these anomalies.
-    Invalid(Vec<Anomaly>),
-    /// The run is inconclusive for this reason.
-    Unknown(String),
-    /// The harness failed or a broker panicked. In a simulation, this indicates a bug.
-    Failed(String),
 }
 
 /// One seed of a spec, ready to be simulated any number of times.
@@ -132,7 +128,7 @@ impl<'a> Simulation<'a> {
         Ok(check_store(&history, &timeline, &StoreOptions::default())?)
     }
 
-    /// Simulates and checks any workload. A panic or a harness failure becomes [`Outcome::Failed`].
+    /// Simulates and checks any workload. A panic or a harness failure becomes [`Outcome::HarnessFailed`].
     ///
     /// # Errors
     /// If the run cannot be set up or its history is malformed.
@@ -157,7 +153,10 @@ impl<'a> Simulation<'a> {
         };
         Ok(RunSummary {
             totals: Totals::default(),
-            outcome: Outcome::Failed(reason),
+            outcome: Outcome::HarnessFailed,
+            reason,
+            forbidden: Vec::new(),
+            system: self.simulator.info().title.clone(),
             situations: BTreeSet::new(),
             fault_kinds: BTreeMap::new(),
             causes: Vec::new(),
@@ -195,7 +194,7 @@ impl<'a> Simulation<'a> {
         Ok(RunSummary {
             fault_kinds: injected_kinds(&requested, &faults),
             causes: verdict.measures.causes.clone(),
-            ..summarize_verdict(verdict, journal.tracker.reached)
+            ..self.summarize_verdict(&verdict.into(), journal.tracker.reached)
         })
     }
 
@@ -206,8 +205,26 @@ impl<'a> Simulation<'a> {
         let verdict = check_store(&history, &timeline, &StoreOptions::default())?;
         Ok(RunSummary {
             fault_kinds: fault_kinds(&history, &timeline.faults),
-            ..summarize_verdict(verdict, reached(&history))
+            ..self.summarize_verdict(&verdict.into(), reached(&history))
         })
+    }
+
+    fn summarize_verdict(
+        &self,
+        verdict: &AnyVerdict,
+        situations: BTreeSet<Situation>,
+    ) -> RunSummary {
+        RunSummary {
+            totals: *verdict.totals(),
+            outcome: Outcome::of_verdict(verdict),
+            reason: verdict.reason().unwrap_or_default().to_owned(),
+            forbidden: verdict.violations().to_vec(),
+            system: self.simulator.info().title.clone(),
+            situations,
+            fault_kinds: BTreeMap::new(),
+            causes: Vec::new(),
+            violations: distinct_violations(verdict.findings()),
+        }
     }
 
     fn workload(&self) -> anyhow::Result<(BoundWorkload, Header)> {
@@ -250,21 +267,5 @@ impl Journal for StreamingJournal {
                 .err()
                 .map(|error| HarnessError(error.to_string()));
         }
-    }
-}
-
-fn summarize_verdict<D>(verdict: Verdict<D>, situations: BTreeSet<Situation>) -> RunSummary {
-    let outcome = match verdict.valid() {
-        Validity::Valid => Outcome::Valid,
-        Validity::Invalid => Outcome::Invalid(verdict.violations),
-        Validity::Unknown => Outcome::Unknown(verdict.reason().unwrap_or_default().to_owned()),
-    };
-    RunSummary {
-        totals: verdict.totals,
-        outcome,
-        situations,
-        fault_kinds: BTreeMap::new(),
-        causes: Vec::new(),
-        violations: distinct_violations(&verdict.findings),
     }
 }

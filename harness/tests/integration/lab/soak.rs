@@ -78,8 +78,8 @@ fn killed_soak_resumes_its_plan_and_discards_passing_runs() {
     let kept = std::fs::read_dir(dir.join("kept")).unwrap().count();
     let running = std::fs::read_dir(dir.join("running")).unwrap().count();
     assert_eq!((kept, running), (0, 0), "passing runs must not be kept");
-    assert!(read_file(&dir, "summary.md").starts_with("## Soak: No violation in 4 runs."));
-    assert!(read_file(&dir, "junit.xml").contains("4 valid runs"));
+    assert!(read_file(&dir, "summary.md").starts_with("## ✅ Passed: No violation in 4 runs."));
+    assert!(read_file(&dir, "junit.xml").contains("4 runs without a violation"));
 }
 
 #[test]
@@ -95,6 +95,7 @@ fn violation_fails_the_soak_and_keeps_the_run_directory() {
     let dir = sandbox.results().join("latest");
     let line = lines(&dir).pop().unwrap();
     assert_eq!(line["status"], "invalid", "{message}");
+    assert_eq!(line["result"], "loss-forbidden", "{message}");
     let kept = dir.join(line["dir"].as_str().unwrap());
     for name in [
         "verdict.json",
@@ -105,7 +106,10 @@ fn violation_fails_the_soak_and_keeps_the_run_directory() {
         assert!(kept.join(name).exists(), "{name}");
     }
     let junit = read_file(&dir, "junit.xml");
-    assert!(junit.contains("<failure message=\"lost-write: "), "{junit}");
+    assert!(
+        junit.contains("<failure message=\"Loss, forbidden: lost-write: "),
+        "{junit}"
+    );
     assert!(junit.contains(line["replay"].as_str().unwrap()), "{junit}");
 }
 
@@ -126,8 +130,8 @@ fn missed_canary_fails_the_soak() {
         "{message}"
     );
     let dir = sandbox.results().join("latest");
-    assert!(read_file(&dir, "summary.md").contains("CANARY MISSED"));
-    assert!(read_file(&dir, "junit.xml").contains("<failure message=\"canary missed"));
+    assert!(read_file(&dir, "summary.md").contains("Canary missed"));
+    assert!(read_file(&dir, "junit.xml").contains("<failure message=\"Canary missed"));
     let entries = index::entries(&read_file(&sandbox.results(), "index.html")).unwrap();
     assert_eq!(entries[0].outcome, Outcome::MissedCanary);
 }
@@ -164,7 +168,7 @@ fn interrupted_soak_prints_a_summary() {
     let output = soak.wait_with_output().unwrap();
     let message = stderr(&output);
     assert_eq!(output.status.code(), Some(2), "{message}");
-    assert!(message.contains("No violation in"), "{message}");
+    assert!(message.contains("INCOMPLETE: No violation in"), "{message}");
     eventually("all processes to exit", || {
         processes_mentioning(&sandbox.results()).is_empty()
     });

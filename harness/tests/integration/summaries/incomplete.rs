@@ -45,7 +45,7 @@ fn runs_without_a_final_read_are_not_summarized_as_lossless() {
             assert!(lost.unwrap().is_null(), "{summary:#}");
         }
         assert!(text(&compared["headline"]).starts_with("The comparison is inconclusive ("));
-        assert!(text(&soaked["headline"]).starts_with("Inconclusive"));
+        assert_eq!(soaked["result"], "inconclusive");
     }
 }
 

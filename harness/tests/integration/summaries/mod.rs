@@ -207,7 +207,8 @@ fn shrunk_scenario_reproduces_the_violation() {
             "shrink results/latest --time-budget 200ms --out small",
         ));
         assert!(
-            shrunk.contains("INVALID") && !shrunk.contains("plimsoll shrink"),
+            shrunk.contains(", FORBIDDEN: The smallest run found")
+                && !shrunk.contains("plimsoll shrink"),
             "{shrunk}"
         );
         let files = std::fs::read_dir(dir.join("small")).unwrap();

@@ -3,34 +3,36 @@
 mod case;
 mod oracle;
 mod reduce;
+mod report;
 mod steps;
 mod stored_run;
 mod target;
 
 use std::path::PathBuf;
-use std::process::Stdio;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use anyhow::Context;
-use plimsoll_clusters::{Observer, capabilities, resolve};
+use plimsoll_clusters::{Observer, capabilities};
 use plimsoll_engine::exit::Exit;
 use plimsoll_engine::run_dir::RunDir;
 use plimsoll_engine::usage::UsageError;
 
 use plimsoll_run::simulated::Simulation;
-use plimsoll_run::{Child, Components, Job};
 use plimsoll_spec::options::{Overrides, Setting};
 
 use plimsoll_report::event_sequence;
-use plimsoll_report::numbers::counted;
+use plimsoll_report::numbers::{counted, duration_ms};
+use plimsoll_report::progress::Activity;
 
 use self::case::Case;
 use self::oracle::Oracle;
+use self::report::Reduction;
+pub(crate) use self::report::{describe_cause, describe_fix};
 pub(crate) use self::steps::{cut_after, fault_group_alone, reduce_steps, without_faults};
 use self::stored_run::StoredRun;
 use self::target::Target;
-use crate::driver::{check_writable, interrupt_flag};
+use crate::driver::{ChildRun, check_writable, interrupt_flag, print_json, run_child};
 
 /// The number of seeds tried to reproduce the original run in simulation.
 const INITIAL_SEEDS: usize = 200;
@@ -62,7 +64,11 @@ pub fn run(options: &ShrinkOptions) -> anyhow::Result<Exit> {
     check_writable(&out)?;
     let interrupted = interrupt_flag("shrink")?;
     let (case, system) = stored.to_case(options.real_runs.is_none())?;
-    say!("shrink: {}, from {}", target.anomaly, case.describe());
+    say!(
+        "shrink: looking for a smaller run with {} than one of {}",
+        target.anomaly,
+        case.describe()
+    );
     let (scratch, _) = RunDir::create_without_latest(&out, "shrink", case.seed)
         .with_context(|| format!("creating a directory in {}", out.display()))?;
     let mut oracle = Oracle {
@@ -75,6 +81,7 @@ pub fn run(options: &ShrinkOptions) -> anyhow::Result<Exit> {
         interrupted: &interrupted,
         runs: 0,
         elapsed: Duration::ZERO,
+        activity: Activity::start("shrink"),
     };
     // Invalid candidates are skipped, but the original must be valid.
     oracle.resolve(&case)??;
@@ -83,96 +90,108 @@ pub fn run(options: &ShrinkOptions) -> anyhow::Result<Exit> {
             interrupted.load(Ordering::Relaxed),
             not_reproducible(options, &target)
         );
-        say!("shrink: interrupted before the anomaly was reproduced");
+        report::print_not_started(&target);
         return Ok(Exit::Unknown);
     };
     let smallest = reduce::reduce(&mut oracle, Case { seed, ..case })?;
-    print_result(&oracle, &smallest)?;
-    let title = title(&oracle, &smallest)?;
+    let notes = notes(&oracle, &smallest)?;
+    let events = events(&oracle, &smallest)?;
     drop(oracle);
-    let exit = save_and_run(options, &target, &smallest, &title, &interrupted)?;
-    if exit == Exit::Valid && target.is_violation {
-        say!("shrink: the violation depends on timing and did not recur; run the scenario again");
-        return Ok(Exit::Unknown);
-    }
+
+    let file = out.join(format!("{}-{}.toml", target.anomaly, smallest.seed));
+    let title = if events.is_empty() {
+        format!("Smallest run found that shows {}", target.anomaly)
+    } else {
+        events.clone()
+    };
+    std::fs::write(&file, smallest.scenario(&title).to_toml())
+        .with_context(|| format!("writing {}", file.display()))?;
+    let scenario = Overrides::default().with(Setting::Scenario(file.clone()));
+    let reduction = Reduction {
+        target: &target,
+        case: &smallest,
+        events,
+        notes,
+        file: &file,
+        command: scenario.command_line("test"),
+    };
+    let exit = run_and_report(options, &reduction, scenario, &interrupted)?;
     Ok(exit.unless_interrupted(interrupted.load(Ordering::Relaxed)))
 }
 
-fn print_result(oracle: &Oracle<'_>, case: &Case) -> anyhow::Result<()> {
-    say!(
-        "shrink: reduced to {} in {:.0} s and {}",
-        case.describe(),
-        oracle.elapsed.as_secs_f64(),
+/// Describes the search, and says how far its result can be trusted.
+fn notes(oracle: &Oracle<'_>, case: &Case) -> anyhow::Result<Vec<String>> {
+    let mut notes = vec![format!(
+        "Shrinking took {} and {}.",
+        duration_ms(oracle.elapsed.as_secs_f64() * 1e3),
         counted(oracle.runs, "run")
-    );
+    )];
     if Instant::now() >= oracle.deadline {
-        say!("shrink: the time ran out; a smaller run may exist, so raise --time-budget");
+        notes.push(
+            "A smaller run may exist, because the time ran out. Raise --time-budget.".to_owned(),
+        );
     }
     if oracle.interrupted.load(Ordering::Relaxed) {
-        say!("shrink: interrupted; a smaller run may exist");
+        notes.push("A smaller run may exist, because shrinking was interrupted.".to_owned());
     } else if let Some(runs) = oracle.real_runs {
-        say!(
-            "shrink: candidates were rejected after {}; one that reproduces half the time has a \
-             1 in {} chance of being missed",
+        notes.push(format!(
+            "A candidate was rejected after {}. One that reproduces the anomaly half the time had a 1 in {} chance of being missed.",
             counted(runs as u64, "run"),
             1_u64 << runs.min(40)
-        );
+        ));
     } else {
         let seeds = Vec::from_iter((0..FINAL_SEEDS).map(|offset| case.seed.wrapping_add(offset)));
         let count = oracle.count_reproducing(case, &seeds)?;
-        say!("shrink: {count} of {FINAL_SEEDS} seeds reproduce it");
+        notes.push(format!("{count} of {FINAL_SEEDS} seeds reproduce it."));
     }
-    Ok(())
+    Ok(notes)
 }
 
-fn save_and_run(
+/// Runs the `scenario` of a reduction with a report, and prints the result.
+fn run_and_report(
     options: &ShrinkOptions,
-    target: &Target,
-    case: &Case,
-    title: &str,
+    reduction: &Reduction<'_>,
+    scenario: Overrides,
     interrupted: &AtomicBool,
 ) -> anyhow::Result<Exit> {
-    let file = options
-        .shared
-        .options()
-        .out
-        .join(format!("{}-{}.toml", target.anomaly, case.seed));
-    std::fs::write(&file, case.scenario(title).to_toml())
-        .with_context(|| format!("writing {}", file.display()))?;
-    let overrides = Overrides::default().with(Setting::Scenario(file));
-    say!("shrink: {title}");
-    say!(
-        "shrink: repeat it with `{}`",
-        overrides.command_line("test")
-    );
-    let spec = resolve(&overrides.with_all(&options.shared))?;
-    if options.real_runs.is_none() {
-        return plimsoll_run::run(&spec, Components::default());
+    let shared = options.shared.options();
+    // A simulation takes only a moment, so it gets its report even after an interrupt.
+    let never = AtomicBool::new(false);
+    let canceled = if options.real_runs.is_some() {
+        interrupted
+    } else {
+        &never
+    };
+    let activity = Activity::start("shrink: running the smallest scenario");
+    let child: ChildRun = run_child(&scenario.with_all(&options.shared), &shared.out, canceled);
+    drop(activity);
+    if child.finished.is_none() && canceled.load(Ordering::Relaxed) {
+        reduction.print_interrupted();
+        return Ok(Exit::Unknown);
     }
-    let child = Child::new(Job::new(vec![spec]))?;
-    let mut command = child.command()?;
-    command.stdout(Stdio::inherit()).stderr(Stdio::inherit());
-    let result = child.run_one(command, interrupted)?;
-    match result.finished().and_then(|run| run.verdict::<()>()) {
-        Ok(verdict) => Ok(Exit::from_validity(verdict.valid())),
-        Err(_) if interrupted.load(Ordering::Relaxed) => Ok(Exit::Unknown),
-        Err(error) => Err(error.context("running the scenario")),
-    }
+    let context = || format!("running {}", reduction.file.display());
+    let verdict = child.verdict.with_context(context)?;
+    let run = child.finished.with_context(context)?;
+    reduction.print(&run, reduction.target.example(&verdict));
+    print_json(shared.format, &format!("{:#}", run.verdict))?;
+    Ok(match Exit::from_validity(verdict.valid()) {
+        Exit::Valid if reduction.target.is_violation => Exit::Unknown,
+        exit => exit,
+    })
 }
 
-/// Returns the scenario's title: for a simulated log, the events that lead to the anomaly.
-fn title(oracle: &Oracle<'_>, case: &Case) -> anyhow::Result<String> {
-    let anomaly = oracle.target.anomaly;
+/// Returns the events that lead to the anomaly in a simulated log, or else an empty string.
+fn events(oracle: &Oracle<'_>, case: &Case) -> anyhow::Result<String> {
     if !capabilities(&case.options).has_virtual_time || case.options.workload.data_type().is_some()
     {
-        return Ok(format!("Smallest run found that shows {anomaly}"));
+        return Ok(String::new());
     }
     let spec = oracle.resolve(case)??;
     let run = Simulation::new(&spec, &oracle.system, case.seed)?
         .run_log(Observer::until(&AtomicBool::new(false)));
-    // The scenario is worth saving even without a title.
+    // The scenario is worth saving even without them.
     Ok(run.map_or(String::new(), |(history, verdict)| {
-        event_sequence(&history, &verdict, anomaly)
+        event_sequence(&history, &verdict, oracle.target.anomaly)
     }))
 }
 

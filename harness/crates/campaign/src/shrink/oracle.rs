@@ -8,6 +8,8 @@ use anyhow::Context;
 use plimsoll_clusters::Observer;
 use plimsoll_clusters::{ResolvedSystem, resolve};
 use plimsoll_engine::runner::HarnessError;
+use plimsoll_report::numbers::counted;
+use plimsoll_report::progress::Activity;
 use plimsoll_run::simulated::Simulation;
 use plimsoll_spec::RunSpec;
 use plimsoll_spec::options::{Overrides, Setting};
@@ -37,6 +39,7 @@ pub struct Oracle<'a> {
     pub runs: u64,
     /// The wall-clock time of those runs.
     pub elapsed: Duration,
+    pub activity: Activity,
 }
 
 impl Drop for Oracle<'_> {
@@ -73,6 +76,11 @@ impl Oracle<'_> {
         let Ok(spec) = self.resolve(case)? else {
             return Ok(None);
         };
+        let done = counted(self.runs, "run");
+        self.activity.update(
+            &format!("shrink: {done} done, trying {}", case.describe()),
+            self.deadline.checked_duration_since(Instant::now()),
+        );
         let others = (1..).filter(|seed| *seed != case.seed);
         let (jobs, seeds) = match self.real_runs {
             Some(runs) => (1, vec![case.seed; runs]),

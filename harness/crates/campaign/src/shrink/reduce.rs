@@ -42,7 +42,7 @@ pub fn reduce(oracle: &mut Oracle<'_>, case: Case) -> anyhow::Result<Case> {
         if before == after || reducer.oracle.should_stop() {
             return Ok(reducer.case);
         }
-        say!("shrink: {}", reducer.case.describe());
+        say!("shrink: it still occurs with {}", reducer.case.describe());
     }
 }
 

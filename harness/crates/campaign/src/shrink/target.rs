@@ -1,7 +1,7 @@
 //! The anomaly that every smaller run must still show.
 
 use anyhow::{Context, bail};
-use plimsoll_checkers::{Anomaly, StoredVerdict, Verdict};
+use plimsoll_checkers::{Anomaly, Finding, StoredVerdict, Verdict};
 use plimsoll_report::text::join;
 
 pub struct Target {
@@ -43,6 +43,17 @@ impl Target {
             anomaly,
             is_violation: verdict.violations.contains(&anomaly),
         })
+    }
+
+    /// Returns a finding of the anomaly in `verdict`. A verdict lists its violations first.
+    pub fn example<'v>(&self, verdict: &'v StoredVerdict) -> Option<&'v Finding> {
+        if !self.is_in(verdict) {
+            return None;
+        }
+        let findings = &verdict.findings;
+        // A stored verdict lists only its first findings, which may all have other anomalies.
+        let own = findings.iter().find(|found| found.anomaly == self.anomaly);
+        own.or(findings.first())
     }
 
     pub fn is_in<D>(&self, verdict: &Verdict<D>) -> bool {

@@ -2,28 +2,41 @@
 
 use std::collections::BTreeMap;
 
+use plimsoll_report::Outcome;
 use plimsoll_report::numbers::sum_measured;
 
 use super::record::{Record, RunStatus};
 
-/// The lines that are not in the log yet, by configuration.
+/// What the runs of one line have in common.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct LineKey {
+    configuration: String,
+    result: Outcome,
+    lost_acknowledged: bool,
+}
+
+/// The lines that are not in the log yet.
 #[derive(Default)]
 pub(crate) struct Batches {
-    lines: BTreeMap<String, Record>,
+    lines: BTreeMap<LineKey, Record>,
 }
 
 impl Batches {
-    /// Adds `record` to its configuration's line. Returns `false` if it needs a line of its own.
+    /// Adds `record` to the line of its configuration and result. Returns `false` if it needs a line of its own.
     pub(crate) fn add(&mut self, record: &Record) -> bool {
         let has_details =
             record.plan.is_some() || record.dir.is_some() || !record.signatures.is_empty();
         if has_details || !record.status.is_valid() || record.lost_acked.is_none() {
             return false;
         }
-        let sum = self.lines.remove(&record.configuration).unwrap_or_default();
+        let key = LineKey {
+            configuration: record.configuration.clone(),
+            result: record.outcome(),
+            lost_acknowledged: record.status == RunStatus::PermittedLoss,
+        };
+        let sum = self.lines.remove(&key).unwrap_or_default();
         let mut batch = sum.batch.unwrap_or_default();
         batch.runs.push(record.run);
-        batch.permitted_losses += usize::from(record.status == RunStatus::PermittedLoss);
         for situation in &record.situations {
             *batch.situations.entry(*situation).or_default() += 1;
         }
@@ -40,7 +53,7 @@ impl Batches {
             batch: Some(batch),
             ..record.clone()
         };
-        self.lines.insert(record.configuration.clone(), line);
+        self.lines.insert(key, line);
         true
     }
 
@@ -71,11 +84,6 @@ pub(crate) fn unbatch(mut line: Record) -> Vec<Record> {
             empty.clone()
         };
         record.run = *run;
-        record.status = if index < batch.permitted_losses {
-            RunStatus::PermittedLoss
-        } else {
-            RunStatus::Valid
-        };
         let reached = batch.situations.iter().filter(|(_, count)| index < **count);
         record.situations = reached.map(|(situation, _)| *situation).collect();
         records.push(record);

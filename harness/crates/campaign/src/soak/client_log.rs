@@ -8,8 +8,9 @@ use std::path::{Path, PathBuf};
 
 use plimsoll_checkers::clients::library_causes::CitedRequest;
 use plimsoll_checkers::history::events::InstanceExit;
+use plimsoll_report::numbers::counted;
 use plimsoll_report::secret::redact;
-use plimsoll_report::text::{join, truncate};
+use plimsoll_report::text::join;
 use serde::{Deserialize, Serialize};
 
 use crate::driver::entries;
@@ -89,7 +90,17 @@ impl ClientLogs {
 }
 
 fn printable(line: &str) -> String {
-    truncate(&redact(line), LINE_CHARS_MAX)
+    first_words(&redact(line), LINE_CHARS_MAX)
+}
+
+/// Quotes the whole words of a client's `text` that fit in `max_chars`, and says how much is left out.
+pub(crate) fn first_words(text: &str, max_chars: usize) -> String {
+    let Some((limit, _)) = text.char_indices().nth(max_chars) else {
+        return text.to_owned();
+    };
+    let (shown, rest) = text.split_at(text[..limit].rfind([' ', ',']).unwrap_or(0));
+    let omitted = counted(rest.chars().count() as u64, "more character");
+    join([shown, format!("[{omitted}]").as_str()], " ")
 }
 
 fn is_log_of(file: &Path, client: &str) -> bool {
@@ -204,4 +215,12 @@ fn the_last_lines_of_a_crash_are_not_those_of_the_next_process() {
         .unwrap();
     assert!(text.ends_with("failed\nassert: [hidden]"), "{text}");
     assert_eq!(text.lines().count(), LAST_LINES_MAX);
+}
+
+#[cfg(test)]
+#[test]
+fn a_long_line_loses_whole_words() {
+    assert_eq!(first_words("send failed", 11), "send failed");
+    assert_eq!(first_words("send failed", 8), "send [7 more characters]");
+    assert_eq!(first_words("äöüß", 2), "[4 more characters]");
 }

@@ -7,18 +7,19 @@ use plimsoll_checkers::{Conclusion, Coverage, NotTested, Validity};
 use plimsoll_clusters::{capabilities, resolve};
 use plimsoll_engine::exit::Exit;
 use plimsoll_nemesis::faults::FaultKind;
+use plimsoll_report::Outcome;
 use plimsoll_report::numbers::{count, counted};
-use plimsoll_report::text::{join, text_if, truncate};
+use plimsoll_report::text::{join, text_if};
 
 use super::generate::profile_refusal;
 use super::ledger::{ConfigurationTally, Ledger, Outcomes};
 use super::manifest::{SoakManifest, Source};
+use super::record::{Record, first_line};
 use super::suite::WeightedConfiguration;
 use crate::driver::exit_code;
 
 /// Fewer inconclusive runs than this can be chance, even in a short soak.
 const INCONCLUSIVE_RUNS_MIN: u64 = 3;
-const REASON_CHARS_MAX: usize = 200;
 /// The faults that every profile draws on. They can happen to any system.
 const BASIC_FAULTS: [FaultKind; 3] = [FaultKind::Kill, FaultKind::Pause, FaultKind::Partition];
 
@@ -30,28 +31,35 @@ pub(crate) enum Phase {
     Finished,
 }
 
-/// Returns the result of the runs in `ledger`, apart from the canaries.
+/// Returns the result of the runs in `ledger`, apart from the canaries. The main reason why it is not a
+/// pass comes first.
 pub(crate) fn conclude(ledger: &Ledger, manifest: &SoakManifest, phase: Phase) -> Conclusion {
     let total = ledger.total.outcomes;
-    let unfinished = match phase {
-        Phase::Running => Some("the soak has not finished".to_owned()),
-        Phase::Interrupted => Some("the soak was interrupted".to_owned()),
-        Phase::Finished => None,
-    };
-    let shards = manifest.header.incomplete_shards.iter().cloned();
-    let not_tested = untested_configurations(ledger)
+    let not_tested = unfinished(manifest, phase)
         .into_iter()
-        .chain(mostly_inconclusive(total))
+        .chain(inconclusive_runs(ledger))
         .chain(refused_profiles(ledger, manifest))
         .chain(refused_fault(ledger, manifest))
         .chain(no_fault(ledger, manifest))
-        .chain(no_acknowledgment(ledger, manifest))
-        .chain(shards.chain(unfinished).map(NotTested::from));
+        .chain(no_acknowledgment(ledger, manifest));
     let runs = (total.conclusive() > 0).then_some(Coverage::Exercised);
     Conclusion::new(
         total.invalid > 0,
         not_tested.map(Coverage::NotTested).chain(runs),
     )
+}
+
+/// Returns the result that reports show. It always agrees with the [`exit`] code.
+pub(crate) fn outcome(ledger: &Ledger, manifest: &SoakManifest, phase: Phase) -> Outcome {
+    let valid = conclude(ledger, manifest, phase).valid;
+    let is_complete = unfinished(manifest, phase).is_empty();
+    match exit(valid, ledger.total.outcomes, ledger.missed_canary()) {
+        Exit::MissedCanary => Outcome::CanaryMissed,
+        Exit::HarnessFailure => Outcome::HarnessFailed,
+        // A known finding must not name the result of a soak that failed because of another.
+        Exit::Violation => Outcome::conclude(valid, is_complete, ledger.worst_violation),
+        _ => Outcome::conclude(valid, is_complete, ledger.total.results.keys().copied()),
+    }
 }
 
 /// Returns the exit code of a soak whose runs have this result and these `outcomes`.
@@ -62,42 +70,73 @@ pub(crate) fn exit(valid: Validity, outcomes: Outcomes, missed_canary: bool) -> 
     exit_code(valid, outcomes.only_failures())
 }
 
-fn untested_configurations(ledger: &Ledger) -> Option<NotTested> {
-    let configurations = ledger.configurations.iter();
-    let mut untested =
-        configurations.filter(|configuration| configuration.outcomes.are_inconclusive());
-    let name = &untested.next()?.name;
-    let others = untested.count() as u64;
-    let others = text_if(
-        others > 0,
-        format!(" or of {}", counted(others, "other configuration")),
-    );
-    let last = ledger
-        .inconclusive
-        .iter()
-        .rfind(|record| record.configuration == *name);
-    let reason = match last {
-        Some(record) if !record.finding.is_empty() => {
-            format!(" ({})", truncate(&record.finding, REASON_CHARS_MAX))
-        }
-        _ => String::new(),
+fn unfinished(manifest: &SoakManifest, phase: Phase) -> Vec<NotTested> {
+    let stopped = match phase {
+        Phase::Running => Some(NotTested::new(
+            "the soak has not finished",
+            "Wait for it, or continue it with --resume if it was killed",
+        )),
+        Phase::Interrupted => Some(NotTested::new(
+            "the soak was interrupted",
+            "Continue it with --resume",
+        )),
+        Phase::Finished => None,
     };
-    Some(NotTested::new(
-        format!("no run of \"{name}\"{others} was conclusive{reason}"),
-        "Remove the cause, or resume the soak with more runs",
-    ))
+    let shards = manifest.header.incomplete_shards.iter();
+    let shards = shards.map(|text| NotTested::new(text, "Run or resume them, and merge again"));
+    stopped.into_iter().chain(shards).collect()
 }
 
-fn mostly_inconclusive(total: Outcomes) -> Option<NotTested> {
+/// Reports the inconclusive runs that prevent a pass. A busy machine comes first, because it causes the
+/// timeouts that such runs report.
+fn inconclusive_runs(ledger: &Ledger) -> Vec<NotTested> {
+    let configurations = ledger.configurations.iter();
+    let mut reasons: Vec<NotTested> = configurations
+        .filter(|configuration| configuration.outcomes.are_inconclusive())
+        .map(|configuration| untested_configuration(&configuration.name, ledger))
+        .chain(mostly_inconclusive(ledger))
+        .collect();
+    if !reasons.is_empty() && ledger.overloaded_runs > 0 {
+        let overload = format!(
+            "the machine may be too busy: in {}, the cluster lost a leader and stalled although no fault was injected",
+            counted(ledger.overloaded_runs, "run")
+        );
+        let fix = "Lower --jobs, or use a machine with more idle cores";
+        reasons.insert(0, NotTested::new(overload, fix));
+    }
+    reasons
+}
+
+fn untested_configuration(name: &str, ledger: &Ledger) -> NotTested {
+    let mut runs = ledger.inconclusive.iter();
+    let last = runs.rfind(|record| record.configuration == name);
+    with_reason_of(last, &format!("no run of \"{name}\" was conclusive"))
+}
+
+fn mostly_inconclusive(ledger: &Ledger) -> Option<NotTested> {
+    let total = ledger.total.outcomes;
     let conclusive = total.conclusive();
     let others = total.runs.saturating_sub(conclusive);
     if conclusive == 0 || others < conclusive.max(INCONCLUSIVE_RUNS_MIN) {
         return None;
     }
-    Some(NotTested::new(
-        format!("{} runs were not conclusive", count(others)),
-        "Their reasons are in summary.md",
-    ))
+    let missing = format!(
+        "{} of {} runs were not conclusive",
+        count(others),
+        count(total.runs)
+    );
+    Some(with_reason_of(ledger.inconclusive.back(), &missing))
+}
+
+/// Adds the main reason of an inconclusive `run` to what is `missing`, and takes its recommendation.
+fn with_reason_of(run: Option<&Record>, missing: &str) -> NotTested {
+    let reason = run.map_or("", Record::main_reason);
+    let reason = text_if(!reason.is_empty(), format!(" ({reason})"));
+    let recommendation = run.and_then(|run| run.not_tested.as_ref()?.recommendation.as_deref());
+    NotTested::new(
+        format!("{missing}{reason}"),
+        recommendation.unwrap_or("Remove the cause, or resume the soak with more runs"),
+    )
 }
 
 /// Reports the profiles without a run that the system has refused: either their own scenarios,
@@ -112,7 +151,7 @@ fn refused_profiles(ledger: &Ledger, manifest: &SoakManifest) -> Option<NotTeste
             reasons.push(reason);
         }
     }
-    let reason = reasons.first()?;
+    let reason = first_line(reasons.first()?);
     let names = join(names, ", ");
     Some(NotTested::new(
         format!("these profiles could not run: {names} ({reason})"),
@@ -130,6 +169,7 @@ fn refused_fault(ledger: &Ledger, manifest: &SoakManifest) -> Option<NotTested> 
         let reason = cluster
             .refusal(kind)
             .or(ledger.search_state.refusal(kind.name()))?;
+        let reason = first_line(reason);
         Some(NotTested::new(
             format!("no {} fault could be injected ({reason})", kind.name()),
             "Remove the cause, or choose the faults with --faults",
@@ -177,24 +217,21 @@ fn no_acknowledgment(ledger: &Ledger, manifest: &SoakManifest) -> Option<NotTest
 #[cfg(test)]
 mod tests {
     use super::super::manifest::tests::manifest;
-    use super::super::record::Record;
     use super::super::record::RunStatus::{
-        self, HarnessFailure, Invalid, PermittedLoss, Refused, Unknown, Valid,
+        self, HarnessFailure, Invalid, Known, PermittedLoss, Refused, Unknown, Valid,
     };
-    use super::super::record::tests::passed;
+    use super::super::record::tests::{ended, passed};
     use super::super::suite::Suite;
     use super::*;
     use crate::driver::Shard;
+    use plimsoll_report::Effect;
 
     /// Returns the ledger of a suite with the configurations `a` and `b`, after these runs of `a`.
     fn ledger(statuses: &[RunStatus]) -> Ledger {
         let suite = Suite::parse("mine", "[[soak.run]]\nname='a'\n[[soak.run]]\nname='b'\n");
         let mut ledger = Ledger::new(&suite.expect("valid"), Shard::WHOLE);
         for (&status, run) in statuses.iter().zip(0..) {
-            ledger.add(&Record {
-                status,
-                ..passed(run, "a")
-            });
+            ledger.add(&ended(status, run, "a"));
         }
         ledger
     }
@@ -218,6 +255,47 @@ mod tests {
             let exit = exit(valid, ledger.total.outcomes, missed_canary);
             assert_eq!(exit, expected, "{statuses:?}");
         }
+    }
+
+    #[test]
+    fn the_result_has_the_words_of_the_worst_run() {
+        use Phase::{Finished, Interrupted};
+        let forbidden = Outcome::Forbidden(Effect::Loss);
+        let permitted = Outcome::Permitted(Effect::Loss);
+        for (statuses, phase, expected) in [
+            (&[Valid][..], Finished, Outcome::Passed),
+            (&[Valid], Interrupted, Outcome::Incomplete),
+            (&[Valid, PermittedLoss], Finished, permitted),
+            (&[PermittedLoss, Known], Finished, Outcome::KnownFindings),
+            (&[Known, Invalid], Interrupted, forbidden),
+            (&[Unknown, HarnessFailure], Finished, Outcome::Inconclusive),
+            (&[HarnessFailure], Finished, Outcome::HarnessFailed),
+        ] {
+            let outcome = outcome(&ledger(statuses), &manifest(), phase);
+            assert_eq!(outcome, expected, "{statuses:?}");
+        }
+    }
+
+    #[test]
+    fn a_known_loss_does_not_name_the_result_of_new_duplicates() {
+        let duplicates = Outcome::Forbidden(Effect::Duplicates);
+        let mut ledger = ledger(&[Known]);
+        ledger.add(&Record {
+            result: Some(duplicates),
+            ..ended(Invalid, 1, "a")
+        });
+        assert_eq!(outcome(&ledger, &manifest(), Phase::Finished), duplicates);
+    }
+
+    #[test]
+    fn one_run_on_a_busy_machine_does_not_prevent_a_pass() {
+        let mut ledger = ledger(&[Valid]);
+        ledger.add(&Record {
+            suspects_overload: true,
+            ..ended(Unknown, 1, "a")
+        });
+        let outcome = outcome(&ledger, &manifest(), Phase::Finished);
+        assert_eq!(outcome, Outcome::Passed);
     }
 
     #[test]

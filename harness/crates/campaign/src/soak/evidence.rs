@@ -3,8 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use plimsoll_checkers::clients::library_causes::ExampleFinding;
-use plimsoll_checkers::{Anomaly, StoredVerdict, Validity};
+use plimsoll_checkers::{Anomaly, CauseKind, Finding, Recommendation, StoredVerdict, Validity};
 use plimsoll_nemesis::schedule::script::Step;
+use plimsoll_report::Effect;
 use plimsoll_report::text::{join, text_if};
 use plimsoll_run::{ClientFacts, Finished};
 use plimsoll_spec::options::{Options, Overrides};
@@ -26,6 +27,10 @@ pub(crate) struct Evidence {
     pub sentences: Vec<String>,
     /// What a conclusive run lost, whether the settings permit that, and how it happened.
     pub decision: String,
+    /// How a permitted loss came about.
+    pub loss_cause: Option<CauseKind>,
+    /// What prevents that loss.
+    pub loss_fix: Option<Recommendation>,
     /// By signature.
     pub examples: BTreeMap<String, ExampleFinding>,
     /// The definition of each anomaly that was violated.
@@ -53,7 +58,10 @@ impl Evidence {
         let logs = ClientLogs::new(dir.as_deref(), options.client_config.secrets());
         let narrative = run.verdict["loss_report"]["narrative"].as_str();
         let decision = join([run.headline.as_str(), narrative.unwrap_or_default()], " ");
+        let loss = permitted_loss(verdict);
         let mut evidence = Self {
+            loss_cause: loss.and_then(|finding| finding.cause.kind.known()),
+            loss_fix: loss.and_then(|finding| finding.recommendation),
             system: run.system.clone(),
             upgrade_version: run.upgrade_version.clone().unwrap_or_default(),
             settings: run.settings.clone(),
@@ -82,6 +90,14 @@ impl Evidence {
             self.last_lines.insert(signature.to_owned(), lines);
         }
     }
+}
+
+/// Returns a loss that the settings permit. Only one by a storage fault makes a finding, so it is preferred.
+fn permitted_loss(verdict: &StoredVerdict) -> Option<&Finding> {
+    let findings = verdict.findings.iter();
+    findings
+        .filter(|finding| finding.is_permitted() && Effect::of(finding.anomaly) == Effect::Loss)
+        .min_by_key(|finding| !finding.cause.kind.is_storage())
 }
 
 /// Returns the reason for an inconclusive verdict, and the messages of the most telling findings.

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant, SystemTime};
 
+use plimsoll_report::Outcome;
 use plimsoll_spec::options::{Overrides, Setting};
 
 use super::plan::Plan;
@@ -12,7 +13,7 @@ use super::record::{CanaryRun, Record, RunStatus};
 use super::retention::{RUNNING, SCENARIOS};
 use super::runner::Runner;
 use super::suite::{Canary, WeightedConfiguration};
-use crate::driver::millis;
+use crate::driver::{millis, progress};
 
 /// One of the runs in a canary's round.
 #[derive(Clone, Copy)]
@@ -114,6 +115,7 @@ impl<'a> Job<'a> {
 
     /// Runs the job. The strategy fills in the fields that describe the soak as a whole.
     pub(crate) fn execute(&self, runner: &Runner<'_>) -> Record {
+        let _running = progress::running(&self.name);
         let not_before = Instant::now() + self.delay;
         while Instant::now() < not_before && !runner.interrupted.load(Ordering::Relaxed) {
             std::thread::sleep(Duration::from_millis(20));
@@ -131,6 +133,7 @@ impl<'a> Job<'a> {
         let result = match written {
             Ok(()) => self.run(&overrides, runner),
             Err(error) => Record {
+                result: Some(Outcome::HarnessFailed),
                 finding: format!("writing the scenario: {error}"),
                 ..Record::default()
             },

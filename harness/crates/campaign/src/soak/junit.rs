@@ -1,43 +1,42 @@
-//! Converts a soak's results to JUnit test suites: one per configuration, and one for the canaries.
+//! Converts a soak's results to JUnit test suites: one per configuration, and one each for the findings,
+//! the canaries and the soak as a whole.
 //!
-//! A configuration's valid runs share one test case. A violation or missed canary is a failure, an UNKNOWN
-//! run is skipped, and a harness failure is an error.
+//! A configuration's runs without a violation share one test case. A violation or a missed canary is a
+//! failure, an inconclusive run is skipped, and a harness failure is an error.
 
 use std::time::Duration;
 
-use plimsoll_report::document::{TestCase, TestResult, TestSuite};
+use plimsoll_report::Outcome;
+use plimsoll_report::document::{Headline, Status, TestCase, TestResult, TestSuite};
 use plimsoll_report::numbers::counted;
+use plimsoll_report::text::join;
 
+use super::findings::FindingGroup;
 use super::ledger::{CanaryTally, ConfigurationTally, Ledger};
 use super::record::{Record, RunStatus};
 
-/// Returns the content of `junit.xml`. `error` says why the soak as a whole is inconclusive.
-pub(crate) fn render(ledger: &Ledger, error: Option<String>) -> std::io::Result<String> {
-    let mut suites: Vec<_> = ledger
-        .started()
-        .map(|configuration| configuration_suite(configuration, ledger))
-        .collect();
-    let findings = ledger.findings.iter();
-    let accepted = findings
-        .filter(|finding| finding.first.status != RunStatus::Invalid)
-        .map(|finding| TestCase {
-            class: finding.kind().into(),
-            name: finding.signature.clone(),
-            result: TestResult::Skipped(finding.sentence()),
-            ..TestCase::default()
-        });
-    let accepted = Vec::from_iter(accepted);
-    if !accepted.is_empty() {
-        suites.push(suite("findings that do not fail the soak", accepted));
+/// Returns the content of `junit.xml`. A soak that `is_inconclusive` as a whole gets an error.
+pub(crate) fn render(
+    ledger: &Ledger,
+    headline: &Headline,
+    is_inconclusive: bool,
+) -> std::io::Result<String> {
+    let errors = Vec::from_iter(is_inconclusive.then(|| error_case(headline)));
+    let mut suites = vec![TestSuite {
+        output: join([&headline.title(), &headline.cause, &headline.fix], "\n"),
+        ..suite("soak", errors)
+    }];
+    let findings = Vec::from_iter(ledger.findings.by_severity().into_iter().map(finding_case));
+    if !findings.is_empty() {
+        suites.push(suite("findings", findings));
     }
+    let configurations = ledger.started();
+    suites.extend(configurations.map(|configuration| configuration_suite(configuration, ledger)));
     if !ledger.canaries.is_empty() {
         suites.push(suite(
             "canaries",
             ledger.canaries.iter().filter_map(canary_case).collect(),
         ));
-    }
-    if let Some(error) = error {
-        suites.push(suite("soak", vec![error_case(error)]));
     }
     plimsoll_report::render::junit("plimsoll soak", &suites)
 }
@@ -50,38 +49,64 @@ fn suite(name: &str, cases: Vec<TestCase>) -> TestSuite {
     }
 }
 
-fn error_case(error: String) -> TestCase {
+fn error_case(headline: &Headline) -> TestCase {
     TestCase {
         class: "soak".into(),
         name: "the soak is complete and conclusive".into(),
-        result: TestResult::Error(error),
+        result: TestResult::Error(join([&headline.title(), &headline.cause], " ")),
+        ..TestCase::default()
+    }
+}
+
+/// A finding that does not fail the soak is skipped.
+fn finding_case(finding: &FindingGroup) -> TestCase {
+    let message = format!("{}: {}", finding.outcome().label(), finding.title());
+    let result = match finding.first.status {
+        RunStatus::Invalid => TestResult::Failed,
+        _ => TestResult::Skipped,
+    };
+    let output = [
+        message.clone(),
+        finding.signature.clone(),
+        finding.sentence(),
+        format!("Cause: {}", finding.cause()),
+        format!("Fix: {}", finding.fix()),
+        format!("Page: {}", finding.file("html")),
+    ];
+    TestCase {
+        class: finding.signature.clone(),
+        name: finding.title(),
+        result: result(message),
+        output: join(output, "\n"),
         ..TestCase::default()
     }
 }
 
 fn configuration_suite(configuration: &ConfigurationTally, ledger: &Ledger) -> TestSuite {
     let valid = configuration.outcomes.valid;
-    let permitted = configuration.outcomes.permitted_losses;
+    let counts = configuration.results.iter();
+    let counts = counts
+        .filter(|(result, _)| matches!(result.status(), Status::Valid | Status::Permitted))
+        .map(|(result, runs)| format!("{}: {}", result.label(), counted(*runs, "run")));
     let passed = (valid > 0).then(|| TestCase {
         class: configuration.name.clone(),
-        name: format!(
-            "{}, {permitted} with permitted losses",
-            counted(valid, "valid run")
-        ),
+        name: format!("{} without a violation", counted(valid, "run")),
         duration: Some(Duration::from_millis(configuration.passed_wall_ms)),
+        output: join(counts, "\n"),
         ..TestCase::default()
     });
     let records = ledger.violations.iter().chain(&ledger.inconclusive);
     let others = records
         .filter(|record| record.configuration == configuration.name)
         .map(run_case);
+    let mut properties = vec![("runs".to_owned(), configuration.outcomes.runs.to_string())];
+    for (result, runs) in &configuration.results {
+        properties.push((result.name(), runs.to_string()));
+    }
     TestSuite {
         name: configuration.name.clone(),
         duration: Some(Duration::from_millis(configuration.wall_ms)),
-        properties: vec![
-            ("runs".into(), configuration.outcomes.runs.to_string()),
-            ("invalid".into(), configuration.outcomes.invalid.to_string()),
-        ],
+        properties,
         cases: passed.into_iter().chain(others).collect(),
         ..TestSuite::default()
     }
@@ -94,13 +119,16 @@ fn run_case(record: &Record) -> TestCase {
         _ => TestResult::Skipped,
     };
     let dir = record.dir.as_deref().unwrap_or("not retained");
+    let label = record.outcome().label();
+    let message = join([label.as_str(), record.main_reason()], ": ");
+    let reason = join([label, record.full_reason()], ": ");
     TestCase {
         class: record.configuration.clone(),
         name: format!("run {}, seed {}", record.nth, record.seed),
         duration: Some(Duration::from_millis(record.wall_ms)),
-        result: result(record.finding.clone()),
+        result: result(message),
         failure_type: None,
-        output: format!("{}\n{}\ndirectory: {dir}", record.finding, record.replay),
+        output: format!("{reason}\nRepeat: {}\nFiles: {dir}", record.replay),
     }
 }
 
@@ -115,7 +143,8 @@ fn canary_case(canary: &CanaryTally) -> Option<TestCase> {
         (_, missed) => {
             let times = counted(missed, "time");
             let runs = counted(canary.runs_allowed.into(), "run");
-            let reason = format!("canary missed {times}: {bug} was not caught within {runs}");
+            let label = Outcome::CanaryMissed.label();
+            let reason = format!("{label}: {bug} was not caught within {runs}, {times}");
             (bug.clone(), TestResult::Failed(reason))
         }
     };
@@ -130,7 +159,7 @@ fn canary_case(canary: &CanaryTally) -> Option<TestCase> {
 #[cfg(test)]
 mod tests {
     use super::super::record::CanaryRun;
-    use super::super::record::tests::passed;
+    use super::super::record::tests::{ended, passed};
     use super::super::suite::Suite;
     use super::*;
     use crate::driver::Shard;
@@ -149,9 +178,8 @@ mod tests {
         for (status, run) in statuses.into_iter().zip(0..) {
             let finding = "x < \"y\" \u{1b}[31m & z".to_owned();
             ledger.add(&Record {
-                status,
                 finding,
-                ..passed(run, "a <1>")
+                ..ended(status, run, "a <1>")
             });
         }
         let canary = Some(CanaryRun {
@@ -165,17 +193,20 @@ mod tests {
             canary,
             ..passed(0, "canary")
         });
-        let xml = render(&ledger, None).unwrap();
+        let headline = Headline::new(Outcome::CanaryMissed, "A bug was not caught.");
+        let xml = render(&ledger, &headline, false).unwrap();
         for part in [
             "<testsuites name=\"plimsoll soak\" tests=\"5\"",
             "failures=\"2\" errors=\"1\"",
             "skipped=\"1\"",
-            "name=\"2 valid runs, 1 with permitted losses\"",
-            "<failure message=\"x &lt; &quot;y&quot; \\u{1b}[31m &amp; z\">",
-            "<error message=",
-            "<skipped message=",
+            "<system-out>Canary missed: A bug was not caught.",
+            "name=\"2 runs without a violation\"",
+            "Loss, permitted: 1 run\nPassed: 1 run",
+            "<failure message=\"Loss, forbidden: x &lt; &quot;y&quot; \\u{1b}[31m &amp; z\">",
+            "<error message=\"Harness failed: ",
+            "<skipped message=\"Inconclusive: ",
             "plimsoll test --seed 102",
-            "canary missed 1 time",
+            "Canary missed: ignores-deposition was not caught within 3 runs, 1 time",
             // Runs are numbered from 1. The valid runs took 20 s of the total of 50 s.
             "name=\"run 3, seed 102\"",
             "time=\"20.000\"",

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use plimsoll_report::ChangedTimers;
 use plimsoll_report::numbers::sum_measured;
+use plimsoll_report::{ChangedTimers, Outcome};
 use serde::{Deserialize, Serialize};
 
 use super::coverage::Coverage;
@@ -67,17 +67,19 @@ pub(crate) struct ConfigurationTally {
     pub name: String,
     #[serde(flatten)]
     pub outcomes: Outcomes,
+    /// The number of runs with each result.
+    pub results: BTreeMap<Outcome, u64>,
     attempted: Option<u64>,
     pub acked: Option<u64>,
-    lost_acked: Option<u64>,
+    pub lost_acked: Option<u64>,
     /// The share of acknowledged writes that were lost, over the runs that measured loss.
-    pub lost_share: Option<f64>,
+    lost_share: Option<f64>,
     pub faults: Option<u64>,
     pub writes_unavailable_ms_max: Option<u64>,
     pub changed_timers: ChangedTimers,
     /// Acknowledged writes of the runs that measured loss.
     #[serde(skip)]
-    acked_verified: u64,
+    pub acked_verified: u64,
     #[serde(skip)]
     pub wall_ms: u64,
     /// Wall-clock time of the runs that passed.
@@ -95,6 +97,7 @@ impl ConfigurationTally {
 
     fn add(&mut self, record: &Record) {
         self.outcomes.add(record.status);
+        *self.results.entry(record.outcome()).or_default() += 1;
         self.attempted = sum_measured([self.attempted, record.attempted]);
         self.acked = sum_measured([self.acked, record.acked]);
         self.lost_acked = sum_measured([self.lost_acked, record.lost_acked]);
@@ -154,8 +157,14 @@ pub(crate) struct Ledger {
     pub canaries: Vec<CanaryTally>,
     pub violations: VecDeque<Record>,
     pub violations_count: u64,
-    /// Recent runs that ended UNKNOWN or without a verdict.
+    /// The most severe result among the runs with a violation that is not known.
+    pub worst_violation: Option<Outcome>,
+    /// Recent runs that were inconclusive, or in which the harness failed.
     pub inconclusive: VecDeque<Record>,
+    /// The runs that the machine may have been too busy for.
+    pub overloaded_runs: u64,
+    /// The systems and client libraries that the runs tested, in the order of their first runs.
+    pub software: Vec<String>,
     pub soak_rss_kib: Series,
     pub run_rss_kib: Series,
     pub disk_bytes: Series,
@@ -221,7 +230,10 @@ impl Ledger {
             return;
         }
         self.soak_rss_kib.add(record.soak_rss_kib);
-        self.run_rss_kib.add(record.run_rss_kib);
+        // A run that was simulated in memory has no process to measure.
+        if record.run_rss_kib > 0 {
+            self.run_rss_kib.add(record.run_rss_kib);
+        }
         self.disk_bytes.add(record.disk_bytes);
         match &record.canary {
             Some(canary_run) => self.add_canary_run(record, canary_run),
@@ -245,9 +257,18 @@ impl Ledger {
             *self.scenario_ms.get_or_insert(0) += ms;
         }
         self.add_to_configuration(record);
+        self.overloaded_runs += u64::from(record.suspects_overload);
+        for title in &record.software {
+            if !self.software.contains(title) {
+                self.software.push(title.clone());
+            }
+        }
         match record.status {
             RunStatus::Invalid => {
                 self.violations_count += 1;
+                let outcome = record.outcome();
+                let worst = self.worst_violation.get_or_insert(outcome);
+                *worst = outcome.min(*worst);
                 push_recent(&mut self.violations, record);
             }
             RunStatus::Unknown | RunStatus::HarnessFailure => {

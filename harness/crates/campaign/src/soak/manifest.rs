@@ -238,6 +238,17 @@ impl SoakManifest {
             && self.options.get(Key::Simulate) == Some(&Setting::Simulate(true))
     }
 
+    /// Returns the running time after which no run starts, unless only `--runs` ends the soak.
+    pub(crate) fn time_budget(&self) -> Option<Duration> {
+        (self.time_limit_ms != UNLIMITED_MS).then_some(Duration::from_millis(self.time_limit_ms))
+    }
+
+    /// Returns this shard's part of `--runs`.
+    pub(crate) fn own_runs(&self) -> Option<u64> {
+        let Shard { number, count } = self.header.shard;
+        Some(self.runs?.saturating_sub(number - 1).div_ceil(count))
+    }
+
     /// Returns the name of the system in the corpus.
     pub(crate) fn subject(&self) -> String {
         self.options.flags()

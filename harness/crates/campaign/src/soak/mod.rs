@@ -3,6 +3,9 @@
 //! A passing run leaves only a line in `runs.jsonl`. Other runs keep their directories, within a
 //! disk limit. At intervals the soak runs a *canary*: a broker with a known bug. If the bug is not
 //! detected, the soak fails, because its lack of findings cannot be trusted.
+//!
+//! Two files in the results directory outlive a soak: the corpus, from which later soaks generate their
+//! scenarios, and the trend, with which they compare their findings and their coverage.
 
 mod batch;
 mod client_log;
@@ -29,11 +32,13 @@ mod series;
 mod strategy;
 mod suite;
 mod summary;
+mod trend;
 
 use plimsoll_clusters::random_seed;
 use plimsoll_engine::exit::Exit;
 use plimsoll_engine::usage::usage_error;
 use plimsoll_report::numbers::counted;
+use plimsoll_report::progress::Activity;
 use plimsoll_report::text::text_if;
 
 use self::conclusion::Phase;
@@ -58,6 +63,7 @@ use crate::driver::{Campaign, Manifest, Pool};
 /// If the suite is invalid, or the directory is in use or not writable.
 pub fn run(options: &SoakOptions) -> anyhow::Result<Exit> {
     let mut campaign = Campaign::start(open(options)?)?;
+    let activity = Activity::start("soak: preparing");
     let dir = &campaign.dir;
     let interrupted = &campaign.interrupted;
     let suite = dir.manifest.to_suite()?;
@@ -71,6 +77,7 @@ pub fn run(options: &SoakOptions) -> anyhow::Result<Exit> {
     }
     let mut strategy = SoakStrategy::load(&suite, dir)?;
     strategy.search = search;
+    strategy.activity = Some(activity);
     print_banner(dir, &suite, &strategy.ledger);
     strategy.save(Phase::Running)?;
 
@@ -85,6 +92,7 @@ pub fn run(options: &SoakOptions) -> anyhow::Result<Exit> {
         Phase::Finished
     };
     strategy.save(phase)?;
+    strategy.activity = None;
     let exit = strategy
         .summary(phase)
         .print(options.test.options().format)?;
@@ -143,7 +151,7 @@ fn print_banner(dir: &SoakDir, suite: &Suite, ledger: &ledger::Ledger) {
     }
     if manifest.source == Source::Generated && generate::may_start_kafka(&manifest.options) {
         say!(
-            "soak: some runs download and start Apache Kafka, which needs Java and Maven; with --system builtin, only the replays of findings do"
+            "soak: some runs download and start Apache Kafka, which needs Java and Maven; with --system builtin, only the runs that repeat a finding do"
         );
     }
     let canaries = match suite.canaries.len() {

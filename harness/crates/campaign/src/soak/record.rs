@@ -2,17 +2,19 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use plimsoll_checkers::{Anomaly, StoredVerdict, Totals, Validity};
-use plimsoll_report::ChangedTimers;
-use plimsoll_report::text::join;
+use plimsoll_checkers::{Anomaly, NotTested, StoredVerdict, Totals, Validity};
+use plimsoll_report::text::{join, text_if};
+use plimsoll_report::{ChangedTimers, Outcome};
 use plimsoll_run::Situation;
-use plimsoll_run::simulated::{Outcome, RunSummary};
+use plimsoll_run::simulated::RunSummary;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::evidence::{Evidence, Triage};
 use super::plan::Plan;
 
-/// The outcome of a run.
+const OVERLOAD: &str = "a leader was lost although no fault was injected, so the machine may be too busy for this cluster";
+
+/// How a run counts in the search and in the exit code. Reports show its [`Record::outcome`] instead.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum RunStatus {
@@ -31,18 +33,6 @@ pub(crate) enum RunStatus {
 }
 
 impl RunStatus {
-    pub(crate) fn name(self) -> &'static str {
-        match self {
-            RunStatus::Valid => "valid",
-            RunStatus::PermittedLoss => "permitted loss",
-            RunStatus::Invalid => "INVALID",
-            RunStatus::Known => "known violation",
-            RunStatus::Unknown => "unknown",
-            RunStatus::Refused => "not supported",
-            RunStatus::HarnessFailure => "harness failure",
-        }
-    }
-
     pub(crate) fn is_valid(self) -> bool {
         matches!(self, RunStatus::Valid | RunStatus::PermittedLoss)
     }
@@ -68,11 +58,10 @@ pub(crate) struct CanaryRun {
     pub caught: bool,
 }
 
-/// The runs that one line of the log stands for. The line has their sums.
+/// The runs that one line of the log stands for. They have the same result, and the line has their sums.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Batch {
     pub runs: Vec<u64>,
-    pub permitted_losses: usize,
     pub situations: BTreeMap<Situation, usize>,
 }
 
@@ -98,10 +87,19 @@ pub(crate) struct Record {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub canary: Option<CanaryRun>,
     pub seed: u64,
+    /// The result that the run's own page shows. A refused scenario has none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub result: Option<Outcome>,
     pub status: RunStatus,
     /// The main violation, or the reason that the run is inconclusive.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub finding: String,
+    /// The first thing that an inconclusive run did not test.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub not_tested: Option<NotTested>,
+    /// Whether the run stalled in the way that a machine without enough CPU makes it stall.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub suspects_overload: bool,
     /// The kinds of fault or the options because of which the run is inconclusive, if they are known.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub culprits: Vec<String>,
@@ -139,6 +137,9 @@ pub(crate) struct Record {
     pub replay: String,
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub workload: String,
+    /// The names and versions of the system and of the client library.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub software: Vec<String>,
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub situations: BTreeSet<Situation>,
     /// The names of the run's findings, the most serious first.
@@ -222,25 +223,44 @@ impl<'de> Deserialize<'de> for Record {
 impl Record {
     /// Summarizes a run that was simulated in memory. It counts each violated anomaly once.
     pub(crate) fn from_simulation(run: RunSummary) -> Self {
+        let status = match run.outcome {
+            Outcome::Forbidden(_) => RunStatus::Invalid,
+            Outcome::Permitted(_) if run.totals.lost_acked > Some(0) => RunStatus::PermittedLoss,
+            Outcome::Permitted(_) | Outcome::Passed => RunStatus::Valid,
+            Outcome::HarnessFailed => RunStatus::HarnessFailure,
+            _ => RunStatus::Unknown,
+        };
         let mut record = Self {
+            result: Some(run.outcome),
+            status,
+            finding: join([join(&run.forbidden, ", "), run.reason], "; "),
+            violations: run.forbidden.iter().map(|anomaly| (*anomaly, 1)).collect(),
+            software: vec![run.system],
             situations: run.situations,
             fault_kinds: run.fault_kinds,
             ..Self::default()
         };
         record.apply_totals(run.totals);
-        (record.status, record.finding) = match run.outcome {
-            Outcome::Valid if record.lost_acked > Some(0) => {
-                (RunStatus::PermittedLoss, String::new())
-            }
-            Outcome::Valid => (RunStatus::Valid, String::new()),
-            Outcome::Invalid(names) => {
-                record.violations = names.iter().map(|anomaly| (*anomaly, 1)).collect();
-                (RunStatus::Invalid, join(names, ", "))
-            }
-            Outcome::Unknown(reason) => (RunStatus::Unknown, reason),
-            Outcome::Failed(reason) => (RunStatus::HarnessFailure, reason),
-        };
         record
+    }
+
+    /// Returns the result of a run. One without a verdict has no page, and counts as a harness failure.
+    pub(crate) fn outcome(&self) -> Outcome {
+        self.result.unwrap_or(Outcome::HarnessFailed)
+    }
+
+    /// Returns all that is known about why the run did not pass.
+    pub(crate) fn full_reason(&self) -> String {
+        let overload = text_if(self.suspects_overload, OVERLOAD);
+        join([&self.finding, &overload], "; ")
+    }
+
+    /// Returns only the first reason why the run is not conclusive.
+    pub(crate) fn main_reason(&self) -> &str {
+        match &self.not_tested {
+            Some(untested) => &untested.missing,
+            None => first_line(&self.finding),
+        }
     }
 
     /// Adds the run's kinds of fault to those of other runs.
@@ -264,6 +284,9 @@ impl Record {
         self.apply_totals(verdict.totals);
         self.removed = verdict.counts.get("removed_count").copied();
         self.violations = violations(verdict);
+        if verdict.valid() == Validity::Unknown {
+            self.not_tested = verdict.not_tested.first().cloned();
+        }
         (self.status, self.finding) = match verdict.valid() {
             Validity::Valid if verdict.has_permitted_loss() => {
                 (RunStatus::PermittedLoss, String::new())
@@ -276,6 +299,12 @@ impl Record {
             ),
         };
     }
+}
+
+/// Returns an error without the excerpts of logs that may follow its first line.
+pub(crate) fn first_line(error: &str) -> &str {
+    let first = error.lines().next().unwrap_or_default();
+    first.trim_end_matches(':')
 }
 
 /// A run still counts if its scenario has a fault that only another program knows.
@@ -308,6 +337,7 @@ fn finding(verdict: &StoredVerdict) -> String {
 #[cfg(test)]
 pub(super) mod tests {
     use plimsoll_checkers::Finding;
+    use plimsoll_report::Effect;
 
     use super::*;
 
@@ -318,6 +348,7 @@ pub(super) mod tests {
             run,
             configuration: configuration.to_owned(),
             seed: 100 + run,
+            result: Some(Outcome::Passed),
             status: RunStatus::Valid,
             attempted: Some(1000),
             acked: Some(900),
@@ -332,6 +363,23 @@ pub(super) mod tests {
             started_utc: "2026-01-01T00:00:00Z".to_owned(),
             replay: format!("plimsoll test --seed {}", 100 + run),
             ..Record::default()
+        }
+    }
+
+    /// A run with this `status`, and a result that goes with it.
+    pub(crate) fn ended(status: RunStatus, run: u64, configuration: &str) -> Record {
+        let result = match status {
+            RunStatus::Valid => Some(Outcome::Passed),
+            RunStatus::PermittedLoss => Some(Outcome::Permitted(Effect::Loss)),
+            RunStatus::Invalid | RunStatus::Known => Some(Outcome::Forbidden(Effect::Loss)),
+            RunStatus::Unknown => Some(Outcome::Inconclusive),
+            RunStatus::HarnessFailure => Some(Outcome::HarnessFailed),
+            RunStatus::Refused => None,
+        };
+        Record {
+            result,
+            status,
+            ..passed(run, configuration)
         }
     }
 
@@ -365,11 +413,13 @@ pub(super) mod tests {
         record.apply_verdict(&verdict);
         assert_eq!(record.status, RunStatus::PermittedLoss);
         verdict.add_not_tested("not settled");
+        verdict.add_not_tested("no final read");
         record.apply_verdict(&verdict);
         assert_eq!(
             (record.status, record.finding.as_str()),
-            (RunStatus::Unknown, "not settled")
+            (RunStatus::Unknown, "not settled; no final read")
         );
+        assert_eq!(record.main_reason(), "not settled");
     }
 
     #[test]

@@ -8,7 +8,7 @@ use plimsoll_checkers::{Anomaly, Finding, StoredVerdict};
 use plimsoll_clusters::{capabilities, resolve};
 use plimsoll_engine::duration::Duration;
 use plimsoll_nemesis::faults::FaultKind;
-use plimsoll_report::ChangedTimers;
+use plimsoll_report::{ChangedTimers, Outcome};
 use plimsoll_run::{Finished, ScenarioMeasures};
 use plimsoll_spec::Invocation;
 use plimsoll_spec::options::{Key, Overrides, Setting};
@@ -87,6 +87,7 @@ impl<'a> Runner<'a> {
         let mut record = Record {
             run_rss_kib: child.max_rss_kib,
             culprits: child.culprits,
+            result: Some(Outcome::HarnessFailed),
             ..Record::default()
         };
         match (child.verdict, child.finished) {
@@ -101,6 +102,7 @@ impl<'a> Runner<'a> {
             && overrides.contains(Key::Scenario)
         {
             record.status = RunStatus::Refused;
+            record.result = None;
         }
         record
     }
@@ -119,6 +121,11 @@ fn add_results(
         Err(_) => overrides.options(),
     };
     record.apply_verdict(verdict);
+    record.result = Some(run.outcome);
+    record.software.push(run.system.clone());
+    if let Some(client) = &run.client {
+        record.software.push(client.title.clone());
+    }
     record.workload = options.workload.name().to_owned();
     record.changed_timers = ChangedTimers::union([&run.facts.changed_timers]);
     record.situations.clone_from(&run.situations);

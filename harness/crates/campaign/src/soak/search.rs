@@ -143,10 +143,6 @@ impl<'a> Search<'a> {
         if stage == TriageStage::Shrink && manifest.is_simulated_search() && !may_finish {
             budget = budget.min(SIMULATED_SHRINK);
         }
-        match stage {
-            TriageStage::Examine => say!("soak: repeating {}", finding.signature),
-            TriageStage::Shrink => say!("soak: shrinking {}", finding.signature),
-        }
         self.running_stages.insert(stage);
         TriageJob::new(finding, self.given, budget, ledger.violations_count > 0)
     }

@@ -1,11 +1,12 @@
 //! The soak's strategy. It interleaves runs with canaries and the triage of findings, and records each
 //! result.
 
-use std::io::IsTerminal;
 use std::time::{Duration, Instant};
 
 use anyhow::Context;
+use plimsoll_report::Screen;
 use plimsoll_report::document::Status;
+use plimsoll_report::progress::Activity;
 use plimsoll_report::render::paint;
 
 use super::batch::{Batches, unbatch};
@@ -21,6 +22,7 @@ use super::runner::Runner;
 use super::search::{Search, corpus_file};
 use super::suite::Suite;
 use super::summary::{self, Summary};
+use super::trend::{self, Night};
 use super::{memory, retention};
 use crate::driver::{Strategy, millis};
 
@@ -62,6 +64,10 @@ pub(crate) struct SoakStrategy<'a> {
     pub ledger: Ledger,
     /// Present if the soak generates its scenarios.
     pub search: Option<Search<'a>>,
+    /// Present while the soak starts runs.
+    pub activity: Option<Activity>,
+    /// The comparable soaks before this one.
+    earlier_soaks: Vec<Night>,
     suite: &'a Suite,
     dir: &'a SoakDir,
     order: RunOrder,
@@ -98,6 +104,8 @@ impl<'a> SoakStrategy<'a> {
             earlier_ms: ledger.at_ms,
             ledger,
             search: None,
+            activity: None,
+            earlier_soaks: trend::earlier(dir.path(), &dir.manifest),
             suite,
             dir,
             order: RunOrder::new(
@@ -127,6 +135,7 @@ impl<'a> SoakStrategy<'a> {
             manifest: &self.dir.manifest,
             dir: self.dir.path(),
             ledger: &self.ledger,
+            earlier_soaks: &self.earlier_soaks,
             elapsed_ms: self.elapsed_ms(),
             kept,
             thinned,
@@ -185,7 +194,8 @@ impl<'a> SoakStrategy<'a> {
         ))
     }
 
-    /// Writes the pending lines of the log, the summaries, the pages of the findings and the corpus.
+    /// Writes the pending lines of the log, the summaries, the pages of the findings and the corpus. A soak
+    /// that has ended is also remembered for later ones.
     pub(crate) fn save(&mut self, phase: Phase) -> anyhow::Result<()> {
         self.dir.append(&self.batches.take())?;
         let size = self.ledger.search_state.corpus_size();
@@ -196,7 +206,11 @@ impl<'a> SoakStrategy<'a> {
                 .save(&corpus_file(self.dir), &self.dir.manifest.subject())?;
         }
         self.reported = Instant::now();
-        self.summary(phase).write(self.dir)
+        let summary = self.summary(phase);
+        if phase != Phase::Running {
+            trend::remember(self.dir.path(), &self.dir.manifest, summary.night());
+        }
+        summary.write(self.dir)
     }
 
     fn next_run(&mut self) -> Option<Job<'a>> {
@@ -314,7 +328,7 @@ impl<'a> SoakStrategy<'a> {
         let never_started = outcomes.only_failures() && outcomes.runs >= INITIAL_FAILURES_MAX;
         if never_started || self.consecutive_refusals >= REFUSALS_MAX {
             say!(
-                "soak: stopping because no run produced a verdict; last error: {}",
+                "soak: stopping because no run could be completed; the last error was: {}",
                 record.finding
             );
             self.is_stopping = true;
@@ -322,11 +336,18 @@ impl<'a> SoakStrategy<'a> {
         self.is_stopping |= self.dir.manifest.stop_on_violation && self.ledger.violations_count > 0;
     }
 
+    fn show_status(&self) {
+        if let Some(activity) = &self.activity {
+            let elapsed = Duration::from_millis(self.elapsed_ms());
+            let (text, time_left) = summary::status(&self.ledger, &self.dir.manifest, elapsed);
+            activity.update(&text, time_left);
+        }
+    }
+
     fn print_progress(&self, record: &Record) {
         let line = summary::progress_line(&self.ledger, record);
         let is_violation = record.canary.is_none() && record.status == RunStatus::Invalid;
-        let use_color = std::io::stderr().is_terminal() && std::env::var_os("NO_COLOR").is_none();
-        if is_violation && use_color {
+        if is_violation && Screen::stderr().color {
             plimsoll_report::say::raw(&paint(Status::Invalid, &line));
         } else {
             say!("{line}");
@@ -339,7 +360,11 @@ impl<'a> Strategy for SoakStrategy<'a> {
     type Output = FinishedTask<'a>;
 
     fn next_job(&mut self) -> anyhow::Result<Option<Task<'a>>> {
-        Ok(self.next_task())
+        self.show_status();
+        let task = self.next_task();
+        // Choosing the task may have installed something, which extends the budget.
+        self.show_status();
+        Ok(task)
     }
 
     fn record(&mut self, finished: FinishedTask<'a>) -> anyhow::Result<()> {

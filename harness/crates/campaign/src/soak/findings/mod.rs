@@ -1,5 +1,6 @@
 //! Groups the runs that show the same problem into findings, and prepares each for a bug report.
 
+mod headline;
 mod minimize;
 mod page;
 mod replay;
@@ -14,10 +15,11 @@ use std::collections::BTreeSet;
 
 use plimsoll_checkers::clients::library_causes::ExampleFinding;
 use plimsoll_checkers::{Anomaly, Component};
+use plimsoll_report::Outcome;
 use plimsoll_report::text::join;
 use plimsoll_run::Situation;
 
-pub use self::page::write_pages;
+pub use self::page::{page_file, write_pages};
 pub use self::replay_targets::already_tested;
 pub use self::signature::read_known;
 pub use self::signature_inputs::SignatureInputs;
@@ -39,18 +41,14 @@ pub struct FindingGroup {
 }
 
 impl FindingGroup {
-    pub fn kind(&self) -> &'static str {
-        if self.first.status == RunStatus::Invalid {
-            "violation"
-        } else if self.first.status == RunStatus::Known {
-            "known violation"
-        } else if self.is_permitted_loss() {
-            "permitted loss"
-        } else if signature::anomaly(&self.signature) == Anomaly::NoProgress {
-            "no progress"
-        } else {
-            "no recovery"
-        }
+    /// Returns the result of its first run.
+    pub fn outcome(&self) -> Outcome {
+        self.first.outcome()
+    }
+
+    /// Returns whether it is a violation that `--known` accepts.
+    pub fn is_known(&self) -> bool {
+        self.first.status == RunStatus::Known
     }
 
     fn is_permitted_loss(&self) -> bool {
@@ -183,6 +181,22 @@ pub struct FindingGroups {
 impl FindingGroups {
     pub fn iter(&self) -> impl Iterator<Item = &FindingGroup> {
         self.groups.iter()
+    }
+
+    /// Returns the findings with the most severe result first, and the known ones last.
+    pub fn by_severity(&self) -> Vec<&FindingGroup> {
+        let mut findings = Vec::from_iter(&self.groups);
+        findings.sort_by_key(|finding| (finding.is_known(), finding.outcome()));
+        findings
+    }
+
+    /// Returns the finding that a run or a triage belongs to, once it has been added.
+    pub fn of(&self, record: &Record) -> Option<&FindingGroup> {
+        let signature = match &record.triage {
+            Some(triage) => &triage.signature,
+            None => record.signatures.first()?,
+        };
+        self.groups.get(self.position(signature, record)?)
     }
 
     /// Adds a run to the finding of its main signature, or the result of a triage to its finding.
@@ -343,7 +357,7 @@ mod tests {
 
     #[test]
     fn a_finding_of_a_run_with_an_upgrade_names_both_versions() {
-        for (upgrade, expected) in [("", "Kafka 3.9.2: "), ("4.4.0", "Kafka 3.9.2 or 4.4.0: ")] {
+        for (upgrade, expected) in [("", "Kafka 3.9.2"), ("4.4.0", "Kafka 3.9.2 or 4.4.0")] {
             let mut findings = FindingGroups::default();
             findings.add(&Record {
                 evidence: Some(Evidence {
@@ -353,8 +367,10 @@ mod tests {
                 }),
                 ..run(&["lost-write.log.leader-change"])
             });
-            let title = findings.groups[0].title();
-            assert!(title.starts_with(expected), "{title}");
+            assert_eq!(
+                findings.groups[0].title(),
+                format!("An acknowledged record is lost ({expected})")
+            );
         }
     }
 

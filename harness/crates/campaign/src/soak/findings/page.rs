@@ -2,10 +2,10 @@
 
 use std::path::Path;
 
+use plimsoll_checkers::CauseKind;
 use plimsoll_checkers::cause::Cause;
 use plimsoll_checkers::clients::library_causes::ExampleFinding;
-use plimsoll_checkers::{CauseKind, Component};
-use plimsoll_report::document::{Block, Cell, Document, Fact, Headline, Section};
+use plimsoll_report::document::{Block, Cell, Document, Fact, Headline, Link, Section};
 use plimsoll_report::numbers::{NOT_MEASURED, count, counted};
 use plimsoll_report::render;
 use plimsoll_report::text::{join, text_if};
@@ -14,24 +14,28 @@ use plimsoll_spec::Invocation;
 use plimsoll_spec::options::{Key, Setting, shell_quote};
 use plimsoll_spec::scenario::Scenario;
 
-use super::{FindingGroup, FindingGroups, signature, wording};
+use super::{FindingGroup, FindingGroups, wording};
 use crate::soak::evidence::{Evidence, ReplayResult, ReplayTarget, Triage};
 use crate::soak::manifest::{SoakDir, SoakManifest};
 
 const TRACK_RECORD: &str = "docs/reference/track-record.md";
 const NO_FAULT: &str = "No fault is needed: none had been injected when it occurred. The clients may still leave, stall, abort or be fenced, as the settings \"churn\" and \"txn faults\" say.";
 const PERMITTED: &str = "The settings permit this loss, so it is not a violation.";
+const KNOWN: &str = "The file for --known accepts this finding, so it does not fail the soak.";
 /// The subdirectory of a soak that has the pages.
 const DIRECTORY: &str = "findings";
+
+/// Returns the path of a file of the finding with this `signature`, relative to the soak's directory.
+pub fn page_file(signature: &str, extension: &str) -> String {
+    let is_safe = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '.';
+    let name = signature.replace(|c| !is_safe(c), "-");
+    format!("{DIRECTORY}/{name}.{extension}")
+}
 
 impl FindingGroup {
     /// Returns the path of one of the finding's files, relative to the soak's directory.
     pub fn file(&self, extension: &str) -> String {
-        let is_safe = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '.';
-        format!(
-            "{DIRECTORY}/{}.{extension}",
-            self.signature.replace(|c| !is_safe(c), "-")
-        )
+        page_file(&self.signature, extension)
     }
 
     /// Returns a scenario that repeats the finding without any other option, if it was generated.
@@ -64,26 +68,6 @@ impl FindingGroup {
         soak_dir.join(&path).exists().then_some(path)
     }
 
-    /// Returns the responsible component with its version, or the candidates, and what happened.
-    pub fn title(&self) -> String {
-        let evidence = self.first.evidence.as_ref();
-        let anomaly = signature::anomaly(&self.signature);
-        let system =
-            evidence.map(|evidence| join([&evidence.system, &evidence.upgrade_version], " or "));
-        let system = system.unwrap_or_default();
-        let client = evidence.and_then(|evidence| evidence.client.as_ref());
-        let client = client.map_or("", |client| &client.title);
-        let component = match self.component() {
-            Component::Client => client.to_owned(),
-            Component::Application => "The application".to_owned(),
-            Component::Unknown => join([client, system.as_str()], " or "),
-            Component::Broker | Component::Configuration => system,
-        };
-        let definition = evidence.and_then(|evidence| evidence.definitions.get(&anomaly));
-        let what = wording::title(anomaly).or(definition.map(String::as_str));
-        join([component.as_str(), what.unwrap_or(anomaly.name())], ": ")
-    }
-
     /// Returns the bug of the track record that the finding matches, with a link to its report.
     pub fn known_bug_fact(&self) -> Option<Fact> {
         let bug = self.known_bug()?;
@@ -110,10 +94,16 @@ impl Page<'_> {
     fn document(&self) -> Document {
         let finding = self.finding;
         let mut document = Document::new(Headline {
-            text: finding.title(),
-            explanation: self.what_happened(),
-            context: format!("{}, {}", finding.signature, finding.kind()),
-            ..Headline::default()
+            explanation: format!("Signature: {}", finding.signature),
+            cause: finding.cause(),
+            fix: finding.fix(),
+            system: finding.software(),
+            context: "a finding of plimsoll soak".to_owned(),
+            ..Headline::new(finding.outcome(), finding.title())
+        });
+        document.links.push(Link {
+            text: "Soak".to_owned(),
+            href: "../summary.html".to_owned(),
         });
         let signatures = join(&finding.signatures, "\n");
         let accept = "Its runs had these, which may be several bugs. A run passes if --known lists all of its own";
@@ -123,7 +113,9 @@ impl Page<'_> {
             "Violations in the first run"
         };
         document.summary = vec![
+            Block::Paragraph(self.what_happened()),
             Block::Facts(self.facts()),
+            Block::Note(text_if(finding.is_known(), KNOWN)),
             Block::Note(finding.partly_known_note(&self.manifest.known)),
         ];
         document.sections = vec![
@@ -143,17 +135,9 @@ impl Page<'_> {
         document
     }
 
-    fn cause_kind(&self) -> Option<CauseKind> {
-        self.example?.violation.cause.kind.known()
-    }
-
-    /// Says what happened, and how.
     fn what_happened(&self) -> String {
         match self.example {
-            Some(example) => {
-                let cause_kind = self.cause_kind().map_or("", CauseKind::description);
-                join([example.violation.message.as_str(), cause_kind], " ")
-            }
+            Some(example) => example.violation.message.clone(),
             None if self.finding.is_permitted_loss() => {
                 join([PERMITTED, self.evidence.decision.as_str()], " ")
             }
@@ -162,22 +146,8 @@ impl Page<'_> {
     }
 
     fn facts(&self) -> Vec<Fact> {
-        let Self {
-            finding, evidence, ..
-        } = *self;
+        let finding = self.finding;
         let mut facts = Vec::new();
-        if let Some(client) = &evidence.client
-            && !client.title.is_empty()
-        {
-            facts.push(Fact::new("Client", client.title.clone()));
-        }
-        let cluster = join(
-            [&evidence.system, &evidence.upgrade_version],
-            ", with an upgrade to ",
-        );
-        if !cluster.is_empty() {
-            facts.push(Fact::new("Cluster", cluster));
-        }
         if let Some(example) = self.example {
             facts.push(Fact::new(
                 "Component",
@@ -242,7 +212,7 @@ impl Page<'_> {
         } else if self.manifest.known.contains(&self.finding.signature) {
             "--known accepts it"
         } else if self.scenario.is_none() {
-            "only generated scenarios are replayed"
+            "only generated scenarios are repeated"
         } else if self.finding.triage.is_none() {
             "the soak has had no time for it"
         } else {
@@ -389,11 +359,13 @@ impl Page<'_> {
 
 fn describe_component(cause: &Cause) -> String {
     let component = cause.component.name();
-    // The page has the description of the cause already.
-    if cause.kind.known().map(CauseKind::description) == Some(cause.evidence.as_str()) {
-        format!("{component}, as its requests show.")
-    } else {
-        format!("{component}. {}", cause.evidence)
+    // The headline has the description of the cause already, or else this evidence.
+    match cause.kind.known().map(CauseKind::description) {
+        Some(description) if description == cause.evidence => {
+            format!("{component}, as its requests show.")
+        }
+        Some(_) => format!("{component}. {}", cause.evidence),
+        None => component.to_owned(),
     }
 }
 
@@ -437,6 +409,7 @@ pub fn write_pages(findings: &FindingGroups, dir: &SoakDir) -> anyhow::Result<()
 #[cfg(test)]
 #[test]
 fn the_page_of_a_crash_names_the_library_and_has_only_its_own_log() {
+    use plimsoll_report::{Effect, Outcome};
     use serde_json::json;
 
     use crate::soak::record::Record;
@@ -466,6 +439,7 @@ fn the_page_of_a_crash_names_the_library_and_has_only_its_own_log() {
     let evidence: Evidence = serde_json::from_value(evidence).unwrap();
     let mut findings = FindingGroups::default();
     findings.add(&Record {
+        result: Some(Outcome::Forbidden(Effect::Anomaly)),
         signatures: vec![CRASH.to_owned()],
         evidence: Some(evidence.clone()),
         ..Record::default()
@@ -480,7 +454,8 @@ fn the_page_of_a_crash_names_the_library_and_has_only_its_own_log() {
     };
     let text = render::markdown(&page.document());
     for expected in [
-        "Finding: confluent-kafka 2.10.0: a process exited\n",
+        "Anomaly, forbidden: A process exited (confluent-kafka 2.10.0)\n\nSignature: client-crash.",
+        "**System:** Apache Kafka 4.4.0; confluent-kafka 2.10.0\n",
         "\nassert: subscription\n",
         "2x  own line\n",
         "**unsubscribe**",
@@ -489,6 +464,7 @@ fn the_page_of_a_crash_names_the_library_and_has_only_its_own_log() {
         assert!(text.contains(expected), "{expected}: {text}");
     }
     assert!(!text.contains("unrelated"), "{text}");
+    assert!(render::html(&page.document()).contains("href=\"../summary.html\""));
 }
 
 #[cfg(test)]
@@ -513,12 +489,15 @@ fn the_page_of_a_permitted_loss_has_the_decision_and_no_violations() {
     let evidence = Evidence {
         sentences: vec!["lost-write: Record 32 is missing.".to_owned()],
         decision: "Power loss without fsync permits this; flush.messages=1 prevents it.".to_owned(),
+        loss_cause: Some(CauseKind::PowerLoss),
+        loss_fix: Some(plimsoll_checkers::Recommendation::SyncWrites),
         ..Evidence::default()
     };
     let mut findings = FindingGroups::default();
     findings.add(&Record {
         status: RunStatus::PermittedLoss,
         signatures: vec!["permitted-loss-one-node.log.power-loss".to_owned()],
+        evidence: Some(evidence.clone()),
         ..Record::default()
     });
     let page = Page {
@@ -530,7 +509,13 @@ fn the_page_of_a_permitted_loss_has_the_decision_and_no_violations() {
         soak_dir: Path::new(""),
     };
     let text = render::markdown(&page.document());
-    for expected in [PERMITTED, "flush.messages=1 prevents it", "Record 32"] {
+    for expected in [
+        PERMITTED,
+        "flush.messages=1 prevents it",
+        "Record 32",
+        "**Cause:** A power loss discarded",
+        "**Fix:** Make the store sync",
+    ] {
         assert!(text.contains(expected), "{expected}: {text}");
     }
     assert!(!text.contains("Violations"), "{text}");

@@ -39,7 +39,7 @@ pub(super) fn replay(
         let Some(changes) = changes else { continue };
         let overrides = given.clone().with_all(&changes);
         let result = repeat(triage, may_run, |seed| {
-            say!("soak: replaying {} with {subject}", triage.signature);
+            say!("soak: repeating the finding with {subject}");
             install(&overrides);
             retention::remove(&scratch);
             runner.run(&overrides, seed, &scratch)

@@ -34,8 +34,6 @@ const DAMAGE: [(Situation, &str); 4] = [
     (Situation::DiskError, "disk-error"),
     (Situation::PowerLoss, "power-loss"),
 ];
-/// Why a stall makes no finding if the cluster lost a leader by itself.
-const UNSTABLE_CLUSTER: &str = "a leader was lost although no fault was injected, so the machine may be too busy for this cluster";
 
 /// One signature of a run.
 struct RunSignature {
@@ -110,9 +108,7 @@ impl SignatureInputs {
 
     /// Gives `record` its signatures, and recognizes them. Returns the position of each one's violation.
     pub fn apply_to(&self, record: &mut Record) -> BTreeMap<String, usize> {
-        if self.is_stall_of_unstable_cluster(record) {
-            record.finding = format!("{}; {UNSTABLE_CLUSTER}", record.finding);
-        }
+        record.suspects_overload = self.is_stall_of_unstable_cluster(record);
         let mut positions = BTreeMap::new();
         for RunSignature {
             signature,
@@ -419,10 +415,7 @@ mod tests {
             };
             inputs.apply_to(&mut record);
             assert_eq!(record.signatures.concat(), expected);
-            assert_eq!(
-                record.finding.contains(UNSTABLE_CLUSTER),
-                expected.is_empty()
-            );
+            assert_eq!(record.suspects_overload, expected.is_empty());
         }
     }
 

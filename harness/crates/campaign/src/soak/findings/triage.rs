@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use plimsoll_nemesis::schedule::script::Step;
+use plimsoll_report::progress::Activity;
 use plimsoll_spec::options::{Key, Overrides, Setting};
 
 use plimsoll_spec::system_before_upgrade;
@@ -82,6 +83,7 @@ pub struct TriageJob<'a> {
     pub stage: TriageStage,
     /// What is known before this stage.
     earlier: Triage,
+    title: String,
     profile: String,
     suspect_step: Option<usize>,
     suspects_client: bool,
@@ -109,6 +111,7 @@ impl<'a> TriageJob<'a> {
         Some(Self {
             stage: finding.next_stage()?,
             earlier: earlier.or_else(|| finding.initial_triage(given))?,
+            title: finding.title(),
             profile: finding.first.plan.as_ref()?.profile.clone(),
             suspect_step: finding.violation_steps().suspect,
             suspects_client: finding.suspects_client(),
@@ -149,6 +152,12 @@ impl<'a> TriageJob<'a> {
     }
 
     pub fn execute(&self, runner: &Runner<'_>) -> Record {
+        let verb = match self.stage {
+            TriageStage::Examine => "repeating",
+            TriageStage::Shrink => "shrinking",
+        };
+        say!("soak: {verb} the finding \"{}\"", self.title);
+        let _activity = Activity::start(&format!("{verb} a finding"));
         let start = Instant::now();
         let mut triage = self.earlier.clone();
         // What was achieved before an error is kept.
@@ -281,9 +290,9 @@ impl CandidateRuns for JobRuns<'_> {
 
     fn report(&self, steps: usize) {
         if !self.runner.dir.manifest.is_simulated_search() {
-            let signature = &self.job.earlier.signature;
+            let title = &self.job.title;
             let all = self.job.earlier.original_steps;
-            say!("soak: {signature} still occurs with {steps} of {all} steps");
+            say!("soak: the finding \"{title}\" still occurs with {steps} of its {all} steps");
         }
     }
 }

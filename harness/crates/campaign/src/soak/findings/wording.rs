@@ -12,14 +12,15 @@ use plimsoll_nemesis::schedule::script::{Action, Step};
 use plimsoll_report::document::{Cell, Table};
 use plimsoll_report::numbers::counted;
 use plimsoll_report::row;
-use plimsoll_report::text::{join, sentence, text_if, truncate};
+use plimsoll_report::text::{join, sentence, text_if};
 
 use super::signature::is_same_bug;
+use crate::soak::client_log::first_words;
 use crate::soak::evidence::ReplayResult;
 
 /// A batch with more records is abbreviated.
 const VALUES_MAX: usize = 8;
-/// A longer result of a call is cut off.
+/// The end of a longer result of a call is left out.
 const RESULT_CHARS_MAX: usize = 300;
 
 /// Returns a headline for the anomalies whose definitions need plimsoll's terms, or that have none.
@@ -160,7 +161,7 @@ pub fn calls(cited: &[CitedCall]) -> Table {
             time(call.time_ns),
             &call.member,
             Cell::from(join([&call.name, &arguments], " ")).alert_if(call.is_involved),
-            truncate(&call.result, RESULT_CHARS_MAX),
+            first_words(&call.result, RESULT_CHARS_MAX),
         ]);
     }
     table

@@ -300,14 +300,16 @@ impl SearchState {
 
 /// Leaves the entries unparsed, because some may have a fault that only another program knows.
 fn read(file: &Path) -> anyhow::Result<StoredCorpus<Value>> {
-    let context = || {
-        format!(
-            "reading the corpus {}; delete it to start a new one",
-            file.display()
-        )
-    };
+    let context = || format!("reading the corpus {}", file.display());
     match std::fs::read(file) {
-        Ok(bytes) => serde_json::from_slice(&bytes).with_context(context),
+        // A CI job restores the same file every night, so an error would stop every later soak.
+        Ok(bytes) => Ok(serde_json::from_slice(&bytes).unwrap_or_else(|error| {
+            say!(
+                "soak: warning: ignoring the damaged corpus {}: {error}",
+                file.display()
+            );
+            StoredCorpus::new()
+        })),
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(StoredCorpus::new()),
         Err(error) => Err(error).with_context(context),
     }

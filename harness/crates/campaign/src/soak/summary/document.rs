@@ -1,147 +1,131 @@
-//! Builds the full summary for CI systems and the short one for the terminal.
+//! Builds the summary. The terminal shows the same document as the page, without its long tables.
 
 use std::collections::VecDeque;
-use std::path::Path;
 use std::time::Duration;
 
-use plimsoll_report::document::{Block, Cell, Document, Headline, Section, Table};
-use plimsoll_report::numbers::{NOT_MEASURED, count, counted, measured};
-use plimsoll_report::text::{join, text_if};
-use plimsoll_report::{Screen, render, row};
+use plimsoll_report::document::{Block, Cell, Document, Headline, Item, Section, Status, Table};
+use plimsoll_report::numbers::{count, counted, measured, outage_ms, share};
+use plimsoll_report::text::{sentence, text_if};
+use plimsoll_report::{Outcome, row, soak_chart};
 
-use super::Summary;
-use super::format::{bytes, excerpt, kib_as_mib, seconds};
-use super::search::{self, Files};
-use crate::driver::{LOG_FILE, resume_command};
+use super::format::{bytes, kib_as_mib};
+use super::headline::is_caused_by_untested;
+use super::{Summary, search, trend};
+use crate::driver::{LOG_FILE, Medium, resume_command};
 use crate::soak::conclusion::Phase;
-use crate::soak::ledger::{CanaryTally, Ledger};
+use crate::soak::ledger::{CanaryTally, ConfigurationTally, Ledger};
 use crate::soak::manifest::{SoakManifest, Source};
 use crate::soak::record::Record;
 use crate::soak::series::Series;
 
-const MAX_RUNS_IN_MARKDOWN: usize = 20;
+/// The number of runs of one kind that a page lists.
+const RUNS_LISTED_MAX: usize = 20;
+/// The same for the terminal.
+const RUNS_PRINTED_MAX: usize = 3;
 
 impl Summary<'_> {
-    /// Returns the content of `summary.md` and `summary.html`.
-    pub(super) fn document(&self, files: Files<'_>) -> Document {
-        let manifest = self.manifest;
+    /// Returns the content of `summary.html`, of `summary.md` or of the terminal.
+    pub(super) fn document(&self, medium: Medium) -> Document {
         let ledger = self.ledger;
-        let title = if self.title.is_empty() {
-            &manifest.suite
-        } else {
-            self.title
-        };
+        let known = &self.manifest.known;
+        let comparison = self.trend();
+        let mut findings = search::findings(ledger, known, &comparison, self.dir, medium);
+        findings.push(search::unseen(ledger, known));
         let mut document = Document::new(Headline {
-            text: self.headline(),
-            explanation: format!(
-                "{title}. Seed {}{}, started {}, ran for {} with {}.",
-                manifest.seed,
-                manifest.header.shard.label_suffix(),
-                manifest.header.started_utc,
-                humantime::format_duration(Duration::from_secs(self.elapsed_ms / 1000)),
-                counted(manifest.jobs as u64, "job"),
-            ),
-            ..Headline::default()
+            context: format!("plimsoll soak: {}", self.description()),
+            ..self.headline()
         });
-        let list = |records| recent_runs(records, MAX_RUNS_IN_MARKDOWN);
-        document.summary = configurations(ledger);
-        document.summary.push(self.pending_profiles());
-        document
-            .summary
-            .push(search::unseen(ledger, &manifest.known));
+        document.stylesheet = soak_chart::STYLESHEET;
         document.sections = vec![
-            Section::new("Findings", search::findings(ledger, &manifest.known, files)),
-            Section::new("Coverage", search::coverage(ledger, manifest)),
             Section::new(
-                "Canaries",
-                if self.has_suite() {
-                    canaries(&ledger.canaries)
-                } else {
-                    Vec::new()
-                },
+                "Since the last soak",
+                trend::blocks(&comparison, self.manifest, medium),
             ),
-            Section::new("Violations", list(&ledger.violations)),
-            Section::new("Inconclusive runs", list(&ledger.inconclusive)),
-            Section::new("Memory and disk", self.resources()),
+            Section::new("Findings", findings),
+            Section::new("Not tested", vec![self.not_tested()]),
+            Section::new("Runs", self.runs(medium)),
+            Section::new("Canaries", self.canaries()),
         ];
+        document.sections.extend(match medium {
+            Medium::Html | Medium::Markdown => self.details(),
+            _ => self.terminal_ending(),
+        });
         document
     }
 
-    pub(super) fn markdown(&self) -> String {
-        render::markdown(&self.document(Files::Paths(Path::new(""))))
+    fn description(&self) -> String {
+        let manifest = self.manifest;
+        let title = match (self.title, manifest.source) {
+            ("", Source::Test) => "One test with new seeds",
+            ("", _) => manifest.suite.as_str(),
+            (title, _) => title,
+        };
+        format!(
+            "{title}, seed {}{}, started {}, ran for {} with {}",
+            manifest.seed,
+            manifest.header.shard.label_suffix(),
+            soak_chart::start_time(&manifest.header.started_utc),
+            humantime::format_duration(Duration::from_secs(self.elapsed_ms / 1000)),
+            counted(manifest.jobs as u64, "job"),
+        )
     }
 
-    fn pending_profiles(&self) -> Block {
-        let pending = self.ledger.without_runs(&self.manifest.profiles);
-        let note = format!("Profiles that did not run: {}.", pending.join(", "));
-        Block::Note(text_if(!pending.is_empty(), note))
+    /// Lists in full what the soak does not cover, apart from what its headline gives as the cause.
+    fn not_tested(&self) -> Block {
+        let in_headline = usize::from(is_caused_by_untested(self.outcome()));
+        let reasons = self.conclusion().not_tested.into_iter().skip(in_headline);
+        let clauses = reasons
+            .map(|reason| reason.to_string())
+            .chain(search::not_tried(self.ledger, self.manifest));
+        Block::List(clauses.map(|clause| sentence(&clause).into()).collect())
     }
 
-    fn has_suite(&self) -> bool {
-        self.manifest.source == Source::Suite
+    fn runs(&self, medium: Medium) -> Vec<Block> {
+        // A page has this above its headline.
+        let description = text_if(medium == Medium::Markdown, self.description() + ".");
+        let mut blocks = vec![Block::Note(description)];
+        blocks.extend(configurations(self.ledger, self.manifest));
+        blocks
     }
 
-    /// Returns the text to print when the soak ends.
-    pub(crate) fn terminal(&self) -> String {
-        let ledger = self.ledger;
-        let outcomes = ledger.total.outcomes;
-        let counts = format!(
-            "{} valid ({} with permitted losses), {} invalid, {}{} unknown, {}",
-            outcomes.valid,
-            outcomes.permitted_losses,
-            outcomes.invalid,
-            text_if(
-                outcomes.known > 0,
-                format!("{} with known violations, ", outcomes.known)
-            ),
-            outcomes.unknown,
-            counted(outcomes.harness_failures, "harness failure")
-        );
-        let scores = ledger.canaries.iter().map(|canary| {
-            format!(
-                "{} {}/{}",
-                canary.bug,
-                canary.caught,
-                canary.caught + canary.missed
-            )
-        });
-        let scores =
-            join(scores, ", ") + &text_if(ledger.canaries.is_empty(), "the suite has none");
-        let scores = self
-            .has_suite()
-            .then(|| format!("canaries caught: {scores}"));
-        let lines = [counts, search::reached(ledger)].into_iter().chain(scores);
-        let mut blocks = vec![
-            Block::Paragraph(self.headline()),
-            Block::List(lines.map(Into::into).collect()),
-        ];
-        if self.manifest.source == Source::Generated {
-            blocks.push(self.pending_profiles());
-            blocks.push(search::never_reached(ledger));
-            blocks.push(search::not_tested(ledger, self.manifest));
+    fn canaries(&self) -> Vec<Block> {
+        if self.manifest.source == Source::Suite {
+            canaries(&self.ledger.canaries)
+        } else {
+            Vec::new()
         }
-        blocks.extend(search::findings(
-            ledger,
-            &self.manifest.known,
-            Files::Paths(self.dir),
-        ));
-        blocks.push(search::unseen(ledger, &self.manifest.known));
-        let dir = self.dir.to_string_lossy();
+    }
+
+    fn details(&self) -> Vec<Section> {
+        let ledger = self.ledger;
+        let list = |records| recent_runs(records, RUNS_LISTED_MAX);
+        vec![
+            Section::new("Coverage", search::coverage(ledger)),
+            Section::new("Runs with a violation", list(&ledger.violations)),
+            Section::new("Runs that were not conclusive", list(&ledger.inconclusive)),
+            Section::new("Memory and disk", self.resources()),
+        ]
+    }
+
+    fn terminal_ending(&self) -> Vec<Section> {
+        let mut inconclusive = Vec::new();
+        if self.outcome().status() == Status::Unknown {
+            inconclusive = recent_runs(&self.ledger.inconclusive, RUNS_PRINTED_MAX);
+        }
+        let page = self.dir.join("summary.html").display().to_string();
         let resume = resume_command::<SoakManifest>(self.dir);
-        blocks.extend([
-            Block::Command(
-                "Report".into(),
-                format!("{dir}/summary.md, junit.xml, {LOG_FILE}"),
-            ),
+        let commands = vec![
+            Block::Command("Report".into(), page),
             Block::Command(
                 "Resume".into(),
                 text_if(self.phase == Phase::Interrupted, resume),
             ),
-        ]);
-        format!(
-            "\n{}",
-            render::terminal_blocks(&blocks, Screen::stderr().columns)
-        )
+        ];
+        vec![
+            Section::new("Coverage", search::brief_coverage(self.ledger)),
+            Section::new("Runs that were not conclusive", inconclusive),
+            Section::new("", commands),
+        ]
     }
 
     fn resources(&self) -> Vec<Block> {
@@ -171,55 +155,59 @@ impl Summary<'_> {
     }
 }
 
-fn configurations(ledger: &Ledger) -> Vec<Block> {
-    let header = [
-        "configuration",
-        "runs",
-        "valid",
-        "valid with permitted losses",
-        "invalid",
-        "known",
-        "unknown",
-        "harness failures",
-        "acked",
-        "loss rate",
-        "worst write downtime",
-    ];
+/// Counts the runs of each configuration. There is a column for each result that some run had.
+fn configurations(ledger: &Ledger, manifest: &SoakManifest) -> Vec<Block> {
+    let results = Vec::from_iter(ledger.total.results.keys().copied());
+    let kind = match manifest.source {
+        Source::Generated => "profile",
+        Source::Suite | Source::Test => "configuration",
+    };
+    let mut header = vec![kind.to_owned(), "runs".to_owned()];
+    header.extend(results.iter().map(Outcome::to_string));
+    header.extend(["acked", "lost", "worst downtime"].map(String::from));
     let mut table = Table::new(&header).align_right(1..);
-    let configurations = ledger.configurations.iter();
-    let (started, pending): (Vec<_>, Vec<_>) =
-        configurations.partition(|configuration| configuration.outcomes.runs > 0);
-    for configuration in started.into_iter().chain([&ledger.total]) {
-        let loss_rate = match configuration.lost_share {
-            None => NOT_MEASURED.into(),
-            Some(0.0) => "0".into(),
-            Some(share) => format!("{:.4} %", 100.0 * share),
-        };
-        table.push(row![
-            &configuration.name,
-            count(configuration.outcomes.runs),
-            count(configuration.outcomes.valid),
-            count(configuration.outcomes.permitted_losses),
-            problem_count(configuration.outcomes.invalid),
-            count(configuration.outcomes.known),
-            count(configuration.outcomes.unknown),
-            count(configuration.outcomes.harness_failures),
-            measured(configuration.acked),
-            loss_rate,
-            configuration
-                .writes_unavailable_ms_max
-                .map_or(NOT_MEASURED.into(), seconds),
-        ]);
+    let started = Vec::from_iter(ledger.started());
+    for configuration in &started {
+        table.push(configuration_row(configuration, &results));
     }
-    let note = format!(
-        "Not run yet: {}.",
-        counted(pending.len() as u64, "configuration")
+    if started.len() > 1 {
+        table.push(configuration_row(&ledger.total, &results));
+    }
+    let known = ledger.total.outcomes.known;
+    let known_note = format!(
+        "The counts include {} whose violations --known accepts.",
+        counted(known, "run")
     );
+    let pending = (ledger.configurations.len() - started.len()) as u64;
+    let pending_note = format!("Not run yet: {}.", counted(pending, "configuration"));
     vec![
-        Block::Note(text_if(!pending.is_empty(), note)),
         table.into(),
+        Block::Note(text_if(known > 0, known_note)),
+        Block::Note(text_if(
+            pending > 0 && manifest.source == Source::Suite,
+            pending_note,
+        )),
         ledger.total.changed_timers.note(),
     ]
+}
+
+fn configuration_row(configuration: &ConfigurationTally, results: &[Outcome]) -> Vec<Cell> {
+    let mut row = row![&configuration.name, count(configuration.outcomes.runs)];
+    for result in results {
+        let runs = configuration.results.get(result).copied().unwrap_or(0);
+        let is_problem = runs > 0 && result.status() == Status::Invalid;
+        row.push(Cell::from(count(runs)).alert_if(is_problem));
+    }
+    let lost = match configuration.lost_acked {
+        Some(lost) if lost > 0 => {
+            let share = share(lost, configuration.acked_verified);
+            format!("{} ({share})", count(lost))
+        }
+        lost => measured(lost),
+    };
+    let downtime = outage_ms(configuration.writes_unavailable_ms_max);
+    row.extend(row![measured(configuration.acked), lost, downtime]);
+    row
 }
 
 fn canaries(canaries: &[CanaryTally]) -> Vec<Block> {
@@ -253,23 +241,19 @@ fn canaries(canaries: &[CanaryTally]) -> Vec<Block> {
 fn recent_runs(records: &VecDeque<Record>, limit: usize) -> Vec<Block> {
     let mut blocks = Vec::new();
     for record in records.iter().rev().take(limit) {
-        let title = format!(
-            "Run {}, {}: {}",
-            record.nth,
-            record.configuration,
-            record.status.name()
-        );
+        let outcome = record.outcome();
+        let title = format!("Run {}, {}: {outcome}", record.nth, record.configuration);
         let dir = record.dir.clone();
         blocks.extend([
-            Block::Heading(title.into()),
-            Block::Paragraph(excerpt(&record.finding)),
+            Block::Heading(Item::new(outcome.status(), title)),
+            Block::Paragraph(record.full_reason()),
             Block::Command("Repeat".into(), record.replay.clone()),
             Block::Command("Files".into(), dir.unwrap_or_default()),
         ]);
     }
     blocks.push(Block::Note(text_if(
         records.len() > limit,
-        format!("Earlier runs are in {LOG_FILE}."),
+        format!("These are the last {limit}. The earlier ones are in {LOG_FILE}."),
     )));
     blocks
 }
@@ -280,11 +264,15 @@ fn problem_count(number: u64) -> Cell {
 
 #[cfg(test)]
 mod tests {
+    use std::path::Path;
+
+    use plimsoll_report::render;
+
     use super::*;
     use crate::driver::Shard;
     use crate::soak::manifest::tests::manifest;
     use crate::soak::record::RunStatus;
-    use crate::soak::record::tests::passed;
+    use crate::soak::record::tests::{ended, passed};
     use crate::soak::suite::Suite;
 
     fn summarize(records: &[Record]) -> String {
@@ -297,28 +285,29 @@ mod tests {
             manifest: &manifest(),
             dir: Path::new("results/x"),
             ledger: &ledger,
+            earlier_soaks: &[],
             elapsed_ms: 3_723_000,
             kept: 2,
             thinned: 1,
             phase: Phase::Finished,
         };
-        summary.markdown()
+        render::markdown(&summary.document(Medium::Markdown))
     }
 
     #[test]
     fn lists_configurations_and_resource_usage() {
         let lossy = Record {
-            status: RunStatus::PermittedLoss,
             lost_acked: Some(9),
-            ..passed(1, "a|b")
+            ..ended(RunStatus::PermittedLoss, 1, "a|b")
         };
         let text = summarize(&[passed(0, "a|b"), lossy]);
         assert!(
-            text.starts_with("## Soak: No violation in 2 runs. 1 of 2 configurations ran.\n"),
+            text.starts_with("## 🔶 Loss, permitted: No violation in 2 runs. 1 run had a loss that the settings permit.\n\n1 of 2 configurations ran.\n"),
             "{text}"
         );
         assert!(
-            text.contains("| a\\|b | 2 | 2 | 1 | 0 | 0 | 0 | 0 | 1,800 | 0.5000 % | 1.2 s |"),
+            text.contains("| runs | loss, permitted | passed | acked |")
+                && text.contains("| a\\|b | 2 | 1 | 1 | 1,800 | 9 (0.5 %) | 1.2 s |"),
             "{text}"
         );
         assert!(
@@ -342,18 +331,17 @@ mod tests {
     #[test]
     fn lists_a_violation_with_its_finding_directory_and_command() {
         let violation = Record {
-            status: RunStatus::Invalid,
             finding: "lost-write: value 5 | gone\nfor good".to_owned(),
             dir: Some("kept/000001-c-101".to_owned()),
-            ..passed(1, "c")
+            ..ended(RunStatus::Invalid, 1, "c")
         };
         let text = summarize(&[passed(0, "a|b"), violation]);
         assert!(
-            text.starts_with("## Soak: VIOLATIONS in 1 of 2 runs.\n"),
+            text.starts_with("## ❌ Loss, forbidden: 1 of 2 runs had a violation.\n"),
             "{text}"
         );
         assert!(
-            text.contains("Run 2, c: INVALID")
+            text.contains("Run 2, c: loss, forbidden")
                 && text.contains("value 5 \\| gone for good")
                 && text.contains("kept/000001-c-101"),
             "{text}"

@@ -1,12 +1,4 @@
-//! Formats the sizes, durations and findings in a summary.
-
-use plimsoll_report::text::truncate;
-
-const MAX_FINDING_CHARS: usize = 300;
-
-pub(crate) fn seconds(ms: u64) -> String {
-    format!("{:.1} s", ms as f64 / 1e3)
-}
+//! Formats the sizes in a summary.
 
 pub(crate) fn kib_as_mib(kib: u64) -> String {
     format!("{:.1} MiB", kib as f64 / 1024.0)
@@ -21,10 +13,6 @@ pub(crate) fn bytes(bytes: u64) -> String {
     };
     let number = format!("{:.1}", bytes as f64 / scale);
     format!("{} {unit}", number.trim_end_matches(".0"))
-}
-
-pub(crate) fn excerpt(finding: &str) -> String {
-    truncate(finding, MAX_FINDING_CHARS)
 }
 
 #[cfg(test)]

@@ -1,29 +1,101 @@
-//! The sentences that open a summary: the result, how much it covers, and what a pass lacks.
+//! The opening of a summary: the result, how much it covers, its main cause and what to do.
 
-use plimsoll_checkers::Validity;
+use std::collections::BTreeSet;
+
+use plimsoll_checkers::{NotTested, Validity};
+use plimsoll_report::document::Headline;
 use plimsoll_report::numbers::{count, counted};
-use plimsoll_report::text::{capitalize, join, text_if};
+use plimsoll_report::text::{join, sentence, text_if};
+use plimsoll_report::{Effect, Outcome};
 
-use crate::soak::conclusion::{Phase, conclude};
+use crate::soak::conclusion::{Phase, conclude, outcome};
+use crate::soak::findings::FindingGroup;
 use crate::soak::ledger::Ledger;
 use crate::soak::manifest::SoakManifest;
 
-/// Returns the main result, how much of the soak's plan it covers, and what a pass lacks.
-pub(crate) fn headline(ledger: &Ledger, manifest: &SoakManifest, phase: Phase) -> String {
+/// Returns the headline of a soak. Its cause is the main one, and the sections have the others.
+pub(crate) fn headline(ledger: &Ledger, manifest: &SoakManifest, phase: Phase) -> Headline {
     let conclusion = conclude(ledger, manifest, phase);
-    let label = text_if(conclusion.valid == Validity::Unknown, "Inconclusive: ");
-    let not_tested = conclusion
-        .not_tested
-        .iter()
-        .map(|missing| capitalize(&missing.to_string()));
-    let opening = [label + &result(ledger), sample_size(ledger, manifest)];
-    join(
-        opening
-            .into_iter()
-            .chain(not_tested)
-            .chain(caveats(ledger, conclusion.valid)),
-        ". ",
-    ) + "."
+    let outcome = outcome(ledger, manifest, phase);
+    let (cause, fix) = match conclusion.not_tested.first() {
+        Some(untested) if is_caused_by_untested(outcome) => explain_untested(untested),
+        _ => explain(ledger, outcome),
+    };
+    let result = [result(ledger), result_detail(ledger, outcome)];
+    let qualifications = [sample_size(ledger, manifest)]
+        .into_iter()
+        .chain(caveats(ledger, conclusion.valid));
+    Headline {
+        explanation: sentences(qualifications),
+        cause,
+        fix,
+        system: system(ledger, manifest),
+        ..Headline::new(outcome, sentences(result))
+    }
+}
+
+/// Returns whether the headline of this `outcome` shows the first thing that was not tested as its cause.
+pub(super) fn is_caused_by_untested(outcome: Outcome) -> bool {
+    matches!(outcome, Outcome::Incomplete | Outcome::Inconclusive)
+}
+
+fn sentences(clauses: impl IntoIterator<Item = String>) -> String {
+    join(clauses.into_iter().map(|clause| sentence(&clause)), " ")
+}
+
+fn result(ledger: &Ledger) -> String {
+    let outcomes = ledger.total.outcomes;
+    let runs = counted(outcomes.runs, "run");
+    let conclusive = outcomes.conclusive();
+    let violation = if outcomes.known > 0 {
+        "new violation"
+    } else {
+        "violation"
+    };
+    match (outcomes.runs, outcomes.invalid) {
+        (0, _) if ledger.refused > 0 => "The system refused every scenario".to_owned(),
+        (0, _) if ledger.numbered > 0 => "Only canaries were completed, and no run".to_owned(),
+        (0, _) => "No run was completed".to_owned(),
+        (1, 0) if outcomes.only_failures() => "The only run could not be completed".to_owned(),
+        (_, 0) if outcomes.only_failures() => format!("None of {runs} could be completed"),
+        (1, 0) if conclusive == 0 => "The only run was not conclusive".to_owned(),
+        (_, 0) if conclusive == 0 => format!("None of {runs} was conclusive"),
+        (all, 0) if conclusive < all => format!(
+            "No {violation} in {} out of {}",
+            counted(conclusive, "conclusive run"),
+            count(all)
+        ),
+        (_, 0) => format!("No {violation} in {runs}"),
+        (_, invalid) => format!("{} of {runs} had a {violation}", count(invalid)),
+    }
+}
+
+/// Says why a soak without a new violation has not simply passed.
+fn result_detail(ledger: &Ledger, outcome: Outcome) -> String {
+    match outcome {
+        Outcome::CanaryMissed => {
+            "A known bug was not caught, so others may have been missed too".to_owned()
+        }
+        Outcome::KnownFindings => {
+            let runs = counted(ledger.total.outcomes.known, "run");
+            format!("{runs} had only violations that --known accepts")
+        }
+        Outcome::Permitted(effect) => {
+            let runs = ledger.total.results.get(&outcome).copied().unwrap_or(0);
+            let what = match effect {
+                Effect::Loss => "a loss",
+                Effect::Outage => "an outage",
+                Effect::Duplicates => "duplicates",
+                Effect::Reordering => "a reordering",
+                Effect::Anomaly => "an anomaly",
+            };
+            format!(
+                "{} had {what} that the settings permit",
+                counted(runs, "run")
+            )
+        }
+        _ => String::new(),
+    }
 }
 
 /// Says how many profiles ran. For a suite, it says how many configurations did, unless all did.
@@ -39,43 +111,16 @@ fn sample_size(ledger: &Ledger, manifest: &SoakManifest) -> String {
     }
 }
 
-fn result(ledger: &Ledger) -> String {
-    let outcomes = ledger.total.outcomes;
-    let runs = counted(outcomes.runs, "run");
-    let conclusive = outcomes.conclusive();
-    let none = if outcomes.known > 0 {
-        "No new violation"
-    } else {
-        "No violation"
-    };
-    match (outcomes.runs, outcomes.invalid) {
-        (0, _) if ledger.refused > 0 => "The system refused every scenario".to_owned(),
-        (0, _) if ledger.numbered > 0 => {
-            "No run was completed, only canaries; give the soak more time".to_owned()
-        }
-        (0, _) => "No run was completed".to_owned(),
-        (1, 0) if outcomes.only_failures() => "The harness failed in the only run".to_owned(),
-        (_, 0) if outcomes.only_failures() => format!("The harness failed in all {runs}"),
-        (_, 0) if conclusive == 0 => format!("{runs}, none of them VALID"),
-        (all, 0) if conclusive < all => format!(
-            "{none} in {}; {} more ended UNKNOWN or failed",
-            counted(conclusive, "run"),
-            count(all - conclusive)
-        ),
-        (_, 0) => format!("{none} in {runs}"),
-        (_, invalid) => format!("VIOLATIONS in {} of {runs}", count(invalid)),
-    }
-}
-
-/// Returns the reasons to distrust a lack of violations. Those that do not apply are empty.
-fn caveats(ledger: &Ledger, valid: Validity) -> [String; 3] {
+/// Returns what qualifies a lack of violations. The clauses that do not apply are empty.
+fn caveats(ledger: &Ledger, valid: Validity) -> [String; 4] {
     let has_result = ledger.total.outcomes.conclusive() > 0;
     let is_pending = ledger
         .canaries
         .iter()
         .any(|canary| canary.runs > 0 && canary.caught == 0);
     let canary = if ledger.missed_canary() {
-        "CANARY MISSED: a known bug was not caught, so other bugs may have been missed too".into()
+        // Without a violation, the result itself says this.
+        text_if(valid == Validity::Invalid, "A canary was missed too")
     } else {
         text_if(has_result && is_pending, "A canary has not been caught yet")
     };
@@ -88,5 +133,90 @@ fn caveats(ledger: &Ledger, valid: Validity) -> [String; 3] {
         !kinds.is_empty(),
         format!("These faults did not run: {kinds}"),
     );
-    [canary, no_faults, kinds]
+    let findings = text_if(
+        valid == Validity::Valid && ledger.findings.iter().next().is_some(),
+        "The findings below do not fail the soak",
+    );
+    [canary, no_faults, kinds, findings]
+}
+
+/// Returns the cause and the fix of a soak that lacks something to be a pass.
+fn explain_untested(untested: &NotTested) -> (String, String) {
+    let fix = untested.recommendation.as_deref();
+    (
+        sentence(&untested.missing),
+        sentence(fix.unwrap_or("Give the soak more time with --time-budget")),
+    )
+}
+
+/// Returns the cause and the fix of any other `outcome`. Both are empty if there is nothing to explain.
+fn explain(ledger: &Ledger, outcome: Outcome) -> (String, String) {
+    if outcome == Outcome::HarnessFailed {
+        let last = ledger.inconclusive.back();
+        let fix = "Check this machine with `plimsoll doctor`. The errors are below in full, each with the command that repeats its run.";
+        return (
+            sentence(last.map_or("", |run| run.main_reason())),
+            fix.to_owned(),
+        );
+    }
+    if outcome == Outcome::CanaryMissed
+        && let Some(canary) = ledger.canaries.iter().find(|canary| canary.missed > 0)
+    {
+        let runs = counted(canary.runs_allowed.into(), "run");
+        let fix = "Read the report of the canary's last run in the directory kept. If its faults did not trigger the bug, change them, or give the canary more runs.";
+        return (
+            format!("The canary {} was not caught within {runs}.", canary.bug),
+            fix.to_owned(),
+        );
+    }
+    match worst_finding(ledger, outcome) {
+        Some(finding) => (
+            join([sentence(&finding.title()), finding.cause()], " "),
+            finding.fix(),
+        ),
+        None => (cause_without_finding(ledger, outcome), String::new()),
+    }
+}
+
+/// Returns the finding that gave the soak its `outcome`, or else the most severe one.
+fn worst_finding(ledger: &Ledger, outcome: Outcome) -> Option<&FindingGroup> {
+    let findings = ledger.findings.by_severity();
+    let own = findings.iter().find(|finding| {
+        if finding.is_known() {
+            outcome == Outcome::KnownFindings
+        } else {
+            outcome == finding.outcome()
+        }
+    });
+    own.or(findings.first()).copied()
+}
+
+/// What the user's own settings permit, such as a loss with acks=1, makes no finding.
+fn cause_without_finding(ledger: &Ledger, outcome: Outcome) -> String {
+    if let Some(run) = ledger.violations.back() {
+        return sentence(run.main_reason());
+    }
+    let mut configurations = ledger.started();
+    match configurations.find(|configuration| configuration.results.contains_key(&outcome)) {
+        Some(configuration) if outcome.effect().is_some() => {
+            format!("The settings of \"{}\" permit this.", configuration.name)
+        }
+        _ => String::new(),
+    }
+}
+
+/// Names what the runs tested, and the options that all of them had.
+fn system(ledger: &Ledger, manifest: &SoakManifest) -> String {
+    let mut software = join(&ledger.software, "; ");
+    if software.is_empty() {
+        // No run got far enough to report a version.
+        let configurations = manifest.to_suite().unwrap_or_default().configurations;
+        let names = configurations
+            .iter()
+            .map(|configuration| configuration.overrides.options().system.to_string());
+        software = join(BTreeSet::from_iter(names), "; ");
+    }
+    let flags = manifest.options.flags();
+    let options = text_if(!flags.is_empty(), format!("Every run has{flags}"));
+    join([software, options], ". ")
 }

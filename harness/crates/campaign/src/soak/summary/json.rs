@@ -18,8 +18,7 @@ impl Summary<'_> {
                 "the system, the client or the options rule out this profile",
             )
         });
-        json!({
-            "headline": self.headline(),
+        let mut summary = json!({
             "exit_code": self.exit().code(),
             "not_tested": Vec::from_iter(self.conclusion().not_tested.iter().map(ToString::to_string)),
             "profiles": self.manifest.profiles,
@@ -52,6 +51,21 @@ impl Summary<'_> {
             "soak_rss_kib": ledger.soak_rss_kib.stats(),
             "run_rss_kib": ledger.run_rss_kib.stats(),
             "disk_bytes": ledger.disk_bytes.stats(),
-        })
+        });
+        // With more keys, one call of the macro would exceed the compiler's recursion limit.
+        let headline = self.headline();
+        for (key, value) in [
+            ("result", json!(self.outcome())),
+            ("headline", json!(headline.text)),
+            ("explanation", json!(headline.explanation)),
+            ("cause", json!(headline.cause)),
+            ("fix", json!(headline.fix)),
+            ("system", json!(headline.system)),
+            ("results", json!(ledger.total.results)),
+            ("since_last_soak", super::trend::json(&self.trend())),
+        ] {
+            summary[key] = value;
+        }
+        summary
     }
 }

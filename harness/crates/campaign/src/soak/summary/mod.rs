@@ -6,6 +6,7 @@ mod headline;
 mod json;
 mod progress;
 mod search;
+mod trend;
 
 #[cfg(test)]
 mod tests;
@@ -15,16 +16,17 @@ use std::path::Path;
 use anyhow::Context;
 use plimsoll_checkers::Conclusion;
 use plimsoll_engine::exit::Exit;
-use plimsoll_report::render;
+use plimsoll_report::document::Headline;
+use plimsoll_report::{Outcome, Screen, render};
 use plimsoll_spec::options::Format;
 
-pub(crate) use self::progress::{progress_line, summarize_log};
-use self::search::Files;
+pub(crate) use self::progress::{progress_line, status, summarize_log};
 use super::conclusion::{self, Phase, conclude};
 use super::junit;
 use super::ledger::Ledger;
 use super::manifest::{SoakDir, SoakManifest};
-use crate::driver::print_json;
+use super::trend::{Night, Trend};
+use crate::driver::{Medium, print_json};
 
 /// The state of a soak, from which its reports are rendered.
 pub(crate) struct Summary<'a> {
@@ -32,6 +34,8 @@ pub(crate) struct Summary<'a> {
     pub manifest: &'a SoakManifest,
     pub dir: &'a Path,
     pub ledger: &'a Ledger,
+    /// The comparable soaks before this one, the oldest first.
+    pub earlier_soaks: &'a [Night],
     pub elapsed_ms: u64,
     pub kept: usize,
     pub thinned: usize,
@@ -39,8 +43,24 @@ pub(crate) struct Summary<'a> {
 }
 
 impl Summary<'_> {
-    fn headline(&self) -> String {
+    fn headline(&self) -> Headline {
         headline::headline(self.ledger, self.manifest, self.phase)
+    }
+
+    fn outcome(&self) -> Outcome {
+        conclusion::outcome(self.ledger, self.manifest, self.phase)
+    }
+
+    /// Returns what later soaks compare themselves with.
+    pub(crate) fn night(&self) -> Night {
+        Night::new(self.ledger, self.manifest, self.outcome())
+    }
+
+    fn trend(&self) -> Trend<'_> {
+        Trend {
+            earlier: self.earlier_soaks,
+            current: self.night(),
+        }
     }
 
     fn conclusion(&self) -> Conclusion {
@@ -59,22 +79,25 @@ impl Summary<'_> {
 
     /// Prints the result, and returns the exit code.
     pub(crate) fn print(&self, format: Format) -> anyhow::Result<Exit> {
-        say!("{}", self.terminal().trim_end());
+        let text = render::terminal(&self.document(Medium::Terminal), Screen::stderr());
+        plimsoll_report::say::raw(&format!("\n{}", text.trim_end()));
         print_json(format, &self.json().to_string())?;
         Ok(self.exit())
     }
 
     /// Replaces each summary file in `dir` atomically.
     pub(crate) fn write(&self, dir: &SoakDir) -> anyhow::Result<()> {
-        let error = self.is_inconclusive().then(|| self.headline());
         let files = [
-            ("summary.md", self.markdown()),
             (
-                "summary.html",
-                render::html(&self.document(Files::Links(self.dir))),
+                "summary.md",
+                render::markdown(&self.document(Medium::Markdown)),
             ),
+            ("summary.html", render::html(&self.document(Medium::Html))),
             ("summary.json", format!("{:#}\n", self.json())),
-            ("junit.xml", junit::render(self.ledger, error)?),
+            (
+                "junit.xml",
+                junit::render(self.ledger, &self.headline(), self.is_inconclusive())?,
+            ),
         ];
         for (name, text) in files {
             let written = dir.write(name, &text);

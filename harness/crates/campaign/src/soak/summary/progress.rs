@@ -1,17 +1,21 @@
 //! Describes each line of a soak's run log, while it runs and for `plimsoll status`.
 
-use plimsoll_report::numbers::{counted, labeled};
-use plimsoll_report::text::{join, text_if};
+use std::time::Duration;
 
-use super::format::{excerpt, seconds};
+use plimsoll_report::numbers::{count, counted, duration_ms, labeled};
+use plimsoll_report::text::{join, sentence, text_if};
+
 use super::headline::headline;
-use crate::driver::progress::LogSummary;
+use crate::driver::progress::{LogSummary, extrapolate};
 use crate::soak::batch::unbatch;
 use crate::soak::conclusion::Phase;
 use crate::soak::evidence::{HitRate, Triage};
 use crate::soak::ledger::Ledger;
 use crate::soak::manifest::SoakManifest;
 use crate::soak::record::{CanaryRun, Record, RunStatus};
+
+/// Aligns a line with the text after a run's number.
+const INDENT: &str = "       ";
 
 /// Describes the run log of a soak.
 pub(crate) fn summarize_log(
@@ -26,7 +30,12 @@ pub(crate) fn summarize_log(
         }
         runs.push(progress_line(&ledger, line));
     }
-    let headline = headline(&ledger, manifest, Phase::Finished);
+    let phase = if manifest.header.finished {
+        Phase::Finished
+    } else {
+        Phase::Running
+    };
+    let headline = headline(&ledger, manifest, phase).title();
     Ok(LogSummary {
         name: format!("soak of suite {}", manifest.suite),
         totals: format!("{} min elapsed. {headline}", ledger.at_ms / 60_000),
@@ -34,50 +43,93 @@ pub(crate) fn summarize_log(
     })
 }
 
+/// Returns the text and the time left for the status line. A soak ends at its budget or after its runs.
+pub(crate) fn status(
+    ledger: &Ledger,
+    manifest: &SoakManifest,
+    elapsed: Duration,
+) -> (String, Option<Duration>) {
+    let budget = manifest.time_budget();
+    let done = ledger.total.outcomes.runs;
+    let total = manifest.own_runs();
+    let runs = match total {
+        Some(total) => format!("{} of {}", count(done), counted(total, "run")),
+        None => counted(done, "run"),
+    };
+    let length = budget.map(|budget| format!(" for {}", humantime::format_duration(budget)));
+    let findings = counted(ledger.findings.iter().count() as u64, "finding");
+    let text = format!(
+        "soak{}: {runs} done, {findings}",
+        length.unwrap_or_default()
+    );
+    let limits = [
+        budget.map(|budget| budget.saturating_sub(elapsed)),
+        total.and_then(|total| extrapolate(elapsed, done, total.saturating_sub(done))),
+    ];
+    (text, limits.into_iter().flatten().min())
+}
+
 /// Describes `record`, which is the last one in `ledger`.
 pub(crate) fn progress_line(ledger: &Ledger, record: &Record) -> String {
+    let finding = ledger
+        .findings
+        .of(record)
+        .map(|finding| format!("Finding: {}\n{}", finding.title(), finding.signature));
+    let finding = finding.unwrap_or_default();
     if let Some(triage) = &record.triage {
-        let result = triage_result(triage, &record.finding);
-        return format!("       triage of {}: {result}", triage.signature);
+        return indented([finding, triage_result(triage, &record.finding)]);
     }
     let outcome = match &record.canary {
         Some(canary) => canary_outcome(record, canary),
         None => run_outcome(record),
     };
-    let is_caught = record.canary.as_ref().is_some_and(|canary| canary.caught);
-    let is_expected = is_caught || record.status.is_valid() || record.status == RunStatus::Known;
-    let finding = text_if(
-        !is_expected,
-        format!("\n      {}", excerpt(&record.finding)),
-    );
     let total = format!(", {} so far", counted(ledger.violations_count, "violation"));
-    format!(
-        "{:5}  {outcome}  (seed {}, {}{}{}){finding}",
+    let line = format!(
+        "{:5}  {outcome}  (seed {}, {}{}{})",
         ledger.numbered,
         record.seed,
-        seconds(record.wall_ms),
+        duration_ms(record.wall_ms as f64),
         text_if(ledger.violations_count > 0, total),
-        text_if(ledger.missed_canary(), ", CANARY MISSED"),
-    )
+        text_if(ledger.missed_canary(), ", canary missed"),
+    );
+    let is_caught = record.canary.as_ref().is_some_and(|canary| canary.caught);
+    let is_expected = is_caught || record.status.is_valid() || record.status == RunStatus::Known;
+    // Only the first run of a finding keeps its evidence.
+    let is_first = record.evidence.is_some();
+    let details = [
+        text_if(is_first || !is_expected, finding),
+        text_if(!is_expected, record.full_reason()),
+    ];
+    join([line, indented(details)], "\n")
 }
 
-/// `error` is empty unless it ended the triage early.
+fn indented(paragraphs: [String; 2]) -> String {
+    let text = join(paragraphs, "\n");
+    join(text.lines().map(|line| format!("{INDENT}{line}")), "\n")
+}
+
+/// Says what repeating and shrinking a finding achieved. `error` is empty unless it ended that early.
 fn triage_result(triage: &Triage, error: &str) -> String {
-    let before = triage.original_steps;
-    let after = triage.steps.len();
-    let HitRate { hits, runs } = triage.hit_rate();
     if !error.is_empty() {
-        excerpt(error)
-    } else if runs == 0 {
-        format!("{before} steps to {after}")
-    } else if triage.hits == 0 {
+        return format!("It could not be repeated to the end: {error}");
+    }
+    let steps = counted(triage.original_steps as u64, "step");
+    let size = if triage.is_shrunk() {
         format!(
-            "gave up, because {} did not repeat it",
-            counted(runs, "more run")
+            "its scenario was shrunk from {steps} to {}",
+            triage.steps.len()
         )
     } else {
-        format!("{before} steps to {after}, which hit {hits} of {runs} times")
-    }
+        format!("its scenario has {steps}")
+    };
+    let HitRate { hits, runs } = triage.hit_rate();
+    let further = counted(runs, "further run");
+    let repeats = match (hits, runs) {
+        (_, 0) => String::new(),
+        (0, _) => format!(", and did not reproduce it in {further}"),
+        _ => format!(", and reproduced it in {hits} of {further}"),
+    };
+    sentence(&(size + &repeats))
 }
 
 fn canary_outcome(record: &Record, canary: &CanaryRun) -> String {
@@ -95,7 +147,12 @@ fn canary_outcome(record: &Record, canary: &CanaryRun) -> String {
 }
 
 fn run_outcome(record: &Record) -> String {
-    let outcome = format!("{}: {}", record.configuration, record.status.name());
+    let name = &record.configuration;
+    let outcome = match record.status {
+        RunStatus::Refused => format!("{name}: not run, because its scenario is not supported"),
+        RunStatus::Known => format!("{name}: {} (known)", record.outcome()),
+        _ => format!("{name}: {}", record.outcome()),
+    };
     if !record.status.has_verdict() {
         return outcome;
     }
@@ -110,5 +167,5 @@ fn run_outcome(record: &Record) -> String {
         nonzero(record.removed, "removed"),
         nonzero(record.unverified, "unverified"),
     ];
-    format!("{outcome}, {}", join(counts, ", "))
+    format!("{outcome}; {}", join(counts, ", "))
 }

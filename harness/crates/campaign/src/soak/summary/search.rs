@@ -2,19 +2,21 @@
 
 use std::path::Path;
 
-use plimsoll_report::document::{Block, Cell, Fact, Table};
+use plimsoll_report::document::{Block, Cell, Fact, Item, Table};
 use plimsoll_report::numbers::{count, counted, share};
 use plimsoll_report::row;
 use plimsoll_report::text::{join, text_if};
 use plimsoll_run::Situation;
 use serde_json::{Value, json};
 
-use super::format::excerpt;
+use super::trend::label;
+use crate::driver::Medium;
 use crate::soak::coverage::Missing;
 use crate::soak::evidence::Triage;
 use crate::soak::findings::FindingGroup;
 use crate::soak::ledger::{Ledger, SearchTime};
 use crate::soak::manifest::SoakManifest;
+use crate::soak::trend::{Change, Trend};
 
 /// The terminal names this many of the situations that were never reached.
 const LISTED_MAX: usize = 4;
@@ -28,66 +30,73 @@ const SUBJECT_SETTINGS: [&str; 6] = [
     "rebalance",
 ];
 
-/// How a summary refers to the files of a finding.
-#[derive(Clone, Copy)]
-pub(crate) enum Files<'a> {
-    /// By paths to copy, with this prefix.
-    Paths(&'a Path),
-    /// By links from the soak's directory, which is this one.
-    Links(&'a Path),
-}
-
-/// Describes each finding.
-pub(crate) fn findings(ledger: &Ledger, known: &[String], files: Files<'_>) -> Vec<Block> {
-    let describe = |finding: &FindingGroup| {
-        let hit_rate = finding.hit_rate();
-        let hit_rate = hit_rate.map(|rate| format!("; its scenario hits {rate} times"));
-        let heading = format!(
-            "{}: {} in {}{}",
-            finding.signature,
-            finding.kind(),
-            counted(finding.runs, "run"),
-            hit_rate.unwrap_or_default()
-        );
-        let mut blocks = vec![
-            Block::Heading(heading.into()),
-            Block::Paragraph(format!("{}.", finding.title())),
-            Block::Note(excerpt(&finding.sentence())),
+/// Describes each finding of the soak in `dir`, the most severe first.
+pub(crate) fn findings(
+    ledger: &Ledger,
+    known: &[String],
+    trend: &Trend<'_>,
+    dir: &Path,
+    medium: Medium,
+) -> Vec<Block> {
+    let mut blocks = Vec::new();
+    for finding in ledger.findings.by_severity() {
+        let others = finding.signatures.iter();
+        let others = join(others.filter(|other| **other != finding.signature), ", ");
+        let others = text_if(!others.is_empty(), format!(" (its runs also had {others})"));
+        blocks.extend([
+            Block::Heading(Item::new(finding.outcome().status(), finding.title())),
+            Block::Note(format!("{}{others}", finding.signature)),
+            Block::Paragraph(occurrences(finding, trend.change(&finding.signature))),
+            Block::Note(finding.sentence()),
             Block::Note(finding.replays_note()),
-            Block::Note(text_if(
-                finding.signatures.len() > 1,
-                format!("Its signatures: {}", join(&finding.signatures, ", ")),
-            )),
             Block::Note(finding.partly_known_note(known)),
-        ];
-        blocks.extend(file_blocks(finding, files));
-        let replay = text_if(finding.first.plan.is_none(), &finding.first.replay);
-        blocks.push(Block::Command("Repeat".into(), replay));
-        blocks
-    };
-    ledger.findings.iter().flat_map(describe).collect()
+        ]);
+        blocks.extend(file_blocks(finding, dir, medium));
+        let command = text_if(finding.first.plan.is_none(), &finding.first.replay);
+        blocks.push(Block::Command("Repeat".into(), command));
+    }
+    blocks
 }
 
-fn file_blocks(finding: &FindingGroup, files: Files<'_>) -> Vec<Block> {
+/// Gives the result of a finding, and says how often it occurred.
+fn occurrences(finding: &FindingGroup, change: Option<Change>) -> String {
+    let runs = counted(finding.runs, "run");
+    let hit_rate = finding.hit_rate();
+    let clauses = [
+        format!("{}, in {runs}", finding.outcome().label()),
+        change.map_or("", label).to_owned(),
+        text_if(
+            finding.is_known(),
+            "It is known, so it does not fail the soak",
+        ),
+        hit_rate.map_or_else(String::new, |rate| {
+            format!("Its scenario reproduced it in {rate} further runs")
+        }),
+    ];
+    join(clauses, ". ") + "."
+}
+
+fn file_blocks(finding: &FindingGroup, dir: &Path, medium: Medium) -> Vec<Block> {
     let mut facts = Vec::from_iter(finding.known_bug_fact());
-    match files {
-        Files::Paths(base) => {
-            let path = |file: &String| base.join(file).display().to_string();
-            let run = finding.first.dir.as_ref().map(path);
-            vec![
-                Block::Facts(facts),
-                Block::Command("Page".into(), path(&finding.file("md"))),
-                Block::Command("Files".into(), run.unwrap_or_default()),
-            ]
-        }
-        Files::Links(dir) => {
+    let (base, extension) = match medium {
+        Medium::Html => {
             let link = |name, path: String| Fact::new(name, Cell::from(&path).link(path));
             let report = finding.run_file(dir, "report.html");
             facts.push(link("Page", finding.file("html")));
             facts.extend(report.map(|path| link("First run", path)));
-            vec![Block::Facts(facts)]
+            return vec![Block::Facts(facts)];
         }
-    }
+        // A job summary is read on another machine, so its paths are relative.
+        Medium::Markdown => (Path::new(""), "md"),
+        _ => (dir, "html"),
+    };
+    let path = |file: &String| base.join(file).display().to_string();
+    let run = finding.first.dir.as_ref().map(path);
+    vec![
+        Block::Facts(facts),
+        Block::Command("Page".into(), path(&finding.file(extension))),
+        Block::Command("Files".into(), run.unwrap_or_default()),
+    ]
 }
 
 /// Lists the `known` signatures that no run had. They may be fixed, or misspelled.
@@ -103,8 +112,8 @@ pub(crate) fn unseen(ledger: &Ledger, known: &[String]) -> Block {
     ))
 }
 
-/// Returns a sentence with the number of situations that were reached.
-pub(crate) fn reached(ledger: &Ledger) -> String {
+/// Says how many situations were reached.
+fn reached(ledger: &Ledger) -> Block {
     let Missing {
         reachable: missing,
         in_other_workloads: others,
@@ -114,14 +123,14 @@ pub(crate) fn reached(ledger: &Ledger) -> String {
         !others.is_empty(),
         format!("; other workloads have {} more", others.len()),
     );
-    format!(
-        "reached {reached} of {} situations{others}",
+    Block::Paragraph(format!(
+        "The conclusive runs reached {reached} of {} situations{others}. A soak says nothing about a situation that it never reached.",
         reached + missing.len()
-    )
+    ))
 }
 
-/// Names the first situations that were never reached.
-pub(crate) fn never_reached(ledger: &Ledger) -> Block {
+/// Says how many situations were reached, and names the first that were not.
+pub(crate) fn brief_coverage(ledger: &Ledger) -> Vec<Block> {
     let missing = ledger.coverage.missing().reachable;
     let listed = missing
         .iter()
@@ -129,29 +138,28 @@ pub(crate) fn never_reached(ledger: &Ledger) -> Block {
         .map(|situation| situation.description());
     let rest = missing.len().saturating_sub(LISTED_MAX);
     let never = join(listed, "; ") + &text_if(rest > 0, format!("; and {rest} more"));
-    Block::Paragraph(text_if(
-        !missing.is_empty(),
-        format!("Never reached: {never}."),
-    ))
+    let never = text_if(!missing.is_empty(), format!("Never reached: {never}."));
+    vec![reached(ledger), Block::Paragraph(never)]
 }
 
-/// Lists the features and profiles that could not be tried.
-pub(crate) fn not_tested(ledger: &Ledger, manifest: &SoakManifest) -> Block {
+/// Returns a clause for each feature and each group of profiles that was not tried.
+pub(crate) fn not_tried(ledger: &Ledger, manifest: &SoakManifest) -> Vec<String> {
     let refusals = ledger.search_state.refusals();
     let refusals = refusals.filter(|(feature, _)| counts_as_not_tested(feature));
-    let refusals = refusals.map(|(feature, error)| format!("{feature} ({})", excerpt(error)));
-    let profiles = manifest.unsupported_profiles.join(", ");
-    let profiles = (!profiles.is_empty()).then(|| {
-        format!(
-            "the profiles that are not applicable to this system, client or options ({profiles})"
-        )
-    });
-    let untested = refusals.chain(profiles);
-    Block::List(
-        untested
-            .map(|what| format!("Not tested: {what}").into())
-            .collect(),
-    )
+    let mut clauses = Vec::from_iter(
+        refusals.map(|(feature, error)| format!("the soak stopped trying {feature}: {error}")),
+    );
+    let pending = ledger.without_runs(&manifest.profiles).join(", ");
+    if !pending.is_empty() {
+        clauses.push(format!("these profiles did not run: {pending}"));
+    }
+    let ruled_out = manifest.unsupported_profiles.join(", ");
+    if !ruled_out.is_empty() {
+        clauses.push(format!(
+            "these profiles do not apply to this system, client or options: {ruled_out}"
+        ));
+    }
+    clauses
 }
 
 /// Returns whether the refusal of `feature` leaves something untested. That of a variation, such as a flush
@@ -164,7 +172,7 @@ fn counts_as_not_tested(feature: &str) -> bool {
 }
 
 /// Returns the table of all situations.
-pub(crate) fn coverage(ledger: &Ledger, manifest: &SoakManifest) -> Vec<Block> {
+pub(crate) fn coverage(ledger: &Ledger) -> Vec<Block> {
     let mut table = Table::new(&["situation", "runs"]).align_right(1..);
     let others = ledger.coverage.missing().in_other_workloads;
     for situation in Situation::ALL
@@ -181,24 +189,20 @@ pub(crate) fn coverage(ledger: &Ledger, manifest: &SoakManifest) -> Vec<Block> {
     let others = join(others.iter().map(|situation| situation.description()), "; ");
     let time = ledger.search_time().map(describe_time);
     vec![
-        Block::Paragraph(format!(
-            "The conclusive runs {}. A soak says nothing about a situation that it never reached.",
-            reached(ledger)
-        )),
+        reached(ledger),
         table.into(),
         Block::Note(text_if(
             !others.is_empty(),
             format!("These need a workload that did not run: {others}."),
         )),
         Block::Note(time.unwrap_or_default()),
-        not_tested(ledger, manifest),
     ]
 }
 
 fn describe_time(time: SearchTime) -> String {
     let share = share(time.in_scenarios_ms, time.total_ms);
     format!(
-        "The soak spent {share} of its time in scenarios, and the rest on starts, final reads and the triage of findings."
+        "The soak spent {share} of its time in scenarios, and the rest on starts, final reads and repeating and shrinking findings."
     )
 }
 
@@ -209,8 +213,11 @@ pub(crate) fn findings_json(ledger: &Ledger) -> Value {
         json!({
             "signature": finding.signature,
             "signatures": finding.signatures,
-            "kind": finding.kind(),
+            "result": finding.outcome(),
+            "known": finding.is_known(),
             "title": finding.title(),
+            "cause": finding.cause(),
+            "fix": finding.fix(),
             "message": finding.sentence(),
             "known_bug": finding.known_bug().map(|bug| bug.name),
             "replays": finding.triage.as_ref().map(|triage| &triage.replays),

@@ -1,17 +1,48 @@
 //! Tests the headline, the progress lines and the closing text of a soak.
 
 use std::path::Path;
+use std::time::Duration;
+
+use plimsoll_checkers::NotTested;
+use plimsoll_report::{Outcome, Screen, render};
 
 use super::headline::headline;
-use super::{Summary, progress_line};
-use crate::driver::Shard;
+use super::{Summary, progress_line, status};
+use crate::driver::{Medium, Shard};
 use crate::soak::batch::{Batches, unbatch};
 use crate::soak::conclusion::Phase;
+use crate::soak::evidence::Triage;
 use crate::soak::ledger::Ledger;
+use crate::soak::manifest::SoakManifest;
 use crate::soak::manifest::tests::manifest;
-use crate::soak::record::tests::passed;
+use crate::soak::record::tests::{ended, passed};
 use crate::soak::record::{Record, RunStatus};
 use crate::soak::suite::Suite;
+use crate::soak::trend::tests::{ledger as ledger_with, night};
+
+const LOST: &str = "lost-write.log.never-sent";
+
+fn summary<'a>(ledger: &'a Ledger, manifest: &'a SoakManifest) -> Summary<'a> {
+    Summary {
+        title: "",
+        manifest,
+        dir: Path::new("results/x"),
+        ledger,
+        earlier_soaks: &[],
+        elapsed_ms: 1,
+        kept: 1,
+        thinned: 0,
+        phase: Phase::Finished,
+    }
+}
+
+fn terminal(summary: &Summary<'_>) -> String {
+    render::terminal(&summary.document(Medium::Terminal), Screen::PLAIN)
+}
+
+fn markdown(summary: &Summary<'_>) -> String {
+    render::markdown(&summary.document(Medium::Markdown))
+}
 
 #[test]
 fn the_headline_says_how_many_profiles_ran() {
@@ -22,10 +53,9 @@ fn the_headline_says_how_many_profiles_ran() {
         part_labels: vec!["walk".to_owned()],
         ..passed(0, "power")
     });
-    assert_eq!(
-        headline(&ledger, &manifest, Phase::Finished),
-        "No violation in 1 run. 1 of 3 applicable profiles ran."
-    );
+    let headline = headline(&ledger, &manifest, Phase::Finished);
+    assert_eq!(headline.title(), "Passed: No violation in 1 run.");
+    assert_eq!(headline.explanation, "1 of 3 applicable profiles ran.");
     assert_eq!(
         ledger.without_runs(&manifest.profiles),
         ["replication", "disk"]
@@ -37,12 +67,12 @@ fn a_triage_takes_no_run_number() {
     let suite = Suite::of_one_configuration("", "a", Default::default());
     let mut ledger = Ledger::new(&suite, Shard::WHOLE);
     let triage = Record {
-        triage: Some(crate::soak::evidence::Triage::default()),
+        triage: Some(Triage::default()),
         ..Record::default()
     };
     for (record, opening) in [
         (passed(0, "a"), "1 "),
-        (triage, "triage"),
+        (triage, "Its scenario"),
         (passed(1, "a"), "2 "),
     ] {
         ledger.add(&record);
@@ -56,16 +86,11 @@ fn the_headline_names_a_configuration_whose_only_run_was_inconclusive() {
     let text = "[[soak.run]]\nname='a'\n[[soak.run]]\nname='b'\n[[soak.run]]\nname='not started'\n";
     let suite = Suite::parse("mine", text).expect("valid");
     let mut ledger = Ledger::new(&suite, Shard::WHOLE);
-    ledger.add(&Record {
-        status: RunStatus::Unknown,
-        ..passed(0, "b")
-    });
+    ledger.add(&ended(RunStatus::Unknown, 0, "b"));
     ledger.add(&passed(1, "a"));
-    let text = headline(&ledger, &manifest(), Phase::Finished);
-    assert!(
-        text.starts_with("Inconclusive: ") && text.contains("No run of \"b\" was conclusive."),
-        "{text}"
-    );
+    let headline = headline(&ledger, &manifest(), Phase::Finished);
+    assert_eq!(headline.outcome, Some(Outcome::Inconclusive));
+    assert_eq!(headline.cause, "No run of \"b\" was conclusive.");
 }
 
 #[test]
@@ -79,7 +104,8 @@ fn the_headline_mentions_a_lack_of_faults_and_an_uncaught_canary() {
             ..passed(0, "a")
         });
         (ledger.canaries[0].runs, ledger.canaries[0].caught) = (1, count);
-        let text = headline(&ledger, &manifest(), Phase::Finished);
+        let headline = headline(&ledger, &manifest(), Phase::Finished);
+        let text = headline.explanation + &headline.cause;
         assert_eq!(
             ["No fault", "canary"].map(|word| text.contains(word)),
             [count == 0; 2]
@@ -92,51 +118,40 @@ fn interrupted_soak_prints_the_resume_command() {
     let suite = Suite::parse("mine", "[[soak.run]]\nname='a'\n").expect("valid");
     let mut ledger = Ledger::new(&suite, Shard::WHOLE);
     ledger.add(&Record {
-        status: RunStatus::Invalid,
-        signatures: vec!["lost-write.log.never-sent".to_owned()],
+        signatures: vec![LOST.to_owned()],
         dir: Some("kept/000001-a-100".to_owned()),
-        ..passed(0, "a")
+        ..ended(RunStatus::Invalid, 0, "a")
     });
     let manifest = manifest();
-    let mut summary = Summary {
-        title: "",
-        manifest: &manifest,
-        dir: Path::new("results/x"),
-        ledger: &ledger,
-        elapsed_ms: 1,
-        kept: 1,
-        thinned: 0,
-        phase: Phase::Finished,
-    };
-    assert!(!summary.terminal().contains("--resume"));
+    let mut summary = summary(&ledger, &manifest);
+    assert!(!terminal(&summary).contains("--resume"));
     summary.phase = Phase::Interrupted;
     assert!(summary.is_inconclusive());
-    assert!(summary.markdown().contains("The soak was interrupted."));
-    let text = summary.terminal();
+    assert!(markdown(&summary).contains("The soak was interrupted."));
+    let text = terminal(&summary);
     assert!(
         text.contains("Resume:  plimsoll soak --resume results/x"),
         "{text}"
     );
-    assert!(text.contains("VIOLATIONS in 1 of 1 run."), "{text}");
     assert!(
-        text.contains("\nlost-write.log.never-sent: violation in 1 run"),
+        text.starts_with("LOSS, FORBIDDEN: 1 of 1 run had a violation.\n"),
+        "{text}"
+    );
+    assert!(
+        text.contains("\nAn acknowledged record is lost\nlost-write.log.never-sent\nLoss, forbidden, in 1 run.\n"),
         "{text}"
     );
     assert!(
         text.contains("Files:   results/x/kept/000001-a-100\n"),
         "{text}"
     );
-    assert!(
-        summary
-            .markdown()
-            .contains("1 run retained, 0 of them trimmed")
-    );
+    assert!(markdown(&summary).contains("1 run retained, 0 of them trimmed"));
 }
 
 #[test]
 fn the_headline_names_the_requested_faults_that_no_run_injected() {
     let suite = Suite::of_one_configuration("", "a", Default::default());
-    for (has_paused, ending) in [(false, " These faults did not run: pause."), (true, "")] {
+    for (has_paused, ending) in [(false, "These faults did not run: pause."), (true, "")] {
         let (mut ledger, mut batches) = (Ledger::new(&suite, Shard::WHOLE), Batches::default());
         for (run, kill, pause) in [(0, true, false), (1, false, has_paused)] {
             assert!(batches.add(&Record {
@@ -147,7 +162,160 @@ fn the_headline_names_the_requested_faults_that_no_run_injected() {
         for record in batches.take().into_iter().flat_map(unbatch) {
             ledger.add(&record);
         }
-        let text = headline(&ledger, &manifest(), Phase::Finished);
-        assert_eq!(text, format!("No violation in 2 runs.{ending}"));
+        let headline = headline(&ledger, &manifest(), Phase::Finished);
+        assert_eq!(headline.text, "No violation in 2 runs.");
+        assert_eq!(headline.explanation, ending);
+    }
+}
+
+#[test]
+fn a_busy_machine_is_the_cause_and_every_other_reason_is_shown_in_full() {
+    let suite = Suite::parse("mine", "[[soak.run]]\nname='a'\n[[soak.run]]\nname='b'\n").unwrap();
+    let mut ledger = Ledger::new(&suite, Shard::WHOLE);
+    let long = format!("{}the last send error", "a step timed out; ".repeat(40));
+    for (run, configuration) in [(0, "a"), (1, "b")] {
+        ledger.add(&Record {
+            finding: long.clone(),
+            not_tested: Some(NotTested::from("a step timed out")),
+            suspects_overload: configuration == "b",
+            software: vec!["Apache Kafka 4.4.0".to_owned()],
+            ..ended(RunStatus::Unknown, run, configuration)
+        });
+    }
+    let manifest = manifest();
+    let summary = summary(&ledger, &manifest);
+    let headline = summary.headline();
+    assert_eq!(
+        headline.title(),
+        "Inconclusive: None of 2 runs was conclusive."
+    );
+    assert!(
+        headline
+            .cause
+            .starts_with("The machine may be too busy: in 1 run")
+    );
+    assert!(headline.fix.starts_with("Lower --jobs"));
+    assert_eq!(headline.system, "Apache Kafka 4.4.0");
+    for text in [terminal(&summary), markdown(&summary)] {
+        let text = Vec::from_iter(text.split_whitespace()).join(" ");
+        for part in [
+            "No run of \"a\" was conclusive (a step timed out).",
+            "No run of \"b\" was conclusive (a step timed out).",
+            long.as_str(),
+        ] {
+            assert!(text.contains(part), "{part}: {text}");
+        }
+    }
+}
+
+#[test]
+fn the_cause_is_that_of_the_finding_that_failed_the_soak() {
+    let mut ledger = ledger_with(&[]);
+    for (run, status, signature) in [
+        (1, RunStatus::Known, "duplicate.log.new-epoch"),
+        (2, RunStatus::Unknown, "not-recovered.log.unclassified"),
+        (3, RunStatus::Invalid, LOST),
+    ] {
+        ledger.add(&Record {
+            signatures: vec![signature.to_owned()],
+            ..ended(status, run, "a")
+        });
+    }
+    let headline = headline(&ledger, &manifest(), Phase::Finished);
+    assert_eq!(headline.text, "1 of 4 runs had a new violation.");
+    assert_eq!(headline.cause, "An acknowledged record is lost.");
+}
+
+#[test]
+fn a_batch_keeps_the_result_of_each_run() {
+    let suite = Suite::of_one_configuration("", "a", Default::default());
+    let mut direct = Ledger::new(&suite, Shard::WHOLE);
+    let mut rebuilt = direct.clone();
+    let mut batches = Batches::default();
+    let statuses = [RunStatus::Valid, RunStatus::PermittedLoss, RunStatus::Valid];
+    for (status, run) in statuses.into_iter().zip(0..) {
+        let record = ended(status, run, "a");
+        direct.add(&record);
+        assert!(batches.add(&record));
+    }
+    for record in batches.take().into_iter().flat_map(unbatch) {
+        rebuilt.add(&record);
+    }
+    assert_eq!(rebuilt.total.results, direct.total.results);
+    assert_eq!(rebuilt.total.outcomes.permitted_losses, 1);
+}
+
+#[test]
+fn every_format_says_what_changed_since_the_last_soak() {
+    const BACK: &str = "duplicate.log.new-epoch";
+    const GONE: &str = "G1a.log.unclassified";
+    let (ledger, manifest) = (ledger_with(&[&[LOST], &[BACK]]), manifest());
+    let earlier = [night(&[&[BACK]]), night(&[&[GONE]])];
+    let mut summary = summary(&ledger, &manifest);
+    assert!(terminal(&summary).contains("There is nothing to compare with yet."));
+    assert!(summary.json()["since_last_soak"].is_null());
+
+    summary.earlier_soaks = &earlier;
+    let page = render::html(&summary.document(Medium::Html));
+    assert!(page.contains("<figure class=\"soaks\">") && page.contains(GONE));
+    for text in [terminal(&summary), markdown(&summary), page] {
+        let text = Vec::from_iter(text.split_whitespace()).join(" ");
+        for part in [
+            "1 new, 1 that came back and 1 not seen.",
+            "not proved to be fixed",
+            "Came back: ",
+        ] {
+            assert!(text.contains(part), "{part}: {text}");
+        }
+    }
+    let json = summary.json();
+    let changes = &json["since_last_soak"];
+    for (name, signature) in [("new", LOST), ("came_back", BACK), ("not_seen", GONE)] {
+        assert_eq!(changes[name], serde_json::json!([signature]), "{name}");
+    }
+    assert_eq!(changes["soaks"].as_array().unwrap().len(), 3);
+}
+
+#[test]
+fn the_result_of_a_triage_names_its_finding_in_words() {
+    let mut ledger = ledger_with(&[&[LOST]]);
+    let record = Record {
+        triage: Some(Triage {
+            signature: LOST.to_owned(),
+            original_steps: 36,
+            hits: 2,
+            runs: 3,
+            ..Triage::default()
+        }),
+        ..Record::default()
+    };
+    ledger.add(&record);
+    let text = progress_line(&ledger, &record);
+    assert_eq!(
+        Vec::from_iter(text.lines().map(str::trim)),
+        [
+            "Finding: An acknowledged record is lost",
+            LOST,
+            "Its scenario was shrunk from 36 steps to 0, and reproduced it in 2 of 3 further runs."
+        ]
+    );
+}
+
+#[test]
+fn the_time_left_is_that_of_the_nearer_limit() {
+    let (ledger, mut manifest) = (ledger_with(&[&[LOST]]), manifest());
+    manifest.time_limit_ms = 600_000;
+    let minute = Duration::from_secs(60);
+    for (runs, text, minutes_left) in [
+        (None, "2 runs", 9),
+        (Some(6), "2 of 6 runs", 2),
+        (Some(600), "2 of 600 runs", 9),
+    ] {
+        manifest.runs = runs;
+        let text = format!("soak for 10m: {text} done, 1 finding");
+        assert_eq!(
+            status(&ledger, &manifest, minute),
+            (text, Some(minute * minutes_left))
+        );
     }
 }

@@ -1,0 +1,151 @@
+//! Describes the result of shrinking.
+
+use std::path::Path;
+
+use plimsoll_checkers::{Cause, Finding, Recommendation};
+use plimsoll_report::document::{Block, Document, Headline, Item, Section};
+use plimsoll_report::text::join;
+use plimsoll_report::{Outcome, Screen, render};
+use plimsoll_run::Finished;
+
+use super::case::Case;
+use super::target::Target;
+
+/// Says how a finding came about, or else what is known about the responsible component.
+pub(crate) fn describe_cause(cause: &Cause) -> String {
+    match cause.kind.known() {
+        Some(kind) => kind.description().to_owned(),
+        None => join(
+            [
+                "How it came about was not observed.",
+                cause.evidence.as_str(),
+            ],
+            " ",
+        ),
+    }
+}
+
+/// Says what to do about a finding that already has a scenario, and so needs no advice to shrink it.
+pub(crate) fn describe_fix(recommendation: Option<Recommendation>) -> String {
+    let report_to = |component: &str| {
+        format!(
+            "No setting is known to prevent this. Report it to the maintainers of {component}, with the scenario that repeats it."
+        )
+    };
+    match recommendation {
+        Some(Recommendation::ReportServerBug) => report_to("the server"),
+        Some(Recommendation::ReportClientBug) => report_to("the client library"),
+        Some(other) => other.to_string(),
+        None => {
+            "No fix is known. The report and the logs of the run show what led to it.".to_owned()
+        }
+    }
+}
+
+/// The smallest case that was found, and how.
+pub struct Reduction<'a> {
+    pub target: &'a Target,
+    pub case: &'a Case,
+    /// The events that lead to the anomaly. Empty unless the run is a simulated log.
+    pub events: String,
+    /// Sentences about the search, and about how far its result can be trusted.
+    pub notes: Vec<String>,
+    /// The scenario file of `case`.
+    pub file: &'a Path,
+    /// The command that runs that file.
+    pub command: String,
+}
+
+impl Reduction<'_> {
+    /// Prints the result, which is that of the final `run` of the scenario. `example` is the anomaly in
+    /// that run, if it recurred.
+    pub fn print(&self, run: &Finished, example: Option<&Finding>) {
+        let (outcome, cause, fix) = match example {
+            Some(finding) => {
+                let cause = if self.events.is_empty() {
+                    describe_cause(&finding.cause)
+                } else {
+                    self.events.clone()
+                };
+                (run.outcome, cause, describe_fix(finding.recommendation))
+            }
+            None => (
+                self.outcome_without_anomaly(run.outcome),
+                format!(
+                    "The final run did not show {}, which depends on timing.",
+                    self.target.anomaly
+                ),
+                "Run the scenario again.".to_owned(),
+            ),
+        };
+        let headline = Headline {
+            explanation: format!("In its final run: {}", run.headline),
+            cause,
+            fix,
+            system: run.system.clone(),
+            ..Headline::new(outcome, self.text())
+        };
+        let page = run.dir.join("report.html");
+        self.print_document(headline, page.display().to_string());
+    }
+
+    /// Prints the result if a signal ended the final run.
+    pub fn print_interrupted(&self) {
+        let headline = Headline {
+            cause: "Shrinking was interrupted before the final run had ended.".to_owned(),
+            fix: "Run the scenario to get its report.".to_owned(),
+            ..Headline::new(Outcome::Incomplete, self.text())
+        };
+        self.print_document(headline, String::new());
+    }
+
+    /// A violation that did not recur is not disproved.
+    fn outcome_without_anomaly(&self, outcome: Outcome) -> Outcome {
+        let is_valid = matches!(outcome, Outcome::Passed | Outcome::Permitted(_));
+        if is_valid && self.target.is_violation {
+            Outcome::Inconclusive
+        } else {
+            outcome
+        }
+    }
+
+    fn text(&self) -> String {
+        format!(
+            "The smallest run found with {} has {}.",
+            self.target.anomaly,
+            self.case.describe()
+        )
+    }
+
+    fn print_document(&self, headline: Headline, page: String) {
+        let notes = self.notes.iter().cloned().map(Item::from);
+        let commands = vec![
+            Block::Command("File".into(), self.file.display().to_string()),
+            Block::Command("Report".into(), page),
+            Block::Command("Repeat".into(), self.command.clone()),
+        ];
+        let mut document = Document::new(headline);
+        document.sections = vec![
+            Section::new("", vec![Block::List(notes.collect())]),
+            Section::new("", commands),
+        ];
+        print(&document);
+    }
+}
+
+/// Prints the result if a signal arrived before any candidate had shown the anomaly.
+pub fn print_not_started(target: &Target) {
+    print(&Document::new(Headline {
+        cause: format!(
+            "Shrinking was interrupted before {} was reproduced.",
+            target.anomaly
+        ),
+        fix: "Run the command again.".to_owned(),
+        ..Headline::new(Outcome::Incomplete, "Nothing was shrunk.")
+    }));
+}
+
+fn print(document: &Document) {
+    let text = render::terminal(document, Screen::stderr());
+    plimsoll_report::say::raw(&format!("\n{}", text.trim_end()));
+}

@@ -1,0 +1,81 @@
+//! Says in words what a finding is, why it happened and what to do about it.
+
+use plimsoll_checkers::{CauseKind, Component};
+use plimsoll_report::text::{capitalize, join, sentence, text_if};
+
+use super::{FindingGroup, signature, wording};
+use crate::shrink::{describe_cause, describe_fix};
+
+impl FindingGroup {
+    /// Returns what happened, and the responsible component with its version, or else the candidates.
+    pub fn title(&self) -> String {
+        let anomaly = signature::anomaly(&self.signature);
+        let evidence = self.first.evidence.as_ref();
+        let definition = evidence.and_then(|evidence| evidence.definitions.get(&anomaly));
+        let what = match wording::title(anomaly).or(definition.map(String::as_str)) {
+            Some(what) => capitalize(what),
+            None => format!("A run has the anomaly {anomaly}"),
+        };
+        let suspects = self.suspects();
+        what + &text_if(!suspects.is_empty(), format!(" ({suspects})"))
+    }
+
+    fn suspects(&self) -> String {
+        let Some(evidence) = &self.first.evidence else {
+            return String::new();
+        };
+        let system = join([&evidence.system, &evidence.upgrade_version], " or ");
+        let client = evidence.client.as_ref();
+        let client = client.map_or("", |client| &client.title);
+        match self.component() {
+            Component::Client => client.to_owned(),
+            Component::Application => "the application".to_owned(),
+            Component::Unknown => join([client, system.as_str()], " or "),
+            Component::Broker | Component::Configuration => system,
+        }
+    }
+
+    /// Returns how it came about, in complete sentences.
+    pub fn cause(&self) -> String {
+        if let Some(example) = self.example() {
+            return describe_cause(&example.violation.cause);
+        }
+        if !self.is_permitted_loss() {
+            return sentence(self.first.main_reason());
+        }
+        let evidence = self.first.evidence.as_ref();
+        let kind = evidence.and_then(|evidence| evidence.loss_cause);
+        let unobserved = "A storage fault destroyed the records.";
+        kind.map_or(unobserved, CauseKind::description).to_owned()
+    }
+
+    /// Returns what to do about it, in complete sentences.
+    pub fn fix(&self) -> String {
+        if let Some(bug) = self.known_bug() {
+            return format!(
+                "This matches the known bug {}. Use a version that has its fix, if there is one.",
+                bug.name
+            );
+        }
+        let evidence = self.first.evidence.as_ref();
+        describe_fix(match self.example() {
+            Some(example) => example.violation.recommendation,
+            None if self.is_permitted_loss() => evidence.and_then(|evidence| evidence.loss_fix),
+            None => None,
+        })
+    }
+
+    /// Returns the system and the client library of the first run, with their versions.
+    pub(super) fn software(&self) -> String {
+        let Some(evidence) = &self.first.evidence else {
+            return join(&self.first.software, "; ");
+        };
+        let cluster = join(
+            [&evidence.system, &evidence.upgrade_version],
+            ", with an upgrade to ",
+        );
+        let client = evidence.client.as_ref();
+        let client = client.map_or("", |client| &client.title);
+        join([cluster.as_str(), client], "; ")
+    }
+}
