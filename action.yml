@@ -5,6 +5,7 @@
 #       system: broker.toml     # describes how to start your broker (docs/reference/systems.md)
 #       time-budget: 20m
 #
+# examples/nightly-soak.yml is a complete workflow.
 name: plimsoll soak
 description: Run a Kafka-compatible broker under faults and fail if it violates a guarantee
 branding:
@@ -19,7 +20,7 @@ inputs:
     description: A client library to test, such as franz-go:1.22.4 (docs/reference/clients.md)
     default: ""
   config:
-    description: A config file, which the other inputs override (docs/how-to/config-file.md). Defaults to plimsoll.toml, if it exists
+    description: A config file, which the other inputs override. Defaults to plimsoll.toml, if it exists
     default: ""
   known:
     description: A file with the signatures of findings that do not fail the job
@@ -28,12 +29,12 @@ inputs:
     description: No new run starts after this duration. Without a config file, it defaults to 10m
     default: ""
   out:
-    description: Output directory
-    default: plimsoll-results
+    description: The results directory
+    default: results
 
 outputs:
   directory:
-    description: The result directory, with summary.md, junit.xml, the findings and every failing run
+    description: The result directory, with summary.html, junit.xml, the findings and every failing run
     value: ${{ steps.soak.outputs.directory }}
 
 runs:
@@ -49,12 +50,15 @@ runs:
       shell: bash
       # The calling project may set CARGO_TARGET_DIR, or pin an older toolchain in its directory.
       run: cd "$GITHUB_ACTION_PATH" && cargo build --release --locked --target-dir target
-    # Each night continues from the scenarios that reached new situations.
+    # Each night continues from the scenarios that reached new situations, and is compared with the last.
     - uses: actions/cache/restore@v4
       with:
-        path: ${{ inputs.out }}/corpus.json
-        key: plimsoll-corpus-${{ inputs.config }}-${{ inputs.system }}-${{ inputs.client }}-${{ github.run_id }}-${{ github.run_attempt }}
-        restore-keys: plimsoll-corpus-${{ inputs.config }}-${{ inputs.system }}-${{ inputs.client }}-
+        path: |
+          ${{ inputs.out }}/corpus.json
+          ${{ inputs.out }}/soak-trend.jsonl
+          ${{ inputs.out }}/index.html
+        key: plimsoll-soak-${{ inputs.config }}-${{ inputs.system }}-${{ inputs.client }}-${{ github.run_id }}-${{ github.run_attempt }}
+        restore-keys: plimsoll-soak-${{ inputs.config }}-${{ inputs.system }}-${{ inputs.client }}-
     - name: Soak
       id: soak
       shell: bash
@@ -69,5 +73,8 @@ runs:
     - uses: actions/cache/save@v4
       if: always()
       with:
-        path: ${{ inputs.out }}/corpus.json
-        key: plimsoll-corpus-${{ inputs.config }}-${{ inputs.system }}-${{ inputs.client }}-${{ github.run_id }}-${{ github.run_attempt }}
+        path: |
+          ${{ inputs.out }}/corpus.json
+          ${{ inputs.out }}/soak-trend.jsonl
+          ${{ inputs.out }}/index.html
+        key: plimsoll-soak-${{ inputs.config }}-${{ inputs.system }}-${{ inputs.client }}-${{ github.run_id }}-${{ github.run_attempt }}

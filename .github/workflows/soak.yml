@@ -41,12 +41,15 @@ jobs:
             ~/.cargo/registry
             target
           key: soak-${{ runner.os }}-${{ hashFiles('Cargo.lock') }}
-      # The index keeps the figures of earlier soaks, so it is all that the trend needs.
+      # These files are all that a soak needs from earlier nights.
       - uses: actions/cache/restore@v4
         with:
-          path: soak/index.html
-          key: soak-index-${{ github.run_id }}-${{ github.run_attempt }}
-          restore-keys: soak-index-
+          path: |
+            results/corpus.json
+            results/soak-trend.jsonl
+            results/index.html
+          key: soak-nights-${{ github.run_id }}-${{ github.run_attempt }}
+          restore-keys: soak-nights-
       - name: Build
         run: cargo build --release --locked
       - name: Check host requirements
@@ -55,25 +58,28 @@ jobs:
         run: |
           # Exit codes: 1 violation, 2 inconclusive, 3 harness failure, 4 missed canary.
           target/release/plimsoll soak ${CONFIG:+--config "$CONFIG"} \
-            --time-budget "$TIME_BUDGET" --max-disk 2GB --out soak
+            --time-budget "$TIME_BUDGET" --max-disk 2GB
       - name: Summary
         if: always()
         run: |
-          if [ -e soak/latest/summary.md ]; then
-            cat soak/latest/summary.md >> "$GITHUB_STEP_SUMMARY"
+          if [ -e results/latest/summary.md ]; then
+            cat results/latest/summary.md >> "$GITHUB_STEP_SUMMARY"
           fi
       - uses: actions/cache/save@v4
         if: always()
         with:
-          path: soak/index.html
-          key: soak-index-${{ github.run_id }}-${{ github.run_attempt }}
+          path: |
+            results/corpus.json
+            results/soak-trend.jsonl
+            results/index.html
+          key: soak-nights-${{ github.run_id }}-${{ github.run_attempt }}
       - name: Results and failing runs
         if: always()
         uses: actions/upload-artifact@v4
         with:
           name: soak-${{ github.run_id }}-${{ github.run_attempt }}
           path: |
-            soak
-            !soak/latest
+            results
+            !results/latest
           if-no-files-found: warn
           retention-days: 30

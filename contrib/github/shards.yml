@@ -46,6 +46,14 @@ jobs:
           if [ -e /proc/sys/kernel/apparmor_restrict_unprivileged_userns ]; then
             sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
           fi
+      # Every shard continues from the corpus of the last merge.
+      - uses: actions/cache/restore@v4
+        with:
+          path: |
+            results/corpus.json
+            results/soak-trend.jsonl
+          key: shards-${{ github.run_id }}-${{ github.run_attempt }}
+          restore-keys: shards-
       - name: Run this shard
         env:
           SHARD: ${{ matrix.shard }}/${{ strategy.job-total }}
@@ -53,14 +61,14 @@ jobs:
         run: |
           chmod +x plimsoll
           read -ra command <<<"$COMMAND"
-          ./plimsoll "${command[@]}" --seed "$GITHUB_RUN_ID" --shard "$SHARD" --out shard
+          ./plimsoll "${command[@]}" --seed "$GITHUB_RUN_ID" --shard "$SHARD"
       - uses: actions/upload-artifact@v4
         if: always()
         with:
           name: shard-${{ matrix.shard }}
           path: |
-            shard
-            !shard/latest
+            results
+            !results/latest
           retention-days: 30
 
   merge:
@@ -77,18 +85,35 @@ jobs:
         with:
           pattern: shard-*
           path: shards
+      # The merged soak is compared with those of earlier nights.
+      - uses: actions/cache/restore@v4
+        with:
+          path: |
+            results/corpus.json
+            results/soak-trend.jsonl
+          key: shards-${{ github.run_id }}-${{ github.run_attempt }}
+          restore-keys: shards-
       - name: Merge the shards
         run: |
           chmod +x plimsoll
-          ./plimsoll merge shards/* --out merged
+          ./plimsoll merge shards/*
+      - uses: actions/cache/save@v4
+        if: always()
+        with:
+          path: |
+            results/corpus.json
+            results/soak-trend.jsonl
+          key: shards-${{ github.run_id }}-${{ github.run_attempt }}
       - name: Summary
         if: always()
         run: |
-          if [ -e merged/latest/summary.md ]; then
-            cat merged/latest/summary.md >> "$GITHUB_STEP_SUMMARY"
+          if [ -e results/latest/summary.md ]; then
+            cat results/latest/summary.md >> "$GITHUB_STEP_SUMMARY"
           fi
       - uses: actions/upload-artifact@v4
         if: always()
         with:
           name: merged
-          path: merged
+          path: |
+            results
+            !results/latest

@@ -3,7 +3,7 @@
 # Works outside GitHub Actions too.
 set -uo pipefail
 plimsoll=${PLIMSOLL:-${GITHUB_ACTION_PATH:-.}/target/release/plimsoll}
-out=${OUT:-plimsoll-results}
+out=${OUT:-results}
 if [ -z "${CONFIG:-}" ] && [ ! -e plimsoll.toml ]; then
   : "${SYSTEM:=builtin}" "${TIME_BUDGET:=10m}"
 fi

@@ -262,7 +262,7 @@ fn the_nightly_example_runs() {
     let sandbox = with_config(include_str!("../../../examples/nightly.toml"));
     let output = sandbox.run("soak --simulate --rate 20 --runs 2 --seed 1");
     assert_exit_code(&output, 0);
-    assert!(sandbox.path().join("nightly/latest/summary.md").exists());
+    assert!(sandbox.path().join("results/latest/summary.md").exists());
 }
 
 #[test]
