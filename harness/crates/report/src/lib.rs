@@ -29,12 +29,14 @@ mod losses;
 mod meta;
 pub mod numbers;
 mod outcome;
+pub mod progress;
 pub mod render;
 mod run;
 pub mod say;
 mod scenario;
 pub mod secret;
 pub mod sites;
+pub mod soak_chart;
 #[cfg(test)]
 mod tests;
 pub mod text;
