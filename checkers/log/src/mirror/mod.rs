@@ -71,7 +71,7 @@ fn check_backup(facts: &Facts<'_>, verdict: &mut ModelVerdict) -> MirrorFigures 
 fn measure(figures: &MirrorFigures, verdict: &mut ModelVerdict) {
     if let Some(ms) = figures.writes_resumed_ms {
         verdict.totals.unavailable_ms = Some(ms);
-        verdict.metric("writes resume", Some(ms), Unit::Milliseconds);
+        verdict.metric("recovery time", Some(ms), Unit::Milliseconds);
         verdict.note(FAILOVER_NOTE);
     }
     if let Some(group) = &figures.group {

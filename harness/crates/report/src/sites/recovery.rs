@@ -1,11 +1,11 @@
-//! Says whether and when writes resumed during each fault on a whole site.
+//! The recovery time of each fault on a whole site: whether and when writes resumed while it lasted.
 
 use plimsoll_checkers::{SiteMeasures, SiteWrites};
 
-use crate::document::{Section, Table};
+use crate::document::{Block, Section, Table};
 use crate::numbers::{NOT_MEASURED, after_ms, share};
 use crate::row;
-use crate::text::and_list;
+use crate::text::{and_list, text_if};
 
 /// The writes of some clients during one fault on a site.
 #[derive(Clone, Copy, Debug)]
@@ -24,9 +24,10 @@ enum Fault<'a> {
 }
 
 impl<'a> SiteRecovery<'a> {
-    /// Explains the words of [`Self::describe`] and [`Self::abbreviate`].
-    pub const LEGEND: &'static str =
-        "\"No\" means not while the fault lasted, and \"partly\" on only some partitions.";
+    /// Defines the figure, for every page that shows it beside a downtime.
+    pub const LEGEND: &'static str = "Recovery time runs from the start of a fault on a site until every \
+        partition has acknowledged a write. Downtime is the sum of a run's outages, so it includes any \
+        before that fault, such as while the link to the site was degraded.";
 
     /// Returns one for each site that was down or destroyed, and one for each side of a cut.
     pub fn all(measures: &'a SiteMeasures) -> Vec<Self> {
@@ -48,50 +49,25 @@ impl<'a> SiteRecovery<'a> {
         all
     }
 
-    /// Says when writes resumed, as in "in east: after 2.0 s" or "in west: no".
+    /// Names the clients or the site, and gives the recovery time, as in "in east: 2.0 s".
     pub fn describe(&self) -> String {
-        format!("{}: {}", self.case(), self.answer("after "))
-    }
-
-    /// Says the same for a narrow column, as in "in east: 2.0 s".
-    pub fn abbreviate(&self) -> String {
-        format!("{}: {}", self.case(), self.answer(""))
-    }
-
-    /// Returns the time after which writes resumed, if they were seen to.
-    pub fn resumed_ms(&self) -> Option<u64> {
-        self.writes?.resumed_ms
+        format!("{}: {}", self.case(), self.recovery_time())
     }
 
     fn case(&self) -> String {
-        self.side()
-            .unwrap_or_else(|| format!("without {}", self.site))
-    }
-
-    fn answer(&self, time_prefix: &str) -> String {
-        match self.writes.map(|writes| (writes.resumed_ms, writes.acked)) {
-            None => NOT_MEASURED.to_owned(),
-            Some((Some(ms), _)) => format!("{time_prefix}{}", after_ms(ms)),
-            Some((None, 0)) => "no".to_owned(),
-            Some((None, _)) => "partly".to_owned(),
+        match self.fault {
+            Fault::CutOff([only]) => format!("in {only}"),
+            Fault::CutOff(_) => format!("outside {}", self.site),
+            Fault::Down | Fault::Destroyed => format!("without {}", self.site),
         }
     }
 
-    /// Returns a phrase such as "in west during the cut", if writes were seen not to resume.
-    pub fn outage(&self) -> Option<String> {
-        self.writes.filter(|writes| writes.resumed_ms.is_none())?;
-        Some(match self.fault {
-            Fault::Down => format!("while {} was down", self.site),
-            Fault::CutOff(_) => format!("{} during the cut", self.side()?),
-            Fault::Destroyed => format!("until {} was replaced", self.site),
-        })
-    }
-
-    fn side(&self) -> Option<String> {
-        match self.fault {
-            Fault::CutOff([only]) => Some(format!("in {only}")),
-            Fault::CutOff(_) => Some(format!("outside {}", self.site)),
-            Fault::Down | Fault::Destroyed => None,
+    fn recovery_time(&self) -> String {
+        match self.writes.map(|writes| (writes.resumed_ms, writes.acked)) {
+            None => NOT_MEASURED.to_owned(),
+            Some((Some(ms), _)) => after_ms(ms),
+            Some((None, 0)) => "no recovery".to_owned(),
+            Some((None, _)) => "no recovery on some partitions".to_owned(),
         }
     }
 
@@ -103,48 +79,39 @@ impl<'a> SiteRecovery<'a> {
         };
         format!("{} {state}", self.site)
     }
-
-    fn outcome(&self) -> String {
-        let Some(writes) = self.writes else {
-            return NOT_MEASURED.to_owned();
-        };
-        if let Some(ms) = writes.resumed_ms {
-            return format!("after {}", after_ms(ms));
-        }
-        if writes.acked > 0 {
-            return format!("not on every partition ({})", after_ms(writes.fault_ms));
-        }
-        let never = match self.fault {
-            Fault::Down => "not while the site was down",
-            Fault::CutOff(_) => "not during the cut",
-            Fault::Destroyed => "not until replaced",
-        };
-        format!("{never} ({})", after_ms(writes.fault_ms))
-    }
 }
 
 /// Builds a run's section with at most `rows_max` rows. It is empty if no fault hit a site.
 pub(crate) fn section(measures: &SiteMeasures, rows_max: usize) -> Section {
-    let mut table =
-        Table::new(&["fault", "clients", "writes resume", "acknowledged"]).align_right(3..);
+    let recoveries = SiteRecovery::all(measures);
+    let columns = [
+        "fault",
+        "clients",
+        "lasted",
+        "recovery time",
+        "acknowledged",
+    ];
+    let mut table = Table::new(&columns).align_right(2..);
     table.key_columns = 2;
-    for recovery in SiteRecovery::all(measures).iter().take(rows_max) {
+    for recovery in recoveries.iter().take(rows_max) {
         let clients = match recovery.fault {
             Fault::CutOff(sites) => format!("in {}", and_list(sites)),
             Fault::Down | Fault::Destroyed => "all".to_owned(),
         };
+        let lasted = recovery.writes.map(|writes| after_ms(writes.fault_ms));
         let acked = recovery
             .writes
             .map(|writes| share(writes.acked, writes.attempted));
-        let acked = acked.as_deref().unwrap_or(NOT_MEASURED);
         table.push(row![
             recovery.fault_name(),
             clients,
-            recovery.outcome(),
-            acked
+            lasted.as_deref().unwrap_or(NOT_MEASURED),
+            recovery.recovery_time(),
+            acked.as_deref().unwrap_or(NOT_MEASURED),
         ]);
     }
-    Section::new("Writes during site faults", vec![table.into()])
+    let legend = Block::Note(text_if(!recoveries.is_empty(), SiteRecovery::LEGEND));
+    Section::new("Writes during site faults", vec![table.into(), legend])
 }
 
 #[cfg(test)]
@@ -159,30 +126,18 @@ mod tests {
             acked,
             resumed_ms,
         };
-        for (writes, long, short, is_outage) in [
-            (None, "not measured", "not measured", false),
-            (Some(writes(9, Some(9100))), "after 9.1 s", "9.1 s", false),
-            (
-                Some(writes(0, None)),
-                "not while the site was down (20.0 s)",
-                "no",
-                true,
-            ),
-            (
-                Some(writes(3, None)),
-                "not on every partition (20.0 s)",
-                "partly",
-                true,
-            ),
+        for (writes, time) in [
+            (None, "not measured"),
+            (Some(writes(9, Some(9100))), "9.1 s"),
+            (Some(writes(0, None)), "no recovery"),
+            (Some(writes(3, None)), "no recovery on some partitions"),
         ] {
             let recovery = SiteRecovery {
                 site: "west",
                 fault: Fault::Down,
                 writes,
             };
-            assert_eq!(recovery.outcome(), long);
-            assert_eq!(recovery.abbreviate(), format!("without west: {short}"));
-            assert_eq!(recovery.outage().is_some(), is_outage);
+            assert_eq!(recovery.describe(), format!("without west: {time}"));
         }
     }
 }

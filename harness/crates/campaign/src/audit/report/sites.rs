@@ -19,11 +19,13 @@ const COLUMNS: [&str; 5] = [
     "result",
     "records\nlost",
     "seconds\nof data\nlost",
-    "writes resume",
+    "recovery time",
 ];
-const LEGEND: &str = "Seconds of data lost is the time in which the lost records were acknowledged. Writes have resumed once every partition accepts them.";
-const DESTRUCTION_LEGEND: &str = "In site-destroyed, the time is counted from the destruction, and assumes that an operator forces an election at once. Its downtime below also includes the degraded link before.";
-const RUNS_LEGEND: &str = "Records are summed over the runs, seconds are those of the worst run, and writes those of the one that decided the result.";
+const LEGEND: &str =
+    "Seconds of data lost is the time in which the lost records were acknowledged.";
+const DESTRUCTION_LEGEND: &str =
+    "In site-destroyed, recovery time assumes that an operator forces an election at once.";
+const RUNS_LEGEND: &str = "Records are summed over the runs, seconds are those of the worst run, and recovery times those of the one that decided the result.";
 
 impl Report<'_> {
     /// Returns no blocks unless the subject is a cluster whose sites the user chose.
