@@ -21,6 +21,11 @@ impl<'h> Operation<'h> {
         &self.invocation.f
     }
 
+    /// Returns whether it is a write of a bundled workload. A log's barrier is none.
+    pub fn is_write(&self) -> bool {
+        matches!(self.f(), "send" | "write" | "cas" | "add")
+    }
+
     /// Returns the outcome. An operation that never completed is [`Outcome::Info`].
     pub fn outcome(&self) -> Outcome {
         match self.completion.map(|completion| completion.kind) {

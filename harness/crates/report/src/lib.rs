@@ -17,6 +17,7 @@
 //! assert!(render::markdown(&document).contains("| all | 0 |"));
 //! ```
 
+pub mod comparison;
 pub mod document;
 pub mod environment;
 pub mod escape;
@@ -45,5 +46,5 @@ pub use losses::{LOSS_REPORT, TO_FIRST_ACK, event_sequence, unmeasured_by_stream
 pub use meta::RunMeta;
 pub use outcome::{Effect, Outcome};
 pub use render::Screen;
-pub use run::{FUSE_LATENCY_NOTE, ORDER_ANOMALIES, RunReport, WriteError};
+pub use run::{ORDER_ANOMALIES, RunReport, WriteError};
 pub use timers::{ChangedTimers, RAW_CLIENT_TIMER, RAW_CONSUMER_TIMER, RAW_PRODUCER_TIMER};

@@ -28,10 +28,10 @@ use crate::losses::LossReport;
 use crate::meta::RunMeta;
 use crate::outcome::Outcome;
 use crate::render::{self, Screen};
+use crate::timeline::SmallTimeline;
 use crate::timers::ChangedTimers;
 use context::{Context, Medium};
 pub use log::ORDER_ANOMALIES;
-pub use storage::FUSE_LATENCY_NOTE;
 
 const FIGURE_CSS: &str = concat!(
     include_str!("../../assets/sequence.css"),
@@ -126,6 +126,11 @@ impl<'h> RunReport<'h> {
     /// Returns the timeline of the history, so that other measurements need not index it again.
     pub fn timeline(&self) -> &Timeline {
         &self.events.timeline
+    }
+
+    /// Returns the faults and writes over time, in a form that is small enough for a campaign's log.
+    pub fn small_timeline(&self) -> SmallTimeline {
+        SmallTimeline::new(self.history, &self.events, &self.verdict)
     }
 
     /// Returns the verdict as JSON, without a trailing newline.

@@ -12,7 +12,7 @@ use crate::row;
 use crate::text::text_if;
 
 /// The caveat for latencies of a run with storage faults.
-pub const FUSE_LATENCY_NOTE: &str = "Latency was measured through FUSE, where a sync costs a round \
+const FUSE_LATENCY_NOTE: &str = "Latency was measured through FUSE, where a sync costs a round \
     trip to the file system's process but never waits for a device. A real disk adds its own sync time.";
 
 const TERMINAL_EXITS_MAX: usize = 6;

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use plimsoll_checkers::AnyVerdict;
 use plimsoll_checkers::history::pipeline::FEEDER;
-use plimsoll_checkers::history::{History, OpType};
+use plimsoll_checkers::history::{History, OpType, Operation};
 
 use super::bars::{BarChart, peak};
 use super::lane::{Lane, TimeAxis};
@@ -29,6 +29,16 @@ pub(super) struct Activity {
 impl Activity {
     /// Counts the sends of a log, the inputs of a pipeline, or all operations of any other workload.
     pub fn new(history: &History, verdict: &AnyVerdict, axis: TimeAxis) -> Self {
+        Self::select(history, verdict, axis, |_| true)
+    }
+
+    /// Counts only those of them that are selected.
+    pub fn select(
+        history: &History,
+        verdict: &AnyVerdict,
+        axis: TimeAxis,
+        is_selected: fn(&Operation<'_>) -> bool,
+    ) -> Self {
         let (is_log, lost) = match verdict {
             AnyVerdict::Log(log) => (true, &log.measures.lost[..]),
             _ => (false, &[][..]),
@@ -48,7 +58,7 @@ impl Activity {
         let is_pipeline = history
             .header()
             .is_some_and(|header| header.pipeline.is_some());
-        for operation in history.operations() {
+        for operation in history.operations().filter(is_selected) {
             let is_send =
                 operation.f() != "barrier" && !operation.invocation.value.sends().is_empty();
             if is_log && !is_send {

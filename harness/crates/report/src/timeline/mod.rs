@@ -17,6 +17,7 @@ mod node_states;
 mod nodes;
 mod ownership;
 mod sides;
+mod small;
 #[cfg(test)]
 mod tests;
 
@@ -31,6 +32,7 @@ use crate::events::RunEvents;
 use crate::losses::LostRange;
 use activity::Activity;
 use lane::{Lane, TimeAxis};
+pub use small::{SmallTimeline, TimelineGroup, TimelineRow, small_timelines};
 
 const SCRIPT: &str = include_str!("../../assets/timeline.js");
 
