@@ -153,6 +153,7 @@ pub fn finished(
         examples: report.verdict().explain(history, request_log.as_ref()),
         facts: ClusterFacts::new(run),
         site_map: site_map(run, history, timeline),
+        timeline: report.small_timeline(),
         tests_application: applies(run, Key::Expect),
         tests_producer: applies(run, Key::Idempotent),
         settings: settings(run).into_iter().collect(),

@@ -12,6 +12,8 @@ use plimsoll_nemesis::faults::FaultKind;
 use plimsoll_nemesis::schedule::script::{Condition, NodeGroup};
 use serde::{Deserialize, Serialize};
 
+use crate::speed::{self, SpeedSample};
+
 const MS: u64 = 1_000_000;
 /// The part of an incident's warm-up that counts. A JVM is slow at first.
 const LATENCY_WINDOW_NS: u64 = 3000 * MS;
@@ -21,6 +23,8 @@ const LATENCY_WINDOW_NS: u64 = 3000 * MS;
 pub struct ScenarioMeasures {
     /// The latency of writes shortly before the first fault.
     pub healthy_latency_ms: Latency,
+    /// The speed of writes in consecutive parts of the last step. Empty if the run had a fault.
+    pub speed: Vec<SpeedSample>,
     /// How long a step waited in vain for writes to resume during a fault.
     pub writes_stalled_ms: Option<u64>,
     /// The same for consumers.
@@ -43,6 +47,11 @@ impl ScenarioMeasures {
     pub(crate) fn new(history: &History, faults: &[FaultWindow]) -> Self {
         Self {
             healthy_latency_ms: healthy_latency(history),
+            speed: if faults.is_empty() {
+                speed::of_last_step(history)
+            } else {
+                Vec::new()
+            },
             writes_stalled_ms: stalled_ms(history, Condition::awaits_writes),
             consumers_stalled_ms: stalled_ms(history, |condition| {
                 *condition == Condition::Consumed
@@ -177,13 +186,11 @@ fn healthy_latency(history: &History) -> Latency {
     let window = end_ns.saturating_sub(LATENCY_WINDOW_NS)..end_ns;
     let mut latencies_ns = Vec::new();
     for operation in history.operations().filter(|operation| operation.is_ok()) {
-        let invocation = operation.invocation;
-        let is_write = matches!(&*invocation.f, "send" | "write" | "cas" | "add");
-        if is_write
+        if operation.is_write()
             && let Some(end) = operation.completion
             && window.contains(&end.time)
         {
-            latencies_ns.push(end.time.saturating_sub(invocation.time));
+            latencies_ns.push(end.time.saturating_sub(operation.invocation.time));
         }
     }
     latencies_ns.sort_unstable();

@@ -12,6 +12,7 @@ use plimsoll_checkers::history::events::MissingFeature;
 use plimsoll_engine::exit::error_chain;
 use plimsoll_engine::usage::{Culprits, NotApplicable, Unsupported, UsageError};
 use plimsoll_report::Outcome;
+use plimsoll_report::comparison::SmallTimeline;
 use plimsoll_report::sites::SiteMap;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -62,6 +63,8 @@ pub struct Finished {
     pub facts: ClusterFacts,
     /// The nodes and replicas of each site, if the cluster has sites.
     pub site_map: Option<SiteMap>,
+    /// The faults and writes over time, for a page that shows many runs.
+    pub timeline: SmallTimeline,
     /// Whether the subject is the user's application.
     pub tests_application: bool,
     /// Whether the producer's options apply. The input of a consumer group is written without them.

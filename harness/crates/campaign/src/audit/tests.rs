@@ -86,6 +86,9 @@ pub(crate) fn run(edit: impl FnOnce(&mut Measurements)) -> RunEnd {
         settings: BTreeMap::new(),
         services: BTreeMap::new(),
         situations: Default::default(),
+        loss_cause_kind: None,
+        speed: Vec::new(),
+        timeline: Default::default(),
         detail: Default::default(),
     };
     edit(&mut run);

@@ -32,6 +32,12 @@ pub(crate) trait RunPlan: Sync {
     /// Returns whether `next` may use the cluster of `first`, if their options allow that.
     fn may_share(&self, first: &Self::Key, next: &Self::Key) -> bool;
 
+    /// Returns whether the run measures speed, so that no other run may use the machine meanwhile. Such
+    /// runs must come last in [`Self::missing`].
+    fn runs_alone(&self, _key: &Self::Key) -> bool {
+        false
+    }
+
     /// Returns what describes the runs in progress lines.
     fn progress(&self) -> &dyn PlanProgress<Self::Key>;
 
@@ -133,15 +139,15 @@ where
     fn next_job(&mut self) -> anyhow::Result<Option<Self::Job>> {
         while !self.pace.is_out_of_time() {
             let mut missing = self.plan.missing(&self.records);
-            // A series cannot stop at a deadline. Otherwise, each worker gets an equal share.
-            let length_max = match self.pace.deadline {
-                Some(_) => 1,
-                None => missing.len().div_ceil(self.pace.jobs),
-            };
+            let length_max = self.series_length_max(&missing);
             missing.retain(|key| !self.claimed.contains(key));
             let Some((first, others)) = missing.split_first() else {
                 break;
             };
+            // The worker that ends last finds the machine idle.
+            if self.plan.runs_alone(first) && !self.claimed.is_empty() {
+                break;
+            }
             match self.plan.resolve(first, &self.records) {
                 Ok(spec) => return Ok(Some(self.claim(first, spec, others, length_max))),
                 Err(error) => self.log(first.clone(), RunResult::from_error(&error), 0)?,
@@ -170,6 +176,19 @@ where
     P: RunPlan,
     M: Manifest<Record = RunRecord<P::Key>>,
 {
+    /// A series cannot stop at a deadline. Otherwise, each worker gets an equal share of the runs that
+    /// may be parallel, and one worker then gets all the others.
+    fn series_length_max(&self, missing: &[P::Key]) -> usize {
+        if self.pace.deadline.is_some() {
+            return 1;
+        }
+        let parallel = missing.iter().filter(|key| !self.plan.runs_alone(key));
+        match parallel.count() {
+            0 => missing.len(),
+            count => count.div_ceil(self.pace.jobs),
+        }
+    }
+
     /// Claims `first`, which has `spec`, and those of `others` that can follow it on its cluster.
     fn claim(
         &mut self,

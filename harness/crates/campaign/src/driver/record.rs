@@ -2,14 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use plimsoll_checkers::cause::CauseSummary;
+use plimsoll_checkers::cause::{CauseKind, CauseSummary};
 use plimsoll_checkers::clients::{MALFORMED_COUNT, MISSED_COUNT};
 use plimsoll_checkers::mirror::MirrorFigures;
 use plimsoll_checkers::models::Unit;
 use plimsoll_checkers::{Anomaly, Latency, SiteMeasures, StoredVerdict, Totals, Validity};
+use plimsoll_report::comparison::SmallTimeline;
 use plimsoll_report::sites::SiteMap;
-use plimsoll_report::{ORDER_ANOMALIES, Outcome};
-use plimsoll_run::{ClusterFacts, Finished, Situation};
+use plimsoll_report::{Effect, ORDER_ANOMALIES, Outcome};
+use plimsoll_run::{ClusterFacts, Finished, Situation, SpeedSample};
 use serde::{Deserialize, Serialize};
 
 /// One line of the log. `K` is the identity of a run.
@@ -106,6 +107,11 @@ pub(crate) struct Measurements {
     /// The prefix of Kafka's variables in each compose service that has any.
     pub services: BTreeMap<String, String>,
     pub situations: BTreeSet<Situation>,
+    /// The observed cause of the first loss that has one.
+    pub loss_cause_kind: Option<CauseKind>,
+    /// The speed of writes at the end of a scenario without faults.
+    pub speed: Vec<SpeedSample>,
+    pub timeline: SmallTimeline,
     pub detail: WorkloadFigures,
 }
 
@@ -152,6 +158,7 @@ impl Measurements {
         } else {
             None
         };
+        let loss_cause_kind = loss_cause_kind(&verdict);
         let valid = verdict.valid();
         let reason = verdict.reason().map(str::to_owned);
         let mut totals = verdict.totals;
@@ -173,6 +180,9 @@ impl Measurements {
             reordered,
             detail,
             situations: run.situations,
+            loss_cause_kind,
+            speed: steps.map(|steps| steps.speed.clone()).unwrap_or_default(),
+            timeline: run.timeline,
             writes_stalled_ms: steps.and_then(|steps| steps.writes_stalled_ms),
             consumers_stalled_ms: steps.and_then(|steps| steps.consumers_stalled_ms),
             stalled_rack: steps.and_then(|steps| steps.stalled_rack.clone()),
@@ -197,6 +207,12 @@ fn first_violation(verdict: &StoredVerdict<WorkloadFigures>) -> Option<String> {
         finding.anomaly,
         finding.message.trim_end_matches('.')
     ))
+}
+
+fn loss_cause_kind(verdict: &StoredVerdict<WorkloadFigures>) -> Option<CauseKind> {
+    let findings = verdict.findings.iter();
+    let mut losses = findings.filter(|finding| Effect::of(finding.anomaly) == Effect::Loss);
+    losses.find_map(|loss| loss.cause.kind.known())
 }
 
 /// With acks=0, no acknowledged record can be lost and no send waits for a broker. What is missing

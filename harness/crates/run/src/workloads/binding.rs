@@ -95,8 +95,10 @@ pub fn clients(run: Run<'_>) -> Vec<ClientPlan> {
     );
     spread_over_sites(&mut clients, &layout.node_infos());
     match options.workload.properties().client_roles {
-        ClientRoles::ProducersAndConsumers => {}
-        ClientRoles::Producers => clients.retain(|client| client.role == Role::Producer),
+        ClientRoles::ProducersAndConsumers if options.consumers => {}
+        ClientRoles::ProducersAndConsumers | ClientRoles::Producers => {
+            clients.retain(|client| client.role == Role::Producer);
+        }
         ClientRoles::Uniform => {
             for (client, number) in clients.iter_mut().zip(1..) {
                 client.name = format!("client-{number}");

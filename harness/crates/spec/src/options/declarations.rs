@@ -149,6 +149,9 @@ declare_options! {
         /// Number of clients, each with at most one operation in flight
         Concurrency concurrency: u16 = "24"
             => "concurrency", number::<u16>(2..=2000), value("N").generic().tuning();
+        /// Let half of the log workload's clients be consumers. Without them, only the producers run,
+        /// and only the final read checks the log
+        Consumers consumers: bool = "true" => "consumers", boolean, switch().tuning();
         /// Client placement. During a network partition, clients reach all nodes (everywhere), stay
         /// on one node's side (pinned), or are split between the two (mixed)
         ClientPlacement client_placement: Placement = "mixed"

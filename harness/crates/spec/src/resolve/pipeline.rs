@@ -13,7 +13,7 @@ const APP: WorkloadChoice = WorkloadChoice::Pipeline(App);
 const GROUP: WorkloadChoice = WorkloadChoice::Pipeline(Group);
 const TXN: WorkloadChoice = WorkloadChoice::Pipeline(Txn);
 /// Options that only some workloads accept.
-const APPLIES_TO: [(&[Key], &[WorkloadChoice]); 5] = [
+const APPLIES_TO: [(&[Key], &[WorkloadChoice]); 6] = [
     (
         &[
             Key::Commit,
@@ -51,6 +51,7 @@ const APPLIES_TO: [(&[Key], &[WorkloadChoice]); 5] = [
         &[APP, GROUP, TXN],
     ),
     (&[Key::Output], &[APP, TXN]),
+    (&[Key::Consumers], &[WorkloadChoice::Log]),
 ];
 /// Options of the log and key-value clients. A feeder writes with `acks=all` and no retries.
 const NOT_FOR_FEEDERS: [Key; 6] = [
