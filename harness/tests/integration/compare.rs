@@ -32,14 +32,54 @@ fn assert_separates_the_settings(result: &Value) {
     let unacknowledged = entry("acks=0", "forced-election");
     assert!(unacknowledged["missing"].as_u64() > Some(0));
     assert!(unacknowledged["lost"].is_null() && unacknowledged["producer_downtime_ms"].is_null());
+    assert_eq!(result["result"], "loss-permitted");
+    assert_eq!(result["safest"], json!(["acks=all min-insync=2"]));
     let headline = result["headline"].as_str().unwrap();
-    let expected = "Only acks=all min-insync=2 survived the 3 incidents tested (";
-    assert!(headline.starts_with(expected), "{headline}");
+    assert!(
+        headline.ends_with("The safest is acks=all min-insync=2."),
+        "{headline}"
+    );
+    let configurations = result["configurations"].as_array().unwrap();
+    assert!(configurations[0]["records_per_s"].is_null(), "acks=0");
+    for configuration in &configurations[1..] {
+        for measure in ["median_latency_ms", "p99_latency_ms", "records_per_s"] {
+            let samples = configuration[measure]["samples"].as_array();
+            assert!(samples.map(Vec::len) >= Some(5), "{configuration:#}");
+        }
+    }
 }
 
 #[test]
 fn a_plain_comparison_separates_acks_and_min_insync() {
-    assert_separates_the_settings(&compare(SIMULATED));
+    let result = compare(SIMULATED);
+    assert_separates_the_settings(&result);
+    // Virtual time makes the speed reproducible.
+    let median = |index: usize| &result["configurations"][index]["median_latency_ms"];
+    assert!(median(1)["value"].as_f64() < median(3)["value"].as_f64());
+    assert!(median(1)["within_noise_of"].is_null(), "{result:#}");
+    let distinct = (2..5).filter(|index| median(*index)["within_noise_of"].is_null());
+    assert_eq!(distinct.count(), 1, "{result:#}");
+    let cost = result["cost"].as_str().unwrap();
+    assert!(cost.starts_with("Compared with acks=1: median"), "{cost}");
+}
+
+#[test]
+fn the_page_has_a_chart_and_a_timeline_for_each_run_with_faults() {
+    let sandbox = Sandbox::new();
+    let line = format!("compare {SIMULATED} --acks 1,all --incident isolated-leader --out c");
+    assert_exit_code(&sandbox.run(&line), 0);
+    let page = std::fs::read_to_string(sandbox.path().join("c/compare.html")).unwrap();
+    assert!(page.find("class=\"trade\"").unwrap() < page.find("<table").unwrap());
+    let timelines = Vec::from_iter(page.split("class=\"run-plot\"").skip(1));
+    let [lossy, safe] = timelines[..] else {
+        panic!("{page}");
+    };
+    let has_loss = |timeline: &str| timeline.contains("class=\"lost\" d=\"M");
+    assert!(has_loss(lossy) && !has_loss(safe), "{page}");
+    assert!(safe.contains("class=\"outage\""), "{safe}");
+    let status = sandbox.run("status c");
+    let status = String::from_utf8_lossy(&status.stdout);
+    assert!(status.contains("4 of 4 runs done"), "{status}");
 }
 
 #[test]
@@ -61,8 +101,10 @@ fn random_kills_support_no_conclusion_about_min_insync() {
     ));
     assert_eq!(result["unexercised"], json!(["min-insync"]));
     let headline = result["headline"].as_str().unwrap();
-    assert!(headline.starts_with("The runs did not exercise min-insync (built-in broker"));
-    assert!(!result["summary"].to_string().contains("lost nothing"));
+    assert!(headline.ends_with("The runs did not exercise min-insync."));
+    assert_eq!(result["safest"], json!([]));
+    let system = result["system"].as_str().unwrap();
+    assert!(system.starts_with("built-in broker"), "{system}");
 }
 
 #[test]

@@ -79,11 +79,11 @@ fn a_stretch_cluster_refuses_writes_on_one_side_and_a_mirror_loses_the_tail() {
         &[
             "2 of 3 layouts lost records, and 1 stopped taking writes",
             "in west: no",
-            "0 lost; writes never stopped",
+            " lost; no downtime",
             "spares it and says nothing about its loss",
-            "writes resume; in the backup:",
+            "recovery time; in the backup:",
         ],
     );
     let page = read(&sandbox, "layouts/compare.html");
-    assert_eq!(page.matches("<figure").count(), 3);
+    assert_eq!(page.matches("<figure class=\"sites").count(), 3);
 }

@@ -2,6 +2,7 @@
 
 use std::fs;
 
+use plimsoll_report::numbers::after_ms;
 use serde_json::{Value, json};
 
 use crate::audit::{audit, incident};
@@ -52,7 +53,7 @@ fn only_the_side_with_the_quorum_takes_writes_during_a_cut() {
     assert_only_one_side_writes(&audit(&sandbox, &options, 0), "r1", "r2");
     for (file, part) in [
         ("cut/audit.md", "in r2: no"),
-        ("cut/link-cut/report.md", "not during the cut"),
+        ("cut/link-cut/report.md", "| no recovery |"),
     ] {
         let report = fs::read_to_string(sandbox.path().join(file)).unwrap();
         assert!(report.contains(part), "{report}");
@@ -128,14 +129,17 @@ fn a_comparison_does_not_pass_an_outage_that_takes_the_quorum() {
         ));
         assert_eq!(output.status.code(), Some(code));
         let report = fs::read_to_string(sandbox.path().join("c/compare.md")).unwrap();
-        for part in ["1 could not be tested in full", "no quorum without d"] {
+        for part in [
+            "1 of 2 layouts could not be tested in full",
+            "no quorum without d",
+        ] {
             assert_eq!(report.contains(part), code == 2, "{report}");
         }
     }
 }
 
 #[test]
-fn a_comparison_names_the_spared_site_and_repeats_the_time_of_its_table() {
+fn a_comparison_names_the_spared_site_and_has_the_times_of_its_runs() {
     let sandbox = Sandbox::new();
     let output = sandbox.run(
         "compare --simulate --seed 1 --rate 100 --set sites=east=n1+n2,west=n3 --out layouts \
@@ -143,11 +147,21 @@ fn a_comparison_names_the_spared_site_and_repeats_the_time_of_its_table() {
     );
     assert_eq!(output.status.code(), Some(2));
     let report = fs::read_to_string(sandbox.path().join("layouts/compare.md")).unwrap();
-    let sentence = "lost nothing; writes resumed within ";
-    let (_, rest) = report.split_once(sentence).expect(&report);
-    let (time, _) = rest.split_once(". But site east can").expect(&report);
-    let cell = format!("without west: {time}");
+    assert!(report.contains("site east can acknowledge"), "{report}");
+    let json = fs::read(sandbox.path().join("layouts/compare.json")).unwrap();
+    let json: Value = serde_json::from_slice(&json).unwrap();
+    let result = &json["results"][0];
+    let time = |ms: &Value| after_ms(ms.as_u64().unwrap());
+    let recovery = time(&result["destroyed_sites"][0]["writes"]["resumed_ms"]);
+    let downtime = time(&result["producer_downtime_ms"]);
+    let cell = format!("downtime {downtime}; recovery time; without west: {recovery}");
     assert!(report.contains(&cell), "{report}");
+    let run = sandbox.path().join("layouts");
+    let run = run.join(result["run_dirs"][0].as_str().unwrap());
+    let run = fs::read_to_string(run.join("report.md")).unwrap();
+    for part in ["recovery time", recovery.as_str(), downtime.as_str()] {
+        assert!(run.contains(part), "{part}: {run}");
+    }
     assert!(report.contains("east: not tested"), "{report}");
 }
 
@@ -160,7 +174,11 @@ fn a_comparison_of_settings_includes_the_incidents_of_the_given_sites() {
         ));
         assert_eq!(output.status.code(), Some(0));
         let report = fs::read_to_string(sandbox.path().join("c/compare.md")).unwrap();
-        for part in ["records in site-destroyed", "down until replaced"] {
+        for part in [
+            "1 of 2 configurations lost records",
+            "### site-destroyed",
+            "downtime until replaced",
+        ] {
             assert!(report.contains(part), "{report}");
         }
         assert!(!report.contains("did not exercise"), "{report}");

@@ -94,7 +94,8 @@ fn an_audit_leads_with_the_sites_and_what_their_incidents_cost() {
     for name in ["rack-outage", "site-destroyed"] {
         let mut rows = report.lines().filter(|line| line.starts_with('|'));
         let row = rows.find(|row| row.contains(name)).expect(&report);
-        assert_contains(row, &["without west: after"]);
+        let (_, recovery) = row.split_once("without west: ").expect(row);
+        assert!(!recovery.starts_with("no"), "{row}");
     }
     assert_contains(
         &report,
@@ -102,11 +103,12 @@ fn an_audit_leads_with_the_sites_and_what_their_incidents_cost() {
             "| west | n3 | broker |",
             "20 ms one way",
             "without east: no",
-            "in east: after",
             "in west: no",
             "Site east has half or more of the controllers",
         ],
     );
+    let (_, recovery) = report.split_once("in east: ").expect(&report);
+    assert!(!recovery.starts_with("no"), "{report}");
 }
 
 #[test]
@@ -140,7 +142,7 @@ fn a_comparison_sets_layouts_side_by_side() {
         ],
     );
     let page = read(&sandbox, "layouts/compare.html");
-    assert_eq!(page.matches("<figure").count(), 2);
+    assert_eq!(page.matches("<figure class=\"sites").count(), 2);
 }
 
 #[test]

@@ -157,7 +157,8 @@ fn interrupted_comparison_can_be_resumed() {
     // Simulate SIGKILL: the first line is complete and the second is truncated.
     let runs = out.join("runs.jsonl");
     let original = std::fs::read_to_string(&runs).unwrap();
-    assert_eq!(original.lines().count(), 2);
+    // The third run measures the speed of acks=1.
+    assert_eq!(original.lines().count(), 3);
     let first = original.find('\n').unwrap() + 1;
     std::fs::write(&runs, &original[..first + 30]).unwrap();
     let output = sandbox.run("compare --resume kept");
@@ -166,8 +167,8 @@ fn interrupted_comparison_can_be_resumed() {
     let again = std::fs::read_to_string(&runs).unwrap();
     assert_eq!(
         again.lines().count(),
-        2,
-        "one run must be repeated: {message}"
+        3,
+        "two runs must be repeated: {message}"
     );
     assert!(
         again.starts_with(&original[..first]),

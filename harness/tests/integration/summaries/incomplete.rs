@@ -44,7 +44,8 @@ fn runs_without_a_final_read_are_not_summarized_as_lossless() {
             let lost = summary.get("lost").or(summary.get("lost_acked"));
             assert!(lost.unwrap().is_null(), "{summary:#}");
         }
-        assert!(text(&compared["headline"]).starts_with("The comparison is inconclusive ("));
+        assert_eq!(compared["result"], "inconclusive");
+        assert!(text(&compared["headline"]).contains("could not be tested in full"));
         assert!(text(&soaked["headline"]).starts_with("Inconclusive"));
     }
 }

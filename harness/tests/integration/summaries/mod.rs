@@ -119,7 +119,7 @@ fn compare_soak_merge_and_check_report_the_losses_of_their_runs() {
         assert_eq!(safe["lost"], 0);
         assert!(safe["producer_downtime_ms"].as_u64() > Some(0), "{safe:#}");
         let headline = compared["headline"].as_str().unwrap();
-        assert!(headline.starts_with("1 of 2 configurations lost records ("));
+        assert!(headline.starts_with("1 of 2 configurations lost records"));
 
         let verdicts = entry_verdicts(&dir.join("c"), lossy);
         assert_sums(

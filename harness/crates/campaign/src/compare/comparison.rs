@@ -10,7 +10,8 @@ use plimsoll_spec::RunSpec;
 use plimsoll_spec::options::{Acks, Key, Matrix, Options, Overrides, Setting};
 
 use super::labels;
-use super::manifest::CompareManifest;
+use super::load::{self, LoadPlan};
+use super::manifest::{CompareManifest, RunKey};
 use crate::audit::FAULT_OPTIONS;
 use crate::audit::catalog::{
     self, BETWEEN_SITES, BROKER_CRASH, Catalog, FORCED_ELECTION, LAGGING_FOLLOWERS, POWER_OUTAGE,
@@ -54,6 +55,8 @@ pub(crate) struct Configuration {
     pub setup: Overrides,
     /// One of its runs.
     pub spec: RunSpec,
+    /// The options of its load runs, or the reason that it has none.
+    pub load: anyhow::Result<Overrides>,
 }
 
 /// What a comparison runs.
@@ -64,6 +67,9 @@ pub(crate) struct Comparison {
     pub incidents: Vec<Option<String>>,
     /// Shards divide the seeds, so the runs that are compared always use the same machine.
     pub seeds: Vec<u64>,
+    pub load_plan: LoadPlan,
+    /// The first seed of the whole comparison. Only the shard that has it measures speed.
+    first_seed: u64,
     /// The option that chooses the faults.
     fault_option: Option<Key>,
     /// The varied options, if they include one that chooses a layout of sites.
@@ -85,7 +91,12 @@ impl Configuration {
             label if label.is_empty() => format!("workload={}", spec.options().workload),
             label => label,
         };
-        Ok(Self { label, setup, spec })
+        Ok(Self {
+            label,
+            setup,
+            load: load::options(&spec),
+            spec,
+        })
     }
 
     pub(crate) fn catalog(&self) -> &'static Catalog {
@@ -130,8 +141,15 @@ impl Comparison {
             .and_then(|configuration| configuration.spec.options().seed)
             .unwrap_or(1);
         let seeds = first..first.saturating_add(runs as u64);
+        let loaded = configurations
+            .iter()
+            .filter(|configuration| configuration.load.is_ok())
+            .map(|configuration| configuration.spec.options());
+        let load_plan = LoadPlan::new(&Vec::from_iter(loaded));
         let mut comparison = Self {
             configurations,
+            load_plan,
+            first_seed: first,
             incidents: vec![None],
             seeds: seeds
                 .filter(|seed| manifest.header.shard.contains_seed(*seed))
@@ -214,7 +232,28 @@ impl Comparison {
 
     /// Returns the number of runs, if none is left out.
     pub(crate) fn run_count(&self) -> usize {
-        self.configurations.len() * self.incidents.len() * self.seeds.len()
+        self.configurations.len() * self.incidents.len() * self.seeds.len() + self.load_runs().len()
+    }
+
+    /// Returns the load runs in order. Each pass reverses the one before, so that a cluster which keeps
+    /// getting faster widens the noise instead of favoring the configurations that come late.
+    pub(crate) fn load_runs(&self) -> Vec<RunKey> {
+        let mut runs = Vec::new();
+        if !self.seeds.contains(&self.first_seed) {
+            return runs;
+        }
+        let mut order = Vec::from_iter(0..self.configurations.len());
+        order.retain(|index| self.configurations[*index].load.is_ok());
+        for pass in 1..=self.load_plan.passes {
+            runs.extend(order.iter().map(|&configuration| RunKey {
+                configuration,
+                incident: None,
+                seed: self.first_seed,
+                load_pass: Some(pass),
+            }));
+            order.reverse();
+        }
+        runs
     }
 
     /// The built-in broker spends an incident waiting for its timers, so one core is enough for it.

@@ -1,288 +1,262 @@
-//! States what a comparison showed. It says nothing about a setting that its runs did not exercise.
+//! The headline of a comparison: its result, the safest configuration, and the cause, fix and cost.
 
 use std::collections::BTreeSet;
 
-use plimsoll_report::numbers::{count, counted, duration_ms, sum_measured};
-use plimsoll_report::sites::SiteMap;
+use plimsoll_report::Outcome;
+use plimsoll_report::document::Headline;
+use plimsoll_report::numbers::counted;
 use plimsoll_report::text::{and_list, join, sentence, text_if};
-use plimsoll_run::Situation;
+use plimsoll_run::setting_label;
 use plimsoll_spec::options::Key;
 
+use super::labels;
+use super::recommendation::{causes, cost};
 use super::result::{ComparisonResult, ConfigurationResult};
-use crate::audit::summary::Status;
-use crate::audit::thresholds::FailureKind;
+use super::tradeoff::{Harm, Tradeoff};
 
-/// With more configurations, the matrix is easier to read than a sentence for each.
-const SENTENCES_MAX: usize = 6;
-const INCONCLUSIVE: &str = "The comparison is inconclusive";
-const NO_IN_SYNC_REPLICA: &str = "no in-sync replica is left to replace a leader";
-/// The situation that decides whether a setting prevents loss, and a clause that describes it.
-struct Requirement {
-    key: Key,
-    situation: Situation,
-    clause: &'static str,
-}
-
-const REQUIRED: [Requirement; 5] = [
-    Requirement {
-        key: Key::Acks,
-        situation: Situation::Failover,
-        clause: "a leader is replaced",
-    },
-    Requirement {
-        key: Key::MinInsync,
-        situation: Situation::LastReplicaLost,
-        clause: "the ISR shrinks and its last members lose their data",
-    },
-    Requirement {
-        key: Key::UncleanElections,
-        situation: Situation::NoInSyncReplica,
-        clause: NO_IN_SYNC_REPLICA,
-    },
-    Requirement {
-        key: Key::Elr,
-        situation: Situation::NoInSyncReplica,
-        clause: NO_IN_SYNC_REPLICA,
-    },
-    Requirement {
-        key: Key::Flush,
-        situation: Situation::PowerLoss,
-        clause: "a node loses power",
-    },
+const RESUME: &str = "Continue the comparison with --resume and its directory.";
+/// The settings that the headline states, unless they are varied.
+const DECISIVE_SETTINGS: [Key; 7] = [
+    Key::Nodes,
+    Key::SiteLatency,
+    Key::ReplicationFactor,
+    Key::Acks,
+    Key::MinInsync,
+    Key::UncleanElections,
+    Key::Flush,
 ];
 
 impl ComparisonResult<'_> {
-    /// Returns the varied settings of which some value never met the situation in which it matters.
-    fn unexercised(&self) -> Vec<&'static Requirement> {
-        let is_unmet =
-            |required: &&Requirement| self.comparison.varies(required.key) && !self.meets(required);
-        REQUIRED.iter().filter(is_unmet).collect()
-    }
-
-    /// Returns the names of the settings about which the runs show nothing.
-    pub(crate) fn unexercised_names(&self) -> Vec<&'static str> {
-        let unexercised = self.unexercised().into_iter();
-        unexercised.map(|required| required.key.name()).collect()
-    }
-
-    /// Returns whether every value of the setting has a run that reached the situation.
-    fn meets(&self, required: &Requirement) -> bool {
-        let configurations = &self.comparison.configurations;
-        let mut values = Vec::new();
-        for (configuration, row) in configurations.iter().zip(&self.rows) {
-            if row
-                .iter()
-                .any(|result| result.situations.contains(&required.situation))
-            {
-                values.push(configuration.get(required.key));
-            }
+    pub(crate) fn headline(&self) -> Headline {
+        let all = self.tradeoffs();
+        let mut headline = match self.outcome {
+            Outcome::Forbidden(_) => self.violation(&all),
+            Outcome::HarnessFailed => self.harness_failure(),
+            Outcome::Incomplete => self.incomplete_headline(),
+            Outcome::Inconclusive => self.inconclusive(&all),
+            _ if !self.unexercised_names().is_empty() => self.unexercised_headline(&all),
+            _ => self.choice(&all),
+        };
+        if self.outcome != Outcome::Incomplete {
+            let is_partial = self.done_count < self.comparison.run_count();
+            let progress = text_if(is_partial, self.progress());
+            let sentences = [self.why_incomplete(), progress, headline.explanation];
+            headline.explanation = join(sentences, " ");
         }
-        configurations
-            .iter()
-            .all(|configuration| values.contains(&configuration.get(required.key)))
-    }
-
-    /// Returns the main result in one sentence, which names the systems that ran.
-    pub(crate) fn headline(&self) -> String {
-        let systems = BTreeSet::from_iter(self.runs.iter().map(|run| &run.system));
-        match join(systems, "; ").as_str() {
-            "" => format!("{}.", self.main_result()),
-            systems => format!("{} ({systems}).", self.main_result()),
+        let header = &self.manifest.header;
+        let runs = counted(self.done_count as u64, "run");
+        Headline {
+            outcome: Some(self.outcome),
+            system: self.system(),
+            context: format!(
+                "plimsoll {}, {}, {runs}",
+                header.version, header.started_utc
+            ),
+            ..headline
         }
     }
 
-    fn main_result(&self) -> String {
-        let untested = self.rows_with(|result| result.summary.untested_site.is_some());
-        let caveat = text_if(
-            untested > 0,
-            format!("; {untested} could not be tested in full"),
-        );
-        self.most_important_result() + &caveat
-    }
-
-    /// Returns the number of configurations that have such a result.
-    fn rows_with(&self, has: fn(&ConfigurationResult) -> bool) -> usize {
-        self.rows.iter().filter(|row| row.iter().any(has)).count()
-    }
-
-    fn most_important_result(&self) -> String {
+    /// Returns a phrase such as "2 of 5 configurations".
+    fn some(&self, number: usize) -> String {
         let all = counted(self.rows.len() as u64, self.comparison.row_noun());
-        let invalid = self.rows_with(|result| result.invalid > 0);
-        if invalid > 0 {
-            return format!("{invalid} of {all} violated a guarantee");
-        }
-        if self.runs.is_empty() || self.results().any(ConfigurationResult::is_inconclusive) {
-            return INCONCLUSIVE.to_owned();
-        }
-        let unexercised = self.unexercised_names();
-        if !unexercised.is_empty() {
-            return format!("The runs did not exercise {}", and_list(&unexercised));
-        }
-        let lossy = self.rows_with(|result| result.runs_with_loss > 0);
-        if self.comparison.compares_layouts() {
-            self.layout_result(lossy, &all)
-        } else if self.comparison.has_incidents()
-            && self.results().all(ConfigurationResult::applies)
-        {
-            self.survivors(&all)
-        } else {
-            format!("{lossy} of {all} lost records")
-        }
+        format!("{number} of {all}")
     }
 
-    /// Says which of `all` configurations survived every incident.
-    fn survivors(&self, all: &str) -> String {
-        let has_survived = |result: &ConfigurationResult| result.summary.status == Status::Survived;
-        let survivors = self.rows.iter().filter(|row| row.iter().all(has_survived));
-        let labels = Vec::from_iter(survivors.filter_map(|row| Some(&row.first()?.label)));
-        let incidents = counted(self.rows.first().map_or(0, Vec::len) as u64, "incident");
-        match labels[..] {
-            [only] if self.rows.len() > 1 => format!("Only {only} survived the {incidents} tested"),
-            _ => format!("{} of {all} survived the {incidents} tested", labels.len()),
-        }
+    fn progress(&self) -> String {
+        let planned = counted(self.comparison.run_count() as u64, "run");
+        format!("The comparison has {} of {planned}.", self.done_count)
     }
 
-    /// A layout can survive an incident by refusing writes, so its survival would say too little.
-    fn layout_result(&self, lossy: usize, all: &str) -> String {
-        if self
-            .rows
-            .iter()
-            .any(|row| !row.iter().any(ConfigurationResult::applies))
-        {
-            return INCONCLUSIVE.to_owned();
-        }
-        // No layout takes writes on both sides of a cut, so one side's outage does not count.
-        let unavailable = self.rows_with(ConfigurationResult::has_stopped_writes);
-        let outages = format!(", and {unavailable} stopped taking writes");
-        format!("{lossy} of {all} lost records") + &text_if(unavailable > 0, outages)
+    fn why_incomplete(&self) -> String {
+        join(self.incomplete.iter().map(|reason| sentence(reason)), " ")
     }
 
-    /// Returns a few sentences about what each configuration lost and how long it was down.
-    pub(crate) fn tradeoffs(&self) -> Vec<String> {
-        let unexercised = self.unexercised();
-        let mut sentences = Vec::from_iter(self.not_tested.iter().map(|reason| sentence(reason)));
-        if self.rows.len() <= SENTENCES_MAX {
-            let is_shown = |row: &&Vec<ConfigurationResult>| {
-                unexercised.is_empty() || row.iter().any(|result| result.runs_with_loss > 0)
-            };
-            sentences.extend(
-                self.rows
-                    .iter()
-                    .filter(is_shown)
-                    .filter_map(|row| describe(row, self.comparison.compares_layouts())),
-            );
-        }
-        if self.runs.is_empty() {
-            return sentences;
-        }
-        for Requirement { key, clause, .. } in &unexercised {
-            let name = key.name();
-            sentences.push(format!(
-                "No conclusion follows about {name}: it decides what is lost when {clause}, and not every value was tested in that state."
-            ));
-        }
-        let scope = match (self.comparison.has_incidents(), unexercised.is_empty()) {
-            (true, _) => "Other incidents may give other results; an audit runs all of them.",
-            (false, true) => "Other faults may give other results.",
-            (false, false) => {
-                "Without fault options, a comparison runs incidents that reach such states."
+    fn violation(&self, all: &[Tradeoff<'_>]) -> Headline {
+        let is_violating = |row: &&Tradeoff<'_>| matches!(row.outcome(), Outcome::Forbidden(_));
+        let violating = Vec::from_iter(all.iter().filter(is_violating));
+        let (cause, report) = match self.results().find(|result| result.invalid > 0) {
+            Some(result) => (result.explain(), violation_report(result)),
+            None => {
+                let labels = Vec::from_iter(violating.iter().map(|row| row.label()));
+                let labels = labels::list(&labels);
+                let report = violating.first().and_then(|row| row.speed.report.clone());
+                let cause =
+                    format!("It happened without any fault, in the load run with {labels}.");
+                (cause, report)
             }
         };
-        sentences.push(scope.to_owned());
-        sentences
-    }
-}
-
-/// Describes one configuration, unless none of its runs has a verdict.
-fn describe(row: &[ConfigurationResult], is_layout: bool) -> Option<String> {
-    let label = &row.iter().find(|result| result.summary.runs > 0)?.label;
-    let untested = row
-        .iter()
-        .find_map(|result| result.summary.untested_site.as_ref());
-    let caveat = untested
-        .map(|site| format!(" But {}.", site.reason))
-        .unwrap_or_default();
-    let outcome = join(
-        [describe_loss(row), describe_downtime(row, is_layout)],
-        "; ",
-    );
-    Some(format!("{label} {outcome}.{caveat}"))
-}
-
-fn describe_loss(row: &[ConfigurationResult]) -> String {
-    let sum = |get: fn(&ConfigurationResult) -> Option<u64>| {
-        sum_measured(row.iter().map(get)).filter(|sum| *sum > 0)
-    };
-    let lossy = during(row, |result| result.runs_with_loss > 0).unwrap_or_default();
-    let share = |lost: u64, noun: &str| {
-        let results = row.iter().filter(|result| result.runs_with_loss > 0);
-        let all = sum_measured(results.map(|result| Some(result.checked))).unwrap_or(lost);
-        format!("lost {} of {}{lossy}", count(lost), counted(all, noun))
-    };
-    if let Some(missing) = sum(|result| result.summary.missing) {
-        share(missing, "unacknowledged record")
-    } else if let Some(lost) = sum(|result| result.summary.lost) {
-        share(lost, "acknowledged record")
-    } else if let Some(incidents) = during(row, ConfigurationResult::is_inconclusive) {
-        format!("was inconclusive{incidents}")
-    } else if row.iter().any(has_undelayed_mirror) {
-        "lost nothing, but its link had no latency".to_owned()
-    } else {
-        "lost nothing".to_owned()
-    }
-}
-
-/// Returns nothing if the runs do not show how long writes were down.
-fn describe_downtime(row: &[ConfigurationResult], is_layout: bool) -> String {
-    let outages = Vec::from_iter(row.iter().flat_map(ConfigurationResult::site_outages));
-    if !outages.is_empty() {
-        return format!("writes failed {}", and_list(&outages));
-    }
-    if let Some(incidents) = during(row, |result| result.summary.has(FailureKind::WritesStopped)) {
-        return format!("writes stopped until the fault was healed{incidents}");
-    }
-    let downtime_ms = |result: &ConfigurationResult| {
-        if is_layout {
-            result.resumed_ms()
-        } else {
-            result.summary.producer_downtime_ms
+        let advice = |path| format!("The run's report names the component at fault: {path}");
+        Headline {
+            text: format!("{} violated a guarantee.", self.some(violating.len())),
+            cause,
+            fix: report.map(advice).unwrap_or_default(),
+            ..Headline::default()
         }
-    };
-    let has_failover = row.iter().any(|result| result.summary.failover().is_some());
-    match row.iter().filter_map(downtime_ms).max() {
-        Some(0) if row.iter().any(ConfigurationResult::is_inconclusive) => String::new(),
-        Some(0) if !has_failover => "writes were never down".to_owned(),
-        Some(ms) if is_layout => format!(
-            "writes resumed within {}{}",
-            duration_ms(ms.max(1) as f64),
-            text_if(has_failover, ", assuming an immediate failover")
-        ),
-        Some(ms) => format!("writes were down for up to {}", duration_ms(ms as f64)),
-        None => text_if(
-            row.iter().any(|result| result.summary.missing.is_some()),
-            "its downtime is not measurable",
-        ),
+    }
+
+    fn harness_failure(&self) -> Headline {
+        let runs = counted(self.failures.len() as u64, "run");
+        let first = self.failures.first();
+        Headline {
+            text: format!("{runs} could not be carried out."),
+            cause: first.map(|reason| sentence(reason)).unwrap_or_default(),
+            fix: format!("Remove that cause. {RESUME}"),
+            ..Headline::default()
+        }
+    }
+
+    fn incomplete_headline(&self) -> Headline {
+        let fix = if self.manifest.header.merged {
+            "Finish every shard, and merge them again."
+        } else {
+            RESUME
+        };
+        Headline {
+            text: self.progress(),
+            cause: self.why_incomplete(),
+            fix: fix.to_owned(),
+            ..Headline::default()
+        }
+    }
+
+    fn inconclusive(&self, all: &[Tradeoff<'_>]) -> Headline {
+        let untested = Vec::from_iter(all.iter().filter(|row| !row.is_tested));
+        let results = untested.iter().flat_map(|row| row.results);
+        let first = results.clone().find(|result| result.is_untested());
+        let first = first.or_else(|| results.clone().find(|result| !result.applies()));
+        let fix = if first.is_some_and(|result| result.records.is_empty()) {
+            RESUME
+        } else {
+            "Remove that cause, and run the comparison again."
+        };
+        let has_harm = all.iter().any(|row| row.harm() != Harm::None);
+        let sentences = [
+            format!("{} could not be tested in full.", self.some(untested.len())),
+            text_if(has_harm, self.harm_sentence(all)),
+        ];
+        Headline {
+            text: join(sentences, " "),
+            cause: first.map(ConfigurationResult::explain).unwrap_or_default(),
+            fix: fix.to_owned(),
+            ..Headline::default()
+        }
+    }
+
+    fn unexercised_headline(&self, all: &[Tradeoff<'_>]) -> Headline {
+        let has_harm = all.iter().any(|row| row.harm() != Harm::None);
+        let names = and_list(&self.unexercised_names());
+        let sentences = [
+            text_if(has_harm, self.harm_sentence(all)),
+            format!("The runs did not exercise {names}."),
+        ];
+        let fix = if self.comparison.has_incidents() {
+            "Choose an --incident that reaches that state."
+        } else {
+            "Remove the fault options. A comparison then runs incidents that reach that state."
+        };
+        Headline {
+            text: join(sentences, " "),
+            cause: self.explain_unexercised(),
+            fix: fix.to_owned(),
+            ..Headline::default()
+        }
+    }
+
+    /// Names the safest configuration of a comparison that passed.
+    fn choice(&self, all: &[Tradeoff<'_>]) -> Headline {
+        let safest = self.safest();
+        let choice = match safest.as_slice() {
+            [] => String::new(),
+            [only] => format!("The safest is {}.", only.label()),
+            several => format!("{} are equally the safest.", several.len()),
+        };
+        let scope = if self.runs.iter().all(|run| run.totals.faults == Some(0)) {
+            "No fault was injected, so fault tolerance was not tested."
+        } else if self.comparison.has_incidents() {
+            "Other incidents may give other results; an audit runs all of them."
+        } else {
+            "Other faults may give other results."
+        };
+        Headline {
+            text: join([self.harm_sentence(all), choice], " "),
+            explanation: scope.to_owned(),
+            cause: causes(all),
+            fix: fix(&safest, all),
+            cost: safest
+                .first()
+                .map(|first| cost(*first, all))
+                .unwrap_or_default(),
+            ..Headline::default()
+        }
+    }
+
+    /// Counts the configurations by what happened to them. One can survive an incident by refusing
+    /// writes, so the absence of loss would say too little.
+    fn harm_sentence(&self, all: &[Tradeoff<'_>]) -> String {
+        let number =
+            |holds: fn(Tradeoff<'_>) -> bool| all.iter().filter(|row| holds(**row)).count();
+        let lossy = number(|row| row.lost() > Some(0));
+        let loss = if lossy > 0 {
+            format!("{} lost records", self.some(lossy))
+        } else if number(|row| row.lost().is_some()) > 0 && all.iter().all(|row| row.is_tested) {
+            format!("No {} lost records", self.comparison.row_noun())
+        } else {
+            "No loss was measured".to_owned()
+        };
+        let others = [
+            (number(|row| row.missing() > Some(0)), "had missing records"),
+            // No layout takes writes on both sides of a cut, so one side's outage does not count.
+            (
+                number(|row| row.downtime().is_endless()),
+                "stopped taking writes",
+            ),
+            (
+                number(|row| row.harm() == Harm::OtherFinding),
+                "had other findings",
+            ),
+        ];
+        let present = others.into_iter().filter(|(rows, _)| *rows > 0);
+        let mut clauses = Vec::from_iter(present.map(|(rows, what)| format!("{rows} {what}")));
+        if lossy == 0 && !clauses.is_empty() {
+            return format!("{loss}, but {}.", and_list(&clauses));
+        }
+        let last = clauses.pop();
+        clauses.insert(0, loss);
+        join([clauses.join(", ")].into_iter().chain(last), ", and ") + "."
+    }
+
+    /// Names the systems that ran, and the decisive settings that all runs had.
+    fn system(&self) -> String {
+        let systems = BTreeSet::from_iter(self.runs.iter().map(|run| &run.system));
+        let settings = DECISIVE_SETTINGS.into_iter().filter_map(|key| {
+            let value = self.shared_setting(key)?;
+            Some(format!("{} {value}", setting_label(key)))
+        });
+        join([join(systems, "; "), join(settings, ", ")], "; ")
     }
 }
 
-fn has_undelayed_mirror(result: &ConfigurationResult) -> bool {
-    let map = result
-        .first_run
-        .as_ref()
-        .and_then(|run| run.site_map.as_ref());
-    map.is_some_and(SiteMap::has_undelayed_mirror)
+/// Returns the report of the first run of `result` that violated a guarantee.
+fn violation_report(result: &ConfigurationResult) -> Option<String> {
+    let mut records = result.records.iter();
+    let first = records.find(|record| matches!(record.result(), Some(Outcome::Forbidden(_))));
+    first?.report()
 }
 
-/// Returns " in a and b" for the incidents whose result matches, or `None` if none does.
-fn during(
-    row: &[ConfigurationResult],
-    matches: fn(&ConfigurationResult) -> bool,
-) -> Option<String> {
-    let results = Vec::from_iter(row.iter().filter(|result| matches(result)));
-    let names = Vec::from_iter(results.iter().filter_map(|result| result.incident.as_ref()));
-    (!results.is_empty()).then(|| match names.len() {
-        0 => String::new(),
-        count @ 2.. if count == row.len() => format!(" in all {count} incidents"),
-        _ => format!(" in {}", and_list(&names)),
-    })
+fn fix(safest: &[Tradeoff<'_>], all: &[Tradeoff<'_>]) -> String {
+    let Some((first, others)) = safest.split_first() else {
+        let has_harm = all.iter().any(|row| row.harm() != Harm::None);
+        return text_if(
+            has_harm,
+            "These runs show no safer choice. `plimsoll audit` looks for a setting that helps.",
+        );
+    };
+    let merit = match first.harm() {
+        Harm::StoppedWrites => "lost nothing, but stopped taking writes",
+        _ => "lost nothing in these runs",
+    };
+    let others = Vec::from_iter(others.iter().map(|other| other.label()));
+    let equals = format!("The same holds for {}.", labels::list(&others));
+    let advice = format!("Use {}, which {merit}.", first.label());
+    join([advice, text_if(!others.is_empty(), equals)], " ")
 }

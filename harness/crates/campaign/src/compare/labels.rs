@@ -1,7 +1,37 @@
 //! Names each configuration by the settings in which it differs from the others.
 
-use plimsoll_report::text::join;
+use plimsoll_report::numbers::counted;
+use plimsoll_report::text::{and_list, join};
 use plimsoll_spec::options::{Matrix, Overrides, Setting};
+
+/// The number of configurations that a sentence names.
+const LISTED_MAX: usize = 3;
+
+/// Names some configurations in a sentence, as in "a and b", or "a, b, c and 2 others".
+pub(crate) fn list(labels: &[&str]) -> String {
+    let (listed, rest) = labels.split_at(labels.len().min(LISTED_MAX));
+    let others = counted(rest.len() as u64, "other");
+    let mut names = listed.to_vec();
+    if !rest.is_empty() {
+        names.push(&others);
+    }
+    and_list(&names)
+}
+
+/// Groups labels by a text about them, in order of first occurrence. Returns each text with its [`list`].
+pub(crate) fn group<'a>(
+    pairs: impl IntoIterator<Item = (&'a str, &'a str)>,
+) -> Vec<(&'a str, String)> {
+    let mut groups: Vec<(&str, Vec<&str>)> = Vec::new();
+    for (text, label) in pairs {
+        match groups.iter_mut().find(|(known, _)| *known == text) {
+            Some((_, labels)) => labels.push(label),
+            None => groups.push((text, vec![label])),
+        }
+    }
+    let groups = groups.into_iter();
+    groups.map(|(text, labels)| (text, list(&labels))).collect()
+}
 
 /// Returns a label such as `acks=all min-insync=2`.
 pub(crate) fn full(varied: &Overrides) -> String {

@@ -30,9 +30,19 @@ pub(crate) struct CompareManifest {
 pub(crate) struct RunKey {
     /// Counts from 0.
     pub configuration: usize,
-    /// `None` if the options choose the faults.
+    /// `None` if the options choose the faults, and for a load run.
     pub incident: Option<String>,
     pub seed: u64,
+    /// Present for a load run. Counts from 1.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub load_pass: Option<usize>,
+}
+
+impl RunKey {
+    /// Returns whether the run measures speed instead of injecting faults.
+    pub(crate) fn is_load(&self) -> bool {
+        self.load_pass.is_some()
+    }
 }
 
 /// One line of `runs.jsonl`.

@@ -1,23 +1,37 @@
 //! Runs the same incidents, or the same random faults, under several configurations.
 //!
-//! A comparison is an [audit](crate::audit)'s catalog times configurations. It uses the audit's
-//! summaries and tables, and recommends no change.
+//! A comparison is an [audit](crate::audit)'s catalog times configurations, and uses the audit's
+//! summaries and tables. A load run without faults then measures how fast each configuration writes.
+//!
+//! | Question | Modules |
+//! |---|---|
+//! | What runs, and in which order? | `comparison`, `labels`, `load`, `plan` |
+//! | What did the runs measure? | `result`, `intervals`, `speed` |
+//! | Which configuration is the safest, and at what cost? | `tradeoff`, `exercised`, `recommendation`, `conclusion` |
+//! | What does the user get? | `report`, `overview`, `matrix`, `layouts`, `timelines`, `output` |
 
 mod comparison;
 mod conclusion;
+mod exercised;
 mod index;
 mod intervals;
 mod labels;
-mod latency;
 mod layouts;
+mod load;
 mod manifest;
+mod matrix;
 mod merge;
 mod output;
+mod overview;
 mod plan;
+mod recommendation;
 mod report;
 mod result;
+mod speed;
 #[cfg(test)]
 mod tests;
+mod timelines;
+mod tradeoff;
 
 use std::path::PathBuf;
 
@@ -68,9 +82,14 @@ pub fn run(options: &CompareOptions) -> anyhow::Result<Exit> {
     let (comparison, dir) = open(options)?;
     let mut campaign = Campaign::start(dir)?;
     say!("compare: {comparison}");
+    if !comparison.load_runs().is_empty() {
+        let scenario = comparison.load_plan.scenario();
+        campaign.dir.write(load::SCENARIO_FILE, &scenario)?;
+    }
     let plan = ComparePlan {
         comparison: &comparison,
         runs_dir: campaign.dir.runs_dir(),
+        load_scenario: campaign.dir.path().join(load::SCENARIO_FILE),
     };
     let pace = Pace {
         jobs: options.jobs.unwrap_or_else(|| comparison.default_jobs()),

@@ -6,24 +6,25 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use plimsoll_checkers::{Conclusion, Coverage, Latency, Validity};
+use plimsoll_checkers::{Conclusion, Coverage, Validity};
 use plimsoll_engine::exit::Exit;
-use plimsoll_report::numbers::{count, duration_ms, sum_measured};
-use plimsoll_report::sites::SiteRecovery;
+use plimsoll_report::numbers::{NOT_MEASURED, count, counted, outage_ms, sum_measured};
 use plimsoll_report::text::{join, text_if};
-use plimsoll_report::{ChangedTimers, document};
-use plimsoll_run::Situation;
+use plimsoll_report::{ChangedTimers, Outcome, document};
+use plimsoll_run::{Situation, setting_label};
+use plimsoll_spec::options::Key;
 use serde::{Deserialize, Serialize};
 
-use super::comparison::Comparison;
+use super::comparison::{Comparison, Configuration};
 use super::intervals::{Interval, ratio};
 use super::manifest::{CompareManifest, CompareRecord};
+use super::speed::{self, Speed};
 use crate::audit::summary::{Status, Summary};
 use crate::audit::thresholds::{FailureKind, Thresholds};
 use crate::driver::exit_code;
 use crate::driver::record::{Measurements, Metric, RunEnd};
 
-/// The runs of one configuration under one incident. docs/reference/results.md describes the fields.
+/// The runs of one configuration under one incident. docs/reference/compare.md describes the fields.
 #[derive(Debug, Serialize)]
 pub(crate) struct ConfigurationResult {
     pub label: String,
@@ -32,7 +33,7 @@ pub(crate) struct ConfigurationResult {
     pub summary: Summary,
     pub invalid: usize,
     pub unknown: usize,
-    /// The reason of the first UNKNOWN run.
+    /// The reason of the first inconclusive run.
     pub unknown_reason: Option<String>,
     /// Runs that have no verdict because the harness failed.
     pub harness_failures: usize,
@@ -46,12 +47,19 @@ pub(crate) struct ConfigurationResult {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub metrics: Vec<Metric>,
     pub run_dirs: Vec<String>,
-    /// The latency of each run that measured it.
     #[serde(skip)]
-    pub latencies: Vec<Latency>,
-    /// The first run that has a verdict, which describes the setup.
-    #[serde(skip)]
-    pub first_run: Option<Measurements>,
+    pub records: Vec<CompareRecord>,
+}
+
+/// For how long writes were down. The variants are ordered from the least to the most severe.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Downtime {
+    NotMeasured,
+    Millis(u64),
+    /// Writes did not resume without a site that was destroyed.
+    UntilReplaced,
+    /// Writes did not resume while the fault lasted.
+    UntilHealed,
 }
 
 /// The results of all configurations.
@@ -60,12 +68,17 @@ pub(crate) struct ComparisonResult<'a> {
     pub manifest: &'a CompareManifest,
     /// One row per configuration, with one result per incident.
     pub rows: Vec<Vec<ConfigurationResult>>,
-    /// The runs that have a verdict.
+    /// One for each configuration.
+    pub speeds: Vec<Speed>,
+    /// The runs with faults that have a verdict.
     pub runs: Vec<&'a Measurements>,
+    /// The number of runs that have ended, including load runs.
+    pub done_count: usize,
     /// Why runs have no verdict.
     pub failures: Vec<String>,
-    /// Sentences that say why runs were left out.
-    pub not_tested: Vec<String>,
+    /// Why the comparison is incomplete, as sentences without their final periods.
+    pub incomplete: Vec<String>,
+    pub outcome: Outcome,
     pub exit: Exit,
 }
 
@@ -86,17 +99,13 @@ impl ConfigurationResult {
         let downtimes = runs
             .iter()
             .filter_map(|run| Some((run.totals.unavailable_ms?, 1)));
-        let latencies = runs.iter().map(|run| run.totals.latency_ms);
         let errors = records
             .iter()
             .filter(|record| matches!(record.outcome, RunEnd::Error(_)));
-        let summary = Summary::new(records, 1, &Thresholds::default());
-
         Self {
             label: label.to_owned(),
             incident: incident.map(str::to_owned),
-
-            summary,
+            summary: Summary::new(records, 1, &Thresholds::default()),
             invalid: with(Validity::Invalid),
             unknown: with(Validity::Unknown),
             unknown_reason: runs.iter().find_map(|run| run.reason.clone()),
@@ -112,9 +121,19 @@ impl ConfigurationResult {
                 .iter()
                 .filter_map(|record| record.run_dir.clone())
                 .collect(),
-            latencies: latencies.filter(|latency| latency.p50.is_some()).collect(),
-            first_run: runs.first().copied().cloned(),
+            records: records.iter().copied().cloned().collect(),
         }
+    }
+
+    /// Returns a name such as "broker-crash with acks=1".
+    pub(crate) fn name(&self) -> String {
+        join(self.incident.iter().chain([&self.label]), " with ")
+    }
+
+    /// Returns the runs that have a verdict.
+    pub(crate) fn runs(&self) -> impl Iterator<Item = &Measurements> {
+        let records = self.records.iter();
+        records.filter_map(|record| record.measurements())
     }
 
     pub(crate) fn applies(&self) -> bool {
@@ -126,10 +145,15 @@ impl ConfigurationResult {
         self.applies() && (self.summary.runs == 0 || self.unknown + self.harness_failures > 0)
     }
 
+    /// Returns whether it is inconclusive, or leaves the loss of a site open.
+    pub(crate) fn is_untested(&self) -> bool {
+        self.is_inconclusive() || self.summary.untested_site.is_some()
+    }
+
     /// Returns how it counts toward a pass. An incident that `is_required` by the user must apply.
     fn coverage(&self, is_required: bool) -> Coverage {
         let is_missing = is_required && !self.applies();
-        if is_missing || self.is_inconclusive() || self.summary.untested_site.is_some() {
+        if is_missing || self.is_untested() {
             Coverage::NotTested(self.summary.reasons().into())
         } else if self.applies() {
             Coverage::Exercised
@@ -138,14 +162,19 @@ impl ConfigurationResult {
         }
     }
 
-    /// Returns a phrase for each fault on a site during which writes did not resume.
-    pub(crate) fn site_outages(&self) -> Vec<String> {
-        let recoveries = SiteRecovery::all(&self.summary.sites);
-        recoveries.iter().filter_map(SiteRecovery::outage).collect()
+    /// Says in a sentence what was violated, or why the result is inconclusive or does not apply.
+    pub(crate) fn explain(&self) -> String {
+        let mut reasons = vec![self.summary.reasons()];
+        // The summary gives no reason for a run that also has failures.
+        if self.summary.reason.is_none() {
+            reasons.extend(self.unknown_reason.clone());
+        }
+        let reasons = join(reasons, "; ");
+        format!("{}: {}.", self.name(), reasons.trim_end_matches('.'))
     }
 
     /// Returns what is notable besides the loss and the downtime. Each remark may be empty.
-    pub(crate) fn remarks(&self) -> [String; 6] {
+    pub(crate) fn remarks(&self) -> [String; 5] {
         let extra = |number: Option<u64>, what: &str| {
             number
                 .filter(|number| *number > 0)
@@ -153,6 +182,7 @@ impl ConfigurationResult {
                 .unwrap_or_default()
         };
         let untested_site = self.summary.untested_site.as_ref();
+        let hides_runs = self.unknown > 0 && self.summary.result != Some(Outcome::Inconclusive);
         [
             untested_site
                 .map(|site| site.remark.clone())
@@ -160,58 +190,83 @@ impl ConfigurationResult {
             extra(self.summary.duplicated, "duplicated"),
             extra(self.summary.reordered, "reordered"),
             extra(self.unverified, "unverified"),
-            text_if(self.invalid > 0, "VIOLATION"),
-            text_if(self.is_inconclusive(), "inconclusive"),
+            text_if(hides_runs, counted(self.unknown as u64, "inconclusive run")),
         ]
     }
 
-    fn loss(&self) -> String {
+    /// Returns nothing if no run has a verdict.
+    pub(crate) fn loss_text(&self) -> String {
         let checked = count(self.checked);
-        if !self.applies() {
-            "not applicable".to_owned()
-        } else if self.summary.runs == 0 {
-            "no verdict".to_owned()
-        } else if let Some(missing) = self.summary.missing {
+        if let Some(missing) = self.summary.missing {
             format!("{} of {checked} missing", count(missing))
         } else if let Some(lost) = self.summary.lost {
             format!("{} of {checked} lost", count(lost))
         } else {
-            "loss not measured".to_owned()
+            text_if(self.summary.runs > 0, "loss not measured")
         }
     }
 
-    /// Returns nothing if the downtime of writes was not measured.
-    fn downtime(&self) -> String {
-        if self.summary.has(FailureKind::WritesStopped) {
-            return "down until healed".to_owned();
+    pub(crate) fn downtime(&self) -> Downtime {
+        let summary = &self.summary;
+        if summary.has(FailureKind::WritesStopped) {
+            Downtime::UntilHealed
+        } else if summary.sites.down_until_replaced_ms().is_some() {
+            Downtime::UntilReplaced
+        } else {
+            let ms = summary.producer_downtime_ms;
+            ms.map_or(Downtime::NotMeasured, Downtime::Millis)
         }
-        if self.summary.sites.down_until_replaced_ms().is_some() {
-            return "down until replaced".to_owned();
+    }
+
+    /// Returns nothing if the downtime was not measured.
+    pub(crate) fn downtime_text(&self) -> String {
+        match self.downtime() {
+            Downtime::NotMeasured => String::new(),
+            Downtime::Millis(0) => "no downtime".to_owned(),
+            downtime => format!("downtime {downtime}"),
         }
-        match self.summary.producer_downtime_ms {
-            Some(0) => "no downtime".to_owned(),
-            Some(ms) => duration_ms(ms as f64) + " down",
-            None => String::new(),
-        }
+    }
+
+    /// Returns the downtime of each run that measured it, in milliseconds.
+    pub(crate) fn downtimes_ms(&self) -> impl Iterator<Item = f64> {
+        let downtimes = self.runs().filter_map(|run| run.totals.unavailable_ms);
+        downtimes.map(|ms| ms as f64)
     }
 
     /// Returns a table cell with `text`, which links to the report of the decisive run.
     pub(crate) fn linked(&self, text: String) -> document::Cell {
-        let result = document::Cell::from(text).alert_if(self.summary.status == Status::Failed);
+        let cell = document::Cell::from(text);
         match &self.summary.evidence {
-            Some(path) => result.link(format!("./{path}")),
-            None => result,
+            Some(path) => cell.link(format!("./{path}")),
+            None => cell,
         }
     }
 }
 
-/// Formats the loss and the write downtime, as in "481 of 2,310 lost, 12.0 s down".
+/// Formats the result and its figures in one line, as in "passed; 0 of 2,310 lost, downtime 2.4 s".
 impl fmt::Display for ConfigurationResult {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let parts = [self.loss(), self.downtime()]
-            .into_iter()
-            .chain(self.remarks());
-        f.write_str(&join(parts, ", "))
+        let main = [self.loss_text(), self.downtime_text()];
+        let figures = join(main.into_iter().chain(self.remarks()), ", ");
+        f.write_str(&join([self.summary.result_words(), figures], "; "))
+    }
+}
+
+impl Downtime {
+    /// Returns whether writes were down for as long as a fault lasted.
+    pub(crate) fn is_endless(self) -> bool {
+        matches!(self, Self::UntilReplaced | Self::UntilHealed)
+    }
+}
+
+impl fmt::Display for Downtime {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::NotMeasured => f.write_str(NOT_MEASURED),
+            Self::Millis(ms) => f.write_str(&outage_ms(*ms)),
+            Self::UntilReplaced => f.write_str("until replaced"),
+            Self::UntilHealed => f.write_str("until healed"),
+        }
     }
 }
 
@@ -262,47 +317,48 @@ impl<'a> ComparisonResult<'a> {
                 .filter(|record| comparison.seeds.contains(&record.key.seed)),
         );
         records.sort_by_key(|record| &record.key);
-        let mut groups: BTreeMap<_, Vec<&CompareRecord>> = BTreeMap::new();
-        for record in &records {
-            let key = (record.key.configuration, &record.key.incident);
-            groups.entry(key).or_default().push(record);
-            if let RunEnd::Error(reason) = &record.outcome {
-                let label = &comparison.configurations[record.key.configuration].label;
-                failures.push(format!("{label}, seed {}: {reason}", record.key.seed));
-            }
-        }
-        let rows = comparison
-            .configurations
+        let (loads, with_faults): (Vec<&CompareRecord>, Vec<&CompareRecord>) = records
             .iter()
-            .enumerate()
-            .map(|(index, configuration)| {
-                Vec::from_iter(comparison.incidents.iter().map(|incident| {
-                    let records = groups
-                        .get(&(index, incident))
-                        .map_or(&[][..], Vec::as_slice);
-                    ConfigurationResult::new(&configuration.label, incident.as_deref(), records)
-                }))
-            });
-        let rows = Vec::from_iter(rows);
-        let mut not_tested = manifest.header.incomplete_shards.clone();
-        not_tested.extend(interrupted.then(|| "The comparison was interrupted".to_owned()));
-        let conclusion = conclude(&rows, &not_tested, manifest);
-        let exit = exit_code(conclusion.valid, !failures.is_empty());
-        let (done, planned) = (records.len(), comparison.run_count());
-        not_tested.extend((done < planned).then(|| format!("It has {done} of {planned} runs")));
-        let runs = records
-            .iter()
-            .filter_map(|record| record.measurements())
-            .collect();
+            .copied()
+            .partition(|record| record.key.is_load());
+        let rows = rows(comparison, &with_faults);
+        failures.extend(
+            records
+                .iter()
+                .filter_map(|record| failure(comparison, record)),
+        );
+        let mut incomplete = manifest.header.incomplete_shards.clone();
+        incomplete.extend(interrupted.then(|| "The comparison was interrupted".to_owned()));
+
+        let runs = records.iter().filter_map(|record| record.measurements());
+        let has_violation = runs.clone().any(|run| run.valid == Validity::Invalid);
+        let valid = conclude(has_violation, &rows, &incomplete, manifest).valid;
+        let exit = exit_code(valid, !failures.is_empty());
+        let outcome = if exit == Exit::HarnessFailure {
+            Outcome::HarnessFailed
+        } else {
+            Outcome::conclude(valid, incomplete.is_empty(), runs.map(|run| run.result))
+        };
         Self {
             comparison,
             manifest,
+            speeds: speeds(comparison, &loads),
+            runs: with_faults
+                .into_iter()
+                .filter_map(|record| record.measurements())
+                .collect(),
+            done_count: records.len(),
             rows,
-            runs,
             failures,
-            not_tested,
+            incomplete,
+            outcome,
             exit,
         }
+    }
+
+    /// Returns whether the results of one configuration pass by themselves, unless they have a violation.
+    pub(crate) fn is_tested(&self, row: &[ConfigurationResult]) -> bool {
+        conclude_row(row, self.manifest).valid == Validity::Valid
     }
 
     pub(crate) fn results(&self) -> impl Iterator<Item = &ConfigurationResult> {
@@ -317,26 +373,84 @@ impl<'a> ComparisonResult<'a> {
             .unwrap_or(0)
     }
 
+    /// Returns the value of a setting, if every configuration has run and all runs report the same.
+    pub(crate) fn shared_setting(&self, key: Key) -> Option<&str> {
+        let has_run = |row: &Vec<ConfigurationResult>| row.iter().any(|own| own.summary.runs > 0);
+        if !self.rows.iter().all(has_run) {
+            return None;
+        }
+        let name = setting_label(key);
+        let mut values = self.runs.iter().map(|run| run.settings.get(name));
+        let first = values.next()??;
+        let is_shared = values.all(|value| value == Some(first));
+        is_shared.then_some(first.as_str())
+    }
+
     /// Returns the timers that did not have their defaults in some run.
     pub(crate) fn changed_timers(&self) -> ChangedTimers {
         ChangedTimers::union(self.runs.iter().map(|run| &run.facts.changed_timers))
     }
 }
 
+fn rows(comparison: &Comparison, records: &[&CompareRecord]) -> Vec<Vec<ConfigurationResult>> {
+    let mut groups: BTreeMap<_, Vec<&CompareRecord>> = BTreeMap::new();
+    for record in records {
+        let key = (record.key.configuration, &record.key.incident);
+        groups.entry(key).or_default().push(record);
+    }
+    let row = |(index, configuration): (usize, &Configuration)| {
+        Vec::from_iter(comparison.incidents.iter().map(|incident| {
+            let records = groups
+                .get(&(index, incident))
+                .map_or(&[][..], Vec::as_slice);
+            ConfigurationResult::new(&configuration.label, incident.as_deref(), records)
+        }))
+    };
+    let configurations = comparison.configurations.iter();
+    configurations.enumerate().map(row).collect()
+}
+
+fn speeds(comparison: &Comparison, loads: &[&CompareRecord]) -> Vec<Speed> {
+    let mut speeds = Vec::new();
+    for (index, configuration) in comparison.configurations.iter().enumerate() {
+        let mut own = loads.to_vec();
+        own.retain(|record| record.key.configuration == index);
+        speeds.push(match &configuration.load {
+            Ok(_) => Speed::new(&own, comparison.load_plan.passes),
+            Err(reason) => Speed::without_runs(format!("{reason:#}")),
+        });
+    }
+    let configurations = comparison.configurations.iter();
+    let labels = Vec::from_iter(configurations.map(|configuration| configuration.label.as_str()));
+    speed::mark_noise(&mut speeds, &labels);
+    speeds
+}
+
+/// Names the run and says why the harness failed in it, if it did.
+fn failure(comparison: &Comparison, record: &CompareRecord) -> Option<String> {
+    let RunEnd::Error(reason) = &record.outcome else {
+        return None;
+    };
+    let label = &comparison.configurations[record.key.configuration].label;
+    let kind = text_if(record.key.is_load(), "load run with ");
+    Some(format!("{kind}{label}, seed {}: {reason}", record.key.seed))
+}
+
 /// Applies the rule for a pass. Every configuration must pass it alone, and no run may be left out for
-/// one of the `incomplete` reasons. Permitted loss is not a violation.
+/// one of the `incomplete` reasons. Permitted loss is not a violation, and speed need not be measured.
 fn conclude(
+    has_violation: bool,
     rows: &[Vec<ConfigurationResult>],
     incomplete: &[String],
     manifest: &CompareManifest,
 ) -> Conclusion {
+    let untested = rows
+        .iter()
+        .filter_map(|row| conclude_row(row, manifest).reason());
+    Conclusion::of_run(has_violation, untested.chain(incomplete.iter().cloned()))
+}
+
+fn conclude_row(row: &[ConfigurationResult], manifest: &CompareManifest) -> Conclusion {
     let is_required = !manifest.incidents.is_empty();
-    let mut not_tested = Vec::new();
-    for row in rows {
-        let parts = row.iter().map(|result| result.coverage(is_required));
-        not_tested.extend(Conclusion::new(false, parts).reason());
-    }
-    not_tested.extend_from_slice(incomplete);
-    let has_violation = rows.iter().flatten().any(|result| result.invalid > 0);
-    Conclusion::of_run(has_violation, not_tested)
+    Conclusion::new(false, row.iter().map(|result| result.coverage(is_required)))
 }

@@ -1,17 +1,21 @@
 //! Comparisons whose runs are made up instead of executed.
 
-use plimsoll_checkers::{LostSite, SideAvailability, SiteWrites, Validity};
+use plimsoll_checkers::{CauseKind, LostSite, SideAvailability, SiteWrites, Validity};
 use plimsoll_engine::exit::Exit;
 use plimsoll_report::document::Document;
-use plimsoll_report::{Screen, render};
-use plimsoll_run::{Situation, can_share_cluster};
+use plimsoll_report::{Effect, Outcome, Screen, render};
+use plimsoll_run::{Situation, SpeedSample, can_share_cluster};
+use plimsoll_spec::RunSpec;
+use plimsoll_spec::options::Acks;
 
 use super::comparison::{Comparison, varies_compose_sites};
+use super::load::SCENARIO_FILE;
 use super::manifest::{CompareManifest, CompareRecord, RunKey};
+use super::output::{csv_table, to_json};
 use super::plan::ComparePlan;
 use super::result::{ComparisonResult, ConfigurationResult};
 use crate::audit::tests::run;
-use crate::driver::record::RunEnd;
+use crate::driver::record::{Measurements, RunEnd};
 use crate::driver::{Header, Medium, RunPlan};
 
 const STRETCH: &str = "sites=east=n1+n2+c1+c2,west=n3+n4+c3";
@@ -38,7 +42,21 @@ fn plan(comparison: &Comparison) -> ComparePlan<'_> {
     ComparePlan {
         comparison,
         runs_dir: "runs".into(),
+        load_scenario: SCENARIO_FILE.into(),
     }
+}
+
+/// Returns every run of a comparison in order, with its spec.
+fn specs(line: &str) -> Vec<(RunKey, RunSpec)> {
+    let comparison = comparison(line);
+    let dir = tempfile::tempdir().unwrap();
+    let plan = ComparePlan {
+        load_scenario: dir.path().join(SCENARIO_FILE),
+        ..plan(&comparison)
+    };
+    std::fs::write(&plan.load_scenario, comparison.load_plan.scenario()).unwrap();
+    let resolve = |key: RunKey| (key.clone(), plan.resolve(&key, &[]).unwrap());
+    plan.missing(&[]).into_iter().map(resolve).collect()
 }
 
 fn record(key: RunKey, outcome: RunEnd) -> CompareRecord {
@@ -50,29 +68,84 @@ fn record(key: RunKey, outcome: RunEnd) -> CompareRecord {
     }
 }
 
-/// Returns the exit code and the Markdown report of a comparison with these outcomes.
-fn compare(line: &str, outcome: impl Fn(&RunKey) -> RunEnd) -> (Exit, String) {
-    compare_manifest(manifest(line), outcome)
+fn lose(run: &mut Measurements, records: u64) {
+    run.totals.lost_acked = Some(records);
+    if records > 0 {
+        run.result = Outcome::Permitted(Effect::Loss);
+    }
 }
 
-fn compare_manifest(
-    manifest: CompareManifest,
-    outcome: impl Fn(&RunKey) -> RunEnd,
-) -> (Exit, String) {
-    let (exit, document) = report(manifest, Medium::Markdown, outcome);
+fn stall(run: &mut Measurements) {
+    run.writes_stalled_ms = Some(1);
+    run.result = Outcome::Permitted(Effect::Outage);
+}
+
+fn violation() -> RunEnd {
+    run(|run| {
+        (run.valid, run.totals.lost_acked) = (Validity::Invalid, Some(7));
+        run.result = Outcome::Forbidden(Effect::Loss);
+    })
+}
+
+fn unread() -> RunEnd {
+    run(|run| {
+        (run.valid, run.totals.lost_acked) = (Validity::Unknown, None);
+        run.result = Outcome::Inconclusive;
+    })
+}
+
+/// Returns a load run of 12 producers whose samples have these median latencies.
+fn load_run(medians_ms: &[f64]) -> RunEnd {
+    let sample = |&median_ms: &f64| SpeedSample {
+        median_ms,
+        p99_ms: None,
+        records_per_s: 12_000.0 / median_ms,
+    };
+    run(|run| run.speed = medians_ms.iter().map(sample).collect())
+}
+
+/// Returns the exit code and the Markdown report of a comparison whose runs with faults have these
+/// outcomes.
+fn compare(line: &str, outcome: impl Fn(&RunKey) -> RunEnd) -> (Exit, String) {
+    compare_all(line, |key| {
+        if key.is_load() {
+            load_run(&[1.0])
+        } else {
+            outcome(key)
+        }
+    })
+}
+
+/// The same, with the outcomes of the load runs too.
+fn compare_all(line: &str, outcome: impl Fn(&RunKey) -> RunEnd) -> (Exit, String) {
+    let (exit, document) = report(line, Medium::Markdown, outcome);
     (exit, render::markdown(&document))
 }
 
-fn report(
-    manifest: CompareManifest,
-    medium: Medium,
+fn report(line: &str, medium: Medium, outcome: impl Fn(&RunKey) -> RunEnd) -> (Exit, Document) {
+    inspect(line, outcome, |result| {
+        (result.exit, result.document(medium))
+    })
+}
+
+fn inspect<T>(
+    line: &str,
     outcome: impl Fn(&RunKey) -> RunEnd,
-) -> (Exit, Document) {
+    read: impl FnOnce(&ComparisonResult<'_>) -> T,
+) -> T {
+    let manifest = manifest(line);
     let comparison = Comparison::new(&manifest).unwrap();
     let ended = |key: RunKey| record(key.clone(), outcome(&key));
     let records = Vec::from_iter(plan(&comparison).missing(&[]).into_iter().map(ended));
     let result = ComparisonResult::new(&comparison, &manifest, &records, Vec::new(), false);
-    (result.exit, result.document(medium))
+    read(&result)
+}
+
+#[track_caller]
+fn assert_contains(text: &str, parts: &[&str]) {
+    for part in parts {
+        assert!(text.contains(part), "missing {part:?} in:\n{text}");
+    }
 }
 
 #[test]
@@ -138,21 +211,18 @@ fn every_seed_is_compared_in_one_shard() {
     let seeds = |shard: &str| {
         let mut manifest = manifest("acks=1 acks=all seed=5");
         (manifest.runs, manifest.header.shard) = (Some(5), shard.parse().unwrap());
-        Comparison::new(&manifest).unwrap().seeds
+        let comparison = Comparison::new(&manifest).unwrap();
+        (comparison.load_runs().len(), comparison.seeds)
     };
-    assert_eq!([seeds("1/2"), seeds("2/2")], [vec![5, 7, 9], vec![6, 8]]);
+    assert_eq!(seeds("1/2"), (2, vec![5, 7, 9]));
+    assert_eq!(seeds("2/2"), (0, vec![6, 8]));
 }
 
 #[test]
 fn configurations_share_a_cluster_unless_one_would_inherit_a_setting() {
     let specs = |line| {
-        let comparison = comparison(line);
-        let plan = plan(&comparison);
-        Vec::from_iter(
-            plan.missing(&[])
-                .iter()
-                .map(|key| plan.resolve(key, &[]).unwrap()),
-        )
+        let incidents = specs(line).into_iter().filter(|(key, _)| !key.is_load());
+        Vec::from_iter(incidents.map(|(_, spec)| spec))
     };
     let plain = specs("system=kafka");
     assert!(plain.iter().all(|spec| can_share_cluster(&plain[0], spec)));
@@ -162,28 +232,86 @@ fn configurations_share_a_cluster_unless_one_would_inherit_a_setting() {
 }
 
 #[test]
+fn load_runs_come_last_and_alone_and_a_jvm_gets_them_in_both_orders() {
+    for (line, order, runs_alone) in [
+        ("simulate", vec![1, 2, 3, 4], false),
+        ("", vec![1, 2, 3, 4], true),
+        ("system=kafka", vec![1, 2, 3, 4, 4, 3, 2, 1], true),
+    ] {
+        let all = specs(line);
+        let (incidents, loads) = all.split_at(15);
+        let configurations = Vec::from_iter(loads.iter().map(|(key, _)| key.configuration));
+        assert_eq!(configurations, order, "{line}");
+        let comparison = comparison(line);
+        let plan = plan(&comparison);
+        let ((incident, _), (first, first_spec)) = (&incidents[0], &loads[0]);
+        assert!(!plan.runs_alone(incident));
+        for (key, spec) in loads {
+            assert_eq!(plan.runs_alone(key), runs_alone, "{line}");
+            assert!(plan.may_share(first, key) && !plan.may_share(incident, key));
+            assert_eq!(can_share_cluster(first_spec, spec), runs_alone, "{line}");
+        }
+    }
+}
+
+#[test]
+fn a_load_run_has_the_settings_of_a_scenario_but_neither_its_faults_nor_the_given_rate() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let scenario = "title = 'Kill'\nsteps = [{ inject = 'kill', target = 'leader' }]\n\
+        [test]\nacks = 1\npartitions = 7\n";
+    std::fs::write(&file, scenario).unwrap();
+    let all = specs(&format!(
+        "scenario={} partitions=2 rate=5",
+        file.path().display()
+    ));
+    let (key, load) = all.last().unwrap();
+    let options = load.options();
+    assert!(key.is_load() && load.scenario().unwrap().fault_kinds().is_empty());
+    assert_eq!((options.acks, options.partitions), (Acks::Leader, 2));
+    assert!(options.rate >= 1e6 && !options.consumers);
+}
+
+#[test]
+fn some_configurations_have_no_load_run() {
+    for (line, reason) in [
+        (
+            "acks=0 acks=1",
+            "not measured for acks=0: the producer is not told",
+        ),
+        ("workload=set", "only the log and mirror workloads"),
+        (
+            "record-size=100 record-size=128KiB",
+            "no records larger than 64 KiB",
+        ),
+    ] {
+        let (exit, text) = compare(line, |_| run(|_| {}));
+        assert_eq!(exit, Exit::Valid);
+        assert_contains(&text, &[reason]);
+    }
+}
+
+#[test]
 fn a_result_marks_what_is_not_a_plain_measurement() {
-    let unread = run(|run| (run.valid, run.totals.lost_acked) = (Validity::Unknown, None));
-    let violation = run(|run| (run.valid, run.totals.lost_acked) = (Validity::Invalid, Some(7)));
     for (outcome, text) in [
-        (run(|_| {}), "0 of 100 lost, 9.0 s down"),
-        (unread, "loss not measured, 9.0 s down, inconclusive"),
-        (violation, "7 of 100 lost, 9.0 s down, VIOLATION"),
+        (run(|_| {}), "passed; 0 of 100 lost, downtime 9.0 s"),
+        (unread(), "inconclusive; loss not measured, downtime 9.0 s"),
         (
-            run(|run| run.writes_stalled_ms = Some(1)),
-            "0 of 100 lost, down until healed",
+            violation(),
+            "loss, forbidden; 7 of 100 lost, downtime 9.0 s",
         ),
-        (RunEnd::Error(String::new()), "no verdict, inconclusive"),
+        (
+            run(stall),
+            "outage, permitted; 0 of 100 lost, downtime until healed",
+        ),
+        (RunEnd::Error(String::new()), "harness failed"),
         (RunEnd::NotApplicable(String::new()), "not applicable"),
-        (
-            RunEnd::Unsupported(String::new()),
-            "no verdict, inconclusive",
-        ),
+        (RunEnd::Unsupported(String::new()), "inconclusive"),
     ] {
         let key = RunKey {
             configuration: 0,
             incident: None,
             seed: 1,
+            load_pass: None,
         };
         assert_eq!(
             ConfigurationResult::new("", None, &[&record(key, outcome)]).to_string(),
@@ -192,54 +320,192 @@ fn a_result_marks_what_is_not_a_plain_measurement() {
     }
 }
 
+/// Of the five plain configurations, only the fourth neither loses records nor stops.
+fn plain_outcome(key: &RunKey) -> RunEnd {
+    if key.is_load() {
+        let ms = [0.0, 0.4, 1.1, 1.12, 1.14][key.configuration];
+        return load_run(&[ms, 1.1 * ms, 1.2 * ms]);
+    }
+    run(|run| {
+        run.system = "Apache Kafka 4.4.0".to_owned();
+        run.settings = [("nodes".to_owned(), "3".to_owned())].into();
+        run.situations = [Situation::Failover, Situation::LastReplicaLost].into();
+        run.facts.acks_all = key.configuration > 1;
+        match key.configuration {
+            0 => {
+                run.result = Outcome::Permitted(Effect::Loss);
+                (run.totals.lost_acked, run.totals.unavailable_ms) = (None, None);
+                run.detail.unacknowledged = Some(100);
+                run.detail.missing_unacknowledged = Some(9);
+            }
+            1 | 2 => {
+                lose(run, 7);
+                run.totals.unavailable_ms = Some(2400);
+                run.loss_cause_kind = Some(CauseKind::LeaderChange);
+            }
+            3 => {}
+            _ => {
+                stall(run);
+                run.facts.min_insync = 3;
+            }
+        }
+    })
+}
+
 #[test]
-fn the_headline_names_the_system_and_a_loss_has_its_denominator() {
-    let (_, text) = compare("retries=0 retries=1", |key| {
-        run(|run| {
-            run.system = "Apache Kafka 4.4.0".to_owned();
-            run.totals.lost_acked = Some(7 * key.configuration as u64);
-        })
-    });
-    for expected in [
-        "survived the 2 incidents tested (Apache Kafka 4.4.0).",
-        "retries=1 lost 14 of 200 acknowledged records in all 2 incidents",
-    ] {
-        assert!(text.contains(expected), "{text}");
+fn the_headline_names_the_safest_configuration_its_cost_and_the_system() {
+    let headline = inspect("", plain_outcome, |result| result.headline());
+    assert_eq!(
+        headline.title(),
+        "Loss, permitted: 2 of 5 configurations lost records, 1 had missing records, and 1 stopped \
+         taking writes. The safest is acks=all min-insync=2."
+    );
+    assert_contains(
+        &headline.cause,
+        &[
+            "became leader (acks=1 and acks=all min-insync=1).",
+            "every replica to be in sync (acks=all min-insync=3).",
+        ],
+    );
+    assert!(headline.fix.starts_with("Use acks=all min-insync=2,"));
+    assert_eq!(
+        headline.cost,
+        "Compared with acks=1: median latency 1.2 ms instead of 0.4 ms; throughput 9,740 records/s \
+         instead of 27,300 records/s; downtime 9.0 s instead of 2.4 s; p99 latency not measured."
+    );
+    assert_eq!(headline.system, "Apache Kafka 4.4.0; nodes 3");
+}
+
+#[test]
+fn every_format_has_the_same_result_and_figures() {
+    let parts = ["21 lost", "27 missing", "until healed", "27,300", "≈"];
+    let (_, markdown) = compare_all("", plain_outcome);
+    assert_contains(&markdown, &parts);
+    assert_contains(
+        &markdown,
+        &["loss, permitted; 7 of 100 lost; downtime 2.4 s"],
+    );
+    assert!(!markdown.contains("27 lost") && !markdown.contains("9 of 100 lost"));
+    let (_, page) = report("", Medium::Html, plain_outcome);
+    assert_contains(&render::html(&page), &parts);
+
+    let json = inspect("", plain_outcome, to_json);
+    assert_eq!(json["result"], "loss-permitted");
+    assert_eq!(json["safest"][0], "acks=all min-insync=2");
+    let [unacknowledged, lossy, _, safest, _] = [0, 1, 2, 3, 4].map(|n| &json["configurations"][n]);
+    assert!(unacknowledged["lost"].is_null() && unacknowledged["records_per_s"].is_null());
+    assert_eq!(lossy["lost"], 21);
+    let twin = &safest["median_latency_ms"]["within_noise_of"];
+    assert_eq!(twin, "acks=all min-insync=1");
+
+    let csv = inspect("", plain_outcome, |result| render::csv(&csv_table(result)));
+    assert_contains(
+        &csv.unwrap(),
+        &[
+            "label,incident,result,runs,",
+            ",records_per_s,records_per_s_low,records_per_s_high",
+            "acks=all min-insync=3,broker-crash,outage-permitted,1,",
+        ],
+    );
+}
+
+#[test]
+fn each_table_fits_a_terminal_in_one_piece() {
+    for (medium, columns) in [(Medium::NarrowTerminal, 80), (Medium::Terminal, 120)] {
+        let (_, document) = report("", medium, plain_outcome);
+        let color = false;
+        let text = render::terminal(&document, Screen { columns, color });
+        assert_eq!(text.matches('╭').count(), 2, "{text}");
+        assert!(
+            text.lines().all(|line| line.chars().count() <= columns),
+            "{text}"
+        );
     }
 }
 
 #[test]
+fn weaker_acks_are_not_the_safest_because_they_were_lucky() {
+    let (_, text) = compare("acks=1 acks=all", |key| {
+        run(|run| {
+            run.situations.insert(Situation::Failover);
+            run.facts.acks_all = key.configuration == 1;
+            if run.facts.acks_all {
+                stall(run);
+            }
+        })
+    });
+    let headline =
+        "Outage, permitted: No configuration lost records, but 1 stopped taking writes.\n";
+    assert_contains(&text, &[headline, "no safer choice"]);
+}
+
+/// Returns the Markdown report of three configurations whose samples have these median latencies.
+fn compare_latencies(medians_ms: [[f64; 3]; 3]) -> String {
+    let (_, text) = compare_all("retries=0 retries=1 retries=2", |key| {
+        if key.is_load() {
+            load_run(&medians_ms[key.configuration])
+        } else {
+            run(|_| {})
+        }
+    });
+    text
+}
+
+#[test]
 fn latency_differs_only_beyond_the_noise() {
-    let report = |runs| {
-        let mut manifest = manifest("retries=0 retries=1 retries=2 seed=1");
-        manifest.runs = Some(runs);
-        let (_, text) = compare_manifest(manifest, |key| {
-            let ms = [20.0, 23.0, 80.0][key.configuration] + key.seed as f64;
-            run(|run| run.totals.latency_ms.p50 = Some(ms))
-        });
-        text
-    };
-    let (single, repeated) = (report(1), report(3));
-    assert!(
-        !single.contains("81 ms") && single.contains("--runs 3"),
-        "{single}"
-    );
-    for part in ["21 ms to 23 ms", "noise of retries=0", "81 ms to 83 ms"] {
-        assert_eq!(repeated.matches(part).count(), 1, "{repeated}");
+    let text = compare_latencies([[21.0, 22.0, 23.0], [24.0, 25.0, 26.0], [81.0, 82.0, 83.0]]);
+    for part in ["| 22 ms (21–23)", "| ≈ 25 ms (24–26)", "| 82 ms (81–83)"] {
+        assert_eq!(text.matches(part).count(), 1, "{text}");
     }
 }
 
 #[test]
 fn a_noisy_configuration_does_not_hide_the_difference_between_two_others() {
-    let mut manifest = manifest("retries=0 retries=1 retries=2 seed=1");
-    manifest.runs = Some(3);
-    let (_, text) = compare_manifest(manifest, |key| {
-        let seed = key.seed as f64;
-        let ms = [20.0 + seed, 100.0 * seed - 90.0, 80.0 + seed][key.configuration];
-        run(|run| run.totals.latency_ms.p50 = Some(ms))
-    });
-    for part in ["21 ms to 23 ms", "noise of retries=0", "81 ms to 83 ms"] {
+    let text = compare_latencies([[21.0, 22.0, 23.0], [10.0, 11.0, 210.0], [81.0, 82.0, 83.0]]);
+    for part in ["| 22 ms (21–23)", "| ≈ 11 ms (10–210)", "| 82 ms (81–83)"] {
         assert_eq!(text.matches(part).count(), 1, "{text}");
+    }
+}
+
+#[test]
+fn a_cluster_that_is_still_warming_up_makes_no_configuration_look_slow() {
+    let (_, text) = compare_all("system=kafka retries=0 retries=1", |key| {
+        let ms = match (key.load_pass, key.configuration) {
+            (None, _) => return run(|_| {}),
+            (Some(1), 0) => 90.0,
+            (Some(1), _) => 30.0,
+            (Some(_), 1) => 25.0,
+            (Some(_), _) => 20.0,
+        };
+        load_run(&[ms; 5])
+    });
+    assert_contains(&text, &["| retries=0 | none | 9.0 s | ≈ 20 ms (20–90)"]);
+}
+
+#[test]
+fn a_load_run_counts_only_if_it_has_a_violation_or_the_harness_failed() {
+    for (outcome, expected, part) in [
+        (unread(), Exit::Valid, "not measured for retries=1"),
+        (
+            violation(),
+            Exit::Violation,
+            "in the load run with retries=1",
+        ),
+        (
+            RunEnd::Error("no Java".to_owned()),
+            Exit::HarnessFailure,
+            "Harness failed: 1 run",
+        ),
+    ] {
+        let (exit, text) = compare_all("retries=0 retries=1", |key| {
+            match (key.is_load(), key.configuration) {
+                (false, _) => run(|_| {}),
+                (true, 0) => load_run(&[1.0]),
+                (true, _) => outcome.clone(),
+            }
+        });
+        assert_eq!(exit, expected);
+        assert_contains(&text, &[part]);
     }
 }
 
@@ -248,6 +514,7 @@ fn a_setting_is_exercised_only_if_every_value_met_its_situation() {
     for reached_by in [0, 1, 2] {
         let (exit, text) = compare("min-insync=1 min-insync=2 faults=kill", |key| {
             run(|run| {
+                lose(run, 7 * u64::from(key.configuration == 0));
                 run.situations
                     .extend((key.configuration < reached_by).then_some(Situation::LastReplicaLost))
             })
@@ -258,24 +525,28 @@ fn a_setting_is_exercised_only_if_every_value_met_its_situation() {
             reached_by < 2,
             "{text}"
         );
-        assert_eq!(text.contains("lost nothing"), reached_by == 2, "{text}");
+        assert_eq!(
+            text.contains("The safest is min-insync=2"),
+            reached_by == 2,
+            "{text}"
+        );
     }
 }
 
 #[test]
 fn runs_without_a_definite_verdict_support_no_conclusion() {
     for (outcome, expected) in [
-        (run(|run| run.valid = Validity::Unknown), Exit::Unknown),
+        (unread(), Exit::Unknown),
         (RunEnd::Error("no Java".to_owned()), Exit::HarnessFailure),
         (RunEnd::NotApplicable("no racks".to_owned()), Exit::Unknown),
     ] {
         let (exit, text) = compare("retries=0 retries=1", |key| match key.configuration {
-            0 => run(|_| {}),
+            0 => run(|run| lose(run, 7)),
             _ => outcome.clone(),
         });
         assert_eq!(exit, expected);
         assert!(
-            !text.contains("Only") && !text.contains("retries=1 lost nothing"),
+            !text.contains("safest") && !text.contains("| retries=1 | none |"),
             "{text}"
         );
     }
@@ -357,7 +628,9 @@ fn compose_files_are_layouts_only_if_all_have_racks() {
 /// The first layout loses records, and no writes resume in its site `west`. The second has no rack outage.
 fn site_outcome(key: &RunKey) -> RunEnd {
     let is_first = key.configuration == 0;
-    let incident = key.incident.as_deref().unwrap();
+    let Some(incident) = key.incident.as_deref() else {
+        return load_run(&[if is_first { 41.0 } else { 1.5 }]);
+    };
     if incident == "rack-outage" && !is_first {
         return RunEnd::NotApplicable("it has a mirror".to_owned());
     }
@@ -373,7 +646,6 @@ fn site_outcome(key: &RunKey) -> RunEnd {
         writes: Some(writes(resumes)),
     };
     run(|run| {
-        run.totals.latency_ms.p50 = Some(if is_first { 41.0 } else { 1.5 });
         run.settings = [("min.insync.replicas".to_owned(), "2".to_owned())].into();
         let (site, writes) = ("west".to_owned(), Some(writes(true)));
         let sites = &mut run.detail.sites;
@@ -383,51 +655,50 @@ fn site_outcome(key: &RunKey) -> RunEnd {
             _ => sites.destroyed_sites = vec![LostSite { site, writes }],
         }
         if incident == "site-destroyed" && is_first {
-            (run.totals.lost_acked, run.totals.lost_ms) = (Some(95), Some(3100));
+            lose(run, 95);
+            run.totals.lost_ms = Some(3100);
         }
     })
 }
 
 #[test]
-fn one_table_has_the_latency_loss_and_outages_of_each_layout() {
-    let manifest = manifest(&format!("{STRETCH} {THREE_SITES}"));
-    let (exit, document) = report(manifest, Medium::Terminal, site_outcome);
+fn layouts_have_their_latency_loss_downtime_and_recovery_times() {
+    let line = format!("{STRETCH} {THREE_SITES}");
+    let (exit, document) = report(&line, Medium::Markdown, site_outcome);
     assert_eq!(exit, Exit::Valid);
-    assert_eq!(document.headline.text, "1 of 2 layouts lost records.");
+    // The second layout did not meet every incident, so it is not known to be the safest.
+    assert_eq!(
+        document.headline.title(),
+        "Loss, permitted: 1 of 2 layouts lost records."
+    );
+    assert_contains(
+        &render::markdown(&document),
+        &[
+            "41 ms",
+            "1.5 ms",
+            "min.insync.replicas 2",
+            "95 of 100 lost: 3.1 s of writes; downtime 9.0 s; recovery time; without west: 12.1 s",
+            "in west: no recovery; in east: 12.1 s",
+            "Recovery time runs from the start of a fault",
+            "not applicable",
+        ],
+    );
+    let (_, document) = report(&line, Medium::Terminal, site_outcome);
     let text = render::terminal(&document, Screen::PLAIN);
-    for part in [
-        "41 ms",
-        "1.5 ms",
-        "of one run",
-        "min.insync.replicas 2",
-        "95 lost (3.1 s)",
-        "in west: no",
-        "in east: 12.1 s",
-        "without west: 12.1 s",
-        "resumed within 12.1 s",
-        "not applicable",
-    ] {
-        assert!(text.contains(part), "{part}: {text}");
-    }
-    assert_eq!(text.matches('╭').count(), 1, "{text}");
+    assert_eq!(text.matches('╭').count(), 2, "{text}");
 }
 
 #[test]
 fn a_layout_that_was_not_tested_supports_no_headline() {
-    for outcome in [
-        RunEnd::NotApplicable("no racks".to_owned()),
-        run(|run| (run.valid, run.totals.lost_acked) = (Validity::Unknown, None)),
-    ] {
+    for outcome in [RunEnd::NotApplicable("no racks".to_owned()), unread()] {
         let line = format!("{STRETCH} {THREE_SITES}");
         let (exit, text) = compare(&line, |key| match key.configuration {
             0 => site_outcome(key),
             _ => outcome.clone(),
         });
         assert_eq!(exit, Exit::Unknown);
-        assert!(text.contains("The comparison is inconclusive"), "{text}");
-        assert!(
-            text.contains("writes failed in west during the cut"),
-            "{text}"
-        );
+        let headline = "Inconclusive: 1 of 2 layouts could not be tested in full.";
+        assert_contains(&text, &[headline, "in west: no recovery"]);
+        assert!(!text.contains("safest"), "{text}");
     }
 }

@@ -1,0 +1,261 @@
+//! The latency and throughput of each configuration, with their noise.
+//!
+//! A figure is the median of the samples of a configuration's load runs, and its noise is their range.
+//! The [audit's rule](exceeds_noise) decides whether two ranges differ.
+
+use std::fmt;
+
+use plimsoll_checkers::quantile;
+use plimsoll_report::Outcome;
+use plimsoll_report::numbers::{count, duration_ms};
+use plimsoll_report::text::{join, text_if};
+use plimsoll_run::SpeedSample;
+use serde::Serialize;
+
+use super::manifest::CompareRecord;
+use crate::audit::cost::{RUNS_MIN, exceeds_noise, range};
+use crate::driver::record::RunEnd;
+
+/// Ranges that are this factor apart always differ. The noise of a p99 grows with its value, so the
+/// audit's rule alone could not tell a range of 10 to 20 ms from 1 ms.
+const CLEAR_RATIO: f64 = 2.0;
+/// Stands before a figure that is within the noise of another.
+pub(crate) const NOISE_MARK: &str = "≈";
+
+/// What a load run measures.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Measure {
+    MedianLatency,
+    P99Latency,
+    Throughput,
+}
+
+/// One measure of one configuration. docs/reference/compare.md describes the fields.
+#[derive(Clone, Debug, Serialize)]
+pub(crate) struct Figure {
+    #[serde(skip)]
+    measure: Measure,
+    pub value: f64,
+    pub range: [f64; 2],
+    pub samples: Vec<f64>,
+    /// The label of a configuration from which this one does not differ beyond the noise.
+    pub within_noise_of: Option<String>,
+}
+
+/// What the load runs of one configuration showed.
+#[derive(Debug, Default)]
+pub(crate) struct Speed {
+    figures: Vec<Figure>,
+    /// Why there are no figures, as a clause.
+    pub not_measured: Option<String>,
+    /// The result of a load run that violated a guarantee.
+    pub violation: Option<Outcome>,
+    /// The report of that run, or else of the first.
+    pub report: Option<String>,
+    pub run_dirs: Vec<String>,
+}
+
+impl Measure {
+    pub(crate) const ALL: [Self; 3] = [Self::MedianLatency, Self::P99Latency, Self::Throughput];
+
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::MedianLatency => "median latency",
+            Self::P99Latency => "p99 latency",
+            Self::Throughput => "throughput",
+        }
+    }
+
+    /// Returns the name in JSON and CSV.
+    pub(crate) fn key(self) -> &'static str {
+        match self {
+            Self::MedianLatency => "median_latency_ms",
+            Self::P99Latency => "p99_latency_ms",
+            Self::Throughput => "records_per_s",
+        }
+    }
+
+    /// Returns the heading of a column, which has the unit if the figures lack it.
+    pub(crate) fn heading(self) -> String {
+        self.name().to_owned() + &text_if(self == Self::Throughput, " (records/s)")
+    }
+
+    fn of(self, sample: &SpeedSample) -> Option<f64> {
+        match self {
+            Self::MedianLatency => Some(sample.median_ms),
+            Self::P99Latency => sample.p99_ms,
+            Self::Throughput => Some(sample.records_per_s),
+        }
+    }
+
+    /// A throughput is rounded to three digits, and has no unit.
+    fn format(self, value: f64) -> String {
+        if self != Self::Throughput {
+            return duration_ms(value);
+        }
+        let digits = (value.max(1.0) as u64).ilog10() + 1;
+        let step = 10_u64.pow(digits.saturating_sub(3));
+        count((value / step as f64).round() as u64 * step)
+    }
+}
+
+impl Figure {
+    /// Returns `None` unless every sample has the measure.
+    fn new(measure: Measure, samples: &[SpeedSample]) -> Option<Self> {
+        let values = samples.iter().map(|sample| measure.of(sample));
+        let samples: Vec<f64> = values.clone().collect::<Option<_>>()?;
+        let mut sorted = samples.clone();
+        sorted.sort_by(f64::total_cmp);
+        Some(Self {
+            measure,
+            value: quantile(&sorted, 0.5)?,
+            range: range(values)?,
+            samples,
+            within_noise_of: None,
+        })
+    }
+
+    /// Returns whether the two differ by more than their noise, in either direction.
+    pub(crate) fn differs_from(&self, other: &Self) -> bool {
+        let samples = self.samples.len().min(other.samples.len());
+        ranges_differ(self.range, other.range, samples)
+    }
+
+    /// Returns the worst sample, as a number that is lower if it is better.
+    fn worst(&self) -> f64 {
+        let [low, high] = self.range;
+        if self.measure == Measure::Throughput {
+            -low
+        } else {
+            high
+        }
+    }
+
+    /// Formats the value for a column, with the [`NOISE_MARK`] if it has one.
+    pub(crate) fn marked(&self) -> String {
+        let mark = text_if(self.within_noise_of.is_some(), NOISE_MARK);
+        join([mark, self.measure.format(self.value)], " ")
+    }
+
+    /// Formats the range, as in "1.1–1.4". It is empty if both ends are rounded to the same number.
+    pub(crate) fn range_text(&self) -> String {
+        let [low, high] = self.range.map(|value| self.measure.format(value));
+        if low == high {
+            return String::new();
+        }
+        // A table has no room to repeat the usual unit.
+        match (low.strip_suffix(" ms"), high.strip_suffix(" ms")) {
+            (Some(low), Some(high)) => format!("{low}–{high}"),
+            _ => format!("{low}–{high}"),
+        }
+    }
+}
+
+/// Formats the value with its unit.
+impl fmt::Display for Figure {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let unit = text_if(self.measure == Measure::Throughput, " records/s");
+        write!(f, "{}{unit}", self.measure.format(self.value))
+    }
+}
+
+impl Speed {
+    /// Combines the load runs of a configuration that should have `planned` of them.
+    pub(crate) fn new(records: &[&CompareRecord], planned: usize) -> Self {
+        let mut not_measured = records.iter().find_map(|record| obstacle(record));
+        // One pass alone would favor the configurations that came late in it.
+        if not_measured.is_none() && records.len() < planned {
+            not_measured = Some("the load runs have not been done".to_owned());
+        }
+        let mut figures = Vec::new();
+        if not_measured.is_none() {
+            let runs = records.iter().filter_map(|record| record.measurements());
+            let samples = Vec::from_iter(runs.flat_map(|run| run.speed.iter().copied()));
+            let measures = Measure::ALL.into_iter();
+            figures.extend(measures.filter_map(|measure| Figure::new(measure, &samples)));
+        }
+        let violating = records
+            .iter()
+            .find(|record| matches!(record.result(), Some(Outcome::Forbidden(_))));
+        let decisive = violating.or(records.first());
+        let run_dirs = records.iter().filter_map(|record| record.run_dir.clone());
+        Self {
+            figures,
+            not_measured,
+            violation: violating.and_then(|record| record.result()),
+            report: decisive.and_then(|record| record.report()),
+            run_dirs: run_dirs.collect(),
+        }
+    }
+
+    /// Returns the speed of a configuration that has no load run, for this `reason`.
+    pub(crate) fn without_runs(reason: String) -> Self {
+        Self {
+            not_measured: Some(reason),
+            ..Self::default()
+        }
+    }
+
+    pub(crate) fn get(&self, measure: Measure) -> Option<&Figure> {
+        let mut figures = self.figures.iter();
+        figures.find(|figure| figure.measure == measure)
+    }
+}
+
+/// Formats the figures in one line, or says why there are none.
+impl fmt::Display for Speed {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let named = |figure: &Figure| format!("{} {figure}", figure.measure.name());
+        let figures = self.figures.iter().map(named);
+        f.write_str(&join(figures.chain(self.not_measured.clone()), ", "))
+    }
+}
+
+/// Returns whether two ranges, each over at least this many `samples`, differ by more than their noise.
+pub(crate) fn ranges_differ(a: [f64; 2], b: [f64; 2], samples: usize) -> bool {
+    let is_above = |lower: [f64; 2], upper: [f64; 2]| {
+        upper[0] > CLEAR_RATIO * lower[1] || samples >= RUNS_MIN && exceeds_noise(lower, upper)
+    };
+    is_above(a, b) || is_above(b, a)
+}
+
+/// Says why a load run shows no speed. Only one that passed is known to have stored what it acknowledged.
+fn obstacle(record: &CompareRecord) -> Option<String> {
+    let run = match &record.outcome {
+        RunEnd::Measured(run) => run,
+        RunEnd::NotApplicable(reason) | RunEnd::Unsupported(reason) => return Some(reason.clone()),
+        RunEnd::Error(_) => return Some("the harness failed in the load run".to_owned()),
+    };
+    if run.result != Outcome::Passed {
+        let reason = run.reason.clone().unwrap_or_else(|| run.result.to_string());
+        return Some(format!("the load run did not pass ({reason})"));
+    }
+    let is_empty = run.speed.is_empty();
+    is_empty.then(|| "the load run acknowledged too few records".to_owned())
+}
+
+/// Marks the figures that are within the noise of another, so that all unmarked ones of a measure differ.
+/// `labels` has one element for each of `speeds`.
+pub(crate) fn mark_noise(speeds: &mut [Speed], labels: &[&str]) {
+    for measure in Measure::ALL {
+        let mut column: Vec<(&mut Figure, &str)> = Vec::new();
+        for (speed, label) in speeds.iter_mut().zip(labels.iter().copied()) {
+            let mut figures = speed.figures.iter_mut();
+            if let Some(figure) = figures.find(|figure| figure.measure == measure) {
+                column.push((figure, label));
+            }
+        }
+        // A noisy figure comes late, so that it does not hide the difference between two others.
+        column.sort_by(|(a, _), (b, _)| a.worst().total_cmp(&b.worst()));
+        let mut unmarked: Vec<(Figure, &str)> = Vec::new();
+        for (figure, label) in column {
+            let alike = unmarked
+                .iter()
+                .find(|(other, _)| !other.differs_from(figure));
+            match alike {
+                Some((_, other)) => figure.within_noise_of = Some((*other).to_owned()),
+                None => unmarked.push((figure.clone(), label)),
+            }
+        }
+    }
+}

@@ -1,0 +1,100 @@
+//! Both sides of the trade for one configuration: what it lost in all incidents, and how fast it writes.
+
+use plimsoll_report::Outcome;
+use plimsoll_report::numbers::sum_measured;
+
+use super::comparison::Configuration;
+use super::result::{ComparisonResult, ConfigurationResult, Downtime};
+use super::speed::Speed;
+use crate::driver::record::Measurements;
+
+/// One configuration with its results.
+#[derive(Clone, Copy)]
+pub(crate) struct Tradeoff<'a> {
+    pub configuration: &'a Configuration,
+    /// One for each incident.
+    pub results: &'a [ConfigurationResult],
+    pub speed: &'a Speed,
+    /// Whether every incident that applies has a conclusive result.
+    pub is_tested: bool,
+}
+
+/// The worst that happened to a configuration. The variants are ordered from the safest.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Harm {
+    None,
+    /// Such as duplicates.
+    OtherFinding,
+    StoppedWrites,
+    /// Records were lost, or with acks=0 missing.
+    Loss,
+}
+
+impl ComparisonResult<'_> {
+    pub(crate) fn tradeoffs(&self) -> Vec<Tradeoff<'_>> {
+        let configurations = self.comparison.configurations.iter();
+        let rows = configurations.zip(&self.rows).zip(&self.speeds);
+        rows.map(|((configuration, results), speed)| Tradeoff {
+            configuration,
+            results,
+            speed,
+            is_tested: self.is_tested(results),
+        })
+        .collect()
+    }
+}
+
+impl<'a> Tradeoff<'a> {
+    pub(crate) fn label(self) -> &'a str {
+        &self.configuration.label
+    }
+
+    /// Returns the runs with faults that have a verdict.
+    pub(crate) fn runs(self) -> impl Iterator<Item = &'a Measurements> {
+        self.results.iter().flat_map(ConfigurationResult::runs)
+    }
+
+    /// Returns the most severe of its results, which is at best inconclusive if it was not tested in full.
+    pub(crate) fn outcome(self) -> Outcome {
+        let results = self.results.iter();
+        let outcomes = results.filter_map(|result| result.summary.result);
+        let best = if self.is_tested {
+            Outcome::Passed
+        } else {
+            Outcome::Inconclusive
+        };
+        outcomes
+            .chain(self.speed.violation)
+            .fold(best, Outcome::min)
+    }
+
+    pub(crate) fn lost(self) -> Option<u64> {
+        sum_measured(self.results.iter().map(|result| result.summary.lost))
+    }
+
+    pub(crate) fn missing(self) -> Option<u64> {
+        sum_measured(self.results.iter().map(|result| result.summary.missing))
+    }
+
+    /// Returns the result that has the longest downtime.
+    pub(crate) fn longest_down(self) -> Option<&'a ConfigurationResult> {
+        self.results.iter().max_by_key(|result| result.downtime())
+    }
+
+    pub(crate) fn downtime(self) -> Downtime {
+        let longest = self.longest_down();
+        longest.map_or(Downtime::NotMeasured, ConfigurationResult::downtime)
+    }
+
+    pub(crate) fn harm(self) -> Harm {
+        if self.lost().max(self.missing()) > Some(0) {
+            Harm::Loss
+        } else if self.downtime().is_endless() {
+            Harm::StoppedWrites
+        } else if self.outcome().effect().is_some() {
+            Harm::OtherFinding
+        } else {
+            Harm::None
+        }
+    }
+}
