@@ -157,6 +157,9 @@ declare_options! {
         /// Number of clients, each with at most one operation in flight
         Concurrency concurrency: u16 = "24"
             => "concurrency", number::<u16>(2..=2000), value("N").generic().tuning();
+        /// Let half of the log workload's clients be consumers. Without them, only the producers run,
+        /// and only the final read checks the log
+        Consumers consumers: bool = "true" => "consumers", boolean, switch().tuning();
         /// Which nodes the clients can reach during a network partition. With everywhere, they reach all
         /// nodes. With pinned, each stays on the side of one node. With mixed, there are clients of both
         /// kinds
