@@ -163,7 +163,7 @@ fn run_and_report(
         &never
     };
     plimsoll_report::index::create_if_missing(&shared.out);
-let activity = Activity::start("shrink: running the smallest scenario");
+    let activity = Activity::start("shrink: running the smallest scenario");
     let child: ChildRun = run_child(&scenario.with_all(&options.shared), &shared.out, canceled);
     drop(activity);
     if child.finished.is_none() && canceled.load(Ordering::Relaxed) {

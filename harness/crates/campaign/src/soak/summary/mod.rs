@@ -88,8 +88,8 @@ impl Summary<'_> {
     /// Replaces each summary file in `dir` atomically.
     pub(crate) fn write(&self, dir: &SoakDir) -> anyhow::Result<()> {
         let mut page = self.document(Medium::Html);
-page.links = plimsoll_report::links::from_campaign(self.dir);
-let files = [
+        page.links = plimsoll_report::links::from_campaign(self.dir);
+        let files = [
             (
                 "summary.md",
                 render::markdown(&self.document(Medium::Markdown)),
