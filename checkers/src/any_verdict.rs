@@ -3,9 +3,11 @@
 use std::collections::BTreeMap;
 
 use plimsoll_checkers_clients::library_causes::{self, ExampleFinding};
+use plimsoll_checkers_core::coverage::NotTested;
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
 use plimsoll_checkers_core::history::request_log::RequestLog;
 use plimsoll_checkers_core::history::{History, Model};
+use plimsoll_checkers_core::measures::Latency;
 use plimsoll_checkers_core::verdict::{AnomalySummary, Counts, ModelVerdict, Totals, Validity};
 use plimsoll_checkers_key_value::StoreVerdict;
 use plimsoll_checkers_log::LogVerdict;
@@ -120,6 +122,11 @@ impl AnyVerdict {
         with_inner!(self, verdict => verdict.reason())
     }
 
+    /// Returns what the verdict does not cover.
+    pub fn not_tested(&self) -> &[NotTested] {
+        with_inner!(self, verdict => &verdict.not_tested)
+    }
+
     /// Returns the cause of a harness failure.
     pub fn harness_failure(&self) -> Option<&str> {
         with_inner!(self, verdict => verdict.harness_failure.as_deref())
@@ -153,6 +160,13 @@ impl AnyVerdict {
     /// Returns the measurements that all workloads share.
     pub fn totals(&self) -> &Totals {
         with_inner!(self, verdict => &verdict.totals)
+    }
+
+    /// Marks latency and downtime as not measured, for a history that has no timestamps.
+    pub fn discard_times(&mut self) {
+        let totals = with_inner!(self, verdict => &mut verdict.totals);
+        totals.latency_ms = Latency::default();
+        (totals.unavailable_ms, totals.reads_unavailable_ms) = (None, None);
     }
 
     /// Returns whether the run is valid although it lost acknowledged writes.

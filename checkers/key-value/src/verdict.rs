@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use plimsoll_checkers_core::cause::{Cause, CauseKind, Component, LossCause};
-use plimsoll_checkers_core::coverage::{UNRELIABLE_RUN, harness_failure, stopped};
+use plimsoll_checkers_core::coverage::{NotTested, UNRELIABLE_RUN, harness_failure, stopped};
 use plimsoll_checkers_core::finding::{Anomaly, Decision, Finding, Permitted, Recommendation};
 use plimsoll_checkers_core::guarantees::{GuaranteedLevel, Store, StoreGuarantees};
 use plimsoll_checkers_core::history::Model;
@@ -87,7 +87,7 @@ pub(super) fn check(
     configured: &Store,
     mut analysis: Analysis,
     measured: Measurements,
-    mut not_tested: Vec<String>,
+    not_tested: Vec<String>,
 ) -> StoreVerdict {
     let guarantees = store.guarantees;
     let data_state = DataState {
@@ -151,6 +151,7 @@ pub(super) fn check(
         Some(worst) => worst.into(),
     };
     let convergence = &measured.convergence;
+    let mut not_tested = Vec::from_iter(not_tested.into_iter().map(NotTested::from));
     not_tested.extend(not_tested::collect(
         indexed,
         &guarantees,

@@ -75,8 +75,8 @@ fn find_all(history: &History, timeline: &Timeline) -> Findings {
         .has_producer_instances
         .then(|| count(Anomaly::ProducerOrder));
     let mut not_tested = not_tested(&facts, &measures);
-    not_tested.extend(untested_topics.iter().flatten().cloned());
-    not_tested.extend(sink.unverified());
+    let of_topics = untested_topics.iter().flatten().cloned();
+    not_tested.extend(of_topics.chain(sink.unverified()).map(NotTested::from));
     Findings {
         consistency: consistency::measure(&facts, &sink.findings),
         component_evidence: ComponentEvidence::collect(&facts, &sink.findings),
@@ -86,7 +86,7 @@ fn find_all(history: &History, timeline: &Timeline) -> Findings {
         other_topics: OtherTopics::check(history),
         has_changing_topics: untested_topics.is_some(),
         not_tested_by_watch: own_topic::not_tested(history, &measures),
-        not_tested: not_tested.into_iter().map(NotTested::from).collect(),
+        not_tested,
         measures,
         harness_failure: harness_failure(history),
         stopped: stopped(history),
@@ -118,47 +118,44 @@ pub fn check_transactions(
     sink.findings
 }
 
-fn not_tested(facts: &Facts<'_>, measures: &Measures) -> Vec<String> {
-    let mut not_tested = Vec::from_iter(missing_features(facts.history));
+fn not_tested(facts: &Facts<'_>, measures: &Measures) -> Vec<NotTested> {
+    let mut not_tested = Vec::from_iter(missing_features(facts.history).map(NotTested::from));
     not_tested.extend(faults_incomplete(facts.history));
     if let Some(reason) = recorded_reason(facts.history, |event: Unchecked| event.reason) {
-        not_tested.push(reason);
+        not_tested.push(reason.into());
         return not_tested;
     }
     let mut ops = facts.history.ops().iter();
     if ops.all(|op| op.process == Process::Nemesis) {
-        not_tested.push("the history contains no client operations".to_owned());
+        not_tested.push("the history contains no client operations".into());
     } else if measures.attempted + measures.reads == 0 {
-        not_tested.push("the history contains no sends or polls".to_owned());
+        not_tested.push("the history contains no sends or polls".into());
     } else if measures.acked == 0 && !read_unacknowledged_record(facts) {
-        not_tested.push("nothing was acknowledged, so nothing was tested".to_owned());
+        not_tested.push("nothing was acknowledged, so nothing was tested".into());
     }
     if let Some((_, settled)) = facts
         .settled
         .as_ref()
         .filter(|(_, outcome)| !outcome.settled)
     {
-        not_tested.push(format!(
-            "not recovered at the settle limit: {}",
-            settled.unsettled.join(", ")
-        ));
+        let unsettled = settled.unsettled.join(", ");
+        not_tested.push(format!("not recovered at the settle limit: {unsettled}").into());
     }
     if measures.is_from_proxy {
-        let untested = FaultRequests::not_tested_in(facts.history, facts.timeline);
-        not_tested.extend(untested.iter().map(ToString::to_string));
+        not_tested.extend(FaultRequests::not_tested_in(facts.history, facts.timeline));
     }
     if facts.has_final_reads {
-        not_tested.extend(unread(facts, measures));
+        not_tested.extend(unread(facts, measures).into_iter().map(NotTested::from));
     } else if facts.history.header().is_some() && measures.attempted > 0 {
-        not_tested.push("the run ended before its final reads".to_owned());
+        not_tested.push("the run ended before its final reads".into());
     }
     let unread = measures.unverified.saturating_sub(measures.removed.unread);
     if unread > 0 {
-        not_tested.push(format!("{unread} acknowledged records were never read"));
+        not_tested.push(format!("{unread} acknowledged records were never read").into());
     } else if measures.acked > 0 && measures.unverified == measures.acked {
         not_tested.push(
             "every acknowledged record was removed before it was read; raise the retention limits"
-                .to_owned(),
+                .into(),
         );
     }
     // Any other reason is more specific, and can be why the faults had no visible effect.

@@ -31,7 +31,7 @@ pub struct LogDetail {
     /// The number of lost records that the JSON leaves out of `lost`, if any.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub lost_omitted: Option<NonZeroUsize>,
-    /// The settings that would have forbidden every loss, if the run is valid although it lost records.
+    /// The settings that would have prevented every loss, if the run is valid although it lost records.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub loss_prevented_by: Option<SaferSettings>,
     /// The names of the fields that are empty because the history was checked as a stream.
@@ -88,8 +88,7 @@ pub fn evaluate(mut findings: Findings, guarantees: &Guarantees) -> LogVerdict {
     verdict.counts = shared_counts(&verdict.measures, &verdict.findings);
     verdict.totals = totals(&verdict.measures, guarantees, worst_loss(&verdict.findings));
     if verdict.has_permitted_loss() {
-        let causes = Vec::from_iter(verdict.measures.causes.iter().map(|cause| cause.kind));
-        verdict.loss_prevented_by = guarantees.settings_against_loss(&causes);
+        verdict.loss_prevented_by = guarantees.settings_against_events(&verdict.measures.causes);
     }
     verdict.stopped = findings.stopped;
     verdict.seed = findings.seed;

@@ -848,7 +848,10 @@ fn a_fatal_error_is_a_finding_only_if_no_response_justifies_it() {
         assert_eq!(found, expected, "{code}");
         assert!(scenario_stall(&history).is_none());
         let reason = plimsoll_checkers_core::coverage::faults_incomplete(&history).unwrap();
-        assert!(reason.ends_with("must be replaced: broken"), "{reason}");
+        assert!(
+            reason.missing.ends_with("must be replaced: broken"),
+            "{reason}"
+        );
     }
 }
 

@@ -95,10 +95,11 @@ impl Cause {
         }
     }
 
-    /// Returns the cause of a finding that the settings permit for this `reason`.
+    /// Returns the cause of a finding that the settings permit for this `reason`. With `--strict` the
+    /// finding is still a violation, so the evidence does not call it permitted.
     pub fn from_settings(reason: &str) -> Self {
         Component::Configuration.because(format!(
-            "The settings permit this: {}.",
+            "The settings make this possible: {}.",
             reason.trim_end_matches('.')
         ))
     }

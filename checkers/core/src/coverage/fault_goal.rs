@@ -4,6 +4,7 @@
 //! records the goal of its random faults in the history's header, and a run that missed the goal is
 //! unknown.
 
+use super::NotTested;
 use crate::history::{Header, Requirement};
 use crate::timeline::{FaultWindow, Leaders};
 
@@ -62,38 +63,56 @@ impl FaultCoverage {
     }
 
     /// Explains how the run missed the goal in `header` and what to change, if it did.
-    pub fn missed_goal(self, header: Option<&Header>) -> Option<String> {
+    pub fn missed_goal(self, header: Option<&Header>) -> Option<NotTested> {
         let goal = header?.fault_goal?;
         if goal.requires == Requirement::Change {
             return (self.changes_under_load == 0).then(|| {
-                "the probe topic lost no broker and changed no leader or ISR while the clients ran, so fault tolerance was not tested. Restart or upgrade the brokers that hold it while plimsoll watches, or run with --faults none for a baseline".to_owned()
+                NotTested::new(
+                    "the probe topic lost no broker and changed no leader or ISR while the clients ran, so fault tolerance was not tested",
+                    "Restart or upgrade the brokers that hold it while plimsoll watches, or run with --faults none for a baseline",
+                )
             });
         }
         if self.faults == 0 && self.is_from_proxy {
-            return Some("none of the random faults was injected, so nothing was tested. Keep the clients running for longer, or lower fault-interval".to_owned());
+            return Some(NotTested::new(
+                "none of the random faults was injected, so nothing was tested",
+                "Keep the clients running for longer, or lower fault-interval",
+            ));
         }
         let longer = format!(
             "--time-limit {}",
             goal.suggested_time_limit_ms.div_ceil(1000)
         );
         if self.faults == 0 {
-            return Some(format!(
-                "no fault was injected, so nothing was tested. Run with {longer} or another --fault-target, or with --faults none for a baseline"
+            return Some(NotTested::new(
+                "no fault was injected, so nothing was tested",
+                format!(
+                    "Run with {longer} or another --fault-target, or with --faults none for a baseline"
+                ),
             ));
         }
         if self.were_idle {
-            return Some("no write met any of the network faults, so nothing was tested. Raise --rate or --fault-interval".to_owned());
+            return Some(NotTested::new(
+                "no write met any of the network faults, so nothing was tested",
+                "Raise --rate or --fault-interval",
+            ));
         }
         let missing = match goal.requires {
             Requirement::InstanceFault if self.instance_faults == 0 => {
-                return Some(format!(
-                    "no fault hit an instance, so its recovery was not tested. Run with {longer}, or with --fault-target broker to test only broker failures"
+                return Some(NotTested::new(
+                    "no fault hit an instance, so its recovery was not tested",
+                    format!(
+                        "Run with {longer}, or with --fault-target broker to test only broker failures"
+                    ),
                 ));
             }
             Requirement::WorkingInstance if self.working_faults < INSTANCE_FAULTS_MIN => {
-                return Some(format!(
-                    "only {} of the faults hit an instance that was processing records, and a verdict needs {INSTANCE_FAULTS_MIN}. Run `plimsoll audit` with the same options, or run with {longer}",
-                    self.working_faults
+                return Some(NotTested::new(
+                    format!(
+                        "only {} of the faults hit an instance that was processing records, and a verdict needs {INSTANCE_FAULTS_MIN}",
+                        self.working_faults
+                    ),
+                    format!("Run `plimsoll audit` with the same options, or run with {longer}"),
                 ));
             }
             Requirement::Failover if self.leader_changes == 0 => "failover",
@@ -111,8 +130,11 @@ impl FaultCoverage {
         };
         let longest = seconds(self.longest_fault_ms);
         let expected = seconds(goal.detection_ms);
-        Some(format!(
-            "faults targeted leaders, but no {missing} happened. The longest fault lasted {longest}, and the cluster needs about {expected} to detect one. {recommendation}"
+        Some(NotTested::new(
+            format!(
+                "faults targeted leaders, but no {missing} happened. The longest fault lasted {longest}, and the cluster needs about {expected} to detect one"
+            ),
+            recommendation,
         ))
     }
 }

@@ -1,6 +1,6 @@
 //! Rules and measurements that apply to every recorded run, whatever its operations mean.
 
-use crate::coverage::{FaultCoverage, faults_incomplete, harness_failure, stopped};
+use crate::coverage::{FaultCoverage, NotTested, faults_incomplete, harness_failure, stopped};
 use crate::history::events::{Phase, PhaseStart, Settled};
 use crate::history::pipeline::FEEDER;
 use crate::history::{History, Model, Observation, Op, OpType, Operation, Outcome, Process};
@@ -39,9 +39,9 @@ pub fn add_run_coverage(verdict: &mut ModelVerdict, history: &History, timeline:
         ..FaultCoverage::new(faults, leaders)
     };
     let reason = faults_incomplete(history)
-        .or_else(|| stopped(history))
-        .or_else(|| unfinished(history).map(str::to_owned))
-        .or_else(|| untested(verdict, history))
+        .or_else(|| stopped(history).map(NotTested::from))
+        .or_else(|| unfinished(history).map(NotTested::from))
+        .or_else(|| untested(verdict, history).map(NotTested::from))
         .or_else(|| exercised.missed_goal(history.header()));
     // After a harness failure, any of these is only a consequence of it.
     if harness_failure(history).is_none()

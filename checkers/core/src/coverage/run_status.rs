@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::NotTested;
 use crate::history::events::{
     AfterExit, FaultEvent, FaultPhase, HarnessFailed, MissingFeature, NodeExit, ProducerFailed,
     ScenarioIncomplete, Stopped,
@@ -28,17 +29,17 @@ pub fn harness_failure(history: &History) -> Option<String> {
 }
 
 /// Explains why the planned faults were not completed, if they were not. Such a run is never valid.
-pub fn faults_incomplete(history: &History) -> Option<String> {
+pub fn faults_incomplete(history: &History) -> Option<NotTested> {
     if let Some(exit) = history.ops().iter().find_map(failed_restart) {
-        return Some(describe_failed_restart(&exit));
+        return Some(describe_failed_restart(&exit).into());
     }
     if let Some(error) = recorded_reason(history, |event: ProducerFailed| event.error) {
-        return Some(format!(
+        return Some(NotTested::from(format!(
             "the run was cut short, because the producer reported a fatal error and must be replaced: {error}"
-        ));
+        )));
     }
     match recorded_reason(history, |event: ScenarioIncomplete| event.reason) {
-        Some(reason) => Some(format!("the scenario did not finish: {reason}")),
+        Some(reason) => Some(format!("the scenario did not finish: {reason}").into()),
         None => failed_fault_kinds(history),
     }
 }
@@ -46,7 +47,7 @@ pub fn faults_incomplete(history: &History) -> Option<String> {
 /// Names the required kinds of fault of which every attempt failed, if there are any.
 ///
 /// Random faults are a sample, so a kind whose turn never came is not one of them.
-pub fn failed_fault_kinds(history: &History) -> Option<String> {
+pub fn failed_fault_kinds(history: &History) -> Option<NotTested> {
     let header = history.header()?;
     if !header.fault_goal?.needs_each_kind {
         return None;
@@ -63,9 +64,10 @@ pub fn failed_fault_kinds(history: &History) -> Option<String> {
     skipped.retain(|kind, _| header.fault_kinds.contains(kind) && !installed.contains(kind));
     let failed = skipped.iter().map(|(kind, why)| format!("{kind} ({why})"));
     (!skipped.is_empty()).then(|| {
-        format!(
-            "these faults could not be injected: {}. Remove the cause, raise --time-limit, or remove them from --faults",
-            Vec::from_iter(failed).join(", ")
+        let failed = Vec::from_iter(failed).join(", ");
+        NotTested::new(
+            format!("these faults could not be injected: {failed}"),
+            "Remove the cause, raise --time-limit, or remove them from --faults",
         )
     })
 }

@@ -1,17 +1,21 @@
-//! Finds the settings that would forbid an anomaly which the current ones permit.
+//! Finds the settings that would prevent an anomaly which the current ones permit.
 //!
 //! A change is proposed only if the settings lack it, and only if the guarantees of the changed
-//! settings no longer permit the anomaly.
+//! settings no longer permit the anomaly. There is one exception. If a partition lost records because it
+//! depended on one replica, a second copy prevents that loss at a lower cost than syncing every batch.
+//! An audit tries the same changes in the same order.
 
 use serde::{Deserialize, Serialize};
 use strum::VariantArray;
 
 use super::{Acks, FaultClasses, Flush, Guarantees, Replication, Scope, Settings};
-use crate::cause::CauseKind;
+use crate::cause::{CauseKind, LossCause};
 use crate::finding::Anomaly;
 
 /// The most requests in flight that Kafka allows an idempotent producer.
 const IDEMPOTENT_IN_FLIGHT_MAX: u32 = 5;
+/// Three replicas allow one to be down while two acknowledge.
+const REPLICAS: u16 = 3;
 
 /// A setting that strengthens the guarantees of a log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, VariantArray)]
@@ -21,8 +25,14 @@ pub enum SaferSetting {
     SynchronousPrimary,
     /// The leader waits for every in-sync replica.
     AcksAll,
+    /// Each partition has three replicas.
+    ThreeReplicas,
+    /// A leader refuses writes while it is the only in-sync replica.
+    TwoInSync,
     /// Only an in-sync replica can become leader.
     CleanElections,
+    /// A replica that left the ISR with every committed record can still become leader (KIP-966).
+    EligibleLeaderReplicas,
     /// Each batch is synced before it is acknowledged.
     Flush,
     /// The broker deduplicates and orders a producer's retries (KIP-98).
@@ -35,9 +45,42 @@ impl SaferSetting {
         match self {
             Self::SynchronousPrimary => "replication.mode=primary-sync",
             Self::AcksAll => "acks=all",
+            Self::ThreeReplicas => "replication.factor=3",
+            Self::TwoInSync => "min.insync.replicas=2",
             Self::CleanElections => "unclean.leader.election.enable=false",
+            Self::EligibleLeaderReplicas => "eligible.leader.replicas.version=1",
             Self::Flush => "flush.messages=1",
             Self::Idempotence => "enable.idempotence=true",
+        }
+    }
+
+    /// Returns what the setting costs, in complete sentences. Only a measurement can give numbers.
+    pub fn cost(self) -> &'static str {
+        match self {
+            Self::SynchronousPrimary => {
+                "Each write waits until the backups have a copy, so it takes longer, and it can stall while a backup is down."
+            }
+            Self::AcksAll => {
+                "Each write waits until the other in-sync replicas have a copy, so it takes longer, and it can stall for a while when a broker fails."
+            }
+            Self::ThreeReplicas => {
+                "Three replicas need three brokers, and each of them stores every record."
+            }
+            Self::TwoInSync => {
+                "A partition refuses acks=all writes while it has fewer in-sync replicas than min.insync.replicas."
+            }
+            Self::CleanElections => {
+                "Without unclean elections, a partition stays offline until an in-sync replica returns."
+            }
+            Self::EligibleLeaderReplicas => {
+                "Eligible leader replicas (KIP-966) require Kafka 4.0 or later in KRaft mode."
+            }
+            Self::Flush => {
+                "Every replica syncs each batch to disk, which raises latency and lowers throughput by an amount that depends on the disk. Most operators accept this loss instead, and spread the replicas over independent power supplies. Otherwise, set it only on the topics that need it."
+            }
+            Self::Idempotence => {
+                "An idempotent producer needs acks=all, and can have at most five requests in flight to each broker."
+            }
         }
     }
 
@@ -66,10 +109,16 @@ impl SaferSettings {
     }
 }
 
+impl FromIterator<SaferSetting> for SaferSettings {
+    fn from_iter<I: IntoIterator<Item = SaferSetting>>(settings: I) -> Self {
+        let bits = settings.into_iter().fold(0, |bits, each| bits | each.bit());
+        Self { bits }
+    }
+}
+
 impl From<Vec<SaferSetting>> for SaferSettings {
     fn from(settings: Vec<SaferSetting>) -> Self {
-        let bits = settings.iter().fold(0, |bits, each| bits | each.bit());
-        Self { bits }
+        Self::from_iter(settings)
     }
 }
 
@@ -99,12 +148,64 @@ impl Guarantees {
         self.settings_against_loss(&[cause])
     }
 
+    /// Returns the cheapest settings that would have prevented the losses in all of these `events`.
+    pub fn settings_against_events(&self, events: &[LossCause]) -> Option<SaferSettings> {
+        let kinds = Vec::from_iter(events.iter().map(|event| event.kind));
+        let forbidding = self.settings_against_loss(&kinds);
+        if forbidding.is_some_and(|settings| !settings.contains(SaferSetting::Flush)) {
+            return forbidding;
+        }
+        self.settings_for_second_copy(events).or(forbidding)
+    }
+
+    /// Returns the settings that keep a second copy of each record, if that is all that `events` lacked.
+    fn settings_for_second_copy(&self, events: &[LossCause]) -> Option<SaferSettings> {
+        let lacked_copy =
+            |event: &LossCause| event.had_one_replica || event.kind == CauseKind::LeaderChange;
+        let settings = self.settings.as_ref()?;
+        if settings.mode != Replication::Isr
+            || !events.iter().any(|event| event.had_one_replica)
+            || !events.iter().all(lacked_copy)
+        {
+            return None;
+        }
+        let mut proposal = Proposal::new(self)?;
+        proposal.replicate_before_acknowledging();
+        if settings.replication_factor == 1 {
+            proposal.add(SaferSetting::ThreeReplicas);
+            return Some(proposal.changes.into());
+        }
+        if settings.min_insync == 1 {
+            if settings.replication_factor < REPLICAS {
+                proposal.add(SaferSetting::ThreeReplicas);
+            }
+            proposal.add(SaferSetting::TwoInSync);
+        }
+        if settings.unclean_elections {
+            proposal.add(SaferSetting::CleanElections);
+        }
+        // The last member of the ISR becomes leader again, even if it has lost records in between.
+        let may_return_damaged = events.iter().any(|event| event.kind.is_storage())
+            || (settings.unclean_elections && self.classes.only_unsynced);
+        if may_return_damaged && !settings.elr {
+            proposal.add(SaferSetting::EligibleLeaderReplicas);
+        }
+        if proposal.changes.is_empty() {
+            return None;
+        }
+        Some(proposal.changes.into())
+    }
+
     /// Returns the settings that would forbid every loss through these `causes`, if any would.
     pub fn settings_against_loss(&self, causes: &[CauseKind]) -> Option<SaferSettings> {
         if !causes.iter().all(|cause| self.is_preventable(*cause)) {
             return None;
         }
         let mut proposal = Proposal::new(self)?;
+        if proposal.settings.replication_factor == 1 && proposal.settings.acks == Acks::Leader {
+            // The leader is the only replica, so acks=1 already waits for all of them.
+            proposal.settings.acks = Acks::All;
+        }
         proposal.replicate_before_acknowledging();
         // The header has the settings at the start, which the topic may not have kept.
         let was_unclean_enabled = proposal.settings.mode == Replication::Isr
@@ -115,8 +216,9 @@ impl Guarantees {
         }
         // Without an unclean election the partition waits for its ISR, whose copies must then survive.
         if causes.iter().all(|cause| *cause == CauseKind::LeaderChange) {
-            // The records were not committed, so no storage fault was needed to lose them.
+            // The records were not committed, so no storage fault or operator was needed to lose them.
             proposal.classes.disk = false;
+            proposal.classes.forced_election = false;
         } else if self.classes.only_unsynced {
             proposal.add(SaferSetting::Flush);
         }
@@ -180,7 +282,10 @@ impl Proposal {
         match change {
             SaferSetting::SynchronousPrimary => self.settings.mode = Replication::PrimarySync,
             SaferSetting::AcksAll => self.settings.acks = Acks::All,
+            SaferSetting::ThreeReplicas => self.settings.replication_factor = REPLICAS,
+            SaferSetting::TwoInSync => self.settings.min_insync = 2,
             SaferSetting::CleanElections => self.settings.unclean_elections = false,
+            SaferSetting::EligibleLeaderReplicas => self.settings.elr = true,
             SaferSetting::Idempotence => self.settings.idempotent = true,
             SaferSetting::Flush => {
                 self.settings.flush = Flush::Batch;
@@ -209,8 +314,12 @@ impl Proposal {
 
 #[cfg(test)]
 mod tests {
-    use super::SaferSetting::{AcksAll, CleanElections, Idempotence, SynchronousPrimary};
+    use super::SaferSetting::{
+        AcksAll, CleanElections, EligibleLeaderReplicas, Idempotence, SynchronousPrimary,
+        ThreeReplicas, TwoInSync,
+    };
     use super::*;
+    use crate::finding::Permitted;
 
     const NO_STORAGE_FAULTS: FaultClasses = FaultClasses {
         process: true,
@@ -275,6 +384,63 @@ mod tests {
         );
         assert_eq!(
             against_loss(|_| (), CauseKind::PowerLoss),
+            [SaferSetting::Flush]
+        );
+    }
+
+    /// Returns the settings against a loss through `kind` in a partition that depended on one replica.
+    fn against_one_replica(change: impl Fn(&mut Settings), kind: CauseKind) -> Vec<SaferSetting> {
+        let is_forced = kind == CauseKind::UncleanElection;
+        let classes = FaultClasses {
+            process: true,
+            disk: true,
+            only_unsynced: !is_forced,
+            forced_election: is_forced,
+        };
+        let event = LossCause {
+            had_one_replica: true,
+            ..kind.because(Permitted::Yes, String::new())
+        };
+        let needed = guarantees(classes, change).settings_against_events(&[event]);
+        needed.map_or_else(Vec::new, Vec::from)
+    }
+
+    #[test]
+    fn a_partition_that_depended_on_one_replica_needs_a_second_copy_and_no_fsync() {
+        let min_insync_1 = |settings: &mut Settings| settings.min_insync = 1;
+        assert_eq!(
+            against_one_replica(min_insync_1, CauseKind::UncleanElection),
+            [TwoInSync]
+        );
+        assert_eq!(
+            against_one_replica(min_insync_1, CauseKind::PowerLoss),
+            [TwoInSync, EligibleLeaderReplicas]
+        );
+        assert_eq!(
+            against_one_replica(|_| (), CauseKind::PowerLoss),
+            [EligibleLeaderReplicas]
+        );
+        let one_replica = |settings: &mut Settings| settings.replication_factor = 1;
+        assert_eq!(
+            against_one_replica(one_replica, CauseKind::PowerLoss),
+            [ThreeReplicas]
+        );
+        let has_elr = |settings: &mut Settings| settings.elr = true;
+        assert_eq!(
+            against_one_replica(has_elr, CauseKind::PowerLoss),
+            [SaferSetting::Flush],
+            "nothing cheaper is left"
+        );
+    }
+
+    #[test]
+    fn acks_all_is_not_suggested_for_a_single_replica() {
+        let one_replica = |settings: &mut Settings| {
+            settings.acks = Acks::Leader;
+            settings.replication_factor = 1;
+        };
+        assert_eq!(
+            against_loss(one_replica, CauseKind::PowerLoss),
             [SaferSetting::Flush]
         );
     }

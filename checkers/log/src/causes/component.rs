@@ -124,7 +124,8 @@ impl ComponentEvidence {
             _ => {}
         }
         if self.lacks_volume && CONFIGURABLE.contains(&finding.anomaly) {
-            return Configuration.because("A container was replaced, and its data directory was not on a volume. Put the data of every broker and controller on a named volume.");
+            return Configuration
+                .because("A container was replaced, and its data directory was not on a volume.");
         }
         if let Some(cause) = self.by_batches(finding) {
             return cause;

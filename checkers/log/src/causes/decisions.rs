@@ -110,7 +110,8 @@ impl Decisions {
                 let cause =
                     component_evidence.cause_of(&finding, &configured, &by_settings, loss.as_ref());
                 let mut finding = finding.decided(decision).with_cause(cause);
-                finding.recommendation = recommender.recommend(&finding, by_settings.permitted);
+                finding.recommendation =
+                    recommender.recommend(&finding, by_settings.permitted, loss.as_ref());
                 self.listed.push(finding);
             }
         }

@@ -1,8 +1,9 @@
 //! Chooses the recommendation for each finding of a log.
 
 use std::collections::BTreeMap;
+use std::slice;
 
-use plimsoll_checkers_core::cause::{CauseKind, Component};
+use plimsoll_checkers_core::cause::{CauseKind, Component, LossCause};
 use plimsoll_checkers_core::finding::{Anomaly, Finding, Permitted, Recommendation};
 use plimsoll_checkers_core::guarantees::{Guarantees, SaferSettings, Scope};
 
@@ -11,7 +12,7 @@ pub(super) struct Recommender<'g> {
     /// What the settings guarantee without `--strict`.
     configured: &'g Guarantees,
     /// Thousands of findings share one answer, and each answer derives new guarantees.
-    safer_settings: BTreeMap<(Anomaly, Scope, CauseKind), Option<SaferSettings>>,
+    safer_settings: BTreeMap<(Anomaly, Scope, CauseKind, bool), Option<SaferSettings>>,
 }
 
 impl<'g> Recommender<'g> {
@@ -23,16 +24,17 @@ impl<'g> Recommender<'g> {
     }
 
     /// Returns the fix for a `finding` that has its cause. `by_settings` is whether the settings alone
-    /// permit it.
+    /// permit it, and `loss` is the failure that explains it, if it needs one.
     pub(super) fn recommend(
         &mut self,
         finding: &Finding,
         by_settings: Permitted,
+        loss: Option<&LossCause>,
     ) -> Option<Recommendation> {
         match finding.cause.component {
-            Component::Configuration if by_settings == Permitted::Yes => {
-                self.settings_against(finding).map(Recommendation::from)
-            }
+            Component::Configuration if by_settings == Permitted::Yes => self
+                .settings_against(finding, loss)
+                .map(Recommendation::from),
             // Apart from the settings, only a missing volume is put down to the configuration.
             Component::Configuration => Some(Recommendation::UseVolumes),
             component if finding.is_violation() => Recommendation::bug_report(component),
@@ -40,9 +42,22 @@ impl<'g> Recommender<'g> {
         }
     }
 
-    fn settings_against(&mut self, finding: &Finding) -> Option<SaferSettings> {
+    fn settings_against(
+        &mut self,
+        finding: &Finding,
+        loss: Option<&LossCause>,
+    ) -> Option<SaferSettings> {
         let (anomaly, scope, cause) = (finding.anomaly, finding.scope, finding.cause.kind);
-        let known = self.safer_settings.entry((anomaly, scope, cause));
-        *known.or_insert_with(|| self.configured.settings_against(anomaly, scope, cause))
+        // A second copy prevents only the loss, and not a duplicate that followed it.
+        let is_about_loss = !matches!(anomaly, Anomaly::Duplicate | Anomaly::ProducerOrder);
+        let lone_copy = loss.filter(|loss| loss.had_one_replica && is_about_loss);
+        let question = (anomaly, scope, cause, lone_copy.is_some());
+        let known = self.safer_settings.entry(question);
+        *known.or_insert_with(|| match lone_copy {
+            Some(loss) => self
+                .configured
+                .settings_against_events(slice::from_ref(loss)),
+            None => self.configured.settings_against(anomaly, scope, cause),
+        })
     }
 }

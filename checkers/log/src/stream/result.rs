@@ -1,6 +1,6 @@
 //! The results of the streaming checker.
 
-use plimsoll_checkers_core::coverage::{NotTested, failed_fault_kinds, stopped};
+use plimsoll_checkers_core::coverage::{failed_fault_kinds, stopped};
 use plimsoll_checkers_core::finding::Anomaly;
 use plimsoll_checkers_core::history::{Header, History, Op};
 use plimsoll_checkers_core::timeline::Timeline;
@@ -92,11 +92,7 @@ impl StreamResult {
             loss_evidence,
             consistency: self.consistency,
             measures: self.measures,
-            not_tested: Vec::from_iter(
-                failed_fault_kinds(&history)
-                    .or(missed_goal)
-                    .map(NotTested::from),
-            ),
+            not_tested: Vec::from_iter(failed_fault_kinds(&history).or(missed_goal)),
             harness_failure: None,
             stopped: stopped(&history),
             seed: self.header.map(|header| header.seed),

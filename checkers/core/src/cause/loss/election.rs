@@ -13,7 +13,8 @@ use crate::guarantees::{Flush, Settings};
 use crate::history::{DataLoss, FaultAction, FaultEffect};
 use crate::statistics::{and_list, seconds};
 use crate::timeline::{
-    FaultWindow, Isr, METADATA_LAG_NS, MONITOR_LAG_NS, ShortenedLog, Term, Timeline,
+    FaultWindow, Isr, METADATA_LAG_NS, MONITOR_LAG_NS, PartitionLeaders, ShortenedLog, Term,
+    Timeline,
 };
 
 /// The start of a term, seen from a record that an earlier term appended.
@@ -291,6 +292,7 @@ impl Election<'_> {
                 .chain(forced)
                 .map(|fault| fault.id)
                 .collect(),
+            had_one_replica: self.had_one_replica(),
             ..CauseKind::UncleanElection.because(Permitted::from(self.may_be_unclean()), evidence)
         }
     }
@@ -354,7 +356,40 @@ impl Election<'_> {
             &faults,
             format!("{election} without having recovered its data. The ISR had been {isr}."),
         );
-        storage_cause(damage, &faults, permitted, evidence)
+        LossCause {
+            had_one_replica: self.had_one_replica(),
+            ..storage_cause(damage, &faults, permitted, evidence)
+        }
+    }
+
+    /// Returns whether the last leader was the only in-sync replica, and another broker kept its data.
+    fn had_one_replica(&self) -> bool {
+        let Some(leader) = self.lone_leader() else {
+            return false;
+        };
+        let is_intact = |node: i64| node != leader && self.damage(node).is_none();
+        let mut isrs = self.before.iter().flat_map(|term| &term.isrs);
+        if let Some(isr) = isrs.rfind(|isr| isr.members.len() > 1) {
+            return isr.members.iter().copied().any(is_intact);
+        }
+        // The partition never had a second copy, but any other broker could have held one.
+        let partitions = self.timeline.leaders.partitions.values();
+        partitions
+            .flat_map(PartitionLeaders::replicas)
+            .filter_map(|name| self.timeline.nodes.id(name))
+            .any(is_intact)
+    }
+
+    /// Returns the last leader, if it still led after it had become the only member of the ISR. An ISR
+    /// also shrinks to one member when all of its brokers fail together.
+    fn lone_leader(&self) -> Option<i64> {
+        let term = self.before.iter().rfind(|term| term.leader.is_some())?;
+        let (isr, report) = (term.isrs.last()?, term.samples.last()?);
+        if isr.members.len() == 1 && isr.seen_ns <= report.time_ns {
+            term.leader
+        } else {
+            None
+        }
     }
 
     fn names(&self, isr: &Isr) -> String {

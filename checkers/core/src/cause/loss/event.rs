@@ -16,6 +16,10 @@ pub struct LossCause {
     pub evidence: String,
     /// The ids of the faults that took part in the event. Empty if the cause is unknown.
     pub faults: Vec<u64>,
+    /// Whether the leader had been the only in-sync replica, although another broker kept its data.
+    /// It chooses the recommendation, and never decides whether the loss is permitted.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub had_one_replica: bool,
 }
 
 impl LossCause {
@@ -42,6 +46,7 @@ impl CauseKind {
             permitted,
             evidence,
             faults: Vec::new(),
+            had_one_replica: false,
         }
     }
 }

@@ -129,7 +129,7 @@ pub fn check_subhistories(
     }
     if undecided > 0 {
         verdict.add_not_tested(format!(
-            "the search budget ran out after {steps} steps with {undecided} of {} keys undecided; raise it, or check a shorter history",
+            "the search budget ran out after {steps} steps with {undecided} of {} keys unchecked; raise it, or check a shorter history",
             subhistories.len()
         ));
     }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use plimsoll_checkers::guarantees::SaferSetting;
 use plimsoll_clusters::capabilities;
 use plimsoll_engine::duration::Duration;
 use plimsoll_report::text::{and_list, text_if};
@@ -182,9 +183,7 @@ impl Change {
     /// Returns what a healthy cluster pays for the change. One with a price is never recommended.
     pub(crate) fn price(self) -> Option<&'static str> {
         match self {
-            Self::SyncBatches => Some(
-                "Every replica syncs each batch to disk, which raises latency and lowers throughput by an amount that depends on the disk. Most operators accept this loss instead, and spread the replicas over independent power supplies. Otherwise, set it only on the topics that need it.",
-            ),
+            Self::SyncBatches => Some(SaferSetting::Flush.cost()),
             Self::BrokerSessionMs(_) | Self::ZookeeperSessionMs(_) => Some(
                 "A garbage collection or network delay that outlasts the shorter timeout causes a needless failover.",
             ),
@@ -199,16 +198,10 @@ impl Change {
     /// Returns what an operator should know before making the change.
     pub(crate) fn caveat(self) -> Option<&'static str> {
         Some(match self {
-            Self::MinInsync(_) => {
-                "A partition refuses acks=all writes while it has fewer in-sync replicas than min.insync.replicas."
-            }
+            Self::MinInsync(_) => SaferSetting::TwoInSync.cost(),
             Self::MinInsyncOverSites(_) => TRADE_OFF,
-            Self::CleanElections => {
-                "Without unclean elections, a partition stays offline until an in-sync replica returns."
-            }
-            Self::EligibleLeaderReplicas => {
-                "Eligible leader replicas (KIP-966) require Kafka 4.0 or later in KRaft mode."
-            }
+            Self::CleanElections => SaferSetting::CleanElections.cost(),
+            Self::EligibleLeaderReplicas => SaferSetting::EligibleLeaderReplicas.cost(),
             _ => return None,
         })
     }

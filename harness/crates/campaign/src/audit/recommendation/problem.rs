@@ -3,7 +3,7 @@
 use plimsoll_clusters::capabilities;
 use plimsoll_report::text::and_list;
 use plimsoll_run::ClusterFacts;
-use plimsoll_spec::options::{Key, Options};
+use plimsoll_spec::options::{Acks, Key, Options};
 use plimsoll_systems::check_version;
 
 use super::placement::Placement;
@@ -172,8 +172,16 @@ impl Problem<'_> {
         }
     }
 
+    /// The report of a run recommends the same changes, in `Guarantees::settings_against_events`.
     fn for_loss(&self) -> Vec<Change> {
         let facts = self.facts;
+        if self.incident == POWER_OUTAGE
+            && facts.replication_factor == 1
+            && self.options.acks != Acks::None
+        {
+            // The leader is the only replica, so acks=1 already waits for all of them.
+            return vec![Change::SyncBatches];
+        }
         if self.incident == POWER_OUTAGE {
             // Syncing alone often passes with acks=1, but only by chance.
             return vec![Change::AcksAll, Change::SyncBatches];

@@ -475,6 +475,7 @@ mod tests {
                 permitted: Permitted::Yes,
                 evidence: String::new(),
                 faults: Vec::new(),
+                had_one_replica: false,
             };
             let inputs = SignatureInputs::from_simulation(
                 &Overrides::default().options(),
