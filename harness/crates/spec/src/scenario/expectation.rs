@@ -46,8 +46,12 @@ impl Scenario {
                 .any(|(rule, _)| rule.key() == key);
             let adapts =
                 !self.steps.is_empty() && !is_named && WITHOUT_EFFECT_ON_STEPS.contains(&key);
-            !adapts && !WITHOUT_EFFECT.contains(&key) && self.options.get(key) != Some(setting)
+            // The scenario also assumes the default of each option that it does not set.
+            let is_assumed = self.options.get(key) == Some(setting)
+                || options.get(key).as_ref() == Some(setting);
+            !adapts && !WITHOUT_EFFECT.contains(&key) && !is_assumed
         });
+        let had_expectation = self.expect_loss.is_some();
         let mut note = None;
         for setting in changes {
             let matching = self
@@ -65,11 +69,14 @@ impl Scenario {
             }
         }
         // The original text assumes the scenario's options.
-        if let Some(note) = note
-            && !self.expect.is_empty()
-        {
+        let Some(note) = note else {
+            return;
+        };
+        if !self.expect.is_empty() {
             let written = self.expect.trim().trim_end_matches('.');
             self.expect = format!("{written}. {note}");
+        } else if had_expectation {
+            self.expect = note;
         }
     }
 }
@@ -103,6 +110,21 @@ mod tests {
         let unclean = [("unclean-elections", "true")];
         assert_eq!(expected(&unclean), Some(ExpectedLoss::Some));
         assert_eq!(expected(&[("acks", "1")]), None, "no rule covers acks=1");
+    }
+
+    #[test]
+    fn an_expectation_outlives_a_default_value_and_is_never_dropped_silently() {
+        let adjusted = |overrides: &str| {
+            let mut scenario = Scenario::parse("mine", "title='t'\nexpect-loss='none'\n").unwrap();
+            scenario.adjust_expectation(&overrides.parse().unwrap());
+            (scenario.expect_loss, scenario.expect)
+        };
+        assert_eq!(
+            adjusted("acks=all"),
+            (Some(ExpectedLoss::None), String::new())
+        );
+        let note = "With acks=1 the outcome is not specified.";
+        assert_eq!(adjusted("acks=1"), (None, note.to_owned()));
     }
 
     #[test]
