@@ -15,6 +15,7 @@ use anyhow::{Context, anyhow, ensure};
 use plimsoll_checkers::{Totals, Validity};
 use plimsoll_clusters::{capabilities, random_seed, resolve};
 use plimsoll_nemesis::lab;
+use plimsoll_report::Outcome;
 use plimsoll_run::{Child, Job};
 use plimsoll_spec::options::{Overrides, Setting};
 use serde::{Deserialize, Serialize};
@@ -34,6 +35,8 @@ thread_local! {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[must_use = "a run that found a violation is `Ok`; call `assert_valid`"]
 pub struct TestResult {
+    /// The result that the run's report shows.
+    pub result: Outcome,
     /// Whether the history is valid, invalid or inconclusive.
     pub valid: Validity,
     /// The reason for an inconclusive result.
@@ -61,8 +64,8 @@ impl TestResult {
             .unwrap_or_else(|| format!("{:?}", self.anomaly_counts));
         assert!(
             self.valid == Validity::Valid,
-            "{:?}: {detail}; see {}/report.html",
-            self.valid,
+            "{}: {detail}; see {}/report.html",
+            self.result.label(),
             self.dir.display()
         );
     }

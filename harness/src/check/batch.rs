@@ -1,14 +1,17 @@
 //! Checks several histories, prints one line for each and returns the most severe exit code.
 //!
-//! A violation takes precedence over an unreadable history, which takes precedence over an unknown
-//! verdict.
+//! A violation takes precedence over an unreadable history, which takes precedence over one that is
+//! inconclusive or incomplete.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use plimsoll_checkers::Validity;
 use plimsoll_engine::exit::Exit;
 use plimsoll_engine::usage::UsageError;
+use plimsoll_report::Outcome;
 use plimsoll_report::escape::{printable, printable_json};
+use plimsoll_report::text::{join, text_if};
 use plimsoll_spec::options::Format;
 use serde_json::{Value as Json, json};
 
@@ -16,21 +19,21 @@ use super::args::CheckArgs;
 use super::file::run;
 use super::output::{CheckOutput, print_json};
 
+/// The label of a history that could not be read, and so has no result.
+const NOT_CHECKED: &str = "not checked";
+
 /// Checks each file and prints its result immediately.
 pub(super) fn command(args: &CheckArgs, files: &[PathBuf]) -> Exit {
     let mut exits = Vec::with_capacity(files.len());
-    let mut permitted = 0;
+    let mut outcomes = BTreeMap::new();
     for file in files {
         let result = run(args, file, None);
-        let exit = match &result {
-            Ok(result) => Exit::from_validity(result.validity),
-            Err(_) => Exit::Usage,
-        };
-        exits.push(exit);
-        let has_loss = result.as_ref().is_ok_and(|result| result.permitted_loss);
-        permitted += usize::from(has_loss);
+        exits.push(result.as_ref().map_or(Exit::Usage, CheckOutput::exit));
+        if let Ok(result) = &result {
+            *outcomes.entry(result.outcome).or_insert(0) += 1;
+        }
         match args.format {
-            Format::Human => say!("{}", line(file, tag(exit, has_loss), result)),
+            Format::Human => say!("{}", line(file, result)),
             Format::Json => {
                 if let Err(exit) = print_json(&json_line(file, result.map(|result| result.output)))
                 {
@@ -40,7 +43,7 @@ pub(super) fn command(args: &CheckArgs, files: &[PathBuf]) -> Exit {
         }
     }
     if args.format == Format::Human {
-        say!("{}", summary(&exits, permitted));
+        say!("{}", summary(&outcomes, files.len()));
     }
     worst(&exits)
 }
@@ -53,27 +56,18 @@ fn worst(exits: &[Exit]) -> Exit {
         .unwrap_or(Exit::Valid)
 }
 
-fn tag(exit: Exit, has_loss: bool) -> &'static str {
-    match exit {
-        Exit::Valid if has_loss => "LOSS, PERMITTED",
-        Exit::Valid => "VALID",
-        Exit::Violation => "INVALID",
-        Exit::Unknown => "UNKNOWN",
-        _ => "ERROR",
-    }
-}
-
-/// Formats the status, the file name and the first sentence of the report.
-fn line(file: &Path, tag: &str, result: Result<CheckOutput, UsageError>) -> String {
-    match result {
-        Ok(output) => format!(
-            "{tag:<8} {}: {}",
-            file.display(),
-            printable(&output.output).replace('\n', " ")
-        ),
+/// Formats the result, the file name and the text of the report's headline.
+fn line(file: &Path, result: Result<CheckOutput, UsageError>) -> String {
+    let (label, text) = match result {
+        Ok(output) => {
+            let headline = printable(&output.output).replace('\n', " ");
+            let text = format!("{}: {headline}", file.display());
+            (output.outcome.to_string(), text)
+        }
         // The error message includes the file name.
-        Err(error) => format!("{tag:<8} {error}"),
-    }
+        Err(error) => (NOT_CHECKED.to_owned(), error.to_string()),
+    };
+    format!("{label:<15}  {text}")
 }
 
 /// Formats a verdict, or the reason that there is none, as one line of JSON with the file's name.
@@ -89,25 +83,16 @@ pub(super) fn json_line(file: &Path, output: Result<String, UsageError>) -> Stri
     printable_json(&object.to_string()) + "\n"
 }
 
-fn summary(exits: &[Exit], permitted: usize) -> String {
-    let labels = [
-        (Exit::Valid, "valid"),
-        (Exit::Violation, "invalid"),
-        (Exit::Unknown, "unknown"),
-        (Exit::Usage, "not checked"),
-    ];
-    let counts = labels.into_iter().filter_map(|(exit, label)| {
-        let count = exits.iter().filter(|other| **other == exit).count();
-        let losses = match exit {
-            Exit::Valid if permitted > 0 => format!(" ({permitted} with permitted losses)"),
-            _ => String::new(),
-        };
-        (count > 0).then(|| format!("{count} {label}{losses}"))
-    });
-    let counts: Vec<String> = counts.collect();
-    let all = match exits.len() {
+/// Counts the histories by their result, the most severe first. The others of `total` were unreadable.
+fn summary(outcomes: &BTreeMap<Outcome, usize>, total: usize) -> String {
+    let counts = outcomes
+        .iter()
+        .map(|(outcome, count)| format!("{count} {outcome}"));
+    let unreadable = total - outcomes.values().sum::<usize>();
+    let unreadable = text_if(unreadable > 0, format!("{unreadable} {NOT_CHECKED}"));
+    let all = match total {
         1 => "1 history".to_owned(),
         many => format!("{many} histories"),
     };
-    format!("{all}: {}.", counts.join(", "))
+    format!("{all}: {}.", join(counts.chain([unreadable]), "; "))
 }

@@ -71,12 +71,12 @@ fn check_single(args: &CheckArgs, file: &PathBuf) -> Exit {
             }
         }
     }
-    match result.html_error {
+    match &result.html_error {
         Some(error) => {
             say!("plimsoll: {error}");
             Exit::Usage
         }
-        None => Exit::from_validity(result.validity),
+        None => result.exit(),
     }
 }
 

@@ -8,25 +8,32 @@ use plimsoll_checkers::{AnyVerdict, Validity};
 use plimsoll_engine::exit::Exit;
 use plimsoll_report::evidence::DiskEvidence;
 use plimsoll_report::text::text_if;
-use plimsoll_report::{RunMeta, RunReport, Screen};
+use plimsoll_report::{Outcome, RunMeta, RunReport, Screen};
 use plimsoll_spec::options::Format;
 
 use super::args::CheckArgs;
 use super::notes::InputNotes;
 
-const NO_GUARANTEES: &str = "The history specifies no guarantees, so every loss is a violation.\n";
+const NO_GUARANTEES: &str = "The history specifies no guarantees, so every loss is forbidden.\n";
 
 /// The result of checking one history.
 #[derive(Debug)]
 pub struct CheckOutput {
     /// The status of the verdict.
     pub validity: Validity,
-    /// Whether it is valid although acknowledged writes were lost.
-    pub permitted_loss: bool,
+    /// The result that the report shows.
+    pub outcome: Outcome,
     /// The report in the requested format.
     pub output: String,
     /// The error from writing the HTML report. It does not affect the verdict.
     pub html_error: Option<String>,
+}
+
+impl CheckOutput {
+    /// Returns the exit code that the run itself had.
+    pub fn exit(&self) -> Exit {
+        Exit::from_validity(self.validity).unless_interrupted(self.outcome == Outcome::Incomplete)
+    }
 }
 
 /// A verdict that has not been rendered yet.
@@ -41,7 +48,7 @@ pub(super) struct CheckedHistory {
 
 impl CheckedHistory {
     /// Renders the verdict in the requested format, and writes the page for `--html`. Without a
-    /// `screen`, the human-readable report is only its first sentence.
+    /// `screen`, the human-readable report is only the text of its headline.
     pub fn render(self, args: &CheckArgs, file: &Path, screen: Option<Screen>) -> CheckOutput {
         let mut meta = RunMeta::from_history(&self.history, &file.display().to_string());
         meta.disks = self.disks;
@@ -59,7 +66,7 @@ impl CheckedHistory {
         });
         CheckOutput {
             validity: report.verdict().valid(),
-            permitted_loss: report.verdict().has_permitted_loss(),
+            outcome: report.outcome(),
             output: match (args.format, screen) {
                 (Format::Json, _) => self.notes.prepend_to(&(report.json() + "\n")),
                 (Format::Human, None) => report.headline(),

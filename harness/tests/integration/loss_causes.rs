@@ -300,16 +300,14 @@ fn following_the_next_step_removes_the_loss() {
             .1;
         let options = hint
             .trim_start()
-            .strip_prefix("use ")
+            .strip_prefix("run again with ")
             .unwrap()
-            .split_once(" instead")
+            .split_once(" to confirm")
             .unwrap()
             .0;
         let fixed = run(options);
         assert!(
-            lossy.contains("LOSS, PERMITTED")
-                && fixed.contains("VALID:")
-                && !fixed.contains("INVALID"),
+            lossy.contains("LOSS, PERMITTED") && fixed.contains("PASSED:"),
             "{options}: {fixed}"
         );
     }
@@ -409,11 +407,13 @@ fn a_store_is_not_blamed_when_its_only_in_sync_replica_loses_power() {
 fn the_recommendation_after_an_unclean_election_also_survives_the_power_loss() {
     let scenario = "scenario audit-lagging-followers --min-insync 1";
     let (_, loss) = first_finding(&format!("{scenario} --unclean-elections"), "lost-write");
-    let settings = serde_json::json!(["clean-elections", "flush"]);
+    let settings =
+        serde_json::json!(["two-in-sync", "clean-elections", "eligible-leader-replicas"]);
     assert_eq!(loss["recommendation"]["settings"], settings);
 
     let dir = tempfile::tempdir().unwrap();
-    let line = format!("{scenario} --flush batch --simulate --seed 1 --format json");
+    let fixed = scenario.replace("--min-insync 1", "--min-insync 2 --elr");
+    let line = format!("{fixed} --simulate --seed 1 --format json");
     assert_eq!(stdout_json(&plimsoll(dir.path(), &line))["lost_acked"], 0);
 }
 

@@ -38,6 +38,7 @@ mod mirror;
 mod nats;
 mod programs;
 mod public_api;
+mod run_results;
 mod search;
 mod security;
 mod shards;

@@ -64,9 +64,12 @@ fn ctrl_c_ends_a_simulated_run_with_a_verdict() {
         }
         send_signal(&run, Signal::SIGINT);
         let output = run.wait_with_output().unwrap();
-        assert_exit_code(&output, 0);
+        assert_exit_code(&output, 2);
         let verdict: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
         assert!(verdict["stopped"].is_string(), "{verdict}");
+        assert_eq!(verdict["result"], "incomplete");
+        assert_eq!(verdict["valid"], true, "{verdict}");
+        assert_exit_code(&plimsoll(dir.path(), "check results/latest"), 2);
     }
 }
 

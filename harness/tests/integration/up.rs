@@ -152,6 +152,7 @@ fn a_request_for_a_missing_feature_prevents_a_pass_and_negotiation_does_not() {
     assert!(error.contains(expected), "{error}");
     let report = up.ok(r#"{"check":true}"#);
     assert_eq!(report["verdict"], "unknown");
+    assert_eq!(report["result"], "inconclusive");
     let summary = report["summary"].to_string();
     assert!(summary.contains("delete.retention.ms"), "{summary}");
 
@@ -330,7 +331,7 @@ fn each_test_of_the_pytest_example_fails_for_its_bug() {
     let mut example = pytest("-n2 examples/pytest");
     expect(deny_namespaces(&mut example), 0, &["3 passed"]);
     for (bug, test, evidence) in [
-        ("acks-1", "leader_crash", "use acks=all"),
+        ("acks-1", "leader_crash", "Set acks=all"),
         ("short-timeout", "broker_is_down", "assert [] == ['tea']"),
         ("no-idempotence", "lost_response", "assert 1 == 0"),
     ] {
@@ -385,7 +386,7 @@ fn nightly_the_pytest_example_finds_acks_1_on_kafka() {
     require_java();
     let mut example = pytest("--kafka=system=kafka -k leader_crash examples/pytest");
     example.env("ORDERS_BUG", "acks-1");
-    expect(&mut example, 1, &["1 failed", "use acks=all"]);
+    expect(&mut example, 1, &["1 failed", "Set acks=all"]);
 }
 
 #[test]

@@ -20,8 +20,10 @@ class LostRecord(NamedTuple):
 class Report:
     """What became of the records that clients have sent during the test."""
 
+    result: str
+    """The result as every report names it, such as ``passed``, ``loss-permitted`` or ``inconclusive``."""
     verdict: Literal["valid", "invalid", "unknown"]
-    """A loss that the settings permit, as with ``acks=1``, is ``valid``."""
+    """Jepsen's coarser form of the result. A loss that the settings permit, as with ``acks=1``, is ``valid``."""
     acknowledged: int
     duplicated: int | None
     """The number of records that were written more than once, or ``None`` if the logs could not be read."""
@@ -39,5 +41,6 @@ def parse_report(response: Mapping[str, Any]) -> Report:
     return Report(
         lost=[LostRecord(**record) for record in response["lost"]],
         path=Path(response["report"]),
+        result=response["result"],
         **{name: response[name] for name in ("verdict", "acknowledged", "duplicated", "missing", "summary", "timeline")},
     )

@@ -157,9 +157,9 @@ def test_a_check_of_some_topics_ignores_the_others_and_hides_nothing_from_the_ne
     assert kafka.assert_no_loss(["orders"]).acknowledged == 1
     with pytest.raises(AssertionError, match="acks=1 permits this"):
         kafka.assert_no_loss()
-    with pytest.raises(PlimsollError, match=r"no client sent a record to a checked topic") as error:
+    with pytest.raises(PlimsollError, match=r"[Nn]o client sent a record to a checked topic") as error:
         kafka.check("quiet")
-    assert "VALID" not in str(error.value)
+    assert "PASSED" not in str(error.value)
     with pytest.raises(PlimsollError, match="topic order has no record"):
         kafka.check(["orders", "order"])
 
@@ -257,7 +257,7 @@ def test_a_request_fault_that_another_topic_used_up_is_inconclusive(kafka):
         send(kafka, "heartbeats", [b"beat"], service)
     send(kafka, "heartbeats", [b"beat"], service)
     kafka.assert_no_loss("heartbeats")
-    with pytest.raises(PlimsollError, match="only to unchecked topics"):
+    with pytest.raises(PlimsollError, match=r"only\s+to\s+unchecked\s+topics"):
         kafka.assert_no_loss("orders")
 
 

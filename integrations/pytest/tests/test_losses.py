@@ -92,7 +92,7 @@ def test_a_later_check_covers_the_earlier_records(kafka):
 
 
 def test_a_check_of_nothing_does_not_pass(kafka):
-    with pytest.raises(PlimsollError, match="no client sent a record"):
+    with pytest.raises(PlimsollError, match="[Nn]o client sent a record"):
         kafka.assert_no_loss()
     Writer(kafka, acks=0).write([1])
     with pytest.raises(PlimsollError):
@@ -140,6 +140,7 @@ def test_a_power_loss_after_a_check_is_found_by_the_next(kafka):
     kafka.inject("power", target="all")
     report = kafka.check()
     assert (report.verdict, len(report.lost)) == ("valid", 10), report.summary
+    assert report.result == "loss-permitted"
 
 
 @pytest.mark.kafka(system="builtin", enable_faults="power", bug="ack-before-fsync")
@@ -196,7 +197,7 @@ def test_a_leftover_producer_does_not_fail_the_next_test(kafka):
 @pytest.mark.kafka(system="builtin", faults="pause", fault_interval="1h")
 def test_a_check_before_the_first_random_fault_is_inconclusive(kafka):
     Writer(kafka).write([1])
-    with pytest.raises(PlimsollError, match="none of the random faults"):
+    with pytest.raises(PlimsollError, match="None of the random faults"):
         kafka.assert_no_loss()
 
 

@@ -33,7 +33,9 @@ mod run;
 pub mod say;
 mod scenario;
 pub mod secret;
+pub mod setting_labels;
 pub mod sites;
+mod stalls;
 #[cfg(test)]
 mod tests;
 pub mod text;
@@ -46,4 +48,5 @@ pub use meta::RunMeta;
 pub use outcome::{Effect, Outcome};
 pub use render::Screen;
 pub use run::{FUSE_LATENCY_NOTE, ORDER_ANOMALIES, RunReport, WriteError};
+pub use stalls::Stalls;
 pub use timers::{ChangedTimers, RAW_CLIENT_TIMER, RAW_CONSUMER_TIMER, RAW_PRODUCER_TIMER};

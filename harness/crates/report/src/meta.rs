@@ -4,6 +4,7 @@ use plimsoll_checkers::guarantees::Flush;
 use plimsoll_checkers::history::{Header, History, Setup};
 
 use crate::evidence::DiskEvidence;
+use crate::setting_labels::{ACKS, MIN_INSYNC, REPLICATION_FACTOR};
 
 /// The configuration, environment and location of a run.
 #[derive(Debug, Clone, Default)]
@@ -26,7 +27,7 @@ impl RunMeta {
     /// Reads the header of `history`. The replay command defaults to `plimsoll check FILE`.
     pub fn from_history(history: &History, file: &str) -> Self {
         let header = history.header().cloned().map(with_settings);
-        let header = header.unwrap_or_else(|| Header::new("unknown system", 0));
+        let header = header.unwrap_or_else(|| Header::new("", 0));
         // A scenario with steps ends after the last one, usually long before the time limit.
         let has_steps = header
             .scenario
@@ -51,6 +52,13 @@ impl RunMeta {
     pub(crate) fn setup(&self) -> Setup {
         self.header.setup.clone().unwrap_or_default()
     }
+
+    /// Returns the value of the setting with this [label](crate::setting_labels), if the run has it.
+    pub(crate) fn setting(&self, label: &str) -> Option<&str> {
+        let mut settings = self.header.settings.iter();
+        let (_, value) = settings.find(|(name, _)| name == label)?;
+        Some(value.as_str())
+    }
 }
 
 /// Returns whether the history comes from a cluster that the harness did not start.
@@ -73,14 +81,14 @@ fn with_settings(mut header: Header) -> Header {
     };
     let on_off = |enabled: bool| if enabled { "on" } else { "off" };
     if let Some(settings) = &header.guarantees.settings {
-        add("acks", &settings.acks, true);
-        add("min.insync.replicas", &settings.min_insync, true);
+        add(ACKS, &settings.acks, true);
+        add(MIN_INSYNC, &settings.min_insync, true);
         add(
             "unclean elections",
             &on_off(settings.unclean_elections),
             true,
         );
-        add("replication factor", &settings.replication_factor, true);
+        add(REPLICATION_FACTOR, &settings.replication_factor, true);
         add(
             "flush every batch",
             &on_off(settings.flush == Flush::Batch),

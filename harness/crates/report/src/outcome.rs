@@ -139,14 +139,14 @@ impl Outcome {
     }
 
     /// Returns the outcome that the verdict of a run shows. A violation stands even if the run did not end.
-    pub(crate) fn of_verdict(verdict: &AnyVerdict) -> Self {
+    pub(crate) fn of_verdict(verdict: &AnyVerdict, is_interrupted: bool) -> Self {
         if let Some(effect) = Effect::worst(verdict.violations()) {
             return Self::Forbidden(effect);
         }
         if verdict.harness_failure().is_some() {
             return Self::HarnessFailed;
         }
-        if verdict.stopped().is_some() {
+        if is_interrupted {
             return Self::Incomplete;
         }
         if verdict.valid() != Validity::Valid {

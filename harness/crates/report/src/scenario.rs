@@ -17,7 +17,7 @@ pub(crate) fn result(scenario: &ScenarioSummary, verdict: &LogVerdict) -> Option
     if !loss_is_decisive && (skipped > 0 || is_unknown) {
         let faults = counted(scenario.faults, "fault");
         let reason = match skipped {
-            0 => "the verdict is unknown".to_owned(),
+            0 => "the run is inconclusive".to_owned(),
             _ => format!("{skipped} of {faults} could not be injected"),
         };
         let text = format!("The expected result could not be checked: {reason}.");

@@ -4,14 +4,13 @@ pub use plimsoll_checkers::and_list;
 
 use crate::numbers::count;
 
-/// Capitalizes `text`, unless it starts with a name such as `acks=1` or `log-0`.
+/// Capitalizes `text`, unless it starts with a name such as `acks=1`, `log-0` or `n1`.
 pub fn capitalize(text: &str) -> String {
     let first_word = text.split(' ').next().unwrap_or("");
+    let is_name = first_word.contains(|c: char| matches!(c, '=' | '-' | '0'..='9'));
     let mut chars = text.chars();
     match chars.next() {
-        Some(first) if !first_word.contains(['=', '-']) => {
-            first.to_uppercase().chain(chars).collect()
-        }
+        Some(first) if !is_name => first.to_uppercase().chain(chars).collect(),
         _ => text.to_owned(),
     }
 }
@@ -74,6 +73,12 @@ mod tests {
     fn truncates_at_character_boundaries() {
         assert_eq!(truncate("äöüß", 4), "äöüß");
         assert_eq!(truncate("äöüß!", 4), "äöü…");
+    }
+
+    #[test]
+    fn a_sentence_keeps_the_spelling_of_a_name() {
+        assert_eq!(sentence("n1 stayed offline"), "n1 stayed offline.");
+        assert_eq!(sentence("no fault was injected"), "No fault was injected.");
     }
 
     #[test]

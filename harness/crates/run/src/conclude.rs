@@ -13,7 +13,7 @@ use plimsoll_engine::runner::RunOutcome;
 use plimsoll_engine::runner::real::stop;
 use plimsoll_report::evidence::DiskEvidence;
 use plimsoll_report::text::join;
-use plimsoll_report::{RunMeta, RunReport, Screen, say};
+use plimsoll_report::{Outcome, RunMeta, RunReport, Screen, say};
 use plimsoll_spec::options::{Format, Key};
 
 use crate::client_facts::ClientFacts;
@@ -119,7 +119,8 @@ fn publish(
             say::raw(report.terminal(Screen::stderr()).trim_end());
         }
     }
-    Ok(Exit::from_validity(verdict.valid()))
+    let is_interrupted = report.outcome() == Outcome::Incomplete;
+    Ok(Exit::from_validity(verdict.valid()).unless_interrupted(is_interrupted))
 }
 
 /// Returns the requests of the client library, if they were recorded and the run did not pass.

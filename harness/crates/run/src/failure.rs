@@ -50,7 +50,7 @@ fn report(run: Run<'_>, error: &anyhow::Error) -> anyhow::Result<()> {
         .map(|failure: &StartFailure| failure.cause.clone());
     if history.header().is_none() {
         // The run failed before the history's header was written.
-        meta.header.system.clear();
+        meta.header.system.clone_from(&run.cluster.title);
         meta.replay = Some(run.record.replay.clone());
         meta.header.setup = Some(setup(run));
         meta.header.settings = settings(run);

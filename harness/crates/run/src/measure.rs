@@ -9,7 +9,8 @@ use plimsoll_checkers::history::events::{
 };
 use plimsoll_checkers::{FaultWindow, Latency, quantile};
 use plimsoll_nemesis::faults::FaultKind;
-use plimsoll_nemesis::schedule::script::{Condition, NodeGroup};
+use plimsoll_nemesis::schedule::script::NodeGroup;
+use plimsoll_report::Stalls;
 use serde::{Deserialize, Serialize};
 
 const MS: u64 = 1_000_000;
@@ -41,12 +42,11 @@ pub struct ScenarioMeasures {
 
 impl ScenarioMeasures {
     pub(crate) fn new(history: &History, faults: &[FaultWindow]) -> Self {
+        let stalls = Stalls::find(history);
         Self {
             healthy_latency_ms: healthy_latency(history),
-            writes_stalled_ms: stalled_ms(history, Condition::awaits_writes),
-            consumers_stalled_ms: stalled_ms(history, |condition| {
-                *condition == Condition::Consumed
-            }),
+            writes_stalled_ms: stalls.writes_ms(),
+            consumers_stalled_ms: stalls.consumers_ms(),
             stalled_rack: stalled_rack(history),
             incident_ms: until_recovery_ms(history, first_fault_ns(history)),
             active_ms: until_recovery_ms(history, first_action_ns(history)),
@@ -107,31 +107,6 @@ pub(crate) fn fault_kinds(history: &History, faults: &[FaultWindow]) -> BTreeMap
         .header()
         .map_or(&[][..], |header| &header.fault_kinds);
     injected_kinds(requested, faults)
-}
-
-/// Returns the longest wait that `is_awaited` and timed out during a fault. A timeout before the
-/// first fault shows that the subject never meets it, as with an application that does not commit.
-fn stalled_ms(history: &History, is_awaited: fn(&Condition) -> bool) -> Option<u64> {
-    let mut has_fault = false;
-    let mut longest = None;
-    for (_, step) in history.observations::<StepDone>() {
-        match step.outcome {
-            StepOutcome::Injected { .. } => has_fault = true,
-            StepOutcome::Waited {
-                condition,
-                waited_ms,
-                timed_out: Some(_),
-                ..
-            } if Condition::deserialize(&condition).is_ok_and(|parsed| is_awaited(&parsed)) => {
-                if !has_fault {
-                    return None;
-                }
-                longest = longest.max(Some(waited_ms));
-            }
-            _ => {}
-        }
-    }
-    longest
 }
 
 fn stalled_rack(history: &History) -> Option<String> {

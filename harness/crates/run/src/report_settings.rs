@@ -3,6 +3,10 @@
 use plimsoll_engine::system::{Layout, NodeSpec, Sites};
 use plimsoll_nemesis::disk::DiskConfig;
 use plimsoll_nemesis::faults::Plane;
+use plimsoll_report::setting_labels::{
+    ACKS, CLIENT, CLUSTER_DEFAULTS, MIN_INSYNC, MODE, NODES, READS, REPLICATION_FACTOR,
+};
+use plimsoll_report::text::and_list;
 use plimsoll_spec::options::{Key, Options, Setting};
 use plimsoll_spec::scenario::Scenario;
 use plimsoll_systems::SystemChoice;
@@ -12,14 +16,14 @@ use crate::context::Run;
 
 /// The label of each option that a report may list, in display order.
 const ROWS: [(&str, Key); 49] = [
-    ("nodes", Key::Nodes),
+    (NODES, Key::Nodes),
     ("controllers", Key::Controllers),
     ("site latency", Key::SiteLatency),
-    ("mode", Key::Mode),
+    (MODE, Key::Mode),
     ("partitions", Key::Partitions),
-    ("replication factor", Key::ReplicationFactor),
-    ("acks", Key::Acks),
-    ("min.insync.replicas", Key::MinInsync),
+    (REPLICATION_FACTOR, Key::ReplicationFactor),
+    (ACKS, Key::Acks),
+    (MIN_INSYNC, Key::MinInsync),
     ("unclean elections", Key::UncleanElections),
     ("flush", Key::Flush),
     ("replica.lag.time.max", Key::ReplicaLagTimeMax),
@@ -27,7 +31,7 @@ const ROWS: [(&str, Key); 49] = [
     ("session timeout", Key::BrokerSessionTimeout),
     ("broker config", Key::BrokerConfig),
     ("topic config", Key::TopicConfig),
-    ("client", Key::Client),
+    (CLIENT, Key::Client),
     ("retries", Key::Retries),
     ("idempotent", Key::Idempotent),
     ("client config", Key::ClientConfig),
@@ -35,7 +39,7 @@ const ROWS: [(&str, Key); 49] = [
     ("keys", Key::Keys),
     ("eligible leader replicas", Key::Elr),
     ("workload", Key::Workload),
-    ("reads", Key::Reads),
+    (READS, Key::Reads),
     ("clients", Key::ClientPlacement),
     ("concurrency", Key::Concurrency),
     ("rate", Key::Rate),
@@ -78,7 +82,10 @@ pub fn settings(run: Run<'_>) -> Vec<(String, String)> {
         ("network", run.cluster.network.to_owned()),
         ("seed", run.effective.seed.to_string()),
     ];
-    let rows = shown.chain(machine_rows(run)).chain(last);
+    let rows = shown
+        .chain(overridden_defaults(run))
+        .chain(machine_rows(run))
+        .chain(last);
     rows.map(|(label, value)| (label.to_owned(), value))
         .collect()
 }
@@ -201,6 +208,18 @@ fn faults(options: &Options) -> String {
         options.faults.join(", "),
         options.fault_target
     )
+}
+
+/// Returns the row with the defaults of the user's cluster that the topic does not have, if there are any.
+fn overridden_defaults(run: Run<'_>) -> Option<(&'static str, String)> {
+    // Any other cluster gets its defaults from our options, and the user's clients make their own topics.
+    if !run.cluster.capabilities.is_discovered
+        || run.options.workload.properties().clients_choose_topics
+    {
+        return None;
+    }
+    let defaults = run.effective.overridden_defaults();
+    (!defaults.is_empty()).then(|| (CLUSTER_DEFAULTS, and_list(&defaults)))
 }
 
 /// Returns the rows for sites, storage and an upgrade, as far as the run has them.

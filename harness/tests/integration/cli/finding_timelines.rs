@@ -131,7 +131,10 @@ fn hostile_queue() -> String {
 fn values_are_escaped_in_model_reports() {
     let (page, code) = page_from_text(&hostile_queue(), &["--model", "queue"]);
     assert_eq!(code, 1);
-    assert_contains_all(&page, &["Invalid", "phantom-read", "checker queue"]);
+    assert_contains_all(
+        &page,
+        &["Anomaly, forbidden", "phantom-read", "checker queue"],
+    );
     // Escaped values still contain `src=`, so look for unescaped elements instead.
     for element in ["<img", "<script>alert", "<b>\"", "onerror='a'>"] {
         assert!(!page.contains(element), "{element}");

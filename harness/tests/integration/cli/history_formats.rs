@@ -417,18 +417,20 @@ fn multiple_inputs_get_one_line_each_and_the_worst_exit_code() {
     assert_eq!(output.status.code(), Some(INVALID), "{message}");
     assert_eq!(message.lines().count(), 5, "{message}");
     assert!(
-        message.ends_with("4 histories: 1 valid, 1 invalid, 1 unknown, 1 not checked.\n"),
+        message.ends_with(
+            "4 histories: 1 anomaly, forbidden; 1 inconclusive; 1 passed; 1 not checked.\n"
+        ),
         "{message}"
     );
     let golden = "../checkers/tests/golden/lost-write-permitted-with-acks-1.jsonl";
     let output = plimsoll(&["check", &good, golden], b"");
     let message = stderr(&output);
     assert!(
-        message.contains("\nLOSS, PERMITTED ../checkers"),
+        message.contains("\nloss, permitted  ../checkers"),
         "{message}"
     );
     assert!(
-        message.ends_with("2 histories: 2 valid (1 with permitted losses).\n"),
+        message.ends_with("2 histories: 1 loss, permitted; 1 passed.\n"),
         "{message}"
     );
     let output = plimsoll(&["check", &all, "--format", "json"], b"");

@@ -63,10 +63,10 @@ fn unreadable_entries_are_reported_and_the_others_are_checked() {
     let (code, _, message) = check(&sandbox, &["all"]);
     assert_eq!(code, USAGE, "{message}");
     for part in [
-        "VALID    all/good.jsonl",
-        "ERROR    cannot read all/secret.txt: Permission",
-        "ERROR    cannot read all/locked: Permission",
-        "3 histories: 1 valid, 2 not checked.",
+        "passed           all/good.jsonl",
+        "not checked      cannot read all/secret.txt: Permission",
+        "not checked      cannot read all/locked: Permission",
+        "3 histories: 1 passed; 2 not checked.",
     ] {
         assert!(message.contains(part), "{part}: {message}");
     }
@@ -86,7 +86,10 @@ fn symlinked_history_in_a_directory_is_checked() {
     .unwrap();
     let (code, _, message) = check(&sandbox, &["all"]);
     assert_eq!(code, 1, "{message}");
-    assert!(message.contains("INVALID  all/linked.jsonl"), "{message}");
+    assert!(
+        message.contains("anomaly, forbidden  all/linked.jsonl"),
+        "{message}"
+    );
 }
 
 #[test]

@@ -54,7 +54,7 @@ fn an_uneventful_watch_is_inconclusive_and_no_other_topic_is_touched() {
         .unwrap();
     assert_exit_code(&output, 2);
     assert!(
-        stderr(&output).contains("the probe topic lost no broker"),
+        stderr(&output).contains("The probe topic lost no broker"),
         "{}",
         stderr(&output)
     );

@@ -187,12 +187,9 @@ fn assert_graceful_stop(signal: Signal, times: usize) {
     }
     let output = run.wait_with_output().unwrap();
     let message = stderr(&output);
-    assert!(message.contains("The run was stopped after"), "{message}");
-    match output.status.code() {
-        Some(0) => assert!(message.contains("VALID SO FAR"), "{message}"),
-        // The final read may time out on a slow machine.
-        code => assert!(code == Some(2) && message.contains("UNKNOWN"), "{message}"),
-    }
+    let headline = "INCOMPLETE: The run was stopped after";
+    assert!(message.contains(headline), "{message}");
+    assert_eq!(output.status.code(), Some(2), "{message}");
     let out = sandbox.results();
     assert!(out.join("latest/report.html").exists(), "{message}");
     assert!(processes_mentioning(&out).is_empty());
@@ -223,7 +220,7 @@ fn sighup_is_ignored_under_nohup() {
     let output = run.wait_with_output().unwrap();
     let message = stderr(&output);
     assert!(
-        message.contains("VALID") && !message.contains("stop"),
+        message.contains("PASSED") && !message.contains("stop"),
         "{message}"
     );
 }

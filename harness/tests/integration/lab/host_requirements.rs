@@ -42,7 +42,7 @@ fn partitions_need_no_external_programs() {
         let text = combined_output(&output);
         assert_eq!(output.status.code(), Some(0), "{text}");
         assert!(
-            text.contains("VALID") && text.contains("partition"),
+            text.contains("PASSED") && text.contains("partition"),
             "{text}"
         );
     }

@@ -140,10 +140,8 @@ fn compare_soak_merge_and_check_report_the_losses_of_their_runs() {
             &dir.join("c"),
             &format!("check {}", dirs.join(" ")),
         ));
-        let expected = format!(
-            "4 valid ({} with permitted losses)",
-            lossy["runs_with_loss"]
-        );
+        // The most severe result is first, so the others can only be permitted or passed.
+        let expected = format!("4 histories: {} loss, permitted;", lossy["runs_with_loss"]);
         assert!(checked.contains(&expected), "{checked}");
     }
 }
@@ -207,7 +205,7 @@ fn shrunk_scenario_reproduces_the_violation() {
             "shrink results/latest --time-budget 200ms --out small",
         ));
         assert!(
-            shrunk.contains("INVALID") && !shrunk.contains("plimsoll shrink"),
+            shrunk.contains("LOSS, FORBIDDEN") && !shrunk.contains("plimsoll shrink"),
             "{shrunk}"
         );
         let files = std::fs::read_dir(dir.join("small")).unwrap();

@@ -168,6 +168,29 @@ impl Effective<'_> {
         values(&self.brokers, name).min()
     }
 
+    /// Returns the brokers' defaults that differ from the settings of the run's topic, as `name=value`.
+    pub fn overridden_defaults(&self) -> Vec<String> {
+        let options = &self.options;
+        let mut defaults = Vec::new();
+        for (name, of_topic) in [
+            ("default.replication.factor", options.replication_factor),
+            (MIN_INSYNC, options.min_insync()),
+        ] {
+            if let Some(default) = self.broker_minimum(name)
+                && default != of_topic
+            {
+                defaults.push(format!("{name}={default}"));
+            }
+        }
+        let is_unclean = values::<bool>(self.controller_settings(), UNCLEAN_ELECTIONS).max();
+        if let Some(default) = is_unclean
+            && default != options.unclean_elections
+        {
+            defaults.push(format!("{UNCLEAN_ELECTIONS}={default}"));
+        }
+        defaults
+    }
+
     /// Adopts the settings that the topic has after its creation.
     pub(crate) fn adopt_topic(&mut self) {
         let options = &mut self.options;

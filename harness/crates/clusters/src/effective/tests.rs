@@ -106,6 +106,22 @@ fn the_topic_inherits_the_cluster_defaults_unless_an_option_overrides_them() {
 }
 
 #[test]
+fn the_defaults_that_the_topic_does_not_have_are_named() {
+    let brokers = format!("{KRAFT_DEFAULTS} default.replication.factor=1");
+    let overridden = |options| {
+        adopted(options, &brokers, "")
+            .unwrap()
+            .overridden_defaults()
+    };
+    assert_eq!(overridden(""), ["default.replication.factor=1"]);
+    assert_eq!(
+        overridden("min-insync=2"),
+        ["default.replication.factor=1", "min.insync.replicas=1"]
+    );
+    assert!(overridden("replication-factor=1").is_empty());
+}
+
+#[test]
 fn a_default_minimum_isr_above_the_replication_factor_is_adopted() {
     let effective = adopted("replication-factor=1", "min.insync.replicas=2", "").unwrap();
     assert_eq!(effective.options.min_insync(), 2);

@@ -8,9 +8,7 @@ use plimsoll_checkers::{FaultDescription, FaultWindow};
 use serde_json::Value as Json;
 
 use crate::numbers::counted;
-use crate::text::{join, truncate};
-
-const MAX_DETAIL_CHARS: usize = 80;
+use crate::text::join;
 
 /// Returns a label such as "kill n1, n2" or "delay n1 150ms".
 pub(crate) fn fault_label(fault: &FaultWindow) -> String {
@@ -108,8 +106,8 @@ fn jepsen_window(name: &str, op: &Op) -> FaultWindow {
         targets: targets.filter_map(Json::as_str).map(Into::into).collect(),
         detail: match &*value {
             Json::Null | Json::Array(_) => String::new(),
-            Json::String(text) => truncate(text, MAX_DETAIL_CHARS),
-            other => truncate(&other.to_string(), MAX_DETAIL_CHARS),
+            Json::String(text) => text.clone(),
+            other => other.to_string(),
         },
         from_ns: op.time,
         to_ns: None,

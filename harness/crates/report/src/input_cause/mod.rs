@@ -16,14 +16,23 @@ const PAYLOAD_CHARS_MAX: usize = 400;
 /// Returns the fix, the life of the finding's example, its `payload` if that is known, and the log.
 /// A page has the life as a sequence diagram, and any other format as a list.
 pub fn evidence(found: &CauseSummary, payload: Option<&str>, is_page: bool) -> Vec<Block> {
+    let mut blocks = Vec::from_iter(fix(found));
+    blocks.extend(example(found, payload, is_page));
+    blocks
+}
+
+fn fix(found: &CauseSummary) -> Option<Block> {
     let label = if found.kind.is_unknown() {
         "Next"
     } else {
         "Fix"
     };
-    let recommendation = found.kind.recommendation();
-    let mut blocks =
-        Vec::from_iter(recommendation.map(|text| Block::Paragraph(format!("{label}: {text}"))));
+    let text = found.kind.recommendation()?;
+    Some(Block::Paragraph(format!("{label}: {text}")))
+}
+
+fn example(found: &CauseSummary, payload: Option<&str>, is_page: bool) -> Vec<Block> {
+    let mut blocks = Vec::new();
     if let Some(life) = &found.life {
         blocks.push(if is_page {
             Block::Figure(sequence::diagram(life))
@@ -40,11 +49,14 @@ pub fn evidence(found: &CauseSummary, payload: Option<&str>, is_page: bool) -> V
     blocks
 }
 
-/// Returns the blocks of a run's report for one cause.
-pub(crate) fn of_run(found: &CauseSummary, is_page: bool) -> Vec<Block> {
+/// Returns the blocks of a run's report for one cause. It needs no fix if the headline has that.
+pub(crate) fn of_run(found: &CauseSummary, needs_fix: bool, is_page: bool) -> Vec<Block> {
     let heading = format!("{}: {}", found.anomaly, found.kind.title());
     let mut blocks = vec![Block::Heading(Item::from(heading))];
-    blocks.extend(evidence(found, None, is_page));
+    if needs_fix {
+        blocks.extend(fix(found));
+    }
+    blocks.extend(example(found, None, is_page));
     blocks
 }
 

@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use plimsoll_checkers::{CauseKind, LogVerdict, LossCause, Measures};
+use plimsoll_checkers::{CauseKind, FaultAction, LogVerdict, LossCause, Measures};
 
 use super::recovery::Recovery;
 use crate::events::{RunEvents, summarize_faults};
@@ -12,14 +12,21 @@ use crate::text::{join, text_if, was_or_were};
 /// The maximum number of causes that are described.
 const MAX_CAUSES: usize = 2;
 
-/// Describes the causes of violations first, and then those that lost the most records.
-pub(super) fn with_loss(measures: &Measures) -> String {
+/// Returns each event with the number of records that it lost. The causes of violations are first, and
+/// then those that lost the most records.
+pub(crate) fn loss_events(measures: &Measures) -> Vec<(&LossCause, u64)> {
     let mut causes = Vec::from_iter(measures.causes.iter().map(|cause| (cause, 0)));
     for record in &measures.lost {
         let (_, records) = &mut causes[record.cause];
         *records += 1;
     }
     causes.sort_by_key(|(cause, records)| Reverse((cause.permitted, *records)));
+    causes
+}
+
+/// Describes the first of the [`loss_events`].
+pub(super) fn with_loss(measures: &Measures) -> String {
+    let causes = loss_events(measures);
     let (main, rest) = causes.split_at(causes.len().min(MAX_CAUSES));
     let describe = |(cause, records): &(&LossCause, u64)| {
         let count = text_if(
@@ -45,7 +52,9 @@ pub(super) fn without_loss(
     recoveries: &[Recovery],
 ) -> String {
     let summary = summarize_faults(&events.faults, verdict.totals.leader_changes);
-    let failovers = recoveries.iter().filter_map(|fault| fault.to_new_leader_ms);
+    let failovers = recoveries
+        .iter()
+        .filter_map(|recovery| failover_ms(recovery, recoveries));
     match failovers.max() {
         Some(ms @ 1..) => format!(
             "{summary} The slowest failover took {}.",
@@ -53,4 +62,21 @@ pub(super) fn without_loss(
         ),
         _ => summary,
     }
+}
+
+/// Returns how long the partitions waited for the new leaders that followed the fault of `recovery`.
+fn failover_ms(recovery: &Recovery, all: &[Recovery]) -> Option<u64> {
+    let to_new_leader_ms = recovery.to_new_leader_ms?;
+    let window = &recovery.measures.window;
+    if !window.description.does(FaultAction::ForceElection) {
+        return Some(to_new_leader_ms);
+    }
+    // An operator's election ends a failover that began when an earlier fault hit the leader.
+    let on_leaders = all.iter().filter(|other| other.led > 0);
+    let began_ns = on_leaders
+        .map(|other| &other.measures.window)
+        .filter(|other| other.from_ns < window.from_ns && other.contains(window.from_ns))
+        .map(|other| other.from_ns)
+        .max()?;
+    Some((window.from_ns - began_ns) / 1_000_000 + to_new_leader_ms)
 }

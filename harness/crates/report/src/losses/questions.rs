@@ -50,7 +50,7 @@ pub(super) fn answers(
     }
     if settings.unclean_elections {
         let answer = format!(
-            "{loss} Write outage of the worst partition: {}. To measure the availability gained, \
+            "{loss} Producer downtime: {}. To measure the availability gained, \
              run `plimsoll compare --unclean-elections --unclean-elections=false`.",
             outage_ms(verdict.totals.unavailable_ms)
         );
@@ -118,7 +118,7 @@ fn rolling_restart(measures: &Measures) -> Option<String> {
         None
     };
     Some(format!(
-        "{} lost {}. Longest write outage: {}.",
+        "{} lost {}. Longest producer downtime: {}.",
         counted(shutdowns.clone().count() as u64, "controlled shutdown"),
         counted(
             shutdowns.map(|fault| fault.lost).sum(),
@@ -155,7 +155,7 @@ fn missing(verdict: &LogVerdict, causes: &BTreeMap<CauseKind, u64>) -> String {
     }
 
     match verdict.totals.lost_acked {
-        None => "Unknown: the final read did not finish.".to_owned(),
+        None => "Not measured: the final read did not finish.".to_owned(),
         Some(0) => loss_summary(measures),
         Some(lost) => format!(
             "Yes: {} of {} ({}). {} By cause: {}.",
@@ -164,7 +164,7 @@ fn missing(verdict: &LogVerdict, causes: &BTreeMap<CauseKind, u64>) -> String {
             share(lost, measures.acked),
             match verdict.totals.loss_permitted {
                 Some(true) => "This is permitted.",
-                Some(false) => "This is a violation.",
+                Some(false) => "This is forbidden.",
                 None => "It is not known whether this is permitted.",
             },
             breakdown(causes.iter().map(|(cause, &lost)| (lost, cause.label())))

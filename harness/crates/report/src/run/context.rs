@@ -1,5 +1,6 @@
 //! The inputs that all section builders share.
 
+use plimsoll_checkers::guarantees::{Guarantees, Scope};
 use plimsoll_checkers::history::History;
 use plimsoll_checkers::models::Model;
 use plimsoll_checkers::{Anomaly, AnomalySummary, AnyVerdict, Finding};
@@ -9,7 +10,8 @@ use crate::events::RunEvents;
 use crate::losses::{LossReport, UninjectedFault, uninjected_faults};
 use crate::meta::RunMeta;
 use crate::numbers::{counted, seconds};
-use crate::outcome::Outcome;
+use crate::outcome::{Effect, Outcome};
+use crate::stalls::Stalls;
 use crate::text::text_if;
 use crate::timeline;
 
@@ -26,6 +28,7 @@ pub(super) struct Context<'a> {
     pub history: &'a History,
     pub events: &'a RunEvents<'a>,
     pub verdict: &'a AnyVerdict,
+    pub stalls: &'a Stalls,
     pub outcome: Outcome,
     pub meta: &'a RunMeta,
     pub losses: &'a LossReport,
@@ -61,6 +64,29 @@ impl Context<'_> {
                 .iter()
                 .filter(|found| found.anomaly == anomaly),
         )
+    }
+
+    /// Returns the findings that the outcome is about, without those that only follow from a loss.
+    pub fn main_findings(&self) -> Vec<&Finding> {
+        let is_main = |finding: &&Finding| match self.outcome {
+            Outcome::Forbidden(effect) => {
+                finding.is_violation() && Effect::of(finding.anomaly) == effect
+            }
+            Outcome::Permitted(effect) => {
+                finding.scope != Scope::Lost && Effect::of(finding.anomaly) == effect
+            }
+            _ => false,
+        };
+        self.findings.iter().filter(is_main).collect()
+    }
+
+    /// Returns the guarantees of the topics, if the workload uses a log.
+    pub fn guarantees(&self) -> Option<&Guarantees> {
+        match self.verdict {
+            AnyVerdict::Log(verdict) => Some(&verdict.guarantees),
+            _ if self.is_pipeline() => Some(&self.meta.header.guarantees),
+            _ => None,
+        }
     }
 
     /// Returns whether the history has timestamps.

@@ -9,9 +9,10 @@ use plimsoll_checkers::{
 };
 
 use super::context::{Context, omission_note};
+use super::fix;
 use crate::document::{Block, Item, Section, Status, Table};
 use crate::numbers::{count, seconds};
-use crate::text::{join, sentence, text_if, truncate};
+use crate::text::{join, sentence, text_if};
 use crate::{row, witness};
 
 pub(super) const TITLE: &str = "Findings";
@@ -25,7 +26,6 @@ const EXPANDED_FIGURES: usize = 3;
 /// The maximum number of findings per anomaly that a page lists without a figure.
 const MAX_LISTED: usize = 100;
 const MAX_OP_INDICES: usize = 12;
-const MAX_MESSAGE_CHARS: usize = 1_500;
 const FULL_LIST: &str = "--format json";
 
 pub(super) fn section(context: &Context<'_>) -> Section {
@@ -63,18 +63,38 @@ fn absent_anomalies(context: &Context<'_>, absent: &[&AnomalySummary]) -> Block 
 fn heading(context: &Context<'_>, kind: &AnomalySummary) -> Block {
     let is_permitted = context.verdict.permitted().contains(&kind.anomaly);
     let (status, label, number) = match kind.violations {
-        0 if is_permitted => (Status::Permitted, "Permitted:", kind.found),
-        0 => (Status::Unknown, "Inconclusive:", kind.found),
-        violations => (Status::Invalid, "VIOLATION", violations),
+        0 if is_permitted => {
+            let (status, label) = not_a_violation(context, &context.findings_of(kind.anomaly));
+            (status, label, kind.found)
+        }
+        0 => (Some(Status::Unknown), "Inconclusive", kind.found),
+        violations => (Some(Status::Invalid), "Violation", violations),
     };
-    let text = format!("{label} {} ({})", kind.anomaly, count(number));
-    Block::Heading(Item::new(status, text))
+    let text = format!("{label}: {} ({})", kind.anomaly, count(number));
+    Block::Heading(Item { status, text })
+}
+
+/// Returns the icon and the label of `findings` that the verdict does not count as violations. That
+/// does not always mean that the settings permit them.
+fn not_a_violation(context: &Context<'_>, findings: &[&Finding]) -> (Option<Status>, &'static str) {
+    if context.verdict.harness_failure().is_some() {
+        (Some(Status::Unknown), "Unreliable")
+    } else if are_consequences(findings) {
+        (None, "Consequence")
+    } else {
+        (Some(Status::Permitted), "Permitted")
+    }
+}
+
+/// Returns whether all `findings` only follow from a loss, which is permitted or forbidden by itself.
+pub(super) fn are_consequences(findings: &[&Finding]) -> bool {
+    !findings.is_empty() && findings.iter().all(|found| found.scope == Scope::Lost)
 }
 
 fn as_text(context: &Context<'_>, found: &[&AnomalySummary]) -> Vec<Block> {
     let mut blocks = Vec::new();
-    // The permitted anomalies, grouped by their reason.
-    let mut permitted: Vec<(String, Vec<String>)> = Vec::new();
+    // The anomalies that are not violations, grouped by their label and reason.
+    let mut permitted: Vec<((&str, String), Vec<String>)> = Vec::new();
     for kind in found {
         let findings = context.findings_of(kind.anomaly).into_iter();
         let (allowed, violations): (Vec<_>, Vec<_>) =
@@ -92,18 +112,17 @@ fn as_text(context: &Context<'_>, found: &[&AnomalySummary]) -> Vec<Block> {
                 kind.anomaly,
                 count(kind.found - kind.violations - undecided)
             );
-            let reason = join(
-                [why_permitted(context, &allowed), recommendations(&allowed)],
-                " ",
-            );
-            match permitted.iter_mut().find(|(other, _)| *other == reason) {
+            let (_, label) = not_a_violation(context, &allowed);
+            let reason = [why_permitted(context, &allowed), fixes(context, &allowed)];
+            let group = (label, join(reason, " "));
+            match permitted.iter_mut().find(|(other, _)| *other == group) {
                 Some((_, names)) => names.push(name),
-                None => permitted.push((reason, vec![name])),
+                None => permitted.push((group, vec![name])),
             }
         }
     }
-    for (reason, names) in permitted {
-        let text = format!("Permitted: {}. {reason}", names.join(", "));
+    for ((label, reason), names) in permitted {
+        let text = format!("{label}: {}. {reason}", names.join(", "));
         blocks.push(Block::Paragraph(text));
     }
     blocks
@@ -115,7 +134,7 @@ fn examples(context: &Context<'_>, kind: &AnomalySummary, violations: &[&Finding
         Block::Paragraph(sentence(&kind.definition)),
     ];
     blocks.extend(component_lines(violations).into_iter().map(Block::Note));
-    blocks.push(Block::Paragraph(recommendations(violations)));
+    blocks.push(Block::Paragraph(fixes(context, violations)));
     let shown = &violations[..violations.len().min(MAX_EXAMPLES)];
     for found in shown {
         // The messages of models and custom checkers need their key and operations as context.
@@ -157,7 +176,7 @@ fn with_figures(context: &Context<'_>, found: &[&AnomalySummary]) -> Vec<Block> 
         ]);
         blocks.push(heading(context, kind));
         blocks.push(Block::Paragraph(sentence(&kind.definition)));
-        blocks.push(Block::Paragraph(recommendations(&findings)));
+        blocks.push(Block::Paragraph(fixes(context, &findings)));
         if kind.violations > 0 {
             blocks.extend(evidence);
         } else {
@@ -170,37 +189,41 @@ fn with_figures(context: &Context<'_>, found: &[&AnomalySummary]) -> Vec<Block> 
 
 fn figure(context: &Context<'_>, found: &Finding, number: usize) -> Block {
     let evidence = witness::blocks(context.history, &context.events.faults, found, true);
+    let (_, label) = not_a_violation(context, &[found]);
     Block::Figure(html! {
         details.finding id={ "finding-" (number) } open[number <= EXPANDED_FIGURES] {
             summary { (message(found)) }
-            p.cap { @if found.is_permitted() { "Permitted. " } (component_lines(&[found]).concat()) }
+            p.cap { @if found.is_permitted() { (label) ". " } (component_lines(&[found]).concat()) }
             @for block in evidence { (block) }
         }
     })
 }
 
-fn message(found: &Finding) -> String {
+/// Returns the message of `found`, with its key if the message does not name that.
+pub(super) fn message(found: &Finding) -> String {
     let key = &found.key;
     // A key that is only a number could be mistaken for a value in the message.
     let needs_key = !found.message.contains(key) || key.parse::<i64>().is_ok();
-    text_if(needs_key, format!("Key {key}: ")) + &truncate(&found.message, MAX_MESSAGE_CHARS)
+    text_if(needs_key, format!("Key {key}: ")) + &found.message
 }
 
 fn message_with_ops(found: &Finding) -> String {
     let ops = &found.ops;
     let indices = join(ops.iter().take(MAX_OP_INDICES).map(u64::to_string), ", ");
-    let more = text_if(ops.len() > MAX_OP_INDICES, ", ...");
+    let omitted = ops.len().saturating_sub(MAX_OP_INDICES);
+    let more = text_if(omitted > 0, format!(" and {omitted} more"));
     message(found) + &text_if(!ops.is_empty(), format!(" (ops {indices}{more})"))
 }
 
-/// Returns the distinct recommendations of `findings`, or an empty text if they have none of their own.
-fn recommendations(findings: &[&Finding]) -> String {
+/// Returns the distinct recommendations of `findings`, except for the one in the headline.
+fn fixes(context: &Context<'_>, findings: &[&Finding]) -> String {
+    let in_headline = fix::recommendation(context);
     let mut distinct = Vec::new();
-    // The consequence of a loss has the fix of that loss.
-    for finding in findings
-        .iter()
-        .filter(|finding| finding.scope != Scope::Lost)
-    {
+    for finding in findings {
+        // The consequence of a loss has the fix of that loss.
+        if finding.scope == Scope::Lost || fix::is_covered(finding, in_headline) {
+            continue;
+        }
         match finding.recommendation {
             // The bugs of an application have a section of their own.
             None | Some(Recommendation::FixApplication { .. }) => {}
@@ -209,7 +232,7 @@ fn recommendations(findings: &[&Finding]) -> String {
         }
     }
     let sentences = join(distinct.iter().map(Recommendation::to_string), " ");
-    text_if(!distinct.is_empty(), format!("Recommendation: {sentences}"))
+    text_if(!distinct.is_empty(), format!("Fix: {sentences}"))
 }
 
 /// Explains why `findings` are permitted.
@@ -217,24 +240,30 @@ fn why_permitted(context: &Context<'_>, findings: &[&Finding]) -> String {
     let Some(reason) = findings.first().and_then(|found| found.reason.as_ref()) else {
         return String::new();
     };
-    let follows_loss = |found: &&Finding| found.scope == Scope::Lost;
-    if !context.losses.ranges.is_empty() && findings.iter().all(follows_loss) {
-        return "This is a consequence of the lost records.".to_owned();
+    if !context.losses.ranges.is_empty() && are_consequences(findings) {
+        return "This follows from the lost records.".to_owned();
     }
     let is_shared = findings
         .iter()
         .all(|finding| finding.reason.as_ref() == Some(reason));
-    let reason = if !is_shared {
-        format!("For example: {}.", reason.trim_end_matches('.'))
-    } else if reason.ends_with('.') {
-        // An observed cause is in complete sentences, and may begin with the name of a node.
-        reason.clone()
+    let reason = if is_shared {
+        reason_sentence(reason)
     } else {
-        sentence(reason)
+        format!("For example: {}.", reason.trim_end_matches('.'))
     };
     let components = by_component(findings).into_keys().map(Component::name);
     let components = join(components, ", ");
     format!("{reason} Component: {components}.")
+}
+
+/// Formats the reason for which a finding is permitted.
+pub(super) fn reason_sentence(reason: &str) -> String {
+    // An observed cause is in complete sentences, and may begin with the name of a node.
+    if reason.ends_with('.') {
+        reason.to_owned()
+    } else {
+        sentence(reason)
+    }
 }
 
 /// Returns the first evidence and the number of findings for each responsible component.

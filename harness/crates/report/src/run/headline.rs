@@ -5,61 +5,43 @@ use plimsoll_checkers::{AnomalySummary, AnyVerdict, Component, Validity, missing
 
 use super::context::{Context, Medium};
 use super::environment::facts;
+use super::{cause, fix, outage, system};
 use crate::document::{Block, Document, Fact, Headline, Section};
 use crate::numbers::{count, duration_ms};
+use crate::outcome::{Effect, Outcome};
 use crate::scenario;
 use crate::text::{join, sentence, text_if};
 
-/// The number of characters to keep at each end of a cause, which may quote a long command.
-const CAUSE_HEAD_CHARS: usize = 100;
-const CAUSE_TAIL_CHARS: usize = 180;
+/// The number of anomalies that a headline names.
+const MAX_NAMED_ANOMALIES: usize = 2;
 
-/// Returns the headline of a run in which the harness failed before any client operation.
-pub(super) fn failed_start(context: &Context<'_>) -> Option<Headline> {
-    let cause = context.verdict.harness_failure()?;
-    // A history that was checked as a stream has totals but no client operations.
-    let attempted = context.verdict.totals().attempted;
-    if attempted > Some(0) || context.history.operations().next().is_some() {
-        return None;
-    }
-    let (text, cause) = match &context.meta.start_failure {
-        Some(cause) => ("The cluster did not start.", cause.as_str()),
-        None => ("The run did not start.", cause),
-    };
-    let mut cause: Vec<char> = cause.chars().collect();
-    let middle = CAUSE_HEAD_CHARS..cause.len().saturating_sub(CAUSE_TAIL_CHARS);
-    if !middle.is_empty() {
-        cause.splice(middle, " ... ".chars());
-    }
-    Some(Headline {
-        explanation: sentence(&format!("Cause: {}", String::from_iter(cause))),
-        ..Headline::new(context.outcome, text)
-    })
-}
-
-pub(super) fn unknown(context: &Context<'_>) -> Headline {
-    let reason = context.verdict.reason().unwrap_or("unknown");
-    Headline {
-        explanation: sentence(&format!("Reason: {reason}")),
-        ..Headline::new(context.outcome, "The run is inconclusive.")
-    }
-}
-
-/// Returns a headline that lists the violations after `prefix`, and quotes the first one.
-pub(super) fn invalid(context: &Context<'_>, prefix: &str) -> Headline {
+/// Returns a headline that names the violations after `prefix`.
+pub(super) fn forbidden(context: &Context<'_>, prefix: &str) -> Headline {
     let violations = violation_list(context.anomalies.iter());
-    let first = context.findings.iter().find(|found| !found.is_permitted());
-    Headline {
-        explanation: first.map(|found| found.message.clone()).unwrap_or_default(),
-        ..Headline::new(context.outcome, format!("{prefix}: {violations}."))
-    }
+    Headline::new(context.outcome, format!("{prefix}: {violations}."))
 }
 
 /// Formats the violated anomalies as "lost-write (3), duplicate (1)".
 pub(super) fn violation_list<'a>(anomalies: impl Iterator<Item = &'a AnomalySummary>) -> String {
-    let violated = anomalies.filter(|kind| kind.violations > 0);
-    let entries = violated.map(|kind| format!("{} ({})", kind.anomaly, count(kind.violations)));
-    join(entries, ", ")
+    short_list(anomalies.map(|kind| (kind, kind.violations)))
+}
+
+/// Formats the permitted anomalies in the same way.
+pub(super) fn permitted_list(context: &Context<'_>) -> String {
+    let permitted = context.verdict.permitted();
+    let anomalies = context.anomalies.iter();
+    let anomalies = anomalies.filter(|kind| permitted.contains(&kind.anomaly));
+    short_list(anomalies.map(|kind| (kind, kind.found)))
+}
+
+/// Names the first anomalies that have any findings, and counts the others.
+fn short_list<'a>(counts: impl Iterator<Item = (&'a AnomalySummary, u64)>) -> String {
+    let found = counts.filter(|(_, number)| *number > 0);
+    let entries = found.map(|(kind, number)| format!("{} ({})", kind.anomaly, count(number)));
+    let entries = Vec::from_iter(entries);
+    let others = entries.len().saturating_sub(MAX_NAMED_ANOMALIES);
+    let named = join(entries.iter().take(MAX_NAMED_ANOMALIES), ", ");
+    named + &text_if(others > 0, format!(" and {others} more"))
 }
 
 /// Returns the component that is responsible for every violation, if there is one.
@@ -95,7 +77,7 @@ fn caveat(context: &Context<'_>) -> String {
                 format!("These faults did not run: {kinds}."),
             )
         }
-        // An unknown verdict has this among its reasons, and a pipeline's among its notes.
+        // An inconclusive run has this among its reasons, and a pipeline's among its notes.
         (Validity::Invalid, AnyVerdict::Log(_)) => {
             sentence(&missing_features(context.history).unwrap_or_default())
         }
@@ -103,16 +85,54 @@ fn caveat(context: &Context<'_>) -> String {
     }
 }
 
-/// Adds an early stop, a caveat, an enabled bug, the scenario, the settings and the replay command.
-pub(super) fn add_run_details(document: &mut Document, context: &Context<'_>) {
-    let Context { verdict, meta, .. } = context;
-    let headline = &mut document.headline;
-    if let Some(stopped) = verdict.stopped() {
-        if !verdict.reason().unwrap_or("").contains(stopped) {
-            headline.explanation = join([&sentence(stopped), &headline.explanation], " ");
-        }
+/// Completes the `headline` that a workload made from its verdict.
+fn conclude(mut headline: Headline, context: &Context<'_>) -> Headline {
+    let stopped = sentence(context.verdict.stopped().unwrap_or_default());
+    let stall = context.stalls.main();
+    if context.outcome == Outcome::Incomplete {
+        return interrupted(headline, context, stopped);
     }
+    if let (Outcome::Permitted(Effect::Outage), Some(stall)) = (context.outcome, stall) {
+        return Headline {
+            explanation: join([&stopped, &headline.text, &headline.explanation], " "),
+            ..outage::headline(context, stall)
+        };
+    }
+    if context.outcome.effect().is_some() {
+        if headline.cause.is_empty() {
+            headline.cause = cause::of_findings(context);
+        }
+        fix::add(&mut headline, context);
+    }
+    let stall = stall.map(outage::describe).unwrap_or_default();
+    headline.explanation = join([&stopped, &stall, &headline.explanation], " ");
+    headline
+}
+
+/// Leads with how far the run got. What it showed until then only qualifies that.
+fn interrupted(so_far: Headline, context: &Context<'_>, stopped: String) -> Headline {
+    let (shown, not_tested) = if context.verdict.valid() == Validity::Valid {
+        (format!("Up to that point: {}", so_far.text), String::new())
+    } else {
+        (String::new(), so_far.cause)
+    };
+    let cause = "Ctrl-C, another signal or --stop-on-violation ended the run early.";
+    Headline {
+        explanation: join([shown, so_far.explanation], " "),
+        cause: join([cause, not_tested.as_str()], " "),
+        fix: "Repeat the run, and let it finish.".to_owned(),
+        ..Headline::new(context.outcome, stopped)
+    }
+}
+
+/// Adds what is the same for every workload: the cause, the fix, the system, the scenario, the settings
+/// and the command that repeats the run.
+pub(super) fn complete(document: &mut Document, context: &Context<'_>) {
+    let Context { verdict, meta, .. } = context;
+    document.headline = conclude(std::mem::take(&mut document.headline), context);
+    let headline = &mut document.headline;
     headline.explanation = join([&headline.explanation, &caveat(context)], " ");
+    headline.system = system::describe(context);
     let workload = match verdict {
         AnyVerdict::Log(_) => "workload log".to_owned(),
         AnyVerdict::KeyValue(store) => format!("workload {}", store.model.name()),
@@ -121,25 +141,21 @@ pub(super) fn add_run_details(document: &mut Document, context: &Context<'_>) {
         }
         AnyVerdict::Model(model) => format!("checker {}", model.checker_name()),
     };
-    let mut parts = vec!["plimsoll".to_owned(), workload, meta.header.system.clone()];
+    let mut parts = vec!["plimsoll".to_owned(), workload];
     parts.extend(meta.time_limit_ms.map(|ms| duration_ms(ms as f64)));
     parts.extend(meta.header.started_utc.clone());
     headline.context = join(parts, ", ");
 
-    document.summary.splice(..0, setup_notes(context));
+    document.summary.splice(..0, scenario_notes(context));
     if context.medium != Medium::Terminal {
-        let replay = verdict.replay().unwrap_or("").to_owned();
-        let replay = Block::Command("Repeat".to_owned(), replay);
-        document.summary.extend([settings(context), replay]);
+        let command = verdict.replay().unwrap_or("").to_owned();
+        let repeat = Block::Command("Repeat".to_owned(), command);
+        document.summary.extend([settings(context), repeat]);
     }
 }
 
-fn setup_notes(context: &Context<'_>) -> Vec<Block> {
+fn scenario_notes(context: &Context<'_>) -> Vec<Block> {
     let mut notes = Vec::new();
-    if let Some(bug) = context.meta.setup().bug {
-        let text = format!("A known bug was enabled with --bug {bug}.");
-        notes.push(Block::Paragraph(text));
-    }
     if let Some(scenario) = &context.meta.header.scenario {
         let title = sentence(&format!("Scenario: {}", scenario.title.trim()));
         let expected = scenario.expect.trim();

@@ -25,11 +25,12 @@ pub(super) fn write_outcomes(totals: &Totals) -> [Fact; 4] {
     ]
 }
 
-/// Returns the write outage and the read outage.
-pub(super) fn outages(totals: &Totals) -> [Fact; 2] {
+/// Returns the downtime of writes and of reads, under the names of the `clients` that make them.
+pub(super) fn downtimes(totals: &Totals, clients: [&str; 2]) -> [Fact; 2] {
+    let [writers, readers] = clients.map(|name| format!("{name} downtime"));
     [
-        Fact::new("write outage", outage_ms(totals.unavailable_ms)),
-        Fact::new("read outage", outage_ms(totals.reads_unavailable_ms)),
+        Fact::new(&writers, outage_ms(totals.unavailable_ms)),
+        Fact::new(&readers, outage_ms(totals.reads_unavailable_ms)),
     ]
 }
 

@@ -1,16 +1,21 @@
 //! Builds the reports of one run, for any workload.
 
+mod cause;
 mod context;
 mod environment;
 mod findings;
+mod fix;
 mod headline;
+mod inconclusive;
 mod key_value;
 mod log;
 mod metrics;
 mod model;
+mod outage;
 mod racks;
 mod steps;
 mod storage;
+mod system;
 mod test_suite;
 
 use std::io;
@@ -25,9 +30,10 @@ use crate::document::{Block, Document, Section};
 use crate::escape::printable_json;
 use crate::events::RunEvents;
 use crate::losses::LossReport;
-use crate::meta::RunMeta;
-use crate::outcome::Outcome;
+use crate::meta::{RunMeta, is_external};
+use crate::outcome::{Effect, Outcome};
 use crate::render::{self, Screen};
+use crate::stalls::Stalls;
 use crate::timers::ChangedTimers;
 use context::{Context, Medium};
 pub use log::ORDER_ANOMALIES;
@@ -47,6 +53,7 @@ pub struct RunReport<'h> {
     history: &'h History,
     events: RunEvents<'h>,
     verdict: AnyVerdict,
+    stalls: Stalls,
     outcome: Outcome,
     meta: RunMeta,
     /// Empty unless the workload is a log.
@@ -93,7 +100,17 @@ impl<'h> RunReport<'h> {
     pub fn new(history: &'h History, mut verdict: AnyVerdict, meta: RunMeta) -> Self {
         verdict.set_run(meta.run.as_deref().or(verdict.run()).map(Into::into));
         verdict.set_replay(meta.replay.as_deref().or(verdict.replay()).map(Into::into));
+        if lacks_times(history, &verdict) {
+            verdict.discard_times();
+        }
         let events = RunEvents::new(history);
+        // The user's own clients may simply have had nothing to send.
+        let stalls = if events.timeline.is_from_proxy {
+            Stalls::default()
+        } else {
+            Stalls::find(history)
+        };
+        let outcome = decide_outcome(history, &events.timeline, &verdict, &stalls);
         let (losses, sites) = match &verdict {
             AnyVerdict::Log(log) => (
                 LossReport::new(history, &events, log, meta.disks.as_ref()),
@@ -104,7 +121,8 @@ impl<'h> RunReport<'h> {
         Self {
             history,
             events,
-            outcome: Outcome::of_verdict(&verdict),
+            stalls,
+            outcome,
             verdict,
             meta,
             losses,
@@ -165,7 +183,7 @@ impl<'h> RunReport<'h> {
         render::terminal(&document, screen)
     }
 
-    /// Returns the report's first sentence, without its status. It may quote the history unescaped.
+    /// Returns the text of the headline, without the outcome. It may quote the history unescaped.
     pub fn headline(&self) -> String {
         self.document(&self.context(Medium::Terminal)).headline.text
     }
@@ -238,6 +256,7 @@ impl<'h> RunReport<'h> {
             history: self.history,
             events: &self.events,
             verdict: &self.verdict,
+            stalls: &self.stalls,
             outcome: self.outcome,
             meta: &self.meta,
             losses: &self.losses,
@@ -247,7 +266,7 @@ impl<'h> RunReport<'h> {
     }
 
     fn document(&self, context: &Context<'_>) -> Document {
-        let mut document = match (headline::failed_start(context), &self.verdict) {
+        let mut document = match (inconclusive::failed_start(context), &self.verdict) {
             // Tables of zeros would look like a result.
             (Some(headline), _) => Document::new(headline),
             (None, AnyVerdict::Log(verdict)) => log::document(context, verdict),
@@ -278,9 +297,42 @@ impl<'h> RunReport<'h> {
             racks::follower_reads(context),
         ];
         sections.splice(position..position, shared);
-        headline::add_run_details(&mut document, context);
+        sections.insert(0, inconclusive::section(context));
+        headline::complete(&mut document, context);
         document
     }
+}
+
+/// Decides the result of a run.
+fn decide_outcome(
+    history: &History,
+    timeline: &Timeline,
+    verdict: &AnyVerdict,
+    stalls: &Stalls,
+) -> Outcome {
+    // Ctrl-C is the normal end of `watch` and `up`, even if they have a time limit.
+    let ends_when_stopped = is_external(history) || timeline.is_from_proxy;
+    let is_interrupted = verdict.stopped().is_some() && !ends_when_stopped;
+    let outcome = match (Outcome::of_verdict(verdict, is_interrupted), verdict) {
+        (Outcome::Permitted(Effect::Anomaly), AnyVerdict::KeyValue(store))
+            if !key_value::has_notable_anomalies(store) =>
+        {
+            Outcome::Passed
+        }
+        (outcome, _) => outcome,
+    };
+    if stalls.main().is_some() {
+        outcome.min(Outcome::Permitted(Effect::Outage))
+    } else {
+        outcome
+    }
+}
+
+/// Returns whether the operations have no timestamps, so that every duration came out as zero.
+fn lacks_times(history: &History, verdict: &AnyVerdict) -> bool {
+    // A history that was checked as a stream lacks the client operations, but has their latency.
+    let has_latency = verdict.totals().latency_ms.max.is_some_and(|ms| ms > 0.0);
+    !has_latency && history.ops().last().is_none_or(|op| op.time == 0)
 }
 
 fn save(path: PathBuf, text: io::Result<String>) -> Result<(), WriteError> {

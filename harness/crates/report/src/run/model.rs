@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use plimsoll_checkers::history::pipeline::{FEEDER, FINAL_READER};
 use plimsoll_checkers::history::{Operation, Outcome, member};
 use plimsoll_checkers::models::{Level, Model, ModelVerdict, Unit};
-use plimsoll_checkers::{Validity, quantile};
+use plimsoll_checkers::{Recommendation, Validity, quantile};
 
 use super::context::{Context, omission_note, time_link};
 use super::metrics::{if_nonzero, problem_count};
-use super::{findings, headline};
+use super::{findings, fix, headline, inconclusive};
 use crate::document::{Block, Document, Fact, Headline, Section, Table};
 use crate::events::{fault_label, summarize_faults};
 use crate::numbers::{NOT_MEASURED, count, duration_ms, elapsed, measured, outage_ms};
@@ -20,8 +20,11 @@ pub(super) fn document(context: &Context<'_>, verdict: &ModelVerdict) -> Documen
     let mut document = Document::new(headline(context, verdict));
     let notes = verdict.notes.iter().map(|note| format!("Note: {note}."));
     document.summary.extend(notes.map(Block::Note));
-    let causes = verdict.input_causes.iter();
-    let causes = causes.flat_map(|cause| input_cause::of_run(cause, context.is_page()));
+    let in_headline = fix::recommendation(context);
+    let causes = verdict.input_causes.iter().flat_map(|cause| {
+        let needs_fix = Recommendation::for_application(cause.kind) != in_headline;
+        input_cause::of_run(cause, needs_fix, context.is_page())
+    });
     document.sections = vec![
         Section::new("", vec![Block::Metrics(metrics(context, verdict))]),
         Section::new("Causes", causes.collect()),
@@ -40,7 +43,7 @@ fn headline(context: &Context<'_>, verdict: &ModelVerdict) -> Headline {
     match verdict.valid() {
         // The findings can come from any of the test's checkers, so none is named.
         Validity::Invalid => {
-            let mut headline = headline::invalid(context, "Violations found");
+            let mut headline = headline::forbidden(context, "Violations found");
             // The summary counts records, so numbers of findings beside it would be confusing.
             if let Some(summary) = &verdict.summary {
                 headline.text =
@@ -48,7 +51,7 @@ fn headline(context: &Context<'_>, verdict: &ModelVerdict) -> Headline {
             }
             return headline;
         }
-        Validity::Unknown => return headline::unknown(context),
+        Validity::Unknown => return inconclusive::headline(context),
         Validity::Valid => {}
     }
     let needs_reads = matches!(
@@ -120,8 +123,8 @@ fn metrics(context: &Context<'_>, verdict: &ModelVerdict) -> Vec<Fact> {
         let label = count_label(verdict.model, name.trim_end_matches("_count"));
         metrics.extend(label.map(|label| Fact::new(&label.replace('_', " "), count(*number))));
     }
-    let outage = verdict.totals.unavailable_ms;
-    metrics.extend(outage.map(|ms| Fact::new("outage", outage_ms(ms))));
+    let downtime = verdict.totals.unavailable_ms;
+    metrics.extend(downtime.map(|ms| Fact::new("downtime", outage_ms(ms))));
     metrics
 }
 

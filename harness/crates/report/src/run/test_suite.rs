@@ -1,42 +1,58 @@
 //! Presents a verdict as a test suite with one case per anomaly.
 //!
-//! A violation is a failure, and an unknown verdict is an error. A permitted anomaly passes with a
-//! note.
+//! A violation is a failure. A run that is inconclusive, was interrupted or met a harness failure has an
+//! error. A permitted anomaly passes with a note. Every message begins with the words of an outcome.
 
 use std::time::Duration;
 
-use plimsoll_checkers::{AnomalySummary, Validity};
+use plimsoll_checkers::AnomalySummary;
 
 use super::context::Context;
-use super::findings::component_lines;
+use super::findings::{are_consequences, component_lines};
 use crate::document::{Headline, TestCase, TestResult, TestSuite};
-use crate::text::join;
+use crate::outcome::{Effect, Outcome};
+use crate::text::{join, sentence};
 
 const MAX_MESSAGES: usize = 10;
 
 pub(super) fn build(context: &Context<'_>, headline: &Headline) -> TestSuite {
     let Context { verdict, meta, .. } = context;
     let mut cases = Vec::from_iter(context.anomalies.iter().map(|kind| case(context, kind)));
-    cases.push(TestCase {
-        class: "plimsoll.verdict".to_owned(),
-        name: "the run is conclusive".to_owned(),
-        result: match verdict.valid() {
-            Validity::Unknown => TestResult::Error(verdict.reason().unwrap_or("").to_owned()),
-            Validity::Valid | Validity::Invalid => TestResult::Passed,
-        },
-        ..TestCase::default()
-    });
-    let replay = verdict.replay().map(|line| ("replay".into(), line.into()));
+    cases.push(conclusive_case(context));
+    let mut properties = vec![("result".to_owned(), context.outcome.name())];
+    let repeat = verdict.replay().map(str::to_owned);
+    properties.extend(repeat.map(|command| ("repeat".to_owned(), command)));
+    properties.extend(meta.header.settings.iter().cloned());
+    let mut lines = vec![headline.title(), headline.explanation.clone()];
+    for answer in headline.answers() {
+        lines.push(format!("{}: {}", answer.name, answer.value.text));
+    }
     TestSuite {
         name: "plimsoll".to_owned(),
         started_utc: meta.header.started_utc.clone(),
         duration: meta.time_limit_ms.map(Duration::from_millis),
-        properties: replay
-            .into_iter()
-            .chain(meta.header.settings.clone())
-            .collect(),
+        properties,
         cases,
-        output: headline.text.clone(),
+        output: join(lines, "\n"),
+    }
+}
+
+fn conclusive_case(context: &Context<'_>) -> TestCase {
+    let verdict = context.verdict;
+    let reason = match context.outcome {
+        Outcome::HarnessFailed => verdict.harness_failure(),
+        Outcome::Incomplete => verdict.stopped(),
+        Outcome::Inconclusive => verdict.reason(),
+        _ => None,
+    };
+    let message = |reason| format!("{}: {}", context.outcome.label(), sentence(reason));
+    TestCase {
+        class: "plimsoll.verdict".to_owned(),
+        name: "the run is conclusive".to_owned(),
+        result: reason
+            .map(message)
+            .map_or(TestResult::Passed, TestResult::Error),
+        ..TestCase::default()
     }
 }
 
@@ -46,17 +62,34 @@ fn case(context: &Context<'_>, kind: &AnomalySummary) -> TestCase {
         name: format!("no {}", kind.anomaly),
         ..TestCase::default()
     };
+    if kind.found == 0 {
+        return case;
+    }
     let mut findings = context.findings_of(kind.anomaly);
     findings.retain(|found| kind.violations == 0 || !found.is_permitted());
-    let mut lines = component_lines(&findings);
-    if kind.violations > 0 {
+    let effect = Effect::of(kind.anomaly);
+    let (outcome, summary) = if kind.violations > 0 {
         let summary = format!("{} found", kind.violations);
-        case.result = TestResult::Failed(join([summary.as_str(), &kind.definition], ": "));
+        let summary = join([summary.as_str(), &kind.definition], ": ");
+        (Outcome::Forbidden(effect), summary)
+    } else if context.outcome == Outcome::HarnessFailed {
+        (context.outcome, format!("{} found", kind.found))
+    } else if are_consequences(&findings) {
+        let summary = format!("{} found as a consequence of the loss", kind.found);
+        (context.outcome, summary)
+    } else if context.verdict.permitted().contains(&kind.anomaly) {
+        (Outcome::Permitted(effect), format!("{} found", kind.found))
+    } else {
+        (Outcome::Inconclusive, format!("{} found", kind.found))
+    };
+    let summary = format!("{}: {summary}", outcome.label());
+    let mut lines = vec![summary.clone()];
+    lines.extend(component_lines(&findings));
+    if kind.violations > 0 {
+        case.result = TestResult::Failed(summary);
         case.failure_type = Some(kind.anomaly.to_string());
         findings.truncate(MAX_MESSAGES);
         lines.extend(findings.iter().map(|found| found.message.clone()));
-    } else if context.verdict.permitted().contains(&kind.anomaly) {
-        lines.insert(0, format!("{} found and permitted.", kind.found));
     }
     case.output = lines.join("\n");
     case

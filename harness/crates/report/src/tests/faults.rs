@@ -103,13 +103,28 @@ fn a_requested_fault_that_always_failed_prevents_a_pass_and_one_without_a_turn_i
         unwrapped(&log_report(&history))
     };
     let reason = "could not be injected: pause (no leader).";
-    assert_contains(&report(true, "kill"), &["UNKNOWN", reason]);
+    assert_contains(&report(true, "kill"), &["INCONCLUSIVE", reason]);
     assert_contains(
         &report(true, "pause"),
-        &["VALID", "did not run: kill, delay."],
+        &["PASSED", "did not run: kill, delay."],
     );
     assert_contains(
         &report(false, "kill"),
-        &["VALID", "did not run: pause, delay."],
+        &["PASSED", "did not run: pause, delay."],
     );
+}
+
+#[test]
+fn steps_are_listed_by_their_start_although_they_are_recorded_at_their_end() {
+    let operation = json!({"step": "1", "operation": "kill", "fault": 1000});
+    let history = Script::two_acks()
+        .fault("kill", "n1", 1000, 3000)
+        .nemesis(2000, "step", json!({"step": "3", "assign": {"A": "n2"}}))
+        .nemesis(2500, "step", json!({"step": "2", "slept_ms": 1000}))
+        .nemesis(3000, "step", operation)
+        .history();
+    let markdown = log_report(&history).markdown();
+    let (_, steps) = markdown.split_once("### Scenario steps").unwrap();
+    let positions = ["kill n1", "sleep", "assign A"].map(|action| steps.find(action).unwrap());
+    assert!(positions.is_sorted(), "{steps}");
 }

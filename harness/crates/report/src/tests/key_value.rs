@@ -110,7 +110,7 @@ fn guarantees_determine_the_status_and_component_of_a_loss() {
                 "30 of 50 acknowledged writes were lost, including 29",
             ],
         );
-        assert_eq!(text.contains("VIOLATION: 30"), is_durable || strict);
+        assert_eq!(text.contains("Violation: 30"), is_durable || strict);
         assert_contains(
             &page,
             &["write of 60 to k7", &format!("Component: {component}.")],

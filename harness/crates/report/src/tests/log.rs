@@ -71,7 +71,7 @@ fn a_violation_mentions_a_feature_that_the_broker_lacked() {
     let recommendation = "(the CreatePartitions API); use --system kafka.";
     assert_contains(
         &unwrapped(&log_report(&lacking)),
-        &["INVALID", recommendation],
+        &["LOSS, FORBIDDEN", recommendation],
     );
     assert!(!unwrapped(&log_report(&plain)).contains("broker lacks"));
 }
@@ -107,13 +107,19 @@ fn every_format_has_the_recommendation_of_a_finding_even_without_a_run() {
     for name in [PERMITTED, "lost-write-strict-counts-a-permitted-loss"] {
         let history = golden(name);
         let mut report = log_report(&history);
-        assert_contains(&unwrapped(&report), &["Recommendation: Set acks=all."]);
+        let terminal = unwrapped(&report);
         let files = files(&mut report);
-        for file in ["report.md", "report.html"] {
-            assert_contains(&files[file], &["Recommendation: Set acks=all."]);
+        for (text, fix) in [
+            (&terminal, "Fix: Set acks=all."),
+            (&files["report.md"], "**Fix:** Set acks=all."),
+            (&files["report.html"], "<dt>Fix</dt><dd>Set acks=all."),
+            (&files["junit.xml"], "Fix: Set acks=all."),
+        ] {
+            assert_contains(text, &[fix]);
+            assert_eq!(text.matches("Set acks=all").count(), 1, "{text}");
         }
     }
-    assert!(!unwrapped(&log_report(&golden(VALID))).contains("Recommendation"));
+    assert!(!unwrapped(&log_report(&golden(VALID))).contains("Fix:"));
 }
 
 #[test]
@@ -142,16 +148,17 @@ fn terminal_report_fits_the_screen_and_uses_color_only_on_request() {
 }
 
 #[test]
-fn violations_are_separate_from_permitted_anomalies() {
+fn the_consequence_of_a_violation_is_neither_a_violation_nor_permitted() {
     let history = golden("a-loss-is-a-violation-but-its-reused-offset-is-not");
     for text in readable_formats(&log_report(&history)) {
         assert_contains(
             &text,
             &[
-                "VIOLATION lost-write (1)",
-                "Permitted: inconsistent-offsets (1)",
+                "Violation: lost-write (1)",
+                "Consequence: inconsistent-offsets (1)",
             ],
         );
+        assert!(!text.contains("Permitted"), "{text}");
     }
 }
 
@@ -368,7 +375,7 @@ fn junit_has_failures_for_violations_and_errors_for_unknown_verdicts() {
 }
 
 #[test]
-fn failed_start_shows_a_short_cause_and_no_metrics() {
+fn failed_start_shows_a_long_error_in_full_below_the_headline_and_no_metrics() {
     let history = History::new(None, Vec::new()).unwrap();
     let mut findings = check(&history);
     let options = "-Dx=y ".repeat(200);
@@ -376,19 +383,22 @@ fn failed_start_shows_a_short_cause_and_no_metrics() {
     findings.harness_failure = Some(format!("starting the nodes: {cause}"));
     let verdict = evaluate(findings, &Guarantees::unspecified());
     let mut meta = RunMeta {
-        start_failure: Some(cause),
+        start_failure: Some(cause.clone()),
         ..RunMeta::default()
     };
     meta.header.setup.get_or_insert_default().bug = Some("ignores-deposition".to_owned());
     let formats = readable_formats(&RunReport::new(&history, verdict.into(), meta));
+    let (headline, _) = formats[0].split_once("The error in full").unwrap();
     assert_contains(
-        &formats[0],
+        headline,
         &[
-            "HARNESS FAILED: The cluster did not start. Cause: java ",
-            "no memory.",
+            "HARNESS FAILED: The cluster did not start. Cause: The error is long",
             "--bug ignores-deposition",
         ],
     );
-    assert!(formats[0].len() < 600);
-    assert!(!formats.concat().to_lowercase().contains("duplicates"));
+    assert!(headline.len() < 600);
+    for text in &formats {
+        assert_contains(text, &[cause.as_str()]);
+    }
+    assert!(!formats.concat().to_lowercase().contains("duplicated"));
 }

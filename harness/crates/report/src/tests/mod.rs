@@ -1,6 +1,7 @@
 //! Tests of complete reports, and the fixtures that they share.
 
 mod faults;
+mod headline;
 mod hostile_text;
 mod key_value;
 mod log;

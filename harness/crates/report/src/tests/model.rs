@@ -76,7 +76,7 @@ fn custom_workload() {
     );
     assert_contains(
         &unwrapped(&bank_report(&history, 0)),
-        &["VALID: The bank checker found no violation. Tested with 1 fault"],
+        &["PASSED: The bank checker found no violation. Tested with 1 fault"],
     );
     assert_contains(
         &unwrapped(&bank_report(&history, 7)),
@@ -100,7 +100,7 @@ fn merged_findings_appear_in_the_headline_and_every_format() {
         let files = files(&mut report(&history, verdict));
         assert_contains(
             files["report.md"].lines().next().unwrap(),
-            &["Invalid", "overdraft (1)"],
+            &[", forbidden: ", "overdraft (1)"],
         );
         for text in files.values() {
             assert_contains(text, &["The balance is negative."]);
@@ -128,6 +128,9 @@ fn unknown_verdict_states_its_reason() {
         color: true,
     };
     let text = report(&bank_history(), verdict).terminal(screen);
-    assert!(text.starts_with("\x1b[1;33mUNKNOWN\x1b[0m: "), "{text}");
+    assert!(
+        text.starts_with("\x1b[1;33mINCONCLUSIVE\x1b[0m: "),
+        "{text}"
+    );
     assert_contains(text.split("\n\n").next().unwrap(), &["the budget ran out"]);
 }

@@ -34,8 +34,11 @@ fn empty_sections_are_omitted() {
     let mut document = Document::new(Headline::new(crate::Outcome::Passed, "Done."));
     let blocks = vec![Table::new(&["a"]).into(), Block::Note(String::new())];
     document.sections.push(Section::new("Unused", blocks));
-    assert_eq!(render::terminal(&document, Screen::PLAIN), "VALID: Done.\n");
-    assert_eq!(render::markdown(&document), "## ✅ Valid: Done.\n");
+    assert_eq!(
+        render::terminal(&document, Screen::PLAIN),
+        "PASSED: Done.\n"
+    );
+    assert_eq!(render::markdown(&document), "## ✅ Passed: Done.\n");
     assert!(!render::html(&document).contains("Unused"));
 }
 

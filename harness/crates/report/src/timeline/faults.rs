@@ -11,7 +11,7 @@ use plimsoll_checkers::{FaultEffect, FaultWindow};
 use super::labels;
 use super::lane::{Lane, TimeAxis};
 use crate::events::fault_label;
-use crate::numbers::timestamp;
+use crate::numbers::{counted, timestamp};
 use crate::text::{join, truncate};
 
 /// The CSS prefix and minimum plot width in pixels of a wide, medium and narrow screen.
@@ -43,8 +43,15 @@ fn symbol(fault: &FaultWindow) -> (&'static str, &'static str) {
     }
 }
 
+/// Returns the label of a bar, which counts the targets if their names do not fit. The tooltip has them.
 fn full_label(fault: &FaultWindow) -> String {
-    truncate(&fault_label(fault), labels::MAX_CHARS)
+    let label = fault_label(fault);
+    if label.chars().count() <= labels::MAX_CHARS {
+        return label;
+    }
+    let nodes = counted(fault.targets.len() as u64, "node");
+    let counted_label = format!("{} of {nodes}", fault.description.label);
+    truncate(&counted_label, labels::MAX_CHARS)
 }
 
 pub(super) fn lane(faults: &[FaultWindow], axis: TimeAxis) -> Lane {

@@ -9,7 +9,6 @@ use super::axis::{percent, text_width};
 use super::focus::{excerpt, label};
 use super::scene::{Lane, Role, Scene};
 use super::span::{Span, type_name};
-use crate::text::truncate;
 
 /// A row with a witness is taller, because the label is above the bar.
 const WITNESS_ROW_PX: u32 = 32;
@@ -157,7 +156,7 @@ impl Bar {
             None => format!("{request}; never completed"),
             Some((to, op)) => {
                 let result = match &op.error {
-                    Some(error) => truncate(error, MAX_TOOLTIP_CHARS),
+                    Some(error) => error.clone(),
                     None => excerpt(&op.value, scene.focus, MAX_TOOLTIP_CHARS),
                 };
                 let took = scene.format_length(scene.time(to) - scene.time(self.span.from));

@@ -29,7 +29,7 @@ pub(super) fn header(scene: &Scene<'_>) -> Markup {
                 @let from = axis.x(fault.from_ns as f64);
                 @let width = (axis.x(fault.to_ns.unwrap_or(u64::MAX) as f64) - from).max(0.4);
                 rect.fault x=(percent(from)) width=(percent(width)) y=(bands_top) height="100%" {
-                    title { (truncate(&join([&fault_label(fault), &fault.detail], ": "), 200)) }
+                    title { (join([&fault_label(fault), &fault.detail], ": ")) }
                 }
             }
             @for x in axis.gaps().flat_map(|(before, after)| [before.right, after.left]) {

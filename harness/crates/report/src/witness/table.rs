@@ -6,11 +6,11 @@ use plimsoll_checkers::history::{Op, OpType, Value};
 
 use super::elements::membership;
 use super::focus::excerpt;
-use super::scene::{MAX_NAME_CHARS, Scene};
+use super::scene::Scene;
 use super::span::type_name;
 use crate::document::{Cell, NarrowLayout, Table};
 use crate::row;
-use crate::text::{join, text_if, truncate};
+use crate::text::{join, text_if};
 
 const MAX_VALUE_CHARS: usize = 240;
 /// The limit for a value in a text report, or for a list that is also summarized.
@@ -40,7 +40,7 @@ pub(super) fn table(scene: &Scene<'_>, with_figure: bool) -> Table {
             history.line_of(position).to_string(),
             process(scene, op),
             type_name(op.kind),
-            truncate(&op.f, MAX_NAME_CHARS),
+            &op.f,
             value(scene, op, with_figure),
             text_if(scene.has_times, format!("{:.6} s", op.time as f64 / 1e9)),
         ]);
@@ -53,7 +53,7 @@ fn process(scene: &Scene<'_>, op: &Op) -> String {
     let node = op.node.iter().map(|node| format!("at {node}"));
     match join(client.chain(node), " ").as_str() {
         "" => op.process.to_string(),
-        origin => truncate(&format!("{} ({origin})", op.process), MAX_NAME_CHARS),
+        origin => format!("{} ({origin})", op.process),
     }
 }
 
@@ -65,7 +65,7 @@ fn value(scene: &Scene<'_>, op: &Op, is_wide: bool) -> String {
         None => excerpt(SHORT_VALUE_CHARS),
     };
     match &op.error {
-        Some(error) => format!("{value} error: {}", truncate(error, MAX_VALUE_CHARS)),
+        Some(error) => format!("{value} error: {error}"),
         None => value,
     }
 }

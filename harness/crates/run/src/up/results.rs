@@ -12,7 +12,7 @@ use plimsoll_checkers::{
     AnyVerdict, Checker, Conclusion, FaultRequests, LogChecker, LogVerdict, LostRecord, NotTested,
     Permitted, Timeline, Validity,
 };
-use plimsoll_report::{RunMeta, RunReport, Screen};
+use plimsoll_report::{Effect, Outcome, RunMeta, RunReport, Screen};
 use serde_json::{Value, json};
 
 use super::protocol::{self, Ending};
@@ -61,6 +61,7 @@ struct RunFindings {
     missing: u64,
     /// The partitions with a violation.
     violated: BTreeSet<String>,
+    outcome: Outcome,
     summary: String,
 }
 
@@ -86,6 +87,7 @@ impl RunFindings {
                 .chain(losses.map(|record| &record.key))
                 .cloned()
                 .collect(),
+            outcome: report.outcome(),
             summary: summary.trim_end().to_owned(),
         })
     }
@@ -94,6 +96,7 @@ impl RunFindings {
     fn add_violations(&mut self, of_scope: Self) {
         if !of_scope.violated.is_subset(&self.violated) {
             self.violated.extend(of_scope.violated);
+            self.outcome = of_scope.outcome;
             self.summary = of_scope.summary;
         }
     }
@@ -106,6 +109,15 @@ impl RunFindings {
 
     fn has_violation_in(&self, scope: &Scope) -> bool {
         self.violated.iter().any(|key| scope.has_partition(key))
+    }
+
+    /// Returns what a run with a violation or a loss in `scope` means for a later check.
+    fn outcome_in(&self, scope: &Scope) -> Outcome {
+        if self.has_violation_in(scope) {
+            Outcome::Forbidden(self.outcome.effect().unwrap_or(Effect::Loss))
+        } else {
+            Outcome::Permitted(Effect::Loss)
+        }
     }
 }
 
@@ -234,6 +246,8 @@ impl Results {
             })),
         }
         let conclusion = Conclusion::of_run(has_violation, not_tested);
+        let outcomes = earlier.iter().map(|run| run.outcome_in(scope));
+        let outcome = Outcome::conclude(conclusion.valid, true, outcomes.chain([current.outcome]));
 
         let reason = conclusion.reason();
         let label = |run: &&RunFindings| format!("From an earlier check:\n{}", run.summary);
@@ -245,11 +259,13 @@ impl Results {
             summary.push(current.summary.clone());
         }
         if !stands_alone {
-            summary.splice(..0, reason.map(|reason| format!("UNKNOWN: {reason}.")));
+            let label = Outcome::Inconclusive.to_string().to_uppercase();
+            summary.splice(..0, reason.map(|reason| format!("{label}: {reason}.")));
         }
         let acknowledged = verdict.measures.acked + lost.len() as u64;
         lost.extend(&current.lost);
         let response = json!({
+            "result": outcome,
             "verdict": protocol::verdict_name(conclusion.valid),
             "acknowledged": acknowledged,
             "duplicated": verdict.totals.duplicates,

@@ -9,11 +9,11 @@ use plimsoll_checkers::key_value::{ReadLevel, StoreVerdict};
 use plimsoll_checkers::{Anomaly, CauseKind, Component, LossCause, Validity};
 
 use super::context::Context;
-use super::{findings, headline, metrics};
-use crate::document::{Block, Document, Fact, Headline, Section, Status};
+use super::{findings, headline, inconclusive, metrics};
+use crate::document::{Block, Document, Fact, Headline, Section};
 use crate::events::summarize_faults;
 use crate::numbers::{count, measured};
-use crate::text::and_list;
+use crate::text::{and_list, join};
 
 /// The anomalies that concern the stored data, whatever the read level.
 const DATA_ANOMALIES: [Anomaly; 4] = [
@@ -28,7 +28,7 @@ pub(super) fn document(context: &Context<'_>, verdict: &StoreVerdict) -> Documen
     let mut facts = Vec::from(metrics::write_outcomes(totals));
     facts.push(metrics::problem_count("lost", totals.lost_acked));
     facts.push(Fact::new("stale reads", measured(totals.stale_reads)));
-    facts.extend(metrics::outages(totals));
+    facts.extend(metrics::downtimes(totals, ["write", "read"]));
     facts.push(metrics::latency(totals.latency_ms));
     let overview = vec![Block::Metrics(facts), properties::columns(verdict)];
     let mut document = Document::new(headline(context, verdict));
@@ -52,29 +52,31 @@ fn headline(context: &Context<'_>, verdict: &StoreVerdict) -> Headline {
     if verdict.levels.keys().next() == Some(&ReadLevel::Local) {
         store += " with local reads";
     }
-    let status = match verdict.valid() {
-        Validity::Unknown => return headline::unknown(context),
+    let met = match guarantee_list(&verdict.guarantees).as_str() {
+        "" => format!("{store} makes no guarantees."),
+        list => format!("{store} met its guarantees: {list}."),
+    };
+    let mut headline = match verdict.valid() {
+        Validity::Unknown => return inconclusive::headline(context),
         Validity::Invalid => {
             let failure = match headline::responsible_component(context) {
                 Some(Component::Configuration) => "failed --strict because of its configuration",
                 _ => "violated its guarantees",
             };
-            return headline::invalid(context, &format!("{store} {failure}"));
+            return headline::forbidden(context, &format!("{store} {failure}"));
         }
-        Validity::Valid if has_notable_anomalies(verdict) => Status::Permitted,
-        Validity::Valid => Status::Valid,
-    };
-    let text = if status == Status::Permitted
-        && let Some(cause) = &verdict.data_loss
-    {
-        after_data_loss(&store, verdict, cause)
-    } else {
-        match guarantee_list(&verdict.guarantees).as_str() {
-            "" => format!("{store} makes no guarantees."),
-            list => format!("{store} met its guarantees: {list}."),
+        Validity::Valid if verdict.permitted.is_empty() || !has_notable_anomalies(verdict) => {
+            Headline::new(context.outcome, met)
+        }
+        Validity::Valid => {
+            let mut headline = Headline::new(context.outcome, permitted(context, verdict, &store));
+            match &verdict.data_loss {
+                Some(event) => headline.cause = after_data_loss(event),
+                None => headline.explanation = met,
+            }
+            headline
         }
     };
-    let mut headline = Headline::new(context.outcome, text);
     // The built-in broker reports a leader even for quorum replication, which does not use it.
     let has_leaders = !(is_built_in && verdict.mode.starts_with("quorum"));
     let leader_changes = if has_leaders {
@@ -82,31 +84,40 @@ fn headline(context: &Context<'_>, verdict: &StoreVerdict) -> Headline {
     } else {
         None
     };
-    headline.explanation = summarize_faults(&context.events.faults, leader_changes);
+    let tested = summarize_faults(&context.events.faults, leader_changes);
+    headline.explanation = join([&headline.explanation, &tested], " ");
     headline
 }
 
-/// Summarizes a run in which a storage fault permits anomalies.
-fn after_data_loss(store: &str, verdict: &StoreVerdict, cause: &LossCause) -> String {
-    let outcome = match verdict.totals.lost_acked {
+/// Says what was found in a run without violations.
+fn permitted(context: &Context<'_>, verdict: &StoreVerdict, store: &str) -> String {
+    match verdict.totals.lost_acked {
         Some(lost @ 1..) => {
             let acked = measured(verdict.totals.acked);
-            format!("lost {} of {acked} acknowledged writes", count(lost))
+            format!(
+                "{store} lost {} of {acked} acknowledged writes.",
+                count(lost)
+            )
         }
-        _ => "had read anomalies".to_owned(),
-    };
-    let reason = match cause.kind {
+        _ => format!("{store} showed {}.", headline::permitted_list(context)),
+    }
+}
+
+/// Explains the storage fault that permits the anomalies of a run.
+fn after_data_loss(event: &LossCause) -> String {
+    let reason = match event.kind {
         CauseKind::PowerLoss => {
-            "It acknowledges writes before it syncs them, so a power loss permits this"
+            "The store confirms a write before it has synced it to disk, so a power loss can erase it."
         }
-        _ => "A disk fault permits this",
+        CauseKind::DiskLoss => "A disk fault destroyed copies of the data.",
+        other => other.description(),
     };
-    format!("{store} {outcome}. {reason}. {}", cause.evidence)
+    format!("{reason} In this run: {}", event.evidence)
 }
 
 /// Returns whether anomalies were found. Those of local reads are expected, and do not count if
 /// the run also had stronger reads.
-fn has_notable_anomalies(verdict: &StoreVerdict) -> bool {
+pub(super) fn has_notable_anomalies(verdict: &StoreVerdict) -> bool {
     let is_permitted = |anomaly| verdict.permitted.contains(anomaly);
     match verdict.levels.get(&ReadLevel::Newest) {
         Some(reads) => {

@@ -36,7 +36,7 @@ pub(super) fn columns(verdict: &StoreVerdict) -> Block {
 fn failure(verdict: &StoreVerdict, anomalies: &[Anomaly], text: String) -> Item {
     let is_violation = |anomaly| verdict.violations.contains(anomaly);
     if anomalies.iter().any(is_violation) {
-        Item::new(Status::Invalid, format!("VIOLATION: {text}"))
+        Item::new(Status::Invalid, format!("Violation: {text}"))
     } else {
         Item::new(Status::Permitted, text)
     }

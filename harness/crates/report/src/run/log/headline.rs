@@ -1,69 +1,117 @@
 //! States the verdict on a log in a sentence or two.
 
-use plimsoll_checkers::guarantees::{Flush, Replication, SaferSetting, Scope};
+use plimsoll_checkers::guarantees::{Flush, Replication, Scope};
 use plimsoll_checkers::{
     Anomaly, CauseKind, Component, LogVerdict, Measures, Permitted, Validity, log_anomalies,
 };
 
+use super::{changes, loss_cause, other_topics};
 use crate::document::Headline;
-use crate::numbers::{count, counted};
+use crate::numbers::{count, counted, duration_ms};
+use crate::outcome::{Effect, Outcome};
 use crate::run::context::Context;
-use crate::run::headline::{invalid, responsible_component, unknown, violation_list};
+use crate::run::headline::{forbidden, permitted_list, responsible_component, violation_list};
+use crate::run::inconclusive;
 use crate::text::{and_list, capitalize, join, text_if, was_or_were};
 
 pub(super) fn headline(context: &Context<'_>, verdict: &LogVerdict) -> Headline {
     let measures = &verdict.measures;
-    let has_loss = measures.lost_acked > 0;
     let mut headline = match verdict.valid() {
-        Validity::Unknown if verdict.anomaly_counts.contains_key(&Anomaly::FailedRestart) => {
-            failed_restart(context, measures)
-        }
-        Validity::Unknown => unknown(context),
-        Validity::Invalid if has_loss && verdict.violations.contains(&Anomaly::LostWrite) => {
-            let comment = join([why_forbidden(verdict), custom_violations(context)], " ");
-            loss(context, measures, &comment)
-        }
-        Validity::Invalid => super::other_topics::headline(verdict)
-            .map(|text| Headline::new(context.outcome, text))
-            .unwrap_or_else(|| invalid(context, &violated_guarantee(context))),
-        Validity::Valid if verdict.permitted.is_empty() => {
-            Headline::new(context.outcome, no_loss(verdict))
-        }
-        Validity::Valid if has_loss => loss(context, measures, &why_permitted(context, verdict)),
-        Validity::Valid => {
-            let text = format!("The settings permit: {}.", join(&verdict.permitted, ", "));
-            let first = verdict.findings.first().map(|found| found.message.clone());
-            Headline {
-                explanation: first.unwrap_or_default(),
-                ..Headline::new(context.outcome, text)
-            }
-        }
+        Validity::Unknown => without_conclusion(context, verdict),
+        Validity::Invalid => with_violation(context, verdict),
+        Validity::Valid => without_violation(context, verdict),
     };
-    let other_topics = super::other_topics::summary(verdict);
-    let needs_narrative = headline.explanation.is_empty() || verdict.valid() == Validity::Valid;
-    let narrative = text_if(needs_narrative, &context.losses.narrative);
+    if loss_cause::is_the_result(context, verdict) {
+        headline.cause = loss_cause::describe(context, verdict);
+    }
+    // Without a loss, the narrative says what the run tested.
+    let has_narrative = measures.lost.is_empty() && verdict.valid() != Validity::Unknown;
     let unread = counted(measures.removed.unread, "record");
     let caveat = format!("{unread} could not be verified because of retention or compaction.");
-    let caveat = text_if(measures.removed.unread > 0, caveat);
-    let replicas = super::changes::unread_replicas(context);
-    let deleted = super::changes::deleted_topics(context);
     let sentences = [
-        headline.explanation,
-        other_topics,
-        narrative,
-        caveat,
-        replicas,
-        deleted,
+        other_topics::summary(verdict),
+        text_if(has_narrative, &context.losses.narrative),
+        text_if(measures.removed.unread > 0, caveat),
+        changes::unread_replicas(context),
+        changes::deleted_topics(context),
     ];
     headline.explanation = join(sentences, " ");
     headline
 }
 
-fn loss(context: &Context<'_>, measures: &Measures, comment: &str) -> Headline {
+fn without_conclusion(context: &Context<'_>, verdict: &LogVerdict) -> Headline {
+    let headline = inconclusive::headline(context);
+    let measures = &verdict.measures;
+    if context.outcome == Outcome::HarnessFailed {
+        return headline;
+    }
+    if verdict.anomaly_counts.contains_key(&Anomaly::FailedRestart) {
+        let text = failed_restart(context, measures);
+        return Headline { text, ..headline };
+    }
+    if measures.lost_acked == 0 {
+        return headline;
+    }
+    let comment = match verdict.totals.loss_permitted {
+        None => "The run does not show whether the settings permit this.",
+        Some(_) => "The run did not test everything.",
+    };
+    Headline {
+        cause: headline.cause,
+        fix: headline.fix,
+        ..loss(context, verdict, comment)
+    }
+}
+
+fn with_violation(context: &Context<'_>, verdict: &LogVerdict) -> Headline {
+    if verdict.measures.lost_acked > 0 && verdict.violations.contains(&Anomaly::LostWrite) {
+        let comment = join([why_forbidden(verdict), custom_violations(context)], " ");
+        return loss(context, verdict, &comment);
+    }
+    match other_topics::headline(verdict) {
+        Some(text) => Headline::new(context.outcome, text),
+        None => forbidden(context, &violated_guarantee(context)),
+    }
+}
+
+fn without_violation(context: &Context<'_>, verdict: &LogVerdict) -> Headline {
+    let measures = &verdict.measures;
+    if measures.lost_acked > 0 {
+        return loss(context, verdict, &why_permitted(context, verdict));
+    }
+    if measures.missing_unacknowledged > 0 {
+        return Headline {
+            cause: loss_cause::WITHOUT_ACKS.to_owned(),
+            ..Headline::new(context.outcome, no_loss(verdict))
+        };
+    }
+    let records = |number: u64, verb: &str| {
+        let records = counted(number, "record");
+        format!("{records} {} {verb}.", was_or_were(number))
+    };
+    let reordered = measures.reordered.unwrap_or(0);
+    let found = match Effect::worst(&verdict.permitted) {
+        None => String::new(),
+        Some(Effect::Duplicates) if measures.duplicates > 0 => {
+            records(measures.duplicates, "duplicated")
+        }
+        Some(Effect::Reordering) if reordered > 0 => records(reordered, "stored out of order"),
+        Some(_) => format!("The run found {}.", permitted_list(context)),
+    };
+    Headline::new(context.outcome, join([found, no_loss(verdict)], " "))
+}
+
+fn loss(context: &Context<'_>, verdict: &LogVerdict, comment: &str) -> Headline {
+    let measures = &verdict.measures;
     let lost = count(measures.lost_acked);
     let verb = was_or_were(measures.lost_acked);
     let highlight = format!("{lost} of {}", count(measures.acked));
-    let text = format!("{highlight} acknowledged records {verb} lost. {comment}");
+    // A single record spans no time.
+    let span = match verdict.totals.lost_ms {
+        Some(ms) if measures.lost_acked > 1 => format!(": {} of writes", duration_ms(ms as f64)),
+        _ => String::new(),
+    };
+    let text = format!("{highlight} acknowledged records {verb} lost{span}. {comment}");
     Headline {
         highlight,
         ..Headline::new(context.outcome, text)
@@ -71,7 +119,7 @@ fn loss(context: &Context<'_>, measures: &Measures, comment: &str) -> Headline {
 }
 
 /// Leads with the node that stayed down, and adds what the remaining replicas show.
-fn failed_restart(context: &Context<'_>, measures: &Measures) -> Headline {
+fn failed_restart(context: &Context<'_>, measures: &Measures) -> String {
     let nodes = context.findings_of(Anomaly::FailedRestart);
     let nodes = Vec::from_iter(nodes.iter().map(|found| &found.key));
     let acked = count(measures.acked);
@@ -90,13 +138,10 @@ fn failed_restart(context: &Context<'_>, measures: &Measures) -> Headline {
             was_or_were(lost)
         ),
     };
-    Headline {
-        text: format!(
-            "{} did not restart, which costs availability. {records}",
-            and_list(&nodes)
-        ),
-        ..unknown(context)
-    }
+    format!(
+        "{} did not restart, which costs availability. {records}",
+        and_list(&nodes)
+    )
 }
 
 fn no_loss(verdict: &LogVerdict) -> String {
@@ -154,9 +199,7 @@ fn why_permitted(context: &Context<'_>, verdict: &LogVerdict) -> String {
             "an asynchronous primary"
         }
         CauseKind::LeaderChange => "acks=1",
-        CauseKind::UncleanElection
-            if guarantees.classes.forced_election && !settings.unclean_elections =>
-        {
+        CauseKind::UncleanElection if loss_cause::was_forced(guarantees, settings) => {
             "a forced election"
         }
         CauseKind::UncleanElection => "unclean leader election",
@@ -165,16 +208,8 @@ fn why_permitted(context: &Context<'_>, verdict: &LogVerdict) -> String {
         _ => "the list of guarantees",
     };
     let names = Vec::from_iter(context.losses.causes.keys().map(name));
-    let only_needs_fsync = verdict.loss_prevented_by == Some(vec![SaferSetting::Flush].into());
-    let recommendation = if !only_needs_fsync {
-        ""
-    } else if settings.mode == Replication::Isr {
-        "; flush.messages=1 prevents it"
-    } else {
-        "; syncing every write prevents it"
-    };
     let text = format!(
-        "{} permit{} this{recommendation}.",
+        "{} permit{} this.",
         and_list(&names),
         text_if(names.len() == 1, "s")
     );
@@ -184,8 +219,8 @@ fn why_permitted(context: &Context<'_>, verdict: &LogVerdict) -> String {
 fn why_forbidden(verdict: &LogVerdict) -> String {
     let guarantees = &verdict.guarantees;
     let reason = match (&guarantees.settings, guarantees.strict) {
-        (Some(_), true) => "With --strict, every loss is a violation.",
-        (None, true) => "With unknown settings, every loss is a violation.",
+        (Some(_), true) => "--strict forbids every loss.",
+        (None, true) => "With unknown settings, every loss is forbidden.",
         (None, false) => "The guarantees forbid this.",
         (Some(_), false) if guarantees.permits(Anomaly::LostWrite, Scope::Any).is_some() => {
             &no_event_permits(&verdict.measures)

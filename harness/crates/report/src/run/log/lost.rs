@@ -3,24 +3,27 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use plimsoll_checkers::{LossCause, LostRecord, Measures};
+use plimsoll_checkers::{LogVerdict, LossCause, LostRecord, Measures};
 
-use crate::document::{Block, Cell, NarrowLayout, Section, Table};
-use crate::losses::{LostRange, fault_labels};
+use super::loss_cause;
+use crate::document::{Block, Cell, Item, NarrowLayout, Section, Table};
+use crate::losses::{LostRange, fault_labels, loss_events};
 use crate::numbers::{count, counted, seconds};
 use crate::row;
 use crate::run::context::{Context, Medium, omission_note, time_link};
 use crate::text::{breakdown, text_if};
 
 const MAX_RECORDS: usize = 5_000;
-const MAX_CAUSES: usize = 20;
+const MAX_EVENTS: usize = 20;
+const MAX_TERMINAL_EVENTS: usize = 3;
 const MAX_NAMED_PARTITIONS: usize = 6;
 const UNKNOWN: &str = "unknown";
 
 /// Indices into the lost records, by partition.
 type ByPartition<'v> = BTreeMap<&'v str, Vec<usize>>;
 
-pub(super) fn section(context: &Context<'_>, measures: &Measures) -> Section {
+pub(super) fn section(context: &Context<'_>, verdict: &LogVerdict) -> Section {
+    let measures = &verdict.measures;
     let lost = &measures.lost;
     let causes = &measures.causes;
     let ranges = &context.losses.ranges;
@@ -37,15 +40,8 @@ pub(super) fn section(context: &Context<'_>, measures: &Measures) -> Section {
     let inferred = text_if(lost.iter().any(|record| record.node_inferred), inferred);
     let summary = Block::Paragraph(summary(context, &partitions));
     let mut blocks = vec![summary, table.into(), omitted, Block::Note(inferred)];
+    blocks.extend(events(context, verdict));
     if context.is_page() {
-        let evidence = causes
-            .iter()
-            .take(MAX_CAUSES)
-            .map(|cause| cause.evidence.clone().into());
-        blocks.push(Block::Details(Section::new(
-            "Evidence for the causes",
-            vec![Block::List(evidence.collect())],
-        )));
         let mut remaining = MAX_RECORDS;
         for (key, indices) in &partitions {
             let shown = &indices[..indices.len().min(remaining)];
@@ -57,6 +53,33 @@ pub(super) fn section(context: &Context<'_>, measures: &Measures) -> Section {
         blocks.push(omission_note(lost.len(), MAX_RECORDS, "record", "lost.csv"));
     }
     Section::new("Lost records", blocks)
+}
+
+/// Lists the events that lost records, except for the one that the headline has as its example.
+fn events(context: &Context<'_>, verdict: &LogVerdict) -> Vec<Block> {
+    let mut events = loss_events(&verdict.measures);
+    let has_example = loss_cause::is_the_result(context, verdict) && !events.is_empty();
+    if has_example {
+        events.remove(0);
+    }
+    let limit = context.max_rows(MAX_TERMINAL_EVENTS).min(MAX_EVENTS);
+    let items = events.iter().take(limit).map(|(event, records)| {
+        Item::from(format!(
+            "{}: {}",
+            counted(*records, "record"),
+            event.evidence
+        ))
+    });
+    let introduction = if has_example {
+        "The other events that lost records:"
+    } else {
+        "The events that lost records:"
+    };
+    vec![
+        Block::Paragraph(text_if(!events.is_empty(), introduction)),
+        Block::List(items.collect()),
+        omission_note(events.len(), limit, "event", "lost.csv"),
+    ]
 }
 
 fn summary(context: &Context<'_>, partitions: &ByPartition<'_>) -> String {

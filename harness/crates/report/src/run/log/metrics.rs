@@ -1,11 +1,11 @@
 //! The key measurements of a log run.
 
 use maud::html;
-use plimsoll_checkers::{Anomaly, LogVerdict, Measures};
+use plimsoll_checkers::{Anomaly, Downtime, LogVerdict, Measures};
 
 use crate::document::{Block, Fact};
 use crate::numbers::{count, counted, measured, share};
-use crate::run::metrics::{if_nonzero, latency, outages, problem_count, write_outcomes};
+use crate::run::metrics::{downtimes, if_nonzero, latency, problem_count, write_outcomes};
 use crate::text::{breakdown, join, text_if};
 
 /// The anomalies in which records are in the wrong order.
@@ -23,7 +23,7 @@ pub(super) fn metrics(verdict: &LogVerdict) -> Vec<Fact> {
     let totals = &verdict.totals;
     let status = |anomaly| {
         if verdict.violations.contains(&anomaly) {
-            "violation".to_owned()
+            "forbidden".to_owned()
         } else {
             text_if(verdict.permitted.contains(&anomaly), "permitted")
         }
@@ -41,30 +41,31 @@ pub(super) fn metrics(verdict: &LogVerdict) -> Vec<Fact> {
         .note(join([loss_note, status(Anomaly::LostWrite)], "; "));
     let mut facts = vec![attempted, acked, failed, indeterminate, lost];
     facts.extend(unusual_counts(measures).into_iter().flatten());
-    facts.push(problem_count("duplicates", totals.duplicates).note(status(Anomaly::Duplicate)));
+    facts.push(problem_count("duplicated", totals.duplicates).note(status(Anomaly::Duplicate)));
     if measures.reordered.is_some() {
         facts.push(
             problem_count("reordered", measures.reordered).note(status(Anomaly::ProducerOrder)),
         );
     }
-    let [write_outage, read_outage] = outages(totals);
+    // A proxy records no reads, and cannot tell an outage from a client that pauses.
+    if !measures.is_from_proxy {
+        let [producer, consumer] = downtimes(totals, ["producer", "consumer"]);
+        facts.push(producer.note(producer_downtime_note(verdict)));
+        facts.push(consumer.note(worst_partition(&measures.unavailable.reads)));
+    }
     let shrinks = counted(measures.isr_shrinks, "ISR shrink");
     let acks = counted(measures.acks_in_fault_windows, "ack");
     let is_violation = verdict.violations.contains(&Anomaly::StaleRead);
     let reads = counted(measures.reads, "read") + &text_if(!is_violation, "; not a violation");
     facts.extend([
-        write_outage.note(write_outage_note(measures)),
-        read_outage.note(measures.unavailable.reads.worst.as_deref().unwrap_or("")),
         latency(totals.latency_ms),
         Fact::new("leader changes", measured(totals.leader_changes))
             .note(text_if(totals.leader_changes.is_some(), shrinks)),
         Fact::new("faults", count(measures.faults)).note(format!("{acks} during faults")),
-        Fact::new("stale reads", measured(totals.stale_reads)).note(format!("of {reads}")),
     ]);
-    if measures.is_from_proxy {
-        facts.retain(|fact| {
-            !["write outage", "read outage", "stale reads"].contains(&fact.name.as_str())
-        });
+    if !measures.is_from_proxy {
+        let stale_reads = Fact::new("stale reads", measured(totals.stale_reads));
+        facts.push(stale_reads.note(format!("of {reads}")));
     }
     facts
 }
@@ -90,18 +91,27 @@ fn unusual_counts(measures: &Measures) -> [Option<Fact>; 4] {
     ]
 }
 
-fn write_outage_note(measures: &Measures) -> String {
+fn producer_downtime_note(verdict: &LogVerdict) -> String {
+    let measures = &verdict.measures;
     if measures.unacknowledged > 0 {
         return "not measurable with acks=0".to_owned();
     }
-    let writes = &measures.unavailable.writes;
-    let worst = writes.worst.as_ref().map(|key| {
-        let outages = writes.outages_ms.get(key).map_or(1, Vec::len) as u64;
+    // A leader seems to work while it acknowledges records that are later lost.
+    let hides_loss = measures.lost_acked > 0 && verdict.totals.unavailable_ms.is_some();
+    let caveat = text_if(hides_loss, "lost writes count as served");
+    join(
+        [worst_partition(&measures.unavailable.writes), caveat],
+        "; ",
+    )
+}
+
+/// Names the partition whose outages add up to the downtime, if any had one.
+fn worst_partition(downtime: &Downtime) -> String {
+    let worst = downtime.worst.as_ref().map(|key| {
+        let outages = downtime.outages_ms.get(key).map_or(1, Vec::len) as u64;
         format!("{} of {key} (the worst)", counted(outages, "outage"))
     });
-    // A leader looks available while it acknowledges records that are later lost.
-    let caveat = text_if(measures.lost_acked > 0, "lost writes count as available");
-    join([worst.unwrap_or_default(), caveat], "; ")
+    worst.unwrap_or_default()
 }
 
 /// Draws the outcomes of all sends as one proportional bar.

@@ -4,6 +4,7 @@ mod changes;
 mod csv;
 mod disks;
 mod headline;
+mod loss_cause;
 mod lost;
 mod metrics;
 mod next_step;
@@ -29,7 +30,7 @@ pub(super) fn document(context: &Context<'_>, verdict: &LogVerdict) -> Document 
     document.sections = vec![
         Section::new("", vec![Block::Metrics(metrics::metrics(verdict))]),
         context.timeline(acks_during_faults(measures)),
-        lost::section(context, measures),
+        lost::section(context, verdict),
         changes::section(context),
         other_topics::section(verdict),
         recovery::faults(context, verdict),

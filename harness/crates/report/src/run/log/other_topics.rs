@@ -33,7 +33,11 @@ pub(super) fn summary(verdict: &LogVerdict) -> String {
         return String::new();
     };
     let result = match (truncations(verdict).next(), followed.topics) {
-        (Some(first), _) => format!("{} {}", first.message, first.cause.evidence),
+        // Unless the probe topic lost records too, the headline's cause describes the truncation.
+        (Some(first), _) => text_if(
+            verdict.violations.contains(&Anomaly::LostWrite),
+            format!("{} {}", first.message, first.cause.evidence),
+        ),
         (None, None) => String::new(),
         (None, Some(0)) => "No other topic was visible.".to_owned(),
         (None, Some(_)) if verdict.anomaly_counts.contains_key(&Anomaly::LogTruncation) => {

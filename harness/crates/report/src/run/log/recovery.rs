@@ -1,4 +1,4 @@
-//! Tabulates recovery times by fault, and outages by the location of the clients.
+//! Tabulates recovery times by fault, and downtime by the location of the clients.
 
 use plimsoll_checkers::{LogVerdict, Measures};
 
@@ -12,13 +12,14 @@ use crate::run::context::{Context, Medium, omission_note, time_link};
 use crate::text::text_if;
 
 const NOT_SEEN: &str = "not seen";
+const PRODUCER_DOWNTIME: &str = "producer downtime";
 
 /// The columns that the tables by kind and by fault share.
 const RESULT_COLUMNS: [&str; 5] = [
     "to new leader",
     "to first ack",
     "heal to full ISR",
-    "write outage",
+    PRODUCER_DOWNTIME,
     "lost",
 ];
 
@@ -27,7 +28,8 @@ const COMMAND_NOTE: &str = "A fault starts with its inject command, and counts a
 
 const TIMING_NOTE: &str = "Times are medians, and are only as precise as the monitor's polling \
     interval. They start when the fault is injected and cover every partition that a target led. \
-    The time to a full ISR starts at the heal or restart.";
+    The time to a full ISR starts at the heal or restart. The times of a forced election start \
+    with the operator's command.";
 
 const OVERLAP_NOTE: &str = "A record that was lost through several faults counts for each.";
 
@@ -77,7 +79,7 @@ pub(super) fn faults(context: &Context<'_>, verdict: &LogVerdict) -> Section {
     let is_brief = context.medium == Medium::Terminal;
     let lost: u64 = report.by_kind.iter().map(|kind| kind.lost).sum();
     let mut blocks = vec![
-        Block::Table(table.select(&|column| !is_brief || header[column] != "write outage")),
+        Block::Table(table.select(&|column| !is_brief || header[column] != PRODUCER_DOWNTIME)),
         Block::Note(text_if(!is_brief && !table.rows.is_empty(), TIMING_NOTE)),
         Block::Note(text_if(
             is_external(context.history) && !table.rows.is_empty(),
@@ -135,7 +137,8 @@ fn fault_row(context: &Context<'_>, recovery: &Recovery) -> Vec<Cell> {
 /// in a run with network faults.
 pub(super) fn outages_by_side(context: &Context<'_>, measures: &Measures) -> Section {
     let outages = &measures.unavailable;
-    let mut table = Table::new(&["clients", "write outage", "read outage"]).align_right(1..);
+    let mut table =
+        Table::new(&["clients", PRODUCER_DOWNTIME, "consumer downtime"]).align_right(1..);
     let mut has_outage = false;
     let mut add = |name: &str, writes_ms: u64, reads_ms: Option<u64>| {
         has_outage |= writes_ms > 0 || reads_ms > Some(0);
@@ -160,5 +163,5 @@ pub(super) fn outages_by_side(context: &Context<'_>, measures: &Measures) -> Sec
         return Section::default();
     }
     let note = Block::Note(text_if(context.is_page(), OUTAGE_NOTE));
-    Section::new("Outages by client location", vec![table.into(), note])
+    Section::new("Downtime by client location", vec![table.into(), note])
 }

@@ -1,0 +1,54 @@
+//! The `Cause` of a headline: how the main findings came about, and one example of them.
+
+use plimsoll_checkers::{Anomaly, Component, Finding, Recommendation};
+
+use super::context::Context;
+use super::findings;
+use crate::text::{join, sentence};
+
+/// The most characters that a cause quotes. A longer text is shown in full further down.
+pub(super) const MAX_QUOTED_CHARS: usize = 400;
+
+/// Returns whether `text` is short enough for a headline.
+pub(super) fn is_quotable(text: &str) -> bool {
+    text.chars().count() <= MAX_QUOTED_CHARS
+}
+
+/// Describes the first of the findings that the outcome is about. It is empty if there is none.
+pub(super) fn of_findings(context: &Context<'_>) -> String {
+    let Some(finding) = context.main_findings().into_iter().next() else {
+        return String::new();
+    };
+    let why = explain(context, finding);
+    let message = findings::message(finding);
+    let example = if !is_quotable(&message) {
+        format!("The section \"{}\" has an example.", findings::TITLE)
+    } else if why.is_empty() {
+        message
+    } else {
+        format!("Example: {message}")
+    };
+    join([why, example], " ")
+}
+
+/// Says how `finding` came about, or else what its anomaly means.
+pub(super) fn explain(context: &Context<'_>, finding: &Finding) -> String {
+    if let Some(Recommendation::FixApplication { cause }) = finding.recommendation {
+        return sentence(cause.title());
+    }
+    if let Some(reason) = &finding.reason {
+        return findings::reason_sentence(reason);
+    }
+    // The evidence of any other finding only says why its component was named.
+    if finding.cause.component == Component::Configuration
+        || finding.anomaly == Anomaly::LogTruncation
+    {
+        return finding.cause.evidence.clone();
+    }
+    if let Some(kind) = finding.cause.kind.known() {
+        return kind.description().to_owned();
+    }
+    let mut anomalies = context.anomalies.iter();
+    let summary = anomalies.find(|summary| summary.anomaly == finding.anomaly);
+    summary.map_or_else(String::new, |summary| sentence(&summary.definition))
+}

@@ -1,0 +1,134 @@
+//! The `Fix` and the `Cost` of a headline, from the recommendations of the main findings.
+
+use plimsoll_checkers::guarantees::{Guarantees, SaferSetting, SaferSettings};
+use plimsoll_checkers::{AnyVerdict, CauseKind, Finding, LogVerdict, Recommendation};
+
+use super::context::Context;
+use crate::document::Headline;
+use crate::outcome::{Effect, Outcome};
+use crate::text::{join, text_if};
+
+/// The settings that slow down the writes of a healthy cluster.
+const SLOWER_WRITES: [SaferSetting; 3] = [
+    SaferSetting::SynchronousPrimary,
+    SaferSetting::AcksAll,
+    SaferSetting::Flush,
+];
+const HOW_TO_MEASURE: &str =
+    "Use `plimsoll compare` to measure the effect on latency and throughput.";
+const ALSO_TWO_IN_SYNC: &str = "Also set min.insync.replicas=2. With 1, acks=all waits for no other \
+    broker once the followers have fallen behind.";
+const WITHOUT_ELR: &str =
+    "Before Kafka 4.0, set flush.messages=1 in place of eligible leader replicas.";
+
+/// Returns the one recommendation that the headline shows. The sections below have any others.
+pub(super) fn recommendation(context: &Context<'_>) -> Option<Recommendation> {
+    if let Some(settings) = against_every_loss(context) {
+        return Some(settings.into());
+    }
+    let findings = context.main_findings();
+    let recommendations = || findings.iter().filter_map(|finding| finding.recommendation);
+    let first = recommendations().next()?;
+    if settings_of(first).is_none() {
+        return Some(first);
+    }
+    let all = recommendations().filter_map(settings_of);
+    Some(SaferSettings::from_iter(all.flat_map(SaferSettings::iter)).into())
+}
+
+/// Returns the settings that `recommendation` changes, if it is of that kind.
+pub(super) fn settings_of(recommendation: Recommendation) -> Option<SaferSettings> {
+    match recommendation {
+        Recommendation::ChangeSettings { settings } => Some(settings),
+        _ => None,
+    }
+}
+
+/// Returns whether the recommendation of `finding` adds nothing to the one that the headline `shows`.
+pub(super) fn is_covered(finding: &Finding, shows: Option<Recommendation>) -> bool {
+    let own = finding.recommendation;
+    match shows.and_then(settings_of).zip(own.and_then(settings_of)) {
+        // The headline's settings are those against all losses together. Only a retry needs more.
+        Some((shown, own)) => {
+            shown.contains(SaferSetting::Idempotence) || !own.contains(SaferSetting::Idempotence)
+        }
+        None => own == shows,
+    }
+}
+
+/// Returns the settings that prevent all of the permitted loss of a log, if any do.
+fn against_every_loss(context: &Context<'_>) -> Option<SaferSettings> {
+    let verdict = log_with_loss(context)?;
+    if verdict.measures.lost_acked == 0 {
+        // Records that were sent with acks=0 have no findings.
+        let causes = [CauseKind::LeaderChange];
+        return verdict.guarantees.settings_against_loss(&causes);
+    }
+    verdict.loss_prevented_by
+}
+
+/// Returns the verdict of a log whose own records were lost or are missing, if that is permitted.
+fn log_with_loss<'c>(context: &Context<'c>) -> Option<&'c LogVerdict> {
+    let AnyVerdict::Log(verdict) = context.verdict else {
+        return None;
+    };
+    let gone = verdict.measures.lost_acked + verdict.measures.missing_unacknowledged;
+    (context.outcome == Outcome::Permitted(Effect::Loss) && gone > 0).then_some(verdict)
+}
+
+/// Sets the fix and its cost, as far as they are known.
+pub(super) fn add(headline: &mut Headline, context: &Context<'_>) {
+    let Some(recommendation) = recommendation(context) else {
+        let is_loss = log_with_loss(context).is_some();
+        headline.fix = text_if(is_loss, "No setting is known to prevent this loss.");
+        return;
+    };
+    headline.fix = recommendation.to_string();
+    if recommendation == Recommendation::SyncWrites {
+        headline.cost =
+            format!("Each write waits for the disk, so it takes longer. {HOW_TO_MEASURE}");
+    }
+    if let Some((settings, guarantees)) = settings_of(recommendation).zip(context.guarantees()) {
+        let needs_two_in_sync = relies_on_two_in_sync(settings, guarantees);
+        let has_alternative = settings.contains(SaferSetting::EligibleLeaderReplicas)
+            && guarantees.classes.only_unsynced;
+        let sentences = [
+            recommendation.to_string(),
+            text_if(needs_two_in_sync, ALSO_TWO_IN_SYNC),
+            text_if(has_alternative, WITHOUT_ELR),
+            text_if(
+                is_partial(context),
+                "No setting is known to prevent the rest.",
+            ),
+        ];
+        headline.fix = join(sentences, " ");
+        let also = needs_two_in_sync.then_some(SaferSetting::TwoInSync);
+        headline.cost = cost(settings.iter().chain(also).collect());
+    }
+}
+
+/// Returns whether the changed `settings` would still let a leader acknowledge records alone.
+fn relies_on_two_in_sync(settings: SaferSettings, guarantees: &Guarantees) -> bool {
+    let Some(current) = &guarantees.settings else {
+        return false;
+    };
+    let waits_for_followers = settings.contains(SaferSetting::ThreeReplicas)
+        || (settings.contains(SaferSetting::AcksAll) && current.replication_factor >= 3);
+    waits_for_followers && current.min_insync == 1 && !settings.contains(SaferSetting::TwoInSync)
+}
+
+/// Returns whether some of the main findings have no recommendation.
+fn is_partial(context: &Context<'_>) -> bool {
+    let findings = context.main_findings();
+    let lacks_one = |finding: &&Finding| finding.recommendation.is_none();
+    against_every_loss(context).is_none() && findings.iter().any(lacks_one)
+}
+
+/// Says what `settings` cost, and how to measure that.
+fn cost(settings: SaferSettings) -> String {
+    let costs = join(settings.iter().map(SaferSetting::cost), " ");
+    let is_slower = SLOWER_WRITES
+        .into_iter()
+        .any(|slow| settings.contains(slow));
+    join([costs, text_if(is_slower, HOW_TO_MEASURE)], " ")
+}

@@ -1,0 +1,100 @@
+//! Explains a loss of records in words that need no knowledge of Kafka, with one event as the example.
+
+use plimsoll_checkers::guarantees::{Acks, Guarantees, Replication, Settings};
+use plimsoll_checkers::{Anomaly, CauseKind, LogVerdict, LossCause, Permitted};
+
+use crate::losses::loss_events;
+use crate::numbers::counted;
+use crate::outcome::{Effect, Outcome};
+use crate::run::cause;
+use crate::run::context::Context;
+use crate::text::{join, text_if};
+
+/// The cause of records that are missing although nothing was acknowledged.
+pub(super) const WITHOUT_ACKS: &str = "With acks=0, the producer does not wait for a broker to \
+    confirm a record. It never learns that a record did not arrive, or was dropped when another \
+    broker took over.";
+
+/// Returns whether the result of the run is that it lost acknowledged records.
+pub(super) fn is_the_result(context: &Context<'_>, verdict: &LogVerdict) -> bool {
+    match context.outcome {
+        Outcome::Permitted(Effect::Loss) => verdict.measures.lost_acked > 0,
+        Outcome::Forbidden(Effect::Loss) => verdict.violations.contains(&Anomaly::LostWrite),
+        _ => false,
+    }
+}
+
+/// Describes the main event. The section about the lost records has the others.
+pub(super) fn describe(context: &Context<'_>, verdict: &LogVerdict) -> String {
+    let events = loss_events(&verdict.measures);
+    let Some(&(event, records)) = events.first() else {
+        return String::new();
+    };
+    let why = match &verdict.guarantees.settings {
+        Some(settings) if event.permitted == Permitted::Yes => {
+            by_settings(event, &verdict.guarantees, settings)
+        }
+        _ => against_settings(context, event),
+    };
+    let example = match events.len() {
+        1 => "In this run:".to_owned(),
+        _ => format!("Example ({}):", counted(records, "record")),
+    };
+    join([&why, &example, &event.evidence], " ")
+}
+
+/// Explains a loss that no setting accounts for. The finding knows more if a client or a container is
+/// at fault.
+fn against_settings(context: &Context<'_>, event: &LossCause) -> String {
+    let findings = context.main_findings();
+    let first = findings.into_iter().next();
+    match first.filter(|finding| !finding.cause.kind.is_unknown() && !finding.is_permitted()) {
+        Some(finding) => cause::explain(context, finding),
+        None => event.kind.description().to_owned(),
+    }
+}
+
+/// Explains how the settings let `event` lose records.
+fn by_settings(event: &LossCause, guarantees: &Guarantees, settings: &Settings) -> String {
+    let explanation = match event.kind {
+        CauseKind::LeaderChange if settings.mode == Replication::PrimaryAsync => {
+            "An asynchronous primary confirms a record before any other broker has a copy. If another broker then takes over, the record is gone."
+        }
+        CauseKind::LeaderChange => {
+            "With acks=1, a broker confirms a record before any other broker has a copy. If another broker then takes over as leader, the record is gone."
+        }
+        CauseKind::UncleanElection if was_forced(guarantees, settings) => {
+            "No broker that had all of the records was available, and an operator made one without them the leader."
+        }
+        CauseKind::UncleanElection => {
+            "No broker that had all of the records was available, and the settings let one without them take over as leader (an unclean election)."
+        }
+        CauseKind::PowerLoss if settings.replication_factor == 1 => {
+            "Only one broker had the records, and it lost power before it had written them from memory to disk."
+        }
+        CauseKind::PowerLoss if event.had_one_replica => {
+            "The only broker that counted as up to date lost power before it had written the records from memory to disk. It returned as leader, and the others adopted its shorter log."
+        }
+        CauseKind::PowerLoss => {
+            "Brokers confirm a record while it is still only in memory. A power loss erased the records before they were written to disk."
+        }
+        CauseKind::DiskLoss => {
+            "A disk with the records was erased or damaged, and no broker with an intact copy took over."
+        }
+        other => other.description(),
+    };
+    let acknowledges_alone = event.had_one_replica
+        && settings.acks == Acks::All
+        && settings.min_insync == 1
+        && settings.replication_factor > 1;
+    let alone = "With min.insync.replicas=1, a broker confirms a record even if no other broker has a copy.";
+    join(
+        [text_if(acknowledges_alone, alone).as_str(), explanation],
+        " ",
+    )
+}
+
+/// Returns whether only an operator can have caused an unclean election.
+pub(super) fn was_forced(guarantees: &Guarantees, settings: &Settings) -> bool {
+    guarantees.classes.forced_election && !settings.unclean_elections
+}

@@ -1,0 +1,118 @@
+//! The headline of a run in which writes or consumers did not resume while a fault lasted.
+
+use plimsoll_checkers::FaultWindow;
+use plimsoll_checkers::guarantees::{Acks, Replication, SaferSetting, Settings};
+use plimsoll_checkers::timeline::PartitionLeaders;
+
+use super::context::Context;
+use crate::document::Headline;
+use crate::events::{fault_label, halts};
+use crate::numbers::{counted, duration_ms};
+use crate::stalls::{Clients, Stall};
+use crate::text::{join, text_if};
+
+/// Why a partition accepted no writes.
+enum Obstacle {
+    /// Its ISR had only this many members.
+    SmallIsr(usize),
+    /// Its only replica was down.
+    NoReplica,
+    NoLeader,
+}
+
+/// Says which clients stopped, and for how long they were awaited.
+pub(super) fn describe(stall: &Stall) -> String {
+    let clients = match stall.clients {
+        Clients::Producers => "Writes",
+        Clients::Consumers => "Consumers",
+    };
+    let waited = duration_ms(stall.waited_ms as f64);
+    format!("{clients} stopped, and did not resume within {waited} while the fault lasted.")
+}
+
+/// Returns the headline, with the cause and the fix as far as the timeline shows them.
+pub(super) fn headline(context: &Context<'_>, stall: &Stall) -> Headline {
+    let mut headline = Headline::new(context.outcome, describe(stall));
+    let timeline = &context.events.timeline;
+    let faults = Vec::from_iter(timeline.faults.during(stall.end_ns, stall.end_ns));
+    let labels = join(faults.iter().copied().map(fault_label), "; ");
+    let during = text_if(!labels.is_empty(), format!(" during the fault ({labels})"));
+    headline.cause = format!("In this run, {}{during}.", stall.last_state);
+    let settings = context
+        .guarantees()
+        .and_then(|guarantees| guarantees.settings.as_ref());
+    let Some(settings) = settings.filter(|settings| settings.mode == Replication::Isr) else {
+        return headline;
+    };
+    let mut partitions = timeline.leaders.partitions.iter();
+    let blocked = partitions
+        .find_map(|(key, partition)| Some((key, obstacle(partition, settings, &faults, stall)?)));
+    let Some((key, obstacle)) = blocked else {
+        return headline;
+    };
+    match obstacle {
+        Obstacle::SmallIsr(size) => {
+            headline.cause = format!(
+                "With min.insync.replicas={}, a partition refuses writes while fewer of its replicas are in sync. In this run, {key} had only {}{during}.",
+                settings.min_insync,
+                counted(size as u64, "in-sync replica"),
+            );
+            add_fix(&mut headline, settings);
+        }
+        Obstacle::NoReplica => {
+            headline.cause = format!(
+                "With replication.factor=1, a partition is offline while its broker is down. In this run, {key} was offline{during}."
+            );
+            add_fix(&mut headline, settings);
+        }
+        Obstacle::NoLeader => {
+            headline.cause = format!(
+                "A partition is offline until a broker can be elected as its leader. In this run, {key} had no leader{during}."
+            );
+        }
+    }
+    headline
+}
+
+/// Returns what kept `partition` from serving the clients of `stall`, if anything was seen to.
+fn obstacle(
+    partition: &PartitionLeaders,
+    settings: &Settings,
+    faults: &[&FaultWindow],
+    stall: &Stall,
+) -> Option<Obstacle> {
+    let is_halted = |node: &str| faults.iter().any(|fault| halts(fault, node));
+    let state = partition.at(stall.end_ns)?;
+    let is_offline =
+        state.leader_id.is_none() || state.claimed_by.as_deref().is_some_and(is_halted);
+    if is_offline && settings.replication_factor == 1 {
+        return Some(Obstacle::NoReplica);
+    }
+    if is_offline {
+        return Some(Obstacle::NoLeader);
+    }
+    // Kafka 4 caps the minimum at the replication factor.
+    let minimum = usize::from(settings.min_insync.min(settings.replication_factor));
+    let needs_minimum = stall.clients == Clients::Producers && settings.acks == Acks::All;
+    let size = state.isr.len();
+    (needs_minimum && (1..minimum).contains(&size)).then_some(Obstacle::SmallIsr(size))
+}
+
+/// Recommends what an audit tries first, if every write needs every replica.
+fn add_fix(headline: &mut Headline, settings: &Settings) {
+    let replicas = settings.replication_factor;
+    if settings.min_insync < replicas {
+        headline.fix = "Place the replicas so that no single failure leaves fewer than min.insync.replicas of them.".to_owned();
+    } else if replicas < 3 {
+        // Another replica keeps the durability that a lower minimum would give up.
+        let setting = SaferSetting::ThreeReplicas;
+        headline.fix = format!("Set {}.", setting.assignment());
+        headline.cost = setting.cost().to_owned();
+    } else {
+        let minimum = replicas - 1;
+        headline.fix = format!("Set min.insync.replicas={minimum}.");
+        headline.cost = format!(
+            "While a broker is down, a record is acknowledged with {minimum} copies instead of {replicas}."
+        );
+    }
+}

@@ -1,0 +1,105 @@
+//! The `System` of a headline: what was tested, and the settings that the result depends on.
+
+use plimsoll_checkers::AnyVerdict;
+use plimsoll_checkers::guarantees::{Flush, Guarantees, Replication, SaferSetting};
+
+use super::context::Context;
+use crate::meta::RunMeta;
+use crate::setting_labels::{
+    ACKS, CLIENT, CLUSTER_DEFAULTS, MIN_INSYNC, MODE, NODES, READS, REPLICATION_FACTOR,
+};
+use crate::text::{and_list, join, text_if};
+
+/// Describes the system in up to four sentences. It is empty for a history that does not name one.
+pub(super) fn describe(context: &Context<'_>) -> String {
+    let meta = context.meta;
+    let setup = meta.setup();
+    let mut settings = match (context.verdict, context.guarantees()) {
+        (_, Some(guarantees)) => log_settings(meta, guarantees),
+        (AnyVerdict::KeyValue(store), _) if setup.is_built_in_broker => {
+            let mut settings = if store.mode == "isr" {
+                log_settings(meta, &meta.header.guarantees)
+            } else {
+                mode_settings(meta)
+            };
+            settings.push(listed(meta, READS, "reads="));
+            settings
+        }
+        _ => vec![listed(meta, NODES, "nodes="), listed(meta, READS, "reads=")],
+    };
+    settings.retain(|setting| !setting.is_empty());
+    let name = &meta.header.system;
+    let with = text_if(
+        !settings.is_empty(),
+        format!(", with {}", and_list(&settings)),
+    );
+    let library = meta.setting(CLIENT).unwrap_or_default();
+    let defaults = meta.setting(CLUSTER_DEFAULTS).unwrap_or_default();
+    let bug = setup.bug.unwrap_or_default();
+    let sentences = [
+        text_if(!name.is_empty(), format!("{name}{with}.")),
+        text_if(
+            setup.uses_client_library == Some(true) && !library.is_empty(),
+            format!("The client library is {library}."),
+        ),
+        text_if(
+            !defaults.is_empty(),
+            format!(
+                "The tested topic overrides this cluster's {defaults}, so a topic with the defaults can have another result."
+            ),
+        ),
+        text_if(
+            !bug.is_empty(),
+            format!("A known bug was enabled with --bug {bug}."),
+        ),
+    ];
+    join(sentences, " ")
+}
+
+/// Returns the value of the setting `label` after `prefix`, or an empty text if the run does not have it.
+fn listed(meta: &RunMeta, label: &str, prefix: &str) -> String {
+    let value = meta.setting(label);
+    value.map_or_else(String::new, |value| format!("{prefix}{value}"))
+}
+
+/// Returns the settings of a replication scheme that has no ISR.
+fn mode_settings(meta: &RunMeta) -> Vec<String> {
+    vec![
+        listed(meta, MODE, "mode="),
+        listed(meta, REPLICATION_FACTOR, "replication.factor="),
+    ]
+}
+
+/// Returns the settings of a topic and its producer. Those that are off by default appear only if they
+/// are on, or if a fault made their absence matter.
+fn log_settings(meta: &RunMeta, guarantees: &Guarantees) -> Vec<String> {
+    let Some(settings) = &guarantees.settings else {
+        return Vec::new();
+    };
+    let mut names = if settings.mode == Replication::Isr {
+        vec![
+            listed(meta, REPLICATION_FACTOR, "replication.factor="),
+            listed(meta, MIN_INSYNC, "min.insync.replicas="),
+            listed(meta, ACKS, "acks="),
+            text_if(
+                settings.unclean_elections,
+                "unclean.leader.election.enable=true",
+            ),
+            text_if(settings.elr, "eligible leader replicas"),
+        ]
+    } else {
+        mode_settings(meta)
+    };
+    names.push(text_if(
+        settings.idempotent,
+        SaferSetting::Idempotence.assignment(),
+    ));
+    names.push(match settings.flush {
+        Flush::Batch => SaferSetting::Flush.assignment().to_owned(),
+        Flush::Never => text_if(
+            guarantees.classes.only_unsynced,
+            "no fsync before an acknowledgment",
+        ),
+    });
+    names
+}

@@ -1,0 +1,101 @@
+//! Finds the steps of a scenario that waited in vain for writes or consumers during a fault.
+//!
+//! Such a wait makes a run's result an outage, and fails an incident of an audit.
+
+use plimsoll_checkers::history::History;
+use plimsoll_checkers::history::events::{StepDone, StepOutcome};
+use plimsoll_nemesis::schedule::script::Condition;
+use serde::Deserialize;
+
+/// The longest waits of a run for writes and for consumers that timed out.
+#[derive(Debug, Default)]
+pub struct Stalls {
+    writes: Option<Stall>,
+    consumers: Option<Stall>,
+}
+
+/// A wait that timed out.
+#[derive(Debug)]
+pub(crate) struct Stall {
+    pub clients: Clients,
+    pub waited_ms: u64,
+    /// When the step gave up, in nanoseconds since the start of the run.
+    pub end_ns: u64,
+    /// What the step saw last, such as "log-0 acknowledged no write".
+    pub last_state: String,
+}
+
+/// The clients that a step waited for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Clients {
+    Producers,
+    Consumers,
+}
+
+impl Stalls {
+    /// Finds the stalls in the steps that `history` records.
+    pub fn find(history: &History) -> Self {
+        Self {
+            writes: longest(history, Clients::Producers),
+            consumers: longest(history, Clients::Consumers),
+        }
+    }
+
+    /// Returns how long a step waited in vain for writes to resume, in milliseconds.
+    pub fn writes_ms(&self) -> Option<u64> {
+        self.writes.as_ref().map(|stall| stall.waited_ms)
+    }
+
+    /// Returns the same for consumers.
+    pub fn consumers_ms(&self) -> Option<u64> {
+        self.consumers.as_ref().map(|stall| stall.waited_ms)
+    }
+
+    /// Returns the stall that a report describes. Without writes there is nothing to consume.
+    pub(crate) fn main(&self) -> Option<&Stall> {
+        self.writes.as_ref().or(self.consumers.as_ref())
+    }
+}
+
+impl Clients {
+    fn are_awaited_by(self, condition: &Condition) -> bool {
+        match self {
+            Self::Producers => condition.awaits_writes(),
+            Self::Consumers => *condition == Condition::Consumed,
+        }
+    }
+}
+
+/// Returns the longest wait for `clients` that timed out during a fault. A timeout before the first
+/// fault shows that the subject never meets the condition, as with an application that does not commit.
+fn longest(history: &History, clients: Clients) -> Option<Stall> {
+    let mut has_fault = false;
+    let mut stalls = Vec::new();
+    for (op, step) in history.observations::<StepDone>() {
+        match step.outcome {
+            StepOutcome::Injected { .. } => has_fault = true,
+            StepOutcome::Waited {
+                condition,
+                waited_ms,
+                timed_out: Some(last_state),
+                ..
+            } => {
+                let condition = Condition::deserialize(&condition);
+                if !condition.is_ok_and(|condition| clients.are_awaited_by(&condition)) {
+                    continue;
+                }
+                if !has_fault {
+                    return None;
+                }
+                stalls.push(Stall {
+                    clients,
+                    waited_ms,
+                    end_ns: op.time,
+                    last_state,
+                });
+            }
+            _ => {}
+        }
+    }
+    stalls.into_iter().max_by_key(|stall| stall.waited_ms)
+}

@@ -1,0 +1,208 @@
+//! Tests how a report opens: the result, its cause, its fix and the system.
+
+use plimsoll_checkers::NotTested;
+use serde_json::{Value, json};
+
+use super::script::Script;
+use super::*;
+use crate::setting_labels::{CLUSTER_DEFAULTS, REPLICATION_FACTOR};
+use crate::{Effect, Outcome};
+
+/// Returns the terminal report up to its first table, without line wrapping.
+fn opening(history: &History) -> String {
+    let text = unwrapped(&log_report(history));
+    text.split('╭').next().unwrap().to_owned()
+}
+
+fn without_loss() -> Script {
+    Script::two_acks().final_log(&[1, 2])
+}
+
+#[test]
+fn every_format_has_the_same_result() {
+    for (name, outcome) in [
+        ("lost-write-valid", Outcome::Passed),
+        (
+            "lost-write-permitted-with-acks-1",
+            Outcome::Permitted(Effect::Loss),
+        ),
+        ("lost-write-invalid", Outcome::Forbidden(Effect::Loss)),
+        (
+            "lost-write-unknown-without-final-reads",
+            Outcome::Inconclusive,
+        ),
+    ] {
+        let history = golden(name);
+        let mut report = log_report(&history);
+        assert_eq!(report.outcome(), outcome, "{name}");
+        let title = format!("{}: {}", outcome.label(), report.headline());
+        let capitals = outcome.to_string().to_uppercase();
+        assert!(unwrapped(&report).starts_with(&format!("{capitals}: {}", report.headline())));
+        let files = files(&mut report);
+        for file in ["report.md", "report.html", "junit.xml"] {
+            assert_contains(&files[file], &[title.as_str()]);
+        }
+        let property = format!(r#"<property name="result" value="{}"/>"#, outcome.name());
+        assert_contains(&files["junit.xml"], &[property.as_str()]);
+        let json: Value = serde_json::from_str(&files["verdict.json"]).unwrap();
+        assert_eq!(json["result"], outcome.name());
+    }
+}
+
+#[test]
+fn a_loss_opens_with_its_cause_one_example_its_fix_and_the_cost() {
+    let history = Script::two_acks()
+        .fault("kill", "n1", 1000, 1100)
+        .ack(2200, 4, 2, "n1")
+        .fault("kill", "n1", 2300, 3000)
+        .fail_over()
+        .history();
+    let opening = opening(&history);
+    let parts = [
+        "LOSS, PERMITTED: 2 of 4 acknowledged records were lost: ",
+        " of writes. acks=1 permits this.",
+        "Cause: With acks=1, a broker confirms a record before",
+        "Example (1 record): n1 was killed at 1.0 s",
+        "Fix: Set acks=all.",
+        "Cost: Each write waits",
+        "System: test, with replication.factor=2, min.insync.replicas=1 and acks=1.",
+    ];
+    assert_contains(&opening, &parts);
+    assert!(parts.map(|part| opening.find(part)).is_sorted());
+    let other_event = "n2 led log-0 without the last writes of n1";
+    assert!(!opening.contains(other_event), "{opening}");
+    assert_contains(&unwrapped(&log_report(&history)), &[other_event]);
+}
+
+#[test]
+fn acks_all_is_recommended_with_the_minimum_that_it_relies_on() {
+    let mut script = Script::leader_killed().fail_over();
+    script.header["guarantees"]["settings"]["replication_factor"] = json!(3);
+    assert_contains(
+        &opening(&script.history()),
+        &["Fix: Set acks=all. Also set min.insync.replicas=2."],
+    );
+}
+
+#[test]
+fn a_strict_run_does_not_call_its_violation_permitted() {
+    let history = golden("lost-write-strict-counts-a-permitted-loss");
+    let text = unwrapped(&log_report(&history));
+    assert_contains(&text, &["LOSS, FORBIDDEN", "--strict forbids every loss."]);
+    assert!(!text.to_lowercase().contains("permit"), "{text}");
+}
+
+#[test]
+fn the_system_names_the_defaults_of_the_cluster_that_were_not_tested() {
+    let mut script = without_loss();
+    script.header["settings"] = json!([
+        [REPLICATION_FACTOR, "3"],
+        [CLUSTER_DEFAULTS, "default.replication.factor=1"]
+    ]);
+    assert_contains(
+        &opening(&script.history()),
+        &[
+            "System: test, with replication.factor=3.",
+            "overrides this cluster's default.replication.factor=1",
+        ],
+    );
+}
+
+#[test]
+fn a_wait_in_vain_for_writes_during_a_fault_is_an_outage() {
+    let history = |condition: &str| {
+        let wait = json!({"step": "2", "condition": condition, "waited_for": "it",
+            "waited_ms": 1200, "timed_out": "log-0 acknowledged no write"});
+        let mut script = without_loss()
+            .fault("kill", "n2", 1000, 3000)
+            .nemesis(1000, "step", json!({"step": "1", "inject": {"id": 1000}}))
+            .observe(1500, 1, 1, 1, 2, &[1])
+            .nemesis(2500, "step", wait);
+        let settings = &mut script.header["guarantees"]["settings"];
+        settings["acks"] = json!("all");
+        settings["min_insync"] = json!(2);
+        script.history()
+    };
+    assert_contains(
+        &opening(&history("Writes")),
+        &[
+            "OUTAGE, PERMITTED: Writes stopped, and did not resume within 1.2 s",
+            "No acknowledged record was lost",
+            "Cause: With min.insync.replicas=2, a partition refuses writes",
+            "log-0 had only 1 in-sync replica during the fault (kill n2).",
+            "Fix: Set replication.factor=3.",
+        ],
+    );
+    assert_eq!(log_report(&history("IsrFull")).outcome(), Outcome::Passed);
+}
+
+#[test]
+fn an_interrupted_test_is_incomplete_but_a_watch_ends_that_way() {
+    let stopped = || without_loss().nemesis(5000, "stopped", json!({}));
+    let history = stopped().history();
+    assert_contains(
+        &opening(&history),
+        &[
+            "INCOMPLETE: The run was stopped after 5.0 s.",
+            "Up to that point: No acknowledged record was lost",
+        ],
+    );
+    assert_contains(
+        &files(&mut log_report(&history))["junit.xml"],
+        &[r#"<error message="Incomplete: "#],
+    );
+    let mut watch = stopped();
+    watch.header["external"] = json!({});
+    assert_eq!(log_report(&watch.history()).outcome(), Outcome::Passed);
+}
+
+#[test]
+fn an_inconclusive_run_shows_every_reason_whole() {
+    let history = without_loss().history();
+    let mut verdict = log_verdict(&history);
+    let long = "a very long reason ".repeat(40) + "ends here";
+    verdict.add_not_tested(NotTested::new("no fault was injected", "Run for longer"));
+    verdict.add_not_tested(long.as_str());
+    let text = unwrapped(&report(&history, verdict));
+    assert_contains(
+        &text,
+        &[
+            "Cause: No fault was injected. See below for 1 more reason. Fix: Run for longer.",
+            &long[1..],
+        ],
+    );
+}
+
+#[test]
+fn a_history_without_times_has_no_latency_or_downtime() {
+    let history = parse(
+        r#"{"process":1,"type":"invoke","f":"send","value":[["send","a",7]]}
+{"process":1,"type":"ok","f":"send","value":[["send","a",[0,7]]]}
+{"process":2,"type":"invoke","f":"poll","value":[["poll"]]}
+{"process":2,"type":"ok","f":"poll","value":[["poll",{"a":[[0,7]]}]]}"#,
+    );
+    let report = log_report(&history);
+    let json: Value = serde_json::from_str(&report.json()).unwrap();
+    assert!(json["latency_ms"]["p50"].is_null() && json["unavailable_ms"].is_null());
+    assert_contains(
+        &report.markdown(),
+        &[
+            "| producer downtime | not measured |",
+            "| p50 latency | not measured |",
+        ],
+    );
+}
+
+#[test]
+fn a_forced_election_ends_the_failover_that_an_earlier_fault_began() {
+    let election = |phase| json!({"id": 6000, "phase": phase});
+    let script = without_loss()
+        .fault("kill", "n1", 1000, 8000)
+        .nemesis(6000, "force-election", election("installed"))
+        .nemesis(6010, "force-election", election("healed"))
+        .observe(6100, 2, 2, 2, 2, &[2]);
+    assert_contains(
+        &opening(&script.history()),
+        &["The slowest failover took 5.1 s."],
+    );
+}
