@@ -36,8 +36,10 @@ mod run;
 pub mod say;
 mod scenario;
 pub mod secret;
+pub mod setting_labels;
 pub mod sites;
 pub mod soak_chart;
+mod stalls;
 #[cfg(test)]
 mod tests;
 pub mod text;
@@ -50,4 +52,5 @@ pub use meta::RunMeta;
 pub use outcome::{Effect, Outcome};
 pub use render::Screen;
 pub use run::{ORDER_ANOMALIES, RunReport, WriteError};
+pub use stalls::Stalls;
 pub use timers::{ChangedTimers, RAW_CLIENT_TIMER, RAW_CONSUMER_TIMER, RAW_PRODUCER_TIMER};

@@ -217,7 +217,7 @@ impl<'a> Simulation<'a> {
     ) -> RunSummary {
         RunSummary {
             totals: *verdict.totals(),
-            outcome: Outcome::of_verdict(verdict),
+            outcome: Outcome::of_verdict(verdict, verdict.stopped().is_some()),
             reason: verdict.reason().unwrap_or_default().to_owned(),
             forbidden: verdict.violations().to_vec(),
             system: self.simulator.info().title.clone(),
