@@ -64,7 +64,8 @@ struct Ledger {
 
 /// Numbers the inputs, and hands each to the writer of its partition.
 ///
-/// The first inputs are probes, which only show whether the subject has started. They need no output.
+/// The first inputs are probes, which only show whether the subject has started. A probe needs no output
+/// unless an earlier input of its partition has one.
 pub(super) struct Feeder {
     cx: PipelineContext,
     /// One for each partition of each input topic, in order.
@@ -149,19 +150,16 @@ impl Feeder {
         self.ledger.borrow().ids.get(&fingerprint(record)).copied()
     }
 
-    /// Returns which acknowledged ids, other than the probes, need an output and are not in `outputs`.
+    /// Returns which acknowledged ids need an output and are not in `outputs`.
     pub fn missing_from(
         &self,
         needs_output: &dyn Fn(i64) -> bool,
         outputs: &BTreeSet<i64>,
     ) -> Option<Missing> {
         let ledger = self.ledger.borrow();
-        let needed: BTreeSet<i64> = ledger
-            .acked
-            .iter()
-            .copied()
-            .filter(|id| *id >= self.first_id && needs_output(*id))
-            .collect();
+        let acked = BTreeSet::from_iter(ledger.acked.iter().copied());
+        let mut needed = without_skipped_probes(&acked, self.first_id, outputs, |id| self.queue_of(id));
+        needed.retain(|id| needs_output(*id));
         let ids = Vec::from_iter(needed.difference(outputs).copied());
         if ids.is_empty() {
             return None;
@@ -379,5 +377,43 @@ impl Feeder {
         let first_queue: usize = topics[..turn].iter().map(partition_count).sum();
         let partition = usize::try_from(key).unwrap_or(0) % partition_count(&topics[turn]);
         first_queue + partition
+    }
+}
+
+/// Returns the `inputs` other than the probes, below `first_id`, that precede the first output of their
+/// queue. A consumer with `auto.offset.reset=latest` never sees those.
+///
+/// The checker has the same rule. If the drain did not wait for a probe that the checker expects, a
+/// subject that starts slowly would be blamed for a loss.
+fn without_skipped_probes(
+    inputs: &BTreeSet<i64>,
+    first_id: i64,
+    outputs: &BTreeSet<i64>,
+    queue_of: impl Fn(i64) -> usize,
+) -> BTreeSet<i64> {
+    let mut started_queues = BTreeSet::new();
+    let mut seen = BTreeSet::new();
+    for &id in inputs {
+        if outputs.contains(&id) {
+            started_queues.insert(queue_of(id));
+        }
+        if id >= first_id || started_queues.contains(&queue_of(id)) {
+            seen.insert(id);
+        }
+    }
+    seen
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_drain_waits_for_the_probes_after_the_first_output_of_their_partition() {
+        let inputs = BTreeSet::from_iter(1..=8);
+        let outputs = BTreeSet::from([4]);
+        let odd_or_even = |id: i64| usize::from(id % 2 == 0);
+        let awaited = without_skipped_probes(&inputs, 7, &outputs, odd_or_even);
+        assert_eq!(awaited, BTreeSet::from([4, 6, 7, 8]));
     }
 }
