@@ -175,7 +175,7 @@ fn locate(violation: &Finding, scenario: &ScenarioMeasures) -> ViolationSteps {
 #[test]
 fn a_violation_is_suspected_at_its_own_time_and_proven_by_its_last_event() {
     let scenario = serde_json::json!({
-        "healthy_latency_ms": {}, "incident_ms": 0, "is_wipe_fatal": false, "active_ms": 0,
+        "healthy_latency_ms": {}, "speed": [], "incident_ms": 0, "is_wipe_fatal": false, "active_ms": 0,
         "step_ends": {"1": [100, 10], "2": [200, 20], "3": [300, 30]},
     });
     let scenario: ScenarioMeasures = serde_json::from_value(scenario).unwrap();

@@ -130,7 +130,7 @@ fn an_error_has_the_file_the_line_and_the_reason() {
             1,
             "more than 2000 configurations",
         ),
-        (canary("bug='none'\nanomalies='x'"), 4, "known bugs"),
+        (canary("bug='none'\nanomalies='x'"), 4, "plimsoll list bugs"),
         (canary("bug='read-above-hw'"), 3, "`anomalies`"),
         (canary("expect='lost-write'"), 3, "`anomalies`"),
         (
