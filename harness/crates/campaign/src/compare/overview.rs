@@ -89,7 +89,7 @@ impl ComparisonResult<'_> {
             .any(|figure| figure.within_noise_of.is_some())
         {
             sentences.push(format!(
-                "{NOISE_MARK} marks a figure that does not differ from another in its column by more than the noise."
+                "{NOISE_MARK} marks a figure that does not differ from an unmarked one in its column by more than the noise."
             ));
         }
         let reasons = all

@@ -49,7 +49,7 @@ pub(crate) fn causes(all: &[Tradeoff<'_>]) -> String {
         .filter_map(|tradeoff| Some((cause(*tradeoff)?, tradeoff.label())));
     let sentences = labels::group(pairs)
         .into_iter()
-        .map(|(cause, labels)| format!("{} ({labels}).", cause.trim_end_matches('.')));
+        .map(|(cause, labels)| format!("With {labels}: {cause}"));
     join(sentences, " ")
 }
 

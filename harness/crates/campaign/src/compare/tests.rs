@@ -363,8 +363,8 @@ fn the_headline_names_the_safest_configuration_its_cost_and_the_system() {
     assert_contains(
         &headline.cause,
         &[
-            "became leader (acks=1 and acks=all min-insync=1).",
-            "every replica to be in sync (acks=all min-insync=3).",
+            "With acks=1 and acks=all min-insync=1: A replica that did not have the records became leader.",
+            "With acks=all min-insync=3: Writes need every replica to be in sync.",
         ],
     );
     assert!(headline.fix.starts_with("Use acks=all min-insync=2,"));

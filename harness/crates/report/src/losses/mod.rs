@@ -58,7 +58,7 @@ pub fn unmeasured_by_stream(verdict: &LogVerdict, has_observations: bool) -> Vec
 pub(crate) struct LossReport {
     /// A summary of the run in a few sentences.
     pub narrative: String,
-    /// False with acks=0, where producer downtime cannot be measured.
+    /// False with acks=0, where write downtime cannot be measured.
     pub writes_measurable: bool,
     /// The number of lost records for each kind of cause.
     pub causes: BTreeMap<CauseKind, u64>,

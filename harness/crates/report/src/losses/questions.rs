@@ -50,7 +50,7 @@ pub(super) fn answers(
     }
     if settings.unclean_elections {
         let answer = format!(
-            "{loss} Producer downtime: {}. To measure the availability gained, \
+            "{loss} Write downtime: {}. To measure the availability gained, \
              run `plimsoll compare --unclean-elections --unclean-elections=false`.",
             outage_ms(verdict.totals.unavailable_ms)
         );
@@ -118,7 +118,7 @@ fn rolling_restart(measures: &Measures) -> Option<String> {
         None
     };
     Some(format!(
-        "{} lost {}. Longest producer downtime: {}.",
+        "{} lost {}. Longest write downtime: {}.",
         counted(shutdowns.clone().count() as u64, "controlled shutdown"),
         counted(
             shutdowns.map(|fault| fault.lost).sum(),

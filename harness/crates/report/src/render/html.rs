@@ -43,7 +43,11 @@ pub fn html(document: &Document) -> String {
                 @else { (text) }
             }
             p.why { (explanation) }
-            (definition_list("answers", &headline.answers()))
+            dl.answers {
+                @for answer in headline.answers() {
+                    div { dt { (answer.name) } dd { (with_code(&answer.value.text)) } }
+                }
+            }
             (blocks(&document.summary))
         }
         (sections(&document.sections))
@@ -96,6 +100,19 @@ impl Render for Status {
                     Self::Unknown => { circle cx="8" cy="8" r="6" stroke-dasharray="2.6 2" {} }
                 }
             }
+        }
+    }
+}
+
+/// Renders `text`, in which a pair of backticks encloses a command or a name.
+fn with_code(text: &str) -> Markup {
+    let has_pairs = text.matches('`').count().is_multiple_of(2);
+    if !has_pairs {
+        return text.render();
+    }
+    html! {
+        @for (index, part) in text.split('`').enumerate() {
+            @if index % 2 == 1 { code { (part) } } @else { (part) }
         }
     }
 }

@@ -25,21 +25,20 @@ pub(super) fn write_outcomes(totals: &Totals) -> [Fact; 4] {
     ]
 }
 
-/// Returns the downtime of writes and of reads, under the names of the `clients` that make them.
-pub(super) fn downtimes(totals: &Totals, clients: [&str; 2]) -> [Fact; 2] {
-    let [writers, readers] = clients.map(|name| format!("{name} downtime"));
+/// Returns the downtime of writes and of reads.
+pub(super) fn downtimes(totals: &Totals) -> [Fact; 2] {
     [
-        Fact::new(&writers, outage_ms(totals.unavailable_ms)),
-        Fact::new(&readers, outage_ms(totals.reads_unavailable_ms)),
+        Fact::new("write downtime", outage_ms(totals.unavailable_ms)),
+        Fact::new("read downtime", outage_ms(totals.reads_unavailable_ms)),
     ]
 }
 
 pub(super) fn latency(latency: Latency) -> Fact {
     match [latency.p50, latency.p99, latency.max].map(|ms| ms.map(duration_ms)) {
         [Some(p50), Some(p99), Some(max)] => {
-            Fact::new("p50 latency", p50).note(format!("p99 {p99}, max {max}"))
+            Fact::new("median latency", p50).note(format!("p99 {p99}, max {max}"))
         }
-        _ => Fact::new("p50 latency", NOT_MEASURED),
+        _ => Fact::new("median latency", NOT_MEASURED),
     }
 }
 

@@ -59,8 +59,8 @@ fn a_loss_opens_with_its_cause_one_example_its_fix_and_the_cost() {
         .history();
     let opening = opening(&history);
     let parts = [
-        "LOSS, PERMITTED: 2 of 4 acknowledged records were lost: ",
-        " of writes. acks=1 permits this.",
+        "LOSS, PERMITTED: 2 of 4 acknowledged records were lost (",
+        " of writes). acks=1 permits this.",
         "Cause: With acks=1, a broker confirms a record before",
         "Example (1 record): n1 was killed at 1.0 s",
         "Fix: Set acks=all.",
@@ -187,8 +187,8 @@ fn a_history_without_times_has_no_latency_or_downtime() {
     assert_contains(
         &report.markdown(),
         &[
-            "| producer downtime | not measured |",
-            "| p50 latency | not measured |",
+            "| write downtime | not measured |",
+            "| median latency | not measured |",
         ],
     );
 }

@@ -59,11 +59,14 @@ impl Scenario {
                 .iter()
                 .find(|(rule, _)| rule == setting);
             self.expect_loss = matching.map(|(_, loss)| *loss);
-            note = Some(match self.expect_loss {
-                Some(ExpectedLoss::None) => format!("With {setting} nothing is lost."),
-                Some(ExpectedLoss::Some) => format!("With {setting} records are lost."),
-                None => format!("With {setting} the outcome is not specified."),
-            });
+            note = match self.expect_loss {
+                Some(ExpectedLoss::None) => Some(format!("With {setting} nothing is lost.")),
+                Some(ExpectedLoss::Some) => Some(format!("With {setting} records are lost.")),
+                None if had_expectation => {
+                    Some(format!("With {setting} the expected loss is not checked."))
+                }
+                None => None,
+            };
             if self.expect_loss.is_none() {
                 break;
             }
@@ -123,7 +126,7 @@ mod tests {
             adjusted("acks=all"),
             (Some(ExpectedLoss::None), String::new())
         );
-        let note = "With acks=1 the outcome is not specified.";
+        let note = "With acks=1 the expected loss is not checked.";
         assert_eq!(adjusted("acks=1"), (None, note.to_owned()));
     }
 
@@ -146,7 +149,7 @@ mod tests {
         );
         let other = scenario_with(&[("acks", "1")]).expect;
         assert!(
-            other.ends_with("With acks=1 the outcome is not specified."),
+            other.ends_with("With acks=1 the expected loss is not checked."),
             "{other}"
         );
     }

@@ -14,6 +14,10 @@ use crate::run::headline::{forbidden, permitted_list, responsible_component, vio
 use crate::run::inconclusive;
 use crate::text::{and_list, capitalize, join, text_if, was_or_were};
 
+/// A leader that resumes after a pause acknowledges its waiting requests at once. So a shorter time
+/// between the first and the last lost acknowledgment says nothing about when they were written.
+const SPAN_MS_MIN: u64 = 100;
+
 pub(super) fn headline(context: &Context<'_>, verdict: &LogVerdict) -> Headline {
     let measures = &verdict.measures;
     let mut headline = match verdict.valid() {
@@ -106,9 +110,8 @@ fn loss(context: &Context<'_>, verdict: &LogVerdict, comment: &str) -> Headline 
     let lost = count(measures.lost_acked);
     let verb = was_or_were(measures.lost_acked);
     let highlight = format!("{lost} of {}", count(measures.acked));
-    // A single record spans no time.
     let span = match verdict.totals.lost_ms {
-        Some(ms) if measures.lost_acked > 1 => format!(": {} of writes", duration_ms(ms as f64)),
+        Some(ms) if ms >= SPAN_MS_MIN => format!(" ({} of writes)", duration_ms(ms as f64)),
         _ => String::new(),
     };
     let text = format!("{highlight} acknowledged records {verb} lost{span}. {comment}");

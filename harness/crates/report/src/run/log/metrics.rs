@@ -49,9 +49,9 @@ pub(super) fn metrics(verdict: &LogVerdict) -> Vec<Fact> {
     }
     // A proxy records no reads, and cannot tell an outage from a client that pauses.
     if !measures.is_from_proxy {
-        let [producer, consumer] = downtimes(totals, ["producer", "consumer"]);
-        facts.push(producer.note(producer_downtime_note(verdict)));
-        facts.push(consumer.note(worst_partition(&measures.unavailable.reads)));
+        let [writes, reads] = downtimes(totals);
+        facts.push(writes.note(write_downtime_note(verdict)));
+        facts.push(reads.note(worst_partition(&measures.unavailable.reads)));
     }
     let shrinks = counted(measures.isr_shrinks, "ISR shrink");
     let acks = counted(measures.acks_in_fault_windows, "ack");
@@ -91,14 +91,14 @@ fn unusual_counts(measures: &Measures) -> [Option<Fact>; 4] {
     ]
 }
 
-fn producer_downtime_note(verdict: &LogVerdict) -> String {
+fn write_downtime_note(verdict: &LogVerdict) -> String {
     let measures = &verdict.measures;
     if measures.unacknowledged > 0 {
         return "not measurable with acks=0".to_owned();
     }
     // A leader seems to work while it acknowledges records that are later lost.
     let hides_loss = measures.lost_acked > 0 && verdict.totals.unavailable_ms.is_some();
-    let caveat = text_if(hides_loss, "lost writes count as served");
+    let caveat = text_if(hides_loss, "lost writes are not downtime");
     join(
         [worst_partition(&measures.unavailable.writes), caveat],
         "; ",

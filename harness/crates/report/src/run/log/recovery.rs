@@ -12,14 +12,14 @@ use crate::run::context::{Context, Medium, omission_note, time_link};
 use crate::text::text_if;
 
 const NOT_SEEN: &str = "not seen";
-const PRODUCER_DOWNTIME: &str = "producer downtime";
+const WRITE_DOWNTIME: &str = "write downtime";
 
 /// The columns that the tables by kind and by fault share.
 const RESULT_COLUMNS: [&str; 5] = [
     "to new leader",
     "to first ack",
     "heal to full ISR",
-    PRODUCER_DOWNTIME,
+    WRITE_DOWNTIME,
     "lost",
 ];
 
@@ -79,7 +79,7 @@ pub(super) fn faults(context: &Context<'_>, verdict: &LogVerdict) -> Section {
     let is_brief = context.medium == Medium::Terminal;
     let lost: u64 = report.by_kind.iter().map(|kind| kind.lost).sum();
     let mut blocks = vec![
-        Block::Table(table.select(&|column| !is_brief || header[column] != PRODUCER_DOWNTIME)),
+        Block::Table(table.select(&|column| !is_brief || header[column] != WRITE_DOWNTIME)),
         Block::Note(text_if(!is_brief && !table.rows.is_empty(), TIMING_NOTE)),
         Block::Note(text_if(
             is_external(context.history) && !table.rows.is_empty(),
@@ -137,8 +137,7 @@ fn fault_row(context: &Context<'_>, recovery: &Recovery) -> Vec<Cell> {
 /// in a run with network faults.
 pub(super) fn outages_by_side(context: &Context<'_>, measures: &Measures) -> Section {
     let outages = &measures.unavailable;
-    let mut table =
-        Table::new(&["clients", PRODUCER_DOWNTIME, "consumer downtime"]).align_right(1..);
+    let mut table = Table::new(&["clients", WRITE_DOWNTIME, "read downtime"]).align_right(1..);
     let mut has_outage = false;
     let mut add = |name: &str, writes_ms: u64, reads_ms: Option<u64>| {
         has_outage |= writes_ms > 0 || reads_ms > Some(0);

@@ -158,7 +158,8 @@ impl Feeder {
     ) -> Option<Missing> {
         let ledger = self.ledger.borrow();
         let acked = BTreeSet::from_iter(ledger.acked.iter().copied());
-        let mut needed = without_skipped_probes(&acked, self.first_id, outputs, |id| self.queue_of(id));
+        let mut needed =
+            without_skipped_probes(&acked, self.first_id, outputs, |id| self.queue_of(id));
         needed.retain(|id| needs_output(*id));
         let ids = Vec::from_iter(needed.difference(outputs).copied());
         if ids.is_empty() {
