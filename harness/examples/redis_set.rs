@@ -4,8 +4,8 @@
 //! must contain every acknowledged number. Requires `redis-server`.
 //!
 //! ```text
-//! cargo run --example redis_set                       # valid
-//! cargo run --example redis_set -- --faults power     # valid
+//! cargo run --example redis_set                       # passes
+//! cargo run --example redis_set -- --faults power     # passes
 //! APPENDONLY=no cargo run --example redis_set -- --faults kill --fault-target all
 //! ```
 
