@@ -1,7 +1,7 @@
 //! Both sides of the trade for one configuration: what it lost in all incidents, and how fast it writes.
 
-use plimsoll_report::Outcome;
 use plimsoll_report::numbers::sum_measured;
+use plimsoll_report::{Effect, Outcome};
 
 use super::comparison::Configuration;
 use super::result::{ComparisonResult, ConfigurationResult, Downtime};
@@ -91,10 +91,19 @@ impl<'a> Tradeoff<'a> {
             Harm::Loss
         } else if self.downtime().is_endless() {
             Harm::StoppedWrites
-        } else if self.outcome().effect().is_some() {
+        } else if self.has_other_finding() {
             Harm::OtherFinding
         } else {
             Harm::None
         }
+    }
+
+    /// Returns whether a run had a finding other than refused writes. Those that resume before the
+    /// fault is healed, as after the destruction of a site, count only as downtime.
+    fn has_other_finding(self) -> bool {
+        self.runs().any(|run| match run.result.effect() {
+            Some(Effect::Outage) => run.writes_stalled_ms.is_none(),
+            effect => effect.is_some(),
+        })
     }
 }

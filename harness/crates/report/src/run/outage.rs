@@ -102,7 +102,7 @@ fn obstacle(
 fn add_fix(headline: &mut Headline, settings: &Settings) {
     let replicas = settings.replication_factor;
     if settings.min_insync < replicas {
-        headline.fix = "Place the replicas so that no single failure leaves fewer than min.insync.replicas of them.".to_owned();
+        headline.fix = "Add replicas, or place them so that this failure leaves min.insync.replicas of them in sync. A lower setting trades the outage for a risk of loss.".to_owned();
     } else if replicas < 3 {
         // Another replica keeps the durability that a lower minimum would give up.
         let setting = SaferSetting::ThreeReplicas;

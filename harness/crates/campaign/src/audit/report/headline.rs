@@ -144,7 +144,8 @@ impl Report<'_> {
             let all = counted(applicable as u64, "incident");
             format!("{untested} of {all} could not be tested.")
         } else {
-            format!("{untested} more could not be tested.")
+            let others = counted(untested as u64, "other incident");
+            format!("{others} could not be tested.")
         }
     }
 
