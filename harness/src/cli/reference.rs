@@ -89,7 +89,8 @@ fn section(command: &Command, test: &Command) -> String {
 fn examples(command: &Command) -> String {
     let help = command.get_after_help().expect("examples").to_string();
     let lines = Vec::from_iter(help.lines().skip(1).map(str::trim));
-    format!("\n```sh\n{}\n```\n", lines.join("\n"))
+    let marker = "<!-- not run: the examples need the reader's files and results -->";
+    format!("\n{marker}\n```sh\n{}\n```\n", lines.join("\n"))
 }
 
 /// Says which options of `test` the command `name` takes, with the shorter of the two possible lists.

@@ -59,8 +59,7 @@ fn a_loss_opens_with_its_cause_one_example_its_fix_and_the_cost() {
         .history();
     let opening = opening(&history);
     let parts = [
-        "LOSS, PERMITTED: 2 of 4 acknowledged records were lost (",
-        " of writes). acks=1 permits this.",
+        "LOSS, PERMITTED: 2 of 4 acknowledged records were lost. acks=1 permits this.",
         "Cause: With acks=1, a broker confirms a record before",
         "Example (1 record): n1 was killed at 1.0 s",
         "Fix: Set acks=all.",
