@@ -50,6 +50,17 @@ fn every_format_has_the_same_result() {
 }
 
 #[test]
+fn a_loss_says_for_how_long_its_records_were_acknowledged() {
+    let history = Script::two_acks()
+        .ack(1400, 4, 2, "n1")
+        .fault("kill", "n1", 1500, 3000)
+        .fail_over()
+        .history();
+    let text = "2 of 4 acknowledged records were lost (500 ms of writes). acks=1 permits this.";
+    assert_contains(&opening(&history), &[text]);
+}
+
+#[test]
 fn a_loss_opens_with_its_cause_one_example_its_fix_and_the_cost() {
     let history = Script::two_acks()
         .fault("kill", "n1", 1000, 1100)
