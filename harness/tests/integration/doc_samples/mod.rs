@@ -49,6 +49,9 @@ fn run_page(page: &Page) -> Vec<String> {
             continue;
         }
         let output = shell.run(&block.text);
+        if !output.has_failed && !is_updating {
+            problems.extend(pictures::problems_after(block, &shell));
+        }
         match shown {
             None if !output.has_failed => {}
             Some(shown) if sample::shows(&output.text, &shown.text) => {}

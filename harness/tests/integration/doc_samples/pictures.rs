@@ -7,10 +7,10 @@ use std::fs;
 use regex_lite::Regex;
 use serde::Deserialize;
 
-use super::assert_no_problems;
-use super::page::Page;
+use super::page::{Block, Page, sample_after};
 use super::sample::normalize;
 use super::shell::{Shell, commands};
+use super::{assert_no_problems, is_run};
 use crate::fixtures::repository_path;
 
 /// An entry of `pictures.json`.
@@ -30,23 +30,57 @@ fn pictures() -> Vec<Picture> {
     serde_json::from_str(&text).unwrap()
 }
 
+impl Picture {
+    fn is_made_by(&self, block: &Block) -> bool {
+        commands(&block.text) == commands(&self.commands.join("\n"))
+    }
+
+    /// Returns the problem if the report that `shell` has just written is not the one in the picture.
+    fn problem_in(&self, shell: &Shell) -> Option<String> {
+        let html = shell.read(&self.report);
+        let (_, title) = html.split_once("<title>plimsoll: ").unwrap();
+        let (headline, _) = title.split_once("</title>").unwrap();
+        if normalize(headline) == normalize(&self.headline) {
+            return None;
+        }
+        Some(format!(
+            "{} shows {:?}, but its report now says {headline:?}; take the pictures again",
+            self.file, self.headline
+        ))
+    }
+}
+
+/// Returns the problems of the pictures that `block` makes, which `shell` has just run.
+pub fn problems_after(block: &Block, shell: &Shell) -> Vec<String> {
+    pictures()
+        .iter()
+        .filter(|picture| picture.is_made_by(block))
+        .filter_map(|picture| picture.problem_in(shell))
+        .collect()
+}
+
+fn is_made_by_a_page(picture: &Picture) -> bool {
+    Page::all().iter().any(|page| {
+        let blocks = page.blocks();
+        blocks.iter().enumerate().any(|(index, block)| {
+            picture.is_made_by(block) && is_run(block, sample_after(&blocks, index))
+        })
+    })
+}
+
+/// `samples_are_current` checks the other pictures, so that their commands run only once.
 #[test]
-#[ignore = "slow: runs the commands of every picture"]
-fn pictures_are_current() {
+#[ignore = "slow: runs the commands of some pictures"]
+fn pictures_that_no_page_makes_are_current() {
     let shell = Shell::new();
     let mut problems = Vec::new();
     for picture in pictures() {
+        if is_made_by_a_page(&picture) {
+            continue;
+        }
         let output = shell.run(&picture.commands.join("\n"));
         assert!(!output.has_failed, "{}:\n{}", picture.file, output.text);
-        let html = shell.read(&picture.report);
-        let (_, title) = html.split_once("<title>plimsoll: ").unwrap();
-        let (headline, _) = title.split_once("</title>").unwrap();
-        if normalize(headline) != normalize(&picture.headline) {
-            problems.push(format!(
-                "{} shows {:?}, but its report now says {headline:?}; take the pictures again",
-                picture.file, picture.headline
-            ));
-        }
+        problems.extend(picture.problem_in(&shell));
     }
     assert_no_problems(&problems);
 }
