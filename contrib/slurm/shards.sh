@@ -23,9 +23,7 @@ command=${1:?usage: sbatch shards.sh soak|compare [OPTION...]}
 campaign=${CAMPAIGN:-$SLURM_ARRAY_JOB_ID}
 shard=$SLURM_ARRAY_TASK_ID/${SHARDS:-$SLURM_ARRAY_TASK_COUNT}
 out=shards-$campaign/$SLURM_ARRAY_TASK_ID
-if [ -e "$out/latest/soak-plan.json" ]; then
-  exec plimsoll soak --resume "$out/latest"
-elif [ -e "$out/compare-plan.json" ]; then
-  exec plimsoll compare --resume "$out"
+if [ -e "$out/latest/$command-plan.json" ]; then
+  exec plimsoll "$command" --resume "$out/latest"
 fi
 exec plimsoll "$command" "${@:2}" --seed "$campaign" --shard "$shard" --out "$out"

@@ -54,9 +54,6 @@ pub struct AuditArgs {
         "incident", "skip", "runs", "max_lost", "max_duplicates", "max_downtime", "baseline", "no_reruns",
     ])]
     resume: Option<PathBuf>,
-    /// New directory for this audit [default: results/TIMESTAMP-audit]
-    #[arg(long = "out", value_name = "DIR", conflicts_with = "resume")]
-    dir: Option<PathBuf>,
 }
 
 /// Returns the options of the cluster to audit, and notes for the report.
@@ -81,7 +78,7 @@ impl AuditArgs {
             Some(_) => options.only(&[Key::Format], "--resume")?,
             None => options.overrides()?,
         };
-        let dir = self.resume.clone().or(self.dir.clone());
+        let dir = self.resume.clone();
         super::index::indexed_at(dir.as_deref(), &given.options().out, || self.execute(given))
     }
 
@@ -94,7 +91,6 @@ impl AuditArgs {
         let default_max_lost = audit::default_max_lost(&overrides.options());
         let options = AuditOptions {
             overrides,
-            dir: self.dir,
             incidents: self.incident,
             skip: self.skip,
             runs: self.runs,

@@ -47,15 +47,12 @@ pub struct CompareArgs {
         hide_short_help = true
     )]
     resume: Option<PathBuf>,
-    /// New directory for this comparison [default: results/TIMESTAMP-compare]
-    #[arg(long = "out", value_name = "DIR", conflicts_with = "resume")]
-    dir: Option<PathBuf>,
 }
 
 impl CompareArgs {
     pub fn run(self, options: &OptionArgs<'_>) -> anyhow::Result<Exit> {
         let options = self.resolve(options)?;
-        let dir = options.resume.as_deref().or(options.out.as_deref());
+        let dir = options.resume.as_deref();
         super::index::indexed_at(dir, &options.matrix.last().options().out, || {
             compare::run(&options)
         })
@@ -67,7 +64,6 @@ impl CompareArgs {
             None => options.matrix()?,
         };
         Ok(CompareOptions {
-            out: self.dir,
             matrix,
             incidents: self.incident,
             runs: self.runs,
@@ -81,6 +77,8 @@ impl CompareArgs {
 
 #[cfg(test)]
 mod tests {
+    use plimsoll_spec::options::Key;
+
     use super::*;
 
     fn parse(line: &str) -> anyhow::Result<CompareOptions> {
@@ -95,8 +93,9 @@ mod tests {
         assert_eq!(options.runs, Some(9));
         assert_eq!(options.incidents, ["long-pause"]);
         assert_eq!(options.budget, Some(Duration::from_secs(900)));
-        assert_eq!(options.out, Some("here".into()));
-        assert_eq!(options.matrix.flags(), " --acks 1 --acks all");
+        assert_eq!(options.matrix.last().options().out, PathBuf::from("here"));
+        let matrix = options.matrix.without(&[Key::Out]);
+        assert_eq!(matrix.flags(), " --acks 1 --acks all");
     }
 
     #[test]

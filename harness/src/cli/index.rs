@@ -49,7 +49,7 @@ pub fn indexed<T>(out: &Path, command: impl FnOnce() -> T) -> T {
     result
 }
 
-/// Like [`indexed`], for a campaign whose own directory is `dir` if the user chose one.
+/// Like [`indexed`], for a campaign that may be resumed in its own directory `dir`.
 pub fn indexed_at<T>(dir: Option<&Path>, out: &Path, command: impl FnOnce() -> T) -> T {
     let Some(dir) = dir else {
         return indexed(out, command);

@@ -58,7 +58,8 @@ fn the_verified_changes_make_the_whole_audit_pass() {
         json!({"eligible.leader.replicas.version": "1"})
     );
     assert_eq!(first["costly_changes"], json!({"flush.messages": "1"}));
-    let read = |name: &str| fs::read_to_string(sandbox.path().join("first").join(name)).unwrap();
+    let read =
+        |name: &str| fs::read_to_string(sandbox.path().join("first/latest").join(name)).unwrap();
     assert_eq!(first["result"], "loss-permitted");
     for part in [
         "Loss, permitted: 2 of 14 incidents lost acknowledged records.",
@@ -113,7 +114,7 @@ fn an_incident_that_could_not_be_tested_prevents_a_pass_unless_it_is_skipped() {
     );
     let output = sandbox.run(&format!("{line} --out gap"));
     assert_exit_code(&output, 2);
-    let report = fs::read_to_string(sandbox.path().join("gap/audit.md")).unwrap();
+    let report = fs::read_to_string(sandbox.path().join("gap/latest/audit.md")).unwrap();
     let (opening, _) = report.split_once("| incident |").unwrap();
     for part in [
         "Inconclusive: 1 of 2 incidents could not be tested.",
@@ -228,10 +229,10 @@ fn a_baseline_accepts_known_failures_but_not_new_ones() {
     let sandbox = Sandbox::new();
     let options = format!("{SIMULATED} --no-reruns --incident isolated-leader,power-outage");
     audit(&sandbox, &format!("{options} --out before"), 1);
-    audit(&sandbox, &format!("{options} --baseline before"), 0);
+    audit(&sandbox, &format!("{options} --baseline before/latest"), 0);
     let worse = audit(
         &sandbox,
-        &format!("{options} --baseline before/audit.json --acks 1"),
+        &format!("{options} --baseline before/latest/audit.json --acks 1"),
         1,
     );
     assert!(incident(&worse, "isolated-leader")["regression"].is_string());
@@ -255,7 +256,6 @@ fn options_that_an_audit_cannot_use_are_refused() {
         ("--faults kill", "plimsoll test"),
         ("--acks 0", "acknowledges none"),
         ("--incident broker-crush", "broker-crash"),
-        ("--out /", "not empty"),
         ("--baseline nowhere", "audit.json"),
         ("--resume nowhere", "does not exist"),
         (
@@ -288,23 +288,24 @@ fn an_interrupted_audit_is_incomplete_and_resumes_on_a_shared_cluster() {
         .stderr(Stdio::piped())
         .spawn()
         .unwrap();
-    let log = || fs::read_to_string(sandbox.path().join("audit/runs.jsonl")).unwrap_or_default();
+    let log =
+        || fs::read_to_string(sandbox.path().join("audit/latest/runs.jsonl")).unwrap_or_default();
     let (timeout, interval) = (Duration::from_secs(120), Duration::from_millis(20));
     assert!(poll(timeout, interval, || log().ends_with('\n')));
     send_signal(&child, Signal::SIGTERM);
     let output = child.wait_with_output().unwrap();
     assert_exit_code(&output, 2);
-    assert!(stderr(&output).contains("plimsoll audit --resume audit"));
+    assert!(stderr(&output).contains("plimsoll audit --resume audit/"));
     assert!(stderr(&output).contains("INCOMPLETE: "));
 
     let first_line = log();
-    let result = audit(&sandbox, "--resume audit", 0);
+    let result = audit(&sandbox, "--resume audit/latest", 0);
     assert_eq!(with_status(&result, "survived").len(), 3);
     assert!(log().starts_with(&first_line) && log().lines().count() == 3);
     let report = incident(&result, "rack-outage")["evidence"]
         .as_str()
         .unwrap();
-    let report = sandbox.path().join("audit").join(report);
+    let report = sandbox.path().join("audit/latest").join(report);
     let verdict = fs::read_to_string(report.with_file_name("verdict.json")).unwrap();
     assert!(
         verdict.contains("log2-0"),

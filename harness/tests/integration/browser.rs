@@ -113,7 +113,7 @@ fn compare_page() {
         "compare {LEADER_FAULTS} --acks 1 --acks all --time-limit 10 --runs 2 --out compared"
     );
     assert_exit_code(&sandbox.run(&line), 0);
-    assert_pages_pass(&sandbox.path().join("compared"));
+    assert_pages_pass(&sandbox.path().join("compared/latest"));
 }
 
 #[test]
@@ -123,7 +123,7 @@ fn nightly_layouts_page() {
     let line = "compare --simulate --seed 2 --rate 100 --partitions 12 --set site-latency=20ms --out layouts \
         --set sites=east=n1+n2+c1+c2,west=n3+n4+c3 --set sites=a=n1,b=n2,c=n3,d=n4,e=n5 --incident site-destroyed";
     assert_exit_code(&sandbox.run(line), 0);
-    assert_pages_pass(&sandbox.path().join("layouts"));
+    assert_pages_pass(&sandbox.path().join("layouts/latest"));
 }
 
 #[test]

@@ -68,7 +68,7 @@ fn the_page_has_a_chart_and_a_timeline_for_each_run_with_faults() {
     let sandbox = Sandbox::new();
     let line = format!("compare {SIMULATED} --acks 1,all --incident isolated-leader --out c");
     assert_exit_code(&sandbox.run(&line), 0);
-    let page = std::fs::read_to_string(sandbox.path().join("c/compare.html")).unwrap();
+    let page = std::fs::read_to_string(sandbox.path().join("c/latest/compare.html")).unwrap();
     assert!(page.find("class=\"trade\"").unwrap() < page.find("<table").unwrap());
     let timelines = Vec::from_iter(page.split("class=\"run-plot\"").skip(1));
     let [lossy, safe] = timelines[..] else {
@@ -77,7 +77,7 @@ fn the_page_has_a_chart_and_a_timeline_for_each_run_with_faults() {
     let has_loss = |timeline: &str| timeline.contains("class=\"lost\" d=\"M");
     assert!(has_loss(lossy) && !has_loss(safe), "{page}");
     assert!(safe.contains("class=\"outage\""), "{safe}");
-    let status = sandbox.run("status c");
+    let status = sandbox.run("status c/latest");
     let status = String::from_utf8_lossy(&status.stdout);
     assert!(status.contains("4 of 4 runs done"), "{status}");
 }

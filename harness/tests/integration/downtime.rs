@@ -14,7 +14,7 @@ fn downtime_ms(options: &str) -> [u64; 2] {
     ));
     let incident = &stdout_json(&output)["incidents"][0];
     let report = incident["evidence"].as_str().unwrap();
-    let verdict = sandbox.path().join("audit").join(report);
+    let verdict = sandbox.path().join("audit/latest").join(report);
     let verdict = std::fs::read(verdict.with_file_name("verdict.json")).unwrap();
     let verdict: Value = serde_json::from_slice(&verdict).unwrap();
     [

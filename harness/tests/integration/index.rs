@@ -72,9 +72,7 @@ fn each_command_adds_one_entry_with_its_result() {
             Outcome::Permitted(Effect::Loss),
         ),
         (
-            format!(
-                "compare --simulate {SHORT} --bug {BUG} --retries 0 --retries 1 --runs 1 --out results/mine"
-            ),
+            format!("compare --simulate {SHORT} --bug {BUG} --retries 0 --retries 1 --runs 1"),
             1,
             FORBIDDEN,
         ),
@@ -118,9 +116,9 @@ fn each_command_adds_one_entry_with_its_result() {
         let page = sandbox.results().join(entry.link.as_ref().unwrap());
         assert_eq!(links_of(&page), ["../index.html"], "{entry:?}");
         assert_eq!(entry.trend.is_some(), entry.kind == "soak");
+        assert!(!page.with_file_name("runs/index.html").exists());
         known.push(entry.clone());
     }
-    assert!(!sandbox.results().join("mine/runs/index.html").exists());
     let before = entries(&sandbox.results());
     fs::remove_file(sandbox.results().join("index.html")).unwrap();
     assert_exit_code(&sandbox.run("index"), 0);
@@ -149,9 +147,13 @@ fn a_run_links_to_its_campaign_and_to_the_index_if_there_is_one() {
 
     assert_exit_code(&sandbox.run(&format!("{audit} --out elsewhere")), 0);
     let elsewhere = sandbox.path().join("elsewhere");
-    assert_eq!(links_of(&elsewhere.join(run)), ["../../audit.html"]);
+    assert_eq!(entries(&elsewhere).len(), 1);
+    assert_eq!(
+        links_of(&elsewhere.join("latest").join(run)),
+        ["../../../index.html", "../../audit.html"]
+    );
 
-    let check = "check elsewhere/incidents/long-pause/ --html results/page.html";
+    let check = "check elsewhere/latest/incidents/long-pause/ --html results/page.html";
     assert_exit_code(&sandbox.run(check), 0);
     assert!(links_of(&sandbox.results().join("page.html")).is_empty());
 

@@ -22,7 +22,7 @@ fn a_mirror_catches_up_after_a_cut_and_loses_only_a_tail_with_its_primary() {
     assert_eq!(destroyed["lost"], destroyed["mirror"]["tail"]);
     assert!(destroyed["lost_ms"].as_u64().unwrap() < 1000);
 
-    let page = read(&sandbox, "audit/audit.html");
+    let page = read(&sandbox, "audit/latest/audit.html");
     assert_contains(
         &page,
         &["backup cluster", "never stopped", "in the backup:"],
@@ -75,7 +75,7 @@ fn a_stretch_cluster_refuses_writes_on_one_side_and_a_mirror_loses_the_tail() {
     ));
     assert_exit_code(&output, 0);
     assert_contains(
-        &read(&sandbox, "layouts/compare.md"),
+        &read(&sandbox, "layouts/latest/compare.md"),
         &[
             "2 of 3 layouts lost records, and 1 stopped taking writes",
             "in west: no",
@@ -84,6 +84,6 @@ fn a_stretch_cluster_refuses_writes_on_one_side_and_a_mirror_loses_the_tail() {
             "recovery time; in the backup:",
         ],
     );
-    let page = read(&sandbox, "layouts/compare.html");
+    let page = read(&sandbox, "layouts/latest/compare.html");
     assert_eq!(page.matches("<figure class=\"sites").count(), 3);
 }

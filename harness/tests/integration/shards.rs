@@ -128,7 +128,7 @@ fn nightly_merged_compare_shards_match_an_unsharded_comparison_after_resume() {
     let line = "compare --simulate --acks 1 --acks all --fault-target leader --time-limit 5 \
                 --fault-interval 2 --runs 3 --jobs 1";
     assert_eq!(run_shards(dir.path(), line, &[1, 2], 2), [Some(0); 2]);
-    let again = plimsoll(dir.path(), "compare --resume shard-2");
+    let again = plimsoll(dir.path(), "compare --resume shard-2/latest");
     assert_exit_code(&again, 0);
     let merged = plimsoll(dir.path(), "merge shard-1 shard-2 --format json");
     assert_exit_code(&merged, 0);

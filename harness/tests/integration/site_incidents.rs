@@ -52,8 +52,8 @@ fn only_the_side_with_the_quorum_takes_writes_during_a_cut() {
     let options = format!("{SIMULATED} {STRETCHED} --min-insync 2 --incident link-cut --out cut");
     assert_only_one_side_writes(&audit(&sandbox, &options, 0), "r1", "r2");
     for (file, part) in [
-        ("cut/audit.md", "in r2: no"),
-        ("cut/incidents/link-cut/report.md", "| no recovery |"),
+        ("cut/latest/audit.md", "in r2: no"),
+        ("cut/latest/incidents/link-cut/report.md", "| no recovery |"),
     ] {
         let report = fs::read_to_string(sandbox.path().join(file)).unwrap();
         assert!(report.contains(part), "{report}");
@@ -128,7 +128,7 @@ fn a_comparison_does_not_pass_an_outage_that_takes_the_quorum() {
              --set sites={sites} --set sites=3"
         ));
         assert_eq!(output.status.code(), Some(code));
-        let report = fs::read_to_string(sandbox.path().join("c/compare.md")).unwrap();
+        let report = fs::read_to_string(sandbox.path().join("c/latest/compare.md")).unwrap();
         for part in [
             "1 of 2 layouts could not be tested in full",
             "no quorum without d",
@@ -146,9 +146,9 @@ fn a_comparison_names_the_spared_site_and_has_the_times_of_its_runs() {
          --set site-latency=8ms --set site-latency=20ms --incident site-destroyed",
     );
     assert_eq!(output.status.code(), Some(2));
-    let report = fs::read_to_string(sandbox.path().join("layouts/compare.md")).unwrap();
+    let report = fs::read_to_string(sandbox.path().join("layouts/latest/compare.md")).unwrap();
     assert!(report.contains("site east can acknowledge"), "{report}");
-    let json = fs::read(sandbox.path().join("layouts/compare.json")).unwrap();
+    let json = fs::read(sandbox.path().join("layouts/latest/compare.json")).unwrap();
     let json: Value = serde_json::from_slice(&json).unwrap();
     let result = &json["results"][0];
     let time = |ms: &Value| after_ms(ms.as_u64().unwrap());
@@ -156,7 +156,7 @@ fn a_comparison_names_the_spared_site_and_has_the_times_of_its_runs() {
     let downtime = time(&result["producer_downtime_ms"]);
     let cell = format!("downtime {downtime}; recovery time; without west: {recovery}");
     assert!(report.contains(&cell), "{report}");
-    let run = sandbox.path().join("layouts");
+    let run = sandbox.path().join("layouts/latest");
     let run = run.join(result["run_dirs"][0].as_str().unwrap());
     let run = fs::read_to_string(run.join("report.md")).unwrap();
     for part in ["recovery time", recovery.as_str(), downtime.as_str()] {
@@ -173,7 +173,7 @@ fn a_comparison_of_settings_includes_the_incidents_of_the_given_sites() {
             "compare --simulate --seed 1 --rate 50 {WITH_TIEBREAKER} --min-insync 2,3 --out c {incidents}"
         ));
         assert_eq!(output.status.code(), Some(0));
-        let report = fs::read_to_string(sandbox.path().join("c/compare.md")).unwrap();
+        let report = fs::read_to_string(sandbox.path().join("c/latest/compare.md")).unwrap();
         for part in [
             "1 of 2 configurations lost records",
             "### site-destroyed",
@@ -262,7 +262,7 @@ fn a_higher_minimum_is_verified_and_its_price_keeps_it_out_of_the_recommended_fi
         json!({"min.insync.replicas": "3"})
     );
     assert_eq!(result["changes"], json!({}));
-    let report = fs::read_to_string(sandbox.path().join("audit/audit.md")).unwrap();
+    let report = fs::read_to_string(sandbox.path().join("audit/latest/audit.md")).unwrap();
     for part in ["rack-outage and link-cut fail", "replicas in three sites"] {
         assert!(report.contains(part), "{report}");
     }

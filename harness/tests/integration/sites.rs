@@ -86,11 +86,11 @@ fn an_audit_leads_with_the_sites_and_what_their_incidents_cost() {
     let west = &map["sites"][1];
     assert_eq!(west["name"], "west");
     assert_eq!(west["nodes"][2]["role"], "controller");
-    let page = read(&sandbox, "audit/audit.html");
+    let page = read(&sandbox, "audit/latest/audit.html");
     assert_eq!(page.matches("leader of partition").count(), 4, "{map:#}");
     assert_eq!(page.matches("follower of partition").count(), 12, "{map:#}");
     assert!(page.find("<figure").unwrap() < page.find("<table").unwrap());
-    let report = read(&sandbox, "audit/audit.md");
+    let report = read(&sandbox, "audit/latest/audit.md");
     for name in ["rack-outage", "site-destroyed"] {
         let mut rows = report.lines().filter(|line| line.starts_with('|'));
         let row = rows.find(|row| row.contains(name)).expect(&report);
@@ -117,7 +117,7 @@ fn an_audit_does_not_draw_the_racks_that_it_adds_by_default() {
         let sandbox = Sandbox::new();
         let options = "--simulate --seed 1 --rate 20 --incident rack-outage --out audit";
         audit(&sandbox, &format!("{options} {sites}"), 0);
-        let page = read(&sandbox, "audit/audit.html");
+        let page = read(&sandbox, "audit/latest/audit.html");
         assert_eq!(page.contains("<figure"), is_drawn);
     }
 }
@@ -141,7 +141,7 @@ fn a_comparison_sets_layouts_side_by_side() {
             "in west: no",
         ],
     );
-    let page = read(&sandbox, "layouts/compare.html");
+    let page = read(&sandbox, "layouts/latest/compare.html");
     assert_eq!(page.matches("<figure class=\"sites").count(), 2);
 }
 

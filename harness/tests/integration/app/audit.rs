@@ -17,7 +17,7 @@ fn finds_a_commit_ahead_of_the_work_and_passes_the_fix() {
         ("commit-first", "--out first", 1, "failed"),
         (
             "commit-last",
-            "--set control-runs=first/control-runs/control-runs.json",
+            "--set control-runs=first/latest/control-runs/control-runs.json",
             0,
             "survived",
         ),

@@ -49,7 +49,7 @@ fn closed_stderr_does_not_affect_the_result() {
     let status = child.wait().unwrap();
     // A comparison without runs is inconclusive.
     assert_eq!(status.code(), Some(2));
-    assert!(dir.path().join("c/compare.html").exists());
+    assert!(dir.path().join("c/latest/compare.html").exists());
 }
 
 #[test]

@@ -39,7 +39,7 @@ fn nightly_the_recommendations_fix_a_new_kafka_cluster_and_one_that_has_data() {
             audit[cluster_kind]
         );
     }
-    let fixed = format!("{AUDIT} --compose-override first/recommended.override.yml");
+    let fixed = format!("{AUDIT} --compose-override first/latest/recommended.override.yml");
     assert_exit_code(&plimsoll(&fixture.path(""), &fixed), 0);
     assert_eq!(
         (fixture.inventory(), fixture.shell("cat compose.yml")),
@@ -154,7 +154,7 @@ fn the_script_fixes_the_running_project(fixture: &Fixture) {
     assert_eq!(audit["existing_cluster"]["verified"], false);
     assert!(offsets().contains("ReplicationFactor: 1"));
 
-    shell("sh first/recommended.sh localhost:17011");
+    shell("sh first/latest/recommended.sh localhost:17011");
     assert!(offsets().contains("ReplicationFactor: 3"));
     for entity in ["brokers --entity-name 12", "topics --entity-name orders"] {
         let settings = shell(&format!(

@@ -48,7 +48,7 @@ fn nightly_an_audit_finds_mirror_maker_and_measures_each_incident() {
     }
 
     for (name, code) in [("group-failover", 0), ("topic-recreated", 1)] {
-        let line = format!("check audit/incidents/{name}/");
+        let line = format!("check audit/latest/incidents/{name}/");
         assert_exit_code(&plimsoll(&fixture.path(""), &line), code);
     }
 }

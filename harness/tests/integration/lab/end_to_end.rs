@@ -150,7 +150,7 @@ fn interrupted_comparison_can_be_resumed() {
     let output = sandbox.run(line);
     let message = stderr(&output);
     assert_eq!(output.status.code(), Some(0), "{message}");
-    let out = sandbox.path().join("kept");
+    let out = sandbox.path().join("kept/latest");
     for name in ["compare.html", "compare.md", "compare.csv", "compare.json"] {
         assert!(out.join(name).exists(), "{name} is missing: {message}");
     }
@@ -161,7 +161,7 @@ fn interrupted_comparison_can_be_resumed() {
     assert_eq!(original.lines().count(), 3);
     let first = original.find('\n').unwrap() + 1;
     std::fs::write(&runs, &original[..first + 30]).unwrap();
-    let output = sandbox.run("compare --resume kept");
+    let output = sandbox.run("compare --resume kept/latest");
     let message = stderr(&output);
     assert_eq!(output.status.code(), Some(0), "{message}");
     let again = std::fs::read_to_string(&runs).unwrap();
@@ -174,9 +174,13 @@ fn interrupted_comparison_can_be_resumed() {
         again.starts_with(&original[..first]),
         "the complete run must be kept"
     );
-    let rejected = sandbox.run("compare --resume kept --acks all");
+    let rejected = sandbox.run("compare --resume kept/latest --acks all");
     assert_eq!(rejected.status.code(), Some(64));
-    assert_eq!(sandbox.run(line).status.code(), Some(3), "no overwriting");
+    let earlier = out.canonicalize().unwrap();
+    sandbox.run(&format!("{line} --time-budget 0"));
+    assert_ne!(out.canonicalize().unwrap(), earlier);
+    let kept = std::fs::read_to_string(earlier.join("runs.jsonl")).unwrap();
+    assert_eq!(kept, again, "no overwriting");
 }
 
 #[test]

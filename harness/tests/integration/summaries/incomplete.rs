@@ -82,7 +82,8 @@ fn interrupt(dir: &Path, line: &str, is_ready: impl Fn() -> bool) -> String {
 fn interrupted_campaign_exits_as_unknown() {
     let dir = directory();
     let dir = dir.path();
-    let has_a_run = || std::fs::metadata(dir.join("c/runs.jsonl")).is_ok_and(|file| file.len() > 0);
+    let has_a_run =
+        || std::fs::metadata(dir.join("c/latest/runs.jsonl")).is_ok_and(|file| file.len() > 0);
     let compared = interrupt(
         dir,
         "compare --scenario partition.toml --runs 1000 --out c",

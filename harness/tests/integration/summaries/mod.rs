@@ -106,7 +106,7 @@ fn compare_soak_merge_and_check_report_the_losses_of_their_runs() {
         for entry in [lossy, safe] {
             assert_sums(
                 &counts(entry),
-                &entry_verdicts(&dir.join("c"), entry),
+                &entry_verdicts(&dir.join("c/latest"), entry),
                 &names,
             );
             assert!(entry["latency_p99_ms"].is_number(), "{entry:#}");
@@ -121,7 +121,7 @@ fn compare_soak_merge_and_check_report_the_losses_of_their_runs() {
         let headline = compared["headline"].as_str().unwrap();
         assert!(headline.starts_with("1 of 2 configurations lost records"));
 
-        let verdicts = entry_verdicts(&dir.join("c"), lossy);
+        let verdicts = entry_verdicts(&dir.join("c/latest"), lossy);
         assert_sums(
             &counts(&merged(dir, &format!("compare {options}"), 0)["results"][0]),
             &verdicts,
@@ -137,7 +137,7 @@ fn compare_soak_merge_and_check_report_the_losses_of_their_runs() {
             .flat_map(|entry| list(&entry["run_dirs"]));
         let dirs: Vec<&str> = dirs.map(text).collect();
         let checked = stderr(&plimsoll(
-            &dir.join("c"),
+            &dir.join("c/latest"),
             &format!("check {}", dirs.join(" ")),
         ));
         // The most severe result is first, so the others can only be permitted or passed.

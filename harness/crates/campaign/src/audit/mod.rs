@@ -50,7 +50,7 @@ use std::path::{Path, PathBuf};
 use plimsoll_checkers::guarantees::Delivery;
 use plimsoll_clusters::random_seed;
 use plimsoll_engine::exit::Exit;
-use plimsoll_engine::usage::{UsageError, usage_error};
+use plimsoll_engine::usage::usage_error;
 use plimsoll_run::{read_control_runs, record_control_runs};
 use plimsoll_spec::options::{Format, Key, Overrides};
 
@@ -66,15 +66,13 @@ use self::script::{RecommendedScript, SCRIPT_FILE};
 pub use self::setup::FAULT_OPTIONS;
 pub use self::thresholds::Thresholds;
 use crate::driver::progress::Pace;
-use crate::driver::{Campaign, Header, Manifest, Shard};
+use crate::driver::{Campaign, Header, Shard};
 
 /// The parameters of a new audit.
 #[derive(Debug, Default)]
 pub struct AuditOptions {
     /// The test options that describe the setup.
     pub overrides: Overrides,
-    /// The audit's directory. The default is a new one in the results directory.
-    pub dir: Option<PathBuf>,
     /// The incidents to run. Empty means all.
     pub incidents: Vec<String>,
     /// The incidents to leave out.
@@ -97,18 +95,7 @@ pub struct AuditOptions {
 /// If the options or the baseline are invalid, the directory is in use or not writable, or the
 /// system cannot be tested at all.
 pub fn run(options: AuditOptions, format: Format) -> anyhow::Result<Exit> {
-    let out = options.dir;
     let given = options.overrides.options();
-    if let Some(out) = out.as_deref().filter(|out| !AuditManifest::exists(out)) {
-        let has_files = out.read_dir().is_ok_and(|mut files| files.next().is_some());
-        anyhow::ensure!(
-            !has_files,
-            UsageError(format!(
-                "--out {} is not empty; name a new directory for the audit",
-                out.display()
-            ))
-        );
-    }
     anyhow::ensure!(
         given.can_start_afresh(),
         usage_error(
@@ -139,7 +126,7 @@ pub fn run(options: AuditOptions, format: Format) -> anyhow::Result<Exit> {
         reruns: options.reruns,
         notes: options.notes,
     };
-    let path = out.unwrap_or_else(|| manifest.header.unused_dir(&given.out, "audit"));
+    let path = manifest.header.unused_dir(&given.out, "audit");
     complete(AuditDir::create(&path, manifest)?, format)
 }
 

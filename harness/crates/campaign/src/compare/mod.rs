@@ -67,9 +67,7 @@ pub struct CompareOptions {
     pub jobs: Option<usize>,
     /// The subset of seeds to run.
     pub shard: Shard,
-    /// The comparison's directory. Defaults to a new one in the results directory.
-    pub out: Option<PathBuf>,
-    /// A comparison to continue, in which case `matrix`, `incidents`, `shard` and `out` are ignored.
+    /// A comparison to continue, in which case `matrix`, `incidents` and `shard` are ignored.
     pub resume: Option<PathBuf>,
 }
 
@@ -127,10 +125,7 @@ fn open(options: &CompareOptions) -> anyhow::Result<(Comparison, CompareDir)> {
         runs: options.runs,
     };
     let comparison = Comparison::new(&manifest)?;
-    let path = options.out.clone().unwrap_or_else(|| {
-        manifest
-            .header
-            .unused_dir(&options.matrix.last().options().out, "compare")
-    });
+    let out = options.matrix.last().options().out;
+    let path = manifest.header.unused_dir(&out, "compare");
     Ok((comparison, CompareDir::create(&path, manifest)?))
 }

@@ -32,7 +32,7 @@ pub(crate) struct CampaignDir<M> {
 }
 
 impl<M: Manifest> CampaignDir<M> {
-    /// Starts a campaign in `path`, which must not contain one already.
+    /// Starts a campaign in `path`, which is in a results directory and must not contain one already.
     pub(crate) fn create(path: &Path, manifest: M) -> anyhow::Result<Self> {
         ensure!(
             !M::exists(path),
@@ -40,10 +40,7 @@ impl<M: Manifest> CampaignDir<M> {
             path.display()
         );
         fs::create_dir_all(path).with_context(|| format!("creating {}", path.display()))?;
-        // A directory that the user named need not be in a results directory.
-        if has_timestamp(&path.file_name().unwrap_or_default().to_string_lossy())
-            && let Some(out) = path.parent()
-        {
+        if let Some(out) = path.parent() {
             point_latest(path);
             index::create_if_missing(out);
         }
@@ -264,12 +261,14 @@ mod tests {
     #[test]
     fn a_directory_is_neither_shared_nor_overwritten() -> anyhow::Result<()> {
         let out = tempfile::tempdir()?;
-        let create = || CampaignDir::create(out.path(), Header::new(Shard::WHOLE));
-        assert!(resume(out.path()).is_err_and(|error| error.is::<UsageError>()));
-        assert!(!Header::is_running(out.path()));
+        let path = out.path().join("campaign");
+        fs::create_dir(&path)?;
+        let create = || CampaignDir::create(&path, Header::new(Shard::WHOLE));
+        assert!(resume(&path).is_err_and(|error| error.is::<UsageError>()));
+        assert!(!Header::is_running(&path));
         let _dir = create()?;
-        assert!(Header::is_running(out.path()));
-        assert!(resume(out.path()).is_err_and(|error| error.to_string().contains("in use")));
+        assert!(Header::is_running(&path));
+        assert!(resume(&path).is_err_and(|error| error.to_string().contains("in use")));
         assert!(create().is_err_and(|error| error.to_string().contains("--resume")));
         Ok(())
     }
