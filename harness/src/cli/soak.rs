@@ -51,11 +51,14 @@ pub struct SoakArgs {
 
 impl SoakArgs {
     pub fn run(self, options: &OptionArgs<'_>) -> anyhow::Result<Exit> {
+        // A title alone does not make a suite.
+        let mut suite_keys = options.file.suite.clone();
+        let title = suite_keys.take("title").map(|entry| entry.text());
         let (suite, test) = if self.resume.is_some() {
             let limits = [Key::Format, Key::StopOnViolation, Key::RunTimeout];
             (None, options.only(&limits, "--resume")?)
         } else if let Some(path) = &options.file.path
-            && !options.file.suite.is_empty()
+            && !suite_keys.is_empty()
         {
             let (suite, test) = read_suite(options)?;
             (Some((path.display().to_string(), suite)), test)
@@ -64,6 +67,7 @@ impl SoakArgs {
         };
         let options = SoakOptions {
             suite,
+            title,
             test,
             time_budget: self.time_budget,
             runs: self.runs,

@@ -74,12 +74,43 @@ fn nightly_a_known_bug_of_a_library_gets_its_cause_and_is_recognized_but_fails_t
     let page = Path::new(text(&summary["dir"])).join(text(&finding["page"]));
     let page = std::fs::read_to_string(page).unwrap();
     for part in [
-        "Loss, forbidden: An acknowledged record is lost (franz-go 1.20.6)",
+        "Loss, forbidden: An acknowledged record is lost (cause: reused sequence; with franz-go)",
+        "The client library is franz-go 1.20.6",
         "**Produce log-0",
         "enable.idempotence=true",
     ] {
         assert!(page.contains(part), "{part}: {page}");
     }
+}
+
+#[test]
+fn a_simulated_soak_has_the_result_that_the_report_of_its_run_has() {
+    let dir = tempfile::tempdir().unwrap();
+    for workload in ["log", "set"] {
+        let options = format!(
+            "--simulate --scenario rack-outage --workload {workload} --min-insync 3 --rate 20 --seed 1"
+        );
+        for command in ["test", "soak --runs 1"] {
+            let line = format!("{command} {options}");
+            let result = soak(dir.path(), &line, 0);
+            assert_eq!(result["result"], "outage-permitted", "{line}");
+        }
+    }
+}
+
+#[test]
+fn a_soak_without_a_suite_can_have_a_title() {
+    let dir = tempfile::tempdir().unwrap();
+    std::fs::write(
+        dir.path().join("plimsoll.toml"),
+        "[soak]\ntitle = 'Mondays'",
+    )
+    .unwrap();
+    let line = "soak --simulate --fault-target leader --time-limit 5 --runs 3 --seed 7";
+    let summary = soak(dir.path(), line, 0);
+    let page = Path::new(text(&summary["dir"])).join("summary.html");
+    let page = std::fs::read_to_string(page).unwrap();
+    assert!(page.contains("Mondays, seed 7"), "{page}");
 }
 
 #[test]

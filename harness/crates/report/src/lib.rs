@@ -40,6 +40,7 @@ pub mod setting_labels;
 pub mod sites;
 pub mod soak_chart;
 mod stalls;
+mod tested_system;
 #[cfg(test)]
 mod tests;
 pub mod text;
@@ -51,6 +52,7 @@ pub use losses::{LOSS_REPORT, TO_FIRST_ACK, event_sequence, unmeasured_by_stream
 pub use meta::RunMeta;
 pub use outcome::{Effect, Outcome};
 pub use render::Screen;
-pub use run::{ORDER_ANOMALIES, RunReport, WriteError};
+pub use run::{RunReport, WriteError, decide_outcome};
 pub use stalls::Stalls;
+pub use tested_system::TestedSystem;
 pub use timers::{ChangedTimers, RAW_CLIENT_TIMER, RAW_CONSUMER_TIMER, RAW_PRODUCER_TIMER};

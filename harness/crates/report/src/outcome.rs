@@ -2,7 +2,7 @@
 //!
 //! A result answers two questions: what happened, and whether the settings permit it. Every command,
 //! page, JUnit file and the index shows an [`Outcome`], and none has words of its own for a result.
-//! A run decides its outcome once, in [`RunReport::outcome`](crate::RunReport::outcome). A campaign
+//! A run decides its outcome once, in [`decide_outcome`](crate::decide_outcome). A campaign
 //! combines those of its runs with [`Outcome::conclude`].
 
 use std::fmt;
@@ -73,6 +73,9 @@ impl Effect {
             | Anomaly::DuplicateOutput
             | Anomaly::Redelivery => Self::Duplicates,
             Anomaly::ProducerOrder
+            | Anomaly::RealtimeOrder
+            | Anomaly::MonotonicWrites
+            | Anomaly::WritesFollowReads
             | Anomaly::NonmonotonicSend
             | Anomaly::IntNonmonotonicSend
             | Anomaly::ChangedTopicOrder
@@ -139,7 +142,7 @@ impl Outcome {
     }
 
     /// Returns the outcome that the verdict of a run shows. A violation stands even if the run did not end.
-    pub fn of_verdict(verdict: &AnyVerdict, is_interrupted: bool) -> Self {
+    pub(crate) fn of_verdict(verdict: &AnyVerdict, is_interrupted: bool) -> Self {
         if let Some(effect) = Effect::worst(verdict.violations()) {
             return Self::Forbidden(effect);
         }
@@ -166,18 +169,19 @@ impl Outcome {
     /// `valid` is what the [rule for a pass](plimsoll_checkers::Conclusion) made of the campaign. An
     /// audit is invalid after a permitted loss too, so such a loss can be its outcome although other
     /// incidents were not tested. A valid campaign in which a run had a violation has accepted it.
+    /// A harness failure among `runs` gives way only to the finding of an invalid campaign.
     pub fn conclude(
         valid: Validity,
         is_complete: bool,
         runs: impl IntoIterator<Item = Self>,
     ) -> Self {
-        let findings = runs.into_iter().filter(|run| run.effect().is_some());
+        let runs = Vec::from_iter(runs);
+        let findings = runs.iter().copied().filter(|run| run.effect().is_some());
         match (valid, findings.min()) {
             (Validity::Invalid, Some(worst)) => worst,
-            // No run has a finding, so the campaign failed by a limit on downtime.
-            (Validity::Invalid, None) => Self::Permitted(Effect::Outage),
+            _ if runs.contains(&Self::HarnessFailed) => Self::HarnessFailed,
             _ if !is_complete => Self::Incomplete,
-            (Validity::Unknown, _) => Self::Inconclusive,
+            (Validity::Unknown, _) | (Validity::Invalid, None) => Self::Inconclusive,
             (Validity::Valid, Some(Self::Forbidden(_))) => Self::KnownFindings,
             (Validity::Valid, worst) => worst.unwrap_or(Self::Passed),
         }
@@ -295,5 +299,32 @@ mod tests {
             conclude(Validity::Valid, true, FORBIDDEN_DUPLICATES),
             Outcome::KnownFindings
         );
+        assert_eq!(
+            conclude(Validity::Invalid, true, passed),
+            Outcome::Inconclusive
+        );
+    }
+
+    #[test]
+    fn only_a_finding_that_fails_a_campaign_outranks_a_harness_failure() {
+        let runs = [PERMITTED_LOSS, Outcome::HarnessFailed];
+        for (valid, is_complete, expected) in [
+            (Validity::Valid, true, Outcome::HarnessFailed),
+            (Validity::Unknown, false, Outcome::HarnessFailed),
+            (Validity::Invalid, true, PERMITTED_LOSS),
+        ] {
+            assert_eq!(Outcome::conclude(valid, is_complete, runs), expected);
+        }
+    }
+
+    #[test]
+    fn records_that_are_stored_in_the_wrong_order_are_a_reordering() {
+        for anomaly in [
+            Anomaly::RealtimeOrder,
+            Anomaly::MonotonicWrites,
+            Anomaly::WritesFollowReads,
+        ] {
+            assert_eq!(Effect::of(anomaly), Effect::Reordering, "{anomaly}");
+        }
     }
 }

@@ -5,6 +5,8 @@
 
 /// The number of nodes.
 pub const NODES: &str = "nodes";
+/// The latency that is added between sites.
+pub const SITE_LATENCY: &str = "site latency";
 /// The replication mode of the built-in broker.
 pub const MODE: &str = "mode";
 /// The number of replicas per partition.

@@ -2,8 +2,8 @@
 //!
 //! Such a wait makes a run's result an outage, and fails an incident of an audit.
 
-use plimsoll_checkers::history::History;
 use plimsoll_checkers::history::events::{StepDone, StepOutcome};
+use plimsoll_checkers::history::{Observation, Op};
 use plimsoll_nemesis::schedule::script::Condition;
 use serde::Deserialize;
 
@@ -33,11 +33,11 @@ pub(crate) enum Clients {
 }
 
 impl Stalls {
-    /// Finds the stalls in the steps that `history` records.
-    pub fn find(history: &History) -> Self {
+    /// Finds the stalls in the steps that `ops` record. Other events may be left out.
+    pub fn find(ops: &[Op]) -> Self {
         Self {
-            writes: longest(history, Clients::Producers),
-            consumers: longest(history, Clients::Consumers),
+            writes: longest(ops, Clients::Producers),
+            consumers: longest(ops, Clients::Consumers),
         }
     }
 
@@ -68,10 +68,13 @@ impl Clients {
 
 /// Returns the longest wait for `clients` that timed out during a fault. A timeout before the first
 /// fault shows that the subject never meets the condition, as with an application that does not commit.
-fn longest(history: &History, clients: Clients) -> Option<Stall> {
+fn longest(ops: &[Op], clients: Clients) -> Option<Stall> {
     let mut has_fault = false;
     let mut stalls = Vec::new();
-    for (op, step) in history.observations::<StepDone>() {
+    for op in ops {
+        let Some(step) = StepDone::from_op(op) else {
+            continue;
+        };
         match step.outcome {
             StepOutcome::Injected { .. } => has_fault = true,
             StepOutcome::Waited {

@@ -150,6 +150,7 @@ pub fn finished(
         dir: run.record.dir.path().to_owned(),
         cause: report.cause(),
         system: run.cluster.title.clone(),
+        tested_system: report.tested_system(),
         system_version: run.cluster.system.version.clone(),
         upgrade_version: upgrade.map(|upgrade| upgrade.version.clone()),
         client: ClientFacts::new(run),

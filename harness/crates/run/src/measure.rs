@@ -46,7 +46,7 @@ pub struct ScenarioMeasures {
 
 impl ScenarioMeasures {
     pub(crate) fn new(history: &History, faults: &[FaultWindow]) -> Self {
-        let stalls = Stalls::find(history);
+        let stalls = Stalls::find(history.ops());
         Self {
             healthy_latency_ms: healthy_latency(history),
             speed: if faults.is_empty() {

@@ -5,6 +5,7 @@ use plimsoll_nemesis::disk::DiskConfig;
 use plimsoll_nemesis::faults::Plane;
 use plimsoll_report::setting_labels::{
     ACKS, CLIENT, CLUSTER_DEFAULTS, MIN_INSYNC, MODE, NODES, READS, REPLICATION_FACTOR,
+    SITE_LATENCY,
 };
 use plimsoll_report::text::and_list;
 use plimsoll_spec::options::{Key, Options, Setting};
@@ -18,7 +19,7 @@ use crate::context::Run;
 const ROWS: [(&str, Key); 49] = [
     (NODES, Key::Nodes),
     ("controllers", Key::Controllers),
-    ("site latency", Key::SiteLatency),
+    (SITE_LATENCY, Key::SiteLatency),
     (MODE, Key::Mode),
     ("partitions", Key::Partitions),
     (REPLICATION_FACTOR, Key::ReplicationFactor),

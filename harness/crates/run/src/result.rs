@@ -11,9 +11,9 @@ use plimsoll_checkers::clients::library_causes::ExampleFinding;
 use plimsoll_checkers::history::events::MissingFeature;
 use plimsoll_engine::exit::error_chain;
 use plimsoll_engine::usage::{Culprits, NotApplicable, Unsupported, UsageError};
-use plimsoll_report::Outcome;
 use plimsoll_report::comparison::SmallTimeline;
 use plimsoll_report::sites::SiteMap;
+use plimsoll_report::{Outcome, TestedSystem};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
@@ -53,6 +53,8 @@ pub struct Finished {
     pub cause: String,
     /// The system's name and version.
     pub system: String,
+    /// The system with its settings, as the report names it.
+    pub tested_system: TestedSystem,
     /// The system's version. Empty if it is unknown.
     pub system_version: String,
     /// The version that the scenario upgrades nodes to, if it does.

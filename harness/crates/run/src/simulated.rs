@@ -6,7 +6,8 @@ use std::sync::atomic::AtomicBool;
 
 use anyhow::Context;
 use plimsoll_checkers::clients::library_causes::distinct_violations;
-use plimsoll_checkers::history::{Header, History, Op};
+use plimsoll_checkers::history::events::StepDone;
+use plimsoll_checkers::history::{Header, History, Observation, Op};
 use plimsoll_checkers::key_value::{StoreOptions, StoreVerdict, check_store};
 use plimsoll_checkers::stream::{Accuracy, LogStream};
 use plimsoll_checkers::timeline::Timeline;
@@ -19,7 +20,7 @@ use plimsoll_engine::runner::HarnessError;
 use plimsoll_engine::runner::simulated::Journal;
 use plimsoll_engine::usage::usage_error;
 use plimsoll_nemesis::schedule::script::Step;
-use plimsoll_report::Outcome;
+use plimsoll_report::{Outcome, Stalls, decide_outcome};
 use plimsoll_spec::RunSpec;
 
 use crate::context::{Run, RunRecord};
@@ -175,6 +176,7 @@ impl<'a> Simulation<'a> {
             next_index: 0,
             malformed: None,
             tracker: Tracker::default(),
+            steps: Vec::new(),
         };
         let result = self
             .simulator
@@ -195,7 +197,7 @@ impl<'a> Simulation<'a> {
         Ok(RunSummary {
             fault_kinds: injected_kinds(&requested, &faults),
             causes: verdict.measures.causes.clone(),
-            ..self.summarize_verdict(&verdict.into(), journal.tracker.reached)
+            ..self.summarize_verdict(&verdict.into(), &journal.steps, journal.tracker.reached)
         })
     }
 
@@ -206,18 +208,20 @@ impl<'a> Simulation<'a> {
         let verdict = check_store(&history, &timeline, &StoreOptions::default())?;
         Ok(RunSummary {
             fault_kinds: fault_kinds(&history, &timeline.faults),
-            ..self.summarize_verdict(&verdict.into(), reached(&history))
+            ..self.summarize_verdict(&verdict.into(), history.ops(), reached(&history))
         })
     }
 
+    /// `ops` must include the steps of the run's scenario.
     fn summarize_verdict(
         &self,
         verdict: &AnyVerdict,
+        ops: &[Op],
         situations: BTreeSet<Situation>,
     ) -> RunSummary {
         RunSummary {
             totals: *verdict.totals(),
-            outcome: Outcome::of_verdict(verdict, verdict.stopped().is_some()),
+            outcome: decide_outcome(verdict, &Stalls::find(ops), verdict.stopped().is_some()),
             reason: verdict.reason().unwrap_or_default().to_owned(),
             forbidden: verdict.violations().to_vec(),
             system: self.simulator.info().title.clone(),
@@ -253,6 +257,8 @@ struct StreamingJournal {
     next_index: u64,
     malformed: Option<HarnessError>,
     tracker: Tracker,
+    /// The completed steps of the scenario, which the checker does not keep.
+    steps: Vec<Op>,
 }
 
 impl Journal for StreamingJournal {
@@ -261,6 +267,9 @@ impl Journal for StreamingJournal {
         op.time = now_ns;
         self.next_index += 1;
         self.tracker.push(op);
+        if StepDone::is(op) {
+            self.steps.push(op.clone());
+        }
         if self.malformed.is_none() {
             self.malformed = self
                 .stream

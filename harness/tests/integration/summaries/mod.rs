@@ -205,7 +205,8 @@ fn shrunk_scenario_reproduces_the_violation() {
             "shrink results/latest --time-budget 200ms --out small",
         ));
         assert!(
-            shrunk.contains("LOSS, FORBIDDEN: The smallest run found")
+            shrunk.contains("LOSS, FORBIDDEN: ")
+                && shrunk.contains("\nThe smallest scenario found with ")
                 && !shrunk.contains("plimsoll shrink"),
             "{shrunk}"
         );

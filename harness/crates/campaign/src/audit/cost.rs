@@ -8,6 +8,9 @@ use crate::driver::record::Measurements;
 pub(crate) const RUNS_MIN: usize = 3;
 /// Few runs can agree closely by chance, so the noise is at least this share of a value.
 const NOISE_SHARE_MIN: f64 = 0.2;
+/// Ranges that are this factor apart always differ. The noise of a p99 grows with its value, so their
+/// widths alone could not tell a range of 10 to 20 ms from 1 ms.
+const CLEAR_RATIO: f64 = 2.0;
 
 type Measure = (&'static str, fn(&Measurements) -> Option<f64>);
 
@@ -27,8 +30,8 @@ pub(crate) struct Cost {
     pub after_ms: [f64; 2],
 }
 
-/// Returns the measures whose two ranges are further apart than either is wide, or `None` if nothing
-/// was measured. Further runs can only remove costs.
+/// Returns the measures that rose by more than the noise, or `None` if nothing was measured. Further
+/// runs can only remove costs, so with fewer than [`RUNS_MIN`] these are the ones that remain possible.
 pub(crate) fn above_noise(before: &[&Measurements], after: &[&Measurements]) -> Option<Vec<Cost>> {
     let compare = |(measure, get): Measure| {
         let range_of = |runs: &[&Measurements]| range(runs.iter().map(|run| get(run)));
@@ -39,7 +42,7 @@ pub(crate) fn above_noise(before: &[&Measurements], after: &[&Measurements]) -> 
         })
     };
     let compared = Vec::from_iter(MEASURES.into_iter().filter_map(compare));
-    let is_cost = |cost: &Cost| exceeds_noise(cost.before_ms, cost.after_ms);
+    let is_cost = |cost: &Cost| exceeds_noise(cost.before_ms, cost.after_ms, RUNS_MIN);
     (!compared.is_empty()).then(|| compared.into_iter().filter(is_cost).collect())
 }
 
@@ -50,8 +53,13 @@ pub(crate) fn range(values: impl Iterator<Item = Option<f64>>) -> Option<[f64; 2
     Some([*values.first()?, *values.last()?])
 }
 
-/// Returns whether the second range is above the first by more than the noise.
-pub(crate) fn exceeds_noise([low, high]: [f64; 2], [after_low, after_high]: [f64; 2]) -> bool {
+/// Returns whether the range `after` is above `before` by more than the noise. Each covers at least this
+/// many `samples`.
+pub(crate) fn exceeds_noise(before: [f64; 2], after: [f64; 2], samples: usize) -> bool {
+    let ([low, high], [after_low, after_high]) = (before, after);
+    if after_low > CLEAR_RATIO * high {
+        return true;
+    }
     let noise = (high - low).max(after_high - after_low);
-    after_low - high > noise.max(high * NOISE_SHARE_MIN)
+    samples >= RUNS_MIN && after_low - high > noise.max(high * NOISE_SHARE_MIN)
 }

@@ -10,7 +10,7 @@ use super::cost::Cost;
 use super::findings::ApplicationBug;
 use super::run_key::RunKey;
 use super::summary::{Status, Summary};
-use super::thresholds::Thresholds;
+use super::thresholds::{FailureKind, Thresholds};
 use crate::driver::record::Measurements;
 
 /// The contents of `audit.json`.
@@ -187,13 +187,17 @@ impl AuditResult {
         let has_loss_without_faults = self.findings.iter().any(ApplicationBug::needs_no_fault);
         let without_faults = has_loss_without_faults.then_some(Outcome::Forbidden(Effect::Loss));
         let results = self.tested().filter_map(|incident| incident.summary.result);
+        let mut results = Vec::from_iter(results.chain(without_faults));
+        if results.iter().all(|result| result.effect().is_none()) {
+            results.extend(self.failing().filter_map(exceeded_limit));
+        }
         // An inconclusive run can exceed a limit, and an incident that no longer applies is a regression.
         let is_proven = has_loss_without_faults || self.failing().any(has_conclusive_run);
         let valid = match self.valid {
             Validity::Invalid if !is_proven => Validity::Unknown,
             valid => valid,
         };
-        let outcome = Outcome::conclude(valid, self.is_complete, results.chain(without_faults));
+        let outcome = Outcome::conclude(valid, self.is_complete, results);
         if self.is_complete {
             outcome
         } else {
@@ -221,6 +225,18 @@ impl AuditResult {
             .filter(|incident| incident.summary.status == status)
             .count() as u64
     }
+}
+
+/// Returns what a failing `incident` had too much of, if its run passed. Its downtime can exceed
+/// either a limit or that of the baseline.
+fn exceeded_limit(incident: &IncidentResult) -> Option<Outcome> {
+    let summary = &incident.summary;
+    let effect = if summary.has(FailureKind::Duplicates) {
+        Effect::Duplicates
+    } else {
+        Effect::Outage
+    };
+    (summary.result == Some(Outcome::Passed)).then_some(Outcome::Permitted(effect))
 }
 
 fn has_conclusive_run(incident: &IncidentResult) -> bool {

@@ -75,6 +75,7 @@ pub(crate) fn run(edit: impl FnOnce(&mut Measurements)) -> RunEnd {
         stalled_rack: None,
         incident_ms: 0,
         system: String::new(),
+        tested_system: Default::default(),
         facts: ClusterFacts {
             brokers: 3,
             replication_factor: 3,
@@ -387,6 +388,7 @@ fn a_cost_must_exceed_the_noise_of_repeated_runs() {
         ([10.0, 11.0, 12.0], [40.0, 40.0, 16.0], false),
         ([10.0, 10.0, 10.0], [11.0, 11.0, 11.0], false),
         ([10.0, 11.0, 12.0], [30.0, 34.0, 32.0], true),
+        ([1.0, 1.0, 1.0], [10.0, 20.0, 15.0], true),
     ] {
         let result = audit(&manifest, |key| {
             let is_changed = !key.changes.is_empty();

@@ -1,12 +1,9 @@
 //! Combines the results of a CAP comparison's runs.
 
-use std::collections::BTreeSet;
-
 use plimsoll_checkers::{Conclusion, Coverage, Validity};
 use plimsoll_engine::exit::Exit;
-use plimsoll_report::Outcome;
 use plimsoll_report::document::Headline;
-use plimsoll_report::text::join;
+use plimsoll_report::{Outcome, TestedSystem};
 
 use crate::driver::exit_code;
 
@@ -43,11 +40,7 @@ impl CapConclusion {
         let has_violation = has(Some(Validity::Invalid));
         let valid = Conclusion::new(has_violation, parts.chain(interruption)).valid;
         let exit = exit_code(valid, has(None));
-        let outcome = if exit == Exit::HarnessFailure {
-            Outcome::HarnessFailed
-        } else {
-            Outcome::conclude(valid, !is_interrupted, runs.iter().map(|run| run.result))
-        };
+        let outcome = Outcome::conclude(valid, !is_interrupted, runs.iter().map(|run| run.result));
         Self {
             outcome,
             exit,
@@ -58,8 +51,11 @@ impl CapConclusion {
     /// Adds the result, its cause and the systems to the `headline` of the measurements.
     pub(crate) fn add_to(&self, headline: &mut Headline) {
         headline.outcome = Some(self.outcome);
-        let systems = BTreeSet::from_iter(self.runs.iter().map(|run| &run.system));
-        headline.system = join(systems, "; ");
+        let system = TestedSystem {
+            names: self.runs.iter().map(|run| run.system.clone()).collect(),
+            ..TestedSystem::default()
+        };
+        headline.system = system.to_string();
         let worst = self.runs.iter().find(|run| run.result == self.outcome);
         if let Some(run) = worst
             && self.outcome != Outcome::Passed
@@ -106,7 +102,7 @@ mod tests {
             let mut headline = Headline::default();
             conclusion.add_to(&mut headline);
             assert!(headline.cause.starts_with("The result is that of async."));
-            assert_eq!(headline.system, "etcd 3.5");
+            assert_eq!(headline.system, "etcd 3.5.");
         }
     }
 }

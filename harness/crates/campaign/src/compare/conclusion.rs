@@ -1,30 +1,16 @@
 //! The headline of a comparison: its result, the safest configuration, and the cause, fix and cost.
 
-use std::collections::BTreeSet;
-
-use plimsoll_report::Outcome;
 use plimsoll_report::document::Headline;
 use plimsoll_report::numbers::counted;
 use plimsoll_report::text::{and_list, join, sentence, text_if};
-use plimsoll_run::setting_label;
-use plimsoll_spec::options::Key;
+use plimsoll_report::{Outcome, TestedSystem};
 
 use super::labels;
 use super::recommendation::{causes, cost};
 use super::result::{ComparisonResult, ConfigurationResult};
-use super::tradeoff::{Harm, Tradeoff};
+use super::tradeoff::Tradeoff;
 
 const RESUME: &str = "Continue the comparison with --resume and its directory.";
-/// The settings that the headline states, unless they are varied.
-const DECISIVE_SETTINGS: [Key; 7] = [
-    Key::Nodes,
-    Key::SiteLatency,
-    Key::ReplicationFactor,
-    Key::Acks,
-    Key::MinInsync,
-    Key::UncleanElections,
-    Key::Flush,
-];
 
 impl ComparisonResult<'_> {
     pub(crate) fn headline(&self) -> Headline {
@@ -43,6 +29,7 @@ impl ComparisonResult<'_> {
             let sentences = [self.why_incomplete(), progress, headline.explanation];
             headline.explanation = join(sentences, " ");
         }
+        headline.explanation = join([headline.explanation, mirror_caveat(&all)], " ");
         let header = &self.manifest.header;
         let runs = counted(self.done_count as u64, "run");
         Headline {
@@ -129,10 +116,10 @@ impl ComparisonResult<'_> {
         } else {
             "Remove that cause, and run the comparison again."
         };
-        let has_harm = all.iter().any(|row| row.harm() != Harm::None);
+        let has_finding = all.iter().any(|row| row.effect().is_some());
         let sentences = [
             format!("{} could not be tested in full.", self.some(untested.len())),
-            text_if(has_harm, self.harm_sentence(all)),
+            text_if(has_finding, self.effects_sentence(all)),
         ];
         Headline {
             text: join(sentences, " "),
@@ -143,10 +130,10 @@ impl ComparisonResult<'_> {
     }
 
     fn unexercised_headline(&self, all: &[Tradeoff<'_>]) -> Headline {
-        let has_harm = all.iter().any(|row| row.harm() != Harm::None);
+        let has_finding = all.iter().any(|row| row.effect().is_some());
         let names = and_list(&self.unexercised_names());
         let sentences = [
-            text_if(has_harm, self.harm_sentence(all)),
+            text_if(has_finding, self.effects_sentence(all)),
             format!("The runs did not exercise {names}."),
         ];
         let fix = if self.comparison.has_incidents() {
@@ -178,7 +165,7 @@ impl ComparisonResult<'_> {
             "Other faults may give other results."
         };
         Headline {
-            text: join([self.harm_sentence(all), choice], " "),
+            text: join([self.effects_sentence(all), choice], " "),
             explanation: scope.to_owned(),
             cause: causes(all),
             fix: fix(&safest, all),
@@ -192,7 +179,7 @@ impl ComparisonResult<'_> {
 
     /// Counts the configurations by what happened to them. One can survive an incident by refusing
     /// writes, so the absence of loss would say too little.
-    fn harm_sentence(&self, all: &[Tradeoff<'_>]) -> String {
+    fn effects_sentence(&self, all: &[Tradeoff<'_>]) -> String {
         let number =
             |holds: fn(Tradeoff<'_>) -> bool| all.iter().filter(|row| holds(**row)).count();
         let lossy = number(|row| row.lost() > Some(0));
@@ -210,10 +197,7 @@ impl ComparisonResult<'_> {
                 number(|row| row.downtime().is_endless()),
                 "stopped taking writes",
             ),
-            (
-                number(|row| row.harm() == Harm::OtherFinding),
-                "had other findings",
-            ),
+            (number(|row| row.has_other_finding()), "had other findings"),
         ];
         let present = others.into_iter().filter(|(rows, _)| *rows > 0);
         let mut clauses = Vec::from_iter(present.map(|(rows, what)| format!("{rows} {what}")));
@@ -225,15 +209,23 @@ impl ComparisonResult<'_> {
         join([clauses.join(", ")].into_iter().chain(last), ", and ") + "."
     }
 
-    /// Names the systems that ran, and the decisive settings that all runs had.
+    /// Names the systems that ran, and the settings that all runs had.
     fn system(&self) -> String {
-        let systems = BTreeSet::from_iter(self.runs.iter().map(|run| &run.system));
-        let settings = DECISIVE_SETTINGS.into_iter().filter_map(|key| {
-            let value = self.shared_setting(key)?;
-            Some(format!("{} {value}", setting_label(key)))
-        });
-        join([join(systems, "; "), join(settings, ", ")], "; ")
+        TestedSystem::common(self.runs.iter().map(|run| &run.tested_system)).to_string()
     }
+}
+
+/// Keeps a mirror that lost nothing with its primary from looking safe.
+fn mirror_caveat(all: &[Tradeoff<'_>]) -> String {
+    let lucky = all.iter().filter(|row| row.had_nothing_in_flight());
+    let lucky = Vec::from_iter(lucky.map(|row| row.label()));
+    if lucky.is_empty() {
+        return String::new();
+    }
+    format!(
+        "With {}, no record was in flight when the primary was destroyed. A mirror loses those that are, so try a higher --rate.",
+        labels::list(&lucky)
+    )
 }
 
 /// Returns the report of the first run of `result` that violated a guarantee.
@@ -245,15 +237,16 @@ fn violation_report(result: &ConfigurationResult) -> Option<String> {
 
 fn fix(safest: &[Tradeoff<'_>], all: &[Tradeoff<'_>]) -> String {
     let Some((first, others)) = safest.split_first() else {
-        let has_harm = all.iter().any(|row| row.harm() != Harm::None);
+        let has_finding = all.iter().any(|row| row.effect().is_some());
         return text_if(
-            has_harm,
+            has_finding,
             "These runs show no safer choice. `plimsoll audit` looks for a setting that helps.",
         );
     };
-    let merit = match first.harm() {
-        Harm::StoppedWrites => "lost nothing, but stopped taking writes",
-        _ => "lost nothing in these runs",
+    let merit = if first.downtime().is_endless() {
+        "lost nothing, but stopped taking writes"
+    } else {
+        "lost nothing in these runs"
     };
     let others = Vec::from_iter(others.iter().map(|other| other.label()));
     let equals = format!("The same holds for {}.", labels::list(&others));

@@ -10,7 +10,7 @@ use plimsoll_spec::options::Key;
 use super::labels;
 use super::result::{ComparisonResult, ConfigurationResult, Downtime};
 use super::speed::{Figure, Measure, NOISE_MARK};
-use super::tradeoff::{Harm, Tradeoff};
+use super::tradeoff::Tradeoff;
 use crate::driver::Medium;
 
 const LOSS_LEGEND: &str = "Loss is the sum over all runs. Downtime is the time in which the worst partition acknowledged no write, in the worst run.";
@@ -42,7 +42,7 @@ impl ComparisonResult<'_> {
             let downtime = tradeoff.downtime();
             let mut row = row![
                 tradeoff.label(),
-                Cell::from(loss_text(*tradeoff)).alert_if(tradeoff.harm() == Harm::Loss),
+                Cell::from(loss_text(*tradeoff)).alert_if(tradeoff.has_loss()),
                 Cell::from(downtime.to_string()).alert_if(downtime.is_endless()),
             ];
             row.extend(Measure::ALL.map(|measure| speed_cell(tradeoff.speed.get(measure))));
@@ -139,7 +139,7 @@ fn loss_text(tradeoff: Tradeoff<'_>) -> String {
         (Some(missing @ 1..), _) => format!("{} missing", count(missing)),
         (_, Some(lost @ 1..)) => format!("{} lost", count(lost)),
         (None, None) => NOT_MEASURED.to_owned(),
-        _ if tradeoff.is_tested => "none".to_owned(),
+        _ if tradeoff.is_tested && !tradeoff.had_nothing_in_flight() => "none".to_owned(),
         // What was not tested may lose records.
         _ => "none seen".to_owned(),
     }
@@ -169,7 +169,7 @@ fn loss_bar(tradeoff: Tradeoff<'_>) -> Bar {
 fn downtime_bar(tradeoff: Tradeoff<'_>) -> Bar {
     let downtime = tradeoff.downtime();
     let length = match downtime {
-        Downtime::NotMeasured => None,
+        Downtime::NotMeasured | Downtime::UntilFailover => None,
         Downtime::Millis(ms) => Some(ms as f64),
         Downtime::UntilReplaced | Downtime::UntilHealed => Some(f64::INFINITY),
     };

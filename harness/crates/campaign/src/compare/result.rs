@@ -56,6 +56,8 @@ pub(crate) struct ConfigurationResult {
 pub(crate) enum Downtime {
     NotMeasured,
     Millis(u64),
+    /// A mirror's primary was destroyed. The harness moves the clients at once, and an operator does not.
+    UntilFailover,
     /// Writes did not resume without a site that was destroyed.
     UntilReplaced,
     /// Writes did not resume while the fault lasted.
@@ -171,7 +173,7 @@ impl ConfigurationResult {
     }
 
     /// Returns what is notable besides the loss and the downtime. Each remark may be empty.
-    pub(crate) fn remarks(&self) -> [String; 5] {
+    pub(crate) fn remarks(&self) -> [String; 6] {
         let extra = |number: Option<u64>, what: &str| {
             number
                 .filter(|number| *number > 0)
@@ -184,11 +186,17 @@ impl ConfigurationResult {
             untested_site
                 .map(|site| site.remark.clone())
                 .unwrap_or_default(),
+            text_if(self.had_nothing_in_flight(), "nothing was in flight"),
             extra(self.summary.duplicated, "duplicated"),
             extra(self.summary.reordered, "reordered"),
             extra(self.unverified, "unverified"),
             text_if(hides_runs, counted(self.unknown as u64, "inconclusive run")),
         ]
+    }
+
+    /// Returns whether a mirror had copied every record when its primary was destroyed, which is luck.
+    pub(crate) fn had_nothing_in_flight(&self) -> bool {
+        self.summary.failover().is_some() && self.summary.lost == Some(0)
     }
 
     /// Returns nothing if no run has a verdict.
@@ -209,6 +217,8 @@ impl ConfigurationResult {
             Downtime::UntilHealed
         } else if summary.sites.down_until_replaced_ms().is_some() {
             Downtime::UntilReplaced
+        } else if summary.failover().is_some() {
+            Downtime::UntilFailover
         } else {
             let ms = summary.producer_downtime_ms;
             ms.map_or(Downtime::NotMeasured, Downtime::Millis)
@@ -261,6 +271,7 @@ impl fmt::Display for Downtime {
         match self {
             Self::NotMeasured => f.write_str(NOT_MEASURED),
             Self::Millis(ms) => f.write_str(&outage_ms(*ms)),
+            Self::UntilFailover => f.write_str("until failover"),
             Self::UntilReplaced => f.write_str("until replaced"),
             Self::UntilHealed => f.write_str("until healed"),
         }
@@ -331,11 +342,9 @@ impl<'a> ComparisonResult<'a> {
         let has_violation = runs.clone().any(|run| run.valid == Validity::Invalid);
         let valid = conclude(has_violation, &rows, &incomplete, manifest).valid;
         let exit = exit_code(valid, !failures.is_empty());
-        let outcome = if exit == Exit::HarnessFailure {
-            Outcome::HarnessFailed
-        } else {
-            Outcome::conclude(valid, incomplete.is_empty(), runs.map(|run| run.result))
-        };
+        let failed = failures.iter().map(|_| Outcome::HarnessFailed);
+        let results = runs.map(|run| run.result).chain(failed);
+        let outcome = Outcome::conclude(valid, incomplete.is_empty(), results);
         Self {
             comparison,
             manifest,

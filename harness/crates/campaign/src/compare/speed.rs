@@ -13,12 +13,9 @@ use plimsoll_run::SpeedSample;
 use serde::Serialize;
 
 use super::manifest::CompareRecord;
-use crate::audit::cost::{RUNS_MIN, exceeds_noise, range};
+use crate::audit::cost::{exceeds_noise, range};
 use crate::driver::record::RunEnd;
 
-/// Ranges that are this factor apart always differ. The noise of a p99 grows with its value, so the
-/// audit's rule alone could not tell a range of 10 to 20 ms from 1 ms.
-const CLEAR_RATIO: f64 = 2.0;
 /// Stands before a figure that is within the noise of another.
 pub(crate) const NOISE_MARK: &str = "≈";
 
@@ -213,10 +210,7 @@ impl fmt::Display for Speed {
 
 /// Returns whether two ranges, each over at least this many `samples`, differ by more than their noise.
 pub(crate) fn ranges_differ(a: [f64; 2], b: [f64; 2], samples: usize) -> bool {
-    let is_above = |lower: [f64; 2], upper: [f64; 2]| {
-        upper[0] > CLEAR_RATIO * lower[1] || samples >= RUNS_MIN && exceeds_noise(lower, upper)
-    };
-    is_above(a, b) || is_above(b, a)
+    exceeds_noise(a, b, samples) || exceeds_noise(b, a, samples)
 }
 
 /// Says why a load run shows no speed. Only one that passed is known to have stored what it acknowledged.

@@ -1,5 +1,6 @@
 //! Comparisons whose runs are made up instead of executed.
 
+use plimsoll_checkers::mirror::MirrorFigures;
 use plimsoll_checkers::{CauseKind, LostSite, SideAvailability, SiteWrites, Validity};
 use plimsoll_engine::exit::Exit;
 use plimsoll_report::document::Document;
@@ -20,6 +21,7 @@ use crate::driver::{Header, Medium, RunPlan};
 
 const STRETCH: &str = "sites=east=n1+n2+c1+c2,west=n3+n4+c3";
 const THREE_SITES: &str = "sites=east=n1,west=n2,north=n3";
+const MIRRORED: &str = "simulate sites=east=n1+n2+n3,west=mirror";
 
 fn manifest(line: &str) -> CompareManifest {
     CompareManifest {
@@ -327,8 +329,9 @@ fn plain_outcome(key: &RunKey) -> RunEnd {
         return load_run(&[ms, 1.1 * ms, 1.2 * ms]);
     }
     run(|run| {
-        run.system = "Apache Kafka 4.4.0".to_owned();
-        run.settings = [("nodes".to_owned(), "3".to_owned())].into();
+        let varied = format!("min.insync.replicas={}", key.configuration);
+        run.tested_system.names = ["Apache Kafka 4.4.0".to_owned()].into();
+        run.tested_system.settings = vec!["replication.factor=3".to_owned(), varied];
         run.situations = [Situation::Failover, Situation::LastReplicaLost].into();
         run.facts.acks_all = key.configuration > 1;
         match key.configuration {
@@ -373,7 +376,10 @@ fn the_headline_names_the_safest_configuration_its_cost_and_the_system() {
         "Compared with acks=1: median latency 1.2 ms instead of 0.4 ms; throughput 9,740 records/s \
          instead of 27,300 records/s; downtime 9.0 s instead of 2.4 s; p99 latency not measured."
     );
-    assert_eq!(headline.system, "Apache Kafka 4.4.0; nodes 3");
+    assert_eq!(
+        headline.system,
+        "Apache Kafka 4.4.0, with replication.factor=3."
+    );
 }
 
 #[test]
@@ -686,6 +692,83 @@ fn layouts_have_their_latency_loss_downtime_and_recovery_times() {
     let (_, document) = report(&line, Medium::Terminal, site_outcome);
     let text = render::terminal(&document, Screen::PLAIN);
     assert_eq!(text.matches('╭').count(), 2, "{text}");
+}
+
+/// Returns a run that destroyed a site, after which writes resumed in `resumed_ms`.
+fn destruction(lost: u64, downtime_ms: u64, resumed_ms: u64) -> RunEnd {
+    run(|run| {
+        lose(run, lost);
+        run.totals.unavailable_ms = Some(downtime_ms);
+        let writes = Some(SiteWrites {
+            fault_ms: 20_000,
+            attempted: 9,
+            acked: 1,
+            resumed_ms: Some(resumed_ms),
+        });
+        let site = "west".to_owned();
+        run.detail.sites.destroyed_sites = vec![LostSite { site, writes }];
+    })
+}
+
+/// Returns a run in which a mirror's primary was destroyed, and `lost` records were in flight.
+fn failover(lost: u64) -> RunEnd {
+    run(|run| {
+        lose(run, lost);
+        run.totals.unavailable_ms = Some(7);
+        run.detail.mirror = Some(MirrorFigures {
+            tail: lost,
+            writes_resumed_ms: Some(7),
+            ..MirrorFigures::default()
+        });
+    })
+}
+
+/// Returns the report of three sites that lose nothing, and of another layout whose `site-destroyed`
+/// has this `outcome`.
+fn compare_with_three_sites(layout: &str, outcome: &RunEnd) -> String {
+    let (_, text) = compare(&format!("{THREE_SITES} {layout}"), |key| {
+        match (key.incident.as_deref(), key.configuration) {
+            (Some("site-destroyed"), 0) => destruction(0, 18_300, 5000),
+            (Some("site-destroyed"), _) => outcome.clone(),
+            _ => run(|_| {}),
+        }
+    });
+    text
+}
+
+#[test]
+fn the_cost_leaves_out_the_downtime_that_the_scenario_sets() {
+    let cost = |text: &str| {
+        let line = text.lines().find(|line| line.contains("**Cost:**"));
+        line.expect(text).to_owned()
+    };
+    let stretched = cost(&compare_with_three_sites(
+        STRETCH,
+        &destruction(9, 4000, 1700),
+    ));
+    let recovery = "recovery time after a site is destroyed 5.0 s instead of 1.7 s";
+    assert_contains(&stretched, &[recovery]);
+
+    let text = compare_with_three_sites(MIRRORED, &failover(6));
+    let cell = "downtime until failover; recovery time; in the backup: 7.0 ms";
+    assert_contains(&text, &[cell]);
+    for cost in [stretched, cost(&text)] {
+        assert!(!cost.contains("downtime"), "{cost}");
+    }
+}
+
+#[test]
+fn a_mirror_that_had_nothing_in_flight_does_not_look_safe() {
+    for lost in [0, 6] {
+        let text = compare_with_three_sites(MIRRORED, &failover(lost));
+        for part in [
+            "With east + mirror in west, no record was in flight",
+            "| east + mirror in west | none seen |",
+            "nothing was in flight",
+        ] {
+            assert_eq!(text.contains(part), lost == 0, "{part}: {text}");
+        }
+    }
 }
 
 #[test]

@@ -19,17 +19,6 @@ pub(crate) struct Tradeoff<'a> {
     pub is_tested: bool,
 }
 
-/// The worst that happened to a configuration. The variants are ordered from the safest.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Harm {
-    None,
-    /// Such as duplicates.
-    OtherFinding,
-    StoppedWrites,
-    /// Records were lost, or with acks=0 missing.
-    Loss,
-}
-
 impl ComparisonResult<'_> {
     pub(crate) fn tradeoffs(&self) -> Vec<Tradeoff<'_>> {
         let configurations = self.comparison.configurations.iter();
@@ -86,24 +75,46 @@ impl<'a> Tradeoff<'a> {
         longest.map_or(Downtime::NotMeasured, ConfigurationResult::downtime)
     }
 
-    pub(crate) fn harm(self) -> Harm {
-        if self.lost().max(self.missing()) > Some(0) {
-            Harm::Loss
-        } else if self.downtime().is_endless() {
-            Harm::StoppedWrites
-        } else if self.has_other_finding() {
-            Harm::OtherFinding
-        } else {
-            Harm::None
+    /// Returns whether records were lost, or with acks=0 missing.
+    pub(crate) fn has_loss(self) -> bool {
+        self.lost().max(self.missing()) > Some(0)
+    }
+
+    /// Returns whether it is a mirror that lost nothing with its primary only by luck.
+    pub(crate) fn had_nothing_in_flight(self) -> bool {
+        let mut results = self.results.iter();
+        results.any(ConfigurationResult::had_nothing_in_flight)
+    }
+
+    /// Returns the worst that happened to it.
+    pub(crate) fn effect(self) -> Option<Effect> {
+        if self.has_loss() {
+            return Some(Effect::Loss);
+        }
+        if self.downtime().is_endless() {
+            return Some(Effect::Outage);
+        }
+        let effects = self.runs().filter_map(|run| match run.result.effect() {
+            // Writes that resume before the fault is healed, as after the destruction of a site,
+            // count only as downtime.
+            Some(Effect::Outage) if run.writes_stalled_ms.is_some() => None,
+            effect => effect,
+        });
+        effects.min()
+    }
+
+    /// Returns whether something worse happened to `other`.
+    pub(crate) fn is_safer_than(self, other: Tradeoff<'_>) -> bool {
+        match (self.effect(), other.effect()) {
+            (_, None) => false,
+            (None, Some(_)) => true,
+            // The most severe effect is the lowest.
+            (Some(own), Some(theirs)) => own > theirs,
         }
     }
 
-    /// Returns whether a run had a finding other than refused writes. Those that resume before the
-    /// fault is healed, as after the destruction of a site, count only as downtime.
-    fn has_other_finding(self) -> bool {
-        self.runs().any(|run| match run.result.effect() {
-            Some(Effect::Outage) => run.writes_stalled_ms.is_none(),
-            effect => effect.is_some(),
-        })
+    /// Returns whether it had a finding, but neither lost records nor stopped taking writes.
+    pub(crate) fn has_other_finding(self) -> bool {
+        self.effect().is_some() && !self.has_loss() && !self.downtime().is_endless()
     }
 }

@@ -9,7 +9,7 @@ use plimsoll_checkers::models::Unit;
 use plimsoll_checkers::{Anomaly, Latency, SiteMeasures, StoredVerdict, Totals, Validity};
 use plimsoll_report::comparison::SmallTimeline;
 use plimsoll_report::sites::SiteMap;
-use plimsoll_report::{Effect, ORDER_ANOMALIES, Outcome};
+use plimsoll_report::{Effect, Outcome, TestedSystem};
 use plimsoll_run::{ClusterFacts, Finished, Situation, SpeedSample};
 use serde::{Deserialize, Serialize};
 
@@ -101,6 +101,8 @@ pub(crate) struct Measurements {
     pub incident_ms: u64,
     /// The system's name and version.
     pub system: String,
+    /// The system with its settings, as the run's own report names it.
+    pub tested_system: TestedSystem,
     pub facts: ClusterFacts,
     /// The nodes and replicas of each site, if the cluster has sites.
     pub site_map: Option<SiteMap>,
@@ -194,6 +196,7 @@ impl Measurements {
             stalled_rack: steps.and_then(|steps| steps.stalled_rack.clone()),
             incident_ms: steps.map_or(0, |steps| steps.incident_ms),
             system: run.system,
+            tested_system: run.tested_system,
             facts: run.facts,
             site_map: run.site_map,
             tests_producer: run.tests_producer,
@@ -241,11 +244,9 @@ fn remove_unmeasured(totals: &mut Totals, detail: &mut WorkloadFigures) {
 
 /// Sums the findings of the order checks, if any of them ran.
 fn reordered(verdict: &StoredVerdict<WorkloadFigures>) -> Option<u64> {
-    let is_order =
-        |anomaly| anomaly == Anomaly::ReorderedOutput || ORDER_ANOMALIES.contains(&anomaly);
     let checks = verdict.checked_anomalies.iter();
     let found = checks
-        .filter(|summary| is_order(summary.anomaly))
+        .filter(|summary| Effect::of(summary.anomaly) == Effect::Reordering)
         .map(|summary| summary.found);
     found.reduce(u64::saturating_add)
 }

@@ -5,8 +5,8 @@ use plimsoll_engine::session::key;
 use plimsoll_nemesis::faults::{Fault, TargetRole};
 use plimsoll_nemesis::schedule::UNTIL_HEALED_MS;
 use plimsoll_nemesis::schedule::script::{Action, Span, Step, flatten, is_timed};
-use plimsoll_report::numbers::counted;
-use plimsoll_report::text::{join, text_if};
+use plimsoll_report::numbers::{counted, duration_ms};
+use plimsoll_report::text::{and_list, text_if};
 use plimsoll_run::ResolvedRun;
 use plimsoll_spec::options::{Key, Options, Overrides, Setting};
 use plimsoll_spec::scenario::Scenario;
@@ -92,10 +92,10 @@ impl Case {
             counted(options.nodes.into(), "node"),
             counted(options.partitions.into(), "partition"),
             counted(options.concurrency.into(), "client"),
-            format!("{} ops/s", options.rate),
-            text_if(self.is_timed(), options.time_limit.to_string()),
         ];
-        join(parts, ", ")
+        let length = format!(" for {}", duration_ms(options.time_limit.ms as f64));
+        let length = text_if(self.is_timed(), length);
+        format!("{}, at {} ops/s{length}", and_list(&parts), options.rate)
     }
 
     /// Replaces what the options imply with what the run actually used.

@@ -64,10 +64,11 @@ pub fn run(options: &ShrinkOptions) -> anyhow::Result<Exit> {
     check_writable(&out)?;
     let interrupted = interrupt_flag("shrink")?;
     let (case, system) = stored.to_case(options.real_runs.is_none())?;
+    let original = case.describe();
+    say!("shrink: the run has {original}");
     say!(
-        "shrink: looking for a smaller run with {} than one of {}",
-        target.anomaly,
-        case.describe()
+        "shrink: looking for a smaller scenario that still shows {}",
+        target.anomaly
     );
     let (scratch, _) = RunDir::create_without_latest(&out, "shrink", case.seed)
         .with_context(|| format!("creating a directory in {}", out.display()))?;
@@ -100,7 +101,7 @@ pub fn run(options: &ShrinkOptions) -> anyhow::Result<Exit> {
 
     let file = out.join(format!("{}-{}.toml", target.anomaly, smallest.seed));
     let title = if events.is_empty() {
-        format!("Smallest run found that shows {}", target.anomaly)
+        format!("Smallest scenario found that shows {}", target.anomaly)
     } else {
         events.clone()
     };
@@ -109,6 +110,7 @@ pub fn run(options: &ShrinkOptions) -> anyhow::Result<Exit> {
     let scenario = Overrides::default().with(Setting::Scenario(file.clone()));
     let reduction = Reduction {
         target: &target,
+        original,
         case: &smallest,
         events,
         notes,
@@ -128,21 +130,26 @@ fn notes(oracle: &Oracle<'_>, case: &Case) -> anyhow::Result<Vec<String>> {
     )];
     if Instant::now() >= oracle.deadline {
         notes.push(
-            "A smaller run may exist, because the time ran out. Raise --time-budget.".to_owned(),
+            "A smaller scenario may exist, because the time ran out. Raise --time-budget."
+                .to_owned(),
         );
     }
     if oracle.interrupted.load(Ordering::Relaxed) {
-        notes.push("A smaller run may exist, because shrinking was interrupted.".to_owned());
+        notes.push("A smaller scenario may exist, because shrinking was interrupted.".to_owned());
     } else if let Some(runs) = oracle.real_runs {
         notes.push(format!(
-            "A candidate was rejected after {}. One that reproduces the anomaly half the time had a 1 in {} chance of being missed.",
+            "A smaller scenario was rejected if it did not show {} in {}. One that shows it half the time had a 1 in {} chance of being missed.",
+            oracle.target.anomaly,
             counted(runs as u64, "run"),
             1_u64 << runs.min(40)
         ));
     } else {
         let seeds = Vec::from_iter((0..FINAL_SEEDS).map(|offset| case.seed.wrapping_add(offset)));
         let count = oracle.count_reproducing(case, &seeds)?;
-        notes.push(format!("{count} of {FINAL_SEEDS} seeds reproduce it."));
+        notes.push(format!(
+            "The scenario shows {} with {count} of {FINAL_SEEDS} seeds. Its file has one of them.",
+            oracle.target.anomaly
+        ));
     }
     Ok(notes)
 }

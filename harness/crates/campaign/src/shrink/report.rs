@@ -4,7 +4,7 @@ use std::path::Path;
 
 use plimsoll_checkers::{Cause, Finding, Recommendation};
 use plimsoll_report::document::{Block, Document, Headline, Item, Section};
-use plimsoll_report::text::join;
+use plimsoll_report::text::{join, text_if};
 use plimsoll_report::{Outcome, Screen, render};
 use plimsoll_run::Finished;
 
@@ -45,6 +45,8 @@ pub(crate) fn describe_fix(recommendation: Option<Recommendation>) -> String {
 /// The smallest case that was found, and how.
 pub struct Reduction<'a> {
     pub target: &'a Target,
+    /// The size of the run that was shrunk, in words.
+    pub original: String,
     pub case: &'a Case,
     /// The events that lead to the anomaly. Empty unless the run is a simulated log.
     pub events: String,
@@ -60,30 +62,28 @@ impl Reduction<'_> {
     /// Prints the result, which is that of the final `run` of the scenario. `example` is the anomaly in
     /// that run, if it recurred.
     pub fn print(&self, run: &Finished, example: Option<&Finding>) {
-        let (outcome, cause, fix) = match example {
+        let headline = match example {
             Some(finding) => {
-                let cause = if self.events.is_empty() {
-                    describe_cause(&finding.cause)
-                } else {
-                    self.events.clone()
-                };
-                (run.outcome, cause, describe_fix(finding.recommendation))
+                let events = format!("In this run, {}", self.events);
+                let events = text_if(!self.events.is_empty(), events);
+                Headline {
+                    cause: join([describe_cause(&finding.cause), events], " "),
+                    fix: describe_fix(finding.recommendation),
+                    ..Headline::new(run.outcome, run.headline.as_str())
+                }
             }
-            None => (
-                self.outcome_without_anomaly(run.outcome),
-                format!(
-                    "The final run did not show {}, which depends on timing.",
-                    self.target.anomaly
-                ),
-                "Run the scenario again.".to_owned(),
-            ),
+            None => Headline {
+                cause: "Whether it occurs depends on timing.".to_owned(),
+                fix: "Repeat the scenario.".to_owned(),
+                ..Headline::new(
+                    self.outcome_without_anomaly(run.outcome),
+                    format!("The final run did not show {} again.", self.target.anomaly),
+                )
+            },
         };
         let headline = Headline {
-            explanation: format!("In its final run: {}", run.headline),
-            cause,
-            fix,
-            system: run.system.clone(),
-            ..Headline::new(outcome, self.text())
+            system: run.tested_system.to_string(),
+            ..headline
         };
         let page = run.dir.join("report.html");
         self.print_document(headline, page.display().to_string());
@@ -92,9 +92,9 @@ impl Reduction<'_> {
     /// Prints the result if a signal ended the final run.
     pub fn print_interrupted(&self) {
         let headline = Headline {
-            cause: "Shrinking was interrupted before the final run had ended.".to_owned(),
-            fix: "Run the scenario to get its report.".to_owned(),
-            ..Headline::new(Outcome::Incomplete, self.text())
+            cause: "Shrinking was interrupted.".to_owned(),
+            fix: "Repeat the scenario to get its report.".to_owned(),
+            ..Headline::new(Outcome::Incomplete, "The final run did not end.")
         };
         self.print_document(headline, String::new());
     }
@@ -109,11 +109,13 @@ impl Reduction<'_> {
         }
     }
 
-    fn text(&self) -> String {
+    /// Says how far the run was shrunk.
+    fn sizes(&self) -> String {
         format!(
-            "The smallest run found with {} has {}.",
+            "The smallest scenario found with {} has {}. The original run had {}.",
             self.target.anomaly,
-            self.case.describe()
+            self.case.describe(),
+            self.original
         )
     }
 
@@ -124,7 +126,10 @@ impl Reduction<'_> {
             Block::Command("Report".into(), page),
             Block::Command("Repeat".into(), self.command.clone()),
         ];
-        let mut document = Document::new(headline);
+        let mut document = Document::new(Headline {
+            explanation: self.sizes(),
+            ..headline
+        });
         document.sections = vec![
             Section::new("", vec![Block::List(notes.collect())]),
             Section::new("", commands),

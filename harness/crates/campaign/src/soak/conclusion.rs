@@ -53,12 +53,16 @@ pub(crate) fn conclude(ledger: &Ledger, manifest: &SoakManifest, phase: Phase) -
 pub(crate) fn outcome(ledger: &Ledger, manifest: &SoakManifest, phase: Phase) -> Outcome {
     let valid = conclude(ledger, manifest, phase).valid;
     let is_complete = unfinished(manifest, phase).is_empty();
-    match exit(valid, ledger.total.outcomes, ledger.missed_canary()) {
+    let outcomes = ledger.total.outcomes;
+    // A soak is a sample, so it tolerates failures of the harness as long as some run has a verdict.
+    let is_counted =
+        |result: &Outcome| *result != Outcome::HarnessFailed || outcomes.only_failures();
+    let results = ledger.total.results.keys().copied().filter(is_counted);
+    match exit(valid, outcomes, ledger.missed_canary()) {
         Exit::MissedCanary => Outcome::CanaryMissed,
-        Exit::HarnessFailure => Outcome::HarnessFailed,
         // A known finding must not name the result of a soak that failed because of another.
         Exit::Violation => Outcome::conclude(valid, is_complete, ledger.worst_violation),
-        _ => Outcome::conclude(valid, is_complete, ledger.total.results.keys().copied()),
+        _ => Outcome::conclude(valid, is_complete, results),
     }
 }
 

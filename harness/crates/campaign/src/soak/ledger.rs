@@ -1,6 +1,6 @@
 //! The running totals of a soak, in bounded memory. They can be rebuilt from `runs.jsonl` alone.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use plimsoll_report::numbers::sum_measured;
 use plimsoll_report::{ChangedTimers, Outcome};
@@ -163,8 +163,10 @@ pub(crate) struct Ledger {
     pub inconclusive: VecDeque<Record>,
     /// The runs that the machine may have been too busy for.
     pub overloaded_runs: u64,
-    /// The systems and client libraries that the runs tested, in the order of their first runs.
-    pub software: Vec<String>,
+    /// The names and versions of the systems that the runs tested.
+    pub systems: BTreeSet<String>,
+    /// The same for their client libraries.
+    pub libraries: BTreeSet<String>,
     pub soak_rss_kib: Series,
     pub run_rss_kib: Series,
     pub disk_bytes: Series,
@@ -258,11 +260,10 @@ impl Ledger {
         }
         self.add_to_configuration(record);
         self.overloaded_runs += u64::from(record.suspects_overload);
-        for title in &record.software {
-            if !self.software.contains(title) {
-                self.software.push(title.clone());
-            }
+        if !record.system.is_empty() {
+            self.systems.insert(record.system.clone());
         }
+        self.libraries.extend(record.library.clone());
         match record.status {
             RunStatus::Invalid => {
                 self.violations_count += 1;

@@ -30,6 +30,8 @@ pub(crate) type SoakDir = CampaignDir<SoakManifest>;
 pub struct SoakOptions {
     /// The name of a config file, and its suite.
     pub suite: Option<(String, Suite)>,
+    /// The name of the soak in reports, unless it has a suite, which has a title of its own.
+    pub title: Option<String>,
     /// The test options of the soak itself, and those that all of its runs have.
     pub test: Overrides,
     /// The total running time after which no run starts.
@@ -161,7 +163,7 @@ pub(crate) struct SoakManifest {
     pub header: Header,
     /// The name of the suite.
     pub suite: String,
-    /// Empty unless the source is a suite.
+    /// It has at most a title unless the source is a suite.
     pub definition: Suite,
     pub source: Source,
     /// The profiles that apply to the system, if the scenarios are generated.
@@ -187,10 +189,14 @@ pub(crate) struct SoakManifest {
 
 impl SoakManifest {
     pub(crate) fn new(options: &SoakOptions, seed: u64) -> Self {
+        let without_runs = Suite {
+            title: options.title.clone().unwrap_or_default(),
+            ..Suite::default()
+        };
         let (suite, definition) = match (&options.suite, options.source()) {
             (Some(named), _) => named.clone(),
-            (None, Source::Test) => ("of one test".to_owned(), Suite::default()),
-            (None, _) => ("of generated scenarios".to_owned(), Suite::default()),
+            (None, Source::Test) => ("of one test".to_owned(), without_runs),
+            (None, _) => ("of generated scenarios".to_owned(), without_runs),
         };
         let mut manifest = Self {
             header: Header::new(options.shard),
@@ -220,6 +226,7 @@ impl SoakManifest {
     /// Returns the tests of the soak, or an error if the manifest lacks them.
     pub(crate) fn to_suite(&self) -> Result<Suite, UsageError> {
         let options = self.options.clone();
+        let title = self.definition.title.as_str();
         Ok(match self.source {
             Source::Suite if self.definition.configurations.is_empty() => {
                 return Err(usage_error(
@@ -227,10 +234,11 @@ impl SoakManifest {
                 ));
             }
             Source::Suite => self.definition.clone(),
-            Source::Test => Suite::of_one_configuration("", "test", options),
-            Source::Generated => {
+            Source::Test => Suite::of_one_configuration(title, "test", options),
+            Source::Generated if title.is_empty() => {
                 Suite::of_one_configuration("Generated scenarios", "generated", options)
             }
+            Source::Generated => Suite::of_one_configuration(title, "generated", options),
         })
     }
 

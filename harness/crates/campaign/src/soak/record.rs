@@ -137,9 +137,12 @@ pub(crate) struct Record {
     pub replay: String,
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub workload: String,
-    /// The names and versions of the system and of the client library.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub software: Vec<String>,
+    /// The name and version of the system. Empty if the run has no verdict.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub system: String,
+    /// The same for the client library, if the run had one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub library: Option<String>,
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub situations: BTreeSet<Situation>,
     /// The names of the run's findings, the most serious first.
@@ -235,7 +238,7 @@ impl Record {
             status,
             finding: join([join(&run.forbidden, ", "), run.reason], "; "),
             violations: run.forbidden.iter().map(|anomaly| (*anomaly, 1)).collect(),
-            software: vec![run.system],
+            system: run.system,
             situations: run.situations,
             fault_kinds: run.fault_kinds,
             ..Self::default()

@@ -122,10 +122,8 @@ fn add_results(
     };
     record.apply_verdict(verdict);
     record.result = Some(run.outcome);
-    record.software.push(run.system.clone());
-    if let Some(client) = &run.client {
-        record.software.push(client.title.clone());
-    }
+    record.system.clone_from(&run.system);
+    record.library = run.client.as_ref().map(|client| client.title.clone());
     record.workload = options.workload.name().to_owned();
     record.changed_timers = ChangedTimers::union([&run.facts.changed_timers]);
     record.situations.clone_from(&run.situations);

@@ -132,7 +132,7 @@ pub(super) fn complete(document: &mut Document, context: &Context<'_>) {
     document.headline = conclude(std::mem::take(&mut document.headline), context);
     let headline = &mut document.headline;
     headline.explanation = join([&headline.explanation, &caveat(context)], " ");
-    headline.system = system::describe(context);
+    headline.system = system::tested(context).to_string();
     let workload = match verdict {
         AnyVerdict::Log(_) => "workload log".to_owned(),
         AnyVerdict::KeyValue(store) => format!("workload {}", store.model.name()),

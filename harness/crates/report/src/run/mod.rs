@@ -34,10 +34,10 @@ use crate::meta::{RunMeta, is_external};
 use crate::outcome::{Effect, Outcome};
 use crate::render::{self, Screen};
 use crate::stalls::Stalls;
+use crate::tested_system::TestedSystem;
 use crate::timeline::SmallTimeline;
 use crate::timers::ChangedTimers;
 use context::{Context, Medium};
-pub use log::ORDER_ANOMALIES;
 
 const FIGURE_CSS: &str = concat!(
     include_str!("../../assets/sequence.css"),
@@ -108,9 +108,12 @@ impl<'h> RunReport<'h> {
         let stalls = if events.timeline.is_from_proxy {
             Stalls::default()
         } else {
-            Stalls::find(history)
+            Stalls::find(history.ops())
         };
-        let outcome = decide_outcome(history, &events.timeline, &verdict, &stalls);
+        // Ctrl-C is the normal end of `watch` and `up`, even if they have a time limit.
+        let ends_when_stopped = is_external(history) || events.timeline.is_from_proxy;
+        let is_interrupted = verdict.stopped().is_some() && !ends_when_stopped;
+        let outcome = decide_outcome(&verdict, &stalls, is_interrupted);
         let (losses, sites) = match &verdict {
             AnyVerdict::Log(log) => (
                 LossReport::new(history, &events, log, meta.disks.as_ref()),
@@ -197,6 +200,11 @@ impl<'h> RunReport<'h> {
     pub fn cause(&self) -> String {
         let document = self.document(&self.context(Medium::Terminal));
         document.headline.cause
+    }
+
+    /// Returns the system that the report names, with its settings.
+    pub fn tested_system(&self) -> TestedSystem {
+        system::tested(&self.context(Medium::Terminal))
     }
 
     /// Returns a Markdown summary of bounded length, for a CI job.
@@ -315,18 +323,10 @@ impl<'h> RunReport<'h> {
     }
 }
 
-/// Decides the result of a run.
-fn decide_outcome(
-    history: &History,
-    timeline: &Timeline,
-    verdict: &AnyVerdict,
-    stalls: &Stalls,
-) -> Outcome {
-    // Ctrl-C is the normal end of `watch` and `up`, even if they have a time limit.
-    let ends_when_stopped = is_external(history) || timeline.is_from_proxy;
-    let is_interrupted = verdict.stopped().is_some() && !ends_when_stopped;
+/// Decides the result of a run, whether or not it gets a report.
+pub fn decide_outcome(verdict: &AnyVerdict, stalls: &Stalls, is_interrupted: bool) -> Outcome {
     let outcome = match (Outcome::of_verdict(verdict, is_interrupted), verdict) {
-        (Outcome::Permitted(Effect::Anomaly), AnyVerdict::KeyValue(store))
+        (Outcome::Permitted(Effect::Reordering | Effect::Anomaly), AnyVerdict::KeyValue(store))
             if !key_value::has_notable_anomalies(store) =>
         {
             Outcome::Passed

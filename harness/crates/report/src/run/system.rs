@@ -1,4 +1,4 @@
-//! The `System` of a headline: what was tested, and the settings that the result depends on.
+//! Finds what a run tested, and the settings that its result depends on.
 
 use plimsoll_checkers::AnyVerdict;
 use plimsoll_checkers::guarantees::{Flush, Guarantees, Replication, SaferSetting};
@@ -7,11 +7,13 @@ use super::context::Context;
 use crate::meta::RunMeta;
 use crate::setting_labels::{
     ACKS, CLIENT, CLUSTER_DEFAULTS, MIN_INSYNC, MODE, NODES, READS, REPLICATION_FACTOR,
+    SITE_LATENCY,
 };
-use crate::text::{and_list, join, text_if};
+use crate::tested_system::TestedSystem;
+use crate::text::text_if;
 
-/// Describes the system in up to four sentences. It is empty for a history that does not name one.
-pub(super) fn describe(context: &Context<'_>) -> String {
+/// Returns what the header of the history says about the system.
+pub(super) fn tested(context: &Context<'_>) -> TestedSystem {
     let meta = context.meta;
     let setup = meta.setup();
     let mut settings = match (context.verdict, context.guarantees()) {
@@ -27,33 +29,19 @@ pub(super) fn describe(context: &Context<'_>) -> String {
         }
         _ => vec![listed(meta, NODES, "nodes="), listed(meta, READS, "reads=")],
     };
+    settings.push(listed(meta, SITE_LATENCY, "site-latency="));
     settings.retain(|setting| !setting.is_empty());
-    let name = &meta.header.system;
-    let with = text_if(
-        !settings.is_empty(),
-        format!(", with {}", and_list(&settings)),
-    );
-    let library = meta.setting(CLIENT).unwrap_or_default();
-    let defaults = meta.setting(CLUSTER_DEFAULTS).unwrap_or_default();
-    let bug = setup.bug.unwrap_or_default();
-    let sentences = [
-        text_if(!name.is_empty(), format!("{name}{with}.")),
-        text_if(
-            setup.uses_client_library == Some(true) && !library.is_empty(),
-            format!("The client library is {library}."),
-        ),
-        text_if(
-            !defaults.is_empty(),
-            format!(
-                "The tested topic overrides this cluster's {defaults}, so a topic with the defaults can have another result."
-            ),
-        ),
-        text_if(
-            !bug.is_empty(),
-            format!("A known bug was enabled with --bug {bug}."),
-        ),
-    ];
-    join(sentences, " ")
+    let library = match setup.uses_client_library {
+        Some(true) => meta.setting(CLIENT),
+        _ => None,
+    };
+    TestedSystem {
+        names: [meta.header.system.clone()].into(),
+        settings,
+        libraries: library.map(str::to_owned).into_iter().collect(),
+        overridden_defaults: meta.setting(CLUSTER_DEFAULTS).map(str::to_owned),
+        bug: setup.bug,
+    }
 }
 
 /// Returns the value of the setting `label` after `prefix`, or an empty text if the run does not have it.

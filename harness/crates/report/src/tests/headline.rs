@@ -61,6 +61,22 @@ fn a_loss_says_for_how_long_its_records_were_acknowledged() {
 }
 
 #[test]
+fn a_loss_has_no_length_of_time_if_a_record_waited_longer_than_that() {
+    let ack = json!({"process": 4, "type": "ok", "f": "send", "acks": 1, "node": "n1",
+        "value": [["send", "log-0", [2, 4]]]});
+    for (sent_ms, span) in [(920, " (20 ms of writes)"), (200, "")] {
+        let history = Script::two_acks()
+            .send(sent_ms, "invoke", 4, 1)
+            .op(922, ack.clone())
+            .fault("kill", "n1", 1000, 3000)
+            .fail_over()
+            .history();
+        let text = format!("2 of 4 acknowledged records were lost{span}. acks=1 permits this.");
+        assert_contains(&opening(&history), &[text.as_str()]);
+    }
+}
+
+#[test]
 fn a_loss_opens_with_its_cause_one_example_its_fix_and_the_cost() {
     let history = Script::two_acks()
         .fault("kill", "n1", 1000, 1100)

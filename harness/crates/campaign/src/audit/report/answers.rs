@@ -4,25 +4,15 @@ use plimsoll_checkers::{Coverage, NotTested, Recommendation as RunRecommendation
 use plimsoll_report::numbers::counted;
 use plimsoll_report::text::{and_list, join, sentence, text_if};
 use plimsoll_report::{Effect, Outcome};
-use plimsoll_run::setting_label;
-use plimsoll_spec::options::Key;
 
 use super::application::occurrence;
 use super::inputs::Report;
 use crate::audit::change::{self, Change};
 use crate::audit::manifest::AuditManifest;
 use crate::audit::result::{IncidentResult, Recommendation};
-use crate::driver::record::Measurements;
 use crate::driver::resume_command;
 
 const DUPLICATES_FIX: &str = "None is needed if an output may appear twice. Otherwise, audit the application with --expect exactly-once.";
-
-/// The settings that every result depends on, and the text before the value of each.
-const DECISIVE_SETTINGS: [(Key, &str); 3] = [
-    (Key::ReplicationFactor, "replication factor "),
-    (Key::Acks, "acks="),
-    (Key::MinInsync, "min.insync.replicas="),
-];
 
 impl Report<'_> {
     /// Returns the incidents that prevent a pass because they were not tested, each with the reason.
@@ -203,36 +193,21 @@ impl Report<'_> {
         sentences.join(" ")
     }
 
-    /// Names the system, and the settings that decide most results.
+    /// Names the system as the report of the first run does, and the application if there is one.
     pub(super) fn system(&self) -> String {
         let Some(run) = &self.result.setup else {
             return String::new();
         };
-        if let Some(name) = self.application_name() {
-            let delivery = self.options.expect.name();
-            return format!("{name}, with {delivery} delivery, on {}", run.system);
-        }
-        format!("{}; {}", run.system, self.decisive_settings(run))
-    }
-
-    fn decisive_settings(&self, run: &Measurements) -> String {
-        let value = |key| run.settings.get(setting_label(key));
-        let facts = &run.facts;
-        let mut parts = vec![counted(facts.brokers.into(), "node")];
-        if self.options.system.properties.has_log {
-            let settings = DECISIVE_SETTINGS.into_iter();
-            parts.extend(settings.filter_map(|(key, name)| Some(format!("{name}{}", value(key)?))));
-            parts.extend([
-                text_if(facts.unclean_elections, "unclean elections"),
-                text_if(facts.elr, "eligible leader replicas"),
-                text_if(facts.syncs_batches, "a flush of every batch"),
-            ]);
-        }
-        if self.options.client.is_library() {
-            parts.extend(value(Key::Client).cloned());
-        }
-        let bug = self.manifest.overrides.get(Key::Bug);
-        parts.extend(bug.map(|bug| format!("the known bug {}", bug.text())));
-        join(parts, ", ")
+        let delivery = self.options.expect.name();
+        let application = self
+            .application_name()
+            .map(|name| format!("The application is {name}, with {delivery} delivery."));
+        join(
+            [
+                run.tested_system.to_string(),
+                application.unwrap_or_default(),
+            ],
+            " ",
+        )
     }
 }

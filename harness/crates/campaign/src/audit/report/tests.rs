@@ -50,6 +50,8 @@ fn a_permitted_loss_has_a_cause_a_verified_fix_and_a_reason_for_the_exit_code() 
         run(|run| {
             run.totals.lost_acked = Some(u64::from(!is_fixed));
             run.cause = "n2 lost power.".to_owned();
+            run.tested_system.names = ["Apache Kafka 4.4.0".to_owned()].into();
+            run.tested_system.settings = vec!["acks=all".to_owned()];
         })
     });
     assert_eq!(
@@ -71,7 +73,7 @@ fn a_permitted_loss_has_a_cause_a_verified_fix_and_a_reason_for_the_exit_code() 
         &headline.fix,
         "For power-outage, set flush.messages=1 (verified)",
     );
-    assert_contains(&headline.system, "3 nodes");
+    assert_eq!(headline.system, "Apache Kafka 4.4.0, with acks=all.");
 }
 
 #[test]
@@ -86,6 +88,7 @@ fn a_limit_marks_a_result_and_does_not_replace_it() {
     manifest.thresholds.max_downtime_ms = Some(5000);
     let result = audit(&manifest, |_| losing(0));
     assert_eq!(labels(&result), ["passed; over the limit"]);
+    assert_eq!(result.outcome(), Outcome::Permitted(Effect::Outage));
     let headline = headline(&manifest, &result);
     assert_eq!(
         headline.text,

@@ -1,13 +1,14 @@
 //! Says in words what a finding is, why it happened and what to do about it.
 
-use plimsoll_checkers::{CauseKind, Component};
-use plimsoll_report::text::{capitalize, join, sentence, text_if};
+use plimsoll_checkers::CauseKind;
+use plimsoll_report::TestedSystem;
+use plimsoll_report::text::{capitalize, sentence};
 
 use super::{FindingGroup, signature, wording};
 use crate::shrink::{describe_cause, describe_fix};
 
 impl FindingGroup {
-    /// Returns what happened, and the responsible component with its version, or else the candidates.
+    /// Returns what happened, and what tells it from other findings with the same anomaly.
     pub fn title(&self) -> String {
         let anomaly = signature::anomaly(&self.signature);
         let evidence = self.first.evidence.as_ref();
@@ -16,23 +17,7 @@ impl FindingGroup {
             Some(what) => capitalize(what),
             None => format!("A run has the anomaly {anomaly}"),
         };
-        let suspects = self.suspects();
-        what + &text_if(!suspects.is_empty(), format!(" ({suspects})"))
-    }
-
-    fn suspects(&self) -> String {
-        let Some(evidence) = &self.first.evidence else {
-            return String::new();
-        };
-        let system = join([&evidence.system, &evidence.upgrade_version], " or ");
-        let client = evidence.client.as_ref();
-        let client = client.map_or("", |client| &client.title);
-        match self.component() {
-            Component::Client => client.to_owned(),
-            Component::Application => "the application".to_owned(),
-            Component::Unknown => join([client, system.as_str()], " or "),
-            Component::Broker | Component::Configuration => system,
-        }
+        format!("{what} ({})", signature::describe(&self.signature))
     }
 
     /// Returns how it came about, in complete sentences.
@@ -66,16 +51,17 @@ impl FindingGroup {
     }
 
     /// Returns the system and the client library of the first run, with their versions.
-    pub(super) fn software(&self) -> String {
-        let Some(evidence) = &self.first.evidence else {
-            return join(&self.first.software, "; ");
-        };
-        let cluster = join(
-            [&evidence.system, &evidence.upgrade_version],
-            ", with an upgrade to ",
-        );
-        let client = evidence.client.as_ref();
-        let client = client.map_or("", |client| &client.title);
-        join([cluster.as_str(), client], "; ")
+    pub(super) fn system(&self) -> TestedSystem {
+        let mut system = TestedSystem::default();
+        if let Some(evidence) = &self.first.evidence {
+            system.names.insert(evidence.system.clone());
+            if !evidence.upgrade_version.is_empty() {
+                let upgrade = format!("an upgrade to {}", evidence.upgrade_version);
+                system.settings.push(upgrade);
+            }
+            let library = evidence.client.as_ref().map(|client| client.title.clone());
+            system.libraries.extend(library);
+        }
+        system
     }
 }

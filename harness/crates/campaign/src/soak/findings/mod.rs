@@ -13,8 +13,8 @@ mod wording;
 
 use std::collections::BTreeSet;
 
+use plimsoll_checkers::Anomaly;
 use plimsoll_checkers::clients::library_causes::ExampleFinding;
-use plimsoll_checkers::{Anomaly, Component};
 use plimsoll_report::Outcome;
 use plimsoll_report::text::join;
 use plimsoll_run::Situation;
@@ -78,15 +78,6 @@ impl FindingGroup {
     fn example(&self) -> Option<&ExampleFinding> {
         let evidence = self.first.evidence.as_ref()?;
         evidence.examples.get(&self.signature)
-    }
-
-    /// A finding without a violation is about the cluster, unless its signature names a library.
-    fn component(&self) -> Component {
-        match self.example() {
-            Some(example) => example.violation.cause.component,
-            None if self.suspects_client() => Component::Unknown,
-            None => Component::Broker,
-        }
     }
 
     /// Returns whether a client library may be at fault.
@@ -357,7 +348,10 @@ mod tests {
 
     #[test]
     fn a_finding_of_a_run_with_an_upgrade_names_both_versions() {
-        for (upgrade, expected) in [("", "Kafka 3.9.2"), ("4.4.0", "Kafka 3.9.2 or 4.4.0")] {
+        for (upgrade, expected) in [
+            ("", "Kafka 3.9.2."),
+            ("4.4.0", "Kafka 3.9.2, with an upgrade to 4.4.0."),
+        ] {
             let mut findings = FindingGroups::default();
             findings.add(&Record {
                 evidence: Some(Evidence {
@@ -367,10 +361,7 @@ mod tests {
                 }),
                 ..run(&["lost-write.log.leader-change"])
             });
-            assert_eq!(
-                findings.groups[0].title(),
-                format!("An acknowledged record is lost ({expected})")
-            );
+            assert_eq!(findings.groups[0].system().to_string(), expected);
         }
     }
 

@@ -97,7 +97,7 @@ impl Page<'_> {
             explanation: format!("Signature: {}", finding.signature),
             cause: finding.cause(),
             fix: finding.fix(),
-            system: finding.software(),
+            system: finding.system().to_string(),
             context: "a finding of plimsoll soak".to_owned(),
             ..Headline::new(finding.outcome(), finding.title())
         });
@@ -454,8 +454,8 @@ fn the_page_of_a_crash_names_the_library_and_has_only_its_own_log() {
     };
     let text = render::markdown(&page.document());
     for expected in [
-        "Anomaly, forbidden: A process exited (confluent-kafka 2.10.0)\n\nSignature: client-crash.",
-        "**System:** Apache Kafka 4.4.0; confluent-kafka 2.10.0\n",
+        "Anomaly, forbidden: A process exited (cause: in close; group workload; with confluent-kafka)\n\nSignature: client-crash.",
+        "**System:** Apache Kafka 4.4.0. The client library is confluent-kafka 2.10.0.\n",
         "\nassert: subscription\n",
         "2x  own line\n",
         "**unsubscribe**",

@@ -11,12 +11,15 @@ use std::path::Path;
 use anyhow::ensure;
 use plimsoll_checkers::{Anomaly, CauseKind, Component};
 use plimsoll_engine::usage::{UsageError, unreadable};
+use plimsoll_report::text::{and_list, join, text_if};
 use plimsoll_systems::client_library::Library;
 
 /// Stands in for a cause that was not observed.
 const UNCLASSIFIED: &str = "unclassified";
 /// Stands in for a library that has no bundled adapter.
 pub(super) const OTHER_LIBRARY: &str = "exec";
+/// The workload that a title does not mention.
+const USUAL_WORKLOAD: &str = "log";
 /// The anomaly, the workload and the cause.
 const REQUIRED_PARTS: usize = 3;
 /// The anomalies of a cluster that did not recover. Each can be the cause of those after it.
@@ -60,6 +63,27 @@ pub(super) fn anomaly(signature: &str) -> Anomaly {
 pub(super) fn library(signature: &str) -> Option<&str> {
     let part = signature.split('.').nth(REQUIRED_PARTS)?;
     (part == OTHER_LIBRARY || part.parse::<Library>().is_ok()).then_some(part)
+}
+
+/// Says in words what `signature` has besides its anomaly, so that no two findings have the same title.
+pub(super) fn describe(signature: &str) -> String {
+    let mut parts = signature.split('.').skip(1);
+    let workload = parts.next().unwrap_or(USUAL_WORKLOAD);
+    let cause = match parts.next() {
+        None | Some(UNCLASSIFIED) => "cause unknown".to_owned(),
+        Some(cause) => format!("cause: {}", cause.replace('-', " ")),
+    };
+    let others = Vec::from_iter(parts.map(|part| match part {
+        OTHER_LIBRARY => "your own client".to_owned(),
+        _ if library(signature) == Some(part) => part.to_owned(),
+        damage => damage.replace('-', " "),
+    }));
+    let clauses = [
+        cause,
+        text_if(workload != USUAL_WORKLOAD, format!("{workload} workload")),
+        text_if(!others.is_empty(), format!("with {}", and_list(&others))),
+    ];
+    join(clauses, "; ")
 }
 
 /// Returns whether two signatures differ at most in the damage to storage, of which a smaller scenario
@@ -119,6 +143,27 @@ mod tests {
         assert!(error.starts_with("line 2 names no cause"), "{error}");
         let line = "duplicate.log.new-epoch.sarama";
         assert_eq!(parse_known(&format!("{line} # reported")).unwrap(), [line]);
+    }
+
+    #[test]
+    fn every_part_of_a_signature_is_in_its_description() {
+        for (signature, words) in [
+            ("lost-write.log.power-loss", "cause: power loss"),
+            (
+                "lost-write.log.unclassified.power-loss",
+                "cause unknown; with power loss",
+            ),
+            (
+                "lost-write.set.leader-change",
+                "cause: leader change; set workload",
+            ),
+            (
+                "duplicate.log.unclassified.franz-go.disk-loss",
+                "cause unknown; with franz-go and disk loss",
+            ),
+        ] {
+            assert_eq!(describe(signature), words);
+        }
     }
 
     #[test]

@@ -1,17 +1,19 @@
 //! The opening of a summary: the result, how much it covers, its main cause and what to do.
 
-use std::collections::BTreeSet;
-
 use plimsoll_checkers::{NotTested, Validity};
 use plimsoll_report::document::Headline;
 use plimsoll_report::numbers::{count, counted};
 use plimsoll_report::text::{join, sentence, text_if};
-use plimsoll_report::{Effect, Outcome};
+use plimsoll_report::{Effect, Outcome, TestedSystem};
+use plimsoll_spec::options::Key;
 
 use crate::soak::conclusion::{Phase, conclude, outcome};
 use crate::soak::findings::FindingGroup;
 use crate::soak::ledger::Ledger;
 use crate::soak::manifest::SoakManifest;
+
+/// The options that the `System` of a headline has words for, and so does not list as settings.
+const NAMED_OPTIONS: [Key; 4] = [Key::System, Key::Simulate, Key::Client, Key::Bug];
 
 /// Returns the headline of a soak. Its cause is the main one, and the sections have the others.
 pub(crate) fn headline(ledger: &Ledger, manifest: &SoakManifest, phase: Phase) -> Headline {
@@ -29,7 +31,7 @@ pub(crate) fn headline(ledger: &Ledger, manifest: &SoakManifest, phase: Phase) -
         explanation: sentences(qualifications),
         cause,
         fix,
-        system: system(ledger, manifest),
+        system: system(ledger, manifest).to_string(),
         ..Headline::new(outcome, sentences(result))
     }
 }
@@ -205,18 +207,22 @@ fn cause_without_finding(ledger: &Ledger, outcome: Outcome) -> String {
     }
 }
 
-/// Names what the runs tested, and the options that all of them had.
-fn system(ledger: &Ledger, manifest: &SoakManifest) -> String {
-    let mut software = join(&ledger.software, "; ");
-    if software.is_empty() {
+/// Returns what the runs tested, with the options that all of them had.
+fn system(ledger: &Ledger, manifest: &SoakManifest) -> TestedSystem {
+    let mut names = ledger.systems.clone();
+    if names.is_empty() {
         // No run got far enough to report a version.
-        let configurations = manifest.to_suite().unwrap_or_default().configurations;
-        let names = configurations
-            .iter()
-            .map(|configuration| configuration.overrides.options().system.to_string());
-        software = join(BTreeSet::from_iter(names), "; ");
+        for configuration in manifest.to_suite().unwrap_or_default().configurations {
+            names.insert(configuration.overrides.options().system.to_string());
+        }
     }
-    let flags = manifest.options.flags();
-    let options = text_if(!flags.is_empty(), format!("Every run has{flags}"));
-    join([software, options], ". ")
+    let options = manifest.options.clone().without(&NAMED_OPTIONS);
+    let settings = options.iter().filter(|setting| !setting.is_custom());
+    TestedSystem {
+        names,
+        settings: settings.map(ToString::to_string).collect(),
+        libraries: ledger.libraries.clone(),
+        overridden_defaults: None,
+        bug: manifest.options.options().bug,
+    }
 }

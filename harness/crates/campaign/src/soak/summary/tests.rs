@@ -63,6 +63,23 @@ fn the_headline_says_how_many_profiles_ran() {
 }
 
 #[test]
+fn the_system_is_worded_like_that_of_a_run() {
+    let suite = Suite::of_one_configuration("", "a", Default::default());
+    let (mut ledger, mut manifest) = (Ledger::new(&suite, Shard::WHOLE), manifest());
+    manifest.options = "client=sarama bug=truncate-to-hw acks=all".parse().unwrap();
+    ledger.add(&Record {
+        system: "built-in broker 0.1.0".to_owned(),
+        library: Some("sarama 1.45".to_owned()),
+        ..passed(0, "a")
+    });
+    assert_eq!(
+        headline(&ledger, &manifest, Phase::Finished).system,
+        "built-in broker 0.1.0, with acks=all. The client library is sarama 1.45. \
+         A known bug was enabled with --bug truncate-to-hw."
+    );
+}
+
+#[test]
 fn a_triage_takes_no_run_number() {
     let suite = Suite::of_one_configuration("", "a", Default::default());
     let mut ledger = Ledger::new(&suite, Shard::WHOLE);
@@ -138,7 +155,7 @@ fn interrupted_soak_prints_the_resume_command() {
         "{text}"
     );
     assert!(
-        text.contains("\nAn acknowledged record is lost\nlost-write.log.never-sent\nLoss, forbidden, in 1 run.\n"),
+        text.contains("\nAn acknowledged record is lost (cause: never sent)\nlost-write.log.never-sent\nLoss, forbidden, in 1 run.\n"),
         "{text}"
     );
     assert!(
@@ -178,7 +195,7 @@ fn a_busy_machine_is_the_cause_and_every_other_reason_is_shown_in_full() {
             finding: long.clone(),
             not_tested: Some(NotTested::from("a step timed out")),
             suspects_overload: configuration == "b",
-            software: vec!["Apache Kafka 4.4.0".to_owned()],
+            system: "Apache Kafka 4.4.0".to_owned(),
             ..ended(RunStatus::Unknown, run, configuration)
         });
     }
@@ -195,7 +212,7 @@ fn a_busy_machine_is_the_cause_and_every_other_reason_is_shown_in_full() {
             .starts_with("The machine may be too busy: in 1 run")
     );
     assert!(headline.fix.starts_with("Lower --jobs"));
-    assert_eq!(headline.system, "Apache Kafka 4.4.0");
+    assert_eq!(headline.system, "Apache Kafka 4.4.0.");
     for text in [terminal(&summary), markdown(&summary)] {
         let text = Vec::from_iter(text.split_whitespace()).join(" ");
         for part in [
@@ -223,7 +240,10 @@ fn the_cause_is_that_of_the_finding_that_failed_the_soak() {
     }
     let headline = headline(&ledger, &manifest(), Phase::Finished);
     assert_eq!(headline.text, "1 of 4 runs had a new violation.");
-    assert_eq!(headline.cause, "An acknowledged record is lost.");
+    assert_eq!(
+        headline.cause,
+        "An acknowledged record is lost (cause: never sent)."
+    );
 }
 
 #[test]
@@ -294,7 +314,7 @@ fn the_result_of_a_triage_names_its_finding_in_words() {
     assert_eq!(
         Vec::from_iter(text.lines().map(str::trim)),
         [
-            "Finding: An acknowledged record is lost",
+            "Finding: An acknowledged record is lost (cause: never sent)",
             LOST,
             "Its scenario was shrunk from 36 steps to 0, and reproduced it in 2 of 3 further runs."
         ]

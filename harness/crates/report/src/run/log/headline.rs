@@ -14,10 +14,6 @@ use crate::run::headline::{forbidden, permitted_list, responsible_component, vio
 use crate::run::inconclusive;
 use crate::text::{and_list, capitalize, join, text_if, was_or_were};
 
-/// A leader that resumes after a pause acknowledges its waiting requests at once. So a shorter time
-/// between the first and the last lost acknowledgment says nothing about when they were written.
-const SPAN_MS_MIN: u64 = 100;
-
 pub(super) fn headline(context: &Context<'_>, verdict: &LogVerdict) -> Headline {
     let measures = &verdict.measures;
     let mut headline = match verdict.valid() {
@@ -110,15 +106,24 @@ fn loss(context: &Context<'_>, verdict: &LogVerdict, comment: &str) -> Headline 
     let lost = count(measures.lost_acked);
     let verb = was_or_were(measures.lost_acked);
     let highlight = format!("{lost} of {}", count(measures.acked));
-    let span = match verdict.totals.lost_ms {
-        Some(ms) if ms >= SPAN_MS_MIN => format!(" ({} of writes)", duration_ms(ms as f64)),
-        _ => String::new(),
-    };
+    let span = span_ms(verdict).map(|ms| format!(" ({} of writes)", duration_ms(ms as f64)));
+    let span = span.unwrap_or_default();
     let text = format!("{highlight} acknowledged records {verb} lost{span}. {comment}");
     Headline {
         highlight,
         ..Headline::new(context.outcome, text)
     }
+}
+
+/// Returns the length of the time in which the lost records were acknowledged, unless one of them waited
+/// that long. A leader that resumes after a pause acknowledges its waiting requests at once, and that
+/// moment says nothing about when they were written.
+fn span_ms(verdict: &LogVerdict) -> Option<u64> {
+    let lost = verdict.measures.lost.iter();
+    let waits_ns = lost.map(|record| record.acked_ns.saturating_sub(record.missing.sent_ns));
+    // The span is rounded up too.
+    let longest_wait_ms = waits_ns.max()? / 1_000_000 + 1;
+    verdict.totals.lost_ms.filter(|ms| *ms > longest_wait_ms)
 }
 
 /// Leads with the node that stayed down, and adds what the remaining replicas show.

@@ -8,16 +8,6 @@ use crate::numbers::{count, counted, measured, share};
 use crate::run::metrics::{downtimes, if_nonzero, latency, problem_count, write_outcomes};
 use crate::text::{breakdown, join, text_if};
 
-/// The anomalies in which records are in the wrong order.
-pub const ORDER_ANOMALIES: [Anomaly; 6] = [
-    Anomaly::ProducerOrder,
-    Anomaly::RealtimeOrder,
-    Anomaly::NonmonotonicSend,
-    Anomaly::IntNonmonotonicSend,
-    Anomaly::MonotonicWrites,
-    Anomaly::WritesFollowReads,
-];
-
 pub(super) fn metrics(verdict: &LogVerdict) -> Vec<Fact> {
     let measures = &verdict.measures;
     let totals = &verdict.totals;

@@ -20,7 +20,6 @@ use crate::events::fault_label;
 use crate::numbers::{counted, timestamp};
 use crate::text::text_if;
 pub(super) use csv::write_lost_csv;
-pub use metrics::ORDER_ANOMALIES;
 pub(super) use next_step::next_step;
 
 pub(super) fn document(context: &Context<'_>, verdict: &LogVerdict) -> Document {

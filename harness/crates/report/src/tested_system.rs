@@ -1,0 +1,109 @@
+//! The `System` of a headline: what was tested, and the settings that the result depends on.
+
+use std::collections::BTreeSet;
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+use crate::text::{and_list, join, text_if};
+
+/// What a run or a campaign tested. It is displayed as up to four sentences, or as nothing if it is empty.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TestedSystem {
+    /// The name and version of each system.
+    pub names: BTreeSet<String>,
+    /// The settings that every run had, such as `acks=all`.
+    pub settings: Vec<String>,
+    /// The name and version of each client library.
+    pub libraries: BTreeSet<String>,
+    /// The defaults of the user's cluster that the tested topic does not have.
+    pub overridden_defaults: Option<String>,
+    /// The known bug that was enabled.
+    pub bug: Option<String>,
+}
+
+impl TestedSystem {
+    /// Returns the systems and libraries of all `runs`, with the settings that they have in common.
+    pub fn common<'a>(runs: impl IntoIterator<Item = &'a Self>) -> Self {
+        let mut runs = runs.into_iter();
+        let mut common = runs.next().cloned().unwrap_or_default();
+        for run in runs {
+            common.names.extend(run.names.iter().cloned());
+            common.libraries.extend(run.libraries.iter().cloned());
+            common
+                .settings
+                .retain(|setting| run.settings.contains(setting));
+            if common.overridden_defaults != run.overridden_defaults {
+                common.overridden_defaults = None;
+            }
+            if common.bug != run.bug {
+                common.bug = None;
+            }
+        }
+        common
+    }
+
+    fn systems_sentence(&self) -> String {
+        let names = present(&self.names);
+        let each = text_if(names.len() > 1, "each ");
+        let with = format!(", {each}with {}", and_list(&self.settings));
+        let with = text_if(!self.settings.is_empty(), with);
+        text_if(!names.is_empty(), format!("{}{with}.", and_list(&names)))
+    }
+
+    fn libraries_sentence(&self) -> String {
+        match present(&self.libraries).as_slice() {
+            [] => String::new(),
+            [library] => format!("The client library is {library}."),
+            several => format!("The client libraries are {}.", and_list(several)),
+        }
+    }
+}
+
+impl fmt::Display for TestedSystem {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut sentences = vec![self.systems_sentence(), self.libraries_sentence()];
+        if let Some(defaults) = &self.overridden_defaults {
+            sentences.push(format!(
+                "The tested topic overrides this cluster's {defaults}, so a topic with the defaults can have another result."
+            ));
+        }
+        if let Some(bug) = &self.bug {
+            sentences.push(format!("A known bug was enabled with --bug {bug}."));
+        }
+        out.write_str(&join(sentences, " "))
+    }
+}
+
+/// Leaves out the empty name, which stands for one that is not known.
+fn present(names: &BTreeSet<String>) -> Vec<&String> {
+    names.iter().filter(|name| !name.is_empty()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn several_runs_have_all_their_software_and_only_their_common_settings() {
+        let run = |name: &str, acks: &str, library: &str, bug: Option<&str>| TestedSystem {
+            names: [name.to_owned()].into(),
+            settings: vec!["replication.factor=3".to_owned(), acks.to_owned()],
+            libraries: [library.to_owned()].into(),
+            overridden_defaults: None,
+            bug: bug.map(str::to_owned),
+        };
+        let first = run("A 1", "acks=1", "sarama 1.45", Some("truncate-to-hw"));
+        assert_eq!(
+            first.to_string(),
+            "A 1, with replication.factor=3 and acks=1. The client library is sarama 1.45. \
+             A known bug was enabled with --bug truncate-to-hw."
+        );
+        let second = run("B 2", "acks=all", "", None);
+        assert_eq!(
+            TestedSystem::common([&first, &second]).to_string(),
+            "A 1 and B 2, each with replication.factor=3. The client library is sarama 1.45."
+        );
+        assert_eq!(TestedSystem::default().to_string(), "");
+    }
+}
