@@ -119,7 +119,7 @@ fn spawn(given: Overrides) -> anyhow::Result<TestResult> {
         earlier: RESULTS.with_borrow(Clone::clone),
         job: child.job_file().to_owned(),
     };
-    let mut command = Command::new(std::env::current_exe()?);
+    let mut command = Command::new(lab::running_exe());
     command
         .args(args)
         .env(JOB_VARIABLE, serde_json::to_string(&restart)?)

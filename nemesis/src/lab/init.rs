@@ -11,6 +11,7 @@ use nix::fcntl::{FcntlArg, FdFlag, fcntl};
 use nix::sys::signal::kill;
 use nix::unistd::{Pid, write};
 
+use super::executable::running_exe;
 use super::signals::{EXIT_HARNESS_FAILURE, Signals, Wakeup, exit_code, reap, unblock_signals};
 use super::stage::{PIPE_VARIABLE, STAGE_VARIABLE};
 use super::steps::LabError;
@@ -27,8 +28,7 @@ pub fn run_init() -> Result<i32, LabError> {
     // Confirm to the launcher that the init stage was reached.
     write(&lifeline, &[1]).map_err(|e| init_error(e.into()))?;
     let signals = Signals::for_init().map_err(init_error)?;
-    let exe = std::env::current_exe().map_err(init_error)?;
-    let mut runner = Command::new(exe);
+    let mut runner = Command::new(running_exe());
     runner
         .args(std::env::args_os().skip(1))
         .env(STAGE_VARIABLE, "runner")

@@ -11,6 +11,7 @@ use nix::sys::signal::kill;
 use nix::unistd::Pid;
 
 use super::child_setup::ChildSetup;
+use super::executable::running_exe;
 use super::signals::{Signals, Wakeup, wait_for_exit};
 use super::stage::{PIPE_VARIABLE, STAGE_VARIABLE};
 use super::steps::{LabError, Step};
@@ -31,7 +32,7 @@ pub fn launch(args: &[OsString], variables: &[(OsString, OsString)]) -> Result<i
     let (mut lifeline, init_end) = UnixStream::pair().map_err(pipe_error)?;
     let (status_read, status_write) = io::pipe().map_err(pipe_error)?;
     let signals = Signals::for_launcher().map_err(pipe_error)?;
-    let argv = argv(&std::env::current_exe().map_err(exec_error)?, args)?;
+    let argv = argv(&running_exe(), args)?;
     let envp = environment(init_end.as_raw_fd(), variables)?;
     let setup = ChildSetup::new(
         &argv[0],

@@ -11,6 +11,7 @@
 
 mod child_setup;
 mod enter;
+mod executable;
 mod fabric;
 mod host_names;
 mod init;
@@ -28,6 +29,7 @@ mod stage;
 mod steps;
 
 pub use enter::{current_test_args, enter};
+pub use executable::{running_exe, running_exe_for_others};
 pub use fabric::Fabric;
 pub use init::run_init;
 pub use launcher::launch;

@@ -20,12 +20,12 @@ pub fn use_installed_exe() {
 /// Returns the executable that provides plimsoll's subcommands, normally the running one.
 ///
 /// # Errors
-/// If `/proc/self/exe` cannot be read.
+/// If `/proc` is not mounted.
 pub fn own_exe() -> anyhow::Result<PathBuf> {
     if USE_INSTALLED_EXE.load(Ordering::Relaxed) {
         return Ok("plimsoll".into());
     }
-    std::env::current_exe().context("locating the running executable")
+    lab::running_exe_for_others().context("locating the running executable")
 }
 
 /// Runs `work` if this process is inside the lab. Otherwise, re-executes the process in a new lab

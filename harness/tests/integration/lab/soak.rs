@@ -36,6 +36,18 @@ fn read_file(dir: &Path, name: &str) -> String {
 }
 
 #[test]
+fn a_soak_outlives_the_file_of_its_executable() {
+    let sandbox = Sandbox::new();
+    std::fs::write(sandbox.path().join("quiet.toml"), QUIET).unwrap();
+    // The file is gone before the soak starts its run, the lab and the brokers.
+    let script = r#"cp "$0" copy && exec 9<copy && rm copy && exec /proc/self/fd/9 "$@""#;
+    let line = "soak --config quiet.toml --runs 1 --seed 5";
+    let mut command = sandbox.wrapped_command(&["sh", "-c", script], line);
+    let output = command.output().unwrap();
+    assert_eq!(output.status.code(), Some(0), "{}", stderr(&output));
+}
+
+#[test]
 #[ignore = "slow: several runs in real time"]
 fn killed_soak_resumes_its_plan_and_discards_passing_runs() {
     let sandbox = Sandbox::new();
