@@ -51,7 +51,7 @@ pub enum Feed {
 #[serde(rename_all = "kebab-case")]
 pub enum MirrorAction {
     /// Stops the clients of the primary for good, and writes to the backup.
-    FailOver,
+    Failover,
     /// Lets the group fetch from the backup at its translated offsets.
     MoveGroup,
     /// Waits until the backup stops growing, and reads it for the verdict.
@@ -66,7 +66,7 @@ pub enum MirrorAction {
 impl fmt::Display for MirrorAction {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Self::FailOver => "the failover to the backup",
+            Self::Failover => "the failover to the backup",
             Self::MoveGroup => "the group to move to the backup",
             Self::ReadBackup => "the final read of the backup",
             Self::TrimSource => "the deletion of the committed source records",

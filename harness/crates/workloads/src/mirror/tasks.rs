@@ -171,7 +171,7 @@ impl MirrorWorkload {
 
     fn plan(&self, action: MirrorAction, cx: &mut Cx) -> Vec<Task> {
         match action {
-            MirrorAction::FailOver => {
+            MirrorAction::Failover => {
                 let partitions = self.backup.remote_partitions().into_iter();
                 let writes =
                     partitions.map(|partition| Task::Send(Order::WriteToBackup(partition)));

@@ -420,7 +420,7 @@ fn failover() -> Vec<Action> {
     vec![
         wait(Condition::Mirror(MirrorState::OffsetsSynced)),
         kill(TargetRole::All),
-        Action::Mirror(MirrorAction::FailOver),
+        Action::Mirror(MirrorAction::Failover),
         Action::Mirror(MirrorAction::MoveGroup),
         Action::Mirror(MirrorAction::ReadBackup),
     ]

@@ -26,7 +26,12 @@ impl Names {
     ) -> Result<BTreeMap<String, String>, StepFailure> {
         let mut assigned = BTreeMap::new();
         for (name, selector) in selectors {
-            let nodes = match &selector.role {
+            let nodes: Vec<String> = match &selector.role {
+                TargetRole::NamedRack(rack) if rack == TargetRole::LEADER_RACK => {
+                    let nodes = self.resolve(&selector.role, selector.partition.as_ref(), view)?;
+                    let racks = view.racks.iter().filter(|(_, members)| **members == nodes);
+                    racks.map(|(rack, _)| rack.clone()).collect()
+                }
                 TargetRole::NamedRack(rack) => vec![choose_rack(rack, view)?],
                 role => self.resolve(role, selector.partition.as_ref(), view)?,
             };
@@ -91,5 +96,35 @@ fn choose_rack(name: &str, view: &ClusterView) -> Result<String, StepFailure> {
         Err(reason) => Err(StepFailure::new(format!(
             "could not choose a site: {reason}"
         ))),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use plimsoll_nemesis::faults::PartitionView;
+
+    use super::*;
+
+    fn led_by(leader: &str) -> ClusterView {
+        let partition = PartitionView {
+            leader: Some(leader.to_owned()),
+            replicas: Vec::new(),
+        };
+        let rack = |name: &str, node: &str| (name.to_owned(), vec![node.to_owned()]);
+        ClusterView {
+            racks: [rack("east", "n1"), rack("west", "n2")].into(),
+            partitions: [("log-0".to_owned(), partition)].into(),
+            ..ClusterView::default()
+        }
+    }
+
+    #[test]
+    fn the_rack_of_the_leader_keeps_its_name_after_a_failover() {
+        let role = TargetRole::NamedRack(TargetRole::LEADER_RACK.to_owned());
+        let selectors = BTreeMap::from([("rack".to_owned(), TargetSelector::new(role, 0))]);
+        let mut names = Names::default();
+        assert!(names.assign(&selectors, &led_by("n2")).is_ok());
+        let nodes = names.resolve(&TargetRole::Rack, None, &led_by("n1"));
+        assert_eq!(nodes.ok(), Some(vec!["n2".to_owned()]));
     }
 }
