@@ -56,7 +56,7 @@ impl TypedValueParser for NameParser {
         value: &OsStr,
     ) -> Result<String, clap::Error> {
         let check = self.check;
-        let parser = move |name: &str| check(name).map(|()| name.to_owned());
+        let parser = move |name: &str| check(name.trim()).map(|()| name.trim().to_owned());
         parser.parse_ref(command, arg, value)
     }
 
@@ -107,6 +107,13 @@ fn scenario_names() -> impl Iterator<Item = &'static str> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn spaces_around_the_name_of_an_incident_are_ignored() {
+        let value = OsStr::new(" broker-crash ");
+        let name = NameParser::incident().parse_ref(&Command::new("audit"), None, value);
+        assert_eq!(name.unwrap(), "broker-crash");
+    }
 
     #[test]
     fn no_walkthrough_has_the_name_of_a_scenario() {

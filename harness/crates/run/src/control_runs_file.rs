@@ -29,7 +29,6 @@ pub fn read_control_runs(options: &Options) -> Result<Option<ControlRuns>, Usage
             .ignore_fields
             .iter()
             .flat_map(|list| list.split(','))
-            .map(str::trim)
         {
             control_runs.never_null.remove(name);
             control_runs.ignored.insert(name.to_owned());

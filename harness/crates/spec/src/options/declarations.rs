@@ -65,7 +65,7 @@ declare_options! {
         /// kafka
         UpgradeTo upgrade_to: String => "upgrade-to", parse::kafka_version, value("VERSION").tuning();
         /// Compose files to apply on top of the one in --system, as with `docker compose -f`
-        ComposeOverride compose_override: String => "compose-override", parse::command, value("FILE,...").list();
+        ComposeOverride compose_override: String => "compose-override", parse::files, value("FILE,...").list();
         /// Enable known bugs in the built-in broker. `plimsoll list bugs` describes them
         Bug bug: String => "bug", parse::bugs, value("NAME,...").list();
     }

@@ -109,7 +109,9 @@ impl Key {
         if self.info().syntax_of(text) != Syntax::Word || PER_RUN_OPTIONS.contains(&self) {
             return None;
         }
-        text.split(',').map(|item| self.parse(item).ok()).collect()
+        text.split(',')
+            .map(|item| self.parse(item.trim()).ok())
+            .collect()
     }
 }
 
@@ -138,6 +140,26 @@ impl FromIterator<Setting> for Matrix {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn spaces_around_commas_are_ignored() {
+        for (key, list) in [
+            (Key::Bug, "ack-before-fsync,append-after-io-error"),
+            (Key::ComposeOverride, "a.yml,b.yml"),
+            (Key::DeadLetterTopics, "a,b"),
+            (Key::Faults, "kill,pause"),
+            (Key::IgnoreFields, "/a,word 2"),
+            (Key::Input, "a,b"),
+            (Key::Mode, "quorum:W=2,R=2"),
+            (Key::RetryTopics, "a,b"),
+            (Key::Sites, "east=n1+n2,west=n3"),
+            (Key::TopicConfig, "a=1,b=2"),
+        ] {
+            let spaced = key.parse(&list.replace(',', " , "));
+            assert_eq!(spaced.unwrap(), key.parse(list).unwrap());
+        }
+        assert_eq!(Key::Acks.split_values("1, all").unwrap().len(), 2);
+    }
 
     #[test]
     fn the_last_axis_varies_fastest() {

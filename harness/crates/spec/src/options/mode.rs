@@ -125,7 +125,11 @@ impl ModeChoice {
             properties,
             ..ModeChoice::default()
         };
-        for setting in settings.split(',').filter(|part| !part.is_empty()) {
+        for setting in settings
+            .split(',')
+            .map(str::trim)
+            .filter(|part| !part.is_empty())
+        {
             choice.set(setting)?;
         }
         Ok(choice)

@@ -73,14 +73,26 @@ pub(super) fn command(text: &str) -> Result<String, ValueError> {
     }
 }
 
+/// Checks each item of a comma-separated list, and removes the spaces around it.
+fn list(
+    text: &str,
+    item: impl Fn(&str) -> Result<String, ValueError>,
+) -> Result<String, ValueError> {
+    let items = text.split(',').map(|text| item(text.trim()));
+    Ok(items.collect::<Result<Vec<_>, _>>()?.join(","))
+}
+
+pub(super) fn files(text: &str) -> Result<String, ValueError> {
+    list(text, |file| path(file).map(|_| file.to_owned()))
+}
+
 pub(super) fn fields(text: &str) -> Result<String, ValueError> {
-    if text.split(',').any(|item| item.trim().is_empty()) {
-        Err(ValueError::expected(
+    list(text, |field| match field {
+        "" => Err(ValueError::expected(
             "fields as a finding names them, such as /cache_hit,word 2",
-        ))
-    } else {
-        Ok(text.to_owned())
-    }
+        )),
+        _ => Ok(field.to_owned()),
+    })
 }
 
 pub(super) fn outputs_per_input(text: &str) -> Result<OutputsPerInput, ValueError> {
@@ -125,8 +137,7 @@ pub(super) fn input(text: &str) -> Result<String, ValueError> {
 
 /// Parses comma-separated topic names.
 pub(super) fn topics(text: &str) -> Result<String, ValueError> {
-    let names = text.split(',').map(|name| topic(name.trim()));
-    Ok(names.collect::<Result<Vec<_>, _>>()?.join(","))
+    list(text, topic)
 }
 
 /// Parses a topic, or the address of another kind of output.
@@ -165,10 +176,13 @@ fn typo(noun: &str, text: &str, known: &[&str]) -> Option<String> {
 /// Parses comma-separated bug names. Some bugs have an effect only in combination.
 pub(super) fn bugs(text: &str) -> Result<String, ValueError> {
     let known = Bug::ALL.map(Bug::name);
-    match text.split(',').find(|name| !known.contains(name)) {
-        Some(name) => Err(unknown_name("bug", name, known, "bugs").into()),
-        None => Ok(text.to_owned()),
-    }
+    list(text, |name| {
+        if known.contains(&name) {
+            Ok(name.to_owned())
+        } else {
+            Err(unknown_name("bug", name, known, "bugs").into())
+        }
+    })
 }
 
 /// Parses a size in bytes, with an optional unit.
