@@ -60,14 +60,16 @@ fn print_conclusion(offer: &NodeApiVersions, reports_controller: bool) -> Exit {
         return Exit::HarnessFailure;
     }
     outln!(
-        "It can be tested. Each test starts a new cluster; see --system in `plimsoll test --help`."
+        "It can be tested, because it has every required API. Each test starts a new cluster; see --system in `plimsoll test --help`."
     );
     let is_redundant = |api: &Api| *api == Api::DescribeQuorum && reports_controller;
     let queried = Api::ALL.into_iter().filter(|api| !is_redundant(api));
     let missing_detail = queried.filter_map(|api| missing_detail(offer, api));
     for (index, detail) in missing_detail.enumerate() {
         if index == 0 {
-            outln!("The report will not include:");
+            outln!(
+                "The other APIs are optional. Reports on this broker only leave out these details:"
+            );
         }
         outln!("  {detail}");
     }
@@ -104,9 +106,13 @@ fn table(offer: &NodeApiVersions) -> String {
     rows.push_record(["API", "broker", "plimsoll", "selected", "needed for"]);
     for api in Api::ALL {
         let used = offer.version(api);
+        let absent = match api.requirement() {
+            Requirement::Always => "no",
+            Requirement::ForOption(_) | Requirement::ForReport(_) => "no (optional)",
+        };
         rows.push_record([
             format!("{api:?}"),
-            offer.versions(api).map_or_else(|| "no".to_owned(), range),
+            offer.versions(api).map_or_else(|| absent.to_owned(), range),
             range(api.supported_versions()),
             used.map_or_else(|| "-".to_owned(), |version| version.to_string()),
             match api.requirement() {

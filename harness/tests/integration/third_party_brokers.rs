@@ -249,6 +249,8 @@ fn doctor_reports_api_compatibility() {
         "It can be tested",
         "broker 4711",
         "this broker",
+        "no (optional)",
+        "The other APIs are optional",
         "leader epochs",
         "--idempotent cannot be used",
     ] {

@@ -239,7 +239,7 @@ impl Api {
                 Requirement::ForReport("truncations of other topics in a watch")
             }
             Api::BatchedOffsetFetch => {
-                Requirement::ForReport("every group in each poll of a watch")
+                Requirement::ForReport("more frequent group offsets in a watch")
             }
             Api::DescribeTopicPartitions => {
                 Requirement::ForReport("eligible leader replicas in a watch")
