@@ -16,7 +16,9 @@ use plimsoll_spec::{Capabilities, RunSpec};
 use plimsoll_workloads::WorkloadChoice;
 
 use crate::cluster::{Cluster, Execution, OpenRequest, Opened};
-use crate::compose::{AppService, ClusterOptions, ComposeCluster, MirrorService, read_model};
+use crate::compose::{
+    AppService, ClusterOptions, ComposeCluster, MirrorService, read_model, running_project,
+};
 use crate::effective::{Effective, disk_config};
 use crate::info::{ClusterInfo, INSTANCE_LOG_DIR};
 use crate::live::LiveNodes;
@@ -155,6 +157,24 @@ pub fn with_mirror(given: Overrides) -> Overrides {
     given
         .with(Setting::Workload(WorkloadChoice::Mirror))
         .with(Setting::AppService(mirror.name))
+}
+
+/// Refuses a compose project that the user has started. Unlike a single test, a campaign chooses many
+/// faults itself, and needs new clusters.
+///
+/// # Errors
+/// If the system of `options` is a compose file whose project is running.
+pub fn refuse_running_project(options: &Options) -> Result<(), UsageError> {
+    let Some(file) = options.system.compose_file() else {
+        return Ok(());
+    };
+    let Some(name) = running_project(file) else {
+        return Ok(());
+    };
+    Err(UsageError(format!(
+        "the faults would hit {name}, the running project of {}; stop it with `docker compose -p {name} stop`, and plimsoll starts a disposable copy. To inject faults into the running project, use `plimsoll scenario` or `plimsoll test`",
+        file.display()
+    )))
 }
 
 fn model(file: &Path, options: &Options) -> anyhow::Result<serde_json::Value> {

@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 use anyhow::Context;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
-use plimsoll_clusters::resolve;
+use plimsoll_clusters::{refuse_running_project, resolve};
 use plimsoll_engine::enter::own_exe;
 use plimsoll_engine::system::die_with_thread;
 use plimsoll_spec::RunSpec;
@@ -206,6 +206,13 @@ pub fn run_tests(
     interrupted: &AtomicBool,
     on_result: &mut dyn FnMut(RunResult),
 ) -> u64 {
+    // The user may have started the project since the campaign checked it.
+    if let Some(first) = tests.first()
+        && let Err(error) = refuse_running_project(first.options())
+    {
+        on_result(RunResult::from_error(&anyhow::Error::from(error)));
+        return 0;
+    }
     let ran = Child::new(Job::new(tests))
         .and_then(|child| child.run(child.command()?, interrupted, on_result));
     ran.unwrap_or_else(|error| {

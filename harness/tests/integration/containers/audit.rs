@@ -148,10 +148,9 @@ fn the_script_fixes_the_running_project(fixture: &Fixture) {
     let offsets = || shell("kafka topics --describe --topic __consumer_offsets");
     assert!(offsets().contains("ReplicationFactor: 1"));
 
-    // An audit recommends changes to a running project, but does not make them.
-    let line = "audit --system compose:compose.yml --replication-factor 3 --format json --incident broker-crash";
-    let audit = stdout_json(&plimsoll(&fixture.path(""), line));
-    assert_eq!(audit["existing_cluster"]["verified"], false);
+    // An audit leaves a running project alone.
+    let line = "audit --system compose:compose.yml --replication-factor 3 --incident broker-crash";
+    assert_exit_code(&plimsoll(&fixture.path(""), line), 64);
     assert!(offsets().contains("ReplicationFactor: 1"));
 
     shell("sh first/recommended.sh localhost:17011");

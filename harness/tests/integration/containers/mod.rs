@@ -12,7 +12,7 @@ use std::process::Command;
 
 use fixture::{Fixture, run_valid, wait_until};
 
-use crate::binary::{PLIMSOLL, stderr};
+use crate::binary::{PLIMSOLL, assert_exit_code, plimsoll, stderr};
 use crate::prerequisites::require_java;
 
 const UNMODIFIED: &str = "built-in-cluster.yml";
@@ -109,6 +109,21 @@ fn running_cluster_is_healed_after_sigkill_and_can_be_tested_again() {
     // A client library follows the advertised names, which do not resolve on the host.
     run_valid(&mut fixture.test("--client java --faults delay --time-limit 3 --fault-interval 1"));
     assert_eq!((fixture.inventory(), settings()), before);
+}
+
+#[test]
+#[ignore = "requires Docker"]
+fn a_campaign_refuses_a_running_project_before_it_starts() {
+    let fixture = Fixture::built_in(UNMODIFIED);
+    fixture.shell("compose up -d");
+    for command in ["audit", "compare --acks 1,all", "soak --runs 1"] {
+        let line = format!("{command} --system compose:compose.yml");
+        let output = plimsoll(&fixture.path(""), &line);
+        assert_exit_code(&output, 64);
+        let stderr = stderr(&output);
+        assert!(stderr.contains("running project"), "{line}: {stderr}");
+        assert!(!fixture.path("results/latest").exists(), "{line}");
+    }
 }
 
 #[test]

@@ -48,7 +48,7 @@ pub(crate) mod thresholds;
 use std::path::{Path, PathBuf};
 
 use plimsoll_checkers::guarantees::Delivery;
-use plimsoll_clusters::random_seed;
+use plimsoll_clusters::{random_seed, refuse_running_project};
 use plimsoll_engine::exit::Exit;
 use plimsoll_engine::usage::{UsageError, usage_error};
 use plimsoll_run::{read_control_runs, record_control_runs};
@@ -116,6 +116,7 @@ pub fn run(options: AuditOptions, format: Format) -> anyhow::Result<Exit> {
         )
     );
     let overrides = defaults::with_audit_defaults(&options.overrides)?;
+    refuse_running_project(&given)?;
     let mut thresholds = options.thresholds;
     if given.expect == Delivery::AtMostOnce {
         thresholds.max_lost = u64::MAX;
@@ -148,7 +149,9 @@ pub fn run(options: AuditOptions, format: Format) -> anyhow::Result<Exit> {
 /// # Errors
 /// The same as [`run`].
 pub fn resume(path: &Path, format: Format) -> anyhow::Result<Exit> {
-    complete(AuditDir::resume(path, |_| {})?, format)
+    let dir = AuditDir::resume(path, |_| {})?;
+    refuse_running_project(&dir.manifest.overrides.options())?;
+    complete(dir, format)
 }
 
 fn complete(dir: AuditDir, format: Format) -> anyhow::Result<Exit> {

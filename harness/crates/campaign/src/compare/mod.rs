@@ -37,6 +37,7 @@ use std::path::PathBuf;
 
 use std::time::{Duration, Instant};
 
+use plimsoll_clusters::refuse_running_project;
 use plimsoll_engine::exit::Exit;
 
 use plimsoll_spec::options::{Key, Matrix};
@@ -111,13 +112,22 @@ pub fn run(options: &CompareOptions) -> anyhow::Result<Exit> {
     Ok(result.exit)
 }
 
+/// Returns the comparison of `manifest`, unless its faults would hit a cluster that the user started.
+fn runnable(manifest: &CompareManifest) -> anyhow::Result<Comparison> {
+    let comparison = Comparison::new(manifest)?;
+    for configuration in &comparison.configurations {
+        refuse_running_project(&configuration.setup.options())?;
+    }
+    Ok(comparison)
+}
+
 fn open(options: &CompareOptions) -> anyhow::Result<(Comparison, CompareDir)> {
     if let Some(path) = &options.resume {
         let dir = CompareDir::resume(path, |manifest| {
             manifest.runs = options.runs.or(manifest.runs)
         })?;
 
-        return Ok((Comparison::new(&dir.manifest)?, dir));
+        return Ok((runnable(&dir.manifest)?, dir));
     }
     let manifest = CompareManifest {
         header: Header::new(options.shard),
@@ -126,7 +136,7 @@ fn open(options: &CompareOptions) -> anyhow::Result<(Comparison, CompareDir)> {
         incidents: options.incidents.clone(),
         runs: options.runs,
     };
-    let comparison = Comparison::new(&manifest)?;
+    let comparison = runnable(&manifest)?;
     let path = options.out.clone().unwrap_or_else(|| {
         manifest
             .header

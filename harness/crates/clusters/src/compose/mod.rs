@@ -466,6 +466,13 @@ impl ClusterOptions<'_> {
     }
 }
 
+/// Returns the name of the project that is running from `file`. It is `None` if that cannot be
+/// determined, because [`ComposeCluster::up`] then reports the same error before any fault.
+pub(crate) fn running_project(file: &Path) -> Option<String> {
+    let existing = project::existing_containers().ok()?;
+    project::running(file, &existing).ok()?
+}
+
 /// Returns the prefix of the variables from which a Kafka container takes its settings.
 fn setting_prefix(member: &Member) -> Option<&'static str> {
     let has_settings = |prefix: &&str| {

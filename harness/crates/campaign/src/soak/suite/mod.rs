@@ -3,7 +3,7 @@
 //! A suite is part of the config file's `[soak]` table.
 
 use plimsoll_checkers::Anomaly;
-use plimsoll_clusters::resolve;
+use plimsoll_clusters::{refuse_running_project, resolve};
 use plimsoll_engine::usage::UsageError;
 use plimsoll_report::text::{join, text_if};
 use plimsoll_spec::options::config_names::suggestion;
@@ -110,9 +110,11 @@ impl Suite {
 
     /// Checks that every configuration could start. The files that a stored suite names may have changed.
     pub(super) fn check(&self) -> Result<(), UsageError> {
-        self.configurations
-            .iter()
-            .try_for_each(|configuration| check(&configuration.overrides))
+        for configuration in &self.configurations {
+            check(&configuration.overrides)?;
+            refuse_running_project(&configuration.overrides.options())?;
+        }
+        Ok(())
     }
 
     /// Adds a configuration for each combination of the values of a `[[soak.run]]`.
