@@ -37,6 +37,8 @@ impl ScenarioArgs {
             return walkthrough::run(&name);
         }
         let scenario = Overrides::default().with(Setting::Scenario(name.into()));
-        test(&scenario.with_all(&options.overrides()?))
+        // A program's own options may name another scenario.
+        let others = options.overrides()?.without(&[Key::Scenario]);
+        test(&scenario.with_all(&others))
     }
 }

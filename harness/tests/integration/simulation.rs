@@ -162,7 +162,10 @@ fn an_incident_runs_by_its_name_and_is_repeated_by_it() {
         let output = plimsoll(dir.path(), &line);
         let text = stderr(&output);
         assert!(output.status.success(), "{line}: {text}");
-        assert!(text.contains(&format!("--scenario {name} ")), "{text}");
+        assert!(
+            text.contains(&format!("plimsoll scenario {name} ")),
+            "{text}"
+        );
     }
 }
 

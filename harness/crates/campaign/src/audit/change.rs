@@ -21,6 +21,9 @@ use super::setup::{edit_pairs, speaks_kafka};
 pub(crate) const REPLICAS: u16 = 3;
 /// Why a placement cannot be both safe and available.
 pub(crate) const TRADE_OFF: &str = "This is the CAP choice: the loss of a site that has half of a partition's replicas either loses acknowledged records or stops writes. To avoid both, put replicas in three sites, with fewer than half in each, and set min.insync.replicas to a majority of them. One replica in each of three sites is enough.";
+/// The command that sets a feature level, which follows it as `NAME=LEVEL`.
+pub(crate) const UPGRADE_FEATURE: &str =
+    "kafka-features.sh --bootstrap-server HOST:PORT upgrade --feature";
 const OFFSETS_REPLICAS: &str = "offsets.topic.replication.factor";
 const DEFAULT_REPLICAS: &str = "default.replication.factor";
 
@@ -310,10 +313,7 @@ pub(crate) fn properties(changes: &[Change], setup: &Overrides) -> String {
             Some(broker_name) if scope == Scope::Broker => broker_name,
             _ => name,
         };
-        let command = text_if(
-            scope == Scope::Feature,
-            "# kafka-features upgrade --feature ",
-        );
+        let command = text_if(scope == Scope::Feature, format!("# {UPGRADE_FEATURE} "));
         *scopes.entry(scope).or_default() += &format!("{command}{name}={value}\n");
     }
     let section = |(scope, lines): (Scope, String)| {

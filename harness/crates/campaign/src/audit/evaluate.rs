@@ -4,7 +4,7 @@ use plimsoll_checkers::Conclusion;
 use plimsoll_checkers::clients::describe_control_runs;
 use plimsoll_checkers::history::pipeline::ControlRuns;
 use plimsoll_report::ChangedTimers;
-use plimsoll_spec::options::Overrides;
+use plimsoll_spec::options::{Key, Overrides};
 
 use super::catalog::{self, BETWEEN_SITES, Catalog};
 use super::change::{self, Change, Scope};
@@ -108,11 +108,15 @@ fn replay(manifest: &AuditManifest, record: &AuditRecord) -> Option<String> {
         return None;
     }
     // The command of an application's run needs the control runs in the audit's directory.
-    let tests_application = Catalog::of(&manifest.overrides.options()).tests_application;
-    match record.measurements().and_then(|run| run.replay.clone()) {
-        Some(command) if !tests_application => Some(command),
-        _ => Some(manifest.replay_run(&record.key)),
+    if Catalog::of(&manifest.overrides.options()).tests_application {
+        return Some(manifest.replay_run(&record.key));
     }
+    let mut test = catalog::for_incident(&manifest.overrides, &record.key.incident, None).ok()?;
+    // The built-in broker ignores racks, and an incident that needs sites has the same ones itself.
+    if manifest.has_default_racks {
+        test = test.without(&[Key::Sites]);
+    }
+    Some(test.replay_command(manifest.seed_of(&record.key)))
 }
 
 /// Returns whether `incident` needs a link between sites, and has nothing to report without one.

@@ -3,11 +3,12 @@
 use std::path::PathBuf;
 
 use plimsoll_checkers::Coverage;
-use plimsoll_spec::options::{Overrides, Setting, shell_quote};
+use plimsoll_spec::options::{Key, Overrides, Setting, shell_quote};
 use serde::{Deserialize, Serialize};
 
 use super::baseline::Baseline;
 use super::catalog;
+use super::defaults::incident_defaults;
 use super::run_key::{AuditRecord, RunKey};
 use super::summary::{RUNS_MISSING, Status, Summary};
 use super::thresholds::Thresholds;
@@ -97,9 +98,21 @@ impl AuditManifest {
         format!("{command} --no-reruns --incident {}", key.incident)
     }
 
+    /// Returns the options without those that every audit of this setup adds itself.
+    fn own_overrides(&self) -> Overrides {
+        let mut defaults = incident_defaults(&self.overrides.options());
+        // The report is about the sites only if the user has named them.
+        defaults.retain(|setting| self.has_default_racks || setting.key() != Key::Sites);
+        let settings = self.overrides.iter();
+        settings
+            .filter(|setting| !defaults.contains(setting))
+            .cloned()
+            .collect()
+    }
+
     /// Returns the command of an audit with the same setup and limits.
     fn command(&self, seed: u64) -> String {
-        let overrides = self.overrides.clone().with(Setting::Seed(seed));
+        let overrides = self.own_overrides().with(Setting::Seed(seed));
         let mut command = overrides.command_line("audit");
         let limits = &self.thresholds;
         // No limit at all follows from the other options.

@@ -217,14 +217,14 @@ fn is_at_risk(log: &RunLog<'_>, incident: &IncidentResult, changes: &[Change]) -
 }
 
 fn verification(reruns: &[CombinedRerun]) -> Verification {
-    let mut survived = Vec::new();
+    let mut within_limits = Vec::new();
     for CombinedRerun { incident, summary } in reruns {
         let Some(summary) = summary else {
             return Verification::failed(INTERRUPTED);
         };
         let outcome = match summary.status {
             Status::Survived => {
-                survived.push(incident);
+                within_limits.push(incident);
                 continue;
             }
             Status::Failed => "did not pass",
@@ -235,10 +235,10 @@ fn verification(reruns: &[CombinedRerun]) -> Verification {
             "{incident} {outcome} with these settings: {reason}"
         ));
     }
-    let outcome = if survived.is_empty() {
+    let outcome = if within_limits.is_empty() {
         format!("{BROKER_CRASH} got no worse")
     } else {
-        format!("survived {}", and_list(&survived))
+        format!("stayed within the limits in {}", and_list(&within_limits))
     };
     Verification::passed(format!("a new copy reported these settings, and {outcome}"))
 }

@@ -214,6 +214,11 @@ impl AuditResult {
         incidents.filter(|incident| incident.fails_audit)
     }
 
+    /// Returns whether the audit accepts `incident`, and fails because of another one.
+    pub(crate) fn is_accepted_beside_failure(&self, incident: &IncidentResult) -> bool {
+        !incident.fails_audit && self.failing().next().is_some()
+    }
+
     /// Returns the number of incidents with this status.
     pub(crate) fn count(&self, status: Status) -> u64 {
         let incidents = self.incidents.iter();

@@ -55,7 +55,6 @@ pub(crate) fn run(edit: impl FnOnce(&mut Measurements)) -> RunEnd {
     let mut run = Measurements {
         result: Outcome::Passed,
         cause: String::new(),
-        replay: None,
         finding: None,
         valid: Validity::Valid,
         reason: None,

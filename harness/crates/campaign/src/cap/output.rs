@@ -114,7 +114,7 @@ mod tests {
         };
         assert_eq!(
             command(&options, &rows(&options.schemes, &[])[0], "cuts.toml"),
-            "plimsoll test --scenario cuts.toml --seed 7 --mode raft --set reads=local --simulate"
+            "plimsoll scenario cuts.toml --seed 7 --mode raft --set reads=local --simulate"
         );
     }
 }

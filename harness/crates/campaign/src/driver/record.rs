@@ -86,8 +86,6 @@ pub(crate) struct Measurements {
     pub finding: Option<String>,
     /// The cause that the run's own report gives. Only for display.
     pub cause: String,
-    /// The command that repeats the run.
-    pub replay: Option<String>,
     /// If a scenario has steps, the latency is that before the first fault.
     pub totals: Totals,
     pub reordered: Option<u64>,
@@ -181,7 +179,6 @@ impl Measurements {
             violations: verdict.violations,
             finding,
             cause: run.cause,
-            replay: verdict.replay,
             totals,
             reordered,
             detail,

@@ -14,9 +14,18 @@ pub const STYLESHEET: &str = include_str!("../../assets/sequence.css");
 const PAYLOAD_CHARS_MAX: usize = 400;
 
 /// Returns the fix, the life of the finding's example, its `payload` if that is known, and the log.
-/// A page has the life as a sequence diagram, and any other format as a list.
-pub fn evidence(found: &CauseSummary, payload: Option<&str>, is_page: bool) -> Vec<Block> {
-    let mut blocks = Vec::from_iter(fix(found));
+/// It needs no fix if the headline has that. A page has the life as a sequence diagram, and any other
+/// format as a list.
+pub fn evidence(
+    found: &CauseSummary,
+    needs_fix: bool,
+    payload: Option<&str>,
+    is_page: bool,
+) -> Vec<Block> {
+    let mut blocks = Vec::new();
+    if needs_fix {
+        blocks.extend(fix(found));
+    }
     blocks.extend(example(found, payload, is_page));
     blocks
 }
@@ -53,10 +62,7 @@ fn example(found: &CauseSummary, payload: Option<&str>, is_page: bool) -> Vec<Bl
 pub(crate) fn of_run(found: &CauseSummary, needs_fix: bool, is_page: bool) -> Vec<Block> {
     let heading = format!("{}: {}", found.anomaly, found.kind.title());
     let mut blocks = vec![Block::Heading(Item::from(heading))];
-    if needs_fix {
-        blocks.extend(fix(found));
-    }
-    blocks.extend(example(found, None, is_page));
+    blocks.extend(evidence(found, needs_fix, None, is_page));
     blocks
 }
 
@@ -105,7 +111,7 @@ mod tests {
         };
         for is_page in [false, true] {
             let mut document = Document::new(Headline::default());
-            document.summary = evidence(&found, Some("order-7"), is_page);
+            document.summary = evidence(&found, true, Some("order-7"), is_page);
             let text = if is_page {
                 render::html(&document)
             } else {

@@ -115,10 +115,23 @@ impl Overrides {
     }
 
     /// Returns the shell command that a report suggests for running `subcommand` with these options.
+    /// A test of a scenario is written as `plimsoll scenario NAME`.
     pub fn command_line(&self, subcommand: &str) -> String {
+        let invocation = Invocation::current();
+        if subcommand != "test" {
+            return invocation.command(subcommand) + &self.flags();
+        }
         // Only the runs of a campaign have a timeout.
-        let applies = |setting: &&Setting| subcommand != "test" || setting.key() != Key::RunTimeout;
-        Invocation::current().command(subcommand) + &flags(self.iter().filter(applies))
+        let test = self.clone().without(&[Key::RunTimeout]);
+        match self.get(Key::Scenario).map(Setting::text) {
+            // An argument that starts with a dash would be read as a flag.
+            Some(name) if !name.starts_with('-') => {
+                let command = invocation.command("scenario");
+                let others = test.without(&[Key::Scenario]).flags();
+                format!("{command} {}{others}", shell_quote(&name))
+            }
+            _ => invocation.command(subcommand) + &test.flags(),
+        }
     }
 
     /// Returns the command that repeats a run, without its output options.
@@ -238,7 +251,7 @@ mod tests {
             given
                 .with(Setting::Scenario("my file's".into()))
                 .replay_command(7),
-            "plimsoll test --strict --elr=false --set keys=2 --scenario 'my file'\\''s' --seed 7"
+            "plimsoll scenario 'my file'\\''s' --strict --elr=false --set keys=2 --seed 7"
         );
     }
 }

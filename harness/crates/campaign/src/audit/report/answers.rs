@@ -10,6 +10,7 @@ use plimsoll_spec::options::Key;
 use super::application::occurrence;
 use super::inputs::Report;
 use crate::audit::change::{self, Change};
+use crate::audit::findings::ApplicationBug;
 use crate::audit::manifest::AuditManifest;
 use crate::audit::result::{IncidentResult, Recommendation};
 use crate::driver::record::Measurements;
@@ -42,7 +43,7 @@ impl Report<'_> {
         {
             return reason;
         }
-        if let Some(finding) = self.result.findings.first() {
+        if let Some(finding) = self.main_finding() {
             return join(
                 [sentence(finding.example.kind.title()), occurrence(finding)],
                 " ",
@@ -60,6 +61,21 @@ impl Report<'_> {
             sentence(&incident.reasons())
         };
         text_if(!cause.is_empty(), format!("In {}: {cause}", incident.name))
+    }
+
+    /// Returns the incidents that fail the audit, or all of them if none does.
+    fn incidents_to_fix(&self) -> impl Iterator<Item = &IncidentResult> {
+        let incidents = self.result.incidents.iter();
+        incidents.filter(move |incident| !self.result.is_accepted_beside_failure(incident))
+    }
+
+    /// Returns the first bug of the application that needs no fault, or that is in an incident to fix.
+    fn main_finding(&self) -> Option<&ApplicationBug> {
+        self.result.findings.iter().find(|finding| {
+            let mut incidents = self.incidents_to_fix();
+            finding.needs_no_fault()
+                || incidents.any(|incident| finding.incidents.contains(&incident.name))
+        })
     }
 
     /// Returns the worst of the incidents that fail the audit, or else of those that did not pass.
@@ -100,7 +116,7 @@ impl Report<'_> {
             return "Remove the cause, and run the audit again.".to_owned()
                 + &text_if(can_skip, skip);
         }
-        if let Some(finding) = self.result.findings.first() {
+        if let Some(finding) = self.main_finding() {
             let recommendation = finding.example.kind.recommendation();
             return recommendation.unwrap_or_default().to_owned();
         }
@@ -120,7 +136,7 @@ impl Report<'_> {
     fn recommended(&self, is_wanted: fn(&Recommendation) -> bool) -> (Vec<&str>, Vec<Change>) {
         let mut names = Vec::new();
         let mut changes = Vec::new();
-        for incident in &self.result.incidents {
+        for incident in self.incidents_to_fix() {
             if let Some(recommendation) = &incident.recommendation
                 && is_wanted(recommendation)
             {
@@ -161,7 +177,7 @@ impl Report<'_> {
     /// Names the incidents that no change fixes. If the line `has_room`, it gives the first one's advice.
     fn fix_in_words(&self, has_room: bool) -> String {
         let (names, _) = self.recommended(|fix| fix.text.is_some());
-        let mut incidents = self.result.incidents.iter();
+        let mut incidents = self.incidents_to_fix();
         let first = incidents.find_map(|incident| incident.recommendation.as_ref()?.text.as_ref());
         match (first, names.first()) {
             (Some(text), Some(name)) if has_room => format!("For {name}: {text}"),
@@ -185,7 +201,7 @@ impl Report<'_> {
 
     /// Says what each verified set of changes costs.
     pub(super) fn cost(&self) -> String {
-        let incidents = self.result.incidents.iter();
+        let incidents = self.incidents_to_fix();
         let recommendations = incidents.filter_map(|incident| incident.recommendation.as_ref());
         let mut sentences: Vec<String> = Vec::new();
         for fix in recommendations.filter(|fix| fix.verified) {

@@ -44,13 +44,21 @@ impl Report<'_> {
         name(&self.manifest.overrides)
     }
 
-    pub(super) fn findings(&self, medium: Medium) -> Vec<Block> {
+    /// Describes each finding. One whose fix is the headline's `main_fix` does not repeat it.
+    pub(super) fn findings(&self, main_fix: &str, medium: Medium) -> Vec<Block> {
         let findings = self.result.findings.iter().zip(1..);
-        let blocks = findings.flat_map(|(finding, number)| self.finding(finding, number, medium));
+        let blocks =
+            findings.flat_map(|(finding, number)| self.finding(finding, number, main_fix, medium));
         blocks.collect()
     }
 
-    fn finding(&self, finding: &ApplicationBug, number: usize, medium: Medium) -> Vec<Block> {
+    fn finding(
+        &self,
+        finding: &ApplicationBug,
+        number: usize,
+        main_fix: &str,
+        medium: Medium,
+    ) -> Vec<Block> {
         let example = &finding.example;
         let heading = format!("{number}. {}", capitalize(example.kind.title()));
         let mut blocks = vec![
@@ -63,6 +71,7 @@ impl Report<'_> {
         });
         blocks.extend(evidence(
             example,
+            example.kind.recommendation() != Some(main_fix),
             payload.as_deref(),
             medium == Medium::Html,
         ));

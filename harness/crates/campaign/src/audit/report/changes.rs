@@ -1,11 +1,11 @@
 //! The part of the report that says how to make the recommended changes.
 
 use plimsoll_report::document::{Block, Item, Status};
-use plimsoll_report::text::text_if;
+use plimsoll_report::text::{join, text_if};
 use plimsoll_spec::options::shell_quote;
 
 use super::inputs::Report;
-use crate::audit::change::{self, Scope};
+use crate::audit::change::{self, Change, Scope, UPGRADE_FEATURE};
 use crate::audit::result::Verification;
 use crate::audit::script::{RecommendedScript, SCRIPT_FILE};
 use crate::driver::Medium;
@@ -26,7 +26,10 @@ impl Report<'_> {
 
     /// Returns the recommended changes as Kafka properties.
     pub(crate) fn properties(&self) -> Option<String> {
-        let changes = &self.result.changes;
+        self.properties_of(&self.result.changes)
+    }
+
+    fn properties_of(&self, changes: &[Change]) -> Option<String> {
         (self.names_kafka_settings && !changes.is_empty())
             .then(|| self.with_warnings(change::properties(changes, &self.manifest.overrides)))
     }
@@ -52,20 +55,28 @@ impl Report<'_> {
 
     pub(super) fn new_cluster(&self) -> Vec<Block> {
         let mut blocks = Vec::from_iter(self.result.new_cluster.as_ref().map(verification));
-        let Some(file) = self.compose_override() else {
-            let properties = self.properties().unwrap_or_default();
-            blocks.push(Block::Listing("As properties".to_owned(), properties));
-            return blocks;
-        };
         let setup = &self.manifest.overrides;
-        let mut others = self.result.changes.clone();
-        others.retain(|change| change.scope(setup) != Scope::Broker);
-        let path = self.path(OVERRIDE_FILE);
-        let others = change::properties(&others, setup);
-        blocks.extend([
-            Block::Listing(format!("As a compose override ({path})"), file),
-            Block::Listing("And outside the compose file".to_owned(), others),
-        ]);
+        let changes = self.result.changes.iter().copied();
+        let (features, mut settings): (Vec<Change>, Vec<Change>) =
+            changes.partition(|change| change.scope(setup) == Scope::Feature);
+        if let Some(file) = self.compose_override() {
+            settings.retain(|change| change.scope(setup) != Scope::Broker);
+            let path = self.path(OVERRIDE_FILE);
+            let others = change::properties(&settings, setup);
+            blocks.extend([
+                Block::Listing(format!("As a compose override ({path})"), file),
+                Block::Listing("And outside the compose file".to_owned(), others),
+            ]);
+        } else if let Some(properties) = self.properties_of(&settings) {
+            blocks.push(Block::Listing("As properties".to_owned(), properties));
+        }
+        if self.names_kafka_settings {
+            let commands = features
+                .iter()
+                .map(|feature| format!("{UPGRADE_FEATURE} {feature}"));
+            let caption = "A feature level is not a property. Set it once the cluster is running";
+            blocks.push(Block::Listing(caption.to_owned(), join(commands, "\n")));
+        }
         blocks
     }
 

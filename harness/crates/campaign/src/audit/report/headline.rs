@@ -56,14 +56,17 @@ impl Report<'_> {
         }
     }
 
-    /// Says that nothing was lost, or why an audit in which no incident had a finding did not pass.
+    /// Says that nothing was lost, or why an audit failed although no failing incident had a finding.
     fn overall(&self) -> String {
         let result = self.result;
         if result.valid == Validity::Valid {
             return self.no_loss();
         }
         let failing = result.failing().count();
-        if failing == 0 || !self.effects().is_empty() {
+        let mut results = result
+            .failing()
+            .filter_map(|incident| incident.summary.result);
+        if failing == 0 || results.any(|outcome| outcome.effect().is_some()) {
             return String::new();
         }
         let incidents = counted(result.tested().count().max(failing) as u64, "incident");
@@ -85,26 +88,39 @@ impl Report<'_> {
         }
     }
 
-    /// Says how many incidents had each effect, in the order of their results.
+    /// Says how many incidents had each effect, in the order of their results. An audit that fails
+    /// leaves out an effect that it accepts, unless that is the worst one and so is its result.
     fn effects(&self) -> Vec<String> {
-        let tested = self.result.tested();
-        let mut results = Vec::from_iter(tested.filter_map(|incident| incident.summary.result));
-        results.sort_unstable();
-        let incidents = counted(results.len() as u64, "incident");
-        let mut remaining = results;
-        remaining.retain(|result| result.effect().is_some());
+        let mut remaining = Vec::new();
+        for incident in self.result.tested() {
+            if let Some(result) = incident.summary.result {
+                remaining.push((result, self.result.is_accepted_beside_failure(incident)));
+            }
+        }
+        let incidents = counted(remaining.len() as u64, "incident");
+        remaining.retain(|(result, _)| result.effect().is_some());
+        remaining.sort_unstable();
         let mut sentences = Vec::new();
-        while let Some(&worst) = remaining.first() {
-            let before = remaining.len();
-            remaining.retain(|result| result.effect() != worst.effect());
-            let number = before - remaining.len();
+        while let Some(&(worst, _)) = remaining.first() {
+            let mut same = remaining.clone();
+            same.retain(|(result, _)| result.effect() == worst.effect());
+            remaining.retain(|(result, _)| result.effect() != worst.effect());
+            let number = same.len();
+            let accepted = same.iter().filter(|(_, is_accepted)| *is_accepted).count();
             let did = self.effect_phrase(worst);
-            let sentence = if sentences.is_empty() {
-                format!("{number} of {incidents} {did}.")
+            let remark = if accepted == number {
+                ", which the audit accepts".to_owned()
             } else {
-                format!("{number} more {did}.")
+                text_if(
+                    accepted > 0,
+                    format!(", and the audit accepts {accepted} of them"),
+                )
             };
-            sentences.push(sentence);
+            if sentences.is_empty() {
+                sentences.push(format!("{number} of {incidents} {did}{remark}."));
+            } else if accepted < number {
+                sentences.push(format!("{number} more {did}{remark}."));
+            }
         }
         sentences
     }

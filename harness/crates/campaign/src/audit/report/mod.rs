@@ -41,7 +41,7 @@ impl Report<'_> {
         if !self.result.findings.is_empty() {
             document.stylesheet = input_cause::STYLESHEET;
             document.sections = vec![
-                Section::new("Findings", self.findings(medium)),
+                Section::new("Findings", self.findings(&document.headline.fix, medium)),
                 Section::new("Results", results),
             ];
         } else if !sites.is_empty() {
@@ -58,13 +58,10 @@ impl Report<'_> {
             Section::new("For an existing cluster", self.existing_cluster(medium)),
             Section::new("Learned shape", self.shape()),
             Section::new("Notes", vec![Block::List(self.notes())]),
+            Section::new("Repeat an incident", self.repeat_commands(medium)),
         ]);
-        let commands = self.repeat_commands(medium);
-        if medium.is_terminal() {
-            document.sections.push(Section::new("", commands));
-        } else {
+        if !medium.is_terminal() {
             document.sections.extend([
-                Section::new("Repeat an incident", commands),
                 Section::new("Incidents", self.incident_titles()),
                 Section::new("Setup", self.setup()),
             ]);

@@ -174,11 +174,7 @@ impl Report<'_> {
         }
         let block = |incident: &IncidentResult| {
             let command = incident.replay.clone().unwrap_or_default();
-            if medium.is_terminal() {
-                Block::Command("Repeat".to_owned(), command)
-            } else {
-                Block::Listing(format!("{} ({})", incident.name, incident.label()), command)
-            }
+            Block::Listing(format!("{} ({})", incident.name, incident.label()), command)
         };
         let note = format!("The report has the commands for {omitted} more.");
         let note = Block::Note(text_if(omitted > 0, note));

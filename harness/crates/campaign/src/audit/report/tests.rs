@@ -2,30 +2,43 @@
 
 use std::path::Path;
 
-use plimsoll_checkers::Validity;
+use plimsoll_checkers::cause::{CauseKind, CauseSummary};
 use plimsoll_checkers::mirror::{Alarm, GapFigures, MirrorFigures};
+use plimsoll_checkers::{Anomaly, Validity};
 use plimsoll_report::document::Headline;
-use plimsoll_report::{Effect, Outcome};
+use plimsoll_report::{Effect, Outcome, render};
 
 use super::Report;
 use crate::audit::change::Change;
+use crate::audit::defaults::with_audit_defaults;
 use crate::audit::evaluate::evaluate;
 use crate::audit::manifest::AuditManifest;
 use crate::audit::result::AuditResult;
 use crate::audit::run_key::{AuditRecord, RunKey};
 use crate::audit::tests::{audit, losing, manifest, run};
+use crate::driver::Medium;
 use crate::driver::record::RunEnd;
 
-fn headline(manifest: &AuditManifest, result: &AuditResult) -> Headline {
-    let report = Report {
+fn read<T>(manifest: &AuditManifest, result: &AuditResult, part: impl Fn(&Report<'_>) -> T) -> T {
+    part(&Report {
         manifest,
         result,
         control_runs: None,
         options: &manifest.overrides.options(),
         names_kafka_settings: true,
         dir: Path::new("out"),
-    };
-    report.headline()
+    })
+}
+
+fn headline(manifest: &AuditManifest, result: &AuditResult) -> Headline {
+    read(manifest, result, |report| report.headline())
+}
+
+/// Returns the report for a terminal as Markdown, which does not wrap its lines.
+fn text(manifest: &AuditManifest, result: &AuditResult) -> String {
+    read(manifest, result, |report| {
+        render::markdown(&report.document(Medium::Terminal))
+    })
 }
 
 fn labels(result: &AuditResult) -> Vec<String> {
@@ -118,6 +131,86 @@ fn a_baseline_marks_what_it_accepts_and_what_got_worse() {
         &headline(&manifest, &result).explanation,
         "because 1 incident got worse",
     );
+    let headline = headline(&manifest, &result);
+    assert_eq!(
+        headline.text,
+        "2 of 2 incidents lost acknowledged records, and the audit accepts 1 of them."
+    );
+    assert_contains(&headline.fix, "long-pause");
+    assert!(!headline.fix.contains("power-outage"), "{}", headline.fix);
+}
+
+#[test]
+fn a_failing_audit_mentions_an_accepted_effect_only_if_that_is_its_result() {
+    let mut manifest = manifest(&["long-pause", "power-outage"]);
+    manifest.reruns = false;
+    let outcome = |key: &RunKey| match key.incident.as_str() {
+        "long-pause" => run(|run| run.totals.duplicates = Some(1)),
+        _ => losing(1),
+    };
+    let result = audit(&manifest, outcome);
+    assert_eq!(
+        labels(&result),
+        ["duplicates, permitted", "loss, permitted"]
+    );
+    assert_eq!(
+        headline(&manifest, &result).text,
+        "1 of 2 incidents lost acknowledged records."
+    );
+
+    manifest.thresholds.max_lost = 1;
+    manifest.thresholds.max_duplicates = Some(0);
+    assert_eq!(
+        headline(&manifest, &audit(&manifest, outcome)).text,
+        "1 of 2 incidents lost acknowledged records, which the audit accepts. 1 more duplicated records."
+    );
+}
+
+#[test]
+fn a_command_to_repeat_is_labeled_and_has_no_needless_options() {
+    let mut manifest = manifest(&["power-outage"]);
+    manifest.overrides = with_audit_defaults(&"simulate".parse().unwrap()).unwrap();
+    (manifest.has_default_racks, manifest.reruns) = (true, false);
+    let text = text(&manifest, &audit(&manifest, |_| losing(1)));
+    assert_contains(&text, "power-outage (loss, permitted)");
+    assert_contains(
+        &text,
+        "plimsoll scenario power-outage --simulate --set default-timers=true --seed 1",
+    );
+    assert_contains(&manifest.replay(), "plimsoll audit --simulate --seed 1");
+
+    manifest.has_default_racks = false;
+    assert_contains(&manifest.replay(), "--set sites=3");
+}
+
+#[test]
+fn a_feature_level_is_a_command_and_not_a_block_of_comments() {
+    let manifest = manifest(&["long-pause"]);
+    let mut result = audit(&manifest, |_| losing(0));
+    result.changes = vec![Change::EligibleLeaderReplicas];
+    let text = text(&manifest, &result);
+    assert_contains(&text, "\nkafka-features.sh --bootstrap-server");
+    assert!(!text.contains("As properties"), "{text}");
+}
+
+#[test]
+fn a_finding_does_not_repeat_the_fix_of_the_headline() {
+    let mut manifest = manifest(&["post-commit-crash"]);
+    manifest.overrides = "app=shop".parse().unwrap();
+    let result = audit(&manifest, |_| {
+        run(|run| {
+            (run.valid, run.totals.lost_acked) = (Validity::Invalid, Some(1));
+            run.detail.input_causes = vec![CauseSummary {
+                kind: CauseKind::CommittedBeforeWork,
+                anomaly: Anomaly::LostInput,
+                inputs: 1,
+                message: String::new(),
+                life: None,
+            }];
+        })
+    });
+    let text = text(&manifest, &result);
+    assert_eq!(text.matches("Commit an input").count(), 1, "{text}");
 }
 
 #[test]
@@ -136,15 +229,15 @@ fn an_incident_has_the_result_of_its_worst_run_and_repeats_that_one() {
             },
             run_dir: Some(format!("runs/{number}")),
             wall_ms: 0,
-            outcome: run(|run| {
-                (run.valid, run.totals.lost_acked) = (valid, Some(1));
-                run.replay = Some(format!("run {number}"));
-            }),
+            outcome: run(|run| (run.valid, run.totals.lost_acked) = (valid, Some(1))),
         });
     let records = Vec::from_iter(records);
     let result = evaluate(&manifest, None, &records);
     assert_eq!(result.outcome(), Outcome::Forbidden(Effect::Loss));
-    assert_eq!(result.incidents[0].replay.as_deref(), Some("run 1"));
+    assert_eq!(
+        result.incidents[0].replay.as_deref(),
+        Some("plimsoll scenario power-outage --system kafka --seed 2")
+    );
 
     let interrupted = evaluate(&manifest, None, &records[..1]);
     assert_eq!(interrupted.outcome(), Outcome::Incomplete);
@@ -191,10 +284,7 @@ fn a_correct_application_is_said_to_have_lost_nothing_before_its_duplicates_are_
     let mut manifest = manifest(&["pre-commit-crash", "shutdown"]);
     manifest.overrides = "app=shop".parse().unwrap();
     let result = audit(&manifest, |key| {
-        run(|run| {
-            run.totals.duplicates = Some(u64::from(key.incident == "pre-commit-crash"));
-            run.replay = Some("a command that needs the control runs".to_owned());
-        })
+        run(|run| run.totals.duplicates = Some(u64::from(key.incident == "pre-commit-crash")))
     });
     let headline = headline(&manifest, &result);
     assert_eq!(
