@@ -37,6 +37,7 @@ use std::path::PathBuf;
 
 use std::time::{Duration, Instant};
 
+use plimsoll_clusters::refuse_running_project;
 use plimsoll_engine::exit::Exit;
 
 use plimsoll_spec::options::{Key, Matrix};
@@ -109,13 +110,22 @@ pub fn run(options: &CompareOptions) -> anyhow::Result<Exit> {
     Ok(result.exit)
 }
 
+/// Returns the comparison of `manifest`, unless its faults would hit a cluster that the user started.
+fn runnable(manifest: &CompareManifest) -> anyhow::Result<Comparison> {
+    let comparison = Comparison::new(manifest)?;
+    for configuration in &comparison.configurations {
+        refuse_running_project(&configuration.setup.options())?;
+    }
+    Ok(comparison)
+}
+
 fn open(options: &CompareOptions) -> anyhow::Result<(Comparison, CompareDir)> {
     if let Some(path) = &options.resume {
         let dir = CompareDir::resume(path, |manifest| {
             manifest.runs = options.runs.or(manifest.runs)
         })?;
 
-        return Ok((Comparison::new(&dir.manifest)?, dir));
+        return Ok((runnable(&dir.manifest)?, dir));
     }
     let manifest = CompareManifest {
         header: Header::new(options.shard),
@@ -124,7 +134,7 @@ fn open(options: &CompareOptions) -> anyhow::Result<(Comparison, CompareDir)> {
         incidents: options.incidents.clone(),
         runs: options.runs,
     };
-    let comparison = Comparison::new(&manifest)?;
+    let comparison = runnable(&manifest)?;
     let out = options.matrix.last().options().out;
     let path = manifest.header.unused_dir(&out, "compare");
     Ok((comparison, CompareDir::create(&path, manifest)?))
