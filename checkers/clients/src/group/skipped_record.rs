@@ -1,7 +1,7 @@
 //! Skipped record: the group's final committed offset is past a record that no member processed.
 
-use plimsoll_checkers_core::cause::{CauseKind, Component};
-use plimsoll_checkers_core::finding::{Anomaly, Finding};
+use plimsoll_checkers_core::cause::{Cause, CauseKind, Component};
+use plimsoll_checkers_core::finding::{Anomaly, Finding, Recommendation};
 use plimsoll_checkers_core::history::member::CommitMode;
 
 use super::Context;
@@ -93,24 +93,28 @@ fn finding(
         at(passed.op)
     );
 
-    let (component, evidence) = match cx.settings.commit {
-        CommitMode::Before | CommitMode::Auto if was_delivered => (
-            Component::Client,
-            "The offsets were committed before the member had processed the records.",
-        ),
-        _ => (
-            Component::Unknown,
+    let reason = permitting_reason(cx, partition, records, was_delivered);
+    let cause = match reason {
+        Some(reason) => Cause::from_settings(reason),
+        None if was_delivered && cx.settings.commit == CommitMode::Auto => Component::Client
+            .because("The offsets were committed before the member had processed the records."),
+        None => Component::Unknown.because(
             "The records are in the log. The history does not show whether a broker or the library omitted them.",
         ),
     };
     let finding = Finding::from_events(Anomaly::SkippedRecord, message, [first.op, passed.op])
-        .caused_by(component, evidence)
+        .with_cause(cause)
         .through(if was_delivered {
             CauseKind::CommittedBeforeWork
         } else {
             CauseKind::NeverDelivered
-        });
-    Some(finding.permitted_if(permitting_reason(cx, partition, records, was_delivered)))
+        })
+        .with_recommendation(reason.map(|_| Recommendation::CommitAfterProcessing));
+    // `--strict` changes the verdict on a skipped record, but not its cause.
+    if cx.facts.header.guarantees.strict {
+        return Some(finding);
+    }
+    Some(finding.permitted_if(reason))
 }
 
 /// Returns why the commit mode permits skipping `records`, if it does.
@@ -120,9 +124,6 @@ fn permitting_reason(
     records: &[StoredRecord<'_>],
     was_delivered: bool,
 ) -> Option<&'static str> {
-    if cx.facts.header.guarantees.strict {
-        return None;
-    }
     let fits_interrupted_poll = records.len() as u64 <= cx.settings.max_poll_records
         && partition
             .interrupted_polls

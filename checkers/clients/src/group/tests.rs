@@ -2,7 +2,8 @@
 
 use std::ops::Range;
 
-use plimsoll_checkers_core::finding::Anomaly;
+use plimsoll_checkers_core::cause::Component;
+use plimsoll_checkers_core::finding::{Anomaly, Recommendation};
 use plimsoll_checkers_core::guarantees::{PermittedAnomaly, Scope};
 use plimsoll_checkers_core::history::events::{InstanceStart, ScenarioIncomplete, Stall};
 use plimsoll_checkers_core::history::member::{RebalanceProtocol, commit_value};
@@ -255,6 +256,22 @@ fn committing_first_permits_skipping_only_records_that_were_received() {
     let finish = |run: Run| run.hand_over().consume(B, 5..9).observe("n1", 9);
     finish(start("before").poll(A, 3..5)).expect(&[], &[Anomaly::SkippedRecord]);
     finish(start("before")).expect(&[Anomaly::SkippedRecord], &[]);
+}
+
+#[test]
+fn strict_does_not_blame_the_library_for_what_the_commit_mode_permits() {
+    let committed_first = start("before").poll(A, 3..5).hand_over().consume(B, 5..9);
+    let killed = start("auto").op(A, "poll").timed_out().op(A, "disconnect");
+    for mut run in [committed_first, killed.assign(B, 2).consume(B, 6..9)] {
+        run.0.header.guarantees.strict = true;
+        let verdict = run.observe("n1", 9).expect(&[Anomaly::SkippedRecord], &[]);
+        let skip = &verdict.findings[0];
+        assert_eq!(skip.cause.component, Component::Configuration);
+        assert_eq!(
+            skip.recommendation,
+            Some(Recommendation::CommitAfterProcessing)
+        );
+    }
 }
 
 #[test]

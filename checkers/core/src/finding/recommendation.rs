@@ -30,6 +30,10 @@ pub enum Recommendation {
     /// A client library broke a guarantee.
     ReportClientBug,
 
+    // A consumer group.
+    /// The commit mode of the members lets the group skip records.
+    CommitAfterProcessing,
+
     // An application.
     /// The application has a bug of a known kind.
     FixApplication {
@@ -98,6 +102,9 @@ impl fmt::Display for Recommendation {
             }
             Self::ReportClientBug => {
                 "No setting is known to prevent this. Shrink the scenario, and report it to the maintainers of the client library."
+            }
+            Self::CommitAfterProcessing => {
+                "Commit offsets only after their records have been processed, as with `--set commit=after`. A crash then repeats records instead of skipping them."
             }
             Self::AddReplicas => {
                 "Raise the replication factor of the topic, so that no disk has the only copy."
