@@ -423,4 +423,5 @@ fn a_mirror_run_does_not_blame_the_broker_for_a_loss_with_acks_1() {
                    --faults kill,partition --fault-target leader --time-limit 20 --rate 100";
     let (_, loss) = first_finding(command, "lost-in-primary");
     assert_eq!(loss["cause"]["component"], "configuration");
+    assert_eq!(loss["cause"]["kind"], "leader-change");
 }

@@ -19,7 +19,8 @@ pub(super) fn check(facts: &Facts<'_>, verdict: &mut ModelVerdict) {
     {
         verdict.add_not_tested("the mirror copied no record");
     }
-    if facts.faults.iter().any(|fault| is_bypassed(facts, fault)) {
+    let faults = &facts.timeline.faults;
+    if faults.iter().any(|fault| is_bypassed(facts, fault)) {
         verdict.add_not_tested(
             "records reached the backup while the mirror was cut off from the primary. Look for a second mirror, or for a route through a published port",
         );

@@ -8,7 +8,7 @@ use plimsoll_checkers_core::history::mirror::{
     SourceRecreated, SourceTrimmed,
 };
 use plimsoll_checkers_core::history::{History, HistoryError, Observation, Op};
-use plimsoll_checkers_core::timeline::Faults;
+use plimsoll_checkers_core::timeline::Timeline;
 
 /// A place in a source partition: how often the topic had been recreated, and the offset.
 pub(super) type Position = (usize, i64);
@@ -49,7 +49,7 @@ impl Record<'_> {
 
 pub(super) struct Facts<'h> {
     pub history: &'h History,
-    pub faults: &'h Faults,
+    pub timeline: &'h Timeline,
     pub found: Option<MirrorFound>,
     /// The records by value.
     pub records: BTreeMap<i64, Record<'h>>,
@@ -57,6 +57,8 @@ pub(super) struct Facts<'h> {
     pub copied: BTreeMap<&'h str, BTreeSet<Position>>,
     /// The values of the records that have a copy with another record key.
     pub changed_keys: BTreeSet<i64>,
+    /// The values in the final read of the primary, by partition and offset.
+    primary: BTreeMap<&'h str, BTreeMap<i64, i64>>,
     /// The values in the final read of the backup, by partition and offset.
     pub backup: BTreeMap<String, BTreeMap<i64, i64>>,
     /// The end of that read.
@@ -85,17 +87,18 @@ fn all<T: Observation>(history: &History) -> Result<Vec<(&Op, T)>, HistoryError>
 }
 
 impl<'h> Facts<'h> {
-    pub fn new(history: &'h History, faults: &'h Faults) -> Result<Self, HistoryError> {
+    pub fn new(history: &'h History, timeline: &'h Timeline) -> Result<Self, HistoryError> {
         let changed_keys = all::<KeysChanged>(history)?.into_iter();
         let mut facts = Self {
             history,
-            faults,
+            timeline,
             found: all::<MirrorFound>(history)?.pop().map(|(_, found)| found),
             records: BTreeMap::new(),
             copied: BTreeMap::new(),
             changed_keys: changed_keys
                 .flat_map(|(_, changed)| changed.values)
                 .collect(),
+            primary: BTreeMap::new(),
             backup: BTreeMap::new(),
             read: all::<BackupRead>(history)?.first().map(|(op, _)| *op),
             read_sources: BTreeSet::new(),
@@ -161,6 +164,8 @@ impl<'h> Facts<'h> {
                 if barrier.is_some_and(|barrier| offset >= barrier) {
                     self.read_sources.insert(key.as_str());
                 }
+                let partition = self.primary.entry(key.as_str()).or_default();
+                partition.insert(offset, value);
                 if let Some(record) = self.records.get_mut(&value) {
                     record.is_in_primary = true;
                     record.source_offsets.insert(offset);
@@ -202,6 +207,12 @@ impl<'h> Facts<'h> {
         }
     }
 
+    /// Returns the record that the primary finally has at the offset of the `lost` one.
+    pub fn replacement(&self, lost: &Record<'_>) -> Option<&Record<'h>> {
+        let (_, offset) = lost.position()?;
+        self.records.get(self.primary.get(lost.key)?.get(&offset)?)
+    }
+
     /// Returns the number of acknowledged records that the final read of the backup lacks.
     pub fn count_absent(&self) -> u64 {
         let acked = self.records.values().filter(|record| record.ack.is_some());
@@ -239,7 +250,7 @@ impl<'h> Facts<'h> {
             return false;
         };
         found.primary.iter().all(|broker| {
-            self.faults.iter().any(|fault| {
+            self.timeline.faults.iter().any(|fault| {
                 fault.description.stops_node()
                     && fault.has_target(broker)
                     && fault.contains(read.time)

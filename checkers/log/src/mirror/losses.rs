@@ -2,13 +2,12 @@
 
 use plimsoll_checkers_core::cause::Component;
 use plimsoll_checkers_core::finding::{Anomaly, Finding, Recommendation};
-use plimsoll_checkers_core::guarantees::Scope;
 use plimsoll_checkers_core::history::Op;
 use plimsoll_checkers_core::verdict::{ModelVerdict, Unit, measured};
 
 use super::facts::{Facts, Position, Record};
 use super::figures::Alarm;
-use super::records;
+use super::{primary, records};
 use crate::measures::covered_ms;
 
 /// Why a record is missing.
@@ -194,18 +193,12 @@ fn finding(facts: &Facts<'_>, range: &[Missing<'_>], alarm: Option<&Alarm>) -> O
     );
     let mut finding = Finding::from_events(name, message, [first.ack, last.ack])
         .with_key(first.key)
-        .permitted_if(permitted_because(facts, first.loss, alarm));
+        .permitted_if(permitted_because(first.loss, alarm));
     finding.values = range.iter().map(|record| record.value).collect();
-    finding.recommendation = recommendation(facts, first.loss, alarm);
+    finding.recommendation = recommendation(first.loss, alarm);
     Some(match first.loss {
-        Loss::Primary if settings_permit_loss(facts) == Some(true) => finding.caused_by(
-            Component::Configuration,
-            "The final read of the primary lacks them too, which its settings permit.",
-        ),
-        Loss::Primary => finding.caused_by(
-            Component::Broker,
-            "The final read of the primary lacks them too.",
-        ),
+        // The oldest record of a range had the most time to be replicated.
+        Loss::Primary => primary::explain(facts, &facts.records[&first.value], first.ack, finding),
         Loss::Backup => finding.caused_by(
             Component::Broker,
             "The backup returned them during the run, but not in its final read.",
@@ -221,40 +214,27 @@ fn finding(facts: &Facts<'_>, range: &[Missing<'_>], alarm: Option<&Alarm>) -> O
     })
 }
 
-/// Returns whether the primary's settings permit the loss of an acknowledged record, if they are known.
-fn settings_permit_loss(facts: &Facts<'_>) -> Option<bool> {
-    let configured = facts.history.header()?.guarantees.without_strict();
-    let permits_loss = configured.permits(Anomaly::LostWrite, Scope::Any).is_some();
-    configured.settings.is_some().then_some(permits_loss)
-}
-
 /// The gap's own check has the recommendation for records that the mirror skipped after a gap.
-fn recommendation(facts: &Facts<'_>, loss: Loss, alarm: Option<&Alarm>) -> Option<Recommendation> {
+fn recommendation(loss: Loss, alarm: Option<&Alarm>) -> Option<Recommendation> {
     match loss {
         Loss::Tail => Some(Recommendation::AlertOnMirrorLag),
         Loss::Deleted if alarm == Some(&Alarm::Silent) => {
             Some(Recommendation::MirrorBeforeDeleting)
         }
-        Loss::Primary => {
-            let forbids_loss = !settings_permit_loss(facts)?;
-            forbids_loss.then_some(Recommendation::ReportServerBug)
-        }
-        // The settings of the backup are not known, and neither is the cause of the others.
-        Loss::Backup | Loss::Deleted | Loss::Hole | Loss::Stalled => None,
+        // That for a loss in the primary comes with its cause. The settings of the backup are not
+        // known, and neither is the cause of the others.
+        Loss::Primary | Loss::Backup | Loss::Deleted | Loss::Hole | Loss::Stalled => None,
     }
 }
 
-fn permitted_because<'h>(facts: &Facts<'h>, loss: Loss, alarm: Option<&Alarm>) -> Option<&'h str> {
+fn permitted_because(loss: Loss, alarm: Option<&Alarm>) -> Option<&'static str> {
     match loss {
         Loss::Tail => Some("a mirror is asynchronous"),
         Loss::Deleted => Some("no mirror can copy a deleted record"),
         Loss::Stalled if is_waiting(loss, alarm) => {
             Some("the mirror reported a gap in its source, and may wait for an operator")
         }
-        Loss::Primary => {
-            let guarantees = &facts.history.header()?.guarantees;
-            guarantees.permits(Anomaly::LostWrite, Scope::Any)
-        }
-        Loss::Hole | Loss::Stalled | Loss::Backup => None,
+        // Only an observed cause can permit a loss in the primary.
+        Loss::Primary | Loss::Hole | Loss::Stalled | Loss::Backup => None,
     }
 }

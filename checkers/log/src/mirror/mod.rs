@@ -11,6 +11,7 @@ mod figures;
 mod gap;
 mod keys;
 mod losses;
+mod primary;
 #[cfg(test)]
 mod tests;
 
@@ -31,7 +32,7 @@ use self::losses::Loss;
 /// # Errors
 /// Returns an error if another workload recorded the history, or if an observation is malformed.
 pub fn check(history: &History, timeline: &Timeline) -> Result<ModelVerdict, HistoryError> {
-    let facts = Facts::new(history, &timeline.faults)?;
+    let facts = Facts::new(history, timeline)?;
     let mut verdict = ModelVerdict::named(Model::Mirror, Model::Mirror.name());
     let figures = if facts.read.is_some() {
         check_backup(&facts, &mut verdict)

@@ -3,8 +3,10 @@
 use plimsoll_checkers_core::timeline::Timeline;
 use std::num::NonZeroU32;
 
+use plimsoll_checkers_core::cause::{CauseKind, Component};
 use plimsoll_checkers_core::coverage::add_run_coverage;
 use plimsoll_checkers_core::finding::{Anomaly, Recommendation};
+use plimsoll_checkers_core::guarantees::{Acks, FaultClasses, Guarantees, Settings};
 use plimsoll_checkers_core::history::events::{InstanceExit, Phase, PhaseStart};
 use plimsoll_checkers_core::history::mirror::{
     BackupRead, BackupRecords, BackupWrite, GroupMoved, GroupProcessed, GroupResumed, KeysChanged,
@@ -113,8 +115,13 @@ impl Run {
     }
 
     fn check(&mut self) -> ModelVerdict {
+        self.check_against(Guarantees::unspecified())
+    }
+
+    fn check_against(&mut self, guarantees: Guarantees) -> ModelVerdict {
         self.observe(PhaseStart { name: Phase::Done });
         let header = Header {
+            guarantees,
             model: Some(Model::Mirror),
             instances: vec!["app-1".to_owned()],
             ..Header::new("test", 1)
@@ -207,6 +214,40 @@ fn the_losses_of_a_cluster_are_not_the_mirrors() {
     assert_eq!(verdict.violations, [Anomaly::LostInPrimary]);
     let verdict = Run::new(3).see(&[1, 2], false).end(&[1, 2, 3], &[1, 3]);
     assert_eq!(verdict.violations, [Anomaly::LostInBackup]);
+}
+
+/// With acks=1, n1 acknowledges record 2, and `successor` then acknowledges record 3 at its offset.
+fn overwritten_by(successor: &str) -> ModelVerdict {
+    let mut run = Run::new(1);
+    for (value, node) in [(2, "n1"), (3, successor)] {
+        let ack = run.send("send", value, 102).0.last_mut().unwrap();
+        ack.node = Some(node.to_owned());
+        ack.acks = Some(1);
+    }
+    let settings = Settings {
+        acks: Acks::Leader,
+        ..Settings::assumed()
+    };
+    let classes = FaultClasses {
+        process: true,
+        ..FaultClasses::default()
+    };
+    run.heal().read_backup(&[1, 3]);
+    run.read_primary(vec![(101, 1), (102, 3)])
+        .check_against(Guarantees::resolve(&settings, classes, false))
+}
+
+#[test]
+fn a_loss_in_the_primary_is_permitted_only_with_an_observed_cause() {
+    let after_failover = overwritten_by("n2");
+    assert_eq!(after_failover.permitted, [Anomaly::LostInPrimary]);
+    let cause = &after_failover.findings[0].cause;
+    assert_eq!(cause.kind, CauseKind::LeaderChange);
+    assert_eq!(cause.component, Component::Configuration);
+
+    let unexplained = overwritten_by("n1");
+    assert_unknown(&unexplained, "were not observed");
+    assert_eq!(unexplained.findings[0].cause.component, Component::Unknown);
 }
 
 #[test]
