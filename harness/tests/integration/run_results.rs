@@ -64,3 +64,15 @@ fn a_run_recommends_the_changes_that_an_audit_verifies() {
         assert_eq!(BTreeSet::from_iter(of_run), of_audit, "{name} {options}");
     }
 }
+
+#[test]
+fn a_scenario_that_ends_with_its_last_step_lists_only_a_time_limit_that_the_user_set() {
+    for (option, is_listed) in [("", false), ("--time-limit 10m", true)] {
+        let sandbox = Sandbox::new();
+        let output = sandbox.run(&format!("scenario broker-crash {SIMULATED} {option}"));
+        assert_exit_code(&output, 0);
+        let junit = sandbox.path().join("results/latest/junit.xml");
+        let junit = std::fs::read_to_string(junit).unwrap();
+        assert_eq!(junit.contains(r#"name="time limit""#), is_listed, "{junit}");
+    }
+}

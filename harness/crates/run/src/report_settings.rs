@@ -184,6 +184,7 @@ fn value(run: Run<'_>, options: &Options, scenario: Option<&Scenario>, key: Key)
         Key::FaultInterval if scenario.is_some() || options.faults.kinds.is_empty() => {
             "none".to_owned()
         }
+        Key::TimeLimit if !run.spec.shows_time_limit() => return None,
         Key::Input => options.topic.clone(),
         Key::Output => options.output_topic().or(text)?,
         _ => text?,

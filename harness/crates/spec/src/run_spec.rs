@@ -60,6 +60,12 @@ impl RunSpec {
         self.scenario().is_some_and(|scenario| !scenario.is_timed())
     }
 
+    /// Returns whether the time limit is worth showing. A scenario that ends with its last step has one
+    /// only as a safeguard, unless the user set it.
+    pub fn shows_time_limit(&self) -> bool {
+        !self.ends_with_last_step() || self.given.contains(Key::TimeLimit)
+    }
+
     /// Returns the wall-clock time after which the run counts as hung.
     pub fn timeout(&self) -> Duration {
         self.timeout

@@ -105,12 +105,17 @@ fn announce(effective: &Effective<'_>) {
     {
         return;
     }
+    let time_limit = if effective.spec.shows_time_limit() {
+        let limit = Setting::TimeLimit(options.time_limit).text();
+        format!(" Time limit: {limit}.")
+    } else {
+        String::new()
+    };
     say!(
-        "Cluster: session timeout {}, replica lag {}, min.insync.replicas {}, unclean elections {}. Time limit: {}.",
+        "Cluster: session timeout {}, replica lag {}, min.insync.replicas {}, unclean elections {}.{time_limit}",
         effective.display(Key::BrokerSessionTimeout, options.session_timeout),
         effective.display(Key::ReplicaLagTimeMax, options.replica_lag_time_max),
         effective.display(Key::MinInsync, options.min_insync()),
         effective.display(Key::UncleanElections, options.unclean_elections),
-        Setting::TimeLimit(options.time_limit).text(),
     );
 }
