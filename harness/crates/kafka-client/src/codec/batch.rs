@@ -14,7 +14,7 @@ use crate::messages::{Fetched, RecordFormat, Sequence, record_format};
 
 const CONTROL_FLAG: i16 = 0x20;
 /// Represents a payload that the workload cannot have written. No producer sends this number.
-const NOT_A_NUMBER: i64 = i64::MIN;
+pub const NOT_A_NUMBER: i64 = i64::MIN;
 
 /// Encodes an uncompressed batch with one record.
 pub fn encode_batch(

@@ -19,7 +19,7 @@ use anyhow::Result;
 pub use apis::api_versions::{self, NodeApiVersions};
 pub(crate) use apis::sasl;
 pub use apis::{Api, Requirement};
-pub use batch::{encode_batch, number, read_batches, read_entries};
+pub use batch::{NOT_A_NUMBER, encode_batch, number, read_batches, read_entries};
 use bytes::Bytes;
 pub use checkpoint::Checkpoint;
 pub use framing::RequestContext;

@@ -6,9 +6,10 @@ use std::time::Duration;
 use plimsoll_engine::Client;
 use plimsoll_engine::session::NodeIndex;
 use plimsoll_kafka_client::KafkaClient;
-use plimsoll_kafka_client::codec::read_batches;
+use plimsoll_kafka_client::codec::NOT_A_NUMBER;
+use plimsoll_kafka_client::messages::records::LogEntry;
 use plimsoll_kafka_client::messages::{
-    Fetch, Metadata, NewTopic, Produce, RecordFormat, Request, Response,
+    Fetch, Metadata, NewTopic, Produce, RecordFormat, Request, Response, identify,
 };
 use plimsoll_kafka_client::reader::ReplicaReader;
 
@@ -139,8 +140,11 @@ impl TopicAdmin {
         let mut reader = ReplicaReader::new(&self.client, node, first, barrier_offset + 1, TIMEOUT);
         let mut records = Vec::new();
         while let Some(slice) = reader.next_slice().await.ok()? {
-            let from = records.last().map_or(0, |(offset, _)| offset + 1);
-            records.extend(read_batches(&slice.batches, from).ok()?.records);
+            for (offset, entry) in slice.entries {
+                if let LogEntry::Record { record, .. } = entry {
+                    records.push((offset, identify(&record).unwrap_or(NOT_A_NUMBER)));
+                }
+            }
         }
         records.contains(&barrier).then_some(records)
     }
