@@ -15,9 +15,9 @@ const ANOMALIES: [(Anomaly, &str); 14] = [
     ),
     (
         Anomaly::PhantomRead,
-        "a read returns a value that had not been written",
+        "a read returned a value that had not been written",
     ),
-    (Anomaly::G1a, "a read returns a value whose write failed"),
+    (Anomaly::G1a, "a read returned a value whose write failed"),
     (Anomaly::Duplicate, "a set contains an element twice"),
     (
         Anomaly::Diverged,
@@ -25,7 +25,7 @@ const ANOMALIES: [(Anomaly, &str); 14] = [
     ),
     (
         Anomaly::NotLinearizable,
-        "no order that respects real time explains the reads",
+        "a single copy of the data could not have given the responses that the clients got",
     ),
     (
         Anomaly::NotSequential,
@@ -33,23 +33,23 @@ const ANOMALIES: [(Anomaly, &str); 14] = [
     ),
     (
         Anomaly::StaleRead,
-        "a read misses a write that was acknowledged before it began",
+        "a read missed a write that was acknowledged before it began",
     ),
     (
         Anomaly::Siblings,
-        "a read returns several concurrent values",
+        "a read returned several concurrent values",
     ),
     (
         Anomaly::ReadYourWrites,
-        "a client's read misses its own acknowledged write",
+        "a client's read missed its own acknowledged write",
     ),
     (
         Anomaly::MonotonicReads,
-        "a client reads an older state than it read before",
+        "a client read an older state than it had read before",
     ),
     (
         Anomaly::MonotonicWrites,
-        "a client's writes are applied out of order",
+        "a client's writes were applied out of order",
     ),
     (
         Anomaly::WritesFollowReads,

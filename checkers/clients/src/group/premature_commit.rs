@@ -12,7 +12,8 @@ use super::Context;
 use super::partition::{Batch, Partition, Reading};
 use crate::events::{at, member};
 
-pub(super) const DEFINITION: &str = "auto-commit covered records that were still being processed";
+pub(super) const DEFINITION: &str =
+    "an automatic commit covered records that were still being processed";
 
 /// Returns the first such commit.
 pub(super) fn check(cx: &Context<'_>, partition: &Partition<'_>) -> Option<Finding> {

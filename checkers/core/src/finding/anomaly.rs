@@ -1,7 +1,8 @@
 //! The kinds of anomaly that the checkers look for.
 //!
 //! A variant's name in kebab case is the anomaly's name in JSON, in reports and in signatures. The
-//! checker that detects an anomaly defines it precisely for its workload.
+//! checker that detects an anomaly defines it precisely for its workload. If it has no definition,
+//! reports show the documentation of the variant.
 
 use std::cell::RefCell;
 use std::cmp::Ordering;
@@ -9,10 +10,10 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
-use strum::{EnumString, IntoStaticStr};
+use strum::{EnumMessage, EnumString, IntoStaticStr};
 
 /// A kind of behavior that a guarantee can forbid. Anomalies are ordered by name.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, EnumString, IntoStaticStr)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, EnumMessage, EnumString, IntoStaticStr)]
 #[strum(serialize_all = "kebab-case")]
 pub enum Anomaly {
     // Writes and reads of any workload.
@@ -23,7 +24,7 @@ pub enum Anomaly {
     /// A read returned a value whose write definitely failed (an aborted read).
     #[strum(serialize = "G1a")]
     G1a,
-    /// A value that was written once is stored, or was returned, more than once.
+    /// A value that must be unique is stored, or was returned, more than once.
     Duplicate,
     /// A read missed a write that was acknowledged before the read began.
     StaleRead,
@@ -79,19 +80,19 @@ pub enum Anomaly {
     /// Transactions overwrote each other in a cycle.
     #[strum(serialize = "G0")]
     G0,
-    /// A [`Self::G0`] cycle that needs the order of a process's operations.
+    /// Transactions overwrote each other in a cycle, given the order of each process's operations.
     #[strum(serialize = "G0-process")]
     G0Process,
-    /// A [`Self::G0`] cycle that needs the order of operations in real time.
+    /// Transactions overwrote each other in a cycle, given their order in real time.
     #[strum(serialize = "G0-realtime")]
     G0Realtime,
     /// Transactions read or overwrote each other's writes in a cycle.
     #[strum(serialize = "G1c")]
     G1c,
-    /// A [`Self::G1c`] cycle that needs the order of a process's operations.
+    /// Transactions read or overwrote each other's writes in a cycle, given the order of each process's operations.
     #[strum(serialize = "G1c-process")]
     G1cProcess,
-    /// A [`Self::G1c`] cycle that needs the order of operations in real time.
+    /// Transactions read or overwrote each other's writes in a cycle, given their order in real time.
     #[strum(serialize = "G1c-realtime")]
     G1cRealtime,
     /// A record was read before its transaction began to commit.
@@ -220,7 +221,7 @@ pub enum Anomaly {
     BrokenInvariant,
 
     // Key-value stores and concurrent objects.
-    /// No order of the operations that respects real time explains the reads.
+    /// A single copy of the data could not have given the responses that the clients got.
     NotLinearizable,
     /// No order of the operations that respects each client's order explains the reads.
     NotSequential,
@@ -276,6 +277,11 @@ impl Anomaly {
             Self::Custom(name) => name,
             built_in => built_in.into(),
         }
+    }
+
+    /// Returns a sentence that says what happened. A custom anomaly has none.
+    pub fn description(self) -> Option<&'static str> {
+        self.get_documentation()
     }
 
     /// Returns whether it is a lack of progress. No history of finite length can prove that to be a
@@ -347,6 +353,16 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn only_a_built_in_anomaly_has_a_description() {
+        let description = Anomaly::Siblings.description();
+        assert_eq!(
+            description,
+            Some("A read returned several concurrent values.")
+        );
+        assert_eq!(Anomaly::Custom("overdraft").description(), None);
+    }
 
     #[test]
     fn an_anomaly_is_read_back_from_its_name() {

@@ -241,7 +241,8 @@ impl<D> Verdict<D> {
                 findings.filter(|finding| finding.anomaly == anomaly && finding.is_violation());
             let violations = violations.count() as u64;
             if self.summary_of(anomaly).is_none() {
-                self.checked(anomaly, "reported by an additional checker");
+                let fallback = "reported by an additional checker";
+                self.checked(anomaly, anomaly.description().unwrap_or(fallback));
             }
             if let Some(summary) = self.summary_of(anomaly) {
                 summary.found += found;

@@ -41,7 +41,8 @@ fn assert_due_to_the_client(directory: &Path, verdict: &Value, anomaly: &str) {
         .map(|name| std::fs::read(run.join(name)).unwrap());
     for report in files.into_iter().chain([checked.stderr]) {
         let text = String::from_utf8(report).unwrap();
-        assert!(text.contains("violated by the client"), "{text}");
+        let text = Vec::from_iter(text.split_whitespace()).join(" ");
+        assert!(text.contains("The client is responsible."), "{text}");
         assert!(text.contains("Component: client"), "{text}");
     }
 }

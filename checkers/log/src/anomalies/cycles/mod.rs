@@ -37,37 +37,37 @@ macro_rules! check {
 
 pub(super) const G0: AnomalyCheck = check!(
     Anomaly::G0,
-    "a cycle of write-write dependencies",
+    "the operations form a cycle of write-write dependencies",
     &[Edge::WriteWrite],
     Edge::WriteWrite
 );
 pub(super) const G0_PROCESS: AnomalyCheck = check!(
     Anomaly::G0Process,
-    "a cycle of write-write dependencies and process order",
+    "the operations form a cycle of write-write dependencies and process order",
     &[Edge::WriteWrite, Edge::Process],
     Edge::Process
 );
 pub(super) const G0_REALTIME: AnomalyCheck = check!(
     Anomaly::G0Realtime,
-    "a cycle of write-write dependencies and real-time order",
+    "the operations form a cycle of write-write dependencies and real-time order",
     &[Edge::WriteWrite, Edge::Realtime],
     Edge::Realtime
 );
 pub(super) const G1C: AnomalyCheck = check!(
     Anomaly::G1c,
-    "a cycle of write-write and write-read dependencies",
+    "the operations form a cycle of write-write and write-read dependencies",
     &[Edge::WriteWrite, Edge::WriteRead],
     Edge::WriteRead
 );
 pub(super) const G1C_PROCESS: AnomalyCheck = check!(
     Anomaly::G1cProcess,
-    "a cycle of write-write and write-read dependencies and process order",
+    "the operations form a cycle of write-write and write-read dependencies and process order",
     &[Edge::WriteWrite, Edge::WriteRead, Edge::Process],
     Edge::Process
 );
 pub(super) const G1C_REALTIME: AnomalyCheck = check!(
     Anomaly::G1cRealtime,
-    "a cycle of write-write and write-read dependencies and real-time order",
+    "the operations form a cycle of write-write and write-read dependencies and real-time order",
     &[Edge::WriteWrite, Edge::WriteRead, Edge::Realtime],
     Edge::Realtime
 );

@@ -1,6 +1,6 @@
 //! The `Cause` of a headline: how the main findings came about, and one example of them.
 
-use plimsoll_checkers::{Anomaly, Component, Finding, Recommendation};
+use plimsoll_checkers::{Anomaly, CauseKind, Component, Finding, Recommendation};
 
 use super::context::Context;
 use super::findings;
@@ -19,20 +19,20 @@ pub(super) fn of_findings(context: &Context<'_>) -> String {
     let Some(finding) = context.main_findings().into_iter().next() else {
         return String::new();
     };
-    let why = explain(context, finding);
+    let why = explain(finding);
     let message = findings::message(finding);
     let example = if !is_quotable(&message) {
         format!("The section \"{}\" has an example.", findings::TITLE)
     } else if why.is_empty() {
         message
     } else {
-        format!("Example: {message}")
+        format!("Example: {}", sentence(&message))
     };
     join([why, example], " ")
 }
 
-/// Says how `finding` came about, or else what its anomaly means.
-pub(super) fn explain(context: &Context<'_>, finding: &Finding) -> String {
+/// Says how `finding` came about. It is empty if that is not known.
+pub(super) fn explain(finding: &Finding) -> String {
     if let Some(Recommendation::FixApplication { cause }) = finding.recommendation {
         return sentence(cause.title());
     }
@@ -45,10 +45,6 @@ pub(super) fn explain(context: &Context<'_>, finding: &Finding) -> String {
     {
         return finding.cause.evidence.clone();
     }
-    if let Some(kind) = finding.cause.kind.known() {
-        return kind.description().to_owned();
-    }
-    let mut anomalies = context.anomalies.iter();
-    let summary = anomalies.find(|summary| summary.anomaly == finding.anomaly);
-    summary.map_or_else(String::new, |summary| sentence(&summary.definition))
+    let kind = finding.cause.kind.known();
+    kind.map_or("", CauseKind::description).to_owned()
 }

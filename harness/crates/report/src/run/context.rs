@@ -48,6 +48,11 @@ impl Context<'_> {
         matches!(self.verdict, AnyVerdict::Model(verdict) if matches!(verdict.model, Model::Pipeline | Model::Mirror))
     }
 
+    /// Returns whether the run is a watch, whose settings and figures are those of its probe topic.
+    pub fn is_watch(&self) -> bool {
+        self.meta.header.external.is_some()
+    }
+
     /// Returns the row limit of a table that may have `terminal_rows` rows in a terminal.
     pub fn max_rows(&self, terminal_rows: usize) -> usize {
         match self.medium {

@@ -1,47 +1,71 @@
 //! The parts of the headline and summary that all workloads share.
 
 use maud::html;
-use plimsoll_checkers::{AnomalySummary, AnyVerdict, Component, Validity, missing_features};
+use plimsoll_checkers::models::Model;
+use plimsoll_checkers::{Anomaly, AnyVerdict, Component, Validity, missing_features};
 
 use super::context::{Context, Medium};
 use super::environment::facts;
-use super::{cause, fix, outage, system};
+use super::{cause, findings, fix, outage, system};
 use crate::document::{Block, Document, Fact, Headline, Section};
-use crate::numbers::{count, duration_ms};
+use crate::numbers::{count, counted, duration_ms};
 use crate::outcome::{Effect, Outcome};
 use crate::scenario;
 use crate::text::{join, sentence, text_if};
 
-/// The number of anomalies that a headline names.
-const MAX_NAMED_ANOMALIES: usize = 2;
-
-/// Returns a headline that names the violations after `prefix`.
-pub(super) fn forbidden(context: &Context<'_>, prefix: &str) -> Headline {
-    let violations = violation_list(context.anomalies.iter());
-    Headline::new(context.outcome, format!("{prefix}: {violations}."))
+/// Returns the anomaly that the result is about. It is the one that `Cause` has an example of.
+pub(super) fn main_anomaly(context: &Context<'_>) -> Option<Anomaly> {
+    if let Some(finding) = context.main_findings().first() {
+        return Some(finding.anomaly);
+    }
+    let found = match context.verdict.violations() {
+        [] => context.verdict.permitted(),
+        violations => violations,
+    };
+    let found = found.iter().copied();
+    found.min_by_key(|anomaly| Effect::of(*anomaly))
 }
 
-/// Formats the violated anomalies as "lost-write (3), duplicate (1)".
-pub(super) fn violation_list<'a>(anomalies: impl Iterator<Item = &'a AnomalySummary>) -> String {
-    short_list(anomalies.map(|kind| (kind, kind.violations)))
+/// Says in words what the main anomaly is. It is empty if the run has none.
+pub(super) fn what_happened(context: &Context<'_>) -> String {
+    let Some(anomaly) = main_anomaly(context) else {
+        return String::new();
+    };
+    let mut anomalies = context.anomalies.iter();
+    let Some(kind) = anomalies.find(|kind| kind.anomaly == anomaly) else {
+        return anomaly.description().unwrap_or_default().to_owned();
+    };
+    match anomaly.description() {
+        // All that is known about a custom anomaly is its name.
+        None => format!("A custom checker found {anomaly} ({}).", count(kind.found)),
+        Some(description) if kind.definition.is_empty() => description.to_owned(),
+        Some(_) => sentence(&kind.definition),
+    }
 }
 
-/// Formats the permitted anomalies in the same way.
-pub(super) fn permitted_list(context: &Context<'_>) -> String {
-    let permitted = context.verdict.permitted();
-    let anomalies = context.anomalies.iter();
-    let anomalies = anomalies.filter(|kind| permitted.contains(&kind.anomaly));
-    short_list(anomalies.map(|kind| (kind, kind.found)))
+/// Names the component that is responsible for every violation. It is empty if there is none.
+pub(super) fn responsibility(context: &Context<'_>) -> String {
+    let is_mirror =
+        matches!(context.verdict, AnyVerdict::Model(verdict) if verdict.model == Model::Mirror);
+    match responsible_component(context) {
+        Some(Component::Application) if is_mirror => "The mirror is responsible.".to_owned(),
+        Some(component) => format!("The {} is responsible.", component.name()),
+        None => String::new(),
+    }
 }
 
-/// Names the first anomalies that have any findings, and counts the others.
-fn short_list<'a>(counts: impl Iterator<Item = (&'a AnomalySummary, u64)>) -> String {
-    let found = counts.filter(|(_, number)| *number > 0);
-    let entries = found.map(|(kind, number)| format!("{} ({})", kind.anomaly, count(number)));
-    let entries = Vec::from_iter(entries);
-    let others = entries.len().saturating_sub(MAX_NAMED_ANOMALIES);
-    let named = join(entries.iter().take(MAX_NAMED_ANOMALIES), ", ");
-    named + &text_if(others > 0, format!(" and {others} more"))
+/// Returns a headline whose `text` is about the main violation. Its explanation counts the others.
+pub(super) fn forbidden(context: &Context<'_>, text: String) -> Headline {
+    let others = context.verdict.violations().len().saturating_sub(1) as u64;
+    let pointer = format!(
+        "The section \"{}\" has {} of violation.",
+        findings::TITLE,
+        counted(others, "more kind")
+    );
+    Headline {
+        explanation: text_if(others > 0, pointer),
+        ..Headline::new(context.outcome, text)
+    }
 }
 
 /// Returns the component that is responsible for every violation, if there is one.

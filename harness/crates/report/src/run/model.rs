@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use plimsoll_checkers::history::pipeline::{FEEDER, FINAL_READER};
 use plimsoll_checkers::history::{Operation, Outcome, member};
 use plimsoll_checkers::models::{Level, Model, ModelVerdict, Unit};
-use plimsoll_checkers::{Recommendation, Validity, quantile};
+use plimsoll_checkers::{Anomaly, Recommendation, Validity, quantile};
 
 use super::context::{Context, omission_note, time_link};
 use super::metrics::{if_nonzero, problem_count};
@@ -41,14 +41,11 @@ fn headline(context: &Context<'_>, verdict: &ModelVerdict) -> Headline {
         CasRegister, Counter, Kv, MultiRegister, Mutex, Queue, Register, VersionedRegister,
     };
     match verdict.valid() {
-        // The findings can come from any of the test's checkers, so none is named.
         Validity::Invalid => {
-            let mut headline = headline::forbidden(context, "Violations found");
-            // The summary counts records, so numbers of findings beside it would be confusing.
-            if let Some(summary) = &verdict.summary {
-                headline.text =
-                    format!("{summary} Violations: {}.", join(&verdict.violations, ", "));
-            }
+            let (text, figures) = what_happened(context, verdict);
+            let text = join([text, headline::responsibility(context)], " ");
+            let mut headline = headline::forbidden(context, text);
+            headline.explanation = join([&figures, &headline.explanation], " ");
             return headline;
         }
         Validity::Unknown => return inconclusive::headline(context),
@@ -70,10 +67,50 @@ fn headline(context: &Context<'_>, verdict: &ModelVerdict) -> Headline {
         .filter(|count| *count > 0 || !is_mirror);
     let coverage = summarize_faults(&context.events.faults, leader_changes);
     let coverage = text_if(verdict.totals.faults.is_some(), coverage);
-    let text = format!("The {} checker found no violation.", verdict.checker_name());
-    let mut headline = Headline::new(context.outcome, verdict.summary.clone().unwrap_or(text));
-    headline.explanation = join([caveat, coverage], " ");
+    let (text, figures) = what_happened(context, verdict);
+    let mut headline = Headline::new(context.outcome, text);
+    headline.explanation = join([figures, caveat, coverage], " ");
     headline
+}
+
+/// Returns the text of the headline, and the checker's summary if that is not the text.
+fn what_happened(context: &Context<'_>, verdict: &ModelVerdict) -> (String, String) {
+    match (headline::main_anomaly(context), verdict.summary.clone()) {
+        (None, None) => {
+            let text = format!("The {} checker found no violation.", verdict.checker_name());
+            (text, String::new())
+        }
+        (None, Some(summary)) => (summary, String::new()),
+        (Some(anomaly), Some(summary)) if is_in_summary(anomaly, verdict.model) => {
+            (summary, String::new())
+        }
+        (Some(_), summary) => (
+            headline::what_happened(context),
+            summary.unwrap_or_default(),
+        ),
+    }
+}
+
+/// Returns whether the checker's summary counts the records that `anomaly` affected.
+fn is_in_summary(anomaly: Anomaly, model: Model) -> bool {
+    match model {
+        Model::Mirror => matches!(
+            anomaly,
+            Anomaly::LostTail
+                | Anomaly::MirrorHole
+                | Anomaly::SourceGap
+                | Anomaly::LostInPrimary
+                | Anomaly::LostInBackup
+        ),
+        _ => matches!(
+            anomaly,
+            Anomaly::LostInput
+                | Anomaly::DuplicateOutput
+                | Anomaly::ReorderedOutput
+                | Anomaly::SkippedRecord
+                | Anomaly::Redelivery
+        ),
+    }
 }
 
 fn pipeline_metrics(verdict: &ModelVerdict) -> Vec<Fact> {

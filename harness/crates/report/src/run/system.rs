@@ -29,9 +29,14 @@ pub(super) fn describe(context: &Context<'_>) -> String {
     };
     settings.retain(|setting| !setting.is_empty());
     let name = &meta.header.system;
+    let subject = if context.is_watch() {
+        ". Its probe topic was tested"
+    } else {
+        ","
+    };
     let with = text_if(
         !settings.is_empty(),
-        format!(", with {}", and_list(&settings)),
+        format!("{subject} with {}", and_list(&settings)),
     );
     let library = meta.setting(CLIENT).unwrap_or_default();
     let defaults = meta.setting(CLUSTER_DEFAULTS).unwrap_or_default();

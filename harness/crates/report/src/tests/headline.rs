@@ -167,6 +167,41 @@ fn an_interrupted_test_is_incomplete_but_a_watch_ends_that_way() {
 }
 
 #[test]
+fn a_violation_is_described_in_words() {
+    assert_eq!(
+        log_report(&golden("g1a-invalid")).headline(),
+        "A read returned a record whose send definitely failed. The broker is responsible."
+    );
+}
+
+#[test]
+fn a_watch_says_that_its_result_is_about_the_probe_topic() {
+    let watch = |mut script: Script| {
+        script.header["external"] = json!({});
+        script.history()
+    };
+    assert_contains(
+        &opening(&watch(Script::leader_killed().fail_over())),
+        &[
+            "was lost in the probe topic.",
+            "System: test. Its probe topic was tested with replication.factor=2,",
+            "Figures of the probe topic",
+        ],
+    );
+
+    let mut uneventful = without_loss();
+    uneventful.header["fault_goal"] =
+        json!({"requires": "change", "detection_ms": 0, "suggested_time_limit_ms": 0});
+    assert_contains(
+        &opening(&watch(uneventful)),
+        &[
+            "INCONCLUSIVE: No acknowledged record was lost in the probe topic (2 acknowledged).",
+            "However, no failure or restart affected that topic.",
+        ],
+    );
+}
+
+#[test]
 fn an_inconclusive_run_shows_every_reason_whole() {
     let history = without_loss().history();
     let mut verdict = log_verdict(&history);

@@ -90,7 +90,7 @@ fn guarantees_determine_the_status_and_component_of_a_loss() {
         (
             true,
             false,
-            "violated its guarantees: lost-write (1).",
+            "acknowledged writes were lost. Mode raft with local reads violated its guarantees.",
             "broker",
         ),
         (false, false, "LOSS, PERMITTED", "configuration"),

@@ -1,8 +1,10 @@
 //! Tests the reports of built-in models and custom checkers.
 
 use plimsoll_checkers::history::Header;
-use plimsoll_checkers::models::Model;
-use plimsoll_checkers::{Anomaly, CheckError, Finding, KeyValueChecker, ModelChecker, check_all};
+use plimsoll_checkers::models::{Model, ModelVerdict};
+use plimsoll_checkers::{
+    Anomaly, CheckError, Component, Finding, KeyValueChecker, ModelChecker, check_all,
+};
 use serde_json::json;
 
 use super::script::Script;
@@ -117,6 +119,47 @@ fn dequeue_is_shown_with_its_result() {
     assert_contains(
         &unwrapped(&report(&history, verdict)),
         &["│ ok │ dequeue │ 1 │", "enqueues attempted"],
+    );
+}
+
+#[test]
+fn the_headline_of_a_model_says_in_words_what_happened() {
+    let history = golden("register/invalid-read-of-a-value-never-written");
+    let verdict = ModelChecker::new(Model::Register)
+        .check(&history, &Timeline::new(&history))
+        .unwrap();
+    assert_eq!(
+        report(&history, verdict).headline(),
+        "A single copy of the data could not have given the responses that the clients got."
+    );
+}
+
+#[test]
+fn a_summary_is_the_headline_only_if_it_counts_the_main_anomaly() {
+    const SUMMARY: &str = "The group skipped 2 records.";
+    let history = bank_history();
+    let opening = |anomalies: &[Anomaly]| {
+        let mut verdict = ModelVerdict::named(Model::Pipeline, "group");
+        verdict.checked(Anomaly::TwoOwners, "two members owned a partition");
+        for &anomaly in anomalies {
+            verdict.add(Finding::of(anomaly).caused_by(Component::Client, "It is so."));
+        }
+        verdict.summary = Some(SUMMARY.to_owned());
+        unwrapped(&report(&history, verdict))
+    };
+    let blame = "The client is responsible.";
+    assert_contains(
+        &opening(&[Anomaly::TwoOwners]),
+        &[&format!(
+            "ANOMALY, FORBIDDEN: Two members owned a partition. {blame} {SUMMARY}"
+        )],
+    );
+    assert_contains(
+        &opening(&[Anomaly::TwoOwners, Anomaly::SkippedRecord]),
+        &[
+            &format!("LOSS, FORBIDDEN: {SUMMARY} {blame}"),
+            "has 1 more kind of violation.",
+        ],
     );
 }
 

@@ -13,7 +13,8 @@ use super::{findings, headline, inconclusive, metrics};
 use crate::document::{Block, Document, Fact, Headline, Section};
 use crate::events::summarize_faults;
 use crate::numbers::{count, measured};
-use crate::text::{and_list, join};
+use crate::outcome::Effect;
+use crate::text::{and_list, join, was_or_were};
 
 /// The anomalies that concern the stored data, whatever the read level.
 const DATA_ANOMALIES: [Anomaly; 4] = [
@@ -63,13 +64,14 @@ fn headline(context: &Context<'_>, verdict: &StoreVerdict) -> Headline {
                 Some(Component::Configuration) => "failed --strict because of its configuration",
                 _ => "violated its guarantees",
             };
-            return headline::forbidden(context, &format!("{store} {failure}"));
+            let text = format!("{} {store} {failure}.", what_happened(context, verdict));
+            return headline::forbidden(context, text);
         }
         Validity::Valid if verdict.permitted.is_empty() || !has_notable_anomalies(verdict) => {
             Headline::new(context.outcome, met)
         }
         Validity::Valid => {
-            let mut headline = Headline::new(context.outcome, permitted(context, verdict, &store));
+            let mut headline = Headline::new(context.outcome, what_happened(context, verdict));
             match &verdict.data_loss {
                 Some(event) => headline.cause = after_data_loss(event),
                 None => headline.explanation = met,
@@ -89,17 +91,16 @@ fn headline(context: &Context<'_>, verdict: &StoreVerdict) -> Headline {
     headline
 }
 
-/// Says what was found in a run without violations.
-fn permitted(context: &Context<'_>, verdict: &StoreVerdict, store: &str) -> String {
-    match verdict.totals.lost_acked {
-        Some(lost @ 1..) => {
-            let acked = measured(verdict.totals.acked);
-            format!(
-                "{store} lost {} of {acked} acknowledged writes.",
-                count(lost)
-            )
-        }
-        _ => format!("{store} showed {}.", headline::permitted_list(context)),
+/// Says what was found, with the number of writes if that is a loss.
+fn what_happened(context: &Context<'_>, verdict: &StoreVerdict) -> String {
+    match (context.outcome.effect(), verdict.totals.lost_acked) {
+        (Some(Effect::Loss), Some(lost @ 1..)) => format!(
+            "{} of {} acknowledged writes {} lost.",
+            count(lost),
+            measured(verdict.totals.acked),
+            was_or_were(lost)
+        ),
+        _ => headline::what_happened(context),
     }
 }
 

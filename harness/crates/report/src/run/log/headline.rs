@@ -1,8 +1,9 @@
 //! States the verdict on a log in a sentence or two.
 
 use plimsoll_checkers::guarantees::{Flush, Replication, Scope};
+use plimsoll_checkers::history::Requirement;
 use plimsoll_checkers::{
-    Anomaly, CauseKind, Component, LogVerdict, Measures, Permitted, Validity, log_anomalies,
+    Anomaly, CauseKind, LogVerdict, Measures, Permitted, Validity, log_anomalies,
 };
 
 use super::{changes, loss_cause, other_topics};
@@ -10,7 +11,7 @@ use crate::document::Headline;
 use crate::numbers::{count, counted, duration_ms};
 use crate::outcome::{Effect, Outcome};
 use crate::run::context::Context;
-use crate::run::headline::{forbidden, permitted_list, responsible_component, violation_list};
+use crate::run::headline::{forbidden, main_anomaly, responsibility, what_happened};
 use crate::run::inconclusive;
 use crate::text::{and_list, capitalize, join, text_if, was_or_were};
 
@@ -33,6 +34,7 @@ pub(super) fn headline(context: &Context<'_>, verdict: &LogVerdict) -> Headline 
     let unread = counted(measures.removed.unread, "record");
     let caveat = format!("{unread} could not be verified because of retention or compaction.");
     let sentences = [
+        std::mem::take(&mut headline.explanation),
         other_topics::summary(verdict),
         text_if(has_narrative, &context.losses.narrative),
         text_if(measures.removed.unread > 0, caveat),
@@ -53,6 +55,10 @@ fn without_conclusion(context: &Context<'_>, verdict: &LogVerdict) -> Headline {
         let text = failed_restart(context, measures);
         return Headline { text, ..headline };
     }
+    if measures.lost_acked == 0 && context.is_watch() {
+        let text = inconclusive_watch(context, verdict);
+        return Headline { text, ..headline };
+    }
     if measures.lost_acked == 0 {
         return headline;
     }
@@ -67,6 +73,22 @@ fn without_conclusion(context: &Context<'_>, verdict: &LogVerdict) -> Headline {
     }
 }
 
+/// Says what a watch that found no loss did show, and what it lacks to be a pass.
+fn inconclusive_watch(context: &Context<'_>, verdict: &LogVerdict) -> String {
+    let measures = &verdict.measures;
+    if measures.acked == 0 || measures.final_read_incomplete {
+        return "The watch could not check whether the probe topic lost records.".to_owned();
+    }
+    let goal = context.meta.header.fault_goal;
+    let awaits_change = goal.is_some_and(|goal| goal.requires == Requirement::Change);
+    let caveat = if awaits_change && measures.changes_under_load == 0 {
+        "However, no failure or restart affected that topic."
+    } else {
+        "However, the watch could not check everything."
+    };
+    format!("{} {caveat}", no_loss(context, verdict))
+}
+
 fn with_violation(context: &Context<'_>, verdict: &LogVerdict) -> Headline {
     if verdict.measures.lost_acked > 0 && verdict.violations.contains(&Anomaly::LostWrite) {
         let comment = join([why_forbidden(verdict), custom_violations(context)], " ");
@@ -74,7 +96,10 @@ fn with_violation(context: &Context<'_>, verdict: &LogVerdict) -> Headline {
     }
     match other_topics::headline(verdict) {
         Some(text) => Headline::new(context.outcome, text),
-        None => forbidden(context, &violated_guarantee(context)),
+        None => {
+            let sentences = [describe_anomaly(context, verdict), responsibility(context)];
+            forbidden(context, join(sentences, " "))
+        }
     }
 }
 
@@ -86,23 +111,31 @@ fn without_violation(context: &Context<'_>, verdict: &LogVerdict) -> Headline {
     if measures.missing_unacknowledged > 0 {
         return Headline {
             cause: loss_cause::WITHOUT_ACKS.to_owned(),
-            ..Headline::new(context.outcome, no_loss(verdict))
+            ..Headline::new(context.outcome, no_loss(context, verdict))
         };
     }
+    let sentences = [
+        describe_anomaly(context, verdict),
+        no_loss(context, verdict),
+    ];
+    Headline::new(context.outcome, join(sentences, " "))
+}
+
+/// Describes the main anomaly, with the number of records if that was measured.
+fn describe_anomaly(context: &Context<'_>, verdict: &LogVerdict) -> String {
+    let measures = &verdict.measures;
     let records = |number: u64, verb: &str| {
         let records = counted(number, "record");
         format!("{records} {} {verb}.", was_or_were(number))
     };
     let reordered = measures.reordered.unwrap_or(0);
-    let found = match Effect::worst(&verdict.permitted) {
-        None => String::new(),
+    match main_anomaly(context).map(Effect::of) {
         Some(Effect::Duplicates) if measures.duplicates > 0 => {
             records(measures.duplicates, "duplicated")
         }
         Some(Effect::Reordering) if reordered > 0 => records(reordered, "stored out of order"),
-        Some(_) => format!("The run found {}.", permitted_list(context)),
-    };
-    Headline::new(context.outcome, join([found, no_loss(verdict)], " "))
+        _ => what_happened(context),
+    }
 }
 
 fn loss(context: &Context<'_>, verdict: &LogVerdict, comment: &str) -> Headline {
@@ -114,7 +147,8 @@ fn loss(context: &Context<'_>, verdict: &LogVerdict, comment: &str) -> Headline 
         Some(ms) if ms >= SPAN_MS_MIN => format!(" ({} of writes)", duration_ms(ms as f64)),
         _ => String::new(),
     };
-    let text = format!("{highlight} acknowledged records {verb} lost{span}. {comment}");
+    let scope = scope(context);
+    let text = format!("{highlight} acknowledged records {verb} lost{scope}{span}. {comment}");
     Headline {
         highlight,
         ..Headline::new(context.outcome, text)
@@ -147,10 +181,14 @@ fn failed_restart(context: &Context<'_>, measures: &Measures) -> String {
     )
 }
 
-fn no_loss(verdict: &LogVerdict) -> String {
+/// Names the topic that the counts of a watch are about. It knows the acknowledgments of no other.
+fn scope(context: &Context<'_>) -> String {
+    text_if(context.is_watch(), " in the probe topic")
+}
+
+fn no_loss(context: &Context<'_>, verdict: &LogVerdict) -> String {
     let measures = &verdict.measures;
-    // A watch knows the acknowledgments of no other topic.
-    let scope = text_if(verdict.other_topics.is_some(), " in the probe topic");
+    let scope = scope(context);
     let acked = count(measures.acked);
     let missing = counted(measures.missing_unacknowledged, "record");
     if measures.acked == 0 && measures.unacknowledged == 0 {
@@ -172,23 +210,10 @@ fn no_loss(verdict: &LogVerdict) -> String {
 fn custom_violations(context: &Context<'_>) -> String {
     let built_in = log_anomalies();
     let anomalies = context.anomalies.iter();
-    let list = violation_list(anomalies.filter(|kind| !built_in.contains(&kind.anomaly)));
+    let custom = anomalies.filter(|kind| kind.violations > 0 && !built_in.contains(&kind.anomaly));
+    let names = custom.map(|kind| format!("{} ({})", kind.anomaly, count(kind.violations)));
+    let list = join(names, ", ");
     text_if(!list.is_empty(), format!("Also found: {list}."))
-}
-
-fn violated_guarantee(context: &Context<'_>) -> String {
-    let subject = match context.verdict.violations() {
-        [Anomaly::ProducerOrder] => "Producer order",
-        [_] => "Guarantee",
-        _ => "Guarantees",
-    };
-    match responsible_component(context) {
-        Some(Component::Configuration) => {
-            format!("{subject} violated because of the configuration")
-        }
-        Some(component) => format!("{subject} violated by the {}", component.name()),
-        None => format!("{subject} violated"),
-    }
 }
 
 /// Names the settings that permit the observed causes.

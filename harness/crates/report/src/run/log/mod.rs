@@ -27,8 +27,9 @@ pub(super) fn document(context: &Context<'_>, verdict: &LogVerdict) -> Document 
     let measures = &verdict.measures;
     let mut document = Document::new(headline::headline(context, verdict));
     document.summary.push(metrics::outcome_bar(measures));
+    let figures = text_if(context.is_watch(), "Figures of the probe topic");
     document.sections = vec![
-        Section::new("", vec![Block::Metrics(metrics::metrics(verdict))]),
+        Section::new(&figures, vec![Block::Metrics(metrics::metrics(verdict))]),
         context.timeline(acks_during_faults(measures)),
         lost::section(context, verdict),
         changes::section(context),
