@@ -20,6 +20,8 @@ pub struct TestedSystem {
     pub overridden_defaults: Option<String>,
     /// The known bug that was enabled.
     pub bug: Option<String>,
+    /// Whether the settings are those of a watch's probe topic, and not of the user's topics.
+    pub is_probe_topic: bool,
 }
 
 impl TestedSystem {
@@ -46,7 +48,8 @@ impl TestedSystem {
     fn systems_sentence(&self) -> String {
         let names = present(&self.names);
         let each = text_if(names.len() > 1, "each ");
-        let with = format!(", {each}with {}", and_list(&self.settings));
+        let subject = if self.is_probe_topic { ". Its probe topic was tested" } else { "," };
+        let with = format!("{subject} {each}with {}", and_list(&self.settings));
         let with = text_if(!self.settings.is_empty(), with);
         text_if(!names.is_empty(), format!("{}{with}.", and_list(&names)))
     }
@@ -92,6 +95,7 @@ mod tests {
             libraries: [library.to_owned()].into(),
             overridden_defaults: None,
             bug: bug.map(str::to_owned),
+            is_probe_topic: false,
         };
         let first = run("A 1", "acks=1", "sarama 1.45", Some("truncate-to-hw"));
         assert_eq!(

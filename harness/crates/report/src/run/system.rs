@@ -41,6 +41,7 @@ pub(super) fn tested(context: &Context<'_>) -> TestedSystem {
         libraries: library.map(str::to_owned).into_iter().collect(),
         overridden_defaults: meta.setting(CLUSTER_DEFAULTS).map(str::to_owned),
         bug: setup.bug,
+        is_probe_topic: context.is_watch(),
     }
 }
 
