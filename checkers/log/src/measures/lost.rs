@@ -12,6 +12,11 @@ use crate::causes::missing_record;
 use crate::facts::records::Send;
 use crate::facts::{Facts, Partition};
 
+/// A gap between two acknowledgments of one loss is a pause if it is longer than this, and also
+/// [`PAUSE_FACTOR`] times as long as the median gap.
+const MIN_PAUSE_NS: u64 = 1_000_000_000;
+const PAUSE_FACTOR: u64 = 10;
+
 /// An acknowledged record that was lost.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct LostRecord {
@@ -94,9 +99,29 @@ pub(crate) fn lost_ms(measures: &Measures) -> Option<u64> {
     // A proxy does not know the times of an earlier run's records, and another tool may record none.
     let has_times =
         !measures.is_from_proxy && measures.lost.iter().any(|record| record.acked_ns > 0);
-    let acks = measures.lost.iter();
-    let acks = acks.map(|record| ((record.key.as_str(), record.cause), record.acked_ns));
-    has_times.then(|| covered_ms(acks))
+    let mut losses: BTreeMap<(&str, usize), Vec<u64>> = BTreeMap::new();
+    for record in &measures.lost {
+        let loss = (record.key.as_str(), record.cause);
+        losses.entry(loss).or_default().push(record.acked_ns);
+    }
+    let mut acks = Vec::new();
+    for (loss, mut times_ns) in losses {
+        times_ns.sort_unstable();
+        for (number, burst) in bursts(&times_ns).into_iter().enumerate() {
+            acks.extend(burst.iter().map(|time_ns| ((loss, number), *time_ns)));
+        }
+    }
+    has_times.then(|| covered_ms(acks.into_iter()))
+}
+
+/// Splits the sorted acknowledgments of one loss at its pauses. A replaced leader can acknowledge a stray
+/// record seconds after the others, and the writes in between went to its successor.
+fn bursts(times_ns: &[u64]) -> Vec<&[u64]> {
+    let mut gaps_ns = Vec::from_iter(times_ns.windows(2).map(|pair| pair[1] - pair[0]));
+    gaps_ns.sort_unstable();
+    let median_ns = gaps_ns.get(gaps_ns.len() / 2).copied().unwrap_or(0);
+    let limit_ns = median_ns.saturating_mul(PAUSE_FACTOR).max(MIN_PAUSE_NS);
+    Vec::from_iter(times_ns.chunk_by(|earlier, later| later - earlier <= limit_ns))
 }
 
 /// Each loss covers the time from its first acknowledgment to its last. The time between two losses does
@@ -129,6 +154,16 @@ mod tests {
         let acks = [(1, 10), (2, 15), (1, 20), (2, 30), (3, 100), (3, 105)];
         let acks = acks.map(|(loss, ms): (u8, u64)| (loss, ms * 1_000_000));
         assert_eq!(covered_ms(acks.into_iter()), 25);
+    }
+
+    #[test]
+    fn a_stray_acknowledgment_is_a_burst_of_its_own_but_a_slow_producer_has_only_one() {
+        let sizes = |times_ms: [u64; 5]| {
+            let times_ns = times_ms.map(|ms| ms * 1_000_000);
+            Vec::from_iter(bursts(&times_ns).iter().map(|burst| burst.len()))
+        };
+        assert_eq!(sizes([0, 50, 100, 150, 4000]), [4, 1]);
+        assert_eq!(sizes([0, 2000, 4000, 6000, 9000]), [5]);
     }
 
     #[test]
