@@ -219,7 +219,9 @@ fn unknown_setting(name: &str, client: &ClientChoice) -> UsageError {
         suggestion(name, names::known(client))
     };
     let hint = match client {
-        ClientChoice::Raw => "other settings need a client library, such as --client java",
+        ClientChoice::Raw => {
+            "other settings need a client library, such as --client java or confluent-kafka, which cannot be used with --simulate"
+        }
         ClientChoice::Library(Library::FranzGo | Library::Sarama | Library::KafkaJs, _) => {
             "docs/reference/clients.md lists its settings"
         }

@@ -110,7 +110,8 @@ declare_options! {
         Flush flush: Flush = "never"
             => "flush", Flush::from_str, value("POLICY").one_of(Flush::VARIANTS);
         /// Leave the timers of Kafka and of the client library at their defaults, instead of
-        /// shortening them to fit a short run. An audit turns this on
+        /// shortening them to fit a short run. The built-in broker keeps its short timers. An audit
+        /// turns this on
         DefaultTimers default_timers: bool = "false" => "default-timers", boolean, switch().tuning();
         /// replica.lag.time.max.ms for a cluster that plimsoll configures
         ReplicaLagTimeMax replica_lag_time_max: Duration = "2s"

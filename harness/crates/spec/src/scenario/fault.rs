@@ -153,9 +153,11 @@ pub(super) fn fault(raw: RawFault) -> Result<Fault, StepError> {
             mode: raw.how.unwrap_or_default(),
         }),
         FaultKind::Partition => {
-            let shape = raw
-                .shape
-                .ok_or(StepError::missing_key("a network partition", "shape"))?;
+            let shape = raw.shape.ok_or_else(|| {
+                StepError::invalid(
+                    "a network partition needs a `shape`, such as \"isolate-one\" or \"halves\"",
+                )
+            })?;
             Fault::Partition(Partition {
                 shape,
                 selector,

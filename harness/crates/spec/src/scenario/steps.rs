@@ -170,7 +170,12 @@ impl StepParser {
         if let Some(text) = kind.as_str()
             && text.parse::<FaultKind>().is_err()
         {
-            let message = unknown_name("fault", text, fault_names(), "faults");
+            let mut operations = OperationKind::ROWS.iter();
+            let message = if operations.any(|known| FaultKind::Operation(*known).name() == text) {
+                format!("{text} is a maintenance operation; write `operation = \"{text}\"`")
+            } else {
+                unknown_name("fault", text, fault_names(), "faults")
+            };
             return Err(StepError::Invalid(message));
         }
         if fields.0.insert("kind".to_owned(), kind).is_some() {
@@ -370,6 +375,8 @@ mod tests {
             ("meanwhile=[{meanwhile=[]}]", "cannot be nested"),
             ("inject='kill', targe='n1'", "targe"),
             ("inject='kil'", "did you mean kill?"),
+            ("inject='force-election'", "write `operation = "),
+            ("inject='partition'", "such as \"isolate-one\""),
             ("inject='kill', api='Produce'", "only to request faults"),
             ("inject='drop-response', api='Prodce'", "unknown API"),
             ("inject='drop-response', count=0", "positive integer"),
