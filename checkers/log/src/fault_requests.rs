@@ -242,7 +242,7 @@ impl FaultRequests {
         ))
     }
 
-    /// Names the fault, as in "the partition of n1".
+    /// Names the fault, as in "the network partition of n1".
     fn describe(&self) -> String {
         let targets = self.window.targets.join(", ");
         format!("the {} of {targets}", self.window.description.label)
@@ -523,7 +523,7 @@ mod tests {
             let not_tested = not_tested_around(&send(), &[], &log);
             assert_eq!(
                 not_tested[0].missing,
-                "the request log is incomplete, so it is unknown whether the partition of n1 met a request"
+                "the request log is incomplete, so it is unknown whether the network partition of n1 met a request"
             );
         }
     }

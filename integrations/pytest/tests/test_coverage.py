@@ -139,7 +139,7 @@ def test_awaited_methods_let_an_event_loop_meet_the_fault(kafka):
             await place_orders(kafka, producer)
 
     asyncio.run(scenario(enable_idempotence=True))
-    with pytest.raises(AssertionError, match="acks=1 permits this"):
+    with pytest.raises(AssertionError, match="(?s)LOSS, PERMITTED.*With acks=1"):
         asyncio.run(scenario(acks=1))
 
 
@@ -155,7 +155,7 @@ def test_a_check_of_some_topics_ignores_the_others_and_hides_nothing_from_the_ne
         kafka.wait_for_failover(leader)
     orders.flush(60)
     assert kafka.assert_no_loss(["orders"]).acknowledged == 1
-    with pytest.raises(AssertionError, match="acks=1 permits this"):
+    with pytest.raises(AssertionError, match="(?s)LOSS, PERMITTED.*With acks=1"):
         kafka.assert_no_loss()
     with pytest.raises(PlimsollError, match=r"[Nn]o client sent a record to a checked topic") as error:
         kafka.check("quiet")

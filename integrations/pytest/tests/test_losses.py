@@ -51,7 +51,7 @@ def test_exactly_the_records_that_a_consumer_misses_are_reported(kafka):
         writer.write(range(100 * partition, 100 * partition + 100), partition=partition)
     lose(kafka, writer, range(300, 350))
     writer.write(range(350, 370), partition=0)
-    with pytest.raises(AssertionError, match="acks=1 permits this"):
+    with pytest.raises(AssertionError, match="(?s)LOSS, PERMITTED.*With acks=1"):
         kafka.assert_no_loss()
     present = {value for partition in range(3) for value in read(kafka, partition)}
     missing = sorted(record for value, record in writer.acknowledged.items() if value not in present)

@@ -47,7 +47,7 @@ table! {
         /// SIGSTOP, then SIGCONT.
         Pause = simulated("pause", Effect::Freeze, FaultGroup::Process);
         /// Drops packets between groups of nodes.
-        Partition = simulated("partition", Effect::Partition, FaultGroup::Network);
+        Partition = simulated("partition", Effect::Partition, FaultGroup::Network).with_label("network partition");
 
         /// Adds latency ± jitter, preserving order.
         Delay = packet("delay", &["20ms/5ms", "150ms/40ms", "600ms/200ms"]).with_soak_strength("300ms");

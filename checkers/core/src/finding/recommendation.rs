@@ -98,10 +98,10 @@ impl fmt::Display for Recommendation {
             Self::SyncWrites => "Make the store sync every write before it acknowledges it.",
             Self::UseVolumes => "Put the data of every broker and controller on a named volume.",
             Self::ReportServerBug => {
-                "No setting is known to prevent this. Shrink the scenario, and report it to the maintainers of the server."
+                "No setting is known to prevent this. It points to a bug in the server, so report it to the maintainers with the command that repeats the run."
             }
             Self::ReportClientBug => {
-                "No setting is known to prevent this. Shrink the scenario, and report it to the maintainers of the client library."
+                "No setting is known to prevent this. It points to a bug in the client library, so report it to the maintainers with the command that repeats the run."
             }
             Self::CommitAfterProcessing => {
                 "Commit offsets only after their records have been processed, as with `--set commit=after`. A crash then repeats records instead of skipping them."

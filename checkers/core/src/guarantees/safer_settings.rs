@@ -67,13 +67,13 @@ impl SaferSetting {
                 "Three replicas need three brokers, and each of them stores every record."
             }
             Self::TwoInSync => {
-                "A partition refuses acks=all writes while it has fewer in-sync replicas than min.insync.replicas."
+                "While only one broker has an up-to-date copy, acks=all writes get an error, and the producers must send them again later."
             }
             Self::CleanElections => {
                 "Without unclean elections, a partition stays offline until an in-sync replica returns."
             }
             Self::EligibleLeaderReplicas => {
-                "Eligible leader replicas (KIP-966) require Kafka 4.0 or later in KRaft mode."
+                "Eligible leader replicas (KIP-966) require Kafka 4.0 or later in KRaft mode. They are a feature that `kafka-features upgrade` turns on, and not a property of a broker."
             }
             Self::Flush => {
                 "Every replica syncs each batch to disk, which raises latency and lowers throughput by an amount that depends on the disk. Most operators accept this loss instead, and spread the replicas over independent power supplies. Otherwise, set it only on the topics that need it."

@@ -94,7 +94,11 @@ impl FaultDescription {
             "power" => ("power loss", "lost power", Crash),
             "wipe" => ("disk loss", "lost its disk", Crash),
             "pause" => (name, "was paused", Freeze),
-            "partition" => (name, "was partitioned from other nodes", Partition),
+            "partition" => (
+                "network partition",
+                "was partitioned from other nodes",
+                Partition,
+            ),
             "packet-loss" | "loss" => ("packet loss", "had degraded links", Impair),
             "delay" | "reorder" | "duplicate" | "corrupt" | "bandwidth" | "flapping" => {
                 (name, "had degraded links", Impair)

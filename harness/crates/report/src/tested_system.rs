@@ -7,7 +7,10 @@ use serde::{Deserialize, Serialize};
 
 use crate::text::{and_list, join, text_if};
 
-/// What a run or a campaign tested. It is displayed as up to four sentences, or as nothing if it is empty.
+/// The start of the built-in broker's name, which its version follows.
+const BUILT_IN_BROKER: &str = "built-in broker";
+
+/// What a run or a campaign tested. It is displayed as a few sentences, or as nothing if it is empty.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TestedSystem {
     /// The name and version of each system.
@@ -45,10 +48,21 @@ impl TestedSystem {
         common
     }
 
+    /// Returns whether the built-in broker was tested, whose results a reader could take for Kafka's.
+    pub(crate) fn has_built_in_broker(&self) -> bool {
+        self.names
+            .iter()
+            .any(|name| name.starts_with(BUILT_IN_BROKER))
+    }
+
     fn systems_sentence(&self) -> String {
         let names = present(&self.names);
         let each = text_if(names.len() > 1, "each ");
-        let subject = if self.is_probe_topic { ". Its probe topic was tested" } else { "," };
+        let subject = if self.is_probe_topic {
+            ". Its probe topic was tested"
+        } else {
+            ","
+        };
         let with = format!("{subject} {each}with {}", and_list(&self.settings));
         let with = text_if(!self.settings.is_empty(), with);
         text_if(!names.is_empty(), format!("{}{with}.", and_list(&names)))
@@ -65,7 +79,14 @@ impl TestedSystem {
 
 impl fmt::Display for TestedSystem {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut sentences = vec![self.systems_sentence(), self.libraries_sentence()];
+        let mut sentences = vec![
+            self.systems_sentence(),
+            text_if(
+                self.has_built_in_broker(),
+                "The built-in broker is part of plimsoll, and is not Kafka.",
+            ),
+            self.libraries_sentence(),
+        ];
         if let Some(defaults) = &self.overridden_defaults {
             sentences.push(format!(
                 "The tested topic overrides this cluster's {defaults}, so a topic with the defaults can have another result."

@@ -67,7 +67,7 @@ impl Election<'_> {
         {
             // A broker that discards records when it starts would look the same.
             let evidence = format!(
-                "{outage} It then led the partition. Its disk was replaced or lost data; the ISR had been {}.",
+                "{outage} It then led the partition. Its disk was replaced or lost data. {} had been in sync.",
                 self.names(eligible)
             );
             return Some(CauseKind::DiskLoss.because(Permitted::Undecided, evidence));
@@ -280,7 +280,7 @@ impl Election<'_> {
                 .filter(hits_member),
         );
         let election = format!(
-            "{}{} from outside the ISR, which was {}.",
+            "{}{}, although only {} had been in sync.",
             self.summary(),
             forced.map_or("", |_| " by a forced election"),
             self.names(eligible)
@@ -354,7 +354,7 @@ impl Election<'_> {
         let isr = self.names(eligible);
         let evidence = after(
             &faults,
-            format!("{election} without having recovered its data. The ISR had been {isr}."),
+            format!("{election} without having recovered its data. {isr} had been in sync."),
         );
         LossCause {
             had_one_replica: self.had_one_replica(),

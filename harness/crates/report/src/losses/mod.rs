@@ -27,7 +27,7 @@ use crate::meta::is_external;
 use disks::DiskAnalysis;
 
 pub(crate) use narrative::loss_events;
-pub(crate) use ranges::{LostRange, fault_labels};
+pub(crate) use ranges::{LostRange, by_cause, fault_labels};
 pub(crate) use recovery::{DurationSummary, Recovery};
 pub use sequence::event_sequence;
 

@@ -6,8 +6,9 @@ use plimsoll_checkers::guarantees::{Acks, Replication, Settings};
 use plimsoll_checkers::{CauseKind, FaultEffect, FaultWindow, LogVerdict, Measures};
 use serde::Serialize;
 
+use super::ranges::by_cause;
 use crate::numbers::{count, counted, outage_ms, share};
-use crate::text::{and_list, breakdown, text_if};
+use crate::text::{and_list, text_if};
 
 #[derive(Serialize)]
 pub(crate) struct Answer {
@@ -167,7 +168,7 @@ fn missing(verdict: &LogVerdict, causes: &BTreeMap<CauseKind, u64>) -> String {
                 Some(false) => "This is forbidden.",
                 None => "It is not known whether this is permitted.",
             },
-            breakdown(causes.iter().map(|(cause, &lost)| (lost, cause.label())))
+            by_cause(causes)
         ),
     }
 }

@@ -1,8 +1,11 @@
 //! Groups lost records into contiguous ranges, because one failover usually loses many at once.
 
-use plimsoll_checkers::{FaultWindow, LossCause, LostRecord};
+use std::collections::BTreeMap;
+
+use plimsoll_checkers::{CauseKind, FaultWindow, LossCause, LostRecord};
 
 use crate::events::fault_label;
+use crate::numbers::counted;
 use crate::text::join;
 
 /// Consecutive offsets of one partition that have the same leader and cause.
@@ -34,10 +37,18 @@ pub(super) fn group(lost: &[LostRecord]) -> Vec<LostRange> {
     ranges
 }
 
-/// Lists the faults that took part in `cause`, as in "partition n1; kill n1".
+/// Lists the faults that took part in `cause`, as in "network partition n1; kill n1".
 pub(crate) fn fault_labels(cause: &LossCause, faults: &[FaultWindow]) -> String {
     let involved = faults
         .iter()
         .filter(|fault| cause.faults.contains(&fault.id));
     join(involved.map(fault_label), "; ")
+}
+
+/// Lists the lost records of each kind of cause, as in "leader change (48 records)".
+pub(crate) fn by_cause(causes: &BTreeMap<CauseKind, u64>) -> String {
+    let each = causes
+        .iter()
+        .map(|(kind, records)| format!("{} ({})", kind.label(), counted(*records, "record")));
+    join(each, ", ")
 }

@@ -40,6 +40,9 @@ pub(crate) struct Recovery {
 #[derive(Serialize)]
 pub(crate) struct FaultKindSummary {
     pub fault: String,
+    /// The name that the rest of a report has for this kind, such as "disk loss" for `wipe`.
+    #[serde(skip)]
+    pub label: String,
     pub faults: u64,
     /// The number of faults that caused a leader change.
     pub changed_leader: usize,
@@ -68,13 +71,13 @@ impl DurationSummary {
         })
     }
 
-    /// Formats the summary as "2.5 s (max 4.0 s; 2 of 3)", omitting the redundant parts.
+    /// Formats the summary as "2.5 s (max 4.0 s; 2 of 3 faults)", omitting the redundant parts.
     pub fn describe(self, faults: u64, format: fn(u64) -> String) -> String {
         let measured = self.measured;
         let median = format(self.median);
         let max = format(self.max);
         let max = text_if(max != median, format!("max {max}"));
-        let coverage = text_if(measured != faults, format!("{measured} of {faults}"));
+        let coverage = text_if(measured != faults, format!("{measured} of {faults} faults"));
         let notes = join([max, coverage], "; ");
         median + &text_if(!notes.is_empty(), format!(" ({notes})"))
     }
@@ -93,6 +96,7 @@ pub(super) fn by_kind(recoveries: &[Recovery]) -> Vec<FaultKindSummary> {
         };
         FaultKindSummary {
             fault: kind.to_owned(),
+            label: group[0].measures.window.description.label.clone(),
             faults: group.len() as u64,
             changed_leader: faults().filter(|fault| fault.changed_leader > 0).count(),
             to_new_leader_ms: summary(|fault| fault.to_new_leader_ms),

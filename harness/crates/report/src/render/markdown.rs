@@ -7,7 +7,7 @@ use crate::text::{join, text_if};
 /// Renders `document`. The headline is a second-level heading, to fit into a CI job summary.
 pub fn markdown(document: &Document) -> String {
     let headline = &document.headline;
-    let answer = |fact: &Fact| format!("- **{}:** {}", fact.name, escape(&fact.value.text));
+    let answer = |fact: &Fact| format!("- **{}:** {}", fact.name, with_code(&fact.value.text));
     let parts = [
         format!(
             "## {}{}",
@@ -26,6 +26,26 @@ pub fn markdown(document: &Document) -> String {
 pub fn markdown_blocks(blocks: &[Block]) -> String {
     let visible = blocks.iter().filter(|block| !block.is_empty());
     join(visible.map(block), "\n\n")
+}
+
+/// Escapes `text`, in which a pair of backticks encloses a command or a name. Nothing can be escaped
+/// inside a code span, so only harmless text becomes one.
+fn with_code(text: &str) -> String {
+    let is_harmless = |c: char| c.is_ascii_alphanumeric() || " -_=.,:/".contains(c);
+    let parts = Vec::from_iter(text.split('`'));
+    let mut code = parts.iter().skip(1).step_by(2);
+    let has_pairs = text.matches('`').count().is_multiple_of(2);
+    if !has_pairs || !code.all(|part| !part.is_empty() && part.chars().all(is_harmless)) {
+        return escape(text);
+    }
+    let rendered = parts.iter().enumerate().map(|(index, part)| {
+        if index % 2 == 1 {
+            format!("`{part}`")
+        } else {
+            escape(part)
+        }
+    });
+    rendered.collect()
 }
 
 fn section(section: &Section) -> String {

@@ -11,7 +11,7 @@ use plimsoll_checkers::{
 use super::context::{Context, omission_note};
 use super::fix;
 use crate::document::{Block, Item, Section, Status, Table};
-use crate::numbers::{count, seconds};
+use crate::numbers::{count, counted, seconds};
 use crate::text::{join, sentence, text_if};
 use crate::{row, witness};
 
@@ -48,8 +48,13 @@ fn absent_anomalies(context: &Context<'_>, absent: &[&AnomalySummary]) -> Block 
         Validity::Unknown => (Status::Unknown, ", but the run is inconclusive"),
         _ => (Status::Valid, ""),
     };
-    let (passed, total) = (absent.len(), context.anomalies.len());
-    let title = format!("{passed} of {total} checks found no anomaly{caveat}.");
+    let noun = if absent.len() < context.anomalies.len() {
+        "other check"
+    } else {
+        "check"
+    };
+    let checks = counted(absent.len() as u64, noun);
+    let title = format!("{checks} found no anomaly{caveat}.");
     if !context.is_page() {
         return Block::Paragraph(title);
     }

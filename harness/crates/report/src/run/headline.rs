@@ -155,8 +155,17 @@ pub(super) fn complete(document: &mut Document, context: &Context<'_>) {
     let Context { verdict, meta, .. } = context;
     document.headline = conclude(std::mem::take(&mut document.headline), context);
     let headline = &mut document.headline;
-    headline.explanation = join([&headline.explanation, &caveat(context)], " ");
-    headline.system = system::tested(context).to_string();
+    // The reader needs to know which failure was tested before the cause makes sense.
+    let scenario = meta.header.scenario.as_ref();
+    let title = scenario.map(|scenario| sentence(&format!("Scenario: {}", scenario.title.trim())));
+    let sentences = [
+        title.unwrap_or_default(),
+        std::mem::take(&mut headline.explanation),
+        caveat(context),
+    ];
+    headline.explanation = join(sentences, " ");
+    let system = system::tested(context);
+    headline.system = system.to_string();
     let workload = match verdict {
         AnyVerdict::Log(_) => "workload log".to_owned(),
         AnyVerdict::KeyValue(store) => format!("workload {}", store.model.name()),
@@ -165,7 +174,11 @@ pub(super) fn complete(document: &mut Document, context: &Context<'_>) {
         }
         AnyVerdict::Model(model) => format!("checker {}", model.checker_name()),
     };
-    let mut parts = vec!["plimsoll".to_owned(), workload];
+    let mut parts = vec![
+        "plimsoll".to_owned(),
+        text_if(system.has_built_in_broker(), "built-in broker (not Kafka)"),
+        workload,
+    ];
     parts.extend(meta.time_limit_ms.map(|ms| duration_ms(ms as f64)));
     parts.extend(meta.header.started_utc.clone());
     headline.context = join(parts, ", ");
@@ -181,10 +194,9 @@ pub(super) fn complete(document: &mut Document, context: &Context<'_>) {
 fn scenario_notes(context: &Context<'_>) -> Vec<Block> {
     let mut notes = Vec::new();
     if let Some(scenario) = &context.meta.header.scenario {
-        let title = sentence(&format!("Scenario: {}", scenario.title.trim()));
         let expected = scenario.expect.trim();
         let expected = text_if(!expected.is_empty(), format!("Expected: {expected}"));
-        notes.extend([Block::Heading(title.into()), Block::Note(expected)]);
+        notes.push(Block::Note(expected));
         if let AnyVerdict::Log(verdict) = context.verdict {
             notes.push(Block::List(Vec::from_iter(scenario::result(
                 scenario, verdict,

@@ -2,6 +2,7 @@
 //!
 //! A reason that is too long for the headline is not shortened. It is shown in full below.
 
+use plimsoll_checkers::history::events::ScenarioIncomplete;
 use plimsoll_checkers::{NotTested, Validity};
 
 use super::cause::{MAX_QUOTED_CHARS, is_quotable};
@@ -10,10 +11,13 @@ use crate::document::{Block, Headline, Item, Section};
 use crate::numbers::counted;
 use crate::text::{join, sentence, text_if};
 
-const AFTER_HARNESS_FAILURE: &str = "Remove this cause, and repeat the run. `plimsoll doctor` \
+const AFTER_HARNESS_FAILURE: &str = "Correct this error, and repeat the run. `plimsoll doctor` \
     checks whether this machine has what a run needs.";
-const WITHOUT_RECOMMENDATION: &str = "Remove this cause, and repeat the run. Its timeline and the \
-    logs in its directory show what happened.";
+const WITHOUT_RECOMMENDATION: &str = "To find out why that happened, see the timeline and the logs \
+    in the run's directory. Then repeat the run.";
+const AFTER_UNFINISHED_SCENARIO: &str = "A scenario cannot finish if it waits for something that the \
+    settings rule out, such as writes that the cluster must refuse. Add `optional = true` to each \
+    such step. If that is not the reason, see the timeline and the logs in the run's directory.";
 
 /// Returns the headline of a run in which the harness failed before any client operation.
 pub(super) fn failed_start(context: &Context<'_>) -> Option<Headline> {
@@ -134,5 +138,12 @@ fn fix(context: &Context<'_>, reasons: &[&NotTested]) -> String {
     }
     // A history of another tool has no logs, and we cannot repeat the user's own test.
     let is_our_run = context.meta.header.setup.is_some() && !context.events.timeline.is_from_proxy;
-    text_if(is_our_run, WITHOUT_RECOMMENDATION)
+    // After a stall, no fault was left that could excuse the cluster.
+    let mut ends = context.history.observations::<ScenarioIncomplete>();
+    let advice = if ends.any(|(_, end)| end.stall.is_none()) {
+        AFTER_UNFINISHED_SCENARIO
+    } else {
+        WITHOUT_RECOMMENDATION
+    };
+    text_if(is_our_run, advice)
 }

@@ -21,7 +21,7 @@ pub(super) fn write_outcomes(totals: &Totals) -> [Fact; 4] {
         Fact::new("acknowledged", measured(totals.acked))
             .note(text_if(attempted > 0, format!("{acked} of attempted"))),
         Fact::new("failed", measured(totals.failed)).note("definitely not written"),
-        Fact::new("indeterminate", measured(totals.indeterminate)),
+        Fact::new("indeterminate", measured(totals.indeterminate)).note("no clear response"),
     ]
 }
 

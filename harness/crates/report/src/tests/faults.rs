@@ -128,3 +128,11 @@ fn steps_are_listed_by_their_start_although_they_are_recorded_at_their_end() {
     let positions = ["kill n1", "sleep", "assign A"].map(|action| steps.find(action).unwrap());
     assert!(positions.is_sorted(), "{steps}");
 }
+
+#[test]
+fn a_fault_has_the_same_name_in_every_section() {
+    let script = Script::two_acks().fault("wipe", "n1", 1000, 3000);
+    let text = unwrapped(&log_report(&script.fail_over().history()));
+    assert_contains(&text, &["│ disk loss │ 1 │"]);
+    assert!(!text.contains("wipe"), "{text}");
+}

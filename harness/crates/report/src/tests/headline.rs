@@ -1,6 +1,6 @@
 //! Tests how a report opens: the result, its cause, its fix and the system.
 
-use plimsoll_checkers::NotTested;
+use plimsoll_checkers::{CauseKind, NotTested};
 use serde_json::{Value, json};
 
 use super::script::Script;
@@ -56,7 +56,7 @@ fn a_loss_says_for_how_long_its_records_were_acknowledged() {
         .fault("kill", "n1", 1500, 3000)
         .fail_over()
         .history();
-    let text = "2 of 4 acknowledged records were lost (500 ms of writes). acks=1 permits this.";
+    let text = "2 of 4 acknowledged records were lost (500 ms of writes). The settings";
     assert_contains(&opening(&history), &[text]);
 }
 
@@ -71,7 +71,7 @@ fn a_loss_has_no_length_of_time_if_a_record_waited_longer_than_that() {
             .fault("kill", "n1", 1000, 3000)
             .fail_over()
             .history();
-        let text = format!("2 of 4 acknowledged records were lost{span}. acks=1 permits this.");
+        let text = format!("2 of 4 acknowledged records were lost{span}. The settings");
         assert_contains(&opening(&history), &[text.as_str()]);
     }
 }
@@ -86,7 +86,8 @@ fn a_loss_opens_with_its_cause_one_example_its_fix_and_the_cost() {
         .history();
     let opening = opening(&history);
     let parts = [
-        "LOSS, PERMITTED: 2 of 4 acknowledged records were lost. acks=1 permits this.",
+        "LOSS, PERMITTED: 2 of 4 acknowledged records were lost. The settings do not protect against this.",
+        "\"Permitted\" does not mean harmless.",
         "Cause: With acks=1, a broker confirms a record before",
         "Example (1 record): n1 was killed at 1.0 s",
         "Fix: Set acks=all.",
@@ -266,4 +267,64 @@ fn a_forced_election_ends_the_failover_that_an_earlier_fault_began() {
         &opening(&script.history()),
         &["The slowest failover took 5.1 s."],
     );
+}
+
+#[test]
+fn a_loss_names_the_failure_before_its_cause_and_says_that_it_was_not_kafka() {
+    let mut script = Script::leader_killed().fail_over();
+    script.header["scenario"] = json!({"title": "A leader crashes"});
+    script.header["system"] = json!("built-in broker 0.1.0, simulated");
+    let page = log_report(&script.history()).html();
+    let parts = [
+        "built-in broker (not Kafka)",
+        "Scenario: A leader crashes.",
+        "<dt>Cause</dt>",
+        "is part of plimsoll, and is not Kafka.",
+        "A partition, such as log-0, is",
+    ];
+    assert_contains(&page, &parts);
+    assert!(parts.map(|part| page.find(part)).is_sorted());
+    let other = Script::leader_killed().fail_over().history();
+    assert!(!log_report(&other).html().contains("not Kafka"));
+}
+
+#[test]
+fn a_loss_says_when_its_size_does_not_carry_over() {
+    let mut script = Script::leader_killed().fail_over();
+    script.header["setup"] = json!({"is_simulated": true});
+    let history = script.history();
+    let text = |kind| {
+        let mut verdict = log_verdict(&history);
+        verdict.measures.causes[0].kind = kind;
+        unwrapped(&report(&history, verdict))
+    };
+    assert_contains(
+        &text(CauseKind::PowerLoss),
+        &["about 30 s of writes", "The simulator has no such limit"],
+    );
+    let warning = "can be far larger than in this run";
+    assert_contains(&text(CauseKind::UncleanElection), &[warning]);
+    assert!(!text(CauseKind::LeaderChange).contains(warning));
+}
+
+#[test]
+fn a_pass_states_its_write_downtime() {
+    let history = without_loss().history();
+    let mut verdict = log_verdict(&history);
+    verdict.totals.unavailable_ms = Some(63_200);
+    assert_eq!(
+        report(&history, verdict).headline(),
+        "No acknowledged record was lost (2 acknowledged). Write downtime was 63.2 s."
+    );
+}
+
+#[test]
+fn an_optional_wait_is_suggested_only_if_the_scenario_ended_during_a_fault() {
+    for (stall, is_suggested) in [(Value::Null, true), (json!("cluster"), false)] {
+        let end = json!({"reason": "step 5 timed out", "stall": stall});
+        let mut script = without_loss().nemesis(5000, "scenario-incomplete", end);
+        script.header["setup"] = json!({});
+        let text = opening(&script.history());
+        assert_eq!(text.contains("`optional = true`"), is_suggested, "{text}");
+    }
 }

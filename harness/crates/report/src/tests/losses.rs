@@ -91,13 +91,16 @@ fn duration_summary_omits_redundant_parts() {
     let summary = |times: &[u64]| DurationSummary::new(times.to_vec()).unwrap();
     assert_eq!(
         summary(&[4000, 1000]).describe(3, after_ms),
-        "2.5 s (max 4.0 s; 2 of 3)"
+        "2.5 s (max 4.0 s; 2 of 3 faults)"
     );
     assert_eq!(
         summary(&[1000, 2000, 9000]).describe(3, after_ms),
         "2.0 s (max 9.0 s)"
     );
-    assert_eq!(summary(&[2400]).describe(2, after_ms), "2.4 s (1 of 2)");
+    assert_eq!(
+        summary(&[2400]).describe(2, after_ms),
+        "2.4 s (1 of 2 faults)"
+    );
     assert_eq!(summary(&[0, 0]).describe(2, outage_ms), "none");
     assert!(DurationSummary::new(Vec::new()).is_none());
 }

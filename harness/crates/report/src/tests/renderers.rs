@@ -58,3 +58,21 @@ fn csv_escapes_formulas_but_not_numbers() {
         assert_eq!(render::csv(&table).unwrap(), format!("field\n{expected}\n"));
     }
 }
+
+#[test]
+fn markdown_keeps_only_harmless_code_spans() {
+    for (fix, expected) in [
+        (
+            "Run `plimsoll compare` *now*.",
+            r"Run `plimsoll compare` \*now\*.",
+        ),
+        ("Run `<img>`.", r"Run \`&lt;img&gt;\`."),
+        ("One ` only.", r"One \` only."),
+    ] {
+        let headline = Headline {
+            fix: fix.to_owned(),
+            ..Headline::default()
+        };
+        assert_contains(&render::markdown(&Document::new(headline)), &[expected]);
+    }
+}

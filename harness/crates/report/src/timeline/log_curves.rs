@@ -18,7 +18,7 @@ pub(super) struct PartitionCurves<'e> {
     pub log_ends: BTreeMap<&'e str, Curve>,
     /// The high watermark according to the leader of the newest epoch.
     pub high_watermark: Curve,
-    /// The name of each epoch's leader, and its first report.
+    /// The leader's name and its report, for each new epoch and each change in the size of the ISR.
     pub leaders: Vec<(&'e str, &'e Leadership)>,
     /// Each observation of a shortened log, with the previous and the new log end offset.
     pub truncations: Vec<(&'e ReplicaState, i64, i64)>,
@@ -50,11 +50,11 @@ pub(super) fn collect<'e>(events: &'e RunEvents<'e>) -> BTreeMap<&'e str, Partit
     }
     partitions.retain(|_, curves| !curves.log_ends.is_empty());
     for (key, curves) in &mut partitions {
-        curves.leaders = events
-            .timeline
+        let leaders = events.timeline.leaders.of(key);
+        curves.leaders = Vec::from_iter(leaders.into_iter().flat_map(PartitionLeaders::claims));
+        curves
             .leaders
-            .of(key)
-            .map_or_else(Vec::new, PartitionLeaders::elections);
+            .dedup_by_key(|(_, state)| (state.epoch, state.isr.len()));
         let log_ends = curves.log_ends.values_mut();
         for curve in log_ends.chain([&mut curves.high_watermark]) {
             // The monitor records only changes, so the last value holds until the end.

@@ -92,8 +92,11 @@ impl PartitionPlot<'_> {
                 (axis.chart(&format!("Log offsets of {}", self.key), y(0), &ticks, &paths))
                 b.partition-name { (self.key) }
                 @for ((leader, state), to_ns) in curves.leaders.iter().zip(ends.chain([axis.end_ns])) {
-                    @let label = format!("{leader} epoch {}", state.epoch);
-                    span.epoch style=(axis.span(state.since_ns, to_ns)) title=(label) {
+                    @let in_sync = text_if(!state.isr.is_empty(), format!(", {} in sync", state.isr.len()));
+                    @let label = format!("{leader} leads{in_sync}");
+                    span.epoch style=(axis.span(state.since_ns, to_ns))
+                        title={ (label) " (leader epoch " (state.epoch) ")" }
+                    {
                         span { (longest_fitting(&label, leader)) }
                     }
                 }
@@ -120,8 +123,8 @@ impl PartitionPlot<'_> {
         path
     }
 
-    /// Labels the largest truncations. Each size is a lower bound, because the log may have grown
-    /// again before it was observed.
+    /// Labels the largest truncations. A label has no size, because the log may have grown again before
+    /// it was observed.
     fn truncation_notes(&self, top: i64, axis: TimeAxis) -> Markup {
         let mut truncations = self.curves.truncations.clone();
         truncations.sort_by_key(|(_, from, to)| Reverse(from - to));
@@ -139,7 +142,7 @@ impl PartitionPlot<'_> {
                 div.note.wide.left[axis.percent(state.time_ns) > 100.0 - NOTE_SPACING]
                     data-offset=(middle) style={ (axis.left(state.time_ns)) (y) }
                 {
-                    (state.node) " truncates ≥ " (count(from.abs_diff(to)))
+                    (state.node) " drops records"
                 }
             }
         }

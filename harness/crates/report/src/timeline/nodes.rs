@@ -6,7 +6,7 @@ use super::labels::longest_fitting;
 use super::lane::{Lane, TimeAxis};
 use super::node_states::{NodeHistory, NodeState, track};
 use crate::events::RunEvents;
-use crate::numbers::{size, timestamp};
+use crate::numbers::{counted, size, timestamp};
 
 /// The range of heights of a leader's bar. The height shows the number of partitions.
 const MIN_LEADER_PX: usize = 9;
@@ -24,16 +24,19 @@ fn symbol(state: NodeState) -> (&'static str, &'static str) {
         NodeState::Up => ("up", "up"),
         NodeState::StaleLeader(_) => ("stale-leader", "stale leader"),
         NodeState::Leader(_) => ("leader", "leader (height: partitions)"),
-        NodeState::InSync => ("isr", "in ISR"),
-        NodeState::OutOfSync => ("out", "out of ISR"),
+        NodeState::InSync => ("isr", "in sync"),
+        NodeState::OutOfSync => ("out", "out of sync"),
     }
 }
 
 /// Returns the long and short label of a state.
 fn labels(state: NodeState) -> (String, String) {
     match state {
-        NodeState::Leader(led) => (format!("leads {led}"), led.to_string()),
-        NodeState::StaleLeader(led) => (format!("stale leader of {led}"), "stale".to_owned()),
+        NodeState::Leader(led) => {
+            let partitions = counted(led as u64, "partition");
+            (format!("leads {partitions}"), "leader".to_owned())
+        }
+        NodeState::StaleLeader(_) => ("stale leader".to_owned(), "stale".to_owned()),
         _ => {
             let (_, meaning) = symbol(state);
             (meaning.to_owned(), String::new())

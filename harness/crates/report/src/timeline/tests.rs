@@ -181,3 +181,13 @@ fn effects_have_separate_rows_and_the_row_count_is_bounded() {
             .all(|bar| bar.row < faults::MAX_ROWS)
     );
 }
+
+#[test]
+fn a_change_of_the_isr_starts_a_new_label() {
+    let history = Script::two_acks().fail_over().history();
+    let events = RunEvents::new(&history);
+    let partitions = collect(&events);
+    let leaders = partitions["log-0"].leaders.iter();
+    let labels = Vec::from_iter(leaders.map(|(leader, state)| (*leader, state.isr.len())));
+    assert_eq!(labels, [("n1", 2), ("n2", 1), ("n2", 2)]);
+}

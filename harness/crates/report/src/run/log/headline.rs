@@ -2,18 +2,20 @@
 
 use plimsoll_checkers::guarantees::{Flush, Replication, Scope};
 use plimsoll_checkers::history::Requirement;
-use plimsoll_checkers::{
-    Anomaly, CauseKind, LogVerdict, Measures, Permitted, Validity, log_anomalies,
-};
+use plimsoll_checkers::{Anomaly, LogVerdict, Measures, Permitted, Validity, log_anomalies};
 
 use super::{changes, loss_cause, other_topics};
 use crate::document::Headline;
-use crate::numbers::{count, counted, duration_ms};
+use crate::numbers::{count, counted, duration_ms, outage_ms};
 use crate::outcome::{Effect, Outcome};
 use crate::run::context::Context;
 use crate::run::headline::{forbidden, main_anomaly, responsibility, what_happened};
 use crate::run::inconclusive;
-use crate::text::{and_list, capitalize, join, text_if, was_or_were};
+use crate::text::{and_list, join, text_if, was_or_were};
+
+/// A reader who has to approve a change could take "permitted" for "approved".
+const PERMITTED_LOSS: &str = "The producers had been told that these records were stored. \
+    \"Permitted\" does not mean harmless. It means that the loss is a known risk, and not a bug.";
 
 pub(super) fn headline(context: &Context<'_>, verdict: &LogVerdict) -> Headline {
     let measures = &verdict.measures;
@@ -102,7 +104,15 @@ fn with_violation(context: &Context<'_>, verdict: &LogVerdict) -> Headline {
 fn without_violation(context: &Context<'_>, verdict: &LogVerdict) -> Headline {
     let measures = &verdict.measures;
     if measures.lost_acked > 0 {
-        return loss(context, verdict, &why_permitted(context, verdict));
+        let extent = loss_cause::extent(context, verdict);
+        return Headline {
+            explanation: join([PERMITTED_LOSS, extent.as_str()], " "),
+            ..loss(
+                context,
+                verdict,
+                "The settings do not protect against this.",
+            )
+        };
     }
     if measures.missing_unacknowledged > 0 {
         return Headline {
@@ -110,11 +120,30 @@ fn without_violation(context: &Context<'_>, verdict: &LogVerdict) -> Headline {
             ..Headline::new(context.outcome, no_loss(context, verdict))
         };
     }
+    let downtime = downtime_of_pass(context, verdict);
     let sentences = [
         describe_anomaly(context, verdict),
         no_loss(context, verdict),
+        downtime.clone(),
     ];
-    Headline::new(context.outcome, join(sentences, " "))
+    Headline {
+        explanation: text_if(
+            !downtime.is_empty(),
+            "A single run sets no limit on downtime.",
+        ),
+        ..Headline::new(context.outcome, join(sentences, " "))
+    }
+}
+
+/// States the write downtime of a run that passed. A cluster can avoid a loss by refusing writes.
+fn downtime_of_pass(context: &Context<'_>, verdict: &LogVerdict) -> String {
+    let is_shown = context.outcome == Outcome::Passed && context.losses.writes_measurable;
+    match verdict.totals.unavailable_ms {
+        Some(ms @ 1..) if is_shown => {
+            format!("Write downtime{} was {}.", scope(context), outage_ms(ms))
+        }
+        _ => String::new(),
+    }
 }
 
 /// Describes the main anomaly, with the number of records if that was measured.
@@ -219,34 +248,6 @@ fn custom_violations(context: &Context<'_>) -> String {
     let names = custom.map(|kind| format!("{} ({})", kind.anomaly, count(kind.violations)));
     let list = join(names, ", ");
     text_if(!list.is_empty(), format!("Also found: {list}."))
-}
-
-/// Names the settings that permit the observed causes.
-fn why_permitted(context: &Context<'_>, verdict: &LogVerdict) -> String {
-    let guarantees = &verdict.guarantees;
-    let Some(settings) = &guarantees.settings else {
-        return "The guarantees permit this.".to_owned();
-    };
-    let name = |kind: &CauseKind| match kind {
-        CauseKind::LeaderChange if settings.mode == Replication::PrimaryAsync => {
-            "an asynchronous primary"
-        }
-        CauseKind::LeaderChange => "acks=1",
-        CauseKind::UncleanElection if loss_cause::was_forced(guarantees, settings) => {
-            "a forced election"
-        }
-        CauseKind::UncleanElection => "unclean leader election",
-        CauseKind::PowerLoss => "power loss without fsync",
-        CauseKind::DiskLoss => "a disk fault",
-        _ => "the list of guarantees",
-    };
-    let names = Vec::from_iter(context.losses.causes.keys().map(name));
-    let text = format!(
-        "{} permit{} this.",
-        and_list(&names),
-        text_if(names.len() == 1, "s")
-    );
-    capitalize(&text)
 }
 
 fn why_forbidden(verdict: &LogVerdict) -> String {

@@ -43,6 +43,26 @@ pub(super) fn describe(context: &Context<'_>, verdict: &LogVerdict) -> String {
     join([&why, &example, &event.evidence], " ")
 }
 
+/// Says what decides the size of the main loss, if the figure of this run does not carry over to another.
+pub(super) fn extent(context: &Context<'_>, verdict: &LogVerdict) -> String {
+    let events = loss_events(&verdict.measures);
+    match events.first().map(|(event, _)| event.kind) {
+        Some(CauseKind::PowerLoss) => {
+            let in_simulator = text_if(
+                context.meta.setup().is_simulated,
+                " The simulator has no such limit, so a long run overstates the loss.",
+            );
+            format!(
+                "A real power loss can erase up to about 30 s of writes, because Linux writes older ones to disk.{in_simulator}"
+            )
+        }
+        Some(CauseKind::UncleanElection) => {
+            "The loss grows with the time for which the other brokers are behind, so it can be far larger than in this run.".to_owned()
+        }
+        _ => String::new(),
+    }
+}
+
 /// Explains a loss that no setting accounts for. The finding knows more if a client or a container is
 /// at fault.
 fn against_settings(context: &Context<'_>, event: &LossCause) -> String {
@@ -64,10 +84,10 @@ fn by_settings(event: &LossCause, guarantees: &Guarantees, settings: &Settings) 
             "With acks=1, a broker confirms a record before any other broker has a copy. If another broker then takes over as leader, the record is gone."
         }
         CauseKind::UncleanElection if was_forced(guarantees, settings) => {
-            "No broker that had all of the records was available, and an operator made one without them the leader."
+            "No broker that had these records was available, so an operator promoted a broker that lacked them."
         }
         CauseKind::UncleanElection => {
-            "No broker that had all of the records was available, and the settings let one without them take over as leader (an unclean election)."
+            "No broker that had these records was available, and the settings let a broker that lacked them take over as leader (an unclean election)."
         }
         CauseKind::PowerLoss if settings.replication_factor == 1 => {
             "Only one broker had the records, and it lost power before it had written them from memory to disk."
@@ -95,6 +115,6 @@ fn by_settings(event: &LossCause, guarantees: &Guarantees, settings: &Settings) 
 }
 
 /// Returns whether only an operator can have caused an unclean election.
-pub(super) fn was_forced(guarantees: &Guarantees, settings: &Settings) -> bool {
+fn was_forced(guarantees: &Guarantees, settings: &Settings) -> bool {
     guarantees.classes.forced_election && !settings.unclean_elections
 }

@@ -7,11 +7,11 @@ use plimsoll_checkers::{LogVerdict, LossCause, LostRecord, Measures};
 
 use super::loss_cause;
 use crate::document::{Block, Cell, Item, NarrowLayout, Section, Table};
-use crate::losses::{LostRange, fault_labels, loss_events};
+use crate::losses::{LostRange, by_cause, fault_labels, loss_events};
 use crate::numbers::{count, counted, seconds};
 use crate::row;
 use crate::run::context::{Context, Medium, omission_note, time_link};
-use crate::text::{breakdown, text_if};
+use crate::text::text_if;
 
 const MAX_RECORDS: usize = 5_000;
 const MAX_EVENTS: usize = 20;
@@ -84,12 +84,11 @@ fn events(context: &Context<'_>, verdict: &LogVerdict) -> Vec<Block> {
 
 fn summary(context: &Context<'_>, partitions: &ByPartition<'_>) -> String {
     let report = context.losses;
-    let causes = report.causes.iter();
     let mut text = format!(
         "{} in {}. By cause: {}.",
         counted(report.causes.values().sum(), "record"),
         counted(report.ranges.len() as u64, "contiguous range"),
-        breakdown(causes.map(|(kind, records)| (*records, kind.label())))
+        by_cause(&report.causes)
     );
     if partitions.len() < report.ranges.len() && partitions.len() <= MAX_NAMED_PARTITIONS {
         let counts = partitions

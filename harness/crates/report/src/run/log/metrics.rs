@@ -21,7 +21,7 @@ pub(super) fn metrics(verdict: &LogVerdict) -> Vec<Fact> {
     let [attempted, acked, failed, mut indeterminate] = write_outcomes(totals);
     let present = measures.unacked_but_present;
     if measures.indeterminate > 0 && (present > 0 || !measures.final_read_incomplete) {
-        indeterminate.note = format!("{} found in the log", count(present));
+        indeterminate.note += &format!("; {} found in the log", count(present));
     }
     let loss_note = match measures.lost_acked {
         0 => text_if(measures.unverified > 0, "among the verified records"),
@@ -43,19 +43,27 @@ pub(super) fn metrics(verdict: &LogVerdict) -> Vec<Fact> {
         facts.push(writes.note(write_downtime_note(verdict)));
         facts.push(reads.note(worst_partition(&measures.unavailable.reads)));
     }
-    let shrinks = counted(measures.isr_shrinks, "ISR shrink");
-    let acks = counted(measures.acks_in_fault_windows, "ack");
+    let shrinks = format!(
+        "replicas fell out of sync {}",
+        counted(measures.isr_shrinks, "time")
+    );
+    let acks = counted(measures.acks_in_fault_windows, "write");
     let is_violation = verdict.violations.contains(&Anomaly::StaleRead);
-    let reads = counted(measures.reads, "read") + &text_if(!is_violation, "; not a violation");
+    let reads = format!(
+        "of {} missed a recent write{}",
+        counted(measures.reads, "read"),
+        text_if(!is_violation, "; not a violation")
+    );
     facts.extend([
         latency(totals.latency_ms),
         Fact::new("leader changes", measured(totals.leader_changes))
             .note(text_if(totals.leader_changes.is_some(), shrinks)),
-        Fact::new("faults", count(measures.faults)).note(format!("{acks} during faults")),
+        Fact::new("faults", count(measures.faults))
+            .note(format!("{acks} acknowledged during faults")),
     ]);
     if !measures.is_from_proxy {
         let stale_reads = Fact::new("stale reads", measured(totals.stale_reads));
-        facts.push(stale_reads.note(format!("of {reads}")));
+        facts.push(stale_reads.note(reads));
     }
     facts
 }
@@ -88,7 +96,7 @@ fn write_downtime_note(verdict: &LogVerdict) -> String {
     }
     // A leader seems to work while it acknowledges records that are later lost.
     let hides_loss = measures.lost_acked > 0 && verdict.totals.unavailable_ms.is_some();
-    let caveat = text_if(hides_loss, "lost writes are not downtime");
+    let caveat = text_if(hides_loss, "writes that were later lost count as uptime");
     join(
         [worst_partition(&measures.unavailable.writes), caveat],
         "; ",
@@ -99,7 +107,10 @@ fn write_downtime_note(verdict: &LogVerdict) -> String {
 fn worst_partition(downtime: &Downtime) -> String {
     let worst = downtime.worst.as_ref().map(|key| {
         let outages = downtime.outages_ms.get(key).map_or(1, Vec::len) as u64;
-        format!("{} of {key} (the worst)", counted(outages, "outage"))
+        format!(
+            "{} of {key}, the partition hit hardest",
+            counted(outages, "outage")
+        )
     });
     worst.unwrap_or_default()
 }
@@ -115,7 +126,11 @@ pub(super) fn outcome_bar(measures: &Measures) -> Block {
         ("kept", kept, kept_label),
         ("lost", measures.lost_acked, "acknowledged and lost"),
         ("unacked", measures.unacknowledged, "sent with acks=0"),
-        ("indeterminate", measures.indeterminate, "indeterminate"),
+        (
+            "indeterminate",
+            measures.indeterminate,
+            "indeterminate (no clear response)",
+        ),
         ("failed", measures.failed, "failed"),
     ];
     parts.retain(|(_, number, _)| *number > 0);

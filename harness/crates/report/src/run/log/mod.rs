@@ -25,7 +25,7 @@ pub(super) use next_step::next_step;
 pub(super) fn document(context: &Context<'_>, verdict: &LogVerdict) -> Document {
     let measures = &verdict.measures;
     let mut document = Document::new(headline::headline(context, verdict));
-    document.summary.push(metrics::outcome_bar(measures));
+    document.summary = vec![terms(context, measures), metrics::outcome_bar(measures)];
     let figures = text_if(context.is_watch(), "Figures of the probe topic");
     document.sections = vec![
         Section::new(&figures, vec![Block::Metrics(metrics::metrics(verdict))]),
@@ -40,6 +40,17 @@ pub(super) fn document(context: &Context<'_>, verdict: &LogVerdict) -> Document 
         questions(context),
     ];
     document
+}
+
+/// Explains the words of the cause, because the page of a loss is sent to people who do not know Kafka.
+fn terms(context: &Context<'_>, measures: &Measures) -> Block {
+    let explanation = measures.lost.first().map(|record| {
+        format!(
+            "A broker is a server, with a name such as n1. A partition, such as {}, is one part of the data. One broker is its leader and takes the writes, and the others copy them. A broker is in sync while its copy is up to date.",
+            record.key
+        )
+    });
+    Block::Note(text_if(context.is_page(), explanation.unwrap_or_default()))
 }
 
 fn acks_during_faults(measures: &Measures) -> String {

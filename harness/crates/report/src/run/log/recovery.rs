@@ -31,7 +31,8 @@ const TIMING_NOTE: &str = "Times are medians, and are only as precise as the mon
     The time to a full ISR starts at the heal or restart. The times of a forced election start \
     with the operator's command.";
 
-const OVERLAP_NOTE: &str = "A record that was lost through several faults counts for each.";
+const OVERLAP_NOTE: &str =
+    "Several faults took part in one loss, so the same lost records are in several rows.";
 
 const OUTAGE_NOTE: &str = "An outage is at least 500 ms with requests but no success. Each row \
     sums the outages of its worst partition. The first row counts a success by any client. Clients \
@@ -67,7 +68,7 @@ pub(super) fn faults(context: &Context<'_>, verdict: &LogVerdict) -> Section {
         };
         let outage = describe(kind.unavailable_ms, outage_ms, NOT_MEASURED);
         table.push(row![
-            &kind.fault,
+            &kind.label,
             count(kind.faults),
             describe(kind.to_new_leader_ms, after_ms, NOT_SEEN),
             if_acknowledged(context, describe(kind.to_first_ack_ms, after_ms, no_ack)),
@@ -111,7 +112,7 @@ fn fault_row(context: &Context<'_>, recovery: &Recovery) -> Vec<Cell> {
     let delay = |ms: Option<u64>, absent| ms.map_or(text_if(led > 0, absent), after_ms);
     let partial = text_if(
         (1..led).contains(&changed),
-        format!(" ({changed} of {led})"),
+        format!(" ({changed} of {led} partitions)"),
     );
     let full_isr = match recovery.heal_to_full_isr_ms {
         Some(ms) => &after_ms(ms),
