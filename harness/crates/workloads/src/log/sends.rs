@@ -91,6 +91,13 @@ impl LogWorkload {
     }
 
     pub(super) fn send_reply(&mut self, worker: usize, mut op: SendOp, result: Reply, cx: &mut Cx) {
+        if let Ok(Response::Produced { code, .. }) = &result
+            && *code == error_code::OUT_OF_ORDER_SEQUENCE_NUMBER
+        {
+            // The log has lost this producer's last records, so the broker would reject all of its later
+            // ones. Kafka's clients also start a new sequence then (KIP-360).
+            self.workers[worker].identity = None;
+        }
         let result = classify(result, self.config.send.acks);
         let node = op.node.map_or("-", |node| cx.cluster.name(node)).to_owned();
         op.attempts.push(Attempt {

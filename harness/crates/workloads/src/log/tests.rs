@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use plimsoll_checkers::Anomaly;
-use plimsoll_checkers::history::error_code::OFFSET_OUT_OF_RANGE;
+use plimsoll_checkers::history::error_code::{OFFSET_OUT_OF_RANGE, OUT_OF_ORDER_SEQUENCE_NUMBER};
 use plimsoll_checkers::history::{History, Observation, Op, OpType, Process, Value};
 use plimsoll_engine::session::{
     Command, Driver, Event, FaultStep, NodeInfo, NodeReport, Placement, ReplicaReport, Session,
@@ -619,6 +619,19 @@ fn retries_are_attempts_of_one_op_under_one_sequence_number() {
             .values()
             .all(|all| all.iter().all(|sequence| *sequence == all[0]))
     );
+}
+
+#[test]
+fn a_producer_starts_a_new_sequence_after_one_was_out_of_order() {
+    let mut fake = FakeCluster {
+        refuse: Some((4, OUT_OF_ORDER_SEQUENCE_NUMBER)),
+        ..FakeCluster::healthy()
+    };
+    run(config(0, true), &mut fake);
+    // Every fourth record is refused, and the next one of its producer has the first sequence number.
+    let firsts = fake.sequences.iter().filter(|(_, sequence)| *sequence == 0);
+    let (firsts, all) = (firsts.count(), fake.sequences.len());
+    assert!(all > 60 && 5 * firsts > all, "{firsts} of {all}");
 }
 
 #[test]
