@@ -99,6 +99,20 @@ fn a_simulated_soak_has_the_result_that_the_report_of_its_run_has() {
 }
 
 #[test]
+fn a_loss_that_the_settings_permit_has_a_fix_and_fails_the_soak_only_with_strict() {
+    let dir = tempfile::tempdir().unwrap();
+    let line = "soak --simulate --acks 1 --fault-target leader --runs 6 --seed 1 --jobs 1";
+    for (strict, code, reason) in [
+        ("", 0, "No guarantee was broken"),
+        ("--strict", 1, "--strict"),
+    ] {
+        let summary = soak(dir.path(), &format!("{line} {strict}"), code);
+        assert!(text(&summary["headline"]).contains(reason), "{summary:#}");
+        assert_eq!(summary["fix"], "Set acks=all.");
+    }
+}
+
+#[test]
 fn a_soak_without_a_suite_can_have_a_title() {
     let dir = tempfile::tempdir().unwrap();
     std::fs::write(
@@ -165,7 +179,7 @@ fn nightly_a_correct_broker_passes_and_the_next_night_continues_from_the_corpus(
     let resumed = soak(dir.path(), "soak --resume results/latest --runs 15", 0);
     assert_eq!(resumed["runs"], 15);
     let second = plimsoll(dir.path(), "soak --simulate --runs 1");
-    let banner = format!("with {} in the corpus", resumed["corpus"]);
+    let banner = format!("building on {} from earlier runs", resumed["corpus"]);
     assert!(
         resumed["corpus"].as_u64() > Some(1) && stderr(&second).contains(&banner),
         "{}",

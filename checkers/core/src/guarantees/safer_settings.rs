@@ -90,7 +90,7 @@ impl SaferSetting {
 }
 
 /// Settings that are needed together. The set takes one byte, and is a list in JSON.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(from = "Vec<SaferSetting>", into = "Vec<SaferSetting>")]
 pub struct SaferSettings {
     bits: u8,

@@ -57,7 +57,16 @@ pub fn markdown(text: &str) -> String {
 
 /// Formats a shell command as a fenced Markdown code block.
 pub fn code_block(command: &str) -> String {
-    format!("```sh\n{}\n```", printable(command).replace("```", ""))
+    fenced("sh", command)
+}
+
+/// Formats any other text, such as a file or a log, in the same way.
+pub(crate) fn text_block(text: &str) -> String {
+    fenced("text", text)
+}
+
+fn fenced(language: &str, text: &str) -> String {
+    format!("```{language}\n{}\n```", printable(text).replace("```", ""))
 }
 
 #[cfg(test)]

@@ -6,6 +6,7 @@ use std::sync::atomic::AtomicBool;
 
 use anyhow::Context;
 use plimsoll_checkers::clients::library_causes::distinct_violations;
+use plimsoll_checkers::guarantees::Guarantees;
 use plimsoll_checkers::history::events::StepDone;
 use plimsoll_checkers::history::{Header, History, Observation, Op};
 use plimsoll_checkers::key_value::{StoreOptions, StoreVerdict, check_store};
@@ -51,6 +52,8 @@ pub struct RunSummary {
     pub fault_kinds: BTreeMap<String, bool>,
     /// The causes of the records that a log lost.
     pub causes: Vec<LossCause>,
+    /// What a log was checked against.
+    pub guarantees: Option<Guarantees>,
     /// One example of each distinct violation.
     pub violations: Vec<Finding>,
 }
@@ -162,6 +165,7 @@ impl<'a> Simulation<'a> {
             situations: BTreeSet::new(),
             fault_kinds: BTreeMap::new(),
             causes: Vec::new(),
+            guarantees: None,
             violations: Vec::new(),
         })
     }
@@ -197,6 +201,7 @@ impl<'a> Simulation<'a> {
         Ok(RunSummary {
             fault_kinds: injected_kinds(&requested, &faults),
             causes: verdict.measures.causes.clone(),
+            guarantees: Some(verdict.guarantees.clone()),
             ..self.summarize_verdict(&verdict.into(), &journal.steps, journal.tracker.reached)
         })
     }
@@ -228,6 +233,7 @@ impl<'a> Simulation<'a> {
             situations,
             fault_kinds: BTreeMap::new(),
             causes: Vec::new(),
+            guarantees: None,
             violations: distinct_violations(verdict.findings()),
         }
     }

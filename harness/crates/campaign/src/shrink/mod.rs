@@ -28,7 +28,7 @@ use plimsoll_report::progress::Activity;
 use self::case::Case;
 use self::oracle::Oracle;
 use self::report::Reduction;
-pub(crate) use self::report::{describe_cause, describe_fix};
+pub(crate) use self::report::{describe_cause, describe_conditions, describe_fix};
 pub(crate) use self::steps::{cut_after, fault_group_alone, reduce_steps, without_faults};
 use self::stored_run::StoredRun;
 use self::target::Target;

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use plimsoll_checkers::guarantees::{SaferSetting, SaferSettings};
 use plimsoll_checkers::{Cause, Finding, Recommendation};
 use plimsoll_report::document::{Block, Document, Headline, Item, Section};
 use plimsoll_report::text::{join, text_if};
@@ -35,11 +36,25 @@ pub(crate) fn describe_fix(recommendation: Option<Recommendation>) -> String {
     match recommendation {
         Some(Recommendation::ReportServerBug) => report_to("the server"),
         Some(Recommendation::ReportClientBug) => report_to("the client library"),
+        Some(change @ Recommendation::ChangeSettings { settings }) => {
+            join([change.to_string(), describe_conditions(settings)], " ")
+        }
         Some(other) => other.to_string(),
         None => {
             "No fix is known. The report and the logs of the run show what led to it.".to_owned()
         }
     }
+}
+
+/// Says what to know before one changes these `settings`. It is empty if there is nothing.
+pub(crate) fn describe_conditions(settings: SaferSettings) -> String {
+    let elr = "Eligible leader replicas are a feature level that needs Kafka 4.0 or later. Before that, flush.messages=1 protects against a power loss.";
+    let flush = "flush.messages=1 slows down every write.";
+    let sentences = [
+        text_if(settings.contains(SaferSetting::EligibleLeaderReplicas), elr),
+        text_if(settings.contains(SaferSetting::Flush), flush),
+    ];
+    join(sentences, " ")
 }
 
 /// The smallest case that was found, and how.
@@ -153,4 +168,12 @@ pub fn print_not_started(target: &Target) {
 fn print(document: &Document) {
     let text = render::terminal(document, Screen::stderr());
     plimsoll_report::say::raw(&format!("\n{}", text.trim_end()));
+}
+
+#[cfg(test)]
+#[test]
+fn a_fix_with_eligible_leader_replicas_names_the_version_that_has_them() {
+    let fix = |setting| describe_fix(Some(SaferSettings::from_iter([setting]).into()));
+    assert!(fix(SaferSetting::EligibleLeaderReplicas).contains("Kafka 4.0"));
+    assert_eq!(fix(SaferSetting::AcksAll), "Set acks=all.");
 }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use plimsoll_report::Outcome;
 use plimsoll_report::numbers::sum_measured;
 
+use super::losses::LossSummary;
 use super::record::{Record, RunStatus};
 
 /// What the runs of one line have in common.
@@ -13,6 +14,7 @@ struct LineKey {
     configuration: String,
     result: Outcome,
     lost_acknowledged: bool,
+    loss: Option<LossSummary>,
 }
 
 /// The lines that are not in the log yet.
@@ -33,6 +35,7 @@ impl Batches {
             configuration: record.configuration.clone(),
             result: record.outcome(),
             lost_acknowledged: record.status == RunStatus::PermittedLoss,
+            loss: record.loss.clone(),
         };
         let sum = self.lines.remove(&key).unwrap_or_default();
         let mut batch = sum.batch.unwrap_or_default();

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::coverage::Coverage;
 use super::findings::FindingGroups;
 use super::generate::SearchState;
+use super::losses::LossTally;
 use super::record::{CanaryRun, Record, RunStatus};
 use super::series::Series;
 use super::suite::Suite;
@@ -157,6 +158,10 @@ pub(crate) struct Ledger {
     pub canaries: Vec<CanaryTally>,
     pub violations: VecDeque<Record>,
     pub violations_count: u64,
+    /// Those of them that would have had no violation without `--strict`.
+    pub strict_violations_count: u64,
+    /// The losses of the runs without a violation.
+    pub permitted_losses: LossTally,
     /// The most severe result among the runs with a violation that is not known.
     pub worst_violation: Option<Outcome>,
     /// Recent runs that were inconclusive, or in which the harness failed.
@@ -267,6 +272,7 @@ impl Ledger {
         match record.status {
             RunStatus::Invalid => {
                 self.violations_count += 1;
+                self.strict_violations_count += u64::from(record.fails_only_strict);
                 let outcome = record.outcome();
                 let worst = self.worst_violation.get_or_insert(outcome);
                 *worst = outcome.min(*worst);
@@ -274,6 +280,11 @@ impl Ledger {
             }
             RunStatus::Unknown | RunStatus::HarnessFailure => {
                 push_recent(&mut self.inconclusive, record)
+            }
+            RunStatus::PermittedLoss => {
+                if let Some(loss) = &record.loss {
+                    self.permitted_losses.add(loss);
+                }
             }
             _ => {}
         }

@@ -1,5 +1,6 @@
 //! The parameters of a soak, which are stored in `soak-plan.json`.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -169,9 +170,9 @@ pub(crate) struct SoakManifest {
     /// The profiles that apply to the system, if the scenarios are generated.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub profiles: Vec<String>,
-    /// The profiles that the system, the client or the options rule out.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub unsupported_profiles: Vec<String>,
+    /// The profiles that the system, the client or the options rule out, each with the reason.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub unsupported_profiles: BTreeMap<String, String>,
     /// The signatures of the known findings.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub known: Vec<String>,
@@ -204,7 +205,7 @@ impl SoakManifest {
             definition,
             source: options.source(),
             profiles: Vec::new(),
-            unsupported_profiles: Vec::new(),
+            unsupported_profiles: BTreeMap::new(),
             known: Vec::new(),
             options: options.run_options(),
             seed,

@@ -19,6 +19,7 @@ mod install;
 mod job;
 mod junit;
 mod ledger;
+mod losses;
 mod manifest;
 mod memory;
 mod merge;
@@ -136,10 +137,10 @@ fn print_banner(dir: &SoakDir, suite: &Suite, ledger: &ledger::Ledger) {
     let completed = ledger.total.outcomes.runs;
     let title = text_if(!suite.title.is_empty(), format!(" ({})", suite.title));
     match (manifest.source, manifest.options.first_of(&FAULT_OPTIONS)) {
-        (Source::Generated, _) => say!(
-            "soak: generating scenarios, with {} in the corpus",
-            ledger.search_state.corpus_size()
-        ),
+        (Source::Generated, _) => match ledger.search_state.corpus_size() {
+            0 => say!("soak: generating scenarios"),
+            saved => say!("soak: generating scenarios, and building on {saved} from earlier runs"),
+        },
         (Source::Test, Some(key)) => say!(
             "soak: repeating one test; without {key} and other fault options, a soak generates scenarios"
         ),

@@ -10,6 +10,7 @@ use plimsoll_run::simulated::RunSummary;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::evidence::{Evidence, Triage};
+use super::losses::LossSummary;
 use super::plan::Plan;
 
 const OVERLOAD: &str = "a leader was lost although no fault was injected, so the machine may be too busy for this cluster";
@@ -106,6 +107,12 @@ pub(crate) struct Record {
     /// Violations by anomaly.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub violations: BTreeMap<Anomaly, u64>,
+    /// Whether the run would have had no violation without `--strict`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub fails_only_strict: bool,
+    /// Present if a log lost records in a way that its settings permit.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub loss: Option<LossSummary>,
     /// This and the next four are the verdict's totals: `None` if not measured.
     pub attempted: Option<u64>,
     pub acked: Option<u64>,
@@ -233,9 +240,12 @@ impl Record {
             Outcome::HarnessFailed => RunStatus::HarnessFailure,
             _ => RunStatus::Unknown,
         };
+        let guarantees = run.guarantees.as_ref();
+        let loss = guarantees.and_then(|guarantees| LossSummary::new(&run.causes, guarantees));
         let mut record = Self {
             result: Some(run.outcome),
             status,
+            loss,
             finding: join([join(&run.forbidden, ", "), run.reason], "; "),
             violations: run.forbidden.iter().map(|anomaly| (*anomaly, 1)).collect(),
             system: run.system,

@@ -4,7 +4,8 @@ use std::path::Path;
 use std::sync::OnceLock;
 use std::sync::atomic::AtomicBool;
 
-use plimsoll_checkers::{Anomaly, Finding, StoredVerdict};
+use plimsoll_checkers::guarantees::Guarantees;
+use plimsoll_checkers::{Anomaly, Finding, LossCause, StoredVerdict};
 use plimsoll_clusters::{capabilities, resolve};
 use plimsoll_engine::duration::Duration;
 use plimsoll_nemesis::faults::FaultKind;
@@ -12,9 +13,11 @@ use plimsoll_report::{ChangedTimers, Outcome};
 use plimsoll_run::{Finished, ScenarioMeasures};
 use plimsoll_spec::Invocation;
 use plimsoll_spec::options::{Key, Overrides, Setting};
+use serde::Deserialize;
 
 use super::evidence::Evidence;
 use super::findings::{SignatureInputs, already_tested};
+use super::losses::LossSummary;
 use super::manifest::{SoakDir, Source};
 use super::record::{Record, RunStatus, ViolationSteps};
 use crate::driver::{SimulatedTest, run_child};
@@ -122,6 +125,7 @@ fn add_results(
     };
     record.apply_verdict(verdict);
     record.result = Some(run.outcome);
+    record.loss = loss_summary(run);
     record.system.clone_from(&run.system);
     record.library = run.client.as_ref().map(|client| client.title.clone());
     record.workload = options.workload.name().to_owned();
@@ -153,6 +157,13 @@ fn add_results(
             ..Evidence::new(run, verdict, &positions, &options)
         });
     }
+}
+
+/// Only the verdict of a log has the causes of its losses.
+fn loss_summary(run: &Finished) -> Option<LossSummary> {
+    let events = Vec::<LossCause>::deserialize(&run.verdict["causes"]).ok()?;
+    let guarantees = Guarantees::deserialize(&run.verdict["guarantees"]).ok()?;
+    LossSummary::new(&events, &guarantees)
 }
 
 /// Returns the steps during which `violation` occurred.

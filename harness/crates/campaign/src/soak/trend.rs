@@ -30,7 +30,7 @@ pub(crate) struct Night {
     subject: String,
     pub started_utc: String,
     seed: u64,
-    result: Outcome,
+    pub result: Outcome,
     pub conclusive_runs: u64,
     pub situations_reached: u64,
     pub situations_possible: u64,

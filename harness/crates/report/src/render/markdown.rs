@@ -1,7 +1,7 @@
 //! Renders a document as GitHub Flavored Markdown, without embedded HTML.
 
 use crate::document::{Block, Cell, Document, Fact, Item, Section, Status, Table, metrics_table};
-use crate::escape::{code_block, markdown as escape};
+use crate::escape::{code_block, markdown as escape, text_block};
 use crate::text::{join, text_if};
 
 /// Renders `document`. The headline is a second-level heading, to fit into a CI job summary.
@@ -47,9 +47,8 @@ fn block(block: &Block) -> String {
         Block::Settings(settings) => join(settings.iter().map(setting), ", "),
         Block::Facts(facts) => join(facts.iter().map(fact), "\n"),
         Block::Table(content) => table(content),
-        Block::Command(label, text) | Block::Listing(label, text) => {
-            format!("{}:\n\n{}", escape(label), code_block(text))
-        }
+        Block::Command(label, text) => format!("{}:\n\n{}", escape(label), code_block(text)),
+        Block::Listing(label, text) => format!("{}:\n\n{}", escape(label), text_block(text)),
         Block::Columns(sections) => join(sections.iter().map(section), "\n\n"),
         Block::Details(_) | Block::Figure(_) => String::new(),
     }

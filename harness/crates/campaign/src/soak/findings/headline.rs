@@ -42,6 +42,10 @@ impl FindingGroup {
                 bug.name
             );
         }
+        let is_due_to_settings = self.is_permitted_loss() || self.first.fails_only_strict;
+        if is_due_to_settings && !self.losses.is_empty() {
+            return self.losses.fix();
+        }
         let evidence = self.first.evidence.as_ref();
         describe_fix(match self.example() {
             Some(example) => example.violation.recommendation,

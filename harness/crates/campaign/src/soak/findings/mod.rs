@@ -15,8 +15,9 @@ use std::collections::BTreeSet;
 
 use plimsoll_checkers::Anomaly;
 use plimsoll_checkers::clients::library_causes::ExampleFinding;
-use plimsoll_report::Outcome;
-use plimsoll_report::text::join;
+use plimsoll_report::numbers::counted;
+use plimsoll_report::text::{join, text_if};
+use plimsoll_report::{Effect, Outcome};
 use plimsoll_run::Situation;
 
 pub use self::page::{page_file, write_pages};
@@ -26,6 +27,7 @@ pub use self::signature_inputs::SignatureInputs;
 use self::track_record::KnownBug;
 pub use self::triage::{TriageJob, TriageStage};
 use super::evidence::{HitRate, Triage};
+use super::losses::LossTally;
 use super::record::{Record, RunStatus};
 
 /// The runs with one main signature.
@@ -35,15 +37,55 @@ pub struct FindingGroup {
     /// The signatures of all its runs.
     pub signatures: BTreeSet<String>,
     pub runs: u64,
+    /// Those of its runs that were inconclusive.
+    inconclusive_runs: u64,
+    /// What its runs lost as their settings permit.
+    losses: LossTally,
     /// The first run that has a report.
     pub first: Record,
     pub triage: Option<Triage>,
 }
 
 impl FindingGroup {
-    /// Returns the result of its first run.
+    fn new(signature: &str, first: &Record) -> Self {
+        let mut finding = Self {
+            signature: signature.to_owned(),
+            signatures: BTreeSet::new(),
+            runs: 0,
+            inconclusive_runs: 0,
+            losses: LossTally::default(),
+            first: first.clone(),
+            triage: None,
+        };
+        finding.add_run(first);
+        finding
+    }
+
+    /// Returns the result of its first run. A permitted loss stays one even if that run stalled afterward.
     pub fn outcome(&self) -> Outcome {
+        if self.is_permitted_loss() {
+            return Outcome::Permitted(Effect::Loss);
+        }
         self.first.outcome()
+    }
+
+    /// Says how many runs stalled after a permitted loss. It is empty if none did.
+    pub fn stalls_note(&self) -> String {
+        let runs = counted(self.inconclusive_runs, "run");
+        text_if(
+            self.is_permitted_loss() && self.inconclusive_runs > 0,
+            format!(
+                "In {runs}, the cluster or its clients did not recover after the loss. Such a run counts as inconclusive."
+            ),
+        )
+    }
+
+    /// Says that `--strict` is the reason why it is forbidden. It is empty if that is not so.
+    pub fn strict_note(&self) -> String {
+        text_if(
+            self.first.fails_only_strict,
+            "The settings permit this loss, but --strict forbids it.",
+        )
     }
 
     /// Returns whether it is a violation that `--known` accepts.
@@ -94,7 +136,12 @@ impl FindingGroup {
             .evidence
             .as_ref()
             .map_or(&[][..], |evidence| &evidence.sentences);
-        let prefix = format!("{}: ", signature::anomaly(&self.signature));
+        let anomaly = if self.is_permitted_loss() {
+            Anomaly::LostWrite
+        } else {
+            signature::anomaly(&self.signature)
+        };
+        let prefix = format!("{anomaly}: ");
         let about_anomaly = sentences
             .iter()
             .find(|sentence| sentence.starts_with(&prefix));
@@ -114,6 +161,10 @@ impl FindingGroup {
 
     fn add_run(&mut self, record: &Record) {
         self.runs += 1;
+        self.inconclusive_runs += u64::from(record.status == RunStatus::Unknown);
+        if let Some(loss) = &record.loss {
+            self.losses.add(loss);
+        }
         self.signatures.extend(record.signatures.iter().cloned());
         if record.evidence.is_some() && self.prefers(record) {
             self.first = record.clone();
@@ -156,10 +207,10 @@ impl FindingGroup {
         join(sentences, " ")
     }
 
-    /// Returns how often the scenario repeats the finding, such as `2 of 3`.
+    /// Returns how often the scenario repeats the finding, such as `2 of 3 further runs`.
     pub fn hit_rate(&self) -> Option<String> {
         let HitRate { hits, runs } = self.triage.as_ref()?.hit_rate();
-        (runs > 0).then(|| format!("{hits} of {runs}"))
+        (runs > 0).then(|| format!("{hits} of {}", counted(runs, "further run")))
     }
 }
 
@@ -177,16 +228,16 @@ impl FindingGroups {
     /// Returns the findings with the most severe result first, and the known ones last.
     pub fn by_severity(&self) -> Vec<&FindingGroup> {
         let mut findings = Vec::from_iter(&self.groups);
-        findings.sort_by_key(|finding| (finding.is_known(), finding.outcome()));
+        findings.sort_by_key(|finding| {
+            let is_by_strict = finding.first.fails_only_strict;
+            (finding.is_known(), finding.outcome(), is_by_strict)
+        });
         findings
     }
 
-    /// Returns the finding that a run or a triage belongs to, once it has been added.
+    /// Returns the finding that a run belongs to, once it has been added.
     pub fn of(&self, record: &Record) -> Option<&FindingGroup> {
-        let signature = match &record.triage {
-            Some(triage) => &triage.signature,
-            None => record.signatures.first()?,
-        };
+        let signature = record.signatures.first()?;
         self.groups.get(self.position(signature, record)?)
     }
 
@@ -203,13 +254,7 @@ impl FindingGroups {
         };
         match self.position(main, record) {
             Some(index) => self.groups[index].add_run(record),
-            None => self.groups.push(FindingGroup {
-                signature: main.clone(),
-                signatures: record.signatures.iter().cloned().collect(),
-                runs: 1,
-                first: record.clone(),
-                triage: None,
-            }),
+            None => self.groups.push(FindingGroup::new(main, record)),
         }
     }
 
@@ -343,6 +388,34 @@ mod tests {
                 ..run(&["any.log.power-loss"])
             });
             assert_eq!(findings.groups[0].is_by_design(), expected, "{status:?}");
+        }
+    }
+
+    #[test]
+    fn a_permitted_loss_has_the_fixes_of_all_its_runs_and_counts_those_that_stalled() {
+        use plimsoll_checkers::CauseKind::PowerLoss;
+        use plimsoll_checkers::guarantees::SaferSetting::{EligibleLeaderReplicas, Flush};
+
+        use crate::soak::losses::tests::loss;
+
+        let mut findings = FindingGroups::default();
+        for (status, setting) in [
+            (RunStatus::Unknown, EligibleLeaderReplicas),
+            (RunStatus::PermittedLoss, Flush),
+        ] {
+            findings.add(&Record {
+                status,
+                result: Some(Outcome::Inconclusive),
+                loss: Some(loss(PowerLoss, &[setting])),
+                ..run(&["permitted-loss-one-node.log.power-loss"])
+            });
+        }
+        let finding = &findings.groups[0];
+        assert_eq!(finding.outcome(), Outcome::Permitted(Effect::Loss));
+        assert!(finding.stalls_note().starts_with("In 1 run, "));
+        let fix = finding.fix();
+        for part in ["For 1 other run, it takes flush.messages=1.", "Kafka 4.0"] {
+            assert!(fix.contains(part), "{fix}");
         }
     }
 

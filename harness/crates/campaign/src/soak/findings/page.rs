@@ -114,6 +114,7 @@ impl Page<'_> {
         };
         document.summary = vec![
             Block::Paragraph(self.what_happened()),
+            Block::Paragraph(join([finding.strict_note(), finding.stalls_note()], " ")),
             Block::Facts(self.facts()),
             Block::Note(text_if(finding.is_known(), KNOWN)),
             Block::Note(finding.partly_known_note(&self.manifest.known)),
@@ -231,19 +232,16 @@ impl Page<'_> {
         } else {
             steps.as_deref().map(wording::faults)
         };
-        let need = need_for_faults(triage);
+        let has_no_fault = faults.as_ref().is_some_and(Vec::is_empty);
+        let need = text_if(!has_no_fault, need_for_faults(triage));
         let is_shrunk = triage.is_some_and(|triage| triage.is_shrunk());
         let text = match &faults {
-            Some(faults) if faults.is_empty() => NO_FAULT.to_owned(),
-            Some(_) if is_shrunk => {
-                format!("{need} The smallest scenario that showed it has these:")
-            }
-            Some(_) => {
-                format!("{need} Its scenario was not shrunk, so it may not need all of these:")
-            }
-            None => format!("{need} The report of the run lists its faults."),
+            Some(_) if has_no_fault => NO_FAULT,
+            Some(_) if is_shrunk => "The smallest scenario that showed it has these faults:",
+            Some(_) => "Its scenario was not shrunk, so it may not need all of these faults:",
+            None => "The report of the run lists its faults.",
         };
-
+        let text = join([need.as_str(), text], " ");
         let items = faults.into_iter().flatten().map(Into::into);
         vec![Block::Paragraph(text), Block::List(items.collect())]
     }
@@ -378,7 +376,7 @@ fn need_for_faults(triage: Option<&Triage>) -> String {
                 counted(triage.misses_without_faults, "run")
             )
         }
-        _ => "It is not known whether a fault is needed.".to_owned(),
+        _ => String::new(),
     }
 }
 
@@ -456,7 +454,7 @@ fn the_page_of_a_crash_names_the_library_and_has_only_its_own_log() {
     for expected in [
         "Anomaly, forbidden: A process exited (cause: in close; group workload; with confluent-kafka)\n\nSignature: client-crash.",
         "**System:** Apache Kafka 4.4.0. The client library is confluent-kafka 2.10.0.\n",
-        "\nassert: subscription\n",
+        "```text\nassert: subscription\n",
         "2x  own line\n",
         "**unsubscribe**",
         "3 records were lost.",

@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 
 use plimsoll_checkers::history::events::Stall;
 use plimsoll_checkers::{
-    Anomaly, CauseKind, Component, Finding, LossCause, Permitted, StoredVerdict,
+    Anomaly, CauseKind, Component, Finding, LossCause, Permitted, Recommendation, StoredVerdict,
 };
 use plimsoll_run::{Finished, Situation};
 use plimsoll_spec::options::{Acks, Options};
 use plimsoll_systems::client_library::Library;
 use serde::Deserialize;
 
-use super::signature::{NO_RECOVERY, OTHER_LIBRARY, Signature};
+use super::signature::{NO_RECOVERY, ONE_NODE, OTHER_LIBRARY, SEVERAL_NODES, Signature};
 use super::track_record::{KnownBug, Software};
 use crate::soak::record::{Record, RunStatus};
 
@@ -46,6 +46,7 @@ struct RunSignature {
 pub struct SignatureInputs {
     /// Whether the settings are those that people choose in order to lose nothing.
     is_durable: bool,
+    is_strict: bool,
     stall: Option<Anomaly>,
     /// What did not recover, if that ended the scenario.
     unrecovered: Option<Stall>,
@@ -97,6 +98,7 @@ impl SignatureInputs {
             .map_or(OTHER_LIBRARY, Library::name);
         Self {
             is_durable: options.acks == Acks::All && !options.unclean_elections,
+            is_strict: options.strict,
             stall: None,
             unrecovered: None,
             causes,
@@ -109,6 +111,12 @@ impl SignatureInputs {
     /// Gives `record` its signatures, and recognizes them. Returns the position of each one's violation.
     pub fn apply_to(&self, record: &mut Record) -> BTreeMap<String, usize> {
         record.suspects_overload = self.is_stall_of_unstable_cluster(record);
+        record.fails_only_strict = record.status == RunStatus::Invalid
+            && !self.violations.is_empty()
+            && self
+                .violations
+                .iter()
+                .all(|violation| self.is_due_to_strict(violation));
         let mut positions = BTreeMap::new();
         for RunSignature {
             signature,
@@ -138,6 +146,29 @@ impl SignatureInputs {
             && (self.stall.is_some() || self.unrecovered.is_some())
             && record.faults == Some(0)
             && (reached(Situation::Failover) || reached(Situation::NoInSyncReplica))
+    }
+
+    /// Returns whether the settings permit `violation`, so that only `--strict` forbids it.
+    fn is_due_to_strict(&self, violation: &Finding) -> bool {
+        // A missing volume is also put down to the configuration, but it is never permitted.
+        self.is_strict
+            && violation.cause.component == Component::Configuration
+            && violation.recommendation != Some(Recommendation::UseVolumes)
+    }
+
+    /// Returns how many nodes lost data, if `violation` is a storage loss that only `--strict` forbids.
+    fn extent(&self, record: &Record, violation: &Finding) -> Option<&'static str> {
+        // A key-value store does not name the cause of each finding.
+        let kind = violation.cause.kind.known();
+        let is_storage = kind.is_none_or(CauseKind::is_storage) && worst_damage(record).is_some();
+        if !is_storage || !self.is_due_to_strict(violation) {
+            return None;
+        }
+        if record.situations.contains(&Situation::SeveralNodesLostData) {
+            Some(SEVERAL_NODES)
+        } else {
+            Some(ONE_NODE)
+        }
     }
 
     /// Returns the storage fault that caused a loss, and did not merely occur in the same run.
@@ -191,7 +222,10 @@ impl SignatureInputs {
         let of_violation = |(position, violation): (usize, &Finding)| {
             let Finding { anomaly, cause, .. } = violation;
             RunSignature {
-                signature: self.signature(record, *anomaly, cause.kind.known(), cause.component),
+                signature: Signature {
+                    extent: self.extent(record, violation),
+                    ..self.signature(record, *anomaly, cause.kind.known(), cause.component)
+                },
                 position: Some(position),
             }
         };
@@ -284,6 +318,7 @@ impl SignatureInputs {
             component,
             library,
             damage,
+            extent: None,
         }
     }
 }
@@ -476,6 +511,33 @@ mod tests {
                 Vec::new(),
             );
             assert_eq!(inputs.signatures(&record).len(), count, "{kind:?}");
+        }
+    }
+
+    #[test]
+    fn a_storage_loss_that_only_strict_forbids_says_how_many_nodes_lost_data() {
+        use Component::{Broker, Configuration};
+        use Situation::{Failover, PowerLoss, SeveralNodesLostData};
+        let options = "strict".parse::<Overrides>().unwrap().options();
+        for (component, situation, ending) in [
+            (Configuration, Failover, ".one-node"),
+            (Configuration, SeveralNodesLostData, ".several-nodes"),
+            (Broker, SeveralNodesLostData, ""),
+        ] {
+            let mut record = Record {
+                status: RunStatus::Invalid,
+                workload: "log".into(),
+                situations: [PowerLoss, situation].into(),
+                ..Record::default()
+            };
+            let loss = violation(Anomaly::LostWrite, component, Some(CauseKind::PowerLoss));
+            SignatureInputs::from_simulation(&options, Vec::new(), vec![loss])
+                .apply_to(&mut record);
+            assert_eq!(
+                record.signatures,
+                [format!("lost-write.log.power-loss{ending}")]
+            );
+            assert_eq!(record.fails_only_strict, component == Configuration);
         }
     }
 

@@ -321,17 +321,12 @@ mod tests {
             let (suspect, proven) = (step, step);
             (name.to_owned(), ViolationSteps { suspect, proven })
         });
-        FindingGroup {
-            signature: signature.to_owned(),
-            signatures: [].into(),
-            runs: 1,
-            first: Record {
-                plan: Some(plan),
-                violation_steps: steps.into(),
-                ..Record::default()
-            },
-            triage: None,
-        }
+        let first = Record {
+            plan: Some(plan),
+            violation_steps: steps.into(),
+            ..Record::default()
+        };
+        FindingGroup::new(signature, &first)
     }
 
     #[test]

@@ -22,6 +22,7 @@ mod tests;
 mod variations;
 
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
 
 use plimsoll_spec::options::{Options, Overrides};
 use plimsoll_workloads::clients::library::Ready;
@@ -33,6 +34,7 @@ use self::builder::Builder;
 use self::profile::{Candidate, DATA_TYPES, ON_KAFKA, PROFILES, Profile, setting_parts};
 pub(crate) use self::search_state::{CORPUS_FILE, SearchState, StoredCorpus};
 use self::subject::Subject;
+pub(crate) use self::subject::varies_guarantees;
 use super::plan::{Plan, ScenarioPart};
 use crate::driver::Shard;
 
@@ -52,8 +54,9 @@ pub(crate) fn profile_names(given: &Overrides) -> anyhow::Result<Vec<String>> {
         .collect())
 }
 
-/// Returns the names of the profiles that the system, the client or the `given` options rule out.
-pub(crate) fn unsupported_profiles(given: &Overrides) -> anyhow::Result<Vec<String>> {
+/// Returns the names of the profiles that the system, the client or the `given` options rule out, each with
+/// a clause that gives the reason.
+pub(crate) fn unsupported_profiles(given: &Overrides) -> anyhow::Result<BTreeMap<String, String>> {
     Ok(Subject::new(given)?.unsupported_profiles())
 }
 

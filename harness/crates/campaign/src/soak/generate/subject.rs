@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use plimsoll_checkers::history::member::RebalanceProtocol;
 use plimsoll_clusters::{capabilities, resolve};
 use plimsoll_nemesis::faults::{FaultKind, RequestAction};
+use plimsoll_report::text::and_list;
 use plimsoll_run::group_config;
 use plimsoll_spec::options::{Key, Options, Overrides, Setting};
 use plimsoll_systems::client_library::Library;
@@ -51,6 +52,11 @@ const RELATED: [(&[Key], &[Key]); 6] = [
 const DISCOVERED: [&[Key]; 3] = [SHAPE, TIMERS, &[Key::UncleanElections, Key::Flush]];
 /// The probability that a run has each of its profile's kinds.
 const KIND_SHARE: f64 = 0.6;
+
+/// Returns whether generated runs may have weaker guarantees than the `given` options ask for.
+pub(crate) fn varies_guarantees(given: &Overrides) -> bool {
+    given.first_of(GUARANTEES).is_none() && !given.contains(Key::Mode)
+}
 
 /// Any other system counts as the default version.
 pub(crate) fn kafka_is_at_least(options: &Options, minor: (u32, u32)) -> bool {
@@ -120,9 +126,6 @@ impl Subject {
     fn may_vary(&self, setting: &Setting, settings: &Overrides) -> bool {
         let key = setting.key();
         let moves_to_kafka = settings.contains(Key::System);
-        let is_fixed = |(given, fixed): &(&[Key], &[Key])| {
-            fixed.contains(&key) && self.given.first_of(given).is_some()
-        };
         let applies = match setting {
             // The library is the subject, and the built-in broker is only the default.
             Setting::System(_) => {
@@ -157,8 +160,18 @@ impl Subject {
             }
             _ => true,
         };
-        let is_discovered = self.is_discovered && DISCOVERED.iter().any(|keys| keys.contains(&key));
-        applies && !(self.given.contains(key) || RELATED.iter().any(is_fixed) || is_discovered)
+        applies && !self.is_fixed_by_user(key) && !self.is_fixed_by_cluster(key)
+    }
+
+    fn is_fixed_by_user(&self, key: Key) -> bool {
+        let is_related = |(given, fixed): &(&[Key], &[Key])| {
+            fixed.contains(&key) && self.given.first_of(given).is_some()
+        };
+        self.given.contains(key) || RELATED.iter().any(is_related)
+    }
+
+    fn is_fixed_by_cluster(&self, key: Key) -> bool {
+        self.is_discovered && DISCOVERED.iter().any(|keys| keys.contains(&key))
     }
 
     /// Adds the `NAME=VALUE` pairs in `text` to `settings`, if all of them may be varied.
@@ -203,6 +216,11 @@ impl Subject {
         self.given.contains(Key::Workload) || !self.options.workload.is_log()
     }
 
+    /// The built-in broker needs no download, unless the user asks for a library.
+    fn needs_no_download(&self) -> bool {
+        self.options.system.properties.is_fast && !self.options.client.is_library()
+    }
+
     /// Returns the settings that select the workload of `profile`, if the system can run it.
     pub(crate) fn base(&mut self, profile: &Profile) -> Option<Overrides> {
         let mut settings = self.workload_settings(profile.workload)?;
@@ -221,10 +239,7 @@ impl Subject {
         if name.is_empty() || name == self.options.workload.name() {
             return Some(none);
         }
-        // The built-in broker needs no download, unless the user asks for a library.
-        let needs_no_download =
-            self.options.system.properties.is_fast && !self.options.client.is_library();
-        if self.has_fixed_workload() || needs_no_download {
+        if self.has_fixed_workload() || self.needs_no_download() {
             return None;
         }
         self.vary(
@@ -257,8 +272,8 @@ impl Subject {
         PROFILES.iter().filter_map(candidate).collect()
     }
 
-    /// Returns the names of the profiles that concern the subject, but cannot run.
-    pub(crate) fn unsupported_profiles(&mut self) -> Vec<String> {
+    /// Returns the names of the profiles that concern the subject but cannot run, each with the reason.
+    pub(crate) fn unsupported_profiles(&mut self) -> BTreeMap<String, String> {
         let is_unsupported = |profile: &&Profile| {
             let has_workload = ["", self.options.workload.name()].contains(&profile.workload);
             // Only the user can supply an application.
@@ -267,8 +282,50 @@ impl Subject {
                 && self.weight(profile).is_some()
                 && self.base(profile).is_none()
         };
-        let profiles = PROFILES.iter().filter(is_unsupported);
-        profiles.map(|profile| profile.name.to_owned()).collect()
+        let profiles = Vec::from_iter(PROFILES.iter().filter(is_unsupported));
+        let explain = |profile: &Profile| (profile.name.to_owned(), self.why_unsupported(profile));
+        profiles.into_iter().map(explain).collect()
+    }
+
+    /// Returns a clause that says why `profile` has no [base](Self::base).
+    fn why_unsupported(&mut self, profile: &Profile) -> String {
+        let Some(settings) = self.workload_settings(profile.workload) else {
+            return self.why_not_workload(profile.workload);
+        };
+        let requires = profile.requires;
+        if !requires.is_empty() && self.vary(&settings, requires).is_none() {
+            let required: Overrides = requires.parse().unwrap_or_default();
+            let keys = Vec::from_iter(required.iter().map(Setting::key));
+            return if keys.iter().any(|key| self.is_fixed_by_user(*key)) {
+                format!("your options keep the soak from setting {requires}")
+            } else if keys.iter().any(|key| self.is_fixed_by_cluster(*key)) {
+                format!("the soak does not change a Compose cluster to {requires}")
+            } else {
+                format!("the system or the client does not support {requires}")
+            };
+        }
+        let kinds = (profile.own_kinds)();
+        let names = Vec::from_iter(kinds.iter().map(|kind| kind.name()));
+        let faults = if names.len() == 1 { "fault" } else { "faults" };
+        let subject = if self.options.simulate {
+            "the simulator"
+        } else {
+            "this system or workload"
+        };
+        format!(
+            "{subject} does not support the {faults} {}",
+            and_list(&names)
+        )
+    }
+
+    fn why_not_workload(&self, workload: &str) -> String {
+        if self.options.simulate {
+            "the simulator cannot run a client library".to_owned()
+        } else if self.needs_no_download() {
+            "no client library was given with --client".to_owned()
+        } else {
+            format!("the system or the client does not support the workload {workload}")
+        }
     }
 
     fn supports(&mut self, settings: &Overrides, kind: FaultKind) -> bool {

@@ -706,9 +706,27 @@ fn a_profile_is_unsupported_only_if_it_concerns_the_subject_and_cannot_run() {
         ("client=sarama workload=log", false),
     ] {
         let profiles = unsupported_profiles(&given.parse().unwrap()).unwrap();
-        let has = |name: &str| profiles.iter().any(|profile| profile == name);
+        let has = |name: &str| profiles.contains_key(name);
         assert_eq!(has("calls"), lacks_calls, "{given}: {profiles:?}");
         assert!(!has("application") && !has("disk"), "{given}: {profiles:?}");
+    }
+}
+
+#[test]
+fn an_unsupported_profile_has_its_own_reason() {
+    for (given, profile, reason) in [
+        ("simulate acks=all", "unclean elections", "your options"),
+        ("simulate", "group", "cannot run a client library"),
+        (
+            "simulate",
+            "maintenance",
+            "does not support the fault reassign",
+        ),
+        ("", "group", "--client"),
+        ("client=sarama", "calls", "does not support churn=calls"),
+    ] {
+        let profiles = unsupported_profiles(&given.parse().unwrap()).unwrap();
+        assert!(profiles[profile].contains(reason), "{given}: {profiles:?}");
     }
 }
 

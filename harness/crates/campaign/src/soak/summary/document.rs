@@ -1,6 +1,7 @@
 //! Builds the summary. The terminal shows the same document as the page, without its long tables.
 
 use std::collections::VecDeque;
+use std::path::Path;
 use std::time::Duration;
 
 use plimsoll_report::document::{Block, Cell, Document, Headline, Item, Section, Status, Table};
@@ -29,7 +30,7 @@ impl Summary<'_> {
         let ledger = self.ledger;
         let known = &self.manifest.known;
         let comparison = self.trend();
-        let mut findings = search::findings(ledger, known, &comparison, self.dir, medium);
+        let mut findings = search::findings(ledger, known, &comparison, self.short_dir(), medium);
         findings.push(search::unseen(ledger, known));
         let mut document = Document::new(Headline {
             context: format!("plimsoll soak: {}", self.description()),
@@ -51,6 +52,12 @@ impl Summary<'_> {
             _ => self.terminal_ending(),
         });
         document
+    }
+
+    /// Returns the soak's directory, relative to the current one if it is inside it.
+    fn short_dir(&self) -> &Path {
+        let current = std::env::current_dir().unwrap_or_default();
+        self.dir.strip_prefix(current).unwrap_or(self.dir)
     }
 
     fn description(&self) -> String {
@@ -108,11 +115,8 @@ impl Summary<'_> {
     }
 
     fn terminal_ending(&self) -> Vec<Section> {
-        let mut inconclusive = Vec::new();
-        if self.outcome().status() == Status::Unknown {
-            inconclusive = recent_runs(&self.ledger.inconclusive, RUNS_PRINTED_MAX);
-        }
-        let page = self.dir.join("summary.html").display().to_string();
+        let inconclusive = recent_runs(&self.ledger.inconclusive, RUNS_PRINTED_MAX);
+        let page = self.short_dir().join("summary.html").display().to_string();
         let resume = resume_command::<SoakManifest>(self.dir);
         let commands = vec![
             Block::Command("Report".into(), page),
@@ -264,8 +268,6 @@ fn problem_count(number: u64) -> Cell {
 
 #[cfg(test)]
 mod tests {
-    use std::path::Path;
-
     use plimsoll_report::render;
 
     use super::*;
@@ -302,7 +304,7 @@ mod tests {
         };
         let text = summarize(&[passed(0, "a|b"), lossy]);
         assert!(
-            text.starts_with("## 🔶 Loss, permitted: No violation in 2 runs. 1 run had a loss that the settings permit.\n\n1 of 2 configurations ran.\n"),
+            text.starts_with("## 🔶 Loss, permitted: 1 of 2 runs had a loss that the settings permit. No guarantee was broken.\n\n1 of 2 configurations ran. To make any loss fail the soak, add --strict.\n"),
             "{text}"
         );
         assert!(

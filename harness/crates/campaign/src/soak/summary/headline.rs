@@ -3,17 +3,20 @@
 use plimsoll_checkers::{NotTested, Validity};
 use plimsoll_report::document::Headline;
 use plimsoll_report::numbers::{count, counted};
-use plimsoll_report::text::{join, sentence, text_if};
+use plimsoll_report::text::{and_list, join, sentence, text_if};
 use plimsoll_report::{Effect, Outcome, TestedSystem};
 use plimsoll_spec::options::Key;
 
 use crate::soak::conclusion::{Phase, conclude, outcome};
 use crate::soak::findings::FindingGroup;
+use crate::soak::generate::varies_guarantees;
 use crate::soak::ledger::Ledger;
-use crate::soak::manifest::SoakManifest;
+use crate::soak::manifest::{SoakManifest, Source};
 
 /// The options that the `System` of a headline has words for, and so does not list as settings.
 const NAMED_OPTIONS: [Key; 4] = [Key::System, Key::Simulate, Key::Client, Key::Bug];
+/// The most profiles or configurations that a cause names.
+const NAMED_MAX: usize = 3;
 
 /// Returns the headline of a soak. Its cause is the main one, and the sections have the others.
 pub(crate) fn headline(ledger: &Ledger, manifest: &SoakManifest, phase: Phase) -> Headline {
@@ -21,12 +24,16 @@ pub(crate) fn headline(ledger: &Ledger, manifest: &SoakManifest, phase: Phase) -
     let outcome = outcome(ledger, manifest, phase);
     let (cause, fix) = match conclusion.not_tested.first() {
         Some(untested) if is_caused_by_untested(outcome) => explain_untested(untested),
-        _ => explain(ledger, outcome),
+        _ => explain(ledger, manifest, outcome),
     };
-    let result = [result(ledger), result_detail(ledger, outcome)];
+    let result = match outcome {
+        Outcome::Permitted(effect) => permitted_result(ledger, effect),
+        _ => [result(ledger), result_detail(ledger, outcome)],
+    };
     let qualifications = [sample_size(ledger, manifest)]
         .into_iter()
-        .chain(caveats(ledger, conclusion.valid));
+        .chain(caveats(ledger, conclusion.valid))
+        .chain([how_to_fail(manifest, outcome)]);
     Headline {
         explanation: sentences(qualifications),
         cause,
@@ -72,7 +79,35 @@ fn result(ledger: &Ledger) -> String {
     }
 }
 
-/// Says why a soak without a new violation has not simply passed.
+/// Says how many runs had the `effect` that gave a soak without a violation its result.
+fn permitted_result(ledger: &Ledger, effect: Effect) -> [String; 2] {
+    let outcomes = ledger.total.outcomes;
+    let affected = ledger.total.results.get(&Outcome::Permitted(effect));
+    let affected = count(affected.copied().unwrap_or(0));
+    let what = match effect {
+        Effect::Loss => "a loss",
+        Effect::Outage => "an outage",
+        Effect::Duplicates => "duplicates",
+        Effect::Reordering => "a reordering",
+        Effect::Anomaly => "an anomaly",
+    };
+    let runs = counted(outcomes.runs, "run");
+    let others = outcomes.runs.saturating_sub(outcomes.conclusive());
+    let rest = match others {
+        0 => "No guarantee was broken".to_owned(),
+        1 => "No conclusive run broke a guarantee, and 1 was not conclusive".to_owned(),
+        _ => format!(
+            "No conclusive run broke a guarantee, and {} were not conclusive",
+            count(others)
+        ),
+    };
+    [
+        format!("{affected} of {runs} had {what} that the settings permit"),
+        rest,
+    ]
+}
+
+/// Says what a count of violations leaves out.
 fn result_detail(ledger: &Ledger, outcome: Outcome) -> String {
     match outcome {
         Outcome::CanaryMissed => {
@@ -82,20 +117,16 @@ fn result_detail(ledger: &Ledger, outcome: Outcome) -> String {
             let runs = counted(ledger.total.outcomes.known, "run");
             format!("{runs} had only violations that --known accepts")
         }
-        Outcome::Permitted(effect) => {
-            let runs = ledger.total.results.get(&outcome).copied().unwrap_or(0);
-            let what = match effect {
-                Effect::Loss => "a loss",
-                Effect::Outage => "an outage",
-                Effect::Duplicates => "duplicates",
-                Effect::Reordering => "a reordering",
-                Effect::Anomaly => "an anomaly",
-            };
-            format!(
-                "{} had {what} that the settings permit",
-                counted(runs, "run")
-            )
-        }
+        Outcome::Forbidden(_) => match ledger.strict_violations_count {
+            0 => String::new(),
+            runs if runs == ledger.violations_count => {
+                "The settings permit the loss, but --strict forbids it".to_owned()
+            }
+            runs => format!(
+                "{} of them had only a loss that the settings permit and --strict forbids",
+                count(runs)
+            ),
+        },
         _ => String::new(),
     }
 }
@@ -109,8 +140,24 @@ fn sample_size(ledger: &Ledger, manifest: &SoakManifest) -> String {
             (1..configurations).contains(&started),
             of(configurations, "configuration"),
         ),
-        (profiles, _) => of(profiles, "applicable profile"),
+        (profiles, _) => {
+            let others = match manifest.unsupported_profiles.len() {
+                0 => String::new(),
+                1 => ", and 1 other does not apply".to_owned(),
+                others => format!(", and {others} others do not apply"),
+            };
+            of(profiles, "applicable profile") + &others
+        }
     }
+}
+
+/// A soak that lost records exits with 0 if the settings permit that, which few readers expect.
+fn how_to_fail(manifest: &SoakManifest, outcome: Outcome) -> String {
+    let is_loss = outcome == Outcome::Permitted(Effect::Loss);
+    text_if(
+        is_loss && !manifest.options.options().strict,
+        "To make any loss fail the soak, add --strict",
+    )
 }
 
 /// Returns what qualifies a lack of violations. The clauses that do not apply are empty.
@@ -152,7 +199,7 @@ fn explain_untested(untested: &NotTested) -> (String, String) {
 }
 
 /// Returns the cause and the fix of any other `outcome`. Both are empty if there is nothing to explain.
-fn explain(ledger: &Ledger, outcome: Outcome) -> (String, String) {
+fn explain(ledger: &Ledger, manifest: &SoakManifest, outcome: Outcome) -> (String, String) {
     if outcome == Outcome::HarnessFailed {
         let last = ledger.inconclusive.back();
         let fix = "Check this machine with `plimsoll doctor`. The errors are below in full, each with the command that repeats its run.";
@@ -171,7 +218,15 @@ fn explain(ledger: &Ledger, outcome: Outcome) -> (String, String) {
             fix.to_owned(),
         );
     }
-    match worst_finding(ledger, outcome) {
+    let findings = ledger.findings.by_severity();
+    let own = findings
+        .iter()
+        .find(|finding| has_outcome(finding, outcome));
+    let is_loss = outcome == Outcome::Permitted(Effect::Loss);
+    if own.is_none() && is_loss && !ledger.permitted_losses.is_empty() {
+        return explain_losses(ledger, manifest);
+    }
+    match own.or(findings.first()) {
         Some(finding) => (
             join([sentence(&finding.title()), finding.cause()], " "),
             finding.fix(),
@@ -180,31 +235,41 @@ fn explain(ledger: &Ledger, outcome: Outcome) -> (String, String) {
     }
 }
 
-/// Returns the finding that gave the soak its `outcome`, or else the most severe one.
-fn worst_finding(ledger: &Ledger, outcome: Outcome) -> Option<&FindingGroup> {
-    let findings = ledger.findings.by_severity();
-    let own = findings.iter().find(|finding| {
-        if finding.is_known() {
-            outcome == Outcome::KnownFindings
-        } else {
-            outcome == finding.outcome()
-        }
-    });
-    own.or(findings.first()).copied()
+/// Returns whether `finding` can have given the soak its `outcome`.
+fn has_outcome(finding: &FindingGroup, outcome: Outcome) -> bool {
+    if finding.is_known() {
+        outcome == Outcome::KnownFindings
+    } else {
+        outcome == finding.outcome()
+    }
 }
 
-/// What the user's own settings permit, such as a loss with acks=1, makes no finding.
+/// Returns the cause and the fix of losses that make no finding, such as those with acks=1.
+fn explain_losses(ledger: &Ledger, manifest: &SoakManifest) -> (String, String) {
+    let losses = &ledger.permitted_losses;
+    let on_purpose = text_if(
+        manifest.source == Source::Generated && varies_guarantees(&manifest.options),
+        "The soak also tries weak settings on purpose, unless you give --acks or --min-insync.",
+    );
+    (join([losses.cause(), on_purpose], " "), losses.fix())
+}
+
 fn cause_without_finding(ledger: &Ledger, outcome: Outcome) -> String {
     if let Some(run) = ledger.violations.back() {
         return sentence(run.main_reason());
     }
-    let mut configurations = ledger.started();
-    match configurations.find(|configuration| configuration.results.contains_key(&outcome)) {
-        Some(configuration) if outcome.effect().is_some() => {
-            format!("The settings of \"{}\" permit this.", configuration.name)
-        }
-        _ => String::new(),
-    }
+    let configurations = ledger.started();
+    let affected = configurations.filter(|tally| tally.results.contains_key(&outcome));
+    let names = Vec::from_iter(affected.map(|tally| format!("\"{}\"", tally.name)));
+    // A long list does not belong in a headline, and the table of runs has it.
+    let is_useful = outcome.effect().is_some() && (1..=NAMED_MAX).contains(&names.len());
+    text_if(
+        is_useful,
+        format!(
+            "It happened in runs of {}, whose settings permit it.",
+            and_list(&names)
+        ),
+    )
 }
 
 /// Returns what the runs tested, with the options that all of them had.

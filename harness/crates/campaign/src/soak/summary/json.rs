@@ -12,12 +12,7 @@ impl Summary<'_> {
         let ledger = self.ledger;
         let outcomes = self.ledger.total.outcomes;
         let profiles = self.manifest.unsupported_profiles.iter();
-        let profiles = profiles.map(|name| {
-            (
-                name.as_str(),
-                "the system, the client or the options rule out this profile",
-            )
-        });
+        let profiles = profiles.map(|(name, reason)| (name.as_str(), reason.as_str()));
         let mut summary = json!({
             "exit_code": self.exit().code(),
             "not_tested": Vec::from_iter(self.conclusion().not_tested.iter().map(ToString::to_string)),

@@ -71,14 +71,16 @@ pub(crate) fn status(
 
 /// Describes `record`, which is the last one in `ledger`.
 pub(crate) fn progress_line(ledger: &Ledger, record: &Record) -> String {
+    if let Some(triage) = &record.triage {
+        // The start of the triage has named the finding in words.
+        let result = triage_result(triage, &record.finding);
+        return indented(&format!("{}: {result}", triage.signature));
+    }
     let finding = ledger
         .findings
         .of(record)
         .map(|finding| format!("Finding: {}\n{}", finding.title(), finding.signature));
     let finding = finding.unwrap_or_default();
-    if let Some(triage) = &record.triage {
-        return indented([finding, triage_result(triage, &record.finding)]);
-    }
     let outcome = match &record.canary {
         Some(canary) => canary_outcome(record, canary),
         None => run_outcome(record),
@@ -100,11 +102,10 @@ pub(crate) fn progress_line(ledger: &Ledger, record: &Record) -> String {
         text_if(is_first || !is_expected, finding),
         text_if(!is_expected, record.full_reason()),
     ];
-    join([line, indented(details)], "\n")
+    join([line, indented(&join(details, "\n"))], "\n")
 }
 
-fn indented(paragraphs: [String; 2]) -> String {
-    let text = join(paragraphs, "\n");
+fn indented(text: &str) -> String {
     join(text.lines().map(|line| format!("{INDENT}{line}")), "\n")
 }
 

@@ -1,11 +1,12 @@
 //! The parts of a summary that say what a soak found, and what it reached.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 
 use plimsoll_report::document::{Block, Cell, Fact, Item, Table};
 use plimsoll_report::numbers::{count, counted, share};
 use plimsoll_report::row;
-use plimsoll_report::text::{join, text_if};
+use plimsoll_report::text::{and_list, join, sentence, text_if};
 use plimsoll_run::Situation;
 use serde_json::{Value, json};
 
@@ -39,7 +40,10 @@ pub(crate) fn findings(
     medium: Medium,
 ) -> Vec<Block> {
     let mut blocks = Vec::new();
-    for finding in ledger.findings.by_severity() {
+    let findings = ledger.findings.by_severity();
+    // The headline has the fix of only one.
+    let shows_fixes = findings.len() > 1;
+    for finding in findings {
         let others = finding.signatures.iter();
         let others = join(others.filter(|other| **other != finding.signature), ", ");
         let others = text_if(!others.is_empty(), format!(" (its runs also had {others})"));
@@ -48,6 +52,7 @@ pub(crate) fn findings(
             Block::Note(format!("{}{others}", finding.signature)),
             Block::Paragraph(occurrences(finding, trend.change(&finding.signature))),
             Block::Note(finding.sentence()),
+            Block::Paragraph(text_if(shows_fixes, format!("Fix: {}", finding.fix()))),
             Block::Note(finding.replays_note()),
             Block::Note(finding.partly_known_note(known)),
         ]);
@@ -65,15 +70,17 @@ fn occurrences(finding: &FindingGroup, change: Option<Change>) -> String {
     let clauses = [
         format!("{}, in {runs}", finding.outcome().label()),
         change.map_or("", label).to_owned(),
+        finding.strict_note(),
+        finding.stalls_note(),
         text_if(
             finding.is_known(),
             "It is known, so it does not fail the soak",
         ),
         hit_rate.map_or_else(String::new, |rate| {
-            format!("Its scenario reproduced it in {rate} further runs")
+            format!("Its scenario reproduced it in {rate}")
         }),
     ];
-    join(clauses, ". ") + "."
+    join(clauses.map(|clause| sentence(&clause)), " ")
 }
 
 fn file_blocks(finding: &FindingGroup, dir: &Path, medium: Medium) -> Vec<Block> {
@@ -121,10 +128,13 @@ fn reached(ledger: &Ledger) -> Block {
     let reached = ledger.coverage.runs.len();
     let others = text_if(
         !others.is_empty(),
-        format!("; other workloads have {} more", others.len()),
+        format!(
+            " Another {} need a workload that did not run.",
+            others.len()
+        ),
     );
     Block::Paragraph(format!(
-        "The conclusive runs reached {reached} of {} situations{others}. A soak says nothing about a situation that it never reached.",
+        "The conclusive runs reached {reached} of {} situations, which are states such as a change of leader.{others} A soak says nothing about a situation that it never reached.",
         reached + missing.len()
     ))
 }
@@ -153,10 +163,23 @@ pub(crate) fn not_tried(ledger: &Ledger, manifest: &SoakManifest) -> Vec<String>
     if !pending.is_empty() {
         clauses.push(format!("these profiles did not run: {pending}"));
     }
-    let ruled_out = manifest.unsupported_profiles.join(", ");
-    if !ruled_out.is_empty() {
+    let mut ruled_out: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    for (name, reason) in &manifest.unsupported_profiles {
+        ruled_out
+            .entry(reason.as_str())
+            .or_default()
+            .push(name.as_str());
+    }
+    for (reason, names) in ruled_out {
+        let noun = if names.len() == 1 {
+            "profile"
+        } else {
+            "profiles"
+        };
+        let names = Vec::from_iter(names.iter().map(|name| format!("\"{name}\"")));
         clauses.push(format!(
-            "these profiles do not apply to this system, client or options: {ruled_out}"
+            "the {noun} {} cannot run, because {reason}",
+            and_list(&names)
         ));
     }
     clauses

@@ -3,7 +3,8 @@
 use std::path::Path;
 use std::time::Duration;
 
-use plimsoll_checkers::NotTested;
+use plimsoll_checkers::guarantees::SaferSetting;
+use plimsoll_checkers::{CauseKind, NotTested};
 use plimsoll_report::{Outcome, Screen, render};
 
 use super::headline::headline;
@@ -13,6 +14,7 @@ use crate::soak::batch::{Batches, unbatch};
 use crate::soak::conclusion::Phase;
 use crate::soak::evidence::Triage;
 use crate::soak::ledger::Ledger;
+use crate::soak::losses::tests::loss;
 use crate::soak::manifest::SoakManifest;
 use crate::soak::manifest::tests::manifest;
 use crate::soak::record::tests::{ended, passed};
@@ -84,12 +86,15 @@ fn a_triage_takes_no_run_number() {
     let suite = Suite::of_one_configuration("", "a", Default::default());
     let mut ledger = Ledger::new(&suite, Shard::WHOLE);
     let triage = Record {
-        triage: Some(Triage::default()),
+        triage: Some(Triage {
+            signature: LOST.to_owned(),
+            ..Triage::default()
+        }),
         ..Record::default()
     };
     for (record, opening) in [
         (passed(0, "a"), "1 "),
-        (triage, "Its scenario"),
+        (triage, LOST),
         (passed(1, "a"), "2 "),
     ] {
         ledger.add(&record);
@@ -247,6 +252,80 @@ fn the_cause_is_that_of_the_finding_that_failed_the_soak() {
 }
 
 #[test]
+fn losses_without_a_finding_have_a_cause_and_a_fix_for_each_kind_even_if_they_were_batched() {
+    let (mut ledger, mut batches) = (ledger_with(&[]), Batches::default());
+    let by_leader = loss(CauseKind::LeaderChange, &[SaferSetting::AcksAll]);
+    let losses = [by_leader.clone(), by_leader, loss(CauseKind::DiskLoss, &[])];
+    for (summary, run) in losses.into_iter().zip(1..) {
+        assert!(batches.add(&Record {
+            loss: Some(summary),
+            ..ended(RunStatus::PermittedLoss, run, "a")
+        }));
+    }
+    for record in batches.take().into_iter().flat_map(unbatch) {
+        ledger.add(&record);
+    }
+    let headline = headline(&ledger, &manifest(), Phase::Finished);
+    assert_eq!(
+        headline.text,
+        "3 of 4 runs had a loss that the settings permit. No guarantee was broken."
+    );
+    assert!(headline.explanation.ends_with("add --strict."));
+    assert!(headline.cause.contains("acks=1"), "{}", headline.cause);
+    assert_eq!(
+        headline.fix,
+        "Set acks=all. That would have prevented the loss in 2 runs. For 1 other run, no setting is known."
+    );
+}
+
+#[test]
+fn the_headline_says_when_strict_is_the_reason() {
+    let mut ledger = ledger_with(&[]);
+    for (run, fails_only_strict, ending) in [
+        (
+            1,
+            true,
+            "The settings permit the loss, but --strict forbids it.",
+        ),
+        (
+            2,
+            false,
+            "1 of them had only a loss that the settings permit and --strict forbids.",
+        ),
+    ] {
+        ledger.add(&Record {
+            fails_only_strict,
+            ..ended(RunStatus::Invalid, run, "a")
+        });
+        let text = headline(&ledger, &manifest(), Phase::Finished).text;
+        assert!(text.ends_with(ending), "{text}");
+    }
+}
+
+#[test]
+fn the_terminal_shows_a_stall_and_why_a_profile_cannot_run_even_if_the_soak_passed() {
+    let (mut ledger, mut manifest) = (ledger_with(&[]), manifest());
+    ledger.add(&Record {
+        finding: "log-0 acknowledged no write".to_owned(),
+        ..ended(RunStatus::Unknown, 1, "a")
+    });
+    for name in ["group", "calls"] {
+        let reason = "it is Monday".to_owned();
+        manifest
+            .unsupported_profiles
+            .insert(name.to_owned(), reason);
+    }
+    let text = terminal(&summary(&ledger, &manifest));
+    for part in [
+        "PASSED",
+        "log-0 acknowledged no write",
+        "The profiles \"calls\" and \"group\" cannot run, because it is Monday.",
+    ] {
+        assert!(text.contains(part), "{part}: {text}");
+    }
+}
+
+#[test]
 fn a_batch_keeps_the_result_of_each_run() {
     let suite = Suite::of_one_configuration("", "a", Default::default());
     let mut direct = Ledger::new(&suite, Shard::WHOLE);
@@ -297,7 +376,7 @@ fn every_format_says_what_changed_since_the_last_soak() {
 }
 
 #[test]
-fn the_result_of_a_triage_names_its_finding_in_words() {
+fn the_result_of_a_triage_takes_one_line() {
     let mut ledger = ledger_with(&[&[LOST]]);
     let record = Record {
         triage: Some(Triage {
@@ -312,12 +391,10 @@ fn the_result_of_a_triage_names_its_finding_in_words() {
     ledger.add(&record);
     let text = progress_line(&ledger, &record);
     assert_eq!(
-        Vec::from_iter(text.lines().map(str::trim)),
-        [
-            "Finding: An acknowledged record is lost (cause: never sent)",
-            LOST,
-            "Its scenario was shrunk from 36 steps to 0, and reproduced it in 2 of 3 further runs."
-        ]
+        text.trim(),
+        format!(
+            "{LOST}: Its scenario was shrunk from 36 steps to 0, and reproduced it in 2 of 3 further runs."
+        )
     );
 }
 

@@ -11,8 +11,6 @@ use crate::soak::findings::page_file;
 use crate::soak::manifest::SoakManifest;
 use crate::soak::trend::{Change, Night, NightFinding, TREND_FILE, Trend};
 
-/// The number of soaks whose coverage a sentence lists.
-const LISTED_MAX: usize = 7;
 const NOT_SEEN: &str = "Not seen";
 
 /// Compares the soak with the earlier ones. A page has a chart, and text has a list instead.
@@ -24,7 +22,7 @@ pub(super) fn blocks(trend: &Trend<'_>, manifest: &SoakManifest, medium: Medium)
     if medium == Medium::Html {
         blocks.push(chart(trend));
     } else {
-        blocks.extend([changes(trend), coverage(trend)]);
+        blocks.extend([changes(trend), coverage(trend, last)]);
     }
     let caveat = format!(
         "A finding that was not seen is not proved to be fixed, because each soak tries other runs. This soak had {}, and the last one had {}.",
@@ -67,7 +65,11 @@ fn overview(trend: &Trend<'_>, last: &Night) -> String {
     ];
     let nonzero = counts.into_iter().filter(|(number, _)| *number > 0);
     let parts = Vec::from_iter(nonzero.map(|(number, words)| format!("{number} {words}")));
-    if parts.is_empty() {
+    if parts.is_empty() && trend.current.result.effect().is_some() {
+        format!(
+            "There is no finding to compare with {since}. A soak does not track what weak settings such as acks=1 permit."
+        )
+    } else if parts.is_empty() {
         format!("Neither this soak nor {since} had a finding.")
     } else {
         format!("Findings, compared with {since}: {}.", and_list(&parts))
@@ -95,13 +97,11 @@ fn changes(trend: &Trend<'_>) -> Block {
     Block::List(items)
 }
 
-fn coverage(trend: &Trend<'_>) -> Block {
-    let nights = trend.latest(LISTED_MAX);
-    let reached = Vec::from_iter(nights.iter().map(|night| count(night.situations_reached)));
+fn coverage(trend: &Trend<'_>, last: &Night) -> Block {
     Block::Paragraph(format!(
-        "The last {} soaks, ending with this one, reached {} situations.",
-        nights.len(),
-        and_list(&reached)
+        "This soak reached {}, and the last one reached {}.",
+        counted(trend.current.situations_reached, "situation"),
+        count(last.situations_reached)
     ))
 }
 
