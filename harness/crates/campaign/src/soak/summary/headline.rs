@@ -289,5 +289,6 @@ fn system(ledger: &Ledger, manifest: &SoakManifest) -> TestedSystem {
         libraries: ledger.libraries.clone(),
         overridden_defaults: None,
         bug: manifest.options.options().bug,
+        is_probe_topic: false,
     }
 }
