@@ -176,6 +176,9 @@ pub fn not_accepted(key: Key, command: &str) -> String {
         Key::RunTimeout => "it limits the runs of a campaign, so use --time-limit or remove it",
         _ => match command {
             "audit" => "an audit chooses its own faults and limits, so use `plimsoll test`",
+            "cap" => {
+                "it varies only --mode and --system, so use `plimsoll compare` for other settings"
+            }
             _ => "remove it",
         },
     };

@@ -114,6 +114,7 @@ fn a_flag_in_the_wrong_place_is_pointed_to_the_right_one() {
         ),
         ("watch --brokers a:1", "did you mean --bootstrap-server?"),
         ("audit --faults kill", "does not apply to `audit`"),
+        ("cap --acks 1", "use `plimsoll compare`"),
     ] {
         let output = Sandbox::new().run(line);
         assert_exit_code(&output, 64);

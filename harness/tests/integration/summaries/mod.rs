@@ -238,12 +238,31 @@ fn cap_does_not_call_lossy_writes_cp() {
         0,
     );
     let (lossy, safe) = (&table["rows"][0], &table["rows"][1]);
-    assert_eq!(lossy["choice"], "lossy writes, AP reads");
-    assert_eq!(safe["choice"], "CP writes, AP reads");
+    for (row, has_loss) in [(lossy, true), (safe, false)] {
+        assert_eq!(row["choice"], "AP for reads");
+        assert_eq!(
+            text(&row["description"]).contains("It lost at least"),
+            has_loss
+        );
+    }
     let line = "test --scenario results/latest/cuts.toml --simulate --seed 1 --mode primary-async --set reads=local --out again";
     let verdict = run(dir.path(), line, 0);
     assert!(verdict["lost_acked"].as_u64() > Some(0));
     assert_eq!(lossy["figures"]["lost"], verdict["lost_acked"]);
+}
+
+#[test]
+fn cap_says_which_requests_a_lopsided_quorum_serves() {
+    let dir = directory();
+    let line = "cap --simulate --seed 1 --mode quorum:W=3,R=1 --mode quorum:W=1,R=3";
+    let table = run(dir.path(), line, 0);
+    for (index, served, refused) in [(0, "reads", "writes"), (1, "writes", "reads")] {
+        let row = &table["rows"][index];
+        assert_eq!(row["choice"], format!("AP for {served}"));
+        let rest = format!("The rest of the cluster served {served} throughout, and no {refused}.");
+        assert!(text(&row["description"]).contains(&rest), "{row:#}");
+    }
+    assert!(text(&table["headline"]).starts_with("2 schemes had anomalies."));
 }
 
 #[test]
@@ -255,8 +274,8 @@ fn cap_does_not_call_overlapping_quorums_cp() {
     assert_eq!(table["rows"][1]["choice"], "AP");
     let report = std::fs::read_to_string(dir.path().join("results/latest/cap.md")).unwrap();
     for row in [
-        "R=2 | no stale reads, monotonic reads",
-        "R=1 | monotonic reads",
+        "R=2 | no stale reads, monotonic-reads",
+        "R=1 | monotonic-reads",
     ] {
         assert!(report.contains(row), "{report}");
     }

@@ -2,8 +2,6 @@
 
 use plimsoll_checkers::Validity;
 use plimsoll_checkers::choice::UnknownChoice;
-use plimsoll_report::numbers::{count, counted, duration_ms};
-use plimsoll_report::text::{join, text_if};
 use strum::{Display, EnumString, IntoStaticStr, VariantNames};
 
 use super::figures::{Figures, PartitionFigures, Share, SideAvailability};
@@ -13,8 +11,6 @@ const AVAILABLE: f64 = 0.8;
 /// A side that responded for at most this share became unavailable. An isolated leader responds
 /// until it detects the partition, so a share between the two could be either.
 const UNAVAILABLE: f64 = 0.6;
-/// Availability up to this share is not mentioned in descriptions.
-const NEGLIGIBLE: f64 = 0.05;
 
 /// The property that a store preserved during a network partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Display, EnumString, IntoStaticStr, VariantNames)]
@@ -27,15 +23,15 @@ pub enum CapClass {
     /// The minority side rejected requests and no read was stale, but the history is not linearizable.
     #[strum(serialize = "fresh reads")]
     FreshReads,
-    /// The minority side accepted writes.
+    /// The minority side served reads and writes.
     #[strum(serialize = "AP")]
     Available,
     /// The minority side served only reads.
-    #[strum(serialize = "CP writes, AP reads")]
-    Mixed,
-    /// The minority side served only reads, and acknowledged writes can be lost.
-    #[strum(serialize = "lossy writes, AP reads")]
-    LossyWrites,
+    #[strum(serialize = "AP for reads")]
+    AvailableForReads,
+    /// The minority side served only writes.
+    #[strum(serialize = "AP for writes")]
+    AvailableForWrites,
     /// The minority side rejected requests, and there were anomalies.
     Neither,
     /// The run does not support any classification.
@@ -48,19 +44,41 @@ impl CapClass {
         self.into()
     }
 
+    /// Defines the class in a sentence that holds for every scheme in it.
+    pub(crate) fn meaning(self) -> &'static str {
+        match self {
+            Self::Consistent => {
+                "An isolated node did not stay available, and the store behaved like a single copy of the data."
+            }
+            Self::FreshReads => {
+                "An isolated node did not stay available. No read was stale, but the store did not behave like a single copy."
+            }
+            Self::Available => "An isolated node stayed available for reads and writes.",
+            Self::AvailableForReads => {
+                "An isolated node stayed available for reads, but not for writes."
+            }
+            Self::AvailableForWrites => {
+                "An isolated node stayed available for writes, but not for reads."
+            }
+            Self::Neither => {
+                "An isolated node did not stay available, and the store did not stay consistent."
+            }
+            Self::Unknown => "The run supports no class.",
+        }
+    }
+
     /// Classifies a scheme by its minority-side availability and its anomalies.
     pub(crate) fn classify(figures: &Figures) -> CapClass {
         let served = |share: fn(&SideAvailability) -> Share| minority_served(figures, share);
         let lost = figures.lost.is_some_and(|lost| lost > 0);
-        let is_lossy = lost || figures.loss_permitted == Some(true);
         let is_invalid = figures.valid == Validity::Invalid;
         // An anomaly refutes consistency in any run, but only a valid run supports it.
         let is_valid = figures.valid == Validity::Valid && figures.lost.is_some();
         match (served(|side| side.reads), served(|side| side.writes)) {
-            (_, Some(true)) => CapClass::Available,
-            (Some(true), Some(false)) if is_lossy => CapClass::LossyWrites,
-            (Some(true), Some(false)) if is_valid => CapClass::Mixed,
-            (Some(_), Some(false)) if lost || is_invalid => CapClass::Neither,
+            (Some(true), Some(true)) => CapClass::Available,
+            (Some(true), Some(false)) => CapClass::AvailableForReads,
+            (Some(false), Some(true)) => CapClass::AvailableForWrites,
+            (Some(false), Some(false)) if lost || is_invalid => CapClass::Neither,
             (Some(false), Some(false)) if figures.stale_reads > 0 => CapClass::Neither,
             (Some(false), Some(false)) if is_valid => match figures.linearizable {
                 Validity::Valid => CapClass::Consistent,
@@ -89,107 +107,6 @@ fn minority_served(figures: &Figures, share: fn(&SideAvailability) -> Share) -> 
     } else {
         None
     }
-}
-
-/// Describes how a scheme behaved during the partitions.
-pub(crate) fn describe(figures: &Figures) -> String {
-    let anomalies = anomalies(figures);
-    let PartitionFigures {
-        minority, majority, ..
-    } = figures.leader_alone;
-    let leader_served = |share: Share| share > Some(NEGLIGIBLE);
-    match CapClass::classify(figures) {
-        CapClass::Consistent => {
-            let majority = match majority.writes {
-                None => "majority-side writes were not measured".into(),
-                Some(0.0) => "the majority could not write".into(),
-                Some(share) => format!("the majority could write {} of the time", percent(share)),
-            };
-            let delay = text_if(
-                leader_served(minority.reads) || leader_served(minority.writes),
-                " after a delay",
-            );
-            format!(
-                "The minority side became unavailable{delay} and served no stale reads. \
-                 With the leader isolated, {majority}."
-            )
-        }
-        CapClass::FreshReads => {
-            let siblings = text_if(
-                figures.sibling_keys > 0,
-                format!(": {} had siblings", counted(figures.sibling_keys, "key")),
-            );
-            format!(
-                "The minority side became unavailable and served no stale reads. \
-                 But the history is not linearizable{siblings}."
-            )
-        }
-        CapClass::Available => format!("Both sides stayed available; {anomalies}."),
-        CapClass::Mixed | CapClass::LossyWrites => {
-            let writes = if leader_served(minority.writes) {
-                "the isolated leader accepted writes for part of the partition"
-            } else {
-                "writes required a majority"
-            };
-            format!("Every node served reads, and {writes}; {anomalies}.")
-        }
-        CapClass::Neither => format!("The minority side became unavailable, and yet {anomalies}."),
-        CapClass::Unknown => {
-            let default =
-                "the run did not establish loss, linearizability or minority-side availability";
-            format!(
-                "It could not be classified: {}.",
-                figures.reason.as_deref().unwrap_or(default)
-            )
-        }
-    }
-}
-
-fn anomalies(figures: &Figures) -> String {
-    let Figures {
-        reads,
-        stale_reads,
-        acknowledged,
-        sibling_keys,
-        ..
-    } = *figures;
-    let age = figures
-        .stale_ms_max
-        .map(|ms| format!(", by up to {}", duration_ms(ms as f64)));
-    let stale = format!(
-        "{} of {} reads returned stale data",
-        count(stale_reads),
-        count(reads)
-    );
-    let parts = [
-        text_if(stale_reads > 0, stale + &age.unwrap_or_default()),
-        match figures.lost {
-            None => "loss was not measured".into(),
-            Some(0) => String::new(),
-            Some(lost) => format!(
-                "it lost at least {} of {} acknowledged writes",
-                count(lost),
-                count(acknowledged)
-            ),
-        },
-        text_if(
-            sibling_keys > 0,
-            counted(sibling_keys, "key") + " had siblings",
-        ),
-        text_if(
-            figures.valid == Validity::Invalid,
-            "it violated its guarantees",
-        ),
-    ];
-    if parts.iter().all(String::is_empty) {
-        return "this run had no stale reads or lost writes".into();
-    }
-    join(parts, "; ")
-}
-
-/// Formats a fraction as a whole percentage.
-pub(crate) fn percent(share: f64) -> String {
-    format!("{:.0} %", share * 100.0)
 }
 
 #[cfg(test)]
@@ -236,7 +153,14 @@ pub(super) mod tests {
     #[test]
     fn classifies_by_minority_side_availability() {
         assert_eq!(CapClass::classify(&figures(0.0, 0.0)), CapClass::Consistent);
-        assert_eq!(CapClass::classify(&figures(1.0, 0.0)), CapClass::Mixed);
+        assert_eq!(
+            CapClass::classify(&figures(1.0, 0.0)),
+            CapClass::AvailableForReads
+        );
+        assert_eq!(
+            CapClass::classify(&figures(0.0, 1.0)),
+            CapClass::AvailableForWrites
+        );
         assert_eq!(CapClass::classify(&figures(1.0, 1.0)), CapClass::Available);
         let stale = Figures {
             stale_reads: 3,
@@ -254,13 +178,12 @@ pub(super) mod tests {
             ..figures(0.0, 0.0)
         };
         assert_eq!(CapClass::classify(&sessions), CapClass::FreshReads);
-        assert!(describe(&sessions).ends_with("not linearizable: 5 keys had siblings."));
-        assert_eq!(sessions.consistency(), "no stale reads, monotonic reads");
+        assert_eq!(sessions.consistency(), "no stale reads, monotonic-reads");
         let stale = Figures {
             stale_reads: 1,
             ..sessions.clone()
         };
-        assert_eq!(stale.consistency(), "monotonic reads");
+        assert_eq!(stale.consistency(), "monotonic-reads");
         let undecided = Figures {
             linearizable: Validity::Unknown,
             ..sessions
@@ -269,17 +192,17 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn writes_that_can_be_lost_are_not_cp() {
+    fn writes_that_are_lost_or_become_siblings_are_not_cp() {
         let lost = Figures {
             lost: Some(1),
             ..figures(1.0, 0.4)
         };
-        assert_eq!(CapClass::classify(&lost), CapClass::LossyWrites);
-        let permitted = Figures {
-            loss_permitted: Some(true),
-            ..figures(1.0, 0.4)
+        assert_eq!(CapClass::classify(&lost), CapClass::AvailableForReads);
+        let siblings = Figures {
+            sibling_keys: 3,
+            ..figures(1.0, 0.0)
         };
-        assert_eq!(CapClass::classify(&permitted), CapClass::LossyWrites);
+        assert_eq!(CapClass::classify(&siblings), CapClass::AvailableForReads);
     }
 
     #[test]
@@ -301,20 +224,5 @@ pub(super) mod tests {
             ..figures(0.0, 0.0)
         };
         assert_eq!(CapClass::classify(&unmeasured), CapClass::Unknown);
-    }
-
-    #[test]
-    fn description_quantifies_anomalies() {
-        let lossy = Figures {
-            stale_reads: 12,
-            stale_ms_max: Some(3_400),
-            lost: Some(7),
-            ..figures(1.0, 1.0)
-        };
-        assert_eq!(
-            describe(&lossy),
-            "Both sides stayed available; 12 of 1,000 reads returned stale data, by up to 3.4 s; \
-             it lost at least 7 of 500 acknowledged writes."
-        );
     }
 }

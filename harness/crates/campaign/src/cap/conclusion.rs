@@ -3,7 +3,9 @@
 use plimsoll_checkers::{Conclusion, Coverage, Validity};
 use plimsoll_engine::exit::Exit;
 use plimsoll_report::document::Headline;
-use plimsoll_report::{Outcome, TestedSystem};
+use plimsoll_report::numbers::counted;
+use plimsoll_report::text::join;
+use plimsoll_report::{Effect, Outcome, TestedSystem};
 
 use crate::driver::exit_code;
 
@@ -25,11 +27,13 @@ pub(crate) struct CapConclusion {
     pub outcome: Outcome,
     pub exit: Exit,
     runs: Vec<RunSummary>,
+    /// What the report calls one of `runs`.
+    noun: &'static str,
 }
 
 impl CapConclusion {
     /// Applies the rule for a pass.
-    pub(crate) fn new(runs: Vec<RunSummary>, is_interrupted: bool) -> Self {
+    pub(crate) fn new(runs: Vec<RunSummary>, noun: &'static str, is_interrupted: bool) -> Self {
         let untested = |reason: &str| Coverage::NotTested(reason.to_owned().into());
         let parts = runs.iter().map(|run| match run.valid {
             Some(Validity::Valid | Validity::Invalid) => Coverage::Exercised,
@@ -45,12 +49,14 @@ impl CapConclusion {
             outcome,
             exit,
             runs,
+            noun,
         }
     }
 
     /// Adds the result, its cause and the systems to the `headline` of the measurements.
     pub(crate) fn add_to(&self, headline: &mut Headline) {
         headline.outcome = Some(self.outcome);
+        headline.text = join([&self.result_sentence(), &headline.text], " ");
         let system = TestedSystem {
             names: self.runs.iter().map(|run| run.system.clone()).collect(),
             ..TestedSystem::default()
@@ -60,18 +66,40 @@ impl CapConclusion {
         if let Some(run) = worst
             && self.outcome != Outcome::Passed
         {
-            headline.cause = format!("The result is that of {}. {}", run.name, run.description);
+            headline.cause = format!("With {}: {}", run.name, run.description);
         }
         if matches!(self.outcome, Outcome::Inconclusive | Outcome::HarnessFailed) {
             headline.fix = "Remove the cause, and run the comparison again.".to_owned();
         }
     }
+
+    /// Says what the result stands for, because the measurements that follow it are about something else.
+    fn result_sentence(&self) -> String {
+        let event = match self.outcome {
+            Outcome::Forbidden(_) => "violated a guarantee",
+            Outcome::Permitted(Effect::Loss) => "lost acknowledged writes",
+            Outcome::Permitted(Effect::Outage) => "had an outage",
+            Outcome::Permitted(_) => "had anomalies",
+            Outcome::HarnessFailed => "could not be carried out",
+            Outcome::Inconclusive => "could not be checked in full",
+            Outcome::Incomplete => return "The comparison was interrupted.".to_owned(),
+            Outcome::Passed | Outcome::CanaryMissed | Outcome::KnownFindings => {
+                return String::new();
+            }
+        };
+        // Duplicates and reordering are anomalies too.
+        let is_alike = |result: Outcome| match (self.outcome, result) {
+            (Outcome::Forbidden(_), Outcome::Forbidden(_)) => true,
+            (Outcome::Permitted(own), Outcome::Permitted(_)) if own > Effect::Outage => true,
+            _ => result == self.outcome,
+        };
+        let number = self.runs.iter().filter(|run| is_alike(run.result)).count();
+        format!("{} {event}.", counted(number as u64, self.noun))
+    }
 }
 
 #[cfg(test)]
 mod tests {
-    use plimsoll_report::Effect;
-
     use super::*;
 
     fn run(name: &str, result: Outcome, valid: Option<Validity>) -> RunSummary {
@@ -87,21 +115,34 @@ mod tests {
     #[test]
     fn the_headline_has_the_result_of_the_worst_run_and_names_it() {
         let loss = Outcome::Permitted(Effect::Loss);
-        for (result, valid, exit) in [
-            (loss, Some(Validity::Valid), Exit::Valid),
+        for (result, valid, exit, text) in [
+            (
+                loss,
+                Some(Validity::Valid),
+                Exit::Valid,
+                "1 scheme lost acknowledged writes.",
+            ),
             (
                 Outcome::Inconclusive,
                 Some(Validity::Unknown),
                 Exit::Unknown,
+                "1 scheme could not be checked in full.",
             ),
-            (Outcome::HarnessFailed, None, Exit::HarnessFailure),
+            (
+                Outcome::HarnessFailed,
+                None,
+                Exit::HarnessFailure,
+                "1 scheme could not be carried out.",
+            ),
         ] {
             let passed = run("raft", Outcome::Passed, Some(Validity::Valid));
-            let conclusion = CapConclusion::new(vec![passed, run("async", result, valid)], false);
+            let conclusion =
+                CapConclusion::new(vec![passed, run("async", result, valid)], "scheme", false);
             assert_eq!((conclusion.outcome, conclusion.exit), (result, exit));
             let mut headline = Headline::default();
             conclusion.add_to(&mut headline);
-            assert!(headline.cause.starts_with("The result is that of async."));
+            assert_eq!(headline.text, text);
+            assert!(headline.cause.starts_with("With async:"));
             assert_eq!(headline.system, "etcd 3.5.");
         }
     }

@@ -147,7 +147,7 @@ impl Figures {
     /// Describes the consistency that held. The checker's levels do not say whether reads were stale,
     /// which is what separates overlapping quorums from smaller ones.
     pub(crate) fn consistency(&self) -> String {
-        let level = self.level.replace('+', ", ").replace('-', " ");
+        let level = self.level.replace('+', ", ");
         let has_fresh_reads = self.reads > 0 && self.stale_reads == 0 && self.lost == Some(0);
         if has_fresh_reads && self.linearizable == Validity::Invalid {
             format!("no stale reads, {level}")

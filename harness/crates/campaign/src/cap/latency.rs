@@ -13,7 +13,7 @@ use serde::Serialize;
 use super::conclusion::RunSummary;
 use super::figures::RowVerdict;
 use super::options::CapOptions;
-use super::rows::Row;
+use super::rows::{Row, wrappable};
 use super::run::run_row;
 use crate::driver::Pool;
 use crate::driver::progress::ListProgress;
@@ -71,7 +71,10 @@ pub(crate) fn measure(
         let verdict = progress
             .track(&row.label, || run_row(options, row, &scenario, interrupted))
             .with_context(|| format!("{} at {rtt_ms} ms", row.label))?;
-        let run = summary(format!("{} at {rtt_ms} ms", row.label), &verdict);
+        let run = summary(
+            format!("{} at {rtt_ms} ms", wrappable(&row.label)),
+            &verdict,
+        );
         if verdict.valid() != Validity::Valid {
             say!("cap: {}: {}. {}", run.name, run.result, run.description);
         }

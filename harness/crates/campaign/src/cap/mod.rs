@@ -3,6 +3,7 @@
 
 mod classification;
 mod conclusion;
+mod description;
 mod figures;
 mod index;
 mod latency;
@@ -36,15 +37,18 @@ pub fn run(options: &CapOptions) -> anyhow::Result<Exit> {
     reserve_page(dir.path(), "cap")?;
     let interrupted = interrupt_flag("cap")?;
     let rows = rows::rows(&options.schemes, &options.systems);
-    let conclude = |runs| CapConclusion::new(runs, interrupted.load(Ordering::Relaxed));
+    let conclude = |runs, noun| CapConclusion::new(runs, noun, interrupted.load(Ordering::Relaxed));
     let (headline, conclusion) = if options.rtt_ms.is_empty() {
         let results = run::run_partitions(options, &rows, dir.path(), &interrupted)?;
-        let conclusion = conclude(Vec::from_iter(results.iter().map(RowResult::summary)));
+        let conclusion = conclude(
+            Vec::from_iter(results.iter().map(RowResult::summary)),
+            "scheme",
+        );
         let headline = output::publish_partitions(options, dir.path(), &results, &conclusion)?;
         (headline, conclusion)
     } else {
         let (curves, runs) = latency::measure(options, &rows, dir.path(), &interrupted)?;
-        let conclusion = conclude(runs);
+        let conclusion = conclude(runs, "run");
         let headline = output::publish_latency(options, dir.path(), &rows, &curves, &conclusion)?;
         (headline, conclusion)
     };

@@ -5,12 +5,13 @@ use std::path::Path;
 use plimsoll_report::document::{Block, Document, Section};
 use serde_json::{Value, json};
 
-use super::classification::{CapClass, describe};
+use super::classification::CapClass;
 use super::conclusion::CapConclusion;
+use super::description::describe;
 use super::latency::Curve;
 use super::options::CapOptions;
 use super::report;
-use super::rows::Row;
+use super::rows::{Row, wrappable};
 use super::run::{RowResult, command};
 use crate::driver::publish;
 
@@ -44,6 +45,7 @@ pub(crate) fn publish_latency(
     let scenario = format!("rtt-{}ms.toml", options.rtt_ms.iter().max().unwrap_or(&0));
     let document = || {
         let mut document = report::latency::document(curves);
+        document.sections.push(report::terms::schemes(rows));
         document.sections.push(commands(options, rows, &scenario));
         document
     };
@@ -58,20 +60,20 @@ fn publish_with_result(
     measurements: &dyn Fn() -> Document,
     mut json: Value,
 ) -> anyhow::Result<String> {
-    let headline = measurements().headline.text;
-    json["result"] = json!(conclusion.outcome);
-    json["headline"] = json!(headline);
-    let document = |_| {
+    let document = || {
         let mut document = measurements();
         conclusion.add_to(&mut document.headline);
         document
     };
-    publish(dir, "cap", &document, &json, options.test.format)?;
+    let headline = document().headline.text;
+    json["result"] = json!(conclusion.outcome);
+    json["headline"] = json!(headline);
+    publish(dir, "cap", &|_| document(), &json, options.test.format)?;
     Ok(headline)
 }
 
 fn commands(options: &CapOptions, rows: &[Row], scenario: &str) -> Section {
-    let block = |row: &Row| Block::Command(row.label.clone(), command(options, row, scenario));
+    let block = |row: &Row| Block::Command(wrappable(&row.label), command(options, row, scenario));
     let commands = Section::new(
         "Commands to run in this report's directory",
         rows.iter().map(block).collect(),

@@ -1,5 +1,6 @@
 //! The rows of the comparison: replication schemes of the built-in broker, and third-party systems.
 
+use plimsoll_report::text::{join, text_if};
 use plimsoll_spec::options::{ModeChoice, Overrides, Setting};
 use plimsoll_systems::SystemChoice;
 use plimsoll_workloads::clients::registers::ReadLevel;
@@ -9,6 +10,8 @@ use plimsoll_workloads::clients::registers::ReadLevel;
 pub(crate) struct Row {
     /// The name in the reports.
     pub label: String,
+    /// How it replicates, in complete sentences. Empty for a third-party system.
+    pub meaning: String,
     /// The test options that select it.
     pub overrides: Overrides,
 }
@@ -62,9 +65,54 @@ impl Scheme {
         };
         Row {
             label: format!("{mode}{suffix}"),
+            meaning: self.meaning(),
             overrides: Overrides::from_iter([Setting::Mode(self.mode), Setting::Reads(self.reads)]),
         }
     }
+
+    fn meaning(&self) -> String {
+        let mode = self.mode;
+        let properties = mode.properties;
+        let writes = if properties.is_leaderless() {
+            format!(
+                "There is no leader. A write waits for {} of {REPLICAS} replicas.",
+                mode.writes
+            )
+        } else if properties.has_isr {
+            "Kafka's scheme, with acks=all. A write waits for the replicas that keep up with the leader."
+                .to_owned()
+        } else if properties.uses_consensus {
+            "A write waits for a majority of the replicas.".to_owned()
+        } else if properties.acknowledges_alone {
+            "A write waits only for the leader.".to_owned()
+        } else {
+            format!("A write waits for all {REPLICAS} replicas.")
+        };
+        let reads = match self.reads {
+            ReadLevel::Local => "Each node serves reads from its own copy.".to_owned(),
+            ReadLevel::Newest if properties.is_leaderless() => {
+                format!("A read asks {}.", mode.reads)
+            }
+            ReadLevel::Newest => "The leader serves the reads.".to_owned(),
+        };
+        let sloppy = text_if(
+            mode.sloppy,
+            "Other nodes may stand in for unreachable replicas.",
+        );
+        let timestamps = text_if(
+            mode.last_write_wins,
+            "The write with the latest timestamp wins, so a wrong clock can lose a write.",
+        );
+        join([writes, reads, sloppy, timestamps], " ")
+    }
+}
+
+/// Adds spaces to a row's label so that it can wrap.
+pub(crate) fn wrappable(label: &str) -> String {
+    label
+        .replace(", ", ",")
+        .replace(',', ", ")
+        .replace(':', ": ")
 }
 
 /// Returns a row for each scheme and system, or the default rows if both are empty.
@@ -74,6 +122,7 @@ pub(crate) fn rows(schemes: &[Scheme], systems: &[SystemChoice]) -> Vec<Row> {
         .filter_map(|text| Some(Scheme::parse(text).ok()?.row()));
     let third_party = systems.iter().map(|system| Row {
         label: system.to_string(),
+        meaning: String::new(),
         overrides: Overrides::default().with(Setting::System(system.clone())),
     });
     let built_in: Vec<Row> = if schemes.is_empty() && systems.is_empty() {
@@ -95,6 +144,14 @@ mod tests {
         let labels: std::collections::BTreeSet<&str> =
             all.iter().map(|row| row.label.as_str()).collect();
         assert_eq!(labels.len(), all.len());
+    }
+
+    #[test]
+    fn a_quorum_is_defined_by_its_own_sizes() {
+        assert_eq!(
+            Scheme::parse("quorum:W=3,R=1").unwrap().meaning(),
+            "There is no leader. A write waits for 3 of 3 replicas. A read asks 1."
+        );
     }
 
     #[test]

@@ -10,11 +10,12 @@ use plimsoll_report::text::sentence;
 use plimsoll_report::{Outcome, RunMeta, RunReport};
 use plimsoll_spec::options::{Overrides, PER_RUN_OPTIONS, Setting};
 
-use super::classification::{CapClass, describe};
+use super::classification::CapClass;
 use super::conclusion::RunSummary;
+use super::description::describe;
 use super::figures::{Figures, RowVerdict};
 use super::options::CapOptions;
-use super::rows::Row;
+use super::rows::{Row, wrappable};
 use crate::driver::progress::ListProgress;
 use crate::driver::{Pool, SimulatedTest, run_child};
 
@@ -47,7 +48,7 @@ impl RowResult {
 
     pub(crate) fn summary(&self) -> RunSummary {
         RunSummary {
-            name: self.row.label.clone(),
+            name: wrappable(&self.row.label),
             result: self.result,
             valid: self.figures.as_ref().ok().map(|figures| figures.valid),
             description: self.describe(),

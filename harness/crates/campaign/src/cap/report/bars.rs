@@ -5,47 +5,21 @@ use plimsoll_checkers::Validity;
 use plimsoll_report::document::{Cell, Status};
 use plimsoll_report::numbers::{counted, duration_ms, share};
 
-use crate::cap::classification::{CapClass, percent};
+use super::terms::CLASSES;
+use crate::cap::classification::CapClass;
+use crate::cap::description::percent;
 use crate::cap::figures::{Figures, PartitionFigures, Share};
 
 /// A shorter bar has its label next to it.
 const MIN_SHARE_FOR_INNER_LABEL: f64 = 0.5;
 
-const CLASSES: [(CapClass, &str); 7] = [
-    (
-        CapClass::Consistent,
-        "Consistent (linearizable), but unavailable on the minority side.",
-    ),
-    (
-        CapClass::FreshReads,
-        "Unavailable on the minority side. No read was stale, but the history is not linearizable.",
-    ),
-    (
-        CapClass::Mixed,
-        "Every node served reads, which may be stale. Writes required a majority.",
-    ),
-    (
-        CapClass::LossyWrites,
-        "Only reads stayed available on the minority side, and writes can be lost.",
-    ),
-    (
-        CapClass::Available,
-        "Available on both sides, at the risk of inconsistency.",
-    ),
-    (
-        CapClass::Neither,
-        "Unavailable on the minority side, and still inconsistent.",
-    ),
-    (CapClass::Unknown, "The run supports no class."),
-];
-
 /// Returns the fraction of reads that were stale.
-pub(crate) fn stale_rate(figures: &Figures) -> f64 {
+fn stale_rate(figures: &Figures) -> f64 {
     figures.stale_reads as f64 / figures.reads.max(1) as f64
 }
 
 /// Returns the fraction of acknowledged writes that are known to be lost.
-pub(crate) fn loss_rate(figures: &Figures) -> f64 {
+fn loss_rate(figures: &Figures) -> f64 {
     figures
         .lost
         .map_or(0.0, |lost| lost as f64 / figures.acknowledged.max(1) as f64)
@@ -77,10 +51,10 @@ pub(crate) fn figure(rows: &[(Cell, &Figures)]) -> Markup {
                 }
                 div { "share of reads and of acknowledged writes" }
             }
-            @for (class, meaning) in CLASSES {
+            @for class in CLASSES {
                 @let members = members(class);
                 @if !members.is_empty() {
-                    h2 { b { (class.name()) } " " span { (meaning) } }
+                    h2 { b { (class.name()) } " " span { (class.meaning()) } }
                     ul { @for (name, figures) in members { (row(name, figures, max_rate)) } }
                 }
             }
@@ -146,7 +120,7 @@ fn bar(availability: Share) -> Markup {
 fn anomalies(figures: &Figures, max_rate: f64) -> Markup {
     let bar = |rate: f64| html! { i style=(format!("--v:{:.3}", rate / max_rate)) {} };
     html! {
-        div.findings {
+        div.anomalies {
             @if figures.stale_reads == 0 { span { "none stale" } } @else {
                 span.alert {
                     (bar(stale_rate(figures))) (share(figures.stale_reads, figures.reads)) " stale"

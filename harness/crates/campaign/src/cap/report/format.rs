@@ -1,13 +1,5 @@
 //! Formats the table cells that both reports use.
 
-/// Adds spaces to a scheme's name so that it can wrap.
-pub(crate) fn wrappable(label: &str) -> String {
-    label
-        .replace(", ", ",")
-        .replace(',', ", ")
-        .replace(':', ": ")
-}
-
 /// Formats a read and a write measurement as "1.4 / 2.1". A missing value is "-".
 pub(crate) fn read_write(values: [Option<f64>; 2], decimals: usize) -> String {
     values

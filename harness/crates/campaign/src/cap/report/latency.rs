@@ -6,8 +6,9 @@ use plimsoll_report::numbers::{counted, duration_ms};
 use plimsoll_report::row;
 
 use super::chart::{Line, Point, Scale, chart};
-use super::format::{read_write, wrappable};
+use super::format::read_write;
 use crate::cap::latency::{Curve, Latency};
+use crate::cap::rows::wrappable;
 
 const EXPLANATION: &str = "Even without faults, a store trades latency for consistency (PACELC). \
     A node either waits for other replicas, or responds immediately and risks stale reads and lost \

@@ -6,5 +6,6 @@ mod format;
 mod labels;
 pub(crate) mod latency;
 pub(crate) mod partitions;
+pub(crate) mod terms;
 #[cfg(test)]
 mod tests;

@@ -3,30 +3,32 @@
 use std::path::Path;
 
 use plimsoll_report::document::{Block, Cell, Document, Fact, Headline, Section, Status, Table};
-use plimsoll_report::numbers::{NOT_MEASURED, count, counted, duration_ms, measured, share};
+use plimsoll_report::numbers::{NOT_MEASURED, count, counted, duration_ms, measured};
 use plimsoll_report::text::{join, text_if};
 use plimsoll_report::{ChangedTimers, row};
 
-use super::bars;
-use super::format::{read_write, wrappable};
+use super::format::read_write;
+use super::{bars, terms};
 use crate::cap::classification::CapClass;
 use crate::cap::figures::Figures;
+use crate::cap::rows::wrappable;
 use crate::cap::run::RowResult;
 
-const EXPLANATION: &str = "During a network partition, a node on the minority side must either \
-    reject requests (CP) or risk stale reads and lost writes (AP).";
-const AVAILABILITY_NOTE: &str = "Reads / writes: the percentage of the partition's duration in \
-    which requests on that side succeeded within one second.";
-const CONSISTENCY_NOTE: &str = "A stale read missed a write that was acknowledged before the read \
-    began. A lost write was acknowledged, is on no replica at the end, and was not overwritten.";
-const LEVEL_NOTE: &str = "Only a linearizable scheme is consistent in the sense of CAP. Each client \
-    uses one node, so monotonic reads and read your writes can hold although reads are stale. \
-    Latencies are medians before the first partition.";
-const METHOD: &str = "Each client is next to one node and uses only that node. The first partition \
-    isolates the leader. After it heals, the second isolates a follower. A leaderless scheme has \
-    an arbitrary node isolated. Every scheme runs once, with the same clients, operations, \
-    partitions and seed, so an anomaly that is absent here may still be possible. A side counts \
-    as available at 80 % or more, and as unavailable at 60 % or less.";
+const EXPLANATION: &str = "A node that a network partition has isolated must either reject \
+    requests (CP), or risk stale reads and lost writes (AP).";
+const METHOD: &str = "The leader is isolated with its clients, and later a follower is. In a scheme \
+    without a leader, both are ordinary nodes. Each cell has the percentage of that time in which \
+    reads / writes succeeded within one second.";
+const AVAILABILITY_NOTE: &str = "A node stayed available if it reached 80 %, and did not if it \
+    reached at most 60 %. That allows for a leader that keeps responding until it notices the \
+    partition. How soon it does, and how soon another node takes over, depends on timers.";
+const ANOMALIES_NOTE: &str = "A stale read missed a write that was acknowledged before the read \
+    began. A lost write was acknowledged, is on no replica at the end, and was not overwritten. \
+    Siblings are concurrent values of one key, which a read returns together. The replicas have \
+    converged when they agree again after the last partition. Each scheme runs once, so an anomaly \
+    that is absent here may still be possible.";
+const LEVEL_NOTE: &str = "Each client uses only one node, so a guarantee about one client can hold \
+    although reads are stale. Latencies are medians before the first partition.";
 
 /// Builds the report. Rows link to the run reports that exist in `dir`.
 pub(crate) fn document(results: &[RowResult], dir: &Path) -> Document {
@@ -36,30 +38,26 @@ pub(crate) fn document(results: &[RowResult], dir: &Path) -> Document {
             .filter_map(|result| Some((name(result, dir), result.figures.as_ref().ok()?))),
     );
     let failed = results.len() - rows.len();
-    let mut sentences = class_counts(&rows);
-    let mut explanation = sentences.split_off(sentences.len().min(2));
-    explanation.extend([EXPLANATION.to_owned(), worst_anomalies(&rows)]);
+    let (text, other_classes) = class_counts(&rows);
     let mut document = Document::new(Headline {
-        text: sentences.join(" "),
-        explanation: join(explanation, " "),
+        text,
+        explanation: join([other_classes.as_str(), EXPLANATION], " "),
         context: format!("CAP, {}", counted(results.len() as u64, "scheme"))
             + &text_if(failed > 0, format!(", {failed} not run")),
         ..Headline::default()
     });
     document.stylesheet = include_str!("bars.css");
     if !rows.is_empty() {
-        let method = Section::new("Method", vec![Block::Paragraph(METHOD.into())]);
         document.sections = vec![
-            Section::new(
-                "",
-                vec![Block::Figure(bars::figure(&rows)), Block::Details(method)],
-            ),
+            Section::new("", vec![Block::Figure(bars::figure(&rows))]),
+            terms::schemes(results.iter().map(|result| &result.row)),
             availability(&rows),
             anomalies(&rows),
             consistency(results, dir),
         ];
     }
-    let conclusion = |result: &RowResult| Fact::new(&result.row.label, result.describe());
+    let conclusion =
+        |result: &RowResult| Fact::new(&wrappable(&result.row.label), result.describe());
     let conclusions = Block::Facts(results.iter().map(conclusion).collect());
     document
         .sections
@@ -79,69 +77,54 @@ fn name(result: &RowResult, dir: &Path) -> Cell {
     }
 }
 
-/// Returns a sentence for each group of classes that has a scheme.
-fn class_counts(rows: &[(Cell, &Figures)]) -> Vec<String> {
-    use CapClass::{Available, Consistent, FreshReads, LossyWrites, Mixed, Neither, Unknown};
+/// Counts the schemes in each class. Returns a sentence about the first two classes that have any, and
+/// sentences about the others.
+fn class_counts(rows: &[(Cell, &Figures)]) -> (String, String) {
     if rows.is_empty() {
-        return vec!["No scheme could be run.".to_owned()];
+        return ("No scheme could be run.".to_owned(), String::new());
     }
-    let groups: [(&[CapClass], &str); 6] = [
-        (&[Consistent], "stayed consistent (CP)"),
-        (&[Available], "stayed available (AP)"),
-        (&[Mixed, LossyWrites], "stayed available only for reads"),
+    let behaviors = [
+        (CapClass::Consistent, "stayed consistent (CP)"),
+        (CapClass::Available, "stayed available (AP)"),
         (
-            &[FreshReads],
-            "served no stale reads, without being linearizable",
+            CapClass::AvailableForReads,
+            "stayed available only for reads",
         ),
-        (&[Neither], "stayed neither consistent nor available"),
-        (&[Unknown], "could not be classified"),
+        (
+            CapClass::AvailableForWrites,
+            "stayed available only for writes",
+        ),
+        (
+            CapClass::FreshReads,
+            "had no stale reads, but did not behave like a single copy",
+        ),
+        (CapClass::Neither, "stayed neither consistent nor available"),
+        (CapClass::Unknown, "could not be classified"),
     ];
     let schemes = counted(rows.len() as u64, "scheme");
-    let mut sentences: Vec<String> = Vec::new();
-    for (classes, behavior) in groups {
+    let mut clauses: Vec<String> = Vec::new();
+    for (class, behavior) in behaviors {
         let all = rows.iter().map(|(_, figures)| CapClass::classify(figures));
-        let subject = match all.filter(|class| classes.contains(class)).count() as u64 {
+        let subject = match all.filter(|own| *own == class).count() as u64 {
             0 => continue,
-            number if sentences.is_empty() => format!("{number} of {schemes}"),
+            number if clauses.is_empty() => format!("{number} of {schemes}"),
             number => count(number),
         };
-        sentences.push(format!("{subject} {behavior}."));
+        clauses.push(format!("{subject} {behavior}"));
     }
-    sentences
-}
-
-fn worst_anomalies(rows: &[(Cell, &Figures)]) -> String {
-    let worst = |rate: fn(&Figures) -> f64| {
-        let affected = rows
-            .iter()
-            .map(|(_, figures)| *figures)
-            .filter(|figures| rate(figures) > 0.0);
-        affected.max_by(|a, b| rate(a).total_cmp(&rate(b)))
-    };
-    let stale = worst(bars::stale_rate).map(|figures| {
-        format!(
-            "{} of reads were stale",
-            share(figures.stale_reads, figures.reads)
-        )
-    });
-    let lost = worst(bars::loss_rate).and_then(|figures| {
-        Some(format!(
-            "{} of writes were lost",
-            share(figures.lost?, figures.acknowledged)
-        ))
-    });
-    let rates = join(stale.iter().chain(&lost), " and ");
-    text_if(!rates.is_empty(), format!("At worst, {rates}."))
+    let (first, others) = clauses.split_at(clauses.len().min(2));
+    let others = others.iter().map(|clause| format!("{clause}."));
+    (first.join(", and ") + ".", join(others, " "))
 }
 
 fn availability(rows: &[(Cell, &Figures)]) -> Section {
     let header = [
         "scheme",
         "class",
-        "isolated leader",
-        "other nodes",
-        "isolated follower",
-        "other nodes",
+        "isolated\nleader",
+        "nodes without\nthe leader",
+        "isolated\nfollower",
+        "nodes without\nthe follower",
     ];
     let mut table = Table::new(&header).align_right(2..);
     for (name, figures) in rows {
@@ -159,13 +142,16 @@ fn availability(rows: &[(Cell, &Figures)]) -> Section {
         }
         table.push(row);
     }
-    let timers = ChangedTimers::union(rows.iter().map(|(_, figures)| &figures.changed_timers));
+    let runs = Vec::from_iter(rows.iter().map(|(_, figures)| *figures));
+    let timers = ChangedTimers::union(runs.iter().map(|run| &run.changed_timers));
     Section::new(
         "Availability",
         vec![
+            Block::Paragraph(METHOD.into()),
             table.into(),
-            timers.note(),
+            terms::classes(&runs),
             Block::Note(AVAILABILITY_NOTE.into()),
+            timers.note(),
         ],
     )
 }
@@ -195,7 +181,7 @@ fn anomalies(rows: &[(Cell, &Figures)]) -> Section {
     }
     Section::new(
         "Anomalies",
-        vec![table.into(), Block::Note(CONSISTENCY_NOTE.into())],
+        vec![table.into(), Block::Note(ANOMALIES_NOTE.into())],
     )
 }
 
@@ -220,5 +206,11 @@ fn consistency(results: &[RowResult], dir: &Path) -> Section {
         ]);
     }
     let note = Block::Note(LEVEL_NOTE.into());
-    Section::new("Consistency and latency", vec![table.into(), note])
+    let runs = Vec::from_iter(
+        results
+            .iter()
+            .filter_map(|result| result.figures.as_ref().ok()),
+    );
+    let blocks = vec![table.into(), terms::guarantees(&runs), note];
+    Section::new("Consistency and latency", blocks)
 }

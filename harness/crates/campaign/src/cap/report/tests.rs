@@ -13,6 +13,7 @@ fn completed(label: &str, figures: Figures) -> RowResult {
     RowResult {
         row: Row {
             label: label.into(),
+            meaning: String::new(),
             overrides: Default::default(),
         },
         figures: Ok(figures),
@@ -72,17 +73,44 @@ fn summarizes_and_groups_schemes_by_class() {
     assert_in_order(
         &html,
         &[
-            "1 of 3 schemes stayed consistent (CP). 1 stayed available (AP).",
+            "1 of 3 schemes stayed consistent (CP), and 1 stayed available (AP).",
             "1 stayed available only for reads.",
-            "At worst, 15.0 % of reads were stale and 8.0 % of writes were lost.",
             "<b>CP</b>",
             "<b>raft</b>",
-            "<b>CP writes, AP reads</b>",
+            "<b>AP for reads</b>",
             "<b>local</b>",
             "<b>AP</b>",
             "<b>async</b>",
+            "<div class=\"anomalies\">",
+            "15.0 % stale",
+            "8.0 % lost",
             "java is not installed",
         ],
+    );
+}
+
+#[test]
+fn a_terminal_gets_the_definitions_of_what_the_tables_name() {
+    let run = Figures {
+        level: "monotonic-reads+read-your-writes".into(),
+        ..figures(0.0, 1.0)
+    };
+    let mut result = completed("quorum:W=1,R=3", run);
+    result.row.meaning = "There is no leader.".into();
+    let document = partitions::document(&[result], Path::new(""));
+    let text = render::terminal(&document, Screen::PLAIN);
+    assert_in_order(
+        &text,
+        &[
+            "- quorum: W=1, R=3: There is no leader.",
+            "- AP for writes: An isolated node",
+            "- monotonic-reads: No client",
+            "- read-your-writes: Each client",
+        ],
+    );
+    assert!(
+        !text.contains("- CP:") && !text.contains("- eventual:"),
+        "{text}"
     );
 }
 
