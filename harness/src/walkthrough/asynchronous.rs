@@ -13,8 +13,9 @@ pub fn lost_write() -> anyhow::Result<()> {
     script.write(primary, "2", Expect::Success)?;
     script.wait(3_000);
     script.explain(
-        "The controller has promoted a backup. The old primary has lost contact with the \
-         controller, so it rejects writes.",
+        "A controller watches the nodes, and has promoted a backup. A primary may act only for a \
+         limited time, its lease, after it last reached the controller. So the old one now rejects \
+         writes.",
     );
     script.write(primary, "3", Expect::Error)?;
     script.read(backup, Expect::Values(&["1"]))?;

@@ -46,7 +46,9 @@ impl Script {
     pub fn start_with(mode: &str, settings: &[(&str, &str)]) -> anyhow::Result<Script> {
         let mode = ModeChoice::parse(mode)?;
         let cluster = RegisterCluster::new(&mode, settings)?;
-        say!("\n== replication.mode {mode}\n(each node is shown with its locally committed value)");
+        say!(
+            "\n== replication.mode {mode}\n(each node is shown with the value that it would return from its own copy)"
+        );
         Ok(Script { cluster })
     }
 

@@ -13,6 +13,10 @@ pub fn blocked_writes() -> anyhow::Result<()> {
     script.write(primary, "2", Expect::Error)?;
     script.explain("The outcome is indeterminate: the write of 2 may still take effect.");
     script.wait(3_000);
+    script.explain(
+        "The primary no longer counts the isolated backup as in sync, which means up to date. The \
+         two replicas that are in sync have the 2, so it takes effect without an acknowledgment.",
+    );
     script.write(primary, "3", Expect::Error)?;
     script.explain("No write is acknowledged while a replica is unreachable. Reads still work.");
     script.heal();

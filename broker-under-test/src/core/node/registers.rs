@@ -162,7 +162,7 @@ impl Node {
     ) {
         let to = to.filter(|node| *node != self.config.node_id && !caller.is_peer);
         let Some(addr) = to.and_then(|node| self.replication_addr(node)) else {
-            let reason = "the key's partition has no known leader";
+            let reason = "no leader is known for this key";
             return respond(caller, RegisterResponse::rejected(reason), out);
         };
         let is_read = matches!(
