@@ -33,10 +33,10 @@ fn assert_separates_the_settings(result: &Value) {
     assert!(unacknowledged["missing"].as_u64() > Some(0));
     assert!(unacknowledged["lost"].is_null() && unacknowledged["producer_downtime_ms"].is_null());
     assert_eq!(result["result"], "loss-permitted");
-    assert_eq!(result["safest"], json!(["acks=all min-insync=2"]));
+    assert_eq!(result["best"], json!(["acks=all min-insync=2"]));
     let headline = result["headline"].as_str().unwrap();
     assert!(
-        headline.ends_with("The safest is acks=all min-insync=2."),
+        headline.ends_with("acks=all min-insync=2 did best."),
         "{headline}"
     );
     let configurations = result["configurations"].as_array().unwrap();
@@ -56,9 +56,12 @@ fn a_plain_comparison_separates_acks_and_min_insync() {
     // Virtual time makes the speed reproducible.
     let median = |index: usize| &result["configurations"][index]["median_latency_ms"];
     assert!(median(1)["value"].as_f64() < median(3)["value"].as_f64());
-    assert!(median(1)["within_noise_of"].is_null(), "{result:#}");
-    let distinct = (2..5).filter(|index| median(*index)["within_noise_of"].is_null());
-    assert_eq!(distinct.count(), 1, "{result:#}");
+    let ends = |index: usize| [0, 1].map(|end| median(index)["range"][end].as_f64().unwrap());
+    let [low, high] = ends(3);
+    assert!(ends(1)[1] < low, "{result:#}");
+    for [other_low, other_high] in [ends(2), ends(4)] {
+        assert!(other_low <= high && low <= other_high, "{result:#}");
+    }
     let cost = result["cost"].as_str().unwrap();
     assert!(cost.starts_with("Compared with acks=1: median"), "{cost}");
 }
@@ -102,7 +105,7 @@ fn random_kills_support_no_conclusion_about_min_insync() {
     assert_eq!(result["unexercised"], json!(["min-insync"]));
     let headline = result["headline"].as_str().unwrap();
     assert!(headline.ends_with("The runs did not exercise min-insync."));
-    assert_eq!(result["safest"], json!([]));
+    assert_eq!(result["best"], json!([]));
     let system = result["system"].as_str().unwrap();
     assert!(system.starts_with("built-in broker"), "{system}");
 }

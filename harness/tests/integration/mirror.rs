@@ -80,7 +80,7 @@ fn a_stretch_cluster_refuses_writes_on_one_side_and_a_mirror_loses_the_tail() {
             "2 of 3 layouts lost records, and 1 stopped taking writes",
             "in west: no",
             " lost; no downtime",
-            "spares it and says nothing about its loss",
+            "never destroys a site with half or more of the controllers",
             "recovery time; in the backup:",
         ],
     );

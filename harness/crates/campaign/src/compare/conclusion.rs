@@ -1,12 +1,12 @@
-//! The headline of a comparison: its result, the safest configuration, and the cause, fix and cost.
+//! The headline of a comparison: its result, the best configuration, and the cause, fix and cost.
 
 use plimsoll_report::document::Headline;
 use plimsoll_report::numbers::counted;
 use plimsoll_report::text::{and_list, join, sentence, text_if};
-use plimsoll_report::{Outcome, TestedSystem};
+use plimsoll_report::{Effect, Outcome, TestedSystem};
 
 use super::labels;
-use super::recommendation::{causes, cost};
+use super::recommendation::{causes, cost, needs_every_replica};
 use super::result::{ComparisonResult, ConfigurationResult};
 use super::tradeoff::Tradeoff;
 
@@ -29,7 +29,7 @@ impl ComparisonResult<'_> {
             let sentences = [self.why_incomplete(), progress, headline.explanation];
             headline.explanation = join(sentences, " ");
         }
-        headline.explanation = join([headline.explanation, mirror_caveat(&all)], " ");
+        headline.explanation = join([headline.explanation, self.caveats(&all)], " ");
         let header = &self.manifest.header;
         let runs = counted(self.done_count as u64, "run");
         Headline {
@@ -111,11 +111,6 @@ impl ComparisonResult<'_> {
         let results = untested.iter().flat_map(|row| row.results);
         let first = results.clone().find(|result| result.is_untested());
         let first = first.or_else(|| results.clone().find(|result| !result.applies()));
-        let fix = if first.is_some_and(|result| result.records.is_empty()) {
-            RESUME
-        } else {
-            "Remove that cause, and run the comparison again."
-        };
         let has_finding = all.iter().any(|row| row.effect().is_some());
         let sentences = [
             format!("{} could not be tested in full.", self.some(untested.len())),
@@ -124,7 +119,7 @@ impl ComparisonResult<'_> {
         Headline {
             text: join(sentences, " "),
             cause: first.map(ConfigurationResult::explain).unwrap_or_default(),
-            fix: fix.to_owned(),
+            fix: first.map(fix_untested).unwrap_or_default(),
             ..Headline::default()
         }
     }
@@ -149,18 +144,15 @@ impl ComparisonResult<'_> {
         }
     }
 
-    /// Names the safest configuration of a comparison that passed.
+    /// Names the best configuration of a comparison that passed.
     fn choice(&self, all: &[Tradeoff<'_>]) -> Headline {
-        let safest = self.safest();
-        let choice = match safest.as_slice() {
-            [] => String::new(),
-            [only] => format!("The safest is {}.", only.label()),
-            several => format!("{} are equally the safest.", several.len()),
-        };
+        let best = self.best();
+        let names = labels::list(&Vec::from_iter(best.iter().map(|row| row.label())));
+        let choice = text_if(!best.is_empty(), format!("{names} did best."));
         let scope = if self.runs.iter().all(|run| run.totals.faults == Some(0)) {
             "No fault was injected, so fault tolerance was not tested."
         } else if self.comparison.has_incidents() {
-            "Other incidents may give other results; an audit runs all of them."
+            "Only the incidents below were tested. Others may cause a loss too, and an audit runs all of them."
         } else {
             "Other faults may give other results."
         };
@@ -168,8 +160,8 @@ impl ComparisonResult<'_> {
             text: join([self.effects_sentence(all), choice], " "),
             explanation: scope.to_owned(),
             cause: causes(all),
-            fix: fix(&safest, all),
-            cost: safest
+            fix: fix(&best, all),
+            cost: best
                 .first()
                 .map(|first| cost(*first, all))
                 .unwrap_or_default(),
@@ -185,19 +177,25 @@ impl ComparisonResult<'_> {
         let lossy = number(|row| row.lost() > Some(0));
         let loss = if lossy > 0 {
             format!("{} lost records", self.some(lossy))
-        } else if number(|row| row.lost().is_some()) > 0 && all.iter().all(|row| row.is_tested) {
+        } else if number(|row| row.lost().is_some()) > 0
+            && all.iter().all(|row| row.had_full_test())
+        {
             format!("No {} lost records", self.comparison.row_noun())
         } else {
-            "No loss was measured".to_owned()
+            format!("No {} was seen to lose records", self.comparison.row_noun())
         };
         let others = [
             (number(|row| row.missing() > Some(0)), "had missing records"),
             // No layout takes writes on both sides of a cut, so one side's outage does not count.
             (
                 number(|row| row.downtime().is_endless()),
-                "stopped taking writes",
+                "stopped taking writes until a fault ended",
             ),
-            (number(|row| row.has_other_finding()), "had other findings"),
+            (number(has_duplicates_at_worst), "had duplicates"),
+            (
+                number(|row| row.has_other_finding() && !has_duplicates_at_worst(row)),
+                "had other findings",
+            ),
         ];
         let present = others.into_iter().filter(|(rows, _)| *rows > 0);
         let mut clauses = Vec::from_iter(present.map(|(rows, what)| format!("{rows} {what}")));
@@ -215,17 +213,26 @@ impl ComparisonResult<'_> {
     }
 }
 
-/// Keeps a mirror that lost nothing with its primary from looking safe.
-fn mirror_caveat(all: &[Tradeoff<'_>]) -> String {
-    let lucky = all.iter().filter(|row| row.had_nothing_in_flight());
-    let lucky = Vec::from_iter(lucky.map(|row| row.label()));
-    if lucky.is_empty() {
-        return String::new();
+fn has_duplicates_at_worst(row: Tradeoff<'_>) -> bool {
+    row.effect() == Some(Effect::Duplicates)
+}
+
+/// Says what to do about a result that is inconclusive, or does not apply.
+fn fix_untested(result: &ConfigurationResult) -> String {
+    if result.records.is_empty() {
+        return RESUME.to_owned();
     }
-    format!(
-        "With {}, no record was in flight when the primary was destroyed. A mirror loses those that are, so try a higher --rate.",
-        labels::list(&lucky)
-    )
+    if result.summary.untested_site.is_some() {
+        return "Spread the controllers over three sites, so that none has half of them."
+            .to_owned();
+    }
+    if !result.applies() {
+        return "With --incident, name incidents that apply to every configuration.".to_owned();
+    }
+    match &result.summary.evidence {
+        Some(path) => format!("See the report of that run: {path}"),
+        None => "Change the options accordingly, and run the comparison again.".to_owned(),
+    }
 }
 
 /// Returns the report of the first run of `result` that violated a guarantee.
@@ -235,21 +242,32 @@ fn violation_report(result: &ConfigurationResult) -> Option<String> {
     first?.report()
 }
 
-fn fix(safest: &[Tradeoff<'_>], all: &[Tradeoff<'_>]) -> String {
-    let Some((first, others)) = safest.split_first() else {
+fn fix(best: &[Tradeoff<'_>], all: &[Tradeoff<'_>]) -> String {
+    let Some((first, others)) = best.split_first() else {
         let has_finding = all.iter().any(|row| row.effect().is_some());
         return text_if(
             has_finding,
             "These runs show no safer choice. `plimsoll audit` looks for a setting that helps.",
         );
     };
-    let merit = if first.downtime().is_endless() {
+    let has_stopped = first.downtime().is_endless();
+    let merit = if has_stopped {
         "lost nothing, but stopped taking writes"
+    } else if first.outcome() == Outcome::Passed && !all.iter().any(|row| row.has_loss()) {
+        "passed every run"
     } else {
         "lost nothing in these runs"
     };
     let others = Vec::from_iter(others.iter().map(|other| other.label()));
     let equals = format!("The same holds for {}.", labels::list(&others));
-    let advice = format!("Use {}, which {merit}.", first.label());
-    join([advice, text_if(!others.is_empty(), equals)], " ")
+    let more_replicas = "To keep writing while a broker is down, raise --replication-factor above min.insync.replicas.";
+    let sentences = [
+        format!("Use {}, which {merit}.", first.label()),
+        text_if(!others.is_empty(), equals),
+        text_if(
+            has_stopped && first.runs().any(needs_every_replica),
+            more_replicas,
+        ),
+    ];
+    join(sentences, " ")
 }

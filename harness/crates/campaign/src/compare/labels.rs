@@ -9,28 +9,36 @@ const LISTED_MAX: usize = 3;
 
 /// Names some configurations in a sentence, as in "a and b", or "a, b, c and 2 others".
 pub(crate) fn list(labels: &[&str]) -> String {
-    let (listed, rest) = labels.split_at(labels.len().min(LISTED_MAX));
-    let others = counted(rest.len() as u64, "other");
-    let mut names = listed.to_vec();
-    if !rest.is_empty() {
-        names.push(&others);
-    }
-    and_list(&names)
+    and_list(&shortened(labels))
 }
 
-/// Groups labels by a text about them, in order of first occurrence. Returns each text with its [`list`].
-pub(crate) fn group<'a>(
-    pairs: impl IntoIterator<Item = (&'a str, &'a str)>,
-) -> Vec<(&'a str, String)> {
-    let mut groups: Vec<(&str, Vec<&str>)> = Vec::new();
+/// Starts a sentence that holds for each of them, as in "With a or with b". A label can have several
+/// settings, so "a and b" would read as one configuration.
+pub(crate) fn with_any(labels: &[&str]) -> String {
+    format!("With {}", shortened(labels).join(" or with "))
+}
+
+fn shortened(labels: &[&str]) -> Vec<String> {
+    let (listed, rest) = labels.split_at(labels.len().min(LISTED_MAX));
+    let mut names = Vec::from_iter(listed.iter().map(|label| (*label).to_owned()));
+    if !rest.is_empty() {
+        names.push(counted(rest.len() as u64, "other"));
+    }
+    names
+}
+
+/// Groups labels by a text about them, in order of first occurrence.
+pub(crate) fn group<'a, T: PartialEq>(
+    pairs: impl IntoIterator<Item = (T, &'a str)>,
+) -> Vec<(T, Vec<&'a str>)> {
+    let mut groups: Vec<(T, Vec<&str>)> = Vec::new();
     for (text, label) in pairs {
         match groups.iter_mut().find(|(known, _)| *known == text) {
             Some((_, labels)) => labels.push(label),
             None => groups.push((text, vec![label])),
         }
     }
-    let groups = groups.into_iter();
-    groups.map(|(text, labels)| (text, list(&labels))).collect()
+    groups
 }
 
 /// Returns a label such as `acks=all min-insync=2`.

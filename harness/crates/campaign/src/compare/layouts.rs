@@ -41,16 +41,22 @@ impl ComparisonResult<'_> {
         let destructions = self
             .results()
             .filter(|result| result.incident.as_deref() == Some(SITE_DESTROYED));
+        let destructions = Vec::from_iter(destructions);
         let maps: Vec<&SiteMap> = destructions
+            .iter()
             .filter_map(|result| result.runs().next()?.site_map.as_ref())
             .collect();
         let mirror = maps
             .iter()
             .map(|map| map.mirror_caveat())
             .find(|caveat| !caveat.is_empty());
-        let spares_site = maps.iter().any(|map| !map.quorum_sites().is_empty());
+        // The list of problems says this about an untested site.
+        let is_explained = destructions
+            .iter()
+            .any(|result| result.summary.untested_site.is_some());
+        let spares_site = !is_explained && maps.iter().any(|map| !map.quorum_sites().is_empty());
         let spared = format!(
-            "No election repairs the loss of a site with half or more of the controllers, so {SITE_DESTROYED} spares it and says nothing about its loss."
+            "{SITE_DESTROYED} never destroys a site with half or more of the controllers, because the other sites cannot elect leaders without it."
         );
         join(
             [mirror.unwrap_or_default(), text_if(spares_site, spared)],

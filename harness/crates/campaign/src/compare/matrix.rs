@@ -2,10 +2,11 @@
 
 use plimsoll_checkers::mirror::FAILOVER_NOTE;
 use plimsoll_report::Outcome;
-use plimsoll_report::document::{Block, Cell, Item, Section, Status, Table};
+use plimsoll_report::document::{Block, Cell, Fact, Item, Section, Status, Table};
 use plimsoll_report::numbers::after_ms;
 use plimsoll_report::sites::SiteRecovery;
 use plimsoll_report::text::{join, text_if};
+use plimsoll_spec::options::Key;
 
 use super::layouts;
 use super::result::{ComparisonResult, ConfigurationResult};
@@ -22,6 +23,10 @@ impl ComparisonResult<'_> {
         ];
         if self.comparison.compares_layouts() {
             blocks.extend(self.layout_notes());
+        } else {
+            let incidents = self.comparison.incidents.iter().flatten();
+            let titles = incidents.map(|name| Fact::new(name, self.titles(name)));
+            blocks.push(Block::Facts(titles.collect()));
         }
         blocks.push(self.changed_timers().note());
         let title = if self.comparison.has_incidents() {
@@ -43,7 +48,9 @@ impl ComparisonResult<'_> {
                 table.push(Vec::new());
             }
             let mut heading = vec![tradeoff.label().to_owned()];
-            if self.comparison.compares_layouts() {
+            // The default of min.insync.replicas depends on the number of replicas.
+            if self.comparison.compares_layouts() || self.comparison.varies(Key::ReplicationFactor)
+            {
                 heading.extend(tradeoff.runs().take(1).flat_map(layouts::replication));
             }
             let mut row = row![medium.cell_lines(heading)];

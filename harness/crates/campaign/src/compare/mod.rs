@@ -7,9 +7,10 @@
 //! |---|---|
 //! | What runs, and in which order? | `comparison`, `labels`, `load`, `plan` |
 //! | What did the runs measure? | `result`, `intervals`, `speed` |
-//! | Which configuration is the safest, and at what cost? | `tradeoff`, `exercised`, `recommendation`, `conclusion` |
+//! | Which configuration did best, and at what cost? | `tradeoff`, `exercised`, `recommendation`, `caveats`, `conclusion` |
 //! | What does the user get? | `report`, `overview`, `matrix`, `layouts`, `timelines`, `output` |
 
+mod caveats;
 mod comparison;
 mod conclusion;
 mod exercised;

@@ -38,7 +38,7 @@ pub(crate) fn publish(
 
 pub(super) fn to_json(result: &ComparisonResult<'_>) -> Value {
     let headline = result.headline();
-    let safest = Vec::from_iter(result.safest().into_iter().map(Tradeoff::label));
+    let best = Vec::from_iter(result.best().into_iter().map(Tradeoff::label));
     let configurations = Vec::from_iter(result.tradeoffs().into_iter().map(configuration_json));
     json!({
         "plimsoll": result.manifest.header.version,
@@ -51,7 +51,7 @@ pub(super) fn to_json(result: &ComparisonResult<'_>) -> Value {
         "fix": headline.fix,
         "cost": headline.cost,
         "system": headline.system,
-        "safest": safest,
+        "best": best,
         "unexercised": result.unexercised_names(),
         "configurations": configurations,
         "results": Vec::from_iter(result.results()),

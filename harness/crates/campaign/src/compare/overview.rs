@@ -9,12 +9,16 @@ use plimsoll_spec::options::Key;
 
 use super::labels;
 use super::result::{ComparisonResult, ConfigurationResult, Downtime};
-use super::speed::{Figure, Measure, NOISE_MARK};
+use super::speed::{Figure, Measure};
 use super::tradeoff::Tradeoff;
 use crate::driver::Medium;
 
-const LOSS_LEGEND: &str = "Loss is the sum over all runs. Downtime is the time in which the worst partition acknowledged no write, in the worst run.";
-const ACKS_0_LEGEND: &str = "With acks=0 nothing is acknowledged, so records can only be missing, and downtime cannot be measured.";
+const LOSS_LEGEND: &str = "Loss is the sum over all runs. Downtime is how long a part of the topic took no writes, in the run where that was longest.";
+const ACKS_0_LEGEND: &str = "With acks=0 nothing is acknowledged, so records that are gone are called missing, and downtime cannot be measured.";
+const UNTIL_HEALED_LEGEND: &str = "\"until healed\" means for as long as the fault lasted.";
+const NONE_SEEN: &str = "none seen";
+const NONE_SEEN_LEGEND: &str = "\"none seen\" means that the runs lost nothing, but could have missed a loss. The results below say why.";
+const SETTINGS_LEGEND: &str = "With acks=1, a write is acknowledged once the leader has it. With acks=all, it waits for all in-sync replicas (the ISR), which are those that keep up with the leader. If they are fewer than min-insync (min.insync.replicas), it is refused.";
 
 impl ComparisonResult<'_> {
     /// Returns the chart or the table, and its legend.
@@ -26,10 +30,14 @@ impl ComparisonResult<'_> {
         } else {
             self.table(&all).into()
         };
-        let strokes = "A stroke on a bar is one run, or one part of a load run.";
+        let ticks = "Each tick is one measurement.";
+        let varies_durability = [Key::Acks, Key::MinInsync]
+            .into_iter()
+            .any(|key| self.comparison.varies(key));
         vec![
             figure,
-            Block::Note(join([loss_legend(&all), text_if(is_chart, strokes)], " ")),
+            Block::Note(text_if(varies_durability, SETTINGS_LEGEND)),
+            Block::Note(join([loss_legend(&all), text_if(is_chart, ticks)], " ")),
             Block::Note(self.speed_legend(&all)),
         ]
     }
@@ -61,11 +69,11 @@ impl ComparisonResult<'_> {
             Measure::Throughput => column(measure.heading(), "higher is better"),
             _ => column(measure.heading(), "lower is better"),
         }));
-        let safest = Vec::from_iter(self.safest().iter().map(|row| row.label()));
+        let best = Vec::from_iter(self.best().iter().map(|row| row.label()));
         let rows = all.iter().map(|tradeoff| {
             let outcome = tradeoff.outcome();
-            let is_recommended = safest.contains(&tradeoff.label());
-            let caption = [outcome.to_string(), text_if(is_recommended, "the safest")];
+            let is_recommended = best.contains(&tradeoff.label());
+            let caption = [outcome.to_string(), text_if(is_recommended, "did best")];
             let mut bars = vec![loss_bar(*tradeoff), downtime_bar(*tradeoff)];
             bars.extend(Measure::ALL.map(|measure| speed_bar(tradeoff.speed.get(measure))));
             ChartRow {
@@ -82,21 +90,14 @@ impl ComparisonResult<'_> {
         let figures = all
             .iter()
             .flat_map(|row| Measure::ALL.map(|measure| row.speed.get(measure)));
-        let figures: Vec<&Figure> = figures.flatten().collect();
-        let mut sentences = vec![text_if(!figures.is_empty(), self.describe_load())];
-        if figures
-            .iter()
-            .any(|figure| figure.within_noise_of.is_some())
-        {
-            sentences.push(format!(
-                "{NOISE_MARK} marks a figure that does not differ from an unmarked one in its column by more than the noise."
-            ));
-        }
+        let has_figures = figures.flatten().next().is_some();
+        let mut sentences = vec![text_if(has_figures, self.describe_load())];
         let reasons = all
             .iter()
             .filter_map(|row| Some((row.speed.not_measured.as_deref()?, row.label())));
         for (reason, labels) in labels::group(reasons) {
             let reason = reason.trim_end_matches('.');
+            let labels = labels::list(&labels);
             sentences.push(format!("Speed was not measured for {labels}: {reason}."));
         }
         join(sentences, " ")
@@ -110,28 +111,34 @@ impl ComparisonResult<'_> {
             Some(first) if !self.comparison.varies(Key::Concurrency) => {
                 counted(u64::from(first.concurrency.div_ceil(2)), "producer")
             }
-            _ => "producers".to_owned(),
+            _ => "the producers".to_owned(),
         };
         let is_simulated = options
             .iter()
             .any(|options| capabilities(options).has_virtual_time);
         let limit = if is_simulated {
-            "That limits the throughput. The figures come from the simulator's model of a network, so they do not predict those of a real cluster."
+            "The simulator only models a network, so the figures do not predict those of a real cluster."
         } else {
-            "That and the test machine limit the throughput."
+            "The test machine limits it too."
         };
         format!(
-            "Speed is from a load run without faults, with {producers} and one record in flight for each. {limit} A range shows the noise."
+            "Speed was measured without faults. It is not the cluster's maximum, because {producers} waited for each acknowledgment. {limit} A range has the lowest and the highest of several measurements."
         )
     }
 }
 
 fn loss_legend(all: &[Tradeoff<'_>]) -> String {
-    let has_acks_0 = all.iter().any(|row| row.missing().is_some());
-    join(
-        [LOSS_LEGEND.to_owned(), text_if(has_acks_0, ACKS_0_LEGEND)],
-        " ",
-    )
+    let any = |holds: fn(Tradeoff<'_>) -> bool| all.iter().copied().any(holds);
+    let sentences = [
+        LOSS_LEGEND.to_owned(),
+        text_if(
+            any(|row| row.downtime() == Downtime::UntilHealed),
+            UNTIL_HEALED_LEGEND,
+        ),
+        text_if(any(|row| row.missing().is_some()), ACKS_0_LEGEND),
+        text_if(any(|row| loss_text(row) == NONE_SEEN), NONE_SEEN_LEGEND),
+    ];
+    join(sentences, " ")
 }
 
 fn loss_text(tradeoff: Tradeoff<'_>) -> String {
@@ -139,9 +146,9 @@ fn loss_text(tradeoff: Tradeoff<'_>) -> String {
         (Some(missing @ 1..), _) => format!("{} missing", count(missing)),
         (_, Some(lost @ 1..)) => format!("{} lost", count(lost)),
         (None, None) => NOT_MEASURED.to_owned(),
-        _ if tradeoff.is_tested && !tradeoff.had_nothing_in_flight() => "none".to_owned(),
+        _ if tradeoff.had_full_test() => "none".to_owned(),
         // What was not tested may lose records.
-        _ => "none seen".to_owned(),
+        _ => NONE_SEEN.to_owned(),
     }
 }
 
@@ -151,7 +158,7 @@ fn speed_cell(figure: Option<&Figure>) -> Cell {
     };
     let range = figure.range_text();
     let range = text_if(!range.is_empty(), format!("({range})"));
-    join([figure.marked(), range], " ").into()
+    join([figure.value_text(), range], " ").into()
 }
 
 fn loss_bar(tradeoff: Tradeoff<'_>) -> Bar {
@@ -195,7 +202,7 @@ fn speed_bar(figure: Option<&Figure>) -> Bar {
         };
     };
     Bar {
-        text: figure.marked(),
+        text: figure.value_text(),
         note: figure.range_text(),
         kind: BarKind::Speed,
         length: Some(figure.value),

@@ -1,48 +1,47 @@
-//! Chooses the safest configuration, says why the others are less safe, and states what the choice costs.
+//! Chooses the best configuration, says why the others are less safe, and states what the choice costs.
 
 use plimsoll_checkers::CauseKind;
 use plimsoll_report::numbers::{after_ms, outage_ms};
 use plimsoll_report::text::{and_list, join, text_if};
 use plimsoll_report::{Effect, Outcome};
+use plimsoll_run::Situation;
 
 use super::labels;
-use super::result::{ComparisonResult, Downtime};
+use super::result::{ComparisonResult, ConfigurationResult, Downtime};
 use super::speed::{Measure, ranges_differ};
 use super::tradeoff::Tradeoff;
 use crate::audit::cost::range;
 use crate::driver::record::Measurements;
 
+const MAY_BE_NOISE: &str = " (may be noise)";
+
 impl ComparisonResult<'_> {
     /// Returns the configurations that lost nothing and are safer than some other. There are
     /// none if the comparison does not pass, or did not exercise a setting that it varies.
-    pub(crate) fn safest(&self) -> Vec<Tradeoff<'_>> {
+    pub(crate) fn best(&self) -> Vec<Tradeoff<'_>> {
         let is_conclusive = matches!(self.outcome, Outcome::Permitted(_) | Outcome::Passed);
         if !is_conclusive || !self.unexercised_names().is_empty() {
             return Vec::new();
         }
         let all = self.tradeoffs();
         let mut candidates = all.clone();
-        candidates.retain(|candidate| can_be_safest(*candidate, &all));
-        let mut safest = candidates.clone();
-        safest.retain(|own| {
+        candidates.retain(|candidate| can_be_best(*candidate, &all));
+        let mut best = candidates.clone();
+        best.retain(|own| {
             all.iter().any(|other| own.is_safer_than(*other))
                 && !candidates.iter().any(|other| other.is_safer_than(*own))
         });
-        safest
+        best
     }
 }
 
 /// Returns `false` for a configuration that may have lost nothing only by luck, or for lack of a test.
-fn can_be_safest(candidate: Tradeoff<'_>, all: &[Tradeoff<'_>]) -> bool {
+fn can_be_best(candidate: Tradeoff<'_>, all: &[Tradeoff<'_>]) -> bool {
     let has_acks_all = |tradeoff: Tradeoff<'_>| tradeoff.runs().any(|run| run.facts.acks_all);
     let has_weaker_acks = !has_acks_all(candidate) && all.iter().any(|other| has_acks_all(*other));
-    let missed_incident = all.iter().any(|other| {
-        let mut pairs = other.results.iter().zip(candidate.results);
-        pairs.any(|(theirs, own)| theirs.applies() && !own.applies())
-    });
     // A mirror always loses the records that are on their way.
     let is_mirror = candidate.configuration.catalog().has_backup_cluster;
-    candidate.lost() == Some(0) && !has_weaker_acks && !missed_incident && !is_mirror
+    candidate.lost() == Some(0) && !has_weaker_acks && !candidate.missed_incident && !is_mirror
 }
 
 /// Says why the configurations had their findings, with a sentence for each cause that names those that had it.
@@ -52,27 +51,46 @@ pub(crate) fn causes(all: &[Tradeoff<'_>]) -> String {
         .filter_map(|tradeoff| Some((cause(*tradeoff)?, tradeoff.label())));
     let sentences = labels::group(pairs)
         .into_iter()
-        .map(|(cause, labels)| format!("With {labels}: {cause}"));
+        .map(|(cause, labels)| format!("{}, {cause}.", labels::with_any(&labels)));
     join(sentences, " ")
 }
 
+/// Returns the cause as a clause.
 fn cause(tradeoff: Tradeoff<'_>) -> Option<&'static str> {
     let any = |holds: fn(&Measurements) -> bool| tradeoff.runs().any(holds);
+    let has_stopped = tradeoff.downtime().is_endless();
     match tradeoff.effect()? {
         Effect::Loss if tradeoff.missing() > Some(0) => {
-            Some("The producer never learns whether a record was stored.")
+            Some("the producer never learns whether a record was stored")
         }
         Effect::Loss if any(has_lost_tail) => {
-            Some("The primary acknowledges a record before the mirror has copied it.")
+            Some("the primary acknowledges a record before the mirror has copied it")
         }
-        Effect::Loss => {
-            let kind = tradeoff.runs().find_map(|run| run.loss_cause_kind);
-            kind.map(CauseKind::description)
+        Effect::Loss => tradeoff.runs().find_map(loss_cause),
+        Effect::Outage if has_stopped && any(|run| run.facts.replication_factor == 1) => {
+            Some("no other replica can take over from a broker that is down")
         }
-        Effect::Outage if tradeoff.downtime().is_endless() && any(needs_every_replica) => {
-            Some("Writes need every replica to be in sync.")
+        Effect::Outage if has_stopped && any(needs_every_replica) => {
+            Some("writes need every replica, so one broker that is down stops them")
         }
         _ => None,
+    }
+}
+
+fn loss_cause(run: &Measurements) -> Option<&'static str> {
+    let was_forced =
+        run.situations.contains(&Situation::ForcedElection) && !run.facts.unclean_elections;
+    match run.loss_cause_kind? {
+        CauseKind::LeaderChange => Some("a replica that lacked the latest records became leader"),
+        CauseKind::UncleanElection if was_forced => Some(
+            "every replica that had the records failed, and an operator forced another to lead",
+        ),
+        CauseKind::UncleanElection => {
+            Some("an unclean election chose a leader that had fallen behind")
+        }
+        CauseKind::PowerLoss => Some("a power loss erased records that were not yet on disk"),
+        CauseKind::DiskLoss => Some("a disk with the records was erased or damaged"),
+        _ => Some("records were lost for a reason that the run's report gives"),
     }
 }
 
@@ -81,53 +99,49 @@ fn has_lost_tail(run: &Measurements) -> bool {
     mirror.is_some_and(|mirror| mirror.tail > 0)
 }
 
-fn needs_every_replica(run: &Measurements) -> bool {
+/// Returns whether the run's writes stop if any one replica is down.
+pub(crate) fn needs_every_replica(run: &Measurements) -> bool {
     run.facts.acks_all && run.facts.min_insync == run.facts.replication_factor
 }
 
-/// How one measure of the safest configuration compares with that of another.
+/// How one measure of the best configuration compares with that of another.
 enum Change {
-    /// It is the first text instead of the second.
-    Differs(String, String),
-    WithinNoise,
+    /// The text says by how much, and whether that may be noise.
+    Worse(String),
+    NoWorse,
     NotMeasured,
 }
 
-/// States the price of `safest`, compared with the fastest of the configurations that are less safe.
-pub(crate) fn cost(safest: Tradeoff<'_>, all: &[Tradeoff<'_>]) -> String {
-    let Some(other) = fastest_alternative(safest, all) else {
+/// States the price of `best`, compared with the fastest of the configurations that are less safe.
+/// A gap that the tables show is never denied, even if it may be noise.
+pub(crate) fn cost(best: Tradeoff<'_>, all: &[Tradeoff<'_>]) -> String {
+    let Some(other) = fastest_alternative(best, all) else {
         return String::new();
     };
-    let speed = Measure::ALL.map(|measure| (measure.name(), speed_change(measure, safest, other)));
-    let (mut differences, mut alike, mut unmeasured) = (Vec::new(), Vec::new(), Vec::new());
-    for (name, change) in speed.into_iter().chain(downtime_change(safest, other)) {
+    let speed = Measure::ALL.map(|measure| (measure.name(), speed_change(measure, best, other)));
+    let (mut parts, mut no_worse, mut unmeasured) = (Vec::new(), Vec::new(), Vec::new());
+    for (name, change) in speed.into_iter().chain(downtime_change(best, other)) {
         match change {
-            Change::Differs(own, theirs) => {
-                differences.push(format!("{name} {own} instead of {theirs}"));
-            }
-            Change::WithinNoise => alike.push(name),
+            Change::Worse(text) => parts.push(format!("{name} {text}")),
+            Change::NoWorse => no_worse.push(name),
             Change::NotMeasured => unmeasured.push(name),
         }
     }
-    let same = format!("no difference beyond the noise in {}", and_list(&alike));
-    differences.push(text_if(!alike.is_empty(), same));
+    let same = format!("no worse in {}", and_list(&no_worse));
+    parts.push(text_if(!no_worse.is_empty(), same));
     let unknown = format!("{} not measured", and_list(&unmeasured));
-    differences.push(text_if(!unmeasured.is_empty(), unknown));
-    format!(
-        "Compared with {}: {}.",
-        other.label(),
-        join(differences, "; ")
-    )
+    parts.push(text_if(!unmeasured.is_empty(), unknown));
+    format!("Compared with {}: {}.", other.label(), join(parts, "; "))
 }
 
-fn fastest_alternative<'a>(safest: Tradeoff<'_>, all: &[Tradeoff<'a>]) -> Option<Tradeoff<'a>> {
+fn fastest_alternative<'a>(best: Tradeoff<'_>, all: &[Tradeoff<'a>]) -> Option<Tradeoff<'a>> {
     let latency = |tradeoff: &Tradeoff<'_>| {
         let median = tradeoff.speed.get(Measure::MedianLatency);
         median.map_or(f64::INFINITY, |median| median.value)
     };
     // Without any speed, at least the downtime should be comparable.
     let lacks_downtime = |tradeoff: &Tradeoff<'_>| tradeoff.downtime() == Downtime::NotMeasured;
-    let less_safe = all.iter().filter(|other| safest.is_safer_than(**other));
+    let less_safe = all.iter().filter(|other| best.is_safer_than(**other));
     let fastest = less_safe.min_by(|a, b| {
         let by_latency = latency(a).total_cmp(&latency(b));
         by_latency.then(lacks_downtime(a).cmp(&lacks_downtime(b)))
@@ -135,42 +149,70 @@ fn fastest_alternative<'a>(safest: Tradeoff<'_>, all: &[Tradeoff<'a>]) -> Option
     fastest.copied()
 }
 
-fn speed_change(measure: Measure, safest: Tradeoff<'_>, other: Tradeoff<'_>) -> Change {
-    let Some((own, theirs)) = safest.speed.get(measure).zip(other.speed.get(measure)) else {
+fn speed_change(measure: Measure, best: Tradeoff<'_>, other: Tradeoff<'_>) -> Change {
+    let Some((own, theirs)) = best.speed.get(measure).zip(other.speed.get(measure)) else {
         return Change::NotMeasured;
     };
-    if own.differs_from(theirs) {
-        Change::Differs(own.to_string(), theirs.to_string())
-    } else {
-        Change::WithinNoise
+    if !own.looks_worse_than(theirs) {
+        return Change::NoWorse;
     }
+    let doubt = text_if(!own.differs_from(theirs), MAY_BE_NOISE);
+    Change::Worse(format!("{own} instead of {theirs}{doubt}"))
 }
 
 /// Returns the name of the time without writes that the two can be compared by, and how it differs.
-fn downtime_change(safest: Tradeoff<'_>, other: Tradeoff<'_>) -> Option<(&'static str, Change)> {
-    let (own, theirs) = (safest.downtime(), other.downtime());
+fn downtime_change(best: Tradeoff<'_>, other: Tradeoff<'_>) -> Option<(&'static str, Change)> {
+    let (own, theirs) = (best.downtime(), other.downtime());
     let change = if [own, theirs].contains(&Downtime::NotMeasured) {
         Change::NotMeasured
-    } else if own.is_endless() != theirs.is_endless() {
-        Change::Differs(own.to_string(), theirs.to_string())
+    } else if theirs.is_endless() {
+        Change::NoWorse
     } else if own.is_endless() {
-        Change::WithinNoise
+        Change::Worse("for as long as a fault lasts".to_owned())
     } else if [own, theirs].contains(&Downtime::UntilFailover) {
         return None;
-    } else if was_stalled_on_purpose(safest) || was_stalled_on_purpose(other) {
-        let change = time_change(&recoveries_ms(safest), &recoveries_ms(other), after_ms);
+    } else if [best, other]
+        .iter()
+        .any(|row| row.longest_down().is_some_and(was_stalled_on_purpose))
+    {
+        let change = time_change(&recoveries_ms(best), &recoveries_ms(other), after_ms, "");
         return Some(("recovery time after a site is destroyed", change));
     } else {
-        time_change(&downtimes_ms(safest), &downtimes_ms(other), outage_ms)
+        largest_rise(best, other)
     };
     Some(("downtime", change))
 }
 
-/// Returns whether its longest downtime includes the time for which the scenario degrades the link to a
-/// site before it destroys that site.
-fn was_stalled_on_purpose(tradeoff: Tradeoff<'_>) -> bool {
-    let longest = tradeoff.longest_down();
-    longest.is_some_and(|result| !result.summary.sites.destroyed_sites.is_empty())
+/// Compares the downtimes in the incident in which that of `best` exceeds the other by the most. The
+/// longest downtimes of the two can be in different incidents, and would then hide a rise.
+fn largest_rise(best: Tradeoff<'_>, other: Tradeoff<'_>) -> Change {
+    let mut largest: Option<(u64, &ConfigurationResult, &ConfigurationResult)> = None;
+    for (own, theirs) in best.results.iter().zip(other.results) {
+        if let (Downtime::Millis(own_ms), Downtime::Millis(their_ms)) =
+            (own.downtime(), theirs.downtime())
+            && !was_stalled_on_purpose(own)
+        {
+            let rise_ms = own_ms.saturating_sub(their_ms);
+            if largest.is_none_or(|(largest_ms, _, _)| rise_ms > largest_ms) {
+                largest = Some((rise_ms, own, theirs));
+            }
+        }
+    }
+    let Some((_, own, theirs)) = largest else {
+        return Change::NotMeasured;
+    };
+    let place = match &own.incident {
+        Some(incident) if best.results.len() > 1 => format!(" in {incident}"),
+        _ => String::new(),
+    };
+    let [own_ms, their_ms] = [own, theirs].map(|result| Vec::from_iter(result.downtimes_ms()));
+    time_change(&own_ms, &their_ms, outage_ms, &place)
+}
+
+/// Returns whether its downtime includes the time for which the scenario degrades the link to a site
+/// before it destroys that site.
+fn was_stalled_on_purpose(result: &ConfigurationResult) -> bool {
+    !result.summary.sites.destroyed_sites.is_empty()
 }
 
 /// Returns the time until writes resumed in each run that destroyed a site.
@@ -180,22 +222,22 @@ fn recoveries_ms(tradeoff: Tradeoff<'_>) -> Vec<f64> {
     times.map(|ms| ms as f64).collect()
 }
 
-/// Returns the downtime in each run of the incident in which it was longest.
-fn downtimes_ms(tradeoff: Tradeoff<'_>) -> Vec<f64> {
-    let longest = tradeoff.longest_down();
-    longest.map_or_else(Vec::new, |result| result.downtimes_ms().collect())
-}
-
-/// Compares the worst of two sets of times. The noise of each set is its range.
-fn time_change(own_ms: &[f64], their_ms: &[f64], format: fn(u64) -> String) -> Change {
+/// Compares the worst of two sets of times, which were measured at `place`. The noise of each set is its
+/// range.
+fn time_change(own_ms: &[f64], their_ms: &[f64], format: fn(u64) -> String, place: &str) -> Change {
     let range_of = |samples: &[f64]| range(samples.iter().copied().map(Some));
     let Some((own, theirs)) = range_of(own_ms).zip(range_of(their_ms)) else {
         return Change::NotMeasured;
     };
-    if ranges_differ(own, theirs, own_ms.len().min(their_ms.len())) {
-        let worst = |[_, high]: [f64; 2]| format(high as u64);
-        Change::Differs(worst(own), worst(theirs))
-    } else {
-        Change::WithinNoise
+    let [own_worst, their_worst] = [own, theirs].map(|[_, high]| high as u64);
+    let [own_text, their_text] = [own_worst, their_worst].map(format);
+    if own_worst < their_worst || own_text == their_text {
+        return Change::NoWorse;
     }
+    let doubt = match own_ms.len().min(their_ms.len()) {
+        runs if ranges_differ(own, theirs, runs) => "",
+        1 => " (one run each)",
+        _ => MAY_BE_NOISE,
+    };
+    Change::Worse(format!("{own_text} instead of {their_text}{place}{doubt}"))
 }

@@ -60,7 +60,7 @@ impl ComparisonResult<'_> {
     }
 
     /// Describes `incident`, which is a different scenario for a mirror than for one cluster.
-    fn titles(&self, incident: &str) -> String {
+    pub(super) fn titles(&self, incident: &str) -> String {
         let configurations = self.comparison.configurations.iter();
         let titles = configurations
             .map(|configuration| catalog::title(incident, configuration.spec.options()) + ".");

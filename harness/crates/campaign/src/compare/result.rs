@@ -18,7 +18,7 @@ use serde::{Deserialize, Serialize};
 use super::comparison::{Comparison, Configuration};
 use super::intervals::{Interval, ratio};
 use super::manifest::{CompareManifest, CompareRecord};
-use super::speed::{self, Speed};
+use super::speed::Speed;
 use crate::audit::summary::{Status, Summary};
 use crate::audit::thresholds::{FailureKind, Thresholds};
 use crate::driver::exit_code;
@@ -173,7 +173,7 @@ impl ConfigurationResult {
     }
 
     /// Returns what is notable besides the loss and the downtime. Each remark may be empty.
-    pub(crate) fn remarks(&self) -> [String; 6] {
+    pub(crate) fn remarks(&self) -> [String; 7] {
         let extra = |number: Option<u64>, what: &str| {
             number
                 .filter(|number| *number > 0)
@@ -187,6 +187,10 @@ impl ConfigurationResult {
                 .map(|site| site.remark.clone())
                 .unwrap_or_default(),
             text_if(self.had_nothing_in_flight(), "nothing was in flight"),
+            text_if(
+                self.summary.has(FailureKind::ConsumersStopped),
+                "reads stopped",
+            ),
             extra(self.summary.duplicated, "duplicated"),
             extra(self.summary.reordered, "reordered"),
             extra(self.unverified, "unverified"),
@@ -426,9 +430,6 @@ fn speeds(comparison: &Comparison, loads: &[&CompareRecord]) -> Vec<Speed> {
             Err(reason) => Speed::without_runs(format!("{reason:#}")),
         });
     }
-    let configurations = comparison.configurations.iter();
-    let labels = Vec::from_iter(configurations.map(|configuration| configuration.label.as_str()));
-    speed::mark_noise(&mut speeds, &labels);
     speeds
 }
 

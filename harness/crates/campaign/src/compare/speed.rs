@@ -16,9 +16,6 @@ use super::manifest::CompareRecord;
 use crate::audit::cost::{exceeds_noise, range};
 use crate::driver::record::RunEnd;
 
-/// Stands before a figure that is within the noise of another.
-pub(crate) const NOISE_MARK: &str = "≈";
-
 /// What a load run measures.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Measure {
@@ -35,8 +32,6 @@ pub(crate) struct Figure {
     pub value: f64,
     pub range: [f64; 2],
     pub samples: Vec<f64>,
-    /// The label of a configuration from which this one does not differ beyond the noise.
-    pub within_noise_of: Option<String>,
 }
 
 /// What the load runs of one configuration showed.
@@ -108,7 +103,6 @@ impl Figure {
             value: quantile(&sorted, 0.5)?,
             range: range(values)?,
             samples,
-            within_noise_of: None,
         })
     }
 
@@ -118,20 +112,19 @@ impl Figure {
         ranges_differ(self.range, other.range, samples)
     }
 
-    /// Returns the worst sample, as a number that is lower if it is better.
-    fn worst(&self) -> f64 {
-        let [low, high] = self.range;
-        if self.measure == Measure::Throughput {
-            -low
+    /// Returns whether its value is worse than that of `other`, by enough to show after rounding.
+    pub(crate) fn looks_worse_than(&self, other: &Self) -> bool {
+        let is_worse = if self.measure == Measure::Throughput {
+            self.value < other.value
         } else {
-            high
-        }
+            self.value > other.value
+        };
+        is_worse && self.value_text() != other.value_text()
     }
 
-    /// Formats the value for a column, with the [`NOISE_MARK`] if it has one.
-    pub(crate) fn marked(&self) -> String {
-        let mark = text_if(self.within_noise_of.is_some(), NOISE_MARK);
-        join([mark, self.measure.format(self.value)], " ")
+    /// Formats the value for a column, whose heading has the unit of a throughput.
+    pub(crate) fn value_text(&self) -> String {
+        self.measure.format(self.value)
     }
 
     /// Formats the range, as in "1.1–1.4". It is empty if both ends are rounded to the same number.
@@ -152,7 +145,7 @@ impl Figure {
 impl fmt::Display for Figure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let unit = text_if(self.measure == Measure::Throughput, " records/s");
-        write!(f, "{}{unit}", self.measure.format(self.value))
+        write!(f, "{}{unit}", self.value_text())
     }
 }
 
@@ -226,30 +219,4 @@ fn obstacle(record: &CompareRecord) -> Option<String> {
     }
     let is_empty = run.speed.is_empty();
     is_empty.then(|| "the load run acknowledged too few records".to_owned())
-}
-
-/// Marks the figures that are within the noise of another, so that all unmarked ones of a measure differ.
-/// `labels` has one element for each of `speeds`.
-pub(crate) fn mark_noise(speeds: &mut [Speed], labels: &[&str]) {
-    for measure in Measure::ALL {
-        let mut column: Vec<(&mut Figure, &str)> = Vec::new();
-        for (speed, label) in speeds.iter_mut().zip(labels.iter().copied()) {
-            let mut figures = speed.figures.iter_mut();
-            if let Some(figure) = figures.find(|figure| figure.measure == measure) {
-                column.push((figure, label));
-            }
-        }
-        // A noisy figure comes late, so that it does not hide the difference between two others.
-        column.sort_by(|(a, _), (b, _)| a.worst().total_cmp(&b.worst()));
-        let mut unmarked: Vec<(Figure, &str)> = Vec::new();
-        for (figure, label) in column {
-            let alike = unmarked
-                .iter()
-                .find(|(other, _)| !other.differs_from(figure));
-            match alike {
-                Some((_, other)) => figure.within_noise_of = Some((*other).to_owned()),
-                None => unmarked.push((figure.clone(), label)),
-            }
-        }
-    }
 }

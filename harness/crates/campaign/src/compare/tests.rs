@@ -356,25 +356,26 @@ fn plain_outcome(key: &RunKey) -> RunEnd {
 }
 
 #[test]
-fn the_headline_names_the_safest_configuration_its_cost_and_the_system() {
+fn the_headline_names_the_best_configuration_its_cost_and_the_system() {
     let headline = inspect("", plain_outcome, |result| result.headline());
     assert_eq!(
         headline.title(),
         "Loss, permitted: 2 of 5 configurations lost records, 1 had missing records, and 1 stopped \
-         taking writes. The safest is acks=all min-insync=2."
+         taking writes until a fault ended. acks=all min-insync=2 did best."
     );
     assert_contains(
         &headline.cause,
         &[
-            "With acks=1 and acks=all min-insync=1: A replica that did not have the records became leader.",
-            "With acks=all min-insync=3: Writes need every replica to be in sync.",
+            "With acks=1 or with acks=all min-insync=1, a replica that lacked the latest records became leader.",
+            "With acks=all min-insync=3, writes need every replica, so one broker that is down stops them.",
         ],
     );
     assert!(headline.fix.starts_with("Use acks=all min-insync=2,"));
     assert_eq!(
         headline.cost,
         "Compared with acks=1: median latency 1.2 ms instead of 0.4 ms; throughput 9,740 records/s \
-         instead of 27,300 records/s; downtime 9.0 s instead of 2.4 s; p99 latency not measured."
+         instead of 27,300 records/s; downtime 9.0 s instead of 2.4 s in broker-crash; p99 latency \
+         not measured."
     );
     assert_eq!(
         headline.system,
@@ -384,7 +385,13 @@ fn the_headline_names_the_safest_configuration_its_cost_and_the_system() {
 
 #[test]
 fn every_format_has_the_same_result_and_figures() {
-    let parts = ["21 lost", "27 missing", "until healed", "27,300", "≈"];
+    let parts = [
+        "21 lost",
+        "27 missing",
+        "until healed",
+        "27,300",
+        "A leader crashes.",
+    ];
     let (_, markdown) = compare_all("", plain_outcome);
     assert_contains(&markdown, &parts);
     assert_contains(
@@ -397,12 +404,11 @@ fn every_format_has_the_same_result_and_figures() {
 
     let json = inspect("", plain_outcome, to_json);
     assert_eq!(json["result"], "loss-permitted");
-    assert_eq!(json["safest"][0], "acks=all min-insync=2");
-    let [unacknowledged, lossy, _, safest, _] = [0, 1, 2, 3, 4].map(|n| &json["configurations"][n]);
+    assert_eq!(json["best"][0], "acks=all min-insync=2");
+    let [unacknowledged, lossy, _, best, _] = [0, 1, 2, 3, 4].map(|n| &json["configurations"][n]);
     assert!(unacknowledged["lost"].is_null() && unacknowledged["records_per_s"].is_null());
     assert_eq!(lossy["lost"], 21);
-    let twin = &safest["median_latency_ms"]["within_noise_of"];
-    assert_eq!(twin, "acks=all min-insync=1");
+    assert_eq!(best["median_latency_ms"]["range"][0], 1.12);
 
     let csv = inspect("", plain_outcome, |result| render::csv(&csv_table(result)));
     assert_contains(
@@ -430,7 +436,7 @@ fn each_table_fits_a_terminal_in_one_piece() {
 }
 
 #[test]
-fn weaker_acks_are_not_the_safest_because_they_were_lucky() {
+fn weaker_acks_are_not_the_best_because_they_were_lucky() {
     let (_, text) = compare("acks=1 acks=all", |key| {
         run(|run| {
             run.situations.insert(Situation::Failover);
@@ -440,37 +446,156 @@ fn weaker_acks_are_not_the_safest_because_they_were_lucky() {
             }
         })
     });
-    let headline =
-        "Outage, permitted: No configuration lost records, but 1 stopped taking writes.\n";
+    let headline = "Outage, permitted: No configuration lost records, but 1 stopped taking writes until a fault ended.\n";
     assert_contains(&text, &[headline, "no safer choice"]);
 }
 
-/// Returns the Markdown report of three configurations whose samples have these median latencies.
-fn compare_latencies(medians_ms: [[f64; 3]; 3]) -> String {
-    let (_, text) = compare_all("retries=0 retries=1 retries=2", |key| {
-        if key.is_load() {
-            load_run(&medians_ms[key.configuration])
-        } else {
-            run(|_| {})
-        }
+/// Returns the cost of a configuration that loses nothing, and whose samples have these median
+/// latencies. Those of the other one are 21 to 23 ms.
+fn latency_cost(medians_ms: [f64; 3]) -> String {
+    let outcome = |key: &RunKey| match (key.is_load(), key.configuration) {
+        (true, 0) => load_run(&[21.0, 22.0, 23.0]),
+        (true, _) => load_run(&medians_ms),
+        (false, 0) => run(|run| lose(run, 7)),
+        (false, _) => run(|_| {}),
+    };
+    inspect("retries=0 retries=1", outcome, |result| {
+        result.headline().cost
+    })
+}
+
+#[test]
+fn the_cost_shows_every_rise_in_latency_and_says_if_it_may_be_noise() {
+    for (medians_ms, part) in [
+        ([81.0, 82.0, 83.0], "median latency 82 ms instead of 22 ms;"),
+        ([24.0, 25.0, 26.0], "25 ms instead of 22 ms (may be noise);"),
+        (
+            [10.0, 200.0, 210.0],
+            "200 ms instead of 22 ms (may be noise);",
+        ),
+        (
+            [1.0, 2.0, 3.0],
+            ": no worse in median latency, throughput and downtime;",
+        ),
+    ] {
+        assert_contains(&latency_cost(medians_ms), &[part]);
+    }
+}
+
+#[test]
+fn the_cost_has_the_largest_rise_in_downtime_within_one_incident() {
+    let outcome = |key: &RunKey| {
+        let Some(incident) = key.incident.as_deref() else {
+            return load_run(&[1.0]);
+        };
+        let downtimes_ms = match incident {
+            "broker-crash" => [56_100, 53_500],
+            _ => [51_000, 55_000],
+        };
+        run(|run| {
+            lose(run, 7 * u64::from(key.configuration == 0));
+            run.totals.unavailable_ms = Some(downtimes_ms[key.configuration]);
+        })
+    };
+    let cost = inspect("retries=0 retries=1", outcome, |result| {
+        result.headline().cost
     });
-    text
+    assert_contains(
+        &cost,
+        &["downtime 55.0 s instead of 51.0 s in isolated-leader (one run each)"],
+    );
 }
 
 #[test]
-fn latency_differs_only_beyond_the_noise() {
-    let text = compare_latencies([[21.0, 22.0, 23.0], [24.0, 25.0, 26.0], [81.0, 82.0, 83.0]]);
-    for part in ["| 22 ms (21–23)", "| ≈ 25 ms (24–26)", "| 82 ms (81–83)"] {
-        assert_eq!(text.matches(part).count(), 1, "{text}");
+fn one_replica_does_not_look_safe_and_less_downtime_is_no_cost() {
+    let (_, text) = compare(
+        "replication-factor=1 replication-factor=3 min-insync=1",
+        |key| match (key.configuration, key.incident.as_deref()) {
+            (0, Some("forced-election")) => RunEnd::NotApplicable("no followers".to_owned()),
+            (0, _) => run(|run| {
+                stall(run);
+                run.facts.replication_factor = 1;
+            }),
+            _ => run(|_| {}),
+        },
+    );
+    assert_contains(
+        &text,
+        &[
+            "No configuration was seen to lose records",
+            "With replication-factor=1, not every incident applies",
+            "With replication-factor=1, no other replica can take over",
+            "| replication-factor=1 | none seen |",
+            "no worse in median latency, throughput and downtime",
+        ],
+    );
+}
+
+#[test]
+fn a_loss_with_clean_elections_names_the_operator_and_a_better_scenario() {
+    let line = "unclean-elections=false unclean-elections=true";
+    let (_, text) = compare(line, |key| {
+        run(|run| {
+            lose(run, 7);
+            run.loss_cause_kind = Some(CauseKind::UncleanElection);
+            run.situations = [Situation::NoInSyncReplica, Situation::ForcedElection].into();
+            run.facts.unclean_elections = key.configuration == 1;
+        })
+    });
+    assert_contains(
+        &text,
+        &[
+            "=false, every replica that had the records failed, and an operator forced",
+            "=true, an unclean election chose",
+            "--scenario isr-shrink-kill-leader",
+        ],
+    );
+}
+
+#[test]
+fn idempotence_is_compared_by_duplicates() {
+    for duplicates in [0, 3] {
+        let (_, text) = compare("idempotent=false idempotent=true", |key| {
+            run(|run| {
+                let own = duplicates * u64::from(key.configuration == 0);
+                run.totals.duplicates = Some(own);
+                if own > 0 {
+                    run.result = Outcome::Permitted(Effect::Duplicates);
+                }
+            })
+        });
+        assert_eq!(
+            text.contains("No run had a duplicate"),
+            duplicates == 0,
+            "{text}"
+        );
+        assert_eq!(
+            text.contains("but 1 had duplicates"),
+            duplicates > 0,
+            "{text}"
+        );
     }
 }
 
 #[test]
-fn a_noisy_configuration_does_not_hide_the_difference_between_two_others() {
-    let text = compare_latencies([[21.0, 22.0, 23.0], [10.0, 11.0, 210.0], [81.0, 82.0, 83.0]]);
-    for part in ["| 22 ms (21–23)", "| ≈ 11 ms (10–210)", "| 82 ms (81–83)"] {
-        assert_eq!(text.matches(part).count(), 1, "{text}");
-    }
+fn a_choice_that_needs_every_replica_comes_with_the_advice_to_add_one() {
+    let (_, text) = compare("retries=0 retries=1", |key| match key.configuration {
+        0 => run(|run| {
+            lose(run, 7);
+            run.consumers_stalled_ms = Some(1);
+        }),
+        _ => run(|run| {
+            stall(run);
+            run.facts.min_insync = 3;
+        }),
+    });
+    assert_contains(
+        &text,
+        &[
+            "raise --replication-factor",
+            "downtime 9.0 s; reads stopped",
+        ],
+    );
 }
 
 #[test]
@@ -485,7 +610,7 @@ fn a_cluster_that_is_still_warming_up_makes_no_configuration_look_slow() {
         };
         load_run(&[ms; 5])
     });
-    assert_contains(&text, &["| retries=0 | none | 9.0 s | ≈ 20 ms (20–90)"]);
+    assert_contains(&text, &["| retries=0 | none | 9.0 s | 20 ms (20–90)"]);
 }
 
 #[test]
@@ -532,7 +657,7 @@ fn a_setting_is_exercised_only_if_every_value_met_its_situation() {
             "{text}"
         );
         assert_eq!(
-            text.contains("The safest is min-insync=2"),
+            text.contains("min-insync=2 did best"),
             reached_by == 2,
             "{text}"
         );
@@ -552,7 +677,7 @@ fn runs_without_a_definite_verdict_support_no_conclusion() {
         });
         assert_eq!(exit, expected);
         assert!(
-            !text.contains("safest") && !text.contains("| retries=1 | none |"),
+            !text.contains("did best") && !text.contains("| retries=1 | none |"),
             "{text}"
         );
     }
@@ -672,7 +797,7 @@ fn layouts_have_their_latency_loss_downtime_and_recovery_times() {
     let line = format!("{STRETCH} {THREE_SITES}");
     let (exit, document) = report(&line, Medium::Markdown, site_outcome);
     assert_eq!(exit, Exit::Valid);
-    // The second layout did not meet every incident, so it is not known to be the safest.
+    // The second layout did not meet every incident, so it is not known to be the best.
     assert_eq!(
         document.headline.title(),
         "Loss, permitted: 1 of 2 layouts lost records."
@@ -782,6 +907,6 @@ fn a_layout_that_was_not_tested_supports_no_headline() {
         assert_eq!(exit, Exit::Unknown);
         let headline = "Inconclusive: 1 of 2 layouts could not be tested in full.";
         assert_contains(&text, &[headline, "in west: no recovery"]);
-        assert!(!text.contains("safest"), "{text}");
+        assert!(!text.contains("did best"), "{text}");
     }
 }

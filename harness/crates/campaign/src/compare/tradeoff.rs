@@ -17,6 +17,8 @@ pub(crate) struct Tradeoff<'a> {
     pub speed: &'a Speed,
     /// Whether every incident that applies has a conclusive result.
     pub is_tested: bool,
+    /// Whether an incident that applies to another configuration does not apply to this one.
+    pub missed_incident: bool,
 }
 
 impl ComparisonResult<'_> {
@@ -28,6 +30,10 @@ impl ComparisonResult<'_> {
             results,
             speed,
             is_tested: self.is_tested(results),
+            missed_incident: self.rows.iter().any(|other| {
+                let mut pairs = other.iter().zip(results);
+                pairs.any(|(theirs, own)| theirs.applies() && !own.applies())
+            }),
         })
         .collect()
     }
@@ -84,6 +90,11 @@ impl<'a> Tradeoff<'a> {
     pub(crate) fn had_nothing_in_flight(self) -> bool {
         let mut results = self.results.iter();
         results.any(ConfigurationResult::had_nothing_in_flight)
+    }
+
+    /// Returns whether its runs could have shown a loss wherever those of the others could.
+    pub(crate) fn had_full_test(self) -> bool {
+        self.is_tested && !self.missed_incident && !self.had_nothing_in_flight()
     }
 
     /// Returns the worst that happened to it.

@@ -51,7 +51,7 @@ pub(super) fn answers(
     if settings.unclean_elections {
         let answer = format!(
             "{loss} Write downtime: {}. To measure the availability gained, \
-             run `plimsoll compare --unclean-elections --unclean-elections=false`.",
+             run `plimsoll compare --scenario isr-shrink-kill-leader --unclean-elections=false,true`.",
             outage_ms(verdict.totals.unavailable_ms)
         );
         add("What is the tradeoff of unclean leader election?", answer);

@@ -83,12 +83,12 @@ declare_options! {
         DryRun dry_run: bool = "false" => "dry-run", boolean, switch();
     }
     "Replication" {
-        /// The producer's acks setting. It says how many replicas must have a record before it is
-        /// acknowledged
+        /// When a record is acknowledged: never (0), once the leader has it (1), or once every
+        /// in-sync replica has it (all)
         Acks acks: Acks = "all"
             => "acks", Acks::parse_with_alias, value("ACKS").one_of(Acks::VARIANTS).common();
-        /// The topic's min.insync.replicas. Defaults to the cluster's setting, or to 2 in a cluster
-        /// that plimsoll configures
+        /// The topic's min.insync.replicas. With fewer in-sync replicas, the leader refuses acks=all
+        /// writes. Defaults to the cluster's setting, or to 2 in a cluster that plimsoll configures
         MinInsync min_insync: u16 => "min-insync", number(1..=u16::MAX), value("N").common();
         /// Number of replicas per partition
         ReplicationFactor replication_factor: u16 = "3"

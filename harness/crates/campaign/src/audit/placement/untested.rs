@@ -32,7 +32,7 @@ impl UntestedSite {
         (replicas >= min_insync.max(1)).then(|| Self {
             remark: format!("{}: not tested", site.name),
             reason: format!(
-                "site {} can acknowledge records alone with min.insync.replicas={min_insync}, but was not destroyed, because the controller quorum needs it; spread the controllers over three sites, or raise min.insync.replicas to {}",
+                "site {} can acknowledge records that no other site has (min.insync.replicas={min_insync}). It was not destroyed, because the others cannot elect leaders without its controllers; spread the controllers over three sites, or raise min.insync.replicas to {}",
                 site.name,
                 replicas + 1
             ),
