@@ -40,7 +40,9 @@ pub struct AuditArgs {
     /// Fail if a run duplicates more than N records [default: whatever the settings permit]
     #[arg(long, value_name = "N", hide_short_help = true)]
     max_duplicates: Option<u64>,
-    /// Fail if the downtime of producers or consumers exceeds this, such as 15s
+    /// Fail if the downtime of producers or consumers exceeds this, such as 30s
+    ///
+    /// The time in which an incident blocks replication on purpose does not count.
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     max_downtime: Option<Duration>,
     /// Fail only if an incident is worse than in an earlier audit. Name its directory, or its audit.json

@@ -119,10 +119,20 @@ impl Program {
 /// Returns the help of the test options that mean something else in `command`.
 fn own_help(command: &str) -> &'static [(Key, &'static str)] {
     match command {
-        "audit" => &[(
-            Key::BootstrapServer,
-            "Brokers of a running cluster to copy. It requires --like-topic",
-        )],
+        "audit" => &[
+            (
+                Key::BootstrapServer,
+                "Brokers of a running cluster to copy. It requires --like-topic",
+            ),
+            (
+                Key::Partitions,
+                "Number of partitions of the topic [default: num.partitions of a Compose cluster, or else 4]",
+            ),
+            (
+                Key::ReplicationFactor,
+                "Number of replicas per partition [default: default.replication.factor of a Compose cluster, or else 3]",
+            ),
+        ],
         "cap" => &[(Key::Seed, "Seed for the random choices [default: 1]")],
         "watch" => &[
             (

@@ -62,7 +62,7 @@ fn the_verified_changes_make_the_whole_audit_pass() {
         |name: &str| fs::read_to_string(sandbox.path().join("first/latest").join(name)).unwrap();
     assert_eq!(first["result"], "loss-permitted");
     for part in [
-        "Loss, permitted: 2 of 14 incidents lost acknowledged records.",
+        "Loss, permitted: 2 of 14 tested incidents lost acknowledged records.",
         "For power-outage, set flush.messages=1 (verified)",
         "power-outage: needs flush.messages=1 (verified)",
     ] {
@@ -210,6 +210,20 @@ fn each_weak_setting_fails_its_incident_and_gets_its_own_fix() {
         let recommendation = &incident(&result, name)["recommendation"];
         assert_eq!(recommendation["verified"], true, "{options}");
         assert_eq!(recommendation["changes"], changes, "{options}");
+    }
+}
+
+#[test]
+fn a_downtime_limit_can_be_met_with_the_default_timers_of_kafka() {
+    let options = format!(
+        "{SIMULATED} --rate 50 --elr --no-reruns --incident forced-election,lagging-followers \
+         --set broker-session-timeout=9s --set replica-lag-time-max=30s --max-downtime 20s"
+    );
+    let result = audit(&Sandbox::new(), &options, 0);
+    for name in ["forced-election", "lagging-followers"] {
+        let ms = |key: &str| incident(&result, name)[key].as_u64().unwrap();
+        assert!(ms("producer_downtime_ms") > 30_000, "{result:#}");
+        assert!(ms("downtime_after_lag_ms") > 5000, "{result:#}");
     }
 }
 

@@ -252,7 +252,7 @@ fn writes_resume_without_either_site_if_a_third_has_a_controller() {
 }
 
 #[test]
-fn a_higher_minimum_is_verified_and_its_price_keeps_it_out_of_the_recommended_files() {
+fn a_higher_minimum_is_verified_and_its_drawback_keeps_it_out_of_the_recommended_files() {
     let sandbox = Sandbox::new();
     let options =
         format!("{WITH_RERUNS} {STRETCHED} --min-insync 2 --incident site-destroyed --out audit");

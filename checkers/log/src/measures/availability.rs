@@ -189,6 +189,14 @@ fn union<'h>(mut local: ByPartition<'h>, all: &ByPartition<'h>) -> ByPartition<'
 }
 
 impl Downtime {
+    /// Returns the largest downtime of any partition after `start_ms`, in milliseconds.
+    pub fn worst_since_ms(&self, start_ms: u64) -> u64 {
+        let after_start = |&(from, to): &(u64, u64)| to.saturating_sub(from.max(start_ms));
+        let partitions = self.outages_ms.values();
+        let sums = partitions.map(|outages| outages.iter().map(after_start).sum::<u64>());
+        sums.max().unwrap_or(0)
+    }
+
     fn from_outages(outages: &ByPartition<'_>) -> Self {
         let mut all = Self::default();
         for (key, spans) in outages {
@@ -218,6 +226,19 @@ fn to_ms(ns: u64) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_downtime_since_a_time_leaves_out_what_came_before() {
+        let downtime = Downtime {
+            outages_ms: BTreeMap::from([
+                ("log-0".to_owned(), vec![(0, 10), (20, 55), (60, 62)]),
+                ("log-1".to_owned(), vec![(0, 54)]),
+            ]),
+            ..Downtime::default()
+        };
+        let found = [0, 50, 70].map(|start_ms| downtime.worst_since_ms(start_ms));
+        assert_eq!(found, [54, 7, 0]);
+    }
 
     #[test]
     fn location_outages_include_global_outages() {

@@ -7,7 +7,7 @@ use plimsoll_checkers::history::History;
 use plimsoll_checkers::history::events::{
     AfterExit, NodeExit, Phase, Stall, StepDone, StepOutcome,
 };
-use plimsoll_checkers::{FaultWindow, Latency, quantile};
+use plimsoll_checkers::{AnyVerdict, FaultWindow, Latency, quantile};
 use plimsoll_nemesis::faults::FaultKind;
 use plimsoll_nemesis::schedule::script::NodeGroup;
 use plimsoll_report::Stalls;
@@ -30,6 +30,9 @@ pub struct ScenarioMeasures {
     pub writes_stalled_ms: Option<u64>,
     /// The same for consumers.
     pub consumers_stalled_ms: Option<u64>,
+    /// The longer of a log's write and read downtime since a node was stopped, if the scenario had
+    /// blocked replication before that.
+    pub downtime_after_lag_ms: Option<u64>,
     /// The first rack of a loop over racks during whose outage either of them waited in vain.
     pub stalled_rack: Option<String>,
     /// The time from the first fault until the cluster had recovered.
@@ -45,7 +48,7 @@ pub struct ScenarioMeasures {
 }
 
 impl ScenarioMeasures {
-    pub(crate) fn new(history: &History, faults: &[FaultWindow]) -> Self {
+    pub(crate) fn new(history: &History, faults: &[FaultWindow], verdict: &AnyVerdict) -> Self {
         let stalls = Stalls::find(history.ops());
         Self {
             healthy_latency_ms: healthy_latency(history),
@@ -56,6 +59,7 @@ impl ScenarioMeasures {
             },
             writes_stalled_ms: stalls.writes_ms(),
             consumers_stalled_ms: stalls.consumers_ms(),
+            downtime_after_lag_ms: downtime_after_lag_ms(faults, verdict),
             stalled_rack: stalled_rack(history),
             incident_ms: until_recovery_ms(history, first_fault_ns(history)),
             active_ms: until_recovery_ms(history, first_action_ns(history)),
@@ -81,6 +85,21 @@ impl ScenarioMeasures {
         let (number, _) = steps.find(|(_, (_, end))| *end >= index)?;
         number.checked_sub(1)
     }
+}
+
+fn downtime_after_lag_ms(faults: &[FaultWindow], verdict: &AnyVerdict) -> Option<u64> {
+    let AnyVerdict::Log(log) = verdict else {
+        return None;
+    };
+    let (first, later) = faults.split_first()?;
+    let blocks_replication = first.injection.plane.as_deref() == Some("replication");
+    if !blocks_replication || log.totals.unavailable_ms.is_none() {
+        return None;
+    }
+    let stop = later.iter().find(|fault| fault.description.stops_node())?;
+    let outages = &log.detail.measures.unavailable;
+    let writes_ms = outages.writes.worst_since_ms(stop.from_ns / MS);
+    Some(writes_ms.max(outages.reads.worst_since_ms(stop.from_ns / MS)))
 }
 
 fn is_wipe_fatal(history: &History, faults: &[FaultWindow]) -> bool {

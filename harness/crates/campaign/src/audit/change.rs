@@ -62,6 +62,14 @@ pub(crate) enum Scope {
     Placement,
 }
 
+/// A serious disadvantage of a change.
+pub(crate) struct Drawback {
+    /// A few words that follow "which".
+    pub clause: &'static str,
+    /// The same in full sentences.
+    pub text: &'static str,
+}
+
 impl Change {
     /// Returns Kafka's name for the setting, and the value.
     pub(crate) fn property(self) -> (&'static str, String) {
@@ -183,19 +191,25 @@ impl Change {
         }
     }
 
-    /// Returns what a healthy cluster pays for the change. One with a price is never recommended.
-    pub(crate) fn price(self) -> Option<&'static str> {
-        match self {
-            Self::SyncBatches => Some(SaferSetting::Flush.cost()),
-            Self::BrokerSessionMs(_) | Self::ZookeeperSessionMs(_) => Some(
+    /// Returns why the change is optional, if it is. Such a change is in none of the recommended files.
+    pub(crate) fn drawback(self) -> Option<Drawback> {
+        let (clause, text) = match self {
+            Self::SyncBatches => ("slows every write", SaferSetting::Flush.cost()),
+            Self::BrokerSessionMs(_) | Self::ZookeeperSessionMs(_) => (
+                "can cause needless failovers",
                 "A garbage collection or network delay that outlasts the shorter timeout causes a needless failover.",
             ),
-            Self::MinInsyncOverSites(_) => Some(
+            Self::MinInsyncOverSites(_) => (
+                "can stop writes while a site is down",
                 "Writes stop while a site with half of the replicas is lost or cut off, so rack-outage and link-cut fail.",
             ),
-            Self::SpreadControllers => Some("A controller needs a machine in another site."),
-            _ => None,
-        }
+            Self::SpreadControllers => (
+                "needs a machine in another site",
+                "A controller needs a machine in another site.",
+            ),
+            _ => return None,
+        };
+        Some(Drawback { clause, text })
     }
 
     /// Returns what an operator should know before making the change.
@@ -321,7 +335,7 @@ pub(crate) fn properties(changes: &[Change], setup: &Overrides) -> String {
             Scope::Producer => "Producer",
             Scope::Topic => "Topic",
             Scope::Broker => "server.properties",
-            Scope::Feature => "Feature levels are not properties. Run:",
+            Scope::Feature => "This one needs Kafka 4.0 or later, and is set with a command:",
             Scope::Placement => "Sites",
         };
         format!("# {place}\n{lines}")

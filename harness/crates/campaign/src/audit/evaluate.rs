@@ -42,7 +42,7 @@ pub(crate) fn evaluate(
     }
 
     let (costly, fixes): (Vec<Change>, Vec<Change>) =
-        verified_changes(&incidents).partition(|change| change.price().is_some());
+        verified_changes(&incidents).partition(|change| change.drawback().is_some());
     let weak = setup.map_or_else(Vec::new, |run| {
         unfixed_weak_settings(&manifest.overrides, run, &fixes)
     });
@@ -115,6 +115,11 @@ fn replay(manifest: &AuditManifest, record: &AuditRecord) -> Option<String> {
     // The built-in broker ignores racks, and an incident that needs sites has the same ones itself.
     if manifest.has_default_racks {
         test = test.without(&[Key::Sites]);
+    }
+    // Where it has no effect, it would contradict the timers that the report lists.
+    let options = test.options();
+    if !options.keeps_kafka_timers() && !options.keeps_client_timers() {
+        test = test.without(&[Key::DefaultTimers]);
     }
     Some(test.replay_command(manifest.seed_of(&record.key)))
 }

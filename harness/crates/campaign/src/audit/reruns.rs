@@ -11,6 +11,7 @@ use super::recommendation::{Problem, for_mirror, is_affected};
 use super::result::{Attempt, IncidentResult, Recommendation, Verification};
 use super::run_log::RunLog;
 use super::summary::{Status, Summary};
+use super::thresholds::FailureKind;
 
 const INTERRUPTED: &str = "the audit was interrupted";
 
@@ -35,13 +36,21 @@ pub(crate) fn recommend(
         // The findings of an application have their own recommendations.
         return for_mirror(summary).map(Recommendation::in_words);
     }
+    // A fix for a loss often adds downtime, so a limit on downtime must not rule it out.
+    let relaxed = log.manifest.thresholds.without_downtime();
+    let without_downtime = log.summary_with(&relaxed, incident, &[]);
+    let (summary, thresholds) = if without_downtime.status == Status::Failed {
+        (&without_downtime, relaxed)
+    } else {
+        (summary, log.manifest.thresholds)
+    };
     let problem = Problem {
         incident,
         summary,
         facts: &first_run.facts,
         sites: sites.as_ref(),
         options,
-        thresholds: &log.manifest.thresholds,
+        thresholds: &thresholds,
         has_site_stall: runs.iter().any(|run| run.stalled_rack.is_some()),
     };
     Some(solve(log, &problem))
@@ -49,7 +58,7 @@ pub(crate) fn recommend(
 
 /// Finds the cheapest changes that fix `problem` without making a broker crash worse.
 fn solve(log: &mut RunLog<'_>, problem: &Problem<'_>) -> Recommendation {
-    let mut recommendation = try_in_order(log, problem.incident, problem.attempts());
+    let mut recommendation = try_in_order(log, problem);
     if recommendation.verified
         && let Some(crash) = BrokerCrash::with(log, &recommendation.changes)
     {
@@ -71,19 +80,17 @@ fn solve(log: &mut RunLog<'_>, problem: &Problem<'_>) -> Recommendation {
     recommendation
 }
 
-/// Makes one attempt after another, until the incident survives or a rerun is inconclusive.
-fn try_in_order(
-    log: &mut RunLog<'_>,
-    incident: &str,
-    attempts: Vec<Vec<Change>>,
-) -> Recommendation {
+/// Makes one attempt after another, until one is within the limits of `problem` or is inconclusive.
+fn try_in_order(log: &mut RunLog<'_>, problem: &Problem<'_>) -> Recommendation {
+    let incident = problem.incident;
     let mut recommendation = Recommendation::default();
-    for changes in attempts {
+    for changes in problem.attempts() {
         let mut status = None;
         if log.manifest.reruns
             && let Some(summary) = log.finished(incident, &changes)
         {
-            status = Some(summary.status);
+            let for_problem = log.summary_with(problem.thresholds, incident, &changes);
+            status = Some(for_problem.status);
             let changes = changes.clone();
             recommendation.attempts.push(Attempt { changes, summary });
         }
@@ -113,10 +120,11 @@ impl BrokerCrash {
         })
     }
 
-    /// Describes how the changes make it fail in a new way.
+    /// Describes how the changes make it fail in a new way. A longer downtime is only a cost.
     fn harm(&self) -> Option<String> {
         let mut failures = self.after.failures.iter();
-        let is_new = failures.any(|failure| !self.before.has(failure.kind));
+        let is_new = failures
+            .any(|failure| failure.kind != FailureKind::Downtime && !self.before.has(failure.kind));
         (self.before.runs > 0 && is_new).then(|| self.after.reasons())
     }
 
@@ -181,7 +189,7 @@ pub(crate) fn verify_together(
         };
         reruns.insert(0, rerun);
     }
-    verification(&reruns)
+    verification(log, &reruns, all)
 }
 
 /// Reruns `incident` if one of `all` changes fixed it, or if they put it at risk.
@@ -216,15 +224,21 @@ fn is_at_risk(log: &RunLog<'_>, incident: &IncidentResult, changes: &[Change]) -
         && runs.first().is_some_and(|run| is_affected(run, changes))
 }
 
-fn verification(reruns: &[CombinedRerun]) -> Verification {
+fn verification(log: &RunLog<'_>, reruns: &[CombinedRerun], all: &[Change]) -> Verification {
+    let relaxed = log.manifest.thresholds.without_downtime();
     let mut within_limits = Vec::new();
+    let mut within_other_limits = Vec::new();
     for CombinedRerun { incident, summary } in reruns {
         let Some(summary) = summary else {
             return Verification::failed(INTERRUPTED);
         };
-        let outcome = match summary.status {
+        if summary.status == Status::Survived {
+            within_limits.push(incident);
+            continue;
+        }
+        let outcome = match log.summary_with(&relaxed, incident, all).status {
             Status::Survived => {
-                within_limits.push(incident);
+                within_other_limits.push(incident);
                 continue;
             }
             Status::Failed => "did not pass",
@@ -235,10 +249,20 @@ fn verification(reruns: &[CombinedRerun]) -> Verification {
             "{incident} {outcome} with these settings: {reason}"
         ));
     }
-    let outcome = if within_limits.is_empty() {
-        format!("{BROKER_CRASH} got no worse")
-    } else {
-        format!("stayed within the limits in {}", and_list(&within_limits))
-    };
-    Verification::passed(format!("a new copy reported these settings, and {outcome}"))
+    let mut outcomes = Vec::new();
+    if !within_limits.is_empty() {
+        let names = and_list(&within_limits);
+        outcomes.push(format!("stayed within the limits in {names}"));
+    }
+    if !within_other_limits.is_empty() {
+        let names = and_list(&within_other_limits);
+        outcomes.push(format!("met every limit except --max-downtime in {names}"));
+    }
+    if outcomes.is_empty() {
+        outcomes.push(format!("did no worse in {BROKER_CRASH}"));
+    }
+    Verification::passed(format!(
+        "a new cluster with the recommended settings {}",
+        outcomes.join(", and ")
+    ))
 }

@@ -26,13 +26,13 @@ pub(crate) struct AuditResult {
     pub incidents: Vec<IncidentResult>,
     /// The default incidents that the user left out.
     pub skipped: Vec<&'static str>,
-    /// The recommended changes: the verified ones that have no price, and `weak_settings`.
+    /// The recommended changes: the verified ones that are not optional, and `weak_settings`.
     #[serde(serialize_with = "as_properties")]
     pub changes: Vec<Change>,
     /// The changes that follow from the brokers' settings instead of an incident.
     #[serde(serialize_with = "as_properties")]
     pub weak_settings: Vec<Change>,
-    /// The verified changes that have a price.
+    /// The verified changes that are optional, because they have a serious drawback.
     #[serde(serialize_with = "as_properties")]
     pub costly_changes: Vec<Change>,
     /// Whether `changes` work together on a new cluster. `None` if there are none.
@@ -133,7 +133,8 @@ impl IncidentResult {
 /// What to do about a failed incident.
 #[derive(Debug, Default, Serialize)]
 pub(crate) struct Recommendation {
-    /// Whether the incident was rerun with `changes` and survived, and a broker crash got no worse.
+    /// Whether a rerun with `changes` was within the limits, and a broker crash got no worse. The limit
+    /// on downtime counts only if the incident had exceeded no other.
     pub verified: bool,
     /// The verified changes, or else those that were not rerun.
     #[serde(serialize_with = "as_properties")]
@@ -143,7 +144,7 @@ pub(crate) struct Recommendation {
     pub placement: Option<String>,
     /// A recommendation in words, which no rerun has verified.
     pub text: Option<String>,
-    /// The reruns in order. The last one survived if the recommendation is verified.
+    /// The reruns in order. The last one has `changes` if the recommendation is verified.
     pub attempts: Vec<Attempt>,
     /// How the changes make a broker crash fail, if it did not fail like that before.
     pub harm: Option<String>,
@@ -162,9 +163,23 @@ impl Recommendation {
         }
     }
 
-    /// Returns whether one of the changes has a price.
+    /// Returns the rerun that verified the changes.
+    pub(crate) fn after(&self) -> Option<&Summary> {
+        let last = self.attempts.last()?;
+        self.verified.then_some(&last.summary)
+    }
+
+    /// Returns whether the changes are verified, and the incident still fails because of its downtime.
+    pub(crate) fn leaves_downtime(&self) -> bool {
+        self.after()
+            .is_some_and(|after| after.status == Status::Failed)
+    }
+
+    /// Returns whether one of the changes has a serious drawback.
     pub(crate) fn is_costly(&self) -> bool {
-        self.changes.iter().any(|change| change.price().is_some())
+        self.changes
+            .iter()
+            .any(|change| change.drawback().is_some())
     }
 }
 

@@ -5,6 +5,7 @@ use super::change::Change;
 use super::manifest::AuditManifest;
 use super::run_key::{AuditRecord, RunKey};
 use super::summary::Summary;
+use super::thresholds::Thresholds;
 use crate::driver::record::Measurements;
 
 /// The most runs of one incident that are repeated because their fault met no work.
@@ -71,23 +72,29 @@ impl<'a> RunLog<'a> {
         record
     }
 
-    /// Returns the summary so far, and whether it is final.
-    pub(crate) fn summarize(&mut self, incident: &str, changes: &[Change]) -> (Summary, bool) {
-        let AuditManifest {
-            runs, thresholds, ..
-        } = self.manifest;
+    /// Returns the runs that count, and the number of those that are repeated instead.
+    fn counted(&self, incident: &str, changes: &[Change]) -> (Vec<&'a AuditRecord>, usize) {
         let mut records = Vec::new();
         let mut repeats = 0;
         for record in self.decisive(incident, changes) {
             let has_missed = record
                 .measurements()
-                .is_some_and(|run| thresholds.has_missed(run));
+                .is_some_and(|run| self.manifest.thresholds.has_missed(run));
             if has_missed && repeats < REPEATS_MAX {
                 repeats += 1;
             } else {
                 records.push(record);
             }
         }
+        (records, repeats)
+    }
+
+    /// Returns the summary so far, and whether it is final.
+    pub(crate) fn summarize(&mut self, incident: &str, changes: &[Change]) -> (Summary, bool) {
+        let AuditManifest {
+            runs, thresholds, ..
+        } = self.manifest;
+        let (records, repeats) = self.counted(incident, changes);
         let mut is_final = true;
         if !records.iter().any(|record| record.is_refused()) {
             for number in 0..runs + repeats {
@@ -95,6 +102,17 @@ impl<'a> RunLog<'a> {
             }
         }
         (Summary::new(&records, *runs, thresholds), is_final)
+    }
+
+    /// Returns the summary that the runs so far would have with other `limits`.
+    pub(crate) fn summary_with(
+        &self,
+        limits: &Thresholds,
+        incident: &str,
+        changes: &[Change],
+    ) -> Summary {
+        let (records, _) = self.counted(incident, changes);
+        Summary::new(&records, self.manifest.runs, limits)
     }
 
     /// Returns the summary, once all of its runs have ended.

@@ -53,6 +53,9 @@ pub(crate) struct Summary {
     pub reordered: Option<u64>,
     pub producer_downtime_ms: Option<u64>,
     pub consumer_downtime_ms: Option<u64>,
+    /// The part of the downtime that the limit applies to, if the incident first blocks replication.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub downtime_after_lag_ms: Option<u64>,
     pub latency_p50_ms: Option<f64>,
     pub latency_p99_ms: Option<f64>,
     /// The writes during faults on sites, in the run that decided the status.
@@ -183,6 +186,7 @@ impl Summary {
             reordered: sum(|run| run.reordered),
             producer_downtime_ms: max(|run| run.totals.unavailable_ms),
             consumer_downtime_ms: max(|run| run.totals.reads_unavailable_ms),
+            downtime_after_lag_ms: max(|run| run.detail.downtime_after_lag_ms),
             latency_p50_ms: slowest(|run| run.totals.latency_ms.p50),
             latency_p99_ms: slowest(|run| run.totals.latency_ms.p99),
             sites: decisive_run
@@ -197,6 +201,11 @@ impl Summary {
     /// Returns whether the incident failed in this way.
     pub(crate) fn has(&self, kind: FailureKind) -> bool {
         self.failures.iter().any(|failure| failure.kind == kind)
+    }
+
+    /// Returns whether the incident failed in this way, and in no other.
+    pub(crate) fn has_only(&self, kind: FailureKind) -> bool {
+        self.has(kind) && self.failures.len() == 1
     }
 
     /// Returns whether producers or consumers stopped for as long as the fault lasted.
@@ -215,7 +224,8 @@ impl Summary {
 
     /// Returns whether the incident failed in this way, and would also fail with other `limits`.
     pub(crate) fn would_fail(&self, kind: FailureKind, limits: &Thresholds) -> bool {
-        let downtime_ms = self.producer_downtime_ms.max(self.consumer_downtime_ms);
+        let longest_ms = self.producer_downtime_ms.max(self.consumer_downtime_ms);
+        let downtime_ms = self.downtime_after_lag_ms.or(longest_ms);
         self.has(kind)
             && match kind {
                 FailureKind::Loss => self.lost_per_run() > Some(limits.max_lost),
@@ -275,10 +285,13 @@ impl Summary {
         match (self.status, result) {
             (_, Outcome::Forbidden(_)) => "",
             (Status::Failed, Outcome::Permitted(_)) if !self.failures.iter().all(is_limit) => "",
+            (Status::Failed, _) if self.has_only(FailureKind::Downtime) => "too much downtime",
             (Status::Failed, _) => "over the limit",
             (Status::Inconclusive, Outcome::Passed | Outcome::Permitted(_)) => "not fully tested",
             (Status::Survived, Outcome::Permitted(Effect::Loss)) if self.has_gap() => "on purpose",
-            (Status::Survived, Outcome::Permitted(Effect::Loss | Effect::Outage)) => "accepted",
+            (Status::Survived, Outcome::Permitted(Effect::Loss | Effect::Outage)) => {
+                "within limits"
+            }
             _ => "",
         }
     }

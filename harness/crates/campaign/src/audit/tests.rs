@@ -364,7 +364,7 @@ fn changes_that_work_alone_are_also_rerun_together() {
 }
 
 #[test]
-fn a_change_with_a_price_is_verified_but_not_recommended() {
+fn a_change_with_a_drawback_is_verified_but_not_recommended() {
     let result = audit(&manifest(&["lagging-followers", "power-outage"]), |key| {
         let is_fixed = match key.incident.as_str() {
             "lagging-followers" => key.changes.contains(&Change::MinInsync(2)),
@@ -566,6 +566,65 @@ fn a_change_that_breaks_a_broker_crash_is_not_recommended() {
         }
     });
     assert!(!recommendation(&result, 0).verified && result.changes.is_empty());
+}
+
+#[test]
+fn a_downtime_limit_does_not_count_the_time_in_which_replication_was_blocked() {
+    let mut manifest = manifest(&["forced-election"]);
+    manifest.thresholds.max_downtime_ms = Some(20_000);
+    for (after_lag_ms, valid) in [(10_000, Validity::Valid), (21_000, Validity::Invalid)] {
+        let result = audit(&manifest, |_| {
+            run(|run| {
+                run.totals.unavailable_ms = Some(63_000);
+                run.detail.downtime_after_lag_ms = Some(after_lag_ms);
+            })
+        });
+        assert_eq!(result.valid, valid, "{after_lag_ms}");
+    }
+}
+
+#[test]
+fn a_downtime_limit_does_not_change_the_fix_for_a_loss() {
+    let mut manifest = manifest(&["lagging-followers"]);
+    let needed = [Change::MinInsync(2), Change::EligibleLeaderReplicas];
+    // The changes also take a broker crash over the second limit.
+    let outcome = |key: &RunKey| {
+        run(|run| {
+            let has_loss = key.incident == "lagging-followers" && key.changes != needed;
+            run.totals.lost_acked = Some(u64::from(has_loss));
+            if !key.changes.is_empty() {
+                run.totals.unavailable_ms = Some(12_000);
+            }
+        })
+    };
+    for limit_ms in [None, Some(10_000), Some(5000)] {
+        manifest.thresholds.max_downtime_ms = limit_ms;
+        let result = audit(&manifest, outcome);
+        let fix = recommendation(&result, 0);
+        assert!(fix.verified && fix.attempts.len() == 2, "{limit_ms:?}");
+        assert_eq!(fix.leaves_downtime(), limit_ms.is_some());
+        assert_eq!(result.changes, needed);
+        let together = result.new_cluster.unwrap();
+        assert!(together.verified, "{}", together.detail);
+        assert_eq!(
+            together.detail.contains("except --max-downtime"),
+            limit_ms.is_some()
+        );
+    }
+}
+
+#[test]
+fn a_slow_rerun_that_is_inconclusive_does_not_verify_the_fix_for_a_loss() {
+    let mut manifest = manifest(&["power-outage"]);
+    manifest.thresholds.max_downtime_ms = Some(5000);
+    let result = audit(&manifest, |key| {
+        if key.changes.is_empty() {
+            losing(9)
+        } else {
+            run(|run| run.valid = Validity::Unknown)
+        }
+    });
+    assert!(!recommendation(&result, 0).verified);
 }
 
 #[test]

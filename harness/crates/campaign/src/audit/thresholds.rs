@@ -2,7 +2,7 @@
 
 use plimsoll_checkers::Validity;
 use plimsoll_report::numbers::{count, counted, duration_ms};
-use plimsoll_report::text::join;
+use plimsoll_report::text::{join, text_if};
 use serde::{Deserialize, Serialize};
 
 use crate::driver::record::Measurements;
@@ -39,6 +39,14 @@ pub(crate) struct Failure {
 }
 
 impl Thresholds {
+    /// Returns the same limits without the one on downtime.
+    pub(crate) fn without_downtime(self) -> Self {
+        Self {
+            max_downtime_ms: None,
+            ..self
+        }
+    }
+
     /// Returns the ways in which `run` failed.
     pub(crate) fn failures(&self, run: &Measurements) -> Vec<Failure> {
         let mut failures = Vec::new();
@@ -96,13 +104,15 @@ impl Thresholds {
             .totals
             .unavailable_ms
             .max(run.totals.reads_unavailable_ms);
-        // Before a destruction, the scenario decides for how long the degraded link stops writes.
-        let ms = run
-            .detail
-            .sites
-            .resumed_after_destruction_ms()
-            .or(longest_ms)?;
-        (ms > limit_ms).then(|| format!("{} of downtime exceeds {}", time(ms), time(limit_ms)))
+        // For how long blocked replication stops writes is the scenario's choice, and not the cluster's.
+        let after_lag_ms = run.detail.downtime_after_lag_ms;
+        let ms = after_lag_ms.or(longest_ms)?;
+        let part = text_if(
+            after_lag_ms.is_some(),
+            ", not counting the blocked replication,",
+        );
+        (ms > limit_ms)
+            .then(|| format!("{} of downtime{part} exceeds {}", time(ms), time(limit_ms)))
     }
 
     /// Returns for how long writes were awaited in vain, unless that is acceptable.

@@ -136,6 +136,8 @@ pub(crate) struct WorkloadFigures {
     pub input_causes: Vec<CauseSummary>,
     /// The `acks` of the application's outputs, if the proxy saw another value than `all`.
     pub output_acks: Option<u64>,
+    /// The downtime of a log since a node was stopped, if the scenario had blocked replication before that.
+    pub downtime_after_lag_ms: Option<u64>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub mirror: Option<MirrorFigures>,
     #[serde(flatten)]
@@ -171,6 +173,9 @@ impl Measurements {
         detail.missed_count = verdict.counts.get(MISSED_COUNT).copied();
         if let Some(steps) = steps {
             totals.latency_ms = steps.healthy_latency_ms;
+            // The reports on sites give the recovery time, so a limit applies to that figure.
+            let recovery_ms = detail.sites.resumed_after_destruction_ms();
+            detail.downtime_after_lag_ms = recovery_ms.or(steps.downtime_after_lag_ms);
         }
         remove_unmeasured(&mut totals, &mut detail);
         Ok(Self {

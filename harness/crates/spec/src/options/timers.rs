@@ -46,7 +46,7 @@ const GROUP_SETTLE_LIMIT_MS: u64 = 90_000;
 
 impl Options {
     /// Returns whether a client library or an application runs with its own timeouts.
-    pub(crate) fn keeps_client_timers(&self) -> bool {
+    pub fn keeps_client_timers(&self) -> bool {
         self.default_timers && (self.client.is_library() || self.workload.properties().has_group)
     }
 

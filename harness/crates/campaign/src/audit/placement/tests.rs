@@ -121,11 +121,11 @@ fn audit_of(cluster: &Measurements, incidents: &[&str]) -> AuditResult {
 }
 
 #[test]
-fn the_minimum_exceeds_any_one_site_and_has_a_price_unless_the_others_reach_it() {
-    let (more, priced) = (ReplicationFactor(4), MinInsyncOverSites(3));
+fn the_minimum_exceeds_any_one_site_and_is_optional_unless_the_others_reach_it() {
+    let (more, optional) = (ReplicationFactor(4), MinInsyncOverSites(3));
     let cases: [(&str, u16, u16, &[Change]); 5] = [
-        (TWO_SITES, 4, 2, &[priced]),
-        (TWO_SITES, 3, 2, &[more, priced]),
+        (TWO_SITES, 4, 2, &[optional]),
+        (TWO_SITES, 3, 2, &[more, optional]),
         (TWO_ZONES, 3, 2, &[]),
         (THREE_SITES, 3, 1, &[MinInsync(2)]),
         (THREE_SITES, 4, 2, &[ReplicationFactor(5), MinInsync(3)]),

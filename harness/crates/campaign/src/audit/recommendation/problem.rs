@@ -65,10 +65,14 @@ pub(crate) struct Problem<'a> {
 
 impl Problem<'_> {
     /// Returns the changes of each rerun. One adds the next change to those before it, or all changes
-    /// to the placement, because none of those helps alone.
+    /// of a set in which none helps alone.
     pub(crate) fn attempts(&self) -> Vec<Vec<Change>> {
         let changes = self.changes();
-        let together = self.placement_changes();
+        let together = if self.incident == POWER_OUTAGE && self.summary.has(FailureKind::Loss) {
+            changes.clone()
+        } else {
+            self.placement_changes()
+        };
         let is_whole = |attempt: &&[Change]| {
             let count = together
                 .iter()
@@ -167,8 +171,10 @@ impl Problem<'_> {
             "Check the report for how the application commits offsets and handles failed writes."
         } else if has(FailureKind::Loss) && self.incident == LAGGING_FOLLOWERS && !facts.elr {
             "Enable eligible leader replicas (KIP-966), which require Kafka 4.0 or later."
+        } else if self.summary.has_only(FailureKind::Downtime) {
+            "No known setting brings the downtime below the limit. Raise --max-downtime, or look at the outages in the report of the incident's run."
         } else {
-            "No setting is known to prevent this. The report shows what happened."
+            "No known setting fixes this incident. The report of its run shows what happened."
         }
     }
 

@@ -14,6 +14,7 @@ use crate::audit::result::{IncidentResult, Recommendation};
 use crate::driver::resume_command;
 
 const DUPLICATES_FIX: &str = "None is needed if an output may appear twice. Otherwise, audit the application with --expect exactly-once.";
+const ELR_CONDITION: &str = "Eligible leader replicas need Kafka 4.0, and are enabled with kafka-features.sh. Before 4.0, set flush.messages=1 instead.";
 
 impl Report<'_> {
     /// Returns the incidents that prevent a pass because they were not tested, each with the reason.
@@ -54,7 +55,7 @@ impl Report<'_> {
     }
 
     /// Returns the incidents that fail the audit, or all of them if none does.
-    fn incidents_to_fix(&self) -> impl Iterator<Item = &IncidentResult> {
+    pub(super) fn incidents_to_fix(&self) -> impl Iterator<Item = &IncidentResult> {
         let incidents = self.result.incidents.iter();
         incidents.filter(move |incident| !self.result.is_accepted_beside_failure(incident))
     }
@@ -147,21 +148,57 @@ impl Report<'_> {
             };
             sentences.push(format!("Set {} ({proof}).", self.describe(&changes)));
         }
-        let (names, changes) = self.recommended(|fix| fix.verified && fix.is_costly());
+        sentences.extend(self.separate_changes());
+        let has_room = sentences.is_empty();
+        let (_, all) = self.recommended(|_| true);
+        if self.names_kafka_settings && all.contains(&Change::EligibleLeaderReplicas) {
+            sentences.push(ELR_CONDITION.to_owned());
+        }
+        let (names, _) = self.recommended(Recommendation::leaves_downtime);
         if !names.is_empty() {
-            let (names, changes) = (and_list(&names), self.describe(&changes));
             sentences.push(format!(
-                "For {names}, set {changes} (verified), which has a price."
+                "Even with the fix, the downtime in {} is above --max-downtime.",
+                and_list(&names)
             ));
         }
-        let (names, changes) = self.recommended(|fix| !fix.verified && !fix.changes.is_empty());
-        if !names.is_empty() {
-            let (names, changes) = (and_list(&names), self.describe(&changes));
-            sentences.push(format!("For {names}, try {changes} (not verified)."));
-        }
-        let has_room = sentences.is_empty();
         sentences.push(self.fix_in_words(has_room));
         join(sentences, " ")
+    }
+
+    /// Returns a sentence for each set of changes that is optional or not verified, with its incidents.
+    fn separate_changes(&self) -> Vec<String> {
+        let mut groups: Vec<(String, Vec<&str>)> = Vec::new();
+        for incident in self.incidents_to_fix() {
+            let Some(fix) = &incident.recommendation else {
+                continue;
+            };
+            if fix.changes.is_empty() || fix.verified && !fix.is_costly() {
+                continue;
+            }
+            let advice = self.advice(fix);
+            let name = incident.name.as_str();
+            match groups.iter_mut().find(|(other, _)| *other == advice) {
+                Some((_, names)) => names.push(name),
+                None => groups.push((advice, vec![name])),
+            }
+        }
+        let groups = groups.into_iter();
+        groups
+            .map(|(advice, names)| format!("For {}, {advice}.", and_list(&names)))
+            .collect()
+    }
+
+    /// Returns a clause such as "set flush.messages=1 (verified), which slows every write".
+    fn advice(&self, fix: &Recommendation) -> String {
+        let changes = self.describe(&fix.changes);
+        let drawbacks = fix.changes.iter().filter_map(|change| change.drawback());
+        let clauses = Vec::from_iter(drawbacks.map(|drawback| drawback.clause));
+        let which = text_if(fix.is_costly(), format!(", which {}", and_list(&clauses)));
+        if fix.verified {
+            format!("set {changes} (verified){which}")
+        } else {
+            format!("try {changes} (not verified){which}")
+        }
     }
 
     /// Names the incidents that no change fixes. If the line `has_room`, it gives the first one's advice.
@@ -187,26 +224,6 @@ impl Report<'_> {
             && outcome == Outcome::Permitted(Effect::Duplicates)
             && self.result.failing().next().is_none();
         text_if(has_accepted_duplicates, DUPLICATES_FIX)
-    }
-
-    /// Says what each verified set of changes costs.
-    pub(super) fn cost(&self) -> String {
-        let incidents = self.incidents_to_fix();
-        let recommendations = incidents.filter_map(|incident| incident.recommendation.as_ref());
-        let mut sentences: Vec<String> = Vec::new();
-        for fix in recommendations.filter(|fix| fix.verified) {
-            let is_measured = fix.costs.as_ref().is_some_and(|costs| !costs.is_empty());
-            // A broker crash does not show every price.
-            let cost = if fix.is_costly() && !is_measured {
-                join(fix.changes.iter().filter_map(|change| change.price()), " ")
-            } else {
-                self.measured_cost(fix)
-            };
-            if !sentences.contains(&cost) {
-                sentences.push(cost);
-            }
-        }
-        sentences.join(" ")
     }
 
     /// Names the system as the report of the first run does, and the application if there is one.

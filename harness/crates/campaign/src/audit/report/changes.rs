@@ -74,7 +74,7 @@ impl Report<'_> {
             let commands = features
                 .iter()
                 .map(|feature| format!("{UPGRADE_FEATURE} {feature}"));
-            let caption = "A feature level is not a property. Set it once the cluster is running";
+            let caption = "With Kafka 4.0 or later, run this once the cluster is up";
             blocks.push(Block::Listing(caption.to_owned(), join(commands, "\n")));
         }
         blocks

@@ -9,6 +9,15 @@ use plimsoll_report::{Effect, Outcome};
 use super::inputs::Report;
 use crate::audit::thresholds::{FailureKind, Thresholds};
 
+/// The failures that the settings may permit, and an audit does not.
+const LIMITED_FAILURES: [FailureKind; 5] = [
+    FailureKind::Loss,
+    FailureKind::Duplicates,
+    FailureKind::WritesStopped,
+    FailureKind::ConsumersStopped,
+    FailureKind::Downtime,
+];
+
 impl Report<'_> {
     /// Returns one sentence, or nothing if the result implies the exit code.
     pub(super) fn exit_reason(&self) -> String {
@@ -32,19 +41,17 @@ impl Report<'_> {
         if matches!(outcome, Outcome::Forbidden(_)) {
             return None;
         }
-        let failures = failing
-            .iter()
-            .flat_map(|incident| &incident.summary.failures);
-        let mut limits = Vec::new();
-        for limit in failures.filter_map(|failure| limit(failure.kind, &self.result.thresholds)) {
-            if !limits.contains(&limit) {
-                limits.push(limit);
+        let mut reasons = Vec::new();
+        for kind in LIMITED_FAILURES {
+            let incidents = failing.iter().filter(|incident| incident.summary.has(kind));
+            let number = incidents.count() as u64;
+            if let Some(excess) = excess(kind, &self.result.thresholds)
+                && number > 0
+            {
+                reasons.push(format!("{} {excess}", counted(number, "incident")));
             }
         }
-        Some(format!(
-            "it accepts {}, whatever the settings permit",
-            and_list(&limits)
-        ))
+        (!reasons.is_empty()).then(|| and_list(&reasons))
     }
 
     fn why_accepted(&self, outcome: Outcome) -> Option<String> {
@@ -70,26 +77,25 @@ impl Report<'_> {
     }
 }
 
-/// Describes the limit that a failure of this `kind` exceeds.
-fn limit(kind: FailureKind, limits: &Thresholds) -> Option<String> {
-    let at_most = |number: u64, noun: &str, option: &str| match number {
-        0 => format!("no {noun} ({option} 0)"),
-        _ => format!("at most {} in a run ({option})", counted(number, noun)),
-    };
-    Some(match kind {
-        FailureKind::Loss => at_most(limits.max_lost, "lost record", "--max-lost"),
-        FailureKind::Duplicates => at_most(
-            limits.max_duplicates?,
-            "duplicated record",
+/// Says what an incident with a failure of this `kind` did.
+fn excess(kind: FailureKind, limits: &Thresholds) -> Option<String> {
+    let (limit, option) = match kind {
+        FailureKind::Loss => (counted(limits.max_lost, "lost record"), "--max-lost"),
+        FailureKind::Duplicates => (
+            counted(limits.max_duplicates?, "duplicated record"),
             "--max-duplicates",
         ),
-        FailureKind::Downtime => format!(
-            "at most {} of downtime (--max-downtime)",
-            duration_ms(limits.max_downtime_ms? as f64)
+        FailureKind::Downtime => (
+            duration_ms(limits.max_downtime_ms? as f64) + " of downtime",
+            "--max-downtime",
         ),
-        FailureKind::WritesStopped | FailureKind::ConsumersStopped => {
-            "no outage that lasts as long as its fault".to_owned()
+        FailureKind::WritesStopped => {
+            return Some("stopped writes until the fault ended".to_owned());
+        }
+        FailureKind::ConsumersStopped => {
+            return Some("stopped consumers until the fault ended".to_owned());
         }
         FailureKind::Violation => return None,
-    })
+    };
+    Some(format!("exceeded its limit of {limit} ({option})"))
 }

@@ -12,6 +12,7 @@ use crate::audit::manifest::AuditManifest;
 use crate::audit::result::AuditResult;
 use crate::audit::setup;
 use crate::audit::summary::Status;
+use crate::audit::thresholds::FailureKind;
 
 /// The number of sentences in the headline itself. The others open its explanation.
 const TEXT_SENTENCES: usize = 2;
@@ -72,6 +73,9 @@ impl Report<'_> {
         let incidents = counted(result.tested().count().max(failing) as u64, "incident");
         match self.manifest.baseline {
             Some(_) => format!("{failing} of {incidents} got worse since the baseline."),
+            None if self.fails_by_downtime() => {
+                format!("{failing} of {incidents} had too much downtime.")
+            }
             None => format!("{failing} of {incidents} exceeded a limit of the audit."),
         }
     }
@@ -97,7 +101,12 @@ impl Report<'_> {
                 remaining.push((result, self.result.is_accepted_beside_failure(incident)));
             }
         }
-        let incidents = counted(remaining.len() as u64, "incident");
+        let noun = if self.untested().is_empty() {
+            "incident"
+        } else {
+            "tested incident"
+        };
+        let incidents = counted(remaining.len() as u64, noun);
         remaining.retain(|(result, _)| result.effect().is_some());
         remaining.sort_unstable();
         let mut sentences = Vec::new();
@@ -116,6 +125,13 @@ impl Report<'_> {
                     format!(", and the audit accepts {accepted} of them"),
                 )
             };
+            // The downtime of the incidents that fail the audit already explains its result.
+            if accepted == number
+                && worst.effect() == Some(Effect::Outage)
+                && self.fails_by_downtime()
+            {
+                break;
+            }
             if sentences.is_empty() {
                 sentences.push(format!("{number} of {incidents} {did}{remark}."));
             } else if accepted < number {
@@ -123,6 +139,16 @@ impl Report<'_> {
             }
         }
         sentences
+    }
+
+    /// Returns whether incidents fail the audit, and only because of their downtime.
+    fn fails_by_downtime(&self) -> bool {
+        let failing = Vec::from_iter(self.result.failing());
+        !failing.is_empty()
+            && failing.iter().all(|incident| {
+                let summary = &incident.summary;
+                summary.result == Some(Outcome::Passed) && !summary.has(FailureKind::Duplicates)
+            })
     }
 
     fn effect_phrase(&self, result: Outcome) -> &'static str {

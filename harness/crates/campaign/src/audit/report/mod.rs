@@ -3,6 +3,7 @@
 mod answers;
 mod application;
 mod changes;
+mod cost;
 mod exit;
 pub(super) mod headline;
 mod inputs;
@@ -53,7 +54,7 @@ impl Report<'_> {
         }
         document.sections.extend([
             Section::new("Recommendations", self.recommendations(medium)),
-            Section::new("Changes with a price", self.costly_changes(medium)),
+            Section::new("Optional changes", self.costly_changes(medium)),
             Section::new("For a new cluster", self.new_cluster()),
             Section::new("For an existing cluster", self.existing_cluster(medium)),
             Section::new("Learned shape", self.shape()),

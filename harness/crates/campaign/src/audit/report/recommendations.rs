@@ -1,16 +1,14 @@
 //! The part of the report that says what to change, what that fixed and what it costs.
 
 use plimsoll_report::document::{self, Block, Item};
-use plimsoll_report::numbers::duration_ms;
-use plimsoll_report::text::and_list;
 use plimsoll_spec::options::Overrides;
 
 use super::inputs::Report;
 use super::table::{Row, results_table};
 use crate::audit::change::{self, Change};
-use crate::audit::cost::Cost;
 use crate::audit::result::{IncidentResult, Recommendation};
 use crate::audit::summary::Status;
+use crate::audit::thresholds::FailureKind;
 use crate::driver::Medium;
 
 impl Report<'_> {
@@ -35,7 +33,7 @@ impl Report<'_> {
     pub(super) fn costly_changes(&self, medium: Medium) -> Vec<Block> {
         let mut blocks = self.select(true, medium);
         if !blocks.is_empty() {
-            let note = "A change with a price is not in the recommended files. Make it only if the incident matters more to you.";
+            let note = "These changes are not in the recommended files, because each has a serious drawback. Make one only if the incident is worse for you than that drawback.";
             blocks.insert(0, Block::Note(note.to_owned()));
         }
         blocks
@@ -63,12 +61,12 @@ impl Report<'_> {
             .to_owned()
     }
 
-    /// Says so if `change` has a price, and the recommended files give its setting another value.
+    /// Says so if `change` is optional, and the recommended files give its setting another value.
     fn alternative(&self, change: Change) -> Option<String> {
         let mut recommended = self.result.changes.iter();
         let other = recommended.find(|other| other.name() == change.name())?;
         let text = format!("Choose either {change} or {other}, which the recommended files have.");
-        change.price().is_some().then_some(text)
+        change.drawback().is_some().then_some(text)
     }
 
     fn recommendation(
@@ -96,8 +94,20 @@ impl Report<'_> {
         let mut notes = Vec::from_iter(recommendation.placement.clone());
         for (attempt, number) in recommendation.attempts.iter().zip(1..) {
             let summary = &attempt.summary;
+            let is_fix = recommendation.verified && attempt.changes == recommendation.changes;
             if summary.status == Status::Survived {
                 rows.push(Row::new("after", summary));
+            } else if is_fix {
+                rows.push(Row::new("after", summary));
+                let fixed = if incident.summary.has(FailureKind::Loss) {
+                    "This stops the loss"
+                } else {
+                    "This fixes the incident"
+                };
+                let reason = summary.reasons();
+                notes.push(format!(
+                    "{fixed}, but does not meet --max-downtime: {reason}."
+                ));
             } else {
                 rows.push(Row::new(format!("attempt {number}"), summary));
                 let changes = self.describe(&attempt.changes);
@@ -106,10 +116,10 @@ impl Report<'_> {
             }
         }
         if let Some(summary) = &recommendation.with_all_changes {
-            rows.push(Row::new("combined", summary));
+            rows.push(Row::new("with all changes", summary));
             if summary.status != Status::Survived {
                 notes.push(format!(
-                    "It did not pass with all recommended changes combined: {}.",
+                    "With all recommended changes: {}.",
                     summary.reasons()
                 ));
             }
@@ -128,20 +138,15 @@ impl Report<'_> {
             let name = self.describe(&[*change]);
             notes.extend(
                 change
-                    .price()
-                    .map(|price| format!("The price of {name}: {price}")),
+                    .drawback()
+                    .map(|drawback| format!("The drawback of {name}: {}", drawback.text)),
             );
             notes.extend(self.alternative(*change));
         }
         if recommendation.verified {
             notes.push(self.measured_cost(recommendation));
         }
-        notes.extend(
-            recommendation
-                .text
-                .as_ref()
-                .map(|text| format!("Recommendation, not rerun: {text}")),
-        );
+        notes.extend(recommendation.text.clone());
         let caveats = recommendation
             .changes
             .iter()
@@ -157,38 +162,4 @@ impl Report<'_> {
             .flatten()
             .collect()
     }
-
-    /// Says what the changes of `recommendation` cost in repeated runs of a broker crash.
-    pub(super) fn measured_cost(&self, recommendation: &Recommendation) -> String {
-        let changes = self.describe(&recommendation.changes);
-        let place = if self.options.simulate {
-            "in the simulator"
-        } else {
-            "on this machine"
-        };
-        match recommendation.costs.as_deref() {
-            None => format!(
-                "The cost of {changes} was not measured, because a run of broker-crash has no result."
-            ),
-            Some([]) => format!(
-                "With {changes}, no rise in latency or downtime exceeded the noise {place}."
-            ),
-            Some(costs) => {
-                let costs = Vec::from_iter(costs.iter().map(describe_cost));
-                format!("With {changes}, {} {place}.", and_list(&costs))
-            }
-        }
-    }
-}
-
-fn describe_cost(cost: &Cost) -> String {
-    let [before, after] = [cost.before_ms, cost.after_ms].map(|range| {
-        let [low, high] = range.map(duration_ms);
-        if low == high {
-            low
-        } else {
-            format!("{low} to {high}")
-        }
-    });
-    format!("{} was {after} instead of {before}", cost.measure)
 }

@@ -2,12 +2,13 @@
 
 use plimsoll_report::Outcome;
 use plimsoll_report::document::{self, Block, Fact, Item};
-use plimsoll_report::text::{join, text_if};
+use plimsoll_report::numbers::outage_ms;
+use plimsoll_report::text::{and_list, join, text_if};
 use plimsoll_run::setting_label;
 use plimsoll_spec::options::Key;
 
 use super::inputs::Report;
-use super::table::{NOT_MEASURED, Row, results_table};
+use super::table::{Row, results_table};
 use crate::audit::result::IncidentResult;
 use crate::audit::summary::Status;
 use crate::audit::thresholds::{Failure, FailureKind};
@@ -56,6 +57,7 @@ impl Report<'_> {
         vec![
             results_table("incident", &rows, medium).into(),
             Block::List(self.reason_items()),
+            Block::Note(self.lag_note()),
             self.result.changed_timers.note(),
             Block::Note(self.legend(medium)),
         ]
@@ -83,9 +85,33 @@ impl Report<'_> {
     }
 
     fn legend(&self, medium: Medium) -> String {
-        let columns =
-            format!("Downtime is that of the worst partition. {NOT_MEASURED} means not measured.");
-        join([columns, self.evidence_note(medium)], " ")
+        let columns = "Downtime is that of the worst partition. A dash means not measured.";
+        join([columns.to_owned(), self.evidence_note(medium)], " ")
+    }
+
+    /// Explains the long downtime of the incidents that block replication, and what a limit makes of it.
+    fn lag_note(&self) -> String {
+        let mut names = Vec::new();
+        let mut parts = Vec::new();
+        for IncidentResult { name, summary, .. } in &self.result.incidents {
+            if let Some(ms) = summary.downtime_after_lag_ms {
+                names.push(name);
+                parts.push(format!("{} in {name}", outage_ms(ms)));
+            }
+        }
+        if names.is_empty() {
+            return String::new();
+        }
+        let lag = format!(
+            "In {}, replication is first blocked for longer than replica.lag.time.max.ms, which stops writes with acks=all.",
+            and_list(&names)
+        );
+        let limit = format!(
+            "--max-downtime counts only the downtime after that: {}.",
+            and_list(&parts)
+        );
+        let has_limit = self.result.thresholds.max_downtime_ms.is_some();
+        join([lag, text_if(has_limit, limit)], " ")
     }
 
     /// Says where the reports of the runs are, because a terminal has no links to them.
@@ -162,21 +188,24 @@ impl Report<'_> {
         Some(Item::new(status, format!("{}: {text}.", incident.name)))
     }
 
-    /// Returns the command that repeats each incident that did not pass. A terminal gets only a few.
+    /// Returns the command that repeats each incident that did not pass. A terminal gets only a few,
+    /// and only of those that fail the audit if there are any.
     pub(super) fn repeat_commands(&self, medium: Medium) -> Vec<Block> {
         let mut incidents = Vec::from_iter(&self.result.incidents);
         incidents.retain(|incident| incident.replay.is_some() && !incident.is_clean());
         incidents.sort_by_key(|incident| (!incident.fails_audit, incident.summary.result));
         let mut omitted = 0;
         if medium.is_terminal() {
-            omitted = incidents.len().saturating_sub(TERMINAL_COMMANDS_MAX);
+            let all = incidents.len();
+            incidents.retain(|incident| !self.result.is_accepted_beside_failure(incident));
             incidents.truncate(TERMINAL_COMMANDS_MAX);
+            omitted = all - incidents.len();
         }
         let block = |incident: &IncidentResult| {
             let command = incident.replay.clone().unwrap_or_default();
             Block::Listing(format!("{} ({})", incident.name, incident.label()), command)
         };
-        let note = format!("The report has the commands for {omitted} more.");
+        let note = format!("audit.html has the commands for {omitted} more.");
         let note = Block::Note(text_if(omitted > 0, note));
         incidents.into_iter().map(block).chain([note]).collect()
     }

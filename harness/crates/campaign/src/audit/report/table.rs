@@ -6,7 +6,7 @@ use plimsoll_report::numbers::{count, outage_ms};
 use crate::audit::summary::{Status, Summary};
 use crate::driver::Medium;
 
-pub(super) const NOT_MEASURED: &str = "-";
+const NOT_MEASURED: &str = "-";
 
 /// One row of the table.
 pub(super) struct Row<'a> {

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use plimsoll_checkers::cause::{CauseKind, CauseSummary};
 use plimsoll_checkers::mirror::{Alarm, GapFigures, MirrorFigures};
-use plimsoll_checkers::{Anomaly, Validity};
+use plimsoll_checkers::{Anomaly, LostSite, Validity};
 use plimsoll_report::document::Headline;
 use plimsoll_report::{Effect, Outcome, render};
 
@@ -78,13 +78,13 @@ fn a_permitted_loss_has_a_cause_a_verified_fix_and_a_reason_for_the_exit_code() 
     );
     assert_contains(
         &headline.explanation,
-        "exits with 1, because it accepts no lost record",
+        "exits with 1, because 2 incidents exceeded its limit of 0 lost records",
     );
     assert_eq!(headline.cause, "In lagging-followers: n2 lost power.");
     assert_contains(&headline.fix, "Set min.insync.replicas=2 (verified).");
     assert_contains(
         &headline.fix,
-        "For power-outage, set flush.messages=1 (verified)",
+        "For power-outage, set flush.messages=1 (verified), which slows every write.",
     );
     assert_eq!(headline.system, "Apache Kafka 4.4.0, with acks=all.");
 }
@@ -95,22 +95,111 @@ fn a_limit_marks_a_result_and_does_not_replace_it() {
     manifest.reruns = false;
     manifest.thresholds.max_lost = 5;
     let result = audit(&manifest, |_| losing(5));
-    assert_eq!(labels(&result), ["loss, permitted; accepted"]);
+    assert_eq!(labels(&result), ["loss, permitted; within limits"]);
     assert_contains(&headline(&manifest, &result).explanation, "exits with 0");
 
     manifest.thresholds.max_downtime_ms = Some(5000);
     let result = audit(&manifest, |_| losing(0));
-    assert_eq!(labels(&result), ["passed; over the limit"]);
+    assert_eq!(labels(&result), ["passed; too much downtime"]);
     assert_eq!(result.outcome(), Outcome::Permitted(Effect::Outage));
     let headline = headline(&manifest, &result);
-    assert_eq!(
-        headline.text,
-        "1 of 1 incident exceeded a limit of the audit."
-    );
-    assert_contains(&headline.explanation, "at most 5.0 s of downtime");
+    assert_eq!(headline.text, "1 of 1 incident had too much downtime.");
+    assert_contains(&headline.explanation, "its limit of 5.0 s of downtime");
     assert_eq!(
         headline.cause,
         "In long-pause: 9.0 s of downtime exceeds 5.0 s."
+    );
+}
+
+#[test]
+fn an_audit_that_fails_by_downtime_does_not_count_an_accepted_outage() {
+    let mut manifest = manifest(&["forced-election", "site-destroyed"]);
+    manifest.overrides = "system=kafka sites=3".parse().unwrap();
+    manifest.reruns = false;
+    manifest.thresholds.max_downtime_ms = Some(5000);
+    let result = audit(&manifest, |key| {
+        run(|run| {
+            run.detail.downtime_after_lag_ms = Some(6000);
+            if key.incident == "site-destroyed" {
+                run.detail.downtime_after_lag_ms = Some(4000);
+                (run.facts.site_count, run.writes_stalled_ms) = (3, Some(10_000));
+                run.detail.sites.destroyed_sites = vec![LostSite {
+                    site: "west".to_owned(),
+                    writes: None,
+                }];
+            }
+        })
+    });
+    assert_eq!(
+        headline(&manifest, &result).title(),
+        "Outage, permitted: 1 of 2 incidents had too much downtime."
+    );
+    let text = text(&manifest, &result);
+    assert_contains(
+        &text,
+        "6.0 s in forced-election and 4.0 s in site-destroyed",
+    );
+    assert_contains(&text, "scenario forced-election");
+    assert!(!text.contains("scenario site-destroyed"), "{text}");
+}
+
+#[test]
+fn the_cost_has_the_downtime_of_the_tables_and_names_a_latency_once() {
+    let mut manifest = manifest(&["isolated-leader", "forced-election"]);
+    manifest.thresholds.max_downtime_ms = Some(15_000);
+    let result = audit(&manifest, |key| {
+        run(|run| {
+            run.facts.acks_all = key.changes.contains(&Change::AcksAll);
+            let has_minimum = key.changes.contains(&Change::MinInsync(2));
+            let is_fixed = match key.incident.as_str() {
+                "isolated-leader" => run.facts.acks_all,
+                "forced-election" => has_minimum,
+                _ => true,
+            };
+            run.totals.lost_acked = Some(u64::from(!is_fixed));
+            run.totals.latency_ms.p50 = Some(if run.facts.acks_all { 30.0 } else { 10.0 });
+            if key.incident == "forced-election" && has_minimum {
+                run.totals.unavailable_ms = Some(21_000);
+            }
+        })
+    });
+    let headline = headline(&manifest, &result);
+    assert_eq!(
+        headline.fix,
+        "Set acks=all and min.insync.replicas=2 (verified). \
+         Even with the fix, the downtime in forced-election is above --max-downtime."
+    );
+    assert_eq!(
+        headline.cost,
+        "With the fix, write downtime rose in forced-election (from 9.0 s to 21.0 s). \
+         With acks=all and min.insync.replicas=2, median latency rose from 10 ms to 30 ms \
+         (on this machine, at --rate 500)."
+    );
+    assert_contains(&text(&manifest, &result), "This stops the loss, but");
+}
+
+#[test]
+fn each_incident_gets_its_own_unverified_fix_with_its_conditions() {
+    let mut manifest = manifest(&["lagging-followers", "power-outage"]);
+    manifest.reruns = false;
+    let fix = |acks_all| {
+        let result = audit(&manifest, |_| {
+            run(|run| {
+                (run.facts.acks_all, run.facts.min_insync) = (acks_all, 2);
+                run.totals.lost_acked = Some(1);
+            })
+        });
+        headline(&manifest, &result).fix
+    };
+    assert_contains(
+        &fix(true),
+        "For lagging-followers, try eligible.leader.replicas.version=1 (not verified). \
+         For power-outage, try flush.messages=1 (not verified), which slows every write. \
+         Eligible leader replicas need Kafka 4.0",
+    );
+    assert_contains(
+        &fix(false),
+        "For power-outage, try acks=all and flush.messages=1",
     );
 }
 
@@ -176,10 +265,7 @@ fn a_command_to_repeat_is_labeled_and_has_no_needless_options() {
     (manifest.has_default_racks, manifest.reruns) = (true, false);
     let text = text(&manifest, &audit(&manifest, |_| losing(1)));
     assert_contains(&text, "power-outage (loss, permitted)");
-    assert_contains(
-        &text,
-        "plimsoll scenario power-outage --simulate --set default-timers=true --seed 1",
-    );
+    assert_contains(&text, "plimsoll scenario power-outage --simulate --seed 1");
     assert_contains(&manifest.replay(), "plimsoll audit --simulate --seed 1");
 
     manifest.has_default_racks = false;

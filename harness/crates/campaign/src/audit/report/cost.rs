@@ -1,0 +1,107 @@
+//! Says what the verified changes cost: downtime in the incidents that they fix, and latency.
+
+use plimsoll_report::numbers::{duration_ms, outage_ms};
+use plimsoll_report::text::{and_list, join, text_if};
+
+use super::inputs::Report;
+use crate::audit::cost::Cost;
+use crate::audit::result::{IncidentResult, Recommendation};
+
+/// An incident has few runs, so a rise in its downtime counts only from this size.
+const RISE_MIN_MS: u64 = 1000;
+
+impl Report<'_> {
+    /// Returns the headline's line on cost.
+    pub(super) fn cost(&self) -> String {
+        let rises = Vec::from_iter(self.incidents_to_fix().filter_map(downtime_rise));
+        let downtime = format!("With the fix, write downtime rose in {}.", and_list(&rises));
+        let mut sentences = vec![text_if(!rises.is_empty(), downtime)];
+
+        let incidents = self.incidents_to_fix();
+        let fixes = incidents.filter_map(|incident| incident.recommendation.as_ref());
+        let fixes = Vec::from_iter(fixes.filter(|fix| fix.verified));
+        for fix in &fixes {
+            let cost = self.cost_or_drawback(fix);
+            let is_covered = fixes.iter().any(|other| covers(other, fix));
+            if !is_covered && !sentences.contains(&cost) {
+                sentences.push(cost);
+            }
+        }
+        join(sentences, " ")
+    }
+
+    /// A broker crash does not show every drawback.
+    fn cost_or_drawback(&self, fix: &Recommendation) -> String {
+        let is_measured = fix.costs.as_ref().is_some_and(|costs| !costs.is_empty());
+        if is_measured || !fix.is_costly() {
+            return self.measured_cost(fix);
+        }
+        let drawbacks = fix.changes.iter().filter_map(|change| change.drawback());
+        join(drawbacks.map(|drawback| drawback.text), " ")
+    }
+
+    /// Says what the changes of `fix` cost in repeated runs of a broker crash.
+    pub(super) fn measured_cost(&self, fix: &Recommendation) -> String {
+        let changes = self.describe(&fix.changes);
+        let Some(costs) = &fix.costs else {
+            return format!(
+                "The cost of {changes} was not measured, because a run of broker-crash has no result."
+            );
+        };
+        let effect = if costs.is_empty() {
+            "latency did not rise measurably".to_owned()
+        } else {
+            and_list(&Vec::from_iter(costs.iter().map(describe_cost)))
+        };
+        let place = if self.options.simulate {
+            "in the simulator"
+        } else {
+            "on this machine"
+        };
+        // Latency depends on the load. A workload with a feeder has another default for it.
+        let has_feeder = self.options.workload.properties().has_feeder;
+        let load = text_if(!has_feeder, format!(", at --rate {}", self.options.rate));
+        format!("With {changes}, {effect} ({place}{load}).")
+    }
+}
+
+/// Names `incident` with the figures of its table, if its verified fix stops writes for longer.
+fn downtime_rise(incident: &IncidentResult) -> Option<String> {
+    let IncidentResult {
+        name,
+        summary: before,
+        ..
+    } = incident;
+    let after = incident.recommendation.as_ref()?.after()?;
+    if before.sites.down_until_replaced_ms().is_some() {
+        return None;
+    }
+    if after.sites.down_until_replaced_ms().is_some() {
+        return Some(format!("{name} (until the site was replaced)"));
+    }
+    let (before_ms, after_ms) = (before.producer_downtime_ms?, after.producer_downtime_ms?);
+    if after_ms < before_ms + RISE_MIN_MS {
+        return None;
+    }
+    let (from, to) = (outage_ms(before_ms), outage_ms(after_ms));
+    Some(format!("{name} (from {from} to {to})"))
+}
+
+/// Returns whether `larger` has further changes than `fix`, and its sentence names the same costs.
+fn covers(larger: &Recommendation, fix: &Recommendation) -> bool {
+    let (Some(own), Some(others)) = (&fix.costs, &larger.costs) else {
+        return false;
+    };
+    let has_change = |change| larger.changes.contains(change);
+    let has_cost = |cost: &Cost| others.iter().any(|other| other.measure == cost.measure);
+    larger.is_costly() == fix.is_costly()
+        && larger.changes.len() > fix.changes.len()
+        && fix.changes.iter().all(has_change)
+        && own.iter().all(has_cost)
+}
+
+/// Gives the worst run of each side, as the tables do.
+fn describe_cost(cost: &Cost) -> String {
+    let [before, after] = [cost.before_ms, cost.after_ms].map(|[_, high]| duration_ms(high));
+    format!("{} rose from {before} to {after}", cost.measure)
+}
