@@ -30,7 +30,7 @@ mod txn;
 mod verdict;
 
 pub use app::{
-    Expected, MALFORMED_COUNT, MISSED_COUNT, describe_control_runs, is_reproduced,
+    EXIT_COUNT, Expected, MALFORMED_COUNT, MISSED_COUNT, describe_control_runs, is_reproduced,
     learn_control_runs,
 };
 

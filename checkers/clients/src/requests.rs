@@ -17,6 +17,8 @@ const WRITES: [Api; 4] = [
     Api::EndTxn,
 ];
 
+const SIGKILL: i32 = 9;
+
 /// One incarnation of an instance. Its memory ends with it.
 #[derive(Debug)]
 pub(super) struct Process {
@@ -31,6 +33,8 @@ pub(super) struct Process {
 pub(super) struct Exit {
     pub time_ns: u64,
     pub status: String,
+    /// Whether the harness ended it with SIGKILL.
+    pub is_killed: bool,
     /// When the process got the SIGTERM that led to the exit.
     shutdown_ns: Option<u64>,
 }
@@ -288,6 +292,7 @@ fn processes(history: &History) -> Vec<Process> {
         Some(Exit {
             time_ns: op.time,
             status: exit.status.clone(),
+            is_killed: exit.expected && exit.signal == Some(SIGKILL),
             shutdown_ns: exit
                 .shutdown_ms
                 .map(|ms| op.time.saturating_sub(ms_to_ns(ms))),

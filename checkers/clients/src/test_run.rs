@@ -159,6 +159,10 @@ impl TestRun {
                 self.push(event("instance-exit", exit))
                     .fault("kill", "app-1");
             }
+            "crash" => {
+                let exit = json!({"instance": "app-1", "status": "exit status: 1", "code": 1, "expected": false});
+                self.push(event("instance-exit", exit));
+            }
             // The number says how many steps ago it got SIGTERM.
             "exit" => {
                 let shutdown_ms = ids[0].unsigned_abs() * STEP_NS / 1_000_000;

@@ -1,10 +1,8 @@
 //! Derives [`ControlRuns`] from the histories of an application's runs without faults.
 
-use std::collections::BTreeSet;
-
 use plimsoll_checkers_core::history::pipeline::{ControlRuns, Output, Shape};
 use plimsoll_checkers_core::history::{History, HistoryError};
-use plimsoll_checkers_core::statistics::{and_list, seconds};
+use plimsoll_checkers_core::statistics::{and_list, seconds, with_separators};
 
 use super::contents::NULL;
 use super::control_run::ControlRun;
@@ -96,13 +94,8 @@ fn learn_missing_outputs(
     Ok(())
 }
 
-/// Describes `control_runs` in a sentence without its final period.
+/// Describes `control_runs` in sentences. The first starts in lowercase, and the last has no period.
 pub fn describe_control_runs(control_runs: &ControlRuns) -> String {
-    let ids: BTreeSet<i64> = control_runs
-        .outputs
-        .iter()
-        .filter_map(|output| output.id)
-        .collect();
     let shape = match &control_runs.shape {
         Shape::Unknown => return "the runs without faults did not finish".to_owned(),
         Shape::Unreliable(reason) => {
@@ -112,31 +105,60 @@ pub fn describe_control_runs(control_runs: &ControlRuns) -> String {
         }
         Shape::Each(1) => "each input has one output".to_owned(),
         Shape::Each(count) => format!("each input has {count} outputs"),
+        Shape::Varying if control_runs.filtered.is_empty() => {
+            "the number of outputs depends on the input".to_owned()
+        }
         Shape::Varying => format!(
-            "{} of {} inputs have outputs",
-            ids.len(),
-            control_runs.inputs
+            "the application seems to filter out {} of {} inputs",
+            with_separators(control_runs.filtered.len() as u64),
+            with_separators(control_runs.inputs.unsigned_abs())
         ),
         Shape::Anonymous => "the outputs have no id and are compared by their contents".to_owned(),
-        Shape::Latest => "only the last output of each key is determined".to_owned(),
+        Shape::Latest => "only the last output of each key is the same in every run".to_owned(),
     };
-    let mut parts = vec![shape];
+    let mut sentences = vec![format!("without faults, {shape}")];
     if !control_runs.losses.is_empty() {
-        parts.push("some were lost nevertheless".to_owned());
+        sentences.push("Some inputs were lost even then".to_owned());
     }
     if !control_runs.silent_topics.is_empty() {
         let topics = and_list(&Vec::from_iter(&control_runs.silent_topics));
-        parts.push(format!("no input of {topics} has an output"));
+        sentences.push(format!("No input of {topics} has an output"));
     }
-    if let Some(ms) = control_runs.start_ms {
-        parts.push(format!("it starts in {}", seconds(ms_to_ns(ms))));
+    let times = [
+        ("starts in", control_runs.start_ms),
+        ("commits every", control_runs.commit_interval_ms),
+    ];
+    let mut clauses = Vec::new();
+    for (verb, ms) in times {
+        clauses.extend(ms.map(|ms| format!("{verb} {}", seconds(ms_to_ns(ms)))));
     }
-    if let Some(ms) = control_runs.commit_interval_ms {
-        parts.push(format!("it commits every {}", seconds(ms_to_ns(ms))));
+    if !clauses.is_empty() {
+        sentences.push(format!("An instance {}", and_list(&clauses)));
     }
     if !control_runs.ignored.is_empty() {
         let fields = and_list(&Vec::from_iter(&control_runs.ignored));
-        parts.push(format!("these fields vary: {fields}"));
+        sentences.push(format!("These fields of the output may vary: {fields}"));
     }
-    format!("without faults, {}", parts.join("; "))
+    sentences.join(". ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_filter_is_described_by_the_inputs_that_count_as_filtered() {
+        let control_runs = ControlRuns {
+            inputs: 10,
+            shape: Shape::Varying,
+            filtered: [4, 9].into(),
+            start_ms: Some(1500),
+            commit_interval_ms: Some(5000),
+            ..ControlRuns::default()
+        };
+        assert_eq!(
+            describe_control_runs(&control_runs),
+            "without faults, the application seems to filter out 2 of 10 inputs. An instance starts in 1.5 s and commits every 5.0 s"
+        );
+    }
 }

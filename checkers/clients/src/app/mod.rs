@@ -36,6 +36,8 @@ use crate::{Facts, Observed, PipelineVerdict};
 
 /// The count that a verdict has if unreadable inputs were sent.
 pub const MALFORMED_COUNT: &str = "malformed_count";
+/// The count that a verdict has if instances exited by themselves.
+pub const EXIT_COUNT: &str = "exit_count";
 
 pub(super) fn check(facts: &Facts<'_>, verdict: &mut PipelineVerdict) -> Result<(), HistoryError> {
     let settings = facts.require(facts.header.app.as_ref())?;
@@ -134,10 +136,11 @@ fn crashes<'h>(facts: &Facts<'h>) -> Vec<Observed<'h, InstanceExit>> {
 fn report_instances(facts: &Facts<'_>, verdict: &mut PipelineVerdict) -> Result<(), HistoryError> {
     let count = crashes(facts).len() as u64;
     if count > 0 {
+        verdict.counts.insert(EXIT_COUNT, count);
         verdict.metric("unexpected exits", Some(count), Unit::Count);
     }
     if !Observed::<Eviction>::all(facts.history)?.is_empty() {
-        verdict.note("members were removed from the group as soon as their instance stopped; real downtime also includes session.timeout.ms");
+        verdict.note("plimsoll removed each stopped consumer from its group at once. In production, its partitions would also wait for session.timeout.ms");
     }
     Ok(())
 }

@@ -93,6 +93,8 @@ impl<'f> FindingWriter<'f> {
                     seconds(time_ns)
                 )
             }
+            // Earlier commits can have covered a part of the range.
+            Some(_) if range.count > 1 => format!("committed by {}", seconds(time_ns)),
             Some(_) => format!("committed at {}", seconds(time_ns)),
         };
         // The application's own logs have ids rather than offsets.
@@ -195,7 +197,7 @@ impl<'f> FindingWriter<'f> {
             None if first_offset < 0 => format!("Input {id} of {partition} was"),
             None if has_holes => {
                 format!(
-                    "{count} records at offsets {first_offset} to {last_offset} of {partition} were"
+                    "{count} records between offsets {first_offset} and {last_offset} of {partition} were"
                 )
             }
             None => offsets_were(partition, first_offset, last_offset),

@@ -202,6 +202,7 @@ fn measure(
             "lost, not acknowledged",
             tally.missing_count() - tally.missing_acked,
         ),
+        ("inputs that need no output", tally.exempt),
         ("skipped at startup", tally.skipped_probes),
         ("outputs without an id", unrecognized(output)),
     ] {
@@ -221,10 +222,7 @@ fn summary(tally: &Tally<'_>, delivery: Delivery, lost: u64, reordered: Option<u
     let compared = tally.acked - tally.skipped_probes;
     let [compared, lost, duplicated] = [compared, lost, tally.duplicated].map(with_separators);
     let counts = format!("{lost} of {compared} inputs lost, {duplicated} duplicated");
-    match reordered.map(with_separators) {
-        Some(reordered) => {
-            format!("Expected {delivery}, in order: {counts}, {reordered} reordered.")
-        }
-        None => format!("Expected {delivery}: {counts}."),
-    }
+    let reordered = reordered.map(|number| format!(", {} reordered", with_separators(number)));
+    let reordered = reordered.unwrap_or_default();
+    format!("{counts}{reordered}, under an {delivery} guarantee.")
 }

@@ -84,6 +84,8 @@ pub(super) struct Tally<'f> {
     /// Acknowledged probes that precede the first output of their partition. A consumer with
     /// `auto.offset.reset=latest` never receives them.
     pub skipped_probes: u64,
+    /// Acknowledged inputs that have no output and need none, such as those that a filter drops.
+    pub exempt: u64,
     /// The highest offset that has an output, by input partition.
     pub last_delivered: BTreeMap<&'f str, i64>,
 }
@@ -143,6 +145,7 @@ impl<'f> Tally<'f> {
             return;
         }
         if facts.expected.count(input.id) == 0 {
+            self.exempt += acked;
             return;
         }
         let has_started = was_sent || self.last_delivered.contains_key(input.partition);

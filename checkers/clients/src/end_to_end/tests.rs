@@ -3,7 +3,7 @@
 use plimsoll_checkers_core::cause::Component;
 use plimsoll_checkers_core::finding::Anomaly;
 use plimsoll_checkers_core::history::pipeline::{
-    Consuming, GroupMember, GroupState, InputDescription, Observation, PartitionRead,
+    Consuming, GroupMember, GroupState, InputDescription, Malformed, Observation, PartitionRead,
 };
 use plimsoll_checkers_core::history::{Op, OpType, Process, Value};
 use plimsoll_checkers_core::verdict::Validity::{Invalid, Unknown, Valid};
@@ -73,7 +73,7 @@ fn explains_a_loss_with_the_commit_and_the_crash_of_the_owner() {
     let finding = &verdict.findings[0];
     assert_eq!(
         finding.message,
-        "Offsets 2 to 3 of input-0 were committed at 0.5 s; instance app-1 was killed at 0.8 s; no output exists for them (first id 2)."
+        "Offsets 2 to 3 of input-0 were committed by 0.5 s; instance app-1 was killed at 0.8 s; no output exists for them (first id 2)."
     );
     assert_eq!(finding.cause.component, Component::Application);
 }
@@ -170,6 +170,17 @@ fn a_skipped_probe_is_not_a_loss() {
     let verdict = run("exactly-once").finish(IDS, &IDS[1..]).check();
     assert_eq!(verdict.valid(), Valid);
     assert!(verdict.summary.as_ref().unwrap().contains("0 of 4 inputs"));
+}
+
+#[test]
+fn the_inputs_that_need_no_output_have_a_figure() {
+    let verdict = run("at-least-once")
+        .push(Malformed { id: 2 }.to_op())
+        .finish(IDS, &[0, 1, 3, 4])
+        .check();
+    let mut metrics = verdict.metrics.iter();
+    let exempt = metrics.find(|metric| metric.label == "inputs that need no output");
+    assert_eq!(exempt.unwrap().value, Some(1));
 }
 
 #[test]
@@ -272,7 +283,7 @@ fn a_partly_written_batch_of_a_stopped_instance_is_one_finding() {
         .check();
     assert_eq!(
         verdict.findings[0].message,
-        "3 records at offsets 1 to 4 of input-0 were committed at 0.3 s; instance app-2 was stopped at 0.4 s; no output exists for them (first id 1)."
+        "3 records between offsets 1 and 4 of input-0 were committed by 0.3 s; instance app-2 was stopped at 0.4 s; no output exists for them (first id 1)."
     );
 }
 
@@ -346,7 +357,8 @@ fn order_is_unknown_if_all_ids_are_in_one_output() {
     let mut run = TestRun::new("app", json!({"expect": "at-least-once", "ordered": true}));
     run.feed(IDS).finish(IDS, &[4, 3, 2, 1]);
     let summary = run.check().summary.clone().unwrap();
-    assert!(summary.ends_with("0 duplicated, 2 reordered."), "{summary}");
+    let end = "0 duplicated, 2 reordered, under an at-least-once guarantee.";
+    assert!(summary.ends_with(end), "{summary}");
     let read = run.ops.iter_mut().rfind(|op| op.value.polled().is_some());
     let records = [("output-0".to_owned(), vec![(0, 4), (0, 3), (0, 2), (0, 1)])];
     read.unwrap().value = Value::Poll(Some(records.into_iter().collect()));

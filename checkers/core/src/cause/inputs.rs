@@ -28,6 +28,9 @@ pub struct CauseSummary {
 pub struct Life {
     /// The input's id.
     pub id: i64,
+    /// Whether the harness sent an unreadable value in place of its usual one.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_malformed: bool,
     /// The events in order of time.
     pub events: Vec<LifeEvent>,
     /// What the last instance that held it logged at that time.
@@ -69,8 +72,12 @@ pub enum Step {
     Terminated,
     /// The instance started.
     Started,
+    /// The harness ended the instance with SIGKILL.
+    Killed,
     /// The instance exited with this status.
     Exited(String),
+    /// This many further exits of a crash loop are left out.
+    ExitedAgain(u64),
     /// The fault with this label began.
     Fault(String),
     /// The fault with this label ended.

@@ -32,7 +32,7 @@ fn wording(kind: CauseKind) -> Option<Wording> {
         },
         CauseKind::CommittedBeforeWork => Wording {
             title: "inputs are committed before the work is done",
-            recommendation: "Commit an input, or save its position, only after its output has been acknowledged. Switch off auto-commit if records pass through a queue, a buffer or another thread.",
+            recommendation: "Commit or store an offset only after its output has been delivered without an error. Most clients commit automatically, and wait neither for the producer nor for your own buffers, so make sure that enable.auto.commit=false.",
         },
         CauseKind::CommittedAtShutdown => Wording {
             title: "a graceful shutdown commits inputs that it does not finish",
@@ -40,7 +40,7 @@ fn wording(kind: CauseKind) -> Option<Wording> {
         },
         CauseKind::CommittedBeforeAck => Wording {
             title: "the commit does not wait for the send",
-            recommendation: "Wait for the acknowledgment of every output before you commit its input or save its position. Auto-commit does not wait for it.",
+            recommendation: "Wait until every output has been delivered without an error before you commit or store the offset of its input. Automatic commits do not wait, so make sure that enable.auto.commit=false.",
         },
         CauseKind::AcceptedBeforeAck => Wording {
             title: "a request is answered before its output is acknowledged",
@@ -48,7 +48,7 @@ fn wording(kind: CauseKind) -> Option<Wording> {
         },
         CauseKind::CommittedOutsideTransaction => Wording {
             title: "offsets are committed outside the transaction of their outputs",
-            recommendation: "Switch off auto-commit, and send the offsets to the transaction.",
+            recommendation: "Set enable.auto.commit=false, and send the offsets to the transaction.",
         },
         CauseKind::IgnoredDeliveryError => Wording {
             title: "a delivery error is ignored",
@@ -96,7 +96,7 @@ fn wording(kind: CauseKind) -> Option<Wording> {
         },
         CauseKind::CrashLoop => Wording {
             title: "one input crashes the application every time",
-            recommendation: "Send an input that cannot be processed to a dead-letter topic. Treat a duplicate key after a redelivery as success.",
+            recommendation: "Catch the error, send that input to a dead-letter topic, and go on. If the error is a database's unique constraint, the input is already stored, so treat that as success.",
         },
         CauseKind::Redelivered => Wording {
             title: "a redelivered input has its effect twice",

@@ -41,11 +41,12 @@ impl Delivery {
 
     /// Returns why an input may be lost, if it may.
     pub fn permits_loss(self) -> Option<&'static str> {
-        (self == Self::AtMostOnce).then_some("loss is expected with at-most-once delivery")
+        (self == Self::AtMostOnce).then_some("loss is permitted with at-most-once delivery")
     }
 
     /// Returns why an input may have its effect twice, if it may.
     pub fn permits_duplicates(self) -> Option<&'static str> {
-        (self == Self::AtLeastOnce).then_some("duplicates are expected with at-least-once delivery")
+        (self == Self::AtLeastOnce)
+            .then_some("duplicates are permitted with at-least-once delivery")
     }
 }

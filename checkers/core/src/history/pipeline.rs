@@ -194,6 +194,11 @@ pub struct Malformed {
     pub id: i64,
 }
 
+impl Malformed {
+    /// Its value, which is neither a number, JSON, UTF-8, nor a record of a schema registry.
+    pub const VALUE: &[u8] = b"\xff{\"malformed";
+}
+
 /// Inputs that the final read found in a topic other than the output, such as dead letters.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Diverted {

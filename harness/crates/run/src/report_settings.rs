@@ -186,6 +186,7 @@ fn value(run: Run<'_>, options: &Options, scenario: Option<&Scenario>, key: Key)
             "none".to_owned()
         }
         Key::TimeLimit if !run.spec.shows_time_limit() => return None,
+        Key::RecordTemplate if options.input_file.is_some() => return None,
         Key::Input => options.topic.clone(),
         Key::Output => options.output_topic().or(text)?,
         _ => text?,

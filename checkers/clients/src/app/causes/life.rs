@@ -11,6 +11,9 @@ use crate::app::log::Logs;
 use crate::requests::Request;
 use crate::time::Period;
 
+/// The number of exits that show a crash loop. The later ones are only counted.
+const CRASHES_SHOWN: usize = 2;
+
 /// Returns what happened to the input `id`, from its arrival until the last request that concerned it.
 pub(super) fn of(
     context: &Context<'_>,
@@ -58,11 +61,15 @@ pub(super) fn of(
     );
     life.add_faults(&period);
     life.events.sort_by_key(|event| event.time_ns);
+    if matches!(affected, Affected::CrashLoop(_)) {
+        life.shorten_crash_loop();
+    }
 
     let instance = last.map(|last| requests.sender(last).instance.as_str());
     let log_end_ns = if is_stall { u64::MAX } else { end_ns };
     Some(Life {
         id,
+        is_malformed: context.facts.expected.malformed.contains(&id),
         events: life.events,
         log: logs.excerpt(instance, start_ns..=log_end_ns),
     })
@@ -157,7 +164,12 @@ impl LifeBuilder<'_> {
             if let Some(exit) = &process.exit
                 && period.contains(&exit.time_ns)
             {
-                self.add(exit.time_ns, index, Step::Exited(exit.status.clone()));
+                let step = if exit.is_killed {
+                    Step::Killed
+                } else {
+                    Step::Exited(exit.status.clone())
+                };
+                self.add(exit.time_ns, index, step);
             }
         }
     }
@@ -179,6 +191,24 @@ impl LifeBuilder<'_> {
             {
                 self.add_without_instance(healed_ns, Step::Healed(label));
             }
+        }
+    }
+
+    /// Replaces all that follows the first exits with the number of the others. The events must be sorted.
+    fn shorten_crash_loop(&mut self) {
+        let mut exits = Vec::new();
+        for (index, event) in self.events.iter().enumerate() {
+            if matches!(event.step, Step::Exited(_)) {
+                exits.push(index);
+            }
+        }
+        let Some((shown, omitted)) = exits.split_at_checked(CRASHES_SHOWN) else {
+            return;
+        };
+        if let (Some(&last_shown), Some(&last)) = (shown.last(), omitted.last()) {
+            let last_ns = self.events[last].time_ns;
+            self.events.truncate(last_shown + 1);
+            self.add_without_instance(last_ns, Step::ExitedAgain(omitted.len() as u64));
         }
     }
 

@@ -4,13 +4,13 @@ use plimsoll_checkers_core::cause::CauseKind::{self, *};
 use plimsoll_checkers_core::cause::Step;
 use plimsoll_checkers_core::history::Observation;
 use plimsoll_checkers_core::history::pipeline::{
-    Consuming, Diverted, InstanceLog, Malformed, Restart, SideRole,
+    Consuming, Diverted, Drain, InstanceLog, Malformed, Offsets, Restart, SideRole,
 };
 use plimsoll_checkers_core::verdict::Validity;
 use serde_json::json;
 
-use crate::MISSED_COUNT;
 use crate::test_run::TestRun;
+use crate::{EXIT_COUNT, MISSED_COUNT};
 
 /// The ids at the offsets 0 to 3.
 const INPUTS: [i64; 4] = [1, 2, 3, 4];
@@ -321,12 +321,35 @@ fn a_life_ends_with_the_exit_that_cut_it_short_and_quotes_errors_first() {
         .unwrap();
     let steps = Vec::from_iter(life.events.into_iter().map(|event| event.step));
     assert_eq!(steps[0], Step::Written("input-0".to_owned(), 1));
-    let exit = Step::Exited("signal: 9".to_owned());
     assert_eq!(
         steps[steps.len() - 3..],
-        [Step::Fetched(0, 2), Step::Committed(2), exit]
+        [Step::Fetched(0, 2), Step::Committed(2), Step::Killed]
     );
     assert_eq!(life.log.unwrap().lines, ["send failed", "working"]);
+}
+
+#[test]
+fn the_life_of_a_crash_loop_counts_its_later_exits_and_marks_a_malformed_input() {
+    let mut run = run("at-least-once", "");
+    run.push(Malformed { id: 2 }.to_op()).commit(1).commit(1);
+    for _ in 0..5 {
+        run.play("fetch 2 4; crash; start");
+    }
+    let drain = Drain {
+        committed: Offsets::from([("input-0".to_owned(), 1)]),
+        ..Drain::default()
+    };
+    run.commit(1).push(drain.to_op());
+    let verdict = run.read("input-0", &INPUTS).read("output-0", &[1]).check();
+    let cause = &verdict.input_causes[0];
+    let place = "kept exiting at offset 1 of input-0, which is a malformed input.";
+    assert!(cause.message.contains(place), "{}", cause.message);
+    let life = cause.life.as_ref().unwrap();
+    assert!(life.is_malformed);
+    let steps = Vec::from_iter(life.events.iter().map(|event| event.step.clone()));
+    let exit = Step::Exited("exit status: 1".to_owned());
+    assert_eq!(steps[steps.len() - 2..], [exit, Step::ExitedAgain(3)]);
+    assert_eq!(verdict.counts.get(EXIT_COUNT), Some(&5));
 }
 
 #[test]

@@ -83,7 +83,7 @@ pub(super) fn check(comparison: &Comparison<'_>, verdict: &mut PipelineVerdict) 
     verdict.totals.lost_acked = Some(lost);
     verdict.totals.duplicates = Some(duplicated);
     verdict.set_summary(format!(
-        "Expected {delivery}: {} of {} outputs lost, {} duplicated.",
+        "{} of {} outputs lost, {} duplicated, under an {delivery} guarantee.",
         with_separators(lost),
         with_separators(control_runs.outputs.len() as u64),
         with_separators(duplicated)

@@ -31,7 +31,7 @@ pub(super) fn check(comparison: &Comparison<'_>, verdict: &mut PipelineVerdict) 
         return;
     }
     verdict.set_summary(format!(
-        "Expected {delivery}: {} of {keys} keys end with another value than without faults.",
+        "{} of {keys} keys end with another value than without faults, under an {delivery} guarantee.",
         differences.len()
     ));
     comparison.report(differences, "keys have a last output", verdict);

@@ -314,12 +314,14 @@ impl<'f, 'h> StallFinder<'f, 'h> {
         let last = crashes.last()?;
         let malformed = self.first_malformed(plateau);
         let hint = match malformed.and_then(|input| input.offset) {
-            Some(offset) => format!(", which has a malformed input at offset {offset}"),
+            Some(offset) if offset == plateau.offset.max(0) => {
+                ", which is a malformed input".to_owned()
+            }
+            Some(offset) => format!(", which is followed by a malformed input at offset {offset}"),
             None => String::new(),
         };
         let message = format!(
-            "The application exited {} times at offset {} of {}{hint}; the last exit was that of {} ({}).{}",
-            crashes.len(),
+            "The application kept exiting at offset {} of {}{hint}. The last exit was that of {} ({}).{}",
             plateau.offset.max(0),
             plateau.partition,
             last.instance,

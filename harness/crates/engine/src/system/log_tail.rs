@@ -12,6 +12,7 @@ const TAIL_LINES: usize = 15;
 const TAIL_BYTES: u64 = 64 * 1024;
 const MAX_EXCERPT_CHARS: usize = 200;
 const END_CHARS: usize = 100;
+const PYTHON_TRACEBACK: &str = "Traceback (most recent call last):";
 
 /// Substrings that identify an error in a log.
 const ERROR_MARKERS: [&str; 8] = [
@@ -56,11 +57,12 @@ pub struct LogNews {
     pub lines: Vec<String>,
 }
 
-/// Reads the complete lines of an application's `log` from `position` on, and advances that.
-pub(super) fn log_news(log: &Path, position: &mut u64) -> LogNews {
-    let length = std::fs::metadata(log).map_or(*position, |metadata| metadata.len());
+/// Reads the complete lines of an application's `log` from `position` on, and advances that. Returns
+/// `None` if there is no such file yet.
+pub(super) fn log_news(log: &Path, position: &mut u64) -> Option<LogNews> {
+    let length = std::fs::metadata(log).ok()?.len();
     if length == *position {
-        return LogNews::default();
+        return Some(LogNews::default());
     }
     let mut text = tail(log, *position).unwrap_or_default();
     let complete = text
@@ -75,14 +77,14 @@ pub(super) fn log_news(log: &Path, position: &mut u64) -> LogNews {
         .filter(|line| !line.trim().is_empty() && !is_frame(line));
     let (errors, others): (Vec<_>, Vec<_>) = lines.partition(|line| reports_error(line));
     let last = &others[others.len().saturating_sub(ERROR_LINES)..];
-    LogNews {
+    Some(LogNews {
         errors: errors
             .into_iter()
             .take(ERROR_LINES)
             .map(both_ends)
             .collect(),
         lines: last.iter().copied().map(excerpt).collect(),
-    }
+    })
 }
 
 /// Like [`excerpt`], but keeps the end too. A structured log has the cause of an error there.
@@ -103,9 +105,10 @@ fn both_ends(line: &str) -> String {
 }
 
 /// The frames of a stack trace are indented, or are one word with a path. A padded level has one space.
+/// Python's heading says nothing without its frames.
 fn is_frame(line: &str) -> bool {
     let is_path = line.contains('/') && !line.contains([' ', '\t', '{']);
-    line.starts_with('\t') || line.starts_with("  ") || is_path
+    line.starts_with('\t') || line.starts_with("  ") || is_path || line == PYTHON_TRACEBACK
 }
 
 /// Applications log in any format. A level comes before the message, so the first such word decides.
@@ -179,20 +182,32 @@ mod tests {
         let first = "started\nsend failed\n\tat ErrorHandler\nhalf";
         std::fs::write(&log, first).unwrap();
         let mut position = 0;
-        let news = log_news(log.path(), &mut position);
+        let news = log_news(log.path(), &mut position).unwrap();
         assert_eq!(
             (news.errors, news.lines.len()),
             (vec!["send failed".to_owned()], 1)
         );
         std::fs::write(&log, format!("{first} a line\n")).unwrap();
-        assert_eq!(log_news(log.path(), &mut position).lines, ["half a line"]);
-        assert_eq!(log_news(log.path(), &mut position), LogNews::default());
+        let news = log_news(log.path(), &mut position).unwrap();
+        assert_eq!(news.lines, ["half a line"]);
+        assert_eq!(
+            log_news(log.path(), &mut position),
+            Some(LogNews::default())
+        );
+    }
+
+    #[test]
+    fn an_empty_log_shows_that_nothing_was_logged_and_a_missing_one_does_not() {
+        let log = tempfile::NamedTempFile::new().unwrap();
+        assert_eq!(log_news(log.path(), &mut 0), Some(LogNews::default()));
+        assert_eq!(log_news(&log.path().with_extension("absent"), &mut 0), None);
     }
 
     #[test]
     fn neither_json_nor_a_padded_level_is_a_frame() {
         assert!(!is_frame(r#"{"caller":"kafka/c.go:12"}"#) && !is_frame(" WARN slow"));
         assert!(is_frame("example.com/shop.(*Consumer).run") && is_frame("  File \"a.py\""));
+        assert!(is_frame("Traceback (most recent call last):"));
     }
 
     #[test]

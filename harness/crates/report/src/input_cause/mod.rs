@@ -3,15 +3,18 @@
 mod sequence;
 mod wording;
 
+use plimsoll_checkers::Anomaly;
 use plimsoll_checkers::cause::{CauseSummary, Life};
+use plimsoll_checkers::history::pipeline::Malformed;
 
 use crate::document::{Block, Item};
 use crate::numbers::seconds;
-use crate::text::truncate;
+use crate::text::{text_if, truncate};
 
 /// The CSS of the figure in [`evidence`].
 pub const STYLESHEET: &str = include_str!("../../assets/sequence.css");
 const PAYLOAD_CHARS_MAX: usize = 400;
+const MALFORMED_CAPTION: &str = "Its payload, which plimsoll made unreadable on purpose";
 
 /// Returns the fix, the life of the finding's example, its `payload` if that is known, and the log.
 /// It needs no fix if the headline has that. A page has the life as a sequence diagram, and any other
@@ -19,7 +22,7 @@ const PAYLOAD_CHARS_MAX: usize = 400;
 pub fn evidence(
     found: &CauseSummary,
     needs_fix: bool,
-    payload: Option<&str>,
+    payload: Option<&[u8]>,
     is_page: bool,
 ) -> Vec<Block> {
     let mut blocks = Vec::new();
@@ -40,22 +43,42 @@ fn fix(found: &CauseSummary) -> Option<Block> {
     Some(Block::Paragraph(format!("{label}: {text}")))
 }
 
-fn example(found: &CauseSummary, payload: Option<&str>, is_page: bool) -> Vec<Block> {
-    let mut blocks = Vec::new();
-    if let Some(life) = &found.life {
-        blocks.push(if is_page {
-            Block::Figure(sequence::diagram(life))
-        } else {
-            Block::Listing(format!("Input {}", life.id), lines(life))
-        });
-        let payload = truncate(payload.unwrap_or_default(), PAYLOAD_CHARS_MAX);
-        blocks.push(Block::Listing("Its payload".to_owned(), payload));
-        blocks.extend(life.log.iter().map(|log| {
-            let caption = format!("The log of {} at that time, errors first", log.instance);
-            Block::Listing(caption, log.lines.join("\n"))
-        }));
-    }
+fn example(found: &CauseSummary, payload: Option<&[u8]>, is_page: bool) -> Vec<Block> {
+    let Some(life) = &found.life else {
+        return Vec::new();
+    };
+    let fate = text_if(found.anomaly == Anomaly::LostInput, ", which was lost");
+    let caption = format!("What happened to input {}{fate}", life.id);
+    let mut blocks = vec![if is_page {
+        Block::Figure(sequence::diagram(life, &caption))
+    } else {
+        Block::Listing(caption, lines(life))
+    }];
+    let (caption, payload) = if life.is_malformed {
+        (MALFORMED_CAPTION, Malformed::VALUE)
+    } else {
+        ("Its payload", payload.unwrap_or_default())
+    };
+    let payload = truncate(&escape_binary(payload), PAYLOAD_CHARS_MAX);
+    blocks.push(Block::Listing(caption.to_owned(), payload));
+    blocks.extend(life.log.iter().map(|log| {
+        let caption = format!(
+            "From the log of {} at that time, errors first",
+            log.instance
+        );
+        Block::Listing(caption, log.lines.join("\n"))
+    }));
     blocks
+}
+
+/// Writes each byte that is not UTF-8 as `\xNN`, so that a test can send the same bytes.
+fn escape_binary(bytes: &[u8]) -> String {
+    let mut text = String::new();
+    for chunk in bytes.utf8_chunks() {
+        text += chunk.valid();
+        text += &chunk.invalid().escape_ascii().to_string();
+    }
+    text
 }
 
 /// Returns the blocks of a run's report for one cause. It needs no fix if the headline has that.
@@ -81,37 +104,51 @@ fn lines(life: &Life) -> String {
 
 #[cfg(test)]
 mod tests {
-    use plimsoll_checkers::Anomaly;
     use plimsoll_checkers::cause::{CauseKind, LifeEvent, LogExcerpt, Step};
 
     use super::*;
     use crate::document::{Document, Headline};
     use crate::render;
 
-    #[test]
-    fn every_format_has_the_life_the_payload_the_log_and_the_fix() {
+    const PAYLOAD: &[u8] = b"order-7";
+
+    fn loss(is_malformed: bool) -> CauseSummary {
         let event = |step| LifeEvent {
             time_ns: 1,
             instance: Some("app-1".to_owned()),
             step,
         };
-        let found = CauseSummary {
+        CauseSummary {
             kind: CauseKind::CommittedBeforeWork,
             anomaly: Anomaly::LostInput,
             inputs: 1,
             message: String::new(),
             life: Some(Life {
                 id: 7,
+                is_malformed,
                 events: vec![event(Step::Fetched(3, 9)), event(Step::Committed(9))],
                 log: Some(LogExcerpt {
                     instance: "app-1".to_owned(),
                     lines: vec!["<b>boom".to_owned()],
                 }),
             }),
-        };
+        }
+    }
+
+    #[test]
+    fn a_malformed_input_shows_the_bytes_that_were_sent() {
+        let blocks = evidence(&loss(true), false, Some(PAYLOAD), false);
+        let text = render::markdown_blocks(&blocks);
+        assert!(text.contains(r#"\xff{"malformed"#), "{text}");
+        assert!(!text.contains("order-7"), "{text}");
+    }
+
+    #[test]
+    fn every_format_has_the_life_the_payload_the_log_and_the_fix() {
+        let found = loss(false);
         for is_page in [false, true] {
             let mut document = Document::new(Headline::default());
-            document.summary = evidence(&found, true, Some("order-7"), is_page);
+            document.summary = evidence(&found, true, Some(PAYLOAD), is_page);
             let text = if is_page {
                 render::html(&document)
             } else {

@@ -12,7 +12,7 @@ use crate::numbers::seconds;
 
 const CLUSTER: &str = "Kafka";
 
-pub(super) fn diagram(life: &Life) -> Markup {
+pub(super) fn diagram(life: &Life, caption: &str) -> Markup {
     let mut actors = vec![CLUSTER];
     for name in life
         .events
@@ -30,7 +30,7 @@ pub(super) fn diagram(life: &Life) -> Markup {
     );
     html! {
         figure.sequence {
-            figcaption.cap { "What happened to input " (life.id) }
+            figcaption.cap { (caption) }
             div style=(style) {
                 @for (actor, name) in actors.iter().enumerate() {
                     b.actor style=(place(1, lifeline(actor) - 1, lifeline(actor) + 1)) { (name) }
@@ -59,13 +59,15 @@ fn message(event: &LifeEvent, id: i64, actors: &[&str], row: usize) -> Markup {
     let own = lifeline(actors.iter().position(|actor| *actor == name).unwrap_or(0));
     let arrow = (lifeline(0), own);
     let note = (own - 1, own + 1);
+    let all_actors = (2, lifeline(actors.len()) - 1);
     let (class, (from, to)) = match event.step {
         Step::Fetched(..) | Step::Replied(Reply::Ok) => ("arrow inward", arrow),
         Step::Replied(_) => ("arrow inward bad", arrow),
         Step::Sent(..) | Step::Committed(_) | Step::Joined => ("arrow outward", arrow),
-        Step::Terminated | Step::Exited(_) => ("note bad", note),
+        Step::Terminated | Step::Killed | Step::Exited(_) => ("note bad", note),
+        Step::ExitedAgain(_) => ("note bad", all_actors),
         Step::Written(..) | Step::Accepted | Step::Retried(_) | Step::Started => ("note", note),
-        Step::Fault(_) | Step::Healed(_) => ("note fault", (2, lifeline(actors.len()) - 1)),
+        Step::Fault(_) | Step::Healed(_) => ("note fault", all_actors),
     };
     html! {
         p class=(class) style=(place(row, from, to)) {

@@ -22,9 +22,16 @@ pub(super) fn step(step: &Step, id: i64) -> String {
         Step::Retried(count) => format!("made {}", counted(*count, "more attempt")),
         Step::Committed(offset) => format!("committed offset {offset}"),
         Step::Joined => "asked to join the group".to_owned(),
-        Step::Terminated => "got SIGTERM".to_owned(),
+        Step::Terminated => "got SIGTERM from plimsoll".to_owned(),
         Step::Started => "started".to_owned(),
+        Step::Killed => "was killed by plimsoll (SIGKILL)".to_owned(),
         Step::Exited(status) => format!("exited ({status})"),
+        Step::ExitedAgain(count) => {
+            format!(
+                "the application had exited {}",
+                counted(*count, "more time")
+            )
+        }
         Step::Fault(label) => format!("fault began: {label}"),
         Step::Healed(label) => format!("fault ended: {label}"),
     }

@@ -61,17 +61,17 @@ pub(super) fn record_logs(cx: &PipelineContext) {
     for instance in cx.instances.iter() {
         let logs = &mut cx.observed.borrow_mut().logs;
         let position = logs.entry(instance.name().to_owned()).or_default();
-        let LogNews { errors, lines } = instance.log_news(&mut position.bytes);
+        // The log of a container is only saved at the end, and then covers the whole run.
+        let Some(LogNews { errors, lines }) = instance.log_news(&mut position.bytes) else {
+            continue;
+        };
+        let since_ns = std::mem::replace(&mut position.read_ns, cx.tasks.now_ns());
         if errors.is_empty() && lines.is_empty() {
-            // The log of a container is only saved at the end, and then covers the whole run.
-            if position.bytes > 0 {
-                position.read_ns = cx.tasks.now_ns();
-            }
             continue;
         }
         let log = InstanceLog {
             instance: instance.name().to_owned(),
-            since_ns: std::mem::replace(&mut position.read_ns, cx.tasks.now_ns()),
+            since_ns,
             errors,
             lines,
         };

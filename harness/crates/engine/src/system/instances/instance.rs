@@ -158,8 +158,9 @@ impl Instance {
         }
     }
 
-    /// Returns what the log has gained since byte `position`, and advances that.
-    pub fn log_news(&self, position: &mut u64) -> LogNews {
+    /// Returns what the log has gained since byte `position`, and advances that. Returns `None` if
+    /// there is no log yet.
+    pub fn log_news(&self, position: &mut u64) -> Option<LogNews> {
         log_news(self.log(), position)
     }
 

@@ -5,7 +5,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::rc::Rc;
 
 use plimsoll_checkers::history::Outcome;
-use plimsoll_checkers::history::pipeline::FEEDER;
+use plimsoll_checkers::history::pipeline::{FEEDER, Malformed};
 use plimsoll_engine::session::NodeIndex;
 use plimsoll_engine::tasks::ClientProcess;
 use plimsoll_kafka_client::messages::outcome::SendError;
@@ -18,8 +18,6 @@ use crate::pipeline::topic::Topic;
 use crate::pipeline::{PipelineContext, Record};
 
 const ACKS_ALL: i16 = -1;
-/// Neither a number, JSON, UTF-8, nor a record of a schema registry.
-const MALFORMED_VALUE: &[u8] = b"\xff{\"malformed";
 
 pub(super) struct PartitionWriter {
     pub cx: PipelineContext,
@@ -69,7 +67,7 @@ impl PartitionWriter {
             self.cx.output_reader.expect_id(id);
             let mut record = self.cx.subject.encode(id, format.record(id));
             if self.ledger.borrow().malformed.contains(&id) {
-                record.value = Some(MALFORMED_VALUE.to_vec());
+                record.value = Some(Malformed::VALUE.to_vec());
             }
             self.ledger
                 .borrow_mut()
