@@ -99,6 +99,7 @@ fn incident_result(log: &mut RunLog<'_>, name: &str) -> IncidentResult {
         recommendation: None,
         replay: record.and_then(|record| replay(manifest, record)),
         cause: run.map(|run| run.cause.clone()).unwrap_or_default(),
+        has_exited: run.is_some_and(|run| run.detail.exit_count.is_some()),
     }
 }
 

@@ -68,7 +68,7 @@ fn untested_incident(run: &Measurements) -> Option<&str> {
     }
     if run.detail.missed_count.is_some() {
         return Some(
-            "the fault met no work in flight; raise --rate, or for a filter use an --input-file in which most records have an output",
+            "the application had no unfinished input when the fault hit; raise --rate, or for a filter use an --input-file in which most records have an output",
         );
     }
     None

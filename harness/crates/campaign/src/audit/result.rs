@@ -99,6 +99,9 @@ pub(crate) struct IncidentResult {
     /// The cause that the report of that run gives. It may be empty.
     #[serde(skip)]
     pub cause: String,
+    /// Whether an application exited by itself in that run.
+    #[serde(skip)]
+    pub has_exited: bool,
 }
 
 impl IncidentResult {

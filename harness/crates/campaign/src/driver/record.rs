@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use plimsoll_checkers::cause::{CauseKind, CauseSummary};
-use plimsoll_checkers::clients::{MALFORMED_COUNT, MISSED_COUNT};
+use plimsoll_checkers::clients::{EXIT_COUNT, MALFORMED_COUNT, MISSED_COUNT};
 use plimsoll_checkers::mirror::MirrorFigures;
 use plimsoll_checkers::models::Unit;
 use plimsoll_checkers::{Anomaly, Latency, SiteMeasures, StoredVerdict, Totals, Validity};
@@ -132,6 +132,8 @@ pub(crate) struct WorkloadFigures {
     pub malformed_count: Option<u64>,
     /// The number of crashes, pauses and rebalances, if none of them met work in flight.
     pub missed_count: Option<u64>,
+    /// The number of times that an instance of an application exited by itself.
+    pub exit_count: Option<u64>,
     #[serde(default)]
     pub input_causes: Vec<CauseSummary>,
     /// The `acks` of the application's outputs, if the proxy saw another value than `all`.
@@ -169,6 +171,7 @@ impl Measurements {
         let mut detail = verdict.detail;
         detail.malformed_count = verdict.counts.get(MALFORMED_COUNT).copied();
         detail.missed_count = verdict.counts.get(MISSED_COUNT).copied();
+        detail.exit_count = verdict.counts.get(EXIT_COUNT).copied();
         if let Some(steps) = steps {
             totals.latency_ms = steps.healthy_latency_ms;
         }

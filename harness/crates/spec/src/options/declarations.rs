@@ -152,7 +152,8 @@ declare_options! {
         Reads reads: ReadLevel = "newest"
             => "reads", ReadLevel::from_str, value("LEVEL").one_of(ReadLevel::VARIANTS).tuning();
         /// Operations per second. For the app, group and txn workloads, it is the number of input records
-        /// per second, and defaults to 200
+        /// per second. There the default is 200 instead, and less for an application that is slow or is
+        /// being audited
         Rate rate: f64 = "500" => "rate", number::<f64>(0.1..=1e6), value("OPS").common().generic();
         /// Number of clients, each with at most one operation in flight
         Concurrency concurrency: u16 = "24"

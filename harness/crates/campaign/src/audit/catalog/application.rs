@@ -7,9 +7,11 @@ use plimsoll_spec::options::{Key, Options, Overrides, Setting};
 
 /// The incident that outlasts the client libraries' delivery timeouts.
 pub(crate) const LONG_OUTAGE: &str = "long-output-outage";
+/// The incident that sends an unreadable input.
+pub(crate) const MALFORMED_INPUT: &str = "malformed-input";
 /// The incidents that run only if they are named. That one takes minutes, and the right response to a
 /// malformed input depends on the application.
-const OPTIONAL: [&str; 2] = [LONG_OUTAGE, "malformed-input"];
+const OPTIONAL: [&str; 2] = [LONG_OUTAGE, MALFORMED_INPUT];
 
 /// What an incident acts on.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -66,7 +68,7 @@ pub(crate) const CATALOG: [Incident; 22] = [
     incident("dependency-drops", Needs::Dependency),
     incident("failover", Needs::Replicas),
     incident("coordinator-crash", Needs::Members),
-    incident(OPTIONAL[1], Needs::Nothing),
+    incident(MALFORMED_INPUT, Needs::Nothing),
 ];
 
 pub(crate) fn find(name: &str) -> Option<&'static Incident> {

@@ -13,8 +13,6 @@ use crate::audit::manifest::AuditManifest;
 use crate::audit::result::{IncidentResult, Recommendation};
 use crate::driver::resume_command;
 
-const DUPLICATES_FIX: &str = "None is needed if an output may appear twice. Otherwise, audit the application with --expect exactly-once.";
-
 impl Report<'_> {
     /// Returns the incidents that prevent a pass because they were not tested, each with the reason.
     pub(super) fn untested(&self) -> Vec<(&str, NotTested)> {
@@ -108,7 +106,12 @@ impl Report<'_> {
         }
         if let Some(finding) = self.main_finding() {
             let recommendation = finding.example.kind.recommendation();
-            return recommendation.unwrap_or_default().to_owned();
+            let has_more = !finding.related.is_empty() || self.result.findings.len() > 1;
+            let more = text_if(
+                has_more,
+                "The section \"Findings\" has further causes to fix.",
+            );
+            return join([recommendation.unwrap_or_default(), more.as_str()], " ");
         }
         let mut fix = self.changes_to_make();
         if fix.is_empty() {
@@ -186,7 +189,7 @@ impl Report<'_> {
         let has_accepted_duplicates = self.catalog().tests_application
             && outcome == Outcome::Permitted(Effect::Duplicates)
             && self.result.failing().next().is_none();
-        text_if(has_accepted_duplicates, DUPLICATES_FIX)
+        text_if(has_accepted_duplicates, self.duplicates_fix())
     }
 
     /// Says what each verified set of changes costs.

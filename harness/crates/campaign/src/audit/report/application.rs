@@ -1,11 +1,16 @@
 //! The parts of a report that are for the author of an application: its name, its bugs and its shape.
 
+use std::path::Path;
+
+use plimsoll_checkers::Anomaly;
 use plimsoll_checkers::cause::CauseKind;
 use plimsoll_checkers::history::pipeline::{ControlRuns, Shape, SideRole};
+use plimsoll_clusters::INSTANCE_LOG_DIR;
 use plimsoll_report::document::{Block, Cell, Fact, Item, Status};
 use plimsoll_report::input_cause::evidence;
 use plimsoll_report::numbers::counted;
-use plimsoll_report::text::{and_list, capitalize, join, text_if};
+use plimsoll_report::text::{and_list, capitalize, join, sentence, text_if};
+use plimsoll_report::{Effect, Outcome};
 use plimsoll_spec::options::{Key, Overrides, Setting};
 
 use super::inputs::Report;
@@ -44,7 +49,7 @@ impl Report<'_> {
         name(&self.manifest.overrides)
     }
 
-    /// Describes each finding. One whose fix is the headline's `main_fix` does not repeat it.
+    /// Describes each finding. One whose fix opens the headline's `main_fix` does not repeat it.
     pub(super) fn findings(&self, main_fix: &str, medium: Medium) -> Vec<Block> {
         let findings = self.result.findings.iter().zip(1..);
         let blocks =
@@ -65,31 +70,122 @@ impl Report<'_> {
             Block::Heading(Item::new(Status::Invalid, heading)),
             Block::Paragraph(describe(finding)),
         ];
-        let payload = example.life.as_ref().and_then(|life| {
-            let value = self.options.app_config(&[]).ok()?.value(life.id);
-            Some(String::from_utf8_lossy(&value).into_owned())
-        });
+        let fix = example.kind.recommendation();
+        let is_in_headline = fix.is_some_and(|fix| main_fix.starts_with(fix));
+        let payload = example
+            .life
+            .as_ref()
+            .and_then(|life| Some(self.options.app_config(&[]).ok()?.value(life.id)));
         blocks.extend(evidence(
             example,
-            example.kind.recommendation() != Some(main_fix),
+            !is_in_headline,
             payload.as_deref(),
             medium == Medium::Html,
         ));
-        if let Some(path) = &finding.evidence
-            && medium == Medium::Html
-        {
-            let link = Cell::from("the report of this run").link(path);
-            blocks.push(Block::Facts(vec![Fact::new("Evidence", link)]));
-        }
+        blocks.extend(self.links(finding, medium));
+        blocks.extend(related_causes(finding));
         blocks
     }
 
-    /// Proposes the shape of the runs without faults as declarations.
-    pub(super) fn shape(&self) -> Vec<Block> {
-        let lines = self.control_runs.map(declarations).unwrap_or_default();
-        let caption = "If this is wrong, correct it in ./plimsoll.toml";
-        vec![Block::Listing(caption.to_owned(), lines.join("\n"))]
+    /// Points to the run of the example, and to its whole log, because an excerpt has no stack traces.
+    fn links(&self, finding: &ApplicationBug, medium: Medium) -> Option<Block> {
+        let report = finding.evidence.as_deref()?;
+        let life = finding.example.life.as_ref();
+        let log = life.and_then(|life| life.log.as_ref()).map(|log| {
+            Path::new(report).with_file_name(format!("{INSTANCE_LOG_DIR}/{}.log", log.instance))
+        });
+        if medium != Medium::Html {
+            let path = self.dir.join(log?).display().to_string();
+            return Some(Block::Command("Full log".to_owned(), path));
+        }
+        let run = Cell::from("the report of this run").link(report);
+        let mut facts = vec![Fact::new("Evidence", run)];
+        if let Some(path) = log {
+            let link = Cell::from("what the instance printed").link(path.display().to_string());
+            facts.push(Fact::new("Full log", link));
+        }
+        Some(Block::Facts(facts))
     }
+
+    /// Says what the incidents with this `result` did to an application, if more is known than the effect.
+    pub(super) fn application_phrase(&self, result: Outcome) -> Option<String> {
+        if !self.catalog().tests_application {
+            return None;
+        }
+        match result.effect()? {
+            Effect::Loss => {
+                let incidents = self.result.tested();
+                let lost: u64 = incidents.filter_map(|incident| incident.summary.lost).sum();
+                (lost > 0).then(|| format!("lost {}", counted(lost, "input")))
+            }
+            Effect::Anomaly => {
+                let findings = self.result.findings.iter();
+                let anomalies = findings.map(|finding| finding.example.anomaly);
+                let mut phrases = anomalies
+                    .filter(|anomaly| Effect::of(*anomaly) == Effect::Anomaly)
+                    .map(anomaly_phrase);
+                let first = phrases.next()??;
+                let is_only_kind = phrases.all(|other| other == Some(first));
+                is_only_kind.then(|| first.to_owned())
+            }
+            Effect::Outage | Effect::Duplicates | Effect::Reordering => None,
+        }
+    }
+
+    /// Says how to avoid the duplicates that at-least-once delivery permits.
+    pub(super) fn duplicates_fix(&self) -> String {
+        let remedy = if self.options.output_choice().properties().is_in_cluster {
+            "make sure that the producer has enable.idempotence=true, so that its retries add no copies. To survive a crash too, use transactions, or let the receiver skip the ids that it has seen"
+        } else {
+            "store the id of each input with its effect, and skip the ids that are already there"
+        };
+        format!(
+            "None is needed if an output may appear twice. Otherwise, {remedy}. With --expect exactly-once, the audit fails on duplicates and names their causes."
+        )
+    }
+
+    /// Describes the runs without faults, and proposes their shape as declarations.
+    pub(super) fn shape(&self) -> Vec<Block> {
+        let (Some(control_runs), Some(description)) =
+            (self.control_runs, &self.result.control_runs)
+        else {
+            return Vec::new();
+        };
+        let description = format!(
+            "{} Fields that look like a date or a time are never compared.",
+            sentence(description)
+        );
+        let caption = "The same as options, which you can change in a config file or with --set";
+        vec![
+            Block::Paragraph(description),
+            Block::Listing(caption.to_owned(), declarations(control_runs).join("\n")),
+        ]
+    }
+}
+
+/// Completes a sentence such as "2 of 9 incidents ...".
+fn anomaly_phrase(anomaly: Anomaly) -> Option<&'static str> {
+    match anomaly {
+        Anomaly::CrashLoop => Some("put it in a crash loop"),
+        Anomaly::StuckPartition | Anomaly::StalledInput => Some("made it stall"),
+        Anomaly::WrongOutput => Some("led to wrong outputs"),
+        Anomaly::BrokenInvariant => Some("made --check-command fail"),
+        _ => None,
+    }
+}
+
+/// Lists the causes that were merged into `finding`, each with its fix. The requests cannot show whether
+/// one change to the code removes all of them.
+fn related_causes(finding: &ApplicationBug) -> [Block; 2] {
+    let item = |kind: &CauseKind| {
+        let fix = kind.recommendation().unwrap_or_default();
+        Item::from(format!("{} Fix: {fix}", sentence(kind.title())))
+    };
+    let heading = "These causes also occurred. Each can be a bug of its own, so check its fix too";
+    [
+        Block::Heading(text_if(!finding.related.is_empty(), heading).into()),
+        Block::List(finding.related.iter().map(item).collect()),
+    ]
 }
 
 /// Says in which incidents, and to how many inputs, `finding` happened.
@@ -119,11 +215,10 @@ pub(super) fn occurrence(finding: &ApplicationBug) -> String {
 
 fn describe(finding: &ApplicationBug) -> String {
     let example = &finding.example;
-    let related = finding.related.iter().map(|kind| kind.title());
-    let related = text_if(
-        !finding.related.is_empty(),
-        format!("It also showed as: {}.", join(related, "; ")),
-    );
+    // The message of a loss is about a range of inputs, which need not have the one whose life is shown.
+    let is_told_by_life = example.anomaly == Anomaly::LostInput
+        && example.life.is_some()
+        && !finding.needs_no_fault();
     let (with, without) = (finding.runs_with, finding.runs_without);
     let varied = format!(
         "It showed in {with} of {} runs, so the result varied.",
@@ -133,8 +228,7 @@ fn describe(finding: &ApplicationBug) -> String {
         [
             occurrence(finding),
             text_if(without > 0, varied),
-            related,
-            format!("Example ({}): {}", example.anomaly, example.message),
+            text_if(!is_told_by_life, format!("Example: {}", example.message)),
         ],
         " ",
     )
@@ -150,7 +244,7 @@ fn declarations(control_runs: &ControlRuns) -> Vec<String> {
         Shape::Latest if control_runs.has_ids => format!("{outputs} = \"latest\""),
         _ => {
             let note = if control_runs.has_ids {
-                "they varied, as in a filter"
+                "uncomment this if every input must have one output"
             } else {
                 "needs --output-id"
             };

@@ -53,6 +53,9 @@ impl Report<'_> {
         }
         let reason = match outcome {
             Outcome::Permitted(Effect::Loss) => self.why_loss_is_accepted(),
+            Outcome::Permitted(Effect::Duplicates) if self.catalog().tests_application => {
+                "at-least-once delivery permits duplicates"
+            }
             Outcome::Permitted(_) => "the settings permit this and no limit was exceeded",
             _ => return None,
         };

@@ -107,7 +107,9 @@ impl Report<'_> {
             remaining.retain(|(result, _)| result.effect() != worst.effect());
             let number = same.len();
             let accepted = same.iter().filter(|(_, is_accepted)| *is_accepted).count();
-            let did = self.effect_phrase(worst);
+            let did = self
+                .application_phrase(worst)
+                .unwrap_or_else(|| self.effect_phrase(worst).to_owned());
             let remark = if accepted == number {
                 ", which the audit accepts".to_owned()
             } else {
@@ -119,7 +121,8 @@ impl Report<'_> {
             if sentences.is_empty() {
                 sentences.push(format!("{number} of {incidents} {did}{remark}."));
             } else if accepted < number {
-                sentences.push(format!("{number} more {did}{remark}."));
+                let others = counted(number as u64, "other incident");
+                sentences.push(format!("{others} {did}{remark}."));
             }
         }
         sentences
@@ -145,13 +148,13 @@ impl Report<'_> {
     /// Says how much was not tested. Unless the sentence `is_first`, it refers to the one before.
     fn untested_count(&self, is_first: bool) -> String {
         let result = self.result;
+        let applicable = result.incidents.len() - self.inapplicable_count();
         if !result.is_complete {
             let tested = result.tested().count();
-            let all = counted(result.incidents.len() as u64, "incident");
+            let all = counted(applicable as u64, "applicable incident");
             return format!("The audit was interrupted after it had tested {tested} of {all}.");
         }
         let untested = self.untested().len();
-        let applicable = result.incidents.len() - self.inapplicable_count();
         if applicable == 0 {
             "No incident applies to this setup.".to_owned()
         } else if untested == 0 {
@@ -210,7 +213,7 @@ pub(in crate::audit) fn limits_of_pass(manifest: &AuditManifest, result: &AuditR
         "No incident tests clients on the minority side of a partition; `plimsoll cap` does.",
     );
     let filtered = format!(
-        "Even without faults, {} had no output. That counts as a filter, so check that it is intended, or else set `outputs-per-input`.",
+        "Even without faults, {} had no output. plimsoll takes that for a filter. If every input must have an output, add --set outputs-per-input=1.",
         counted(result.filtered_inputs, "input")
     );
     let filtered = text_if(result.filtered_inputs > 0, filtered);

@@ -2,6 +2,7 @@
 
 mod answers;
 mod application;
+mod application_notes;
 mod changes;
 mod exit;
 pub(super) mod headline;
@@ -16,19 +17,14 @@ mod tests;
 
 use plimsoll_report::document::{Block, Document, Fact, Item, Section};
 use plimsoll_report::input_cause;
-use plimsoll_report::text::capitalize;
 
 pub(super) use self::changes::{OVERRIDE_FILE, PROPERTIES_FILE};
 pub(super) use self::inputs::Report;
 pub(super) use self::results::INCIDENTS_DIR;
 pub(crate) use self::results::SETTINGS;
 pub(crate) use self::table::summary_table;
-use super::catalog::application::LONG_OUTAGE;
 use super::result::IncidentResult;
 use crate::driver::Medium;
-
-const EVICTION_NOTE: &str = "The members of dead and frozen instances were removed from the group at once. Real downtime also includes session.timeout.ms, which is 45 s in most clients.";
-const LONG_OUTAGE_NOTE: &str = "No outage outlasted the default delivery timeouts of 120 to 300 s. To test that, run --incident long-output-outage, which takes six minutes.";
 
 impl Report<'_> {
     pub(crate) fn document(&self, medium: Medium) -> Document {
@@ -56,7 +52,7 @@ impl Report<'_> {
             Section::new("Changes with a price", self.costly_changes(medium)),
             Section::new("For a new cluster", self.new_cluster()),
             Section::new("For an existing cluster", self.existing_cluster(medium)),
-            Section::new("Learned shape", self.shape()),
+            Section::new("What the application does without faults", self.shape()),
             Section::new("Notes", vec![Block::List(self.notes())]),
             Section::new("Repeat an incident", self.repeat_commands(medium)),
         ]);
@@ -87,19 +83,7 @@ impl Report<'_> {
     }
 
     fn notes(&self) -> Vec<Item> {
-        let mut notes = Vec::new();
-        if let Some(control_runs) = &self.result.control_runs {
-            notes.extend([capitalize(control_runs) + ".", EVICTION_NOTE.to_owned()]);
-        }
-        let has_output_topic = self.options.output_choice().properties().is_in_cluster;
-        let has_run = self
-            .manifest
-            .incidents
-            .iter()
-            .any(|incident| incident == LONG_OUTAGE);
-        if self.catalog().tests_application && has_output_topic && !has_run {
-            notes.push(LONG_OUTAGE_NOTE.to_owned());
-        }
+        let mut notes = self.application_notes();
         notes.extend(self.manifest.notes.iter().cloned());
         notes.into_iter().map(Item::from).collect()
     }

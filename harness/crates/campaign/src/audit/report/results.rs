@@ -58,6 +58,7 @@ impl Report<'_> {
             Block::List(self.reason_items()),
             self.result.changed_timers.note(),
             Block::Note(self.legend(medium)),
+            self.application_legend(),
         ]
     }
 
@@ -93,7 +94,10 @@ impl Report<'_> {
         let links = self.dir.join(INCIDENTS_DIR);
         text_if(
             medium.is_terminal(),
-            format!("Evidence: {}/NAME/report.html", links.display()),
+            format!(
+                "Each incident has a report.html in its directory under {}",
+                links.display()
+            ),
         )
     }
 

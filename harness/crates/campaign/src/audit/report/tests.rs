@@ -165,7 +165,7 @@ fn a_failing_audit_mentions_an_accepted_effect_only_if_that_is_its_result() {
     manifest.thresholds.max_duplicates = Some(0);
     assert_eq!(
         headline(&manifest, &audit(&manifest, outcome)).text,
-        "1 of 2 incidents lost acknowledged records, which the audit accepts. 1 more duplicated records."
+        "1 of 2 incidents lost acknowledged records, which the audit accepts. 1 other incident duplicated records."
     );
 }
 
@@ -196,24 +196,70 @@ fn a_feature_level_is_a_command_and_not_a_block_of_comments() {
     assert!(!text.contains("As properties"), "{text}");
 }
 
+/// Returns a run of an application that has one violation.
+fn violating(kind: CauseKind, anomaly: Anomaly) -> RunEnd {
+    run(|run| {
+        run.valid = Validity::Invalid;
+        run.totals.lost_acked = Some(u64::from(anomaly == Anomaly::LostInput));
+        run.detail.input_causes = vec![CauseSummary {
+            kind,
+            anomaly,
+            inputs: 1,
+            message: String::new(),
+            life: None,
+        }];
+    })
+}
+
 #[test]
-fn a_finding_does_not_repeat_the_fix_of_the_headline() {
-    let mut manifest = manifest(&["post-commit-crash"]);
+fn a_finding_has_the_fix_of_each_merged_cause_and_does_not_repeat_that_of_the_headline() {
+    let mut manifest = manifest(&["post-commit-crash", "idle-rejection"]);
     manifest.overrides = "app=shop".parse().unwrap();
-    let result = audit(&manifest, |_| {
-        run(|run| {
-            (run.valid, run.totals.lost_acked) = (Validity::Invalid, Some(1));
-            run.detail.input_causes = vec![CauseSummary {
-                kind: CauseKind::CommittedBeforeWork,
-                anomaly: Anomaly::LostInput,
-                inputs: 1,
-                message: String::new(),
-                life: None,
-            }];
-        })
+    let result = audit(&manifest, |key| match key.incident.as_str() {
+        "idle-rejection" => violating(CauseKind::IgnoredDeliveryError, Anomaly::LostInput),
+        _ => violating(CauseKind::CommittedBeforeWork, Anomaly::LostInput),
     });
     let text = text(&manifest, &result);
-    assert_eq!(text.matches("Commit an input").count(), 1, "{text}");
+    assert_eq!(
+        text.matches("Commit or store an offset").count(),
+        1,
+        "{text}"
+    );
+    assert_contains(&text, "Check the result of every send");
+    let headline = headline(&manifest, &result);
+    assert_contains(&headline.text, "2 of 2 incidents lost 2 inputs.");
+    assert_contains(&headline.fix, "has further causes");
+}
+
+#[test]
+fn the_headline_of_an_application_names_its_anomaly() {
+    let mut manifest = manifest(&["malformed-input"]);
+    manifest.overrides = "app=shop".parse().unwrap();
+    let result = audit(&manifest, |_| {
+        violating(CauseKind::CrashLoop, Anomaly::CrashLoop)
+    });
+    assert_contains(
+        &headline(&manifest, &result).text,
+        "put it in a crash loop.",
+    );
+    let text = text(&manifest, &result);
+    assert!(!text.contains("cannot parse"), "{text}");
+}
+
+#[test]
+fn an_application_is_told_of_its_exits_and_of_the_incidents_that_did_not_run() {
+    let mut manifest = manifest(&["shutdown", "zombie"]);
+    manifest.overrides = "app=shop".parse().unwrap();
+    let result = audit(&manifest, |key| {
+        run(|run| run.detail.exit_count = (key.incident == "zombie").then_some(1))
+    });
+    let text = text(&manifest, &result);
+    assert_contains(&text, "exited by itself in zombie,");
+    assert_contains(
+        &text,
+        "Not tested: an input that the application cannot parse",
+    );
+    assert_contains(&text, "own inputs were not accepted");
 }
 
 #[test]
@@ -245,6 +291,10 @@ fn an_incident_has_the_result_of_its_worst_run_and_repeats_that_one() {
     let interrupted = evaluate(&manifest, None, &records[..1]);
     assert_eq!(interrupted.outcome(), Outcome::Incomplete);
     assert_contains(&headline(&manifest, &interrupted).fix, "--resume out");
+    assert_contains(
+        &headline(&manifest, &interrupted).text,
+        "of 1 applicable incident.",
+    );
 }
 
 #[test]
@@ -294,7 +344,8 @@ fn a_correct_application_is_said_to_have_lost_nothing_before_its_duplicates_are_
         headline.title(),
         "Duplicates, permitted: shop lost no input in the 2 incidents tested. 1 of 2 incidents duplicated outputs."
     );
-    assert_contains(&headline.explanation, "exits with 0");
+    assert_contains(&headline.explanation, "exits with 0, because at-least-once");
+    assert_contains(&headline.fix, "enable.idempotence=true");
     assert_eq!(
         result.incidents[0].replay.as_deref(),
         Some("plimsoll audit --app shop --seed 1 --no-reruns --incident pre-commit-crash")

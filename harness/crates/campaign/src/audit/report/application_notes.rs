@@ -1,0 +1,54 @@
+//! What the table of an application's audit means, and what it does not show.
+
+use plimsoll_clusters::INSTANCE_LOG_DIR;
+use plimsoll_report::document::Block;
+use plimsoll_report::text::{and_list, text_if};
+
+use super::inputs::Report;
+use crate::audit::catalog::application::{LONG_OUTAGE, MALFORMED_INPUT};
+
+const LEGEND: &str = "Write downtime is the time in which plimsoll's own inputs were not accepted, so it says nothing about the outputs. Read downtime is the time in which an input waited for its commit for over twice the usual interval, so a quick restart causes none. It is not measured in a run with too few commits.";
+const EVICTION: &str = "plimsoll removes a crashed or frozen consumer from its group at once. In production, its partitions would also wait for session.timeout.ms, which is 45 s in most clients.";
+const NO_LONG_OUTAGE: &str = "Not tested: an outage so long that the producer gives up, which by default takes up to 300 s. To test that, run --incident long-output-outage, which takes six minutes.";
+const NO_MALFORMED_INPUT: &str = "Not tested: an input that the application cannot parse. To test that, run --incident malformed-input.";
+
+impl Report<'_> {
+    /// Says whose downtime the table has. It is empty unless the audit tests an application.
+    pub(super) fn application_legend(&self) -> Block {
+        Block::Note(text_if(self.catalog().tests_application, LEGEND))
+    }
+
+    pub(super) fn application_notes(&self) -> Vec<String> {
+        if !self.catalog().tests_application {
+            return Vec::new();
+        }
+        let mut notes = Vec::from_iter(self.exits());
+        if self.control_runs.is_none_or(|runs| runs.has_members) {
+            notes.push(EVICTION.to_owned());
+        }
+        let has_run = |name: &str| self.manifest.incidents.iter().any(|other| other == name);
+        let has_output_topic = self.options.output_choice().properties().is_in_cluster;
+        if has_output_topic && !has_run(LONG_OUTAGE) {
+            notes.push(NO_LONG_OUTAGE.to_owned());
+        }
+        if !has_run(MALFORMED_INPUT) {
+            notes.push(NO_MALFORMED_INPUT.to_owned());
+        }
+        notes
+    }
+
+    /// Names the incidents in which the application exited. Their results do not show that, because an
+    /// exit can be the right response to an error.
+    fn exits(&self) -> Option<String> {
+        let incidents = self.result.incidents.iter();
+        let exited = incidents.filter(|incident| incident.has_exited);
+        let names = Vec::from_iter(exited.map(|incident| &incident.name));
+        if names.is_empty() {
+            return None;
+        }
+        Some(format!(
+            "The application exited by itself in {}, and plimsoll restarted it. If that is not intended, read its logs in the directory \"{INSTANCE_LOG_DIR}\" beside the report of each run.",
+            and_list(&names)
+        ))
+    }
+}
