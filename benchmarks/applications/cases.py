@@ -192,7 +192,8 @@ CASES = [
     ("streams filter", None, lambda: streams("filter")),
     ("streams route", None, lambda: streams("route")),
     ("streams count-id exactly_once_v2", None, lambda: counts("count-id", "exactly_once_v2")),
-    ("streams count-id at_least_once", "redelivered", lambda: counts("count-id", "at_least_once")),
+    # Without transactions, an instance that was frozen can also overwrite newer counts in the changelog.
+    ("streams count-id at_least_once", "redelivered wrong-after-takeover", lambda: counts("count-id", "at_least_once")),
     ("streams count-id-nolog", "wrong-after-takeover", lambda: counts("count-id-nolog", "exactly_once_v2")),
     ("tool sarama 1.41", "overtaken-retry", lambda: sarama("1.41.0")),
     ("tool sarama 1.62 idempotent", None, lambda: sarama("1.62.0", "idempotent")),

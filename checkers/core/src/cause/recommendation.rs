@@ -120,7 +120,7 @@ fn wording(kind: CauseKind) -> Option<Wording> {
         },
         CauseKind::WrongAfterTakeover => Wording {
             title: "outputs are wrong after a restart or a rebalance",
-            recommendation: "Look for state that only the first instance had in memory. Store it, and restore it before you process a partition. If a total is too low, also check that no input is committed before it is counted.",
+            recommendation: "Look for state that only the first instance had in memory. Store it, and restore it before you process a partition. If a total is too low, also check that no input is committed before it is counted, and that an instance cannot overwrite newer state after it has lost its partition. Transactions prevent both.",
         },
         CauseKind::WrongInDependencyFault => Wording {
             title: "outputs are wrong while a dependency fails",

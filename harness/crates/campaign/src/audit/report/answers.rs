@@ -238,7 +238,7 @@ impl Report<'_> {
         let delivery = self.options.expect.name();
         let application = self
             .application_name()
-            .map(|name| format!("The application is {name}, with {delivery} delivery."));
+            .map(|name| format!("The application is {name}, checked for {delivery} delivery."));
         join(
             [
                 run.tested_system.to_string(),
