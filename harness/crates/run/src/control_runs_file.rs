@@ -139,7 +139,7 @@ mod tests {
         fs::write(&file, r#"{"ignored":["/at"],"never_null":["/at"]}"#).unwrap();
         let options = Overrides::from_iter([
             Setting::ControlRuns(file.path().into()),
-            Key::IgnoreFields.parse("/at, /attempt").unwrap(),
+            Setting::parse("ignore-fields", "/at, /attempt").unwrap(),
         ]);
         let control_runs = read_control_runs(&options.options()).unwrap().unwrap();
         assert_eq!(Vec::from_iter(control_runs.ignored), ["/at", "/attempt"]);
