@@ -216,7 +216,7 @@ fn each_weak_setting_fails_its_incident_and_gets_its_own_fix() {
 #[test]
 fn a_downtime_limit_can_be_met_with_the_default_timers_of_kafka() {
     let options = format!(
-        "{SIMULATED} --rate 50 --elr --no-reruns --incident forced-election,lagging-followers \
+        "{SIMULATED} --elr --no-reruns --incident forced-election,lagging-followers \
          --set broker-session-timeout=9s --set replica-lag-time-max=30s --max-downtime 20s"
     );
     let result = audit(&Sandbox::new(), &options, 0);

@@ -17,6 +17,7 @@ mod tests;
 
 use std::collections::BTreeSet;
 
+use plimsoll_checkers_core::coverage::NotTested;
 use plimsoll_checkers_core::cause::Component;
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
 use plimsoll_checkers_core::history::HistoryError;
@@ -50,7 +51,7 @@ pub(super) fn check(facts: &Facts<'_>, verdict: &mut PipelineVerdict) -> Result<
     let requests = Requests::read(facts)?;
     match facts.expected.shape() {
         Some(Shape::Unknown) => {
-            verdict.add_not_tested("this is a control run, so its outputs were not checked")
+            verdict.add_not_tested(NotTested::new("this is a control run, so its outputs were not checked", "None is needed. An audit compares its other runs with this one"))
         }
         Some(Shape::Anonymous | Shape::Latest) => {
             contents::check_all(facts, &expectation, verdict)?

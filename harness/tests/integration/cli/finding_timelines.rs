@@ -161,7 +161,7 @@ fn active_fault_is_shown_in_the_timeline() {
     let (page, _) = page_from_text(&history, &["--model", "queue"]);
     assert_contains_all(
         finding(&page),
-        &["<rect class=\"fault\"", ">partition x, from 0.0 s<"],
+        &["<rect class=\"fault\"", ">network partition x, from 0.0 s<"],
     );
 }
 

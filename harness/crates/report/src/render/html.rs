@@ -139,8 +139,8 @@ impl Render for Block {
         }
         match self {
             Self::Heading(item) => html! { h3.heading { (item) } },
-            Self::Paragraph(text) => html! { p.text { (text) } },
-            Self::Note(text) => html! { p.cap { (text) } },
+            Self::Paragraph(text) => html! { p.text { (with_code(text)) } },
+            Self::Note(text) => html! { p.cap { (with_code(text)) } },
             Self::List(items) => html! { ul.items { @for item in items { li { (item) } } } },
             Self::Metrics(metrics) => html! {
                 dl.metrics {
@@ -167,7 +167,7 @@ impl Render for Item {
     fn render(&self) -> Markup {
         match self.status {
             Some(status) => html! { span.status.(status_class(status)) { (status) (self.text) } },
-            None => self.text.render(),
+            None => with_code(&self.text),
         }
     }
 }
@@ -206,6 +206,8 @@ fn command(label: &str, text: &str) -> Markup {
 impl Render for Table {
     fn render(&self) -> Markup {
         let (class, has_labels) = match self.narrow_layout {
+            // Two columns fit on a phone as they are.
+            NarrowLayout::Grid if self.header.len() <= 2 => ("pair", false),
             NarrowLayout::Grid => ("st", true),
             NarrowLayout::Inline => ("inline", true),
             NarrowLayout::Scroll => ("plain", false),
