@@ -137,6 +137,11 @@ impl AnyVerdict {
         with_inner!(self, verdict => verdict.stopped.as_deref())
     }
 
+    /// Returns the violations that the result is about. Those that need no `--strict` take precedence.
+    pub fn main_violations(&self) -> Vec<Anomaly> {
+        with_inner!(self, verdict => verdict.main_violations())
+    }
+
     /// Returns the anomalies that violate the guarantees.
     pub fn violations(&self) -> &[Anomaly] {
         with_inner!(self, verdict => &verdict.violations)

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use plimsoll_checkers_core::finding::{Anomaly, Decision, Finding, Permitted};
-use plimsoll_checkers_core::guarantees::Scope;
+use plimsoll_checkers_core::guarantees::{Guarantees, Scope};
 use plimsoll_checkers_core::history::events::topic_of;
 use plimsoll_checkers_core::history::pipeline::{
     CommittedOffsets, Consuming, ControlRuns, Drain, EndOffsets, FEEDER, FINAL_READER, GroupState,
@@ -62,6 +62,8 @@ pub(crate) struct Facts<'h> {
     pub(super) expected: Expected,
     /// Whether the brokers were permitted to lose committed records, if they may have lost some.
     pub broker_loss: Option<Decision>,
+    /// Whether `broker_loss` is absent only because of `--strict`.
+    pub strict_forbids_broker_loss: bool,
 }
 
 /// A record that was sent to the input topic.
@@ -129,6 +131,7 @@ impl<'h> Facts<'h> {
             timeline,
             expected: Expected::read(history, &output_log.ids().collect())?,
             broker_loss: None,
+            strict_forbids_broker_loss: false,
             history,
             header,
             info,
@@ -142,7 +145,10 @@ impl<'h> Facts<'h> {
             drained: drain.as_ref().is_some_and(|drain| drain.drained),
             drain,
         };
-        facts.broker_loss = facts.find_broker_loss();
+        facts.broker_loss = facts.find_broker_loss(&facts.header.guarantees);
+        let configured = facts.header.guarantees.without_strict();
+        facts.strict_forbids_broker_loss =
+            facts.broker_loss.is_none() && facts.find_broker_loss(&configured).is_some();
         Ok(facts)
     }
 
@@ -292,6 +298,7 @@ impl<'h> Facts<'h> {
     pub fn permit_if_broker_loss(&self, finding: Finding) -> Finding {
         match &self.broker_loss {
             Some(decision) => finding.decided(decision.clone()),
+            None if self.strict_forbids_broker_loss => finding.due_to_strict_if(true),
             None => finding,
         }
     }
@@ -299,10 +306,9 @@ impl<'h> Facts<'h> {
     /// Decides whether the brokers were permitted to lose committed records, if they may have lost some.
     ///
     /// Only the input topic is monitored, but it has the same brokers as the output and internal topics.
-    fn find_broker_loss(&self) -> Option<Decision> {
+    fn find_broker_loss(&self, guarantees: &Guarantees) -> Option<Decision> {
         const UNOBSERVED: &str = "the brokers may have lost committed records of a topic whose leaders and ISRs were not observed";
 
-        let guarantees = &self.header.guarantees;
         let reason = guarantees.permits(Anomaly::VanishedRead, Scope::Any)?;
         let hits_broker =
             |fault: &FaultWindow| fault.targets.iter().any(|name| !self.is_instance(name));

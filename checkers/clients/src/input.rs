@@ -87,7 +87,7 @@ fn report_loss(
     if guarantees.permits(Anomaly::LostWrite, Scope::Any).is_some() {
         finding.decide(cause.decision());
     }
-    verdict.add(finding);
+    verdict.add(finding.due_to_strict_if(component != Component::Broker));
 }
 
 fn missing_record(facts: &Facts<'_>, input: &Input<'_>) -> MissingRecord {

@@ -48,7 +48,7 @@ pub(super) fn check(facts: &Facts<'_>, verdict: &mut PipelineVerdict) {
         return;
     };
     // These findings have no fault near them, so a loss by the brokers cannot explain them.
-    verdict.permit_later_findings(None);
+    verdict.permit_later_findings(None, false);
     verdict.checked(
         Anomaly::SpuriousEviction,
         "a responsive member was evicted without a fault",

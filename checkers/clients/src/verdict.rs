@@ -14,6 +14,7 @@ use crate::affected::{Affected, InputViolation};
 pub(crate) struct PipelineVerdict {
     verdict: ModelVerdict,
     broker_loss: Option<Decision>,
+    strict_forbids_broker_loss: bool,
     pub input_violations: Vec<InputViolation>,
 }
 
@@ -22,12 +23,15 @@ impl PipelineVerdict {
         Self {
             verdict: ModelVerdict::named(Model::Pipeline, workload),
             broker_loss: None,
+            strict_forbids_broker_loss: false,
             input_violations: Vec::new(),
         }
     }
 
     /// Gives every violation that is added from now on the decision on a `broker_loss`, if there was one.
-    pub fn permit_later_findings(&mut self, broker_loss: Option<Decision>) {
+    /// If `strict_forbids` one, they are due to `--strict` instead.
+    pub fn permit_later_findings(&mut self, broker_loss: Option<Decision>, strict_forbids: bool) {
+        self.strict_forbids_broker_loss = strict_forbids;
         self.broker_loss = broker_loss;
     }
 
@@ -47,6 +51,7 @@ impl PipelineVerdict {
             self.verdict.add(finding);
             return;
         }
+        finding.is_due_to_strict |= self.strict_forbids_broker_loss;
         self.input_violations.push(InputViolation {
             anomaly: finding.anomaly,
             message: finding.message.clone(),

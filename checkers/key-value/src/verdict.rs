@@ -133,18 +133,20 @@ pub(super) fn check(
     };
     let evaluate = |(subject, finding): (Subject, Finding)| {
         let anomaly = finding.anomaly;
+        let configured_decision = by_configuration(anomaly, subject);
         let cause = match &failed {
             Some(_) => Cause::for_failed_harness(),
-            None => Cause::for_store(&by_configuration(anomaly, subject)),
+            None => Cause::for_store(&configured_decision),
         };
         finding
             .with_recommendation(recommend(anomaly, subject, cause.component))
             .with_cause(cause)
             .decided(decide(anomaly, subject))
+            .due_to_strict_if(configured_decision.permitted != Permitted::No)
     };
     let mut findings = Vec::from_iter(analysis.findings.stored.drain(..).map(evaluate));
     // Put violations first. The stable sort preserves the order within each group.
-    findings.sort_by_key(|finding| std::cmp::Reverse(finding.permitted));
+    findings.sort_by_key(Finding::rank);
     let losses = findings.iter().filter(|finding| is_loss(finding.anomaly));
     let permits_loss = match losses.map(|loss| loss.permitted).max() {
         None => Some(!guarantees.keeps_acknowledged || data_loss.is_some()),

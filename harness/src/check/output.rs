@@ -52,8 +52,9 @@ impl CheckedHistory {
     pub fn render(self, args: &CheckArgs, file: &Path, screen: Option<Screen>) -> CheckOutput {
         let mut meta = RunMeta::from_history(&self.history, &file.display().to_string());
         meta.disks = self.disks;
-        // If the history has no command that repeats the run, this invocation is used.
-        if meta.header.replay.is_none() {
+        // The command that repeats the run would not give the result of a check by other rules.
+        let has_other_rules = args.strict || args.guarantees.is_some() || args.model.is_some();
+        if meta.header.replay.is_none() || has_other_rules {
             meta.replay = Some(args.command_line(file));
         }
         let lacks_guarantees = matches!(self.verdict, AnyVerdict::Log(_))

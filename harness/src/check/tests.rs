@@ -62,6 +62,23 @@ fn strict_counts_a_permitted_loss_as_a_violation() {
 }
 
 #[test]
+fn a_strict_check_is_repeated_by_itself_and_not_by_the_run() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let file = dir.path().join("history.jsonl");
+    let text = std::fs::read_to_string(golden(PERMITTED)).expect("a golden history");
+    let text = text.replacen('{', r#"{"replay":"plimsoll test","#, 1);
+    std::fs::write(&file, text).expect("a writable directory");
+    let mut args = args(&file);
+    for (strict, ending) in [(false, "plimsoll test"), (true, "history.jsonl --strict")] {
+        args.strict = strict;
+        let output = check_one(&args).expect("a readable history").output;
+        let json: serde_json::Value = serde_json::from_str(&output).expect("one object");
+        let command = json["replay"].as_str().expect("a command");
+        assert!(command.ends_with(ending), "{command}");
+    }
+}
+
+#[test]
 fn a_guarantees_file_overrides_the_header() {
     let dir = tempfile::tempdir().expect("a directory");
     let file = dir.path().join("guarantees.json");

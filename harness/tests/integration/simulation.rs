@@ -420,6 +420,7 @@ fn nightly_shrink_reduces_the_faults_and_preserves_the_violation() {
         (1..=2).contains(&text.matches("inject =").count()),
         "{text}"
     );
+    assert!(!text.contains("was lost"), "{text}");
     let message = stderr(&output);
     let words = Vec::from_iter(message.split_whitespace()).join(" ");
     assert!(

@@ -112,7 +112,7 @@ fn finding(
         .with_recommendation(reason.map(|_| Recommendation::CommitAfterProcessing));
     // `--strict` changes the verdict on a skipped record, but not its cause.
     if cx.facts.header.guarantees.strict {
-        return Some(finding);
+        return Some(finding.due_to_strict_if(reason.is_some()));
     }
     Some(finding.permitted_if(reason))
 }

@@ -241,7 +241,11 @@ fn blocked_call(history: &History, analysis: Option<&Analysis<'_>>) -> Option<Ex
 /// Returns the violations that [`explain`] would, from the findings of a verdict.
 pub fn distinct_violations(findings: &[Finding]) -> Vec<Finding> {
     let forbidden = findings.iter().filter(|finding| finding.is_violation());
-    distinct(forbidden.cloned().collect())
+    // Otherwise a bug could be left out as the consequence of a loss that the settings permit.
+    let (by_strict, others): (Vec<_>, Vec<_>) = forbidden
+        .cloned()
+        .partition(|finding| finding.is_due_to_strict);
+    [distinct(others), distinct(by_strict)].concat()
 }
 
 /// Keeps the first violation with each anomaly and cause. Consequences stay only if there is nothing else.

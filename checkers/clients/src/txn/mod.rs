@@ -21,7 +21,7 @@ use super::{Facts, PipelineVerdict};
 pub(super) fn check(facts: &Facts<'_>, verdict: &mut PipelineVerdict) -> Result<(), HistoryError> {
     let settings = facts.require(facts.header.txn)?;
     // Losing committed records also loses markers, offsets and the coordinator's state.
-    verdict.permit_later_findings(facts.broker_loss.clone());
+    verdict.permit_later_findings(facts.broker_loss.clone(), facts.strict_forbids_broker_loss);
 
     let transactions = Transactions::new(facts);
     lost_commit::check(&transactions, verdict);

@@ -259,6 +259,8 @@ pub enum Anomaly {
     PermittedLossOneNode,
     /// Storage faults on several nodes lost records, under settings that are meant to lose nothing.
     PermittedLossSeveralNodes,
+    /// Records were lost in some other way that only `--strict` forbids.
+    StrictLoss,
 
     /// An anomaly of a custom checker. Its name must differ from those of the other variants.
     #[strum(disabled)]

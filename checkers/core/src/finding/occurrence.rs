@@ -1,5 +1,6 @@
 //! One occurrence of an anomaly, with its evidence.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
@@ -41,6 +42,9 @@ pub struct Finding {
     pub message: String,
     /// Whether the settings permit it.
     pub permitted: Permitted,
+    /// Whether it is a violation that would not be one without `--strict`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_due_to_strict: bool,
     /// Why it is permitted, or why that is undecided.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
@@ -70,6 +74,7 @@ impl Finding {
             time_ns: 0,
             message: String::new(),
             permitted: Permitted::No,
+            is_due_to_strict: false,
             reason: None,
             cause: Cause::default(),
             recommendation: None,
@@ -155,6 +160,7 @@ impl Finding {
     /// Records whether it is permitted, and why.
     pub fn decide(&mut self, decision: Decision) {
         self.permitted = decision.permitted;
+        self.is_due_to_strict &= decision.permitted == Permitted::No;
         self.reason = (decision.permitted != Permitted::No).then_some(decision.reason);
     }
 
@@ -170,6 +176,22 @@ impl Finding {
             Some(reason) => self.decided(Decision::new(Permitted::Yes, reason)),
             None => self,
         }
+    }
+
+    /// Records whether the settings alone may permit it. Call it after the decision.
+    pub fn due_to_strict_if(mut self, may_be_permitted: bool) -> Self {
+        self.is_due_to_strict = may_be_permitted && self.is_violation();
+        self
+    }
+
+    /// Returns a key that sorts violations first, and among them those that need no `--strict`.
+    pub fn rank(&self) -> (Reverse<Permitted>, bool) {
+        (Reverse(self.permitted), self.is_due_to_strict)
+    }
+
+    /// Returns whether it is a violation with or without `--strict`.
+    pub fn is_violation_without_strict(&self) -> bool {
+        self.is_violation() && !self.is_due_to_strict
     }
 
     /// Returns the affected partition or key, if the finding concerns one.

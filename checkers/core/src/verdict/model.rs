@@ -127,7 +127,12 @@ impl ModelVerdict {
         // Reports quote the first finding, and a loss by the broker can cause all the others.
         self.findings.sort_by_key(|finding| {
             let is_broker_loss = finding.anomaly == Anomaly::LostWrite;
-            (!finding.is_violation(), !is_broker_loss, finding.time_ns)
+            (
+                !finding.is_violation(),
+                finding.is_due_to_strict,
+                !is_broker_loss,
+                finding.time_ns,
+            )
         });
         self.add_undecided();
         if self.valid() == Validity::Invalid {

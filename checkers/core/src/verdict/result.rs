@@ -1,7 +1,6 @@
 //! The verdict type of all workloads.
 
 use std::borrow::Cow;
-use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::ops::{Deref, DerefMut};
 
@@ -117,6 +116,31 @@ impl<D> Verdict<D> {
         self.valid == Validity::Valid && self.totals.lost_acked.is_some_and(|lost| lost > 0)
     }
 
+    /// Returns those of [`Self::violations`] that would be violations without `--strict` too.
+    pub fn violations_without_strict(&self) -> Vec<Anomaly> {
+        let mut anomalies = self.violations.clone();
+        // A violation need not be listed, so only a run that `--strict` affects relies on the list.
+        if self.findings.iter().any(|finding| finding.is_due_to_strict) {
+            anomalies.retain(|anomaly| {
+                let mut findings = self.findings.iter();
+                findings
+                    .any(|found| found.anomaly == *anomaly && found.is_violation_without_strict())
+            });
+        }
+        anomalies
+    }
+
+    /// Returns the violations that the result is about. One that only `--strict` forbids must not
+    /// hide a bug, so it counts only if there is no other.
+    pub fn main_violations(&self) -> Vec<Anomaly> {
+        let anomalies = self.violations_without_strict();
+        if anomalies.is_empty() {
+            self.violations.clone()
+        } else {
+            anomalies
+        }
+    }
+
     /// Declares that `anomaly` is checked, so that reports list it even without a finding.
     pub fn checked(&mut self, anomaly: Anomaly, definition: &'static str) {
         match self.summary_of(anomaly) {
@@ -226,8 +250,7 @@ impl<D> Verdict<D> {
         self.counts.fill_in(other.counts);
         self.findings.extend(other.findings);
         // The sort is stable, so each group keeps its order.
-        self.findings
-            .sort_by_key(|finding| Reverse(finding.permitted));
+        self.findings.sort_by_key(Finding::rank);
         for untested in other.not_tested {
             self.add_not_tested(untested);
         }

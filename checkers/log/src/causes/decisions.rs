@@ -21,6 +21,9 @@ pub(crate) struct Decisions {
     pub listed: Vec<Finding>,
     /// The number of findings, listed or not.
     pub counts: BTreeMap<(Anomaly, Permitted), u64>,
+    /// The same without `--strict`. The limit applies to these, so that the losses which the settings
+    /// permit cannot keep a bug off the list.
+    counts_without_strict: BTreeMap<(Anomaly, Permitted), u64>,
     has_harness_failed: bool,
 }
 
@@ -40,15 +43,15 @@ impl Decisions {
         );
         if let Some(other_topics) = &mut all.other_topics {
             for found in std::mem::take(&mut other_topics.findings) {
-                if !decisions.has_harness_failed && decisions.count(&found, found.permitted) {
+                if !decisions.has_harness_failed
+                    && decisions.count(&found, found.permitted, found.permitted)
+                {
                     decisions.listed.push(found);
                 }
             }
         }
         // The sort is stable, so each group stays in order of severity.
-        decisions
-            .listed
-            .sort_by_key(|finding| std::cmp::Reverse(finding.permitted));
+        decisions.listed.sort_by_key(Finding::rank);
         decisions
     }
 
@@ -96,7 +99,7 @@ impl Decisions {
         let mut recommender = Recommender::new(&configured);
         for (index, finding) in findings.into_iter().enumerate() {
             if self.has_harness_failed {
-                if self.count(&finding, Permitted::Yes) {
+                if self.count(&finding, Permitted::Yes, Permitted::Yes) {
                     let finding = finding.with_cause(Cause::for_failed_harness());
                     self.listed.push(finding.permitted_if(Some(UNRELIABLE_RUN)));
                 }
@@ -104,12 +107,20 @@ impl Decisions {
             }
             let loss = rules.cause(index, &finding, measures);
             let decision = rules.decide(guarantees, &finding, loss.as_ref());
-            if self.count(&finding, decision.permitted) {
+            let without_strict = if guarantees.strict {
+                rules.decide(&configured, &finding, loss.as_ref()).permitted
+            } else {
+                decision.permitted
+            };
+            if self.count(&finding, decision.permitted, without_strict) {
                 let subject = subject_of_settings(&finding);
                 let by_settings = rules.decide(&configured, &subject, loss.as_ref());
                 let cause =
                     component_evidence.cause_of(&finding, &configured, &by_settings, loss.as_ref());
-                let mut finding = finding.decided(decision).with_cause(cause);
+                let mut finding = finding
+                    .decided(decision)
+                    .due_to_strict_if(without_strict != Permitted::No)
+                    .with_cause(cause);
                 finding.recommendation =
                     recommender.recommend(&finding, by_settings.permitted, loss.as_ref());
                 self.listed.push(finding);
@@ -118,9 +129,15 @@ impl Decisions {
     }
 
     /// Counts a finding, and returns whether to list it.
-    fn count(&mut self, finding: &Finding, permitted: Permitted) -> bool {
-        let id = (finding.anomaly, permitted);
-        let count = self.counts.entry(id).or_insert(0);
+    fn count(
+        &mut self,
+        finding: &Finding,
+        permitted: Permitted,
+        without_strict: Permitted,
+    ) -> bool {
+        *self.counts.entry((finding.anomaly, permitted)).or_insert(0) += 1;
+        let id = (finding.anomaly, without_strict);
+        let count = self.counts_without_strict.entry(id).or_insert(0);
         *count += 1;
         *count <= LISTED_IN_JSON as u64
             || permitted == Permitted::Undecided

@@ -42,7 +42,7 @@ pub(super) fn explain(
     if permits_loss(&guarantees) {
         finding.decide(event.decision());
     }
-    finding
+    finding.due_to_strict_if(component != Component::Broker)
 }
 
 fn permits_loss(guarantees: &Guarantees) -> bool {

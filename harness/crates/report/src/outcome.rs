@@ -67,7 +67,8 @@ impl Effect {
             | Anomaly::LostInPrimary
             | Anomaly::LostInBackup
             | Anomaly::PermittedLossOneNode
-            | Anomaly::PermittedLossSeveralNodes => Self::Loss,
+            | Anomaly::PermittedLossSeveralNodes
+            | Anomaly::StrictLoss => Self::Loss,
             Anomaly::Duplicate
             | Anomaly::ChangedTopicDuplicate
             | Anomaly::DuplicateOutput
@@ -143,7 +144,7 @@ impl Outcome {
 
     /// Returns the outcome that the verdict of a run shows. A violation stands even if the run did not end.
     pub(crate) fn of_verdict(verdict: &AnyVerdict, is_interrupted: bool) -> Self {
-        if let Some(effect) = Effect::worst(verdict.violations()) {
+        if let Some(effect) = Effect::worst(&verdict.main_violations()) {
             return Self::Forbidden(effect);
         }
         if verdict.harness_failure().is_some() {

@@ -101,11 +101,8 @@ pub fn run(options: &ShrinkOptions) -> anyhow::Result<Exit> {
     drop(oracle);
 
     let file = out.join(format!("{}-{}.toml", target.anomaly, smallest.seed));
-    let title = if events.is_empty() {
-        format!("Smallest scenario found that shows {}", target.anomaly)
-    } else {
-        events.clone()
-    };
+    // Every run of the file shows its title, including one that passes after a fix.
+    let title = format!("Shrunk from a run that had {}", target.anomaly);
     std::fs::write(&file, smallest.scenario(&title).to_toml())
         .with_context(|| format!("writing {}", file.display()))?;
     let scenario = Overrides::default().with(Setting::Scenario(file.clone()));

@@ -8,6 +8,8 @@ pub struct Target {
     pub anomaly: Anomaly,
     /// A violation must stay one: a smaller configuration may permit the same anomaly.
     pub is_violation: bool,
+    /// Nor may a bug shrink to a loss that only `--strict` forbids.
+    is_violation_without_strict: bool,
 }
 
 impl Target {
@@ -35,13 +37,14 @@ impl Target {
                 "--anomaly {anomaly}: expected one of {}",
                 join(&known, ", ")
             ),
-            None => first_of(&verdict.violations)
+            None => first_of(&verdict.main_violations())
                 .or_else(|| first_of(&Vec::from_iter(verdict.anomaly_counts.keys().copied())))
                 .context("the run has no anomaly to shrink")?,
         };
         Ok(Target {
             anomaly,
             is_violation: verdict.violations.contains(&anomaly),
+            is_violation_without_strict: verdict.violations_without_strict().contains(&anomaly),
         })
     }
 
@@ -57,7 +60,9 @@ impl Target {
     }
 
     pub fn is_in<D>(&self, verdict: &Verdict<D>) -> bool {
-        if self.is_violation {
+        if self.is_violation_without_strict {
+            verdict.violations_without_strict().contains(&self.anomaly)
+        } else if self.is_violation {
             verdict.violations.contains(&self.anomaly)
         } else {
             verdict.anomaly_counts.contains_key(&self.anomaly)
@@ -79,11 +84,26 @@ mod tests {
         let target = |is_violation| Target {
             anomaly,
             is_violation,
+            is_violation_without_strict: is_violation,
         };
         assert!(target(false).is_in(&verdict));
         assert!(!target(true).is_in(&verdict));
         verdict.violations.push(anomaly);
         assert!(target(true).is_in(&verdict));
+    }
+
+    #[test]
+    fn a_loss_that_only_strict_forbids_reproduces_itself_but_no_bug() {
+        let [bug, by_strict] = [false, true].map(|is_due_to_strict| {
+            let mut verdict = Verdict::new(());
+            verdict.checked(Anomaly::LostWrite, "an acknowledged record is missing");
+            verdict.add_finding(Finding::of(Anomaly::LostWrite).due_to_strict_if(is_due_to_strict));
+            verdict
+        });
+        let target = |verdict| Target::choose(verdict, None).unwrap();
+        assert!(target(&bug).is_in(&bug));
+        assert!(!target(&bug).is_in(&by_strict));
+        assert!(target(&by_strict).is_in(&by_strict));
     }
 
     #[test]

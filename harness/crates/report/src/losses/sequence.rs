@@ -20,10 +20,12 @@ pub fn event_sequence(history: &History, verdict: &LogVerdict, anomaly: Anomaly)
     else {
         return String::new();
     };
-    let lost = match anomaly {
-        Anomaly::LostWrite => verdict.measures.lost.first(),
-        _ => None,
-    };
+    // The earliest loss may be a permitted one, whereas the findings begin with the violations.
+    let lost = verdict.measures.lost.iter().find(|record| {
+        anomaly == Anomaly::LostWrite
+            && record.key == first.key
+            && first.values.contains(&record.value)
+    });
     let key = lost.map_or(&first.key, |record| &record.key);
     let events = RunEvents::new(history);
     let step = |time_ns: u64, text: String| (time_ns, format!("{text} at {}", timestamp(time_ns)));

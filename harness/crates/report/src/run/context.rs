@@ -71,11 +71,21 @@ impl Context<'_> {
         )
     }
 
+    /// Returns whether the run has violations, and would have none without `--strict`.
+    pub fn fails_only_strict(&self) -> bool {
+        let findings = || self.findings.iter();
+        findings().any(|finding| finding.is_due_to_strict)
+            && !findings().any(Finding::is_violation_without_strict)
+    }
+
     /// Returns the findings that the outcome is about, without those that only follow from a loss.
     pub fn main_findings(&self) -> Vec<&Finding> {
+        let fails_only_strict = self.fails_only_strict();
         let is_main = |finding: &&Finding| match self.outcome {
             Outcome::Forbidden(effect) => {
-                finding.is_violation() && Effect::of(finding.anomaly) == effect
+                finding.is_violation()
+                    && finding.is_due_to_strict == fails_only_strict
+                    && Effect::of(finding.anomaly) == effect
             }
             Outcome::Permitted(effect) => {
                 finding.scope != Scope::Lost && Effect::of(finding.anomaly) == effect

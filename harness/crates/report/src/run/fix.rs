@@ -1,7 +1,7 @@
 //! The `Fix` and the `Cost` of a headline, from the recommendations of the main findings.
 
 use plimsoll_checkers::guarantees::{Guarantees, SaferSetting, SaferSettings};
-use plimsoll_checkers::{AnyVerdict, CauseKind, Finding, LogVerdict, Recommendation};
+use plimsoll_checkers::{AnyVerdict, CauseKind, Finding, LogVerdict, Permitted, Recommendation};
 
 use super::context::Context;
 use crate::document::Headline;
@@ -64,16 +64,20 @@ fn against_every_loss(context: &Context<'_>) -> Option<SaferSettings> {
         let causes = [CauseKind::LeaderChange];
         return verdict.guarantees.settings_against_loss(&causes);
     }
-    verdict.loss_prevented_by
+    let configured = verdict.guarantees.without_strict();
+    configured.settings_against_events(&verdict.measures.causes)
 }
 
-/// Returns the verdict of a log whose own records were lost or are missing, if that is permitted.
+/// Returns the verdict of a log whose own records were lost or are missing, if the settings permit that.
 fn log_with_loss<'c>(context: &Context<'c>) -> Option<&'c LogVerdict> {
     let AnyVerdict::Log(verdict) = context.verdict else {
         return None;
     };
     let gone = verdict.measures.lost_acked + verdict.measures.missing_unacknowledged;
-    (context.outcome == Outcome::Permitted(Effect::Loss) && gone > 0).then_some(verdict)
+    let mut causes = verdict.measures.causes.iter();
+    let is_permitted = context.outcome == Outcome::Permitted(Effect::Loss)
+        || (context.fails_only_strict() && causes.all(|cause| cause.permitted == Permitted::Yes));
+    (is_permitted && gone > 0).then_some(verdict)
 }
 
 /// Sets the fix and its cost, as far as they are known.

@@ -68,11 +68,14 @@ pub(super) fn forbidden(context: &Context<'_>, text: String) -> Headline {
     }
 }
 
-/// Returns the component that is responsible for every violation, if there is one.
+/// Returns the component that is responsible for every violation, if there is one. What only `--strict`
+/// forbids does not count beside another violation.
 pub(super) fn responsible_component(context: &Context<'_>) -> Option<Component> {
+    let fails_only_strict = context.fails_only_strict();
     let mut components = context
         .findings
         .iter()
+        .filter(|found| fails_only_strict || !found.is_due_to_strict)
         .filter(|found| {
             !found.is_permitted() && context.verdict.violations().contains(&found.anomaly)
         })

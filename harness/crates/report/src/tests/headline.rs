@@ -1,6 +1,6 @@
 //! Tests how a report opens: the result, its cause, its fix and the system.
 
-use plimsoll_checkers::{CauseKind, NotTested};
+use plimsoll_checkers::{Anomaly, CauseKind, NotTested};
 use serde_json::{Value, json};
 
 use super::script::Script;
@@ -117,6 +117,53 @@ fn a_strict_run_does_not_call_its_violation_permitted() {
     let text = unwrapped(&log_report(&history));
     assert_contains(&text, &["LOSS, FORBIDDEN", "--strict forbids every loss."]);
     assert!(!text.to_lowercase().contains("permit"), "{text}");
+}
+
+/// n1 loses record 2 in a failover, as acks=1 permits. `final_log` decides what else goes wrong.
+fn after_a_permitted_loss(is_strict: bool, final_log: &[i64]) -> History {
+    let mut script = Script::leader_killed()
+        .observe(2500, 2, 2, 2, 1, &[2])
+        .observe(3400, 2, 2, 2, 2, &[2, 1])
+        .ack(2600, 3, 1, "n2")
+        .ack(8000, 4, 2, "n2")
+        .final_log(final_log);
+    if is_strict {
+        let guarantees = &mut script.header["guarantees"];
+        guarantees["strict"] = json!(true);
+        guarantees["permitted"].as_array_mut().unwrap().remove(0);
+    }
+    script.history()
+}
+
+#[test]
+fn strict_does_not_change_how_the_report_of_a_bug_opens() {
+    // Record 4 is lost without any failure, or a record appears that nobody sent.
+    for (final_log, effect) in [
+        (&[1, 3][..], Effect::Loss),
+        (&[1, 3, 4, 99][..], Effect::Anomaly),
+    ] {
+        let [lenient, strict] = [false, true].map(|is_strict| {
+            let history = after_a_permitted_loss(is_strict, final_log);
+            let report = log_report(&history);
+            assert_eq!(report.outcome(), Outcome::Forbidden(effect));
+            let text = opening(&history);
+            (
+                report.headline(),
+                text[text.find("Cause:").unwrap()..].to_owned(),
+            )
+        });
+        assert_eq!(lenient, strict);
+    }
+}
+
+#[test]
+fn a_mixed_loss_is_partly_forbidden_and_its_sequence_follows_the_bug() {
+    let history = after_a_permitted_loss(false, &[1, 3]);
+    assert_contains(&log_report(&history).markdown(), &["; partly forbidden"]);
+    for history in [history, after_a_permitted_loss(true, &[1, 3])] {
+        let events = crate::event_sequence(&history, &log_verdict(&history), Anomaly::LostWrite);
+        assert_contains(&events, &["record 4 was lost"]);
+    }
 }
 
 #[test]

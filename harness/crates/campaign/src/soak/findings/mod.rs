@@ -82,10 +82,7 @@ impl FindingGroup {
 
     /// Says that `--strict` is the reason why it is forbidden. It is empty if that is not so.
     pub fn strict_note(&self) -> String {
-        text_if(
-            self.first.fails_only_strict,
-            "The settings permit this loss, but --strict forbids it.",
-        )
+        text_if(self.is_due_to_strict(), "Only --strict forbids this loss.")
     }
 
     /// Returns whether it is a violation that `--known` accepts.
@@ -93,11 +90,16 @@ impl FindingGroup {
         self.first.status == RunStatus::Known
     }
 
+    fn is_violation(&self) -> bool {
+        matches!(self.first.status, RunStatus::Invalid | RunStatus::Known)
+    }
+
     fn is_permitted_loss(&self) -> bool {
-        matches!(
-            signature::anomaly(&self.signature),
-            Anomaly::PermittedLossOneNode | Anomaly::PermittedLossSeveralNodes
-        )
+        signature::needs_strict(&self.signature) && !self.is_violation()
+    }
+
+    fn is_due_to_strict(&self) -> bool {
+        signature::needs_strict(&self.signature) && self.is_violation()
     }
 
     /// Returns whether the finding matches a bug of the track record, so that it needs no triage.
@@ -229,8 +231,9 @@ impl FindingGroups {
     pub fn by_severity(&self) -> Vec<&FindingGroup> {
         let mut findings = Vec::from_iter(&self.groups);
         findings.sort_by_key(|finding| {
-            let is_by_strict = finding.first.fails_only_strict;
-            (finding.is_known(), finding.outcome(), is_by_strict)
+            let is_by_strict = finding.is_due_to_strict();
+            let is_minor = is_by_strict || !finding.is_violation();
+            (finding.is_known(), is_minor, finding.outcome())
         });
         findings
     }
@@ -279,6 +282,7 @@ impl FindingGroups {
         let rank = |signature: &String| {
             (
                 known.contains(signature),
+                signature::needs_strict(signature),
                 record.recognized.contains_key(signature),
             )
         };
@@ -417,6 +421,22 @@ mod tests {
         for part in ["For 1 other run, it takes flush.messages=1.", "Kafka 4.0"] {
             assert!(fix.contains(part), "{fix}");
         }
+    }
+
+    #[test]
+    fn a_loss_that_only_strict_forbids_neither_leads_a_bug_nor_joins_it() {
+        let (bug, loss) = (
+            "duplicate.log.same-sequence",
+            "strict-loss.log.leader-change",
+        );
+        let mut findings = FindingGroups::default();
+        for mut record in [run(&[loss, bug]), run(&[loss])] {
+            findings.choose_main(&mut record, &[]);
+            findings.add(&record);
+        }
+        let by_severity = findings.by_severity();
+        let names = Vec::from_iter(by_severity.iter().map(|found| found.signature.as_str()));
+        assert_eq!(names, [bug, loss]);
     }
 
     #[test]

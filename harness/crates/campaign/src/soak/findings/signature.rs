@@ -5,8 +5,9 @@
 //! unless the client is at fault: most systems have known weaknesses under storage faults, and those
 //! must not hide a bug that needs none.
 //!
-//! A storage loss that only `--strict` forbids also says whether one node or several lost data, as the
-//! anomaly of a permitted loss does. Otherwise, accepting a blackout would accept the loss of one node.
+//! A violation that only `--strict` forbids never has the signature of another violation, or else
+//! accepting it would accept a bug. It keeps the signature that it has without `--strict`, and has the
+//! anomaly `strict-loss` if it has none.
 
 use std::fmt;
 use std::path::Path;
@@ -21,10 +22,6 @@ use plimsoll_systems::client_library::Library;
 const UNCLASSIFIED: &str = "unclassified";
 /// Stands in for a library that has no bundled adapter.
 pub(super) const OTHER_LIBRARY: &str = "exec";
-/// The last part of the signature of a storage loss that only `--strict` forbids.
-pub(super) const ONE_NODE: &str = "one-node";
-/// The same, if a second node lost data before the first had recovered.
-pub(super) const SEVERAL_NODES: &str = "several-nodes";
 /// The workload that a title does not mention.
 const USUAL_WORKLOAD: &str = "log";
 /// The anomaly, the workload and the cause.
@@ -47,8 +44,6 @@ pub struct Signature {
     pub component: Component,
     pub library: Option<&'static str>,
     pub damage: Option<&'static str>,
-    /// [`ONE_NODE`] or [`SEVERAL_NODES`].
-    pub extent: Option<&'static str>,
 }
 
 impl fmt::Display for Signature {
@@ -57,7 +52,7 @@ impl fmt::Display for Signature {
         let cause_kind = self.cause.map_or(UNCLASSIFIED, CauseKind::name);
         write!(f, "{anomaly}.{}.{cause_kind}", self.workload)?;
         let damage = self.damage.filter(|damage| *damage != cause_kind);
-        for part in self.library.into_iter().chain(damage).chain(self.extent) {
+        for part in self.library.into_iter().chain(damage) {
             write!(f, ".{part}")?;
         }
         Ok(())
@@ -74,9 +69,12 @@ pub(super) fn library(signature: &str) -> Option<&str> {
     (part == OTHER_LIBRARY || part.parse::<Library>().is_ok()).then_some(part)
 }
 
-fn extent(signature: &str) -> Option<&str> {
-    let last = signature.rsplit('.').next()?;
-    [ONE_NODE, SEVERAL_NODES].contains(&last).then_some(last)
+/// Returns whether `signature` is that of a loss which fails a soak only with `--strict`.
+pub(super) fn needs_strict(signature: &str) -> bool {
+    matches!(
+        anomaly(signature),
+        Anomaly::PermittedLossOneNode | Anomaly::PermittedLossSeveralNodes | Anomaly::StrictLoss
+    )
 }
 
 /// Says in words what `signature` has besides its anomaly, so that no two findings have the same title.
@@ -87,8 +85,6 @@ pub(super) fn describe(signature: &str) -> String {
         None | Some(UNCLASSIFIED) => "cause unknown".to_owned(),
         Some(cause) => format!("cause: {}", cause.replace('-', " ")),
     };
-    let extent = extent(signature);
-    let parts = parts.filter(|part| Some(*part) != extent);
     let others = Vec::from_iter(parts.map(|part| match part {
         OTHER_LIBRARY => "your own client".to_owned(),
         _ if library(signature) == Some(part) => part.to_owned(),
@@ -98,9 +94,6 @@ pub(super) fn describe(signature: &str) -> String {
         cause,
         text_if(workload != USUAL_WORKLOAD, format!("{workload} workload")),
         text_if(!others.is_empty(), format!("with {}", and_list(&others))),
-        extent.map_or_else(String::new, |extent| {
-            format!("on {}", extent.replace('-', " "))
-        }),
     ];
     join(clauses, "; ")
 }
@@ -110,7 +103,7 @@ pub(super) fn describe(signature: &str) -> String {
 pub(super) fn is_same_bug(left: &str, right: &str) -> bool {
     let left_parts = left.split('.').take(REQUIRED_PARTS);
     let right_parts = right.split('.').take(REQUIRED_PARTS);
-    left_parts.eq(right_parts) && library(left) == library(right) && extent(left) == extent(right)
+    left_parts.eq(right_parts) && library(left) == library(right)
 }
 
 /// Returns whether `effect` may be a side effect of `cause`, if one run has both. One bug of a cluster
@@ -119,7 +112,8 @@ pub(super) fn may_follow(effect: &str, cause: &str) -> bool {
     let effect_rest: Vec<&str> = effect.split('.').skip(1).collect();
     let cause_rest: Vec<&str> = cause.split('.').skip(1).collect();
     let is_of_cluster = library(effect).is_none() && library(cause).is_none();
-    is_of_cluster || (effect_rest == cause_rest && !cause_rest.contains(&UNCLASSIFIED))
+    let shares_cause = effect_rest == cause_rest && !cause_rest.contains(&UNCLASSIFIED);
+    needs_strict(effect) == needs_strict(cause) && (is_of_cluster || shares_cause)
 }
 
 /// Reads a file of known findings: one signature per line, and comments that begin with `#`.
@@ -169,10 +163,6 @@ mod tests {
         for (signature, words) in [
             ("lost-write.log.power-loss", "cause: power loss"),
             (
-                "lost-write.log.power-loss.one-node",
-                "cause: power loss; on one node",
-            ),
-            (
                 "lost-write.log.unclassified.power-loss",
                 "cause unknown; with power loss",
             ),
@@ -194,8 +184,11 @@ mod tests {
         let found = "lost-write.log.leader-change.power-loss";
         assert!(is_same_bug(found, "lost-write.log.leader-change"));
         assert!(!is_same_bug(found, "lost-write.log.never-sent.power-loss"));
-        let blackout = "lost-write.log.power-loss.several-nodes";
-        assert!(!is_same_bug(blackout, "lost-write.log.power-loss.one-node"));
+        let blackout = "permitted-loss-several-nodes.log.power-loss";
+        assert!(!is_same_bug(
+            blackout,
+            "permitted-loss-one-node.log.power-loss"
+        ));
     }
 
     #[test]

@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 
 use plimsoll_checkers::history::events::Stall;
 use plimsoll_checkers::{
-    Anomaly, CauseKind, Component, Finding, LossCause, Permitted, Recommendation, StoredVerdict,
+    Anomaly, CauseKind, Component, Finding, LossCause, Permitted, StoredVerdict,
 };
 use plimsoll_run::{Finished, Situation};
 use plimsoll_spec::options::{Acks, Options};
 use plimsoll_systems::client_library::Library;
 use serde::Deserialize;
 
-use super::signature::{NO_RECOVERY, ONE_NODE, OTHER_LIBRARY, SEVERAL_NODES, Signature};
+use super::signature::{NO_RECOVERY, OTHER_LIBRARY, Signature, needs_strict};
 use super::track_record::{KnownBug, Software};
 use crate::soak::record::{Record, RunStatus};
 
@@ -46,7 +46,6 @@ struct RunSignature {
 pub struct SignatureInputs {
     /// Whether the settings are those that people choose in order to lose nothing.
     is_durable: bool,
-    is_strict: bool,
     stall: Option<Anomaly>,
     /// What did not recover, if that ended the scenario.
     unrecovered: Option<Stall>,
@@ -98,7 +97,6 @@ impl SignatureInputs {
             .map_or(OTHER_LIBRARY, Library::name);
         Self {
             is_durable: options.acks == Acks::All && !options.unclean_elections,
-            is_strict: options.strict,
             stall: None,
             unrecovered: None,
             causes,
@@ -113,10 +111,9 @@ impl SignatureInputs {
         record.suspects_overload = self.is_stall_of_unstable_cluster(record);
         record.fails_only_strict = record.status == RunStatus::Invalid
             && !self.violations.is_empty()
-            && self
-                .violations
-                .iter()
-                .all(|violation| self.is_due_to_strict(violation));
+            && self.violations.iter().all(|violation| {
+                violation.is_due_to_strict && violation.cause.component == Component::Configuration
+            });
         let mut positions = BTreeMap::new();
         for RunSignature {
             signature,
@@ -146,29 +143,6 @@ impl SignatureInputs {
             && (self.stall.is_some() || self.unrecovered.is_some())
             && record.faults == Some(0)
             && (reached(Situation::Failover) || reached(Situation::NoInSyncReplica))
-    }
-
-    /// Returns whether the settings permit `violation`, so that only `--strict` forbids it.
-    fn is_due_to_strict(&self, violation: &Finding) -> bool {
-        // A missing volume is also put down to the configuration, but it is never permitted.
-        self.is_strict
-            && violation.cause.component == Component::Configuration
-            && violation.recommendation != Some(Recommendation::UseVolumes)
-    }
-
-    /// Returns how many nodes lost data, if `violation` is a storage loss that only `--strict` forbids.
-    fn extent(&self, record: &Record, violation: &Finding) -> Option<&'static str> {
-        // A key-value store does not name the cause of each finding.
-        let kind = violation.cause.kind.known();
-        let is_storage = kind.is_none_or(CauseKind::is_storage) && worst_damage(record).is_some();
-        if !is_storage || !self.is_due_to_strict(violation) {
-            return None;
-        }
-        if record.situations.contains(&Situation::SeveralNodesLostData) {
-            Some(SEVERAL_NODES)
-        } else {
-            Some(ONE_NODE)
-        }
     }
 
     /// Returns the storage fault that caused a loss, and did not merely occur in the same run.
@@ -209,6 +183,7 @@ impl SignatureInputs {
                 .iter()
                 .position(|anomaly| *anomaly == signature.anomaly);
             (
+                needs_strict(&signature.to_string()),
                 rank.unwrap_or(CAUSES.len()),
                 signature.anomaly,
                 signature.cause.is_none(),
@@ -221,11 +196,19 @@ impl SignatureInputs {
     fn of_violations(&self, record: &Record) -> Vec<RunSignature> {
         let of_violation = |(position, violation): (usize, &Finding)| {
             let Finding { anomaly, cause, .. } = violation;
+            let kind = cause.kind.known();
+            let of = |anomaly| self.signature(record, anomaly, kind, cause.component);
+            // A key-value store does not name the cause of each finding.
+            let may_be_storage =
+                kind.is_none_or(CauseKind::is_storage) && cause.component != Component::Unknown;
+            let signature = if violation.is_due_to_strict {
+                let storage = self.of_storage_loss(record).filter(|_| may_be_storage);
+                storage.map_or_else(|| of(Anomaly::StrictLoss), |found| found.signature)
+            } else {
+                of(*anomaly)
+            };
             RunSignature {
-                signature: Signature {
-                    extent: self.extent(record, violation),
-                    ..self.signature(record, *anomaly, cause.kind.known(), cause.component)
-                },
+                signature,
                 position: Some(position),
             }
         };
@@ -236,11 +219,15 @@ impl SignatureInputs {
             .collect()
     }
 
-    /// A loss that a storage fault caused despite durable settings is a finding, although it is permitted.
     fn of_permitted_loss(&self, record: &Record) -> Option<RunSignature> {
         let has_permitted_loss = record.status == RunStatus::PermittedLoss
             || (self.unrecovered.is_some() && record.lost_acked > Some(0));
-        if !has_permitted_loss || !self.is_durable {
+        self.of_storage_loss(record).filter(|_| has_permitted_loss)
+    }
+
+    /// A loss that a storage fault caused despite durable settings is a finding, although it is permitted.
+    fn of_storage_loss(&self, record: &Record) -> Option<RunSignature> {
+        if !self.is_durable {
             return None;
         }
         let cause = self.storage_loss(record)?;
@@ -318,7 +305,6 @@ impl SignatureInputs {
             component,
             library,
             damage,
-            extent: None,
         }
     }
 }
@@ -515,29 +501,54 @@ mod tests {
     }
 
     #[test]
-    fn a_storage_loss_that_only_strict_forbids_says_how_many_nodes_lost_data() {
-        use Component::{Broker, Configuration};
-        use Situation::{Failover, PowerLoss, SeveralNodesLostData};
-        let options = "strict".parse::<Overrides>().unwrap().options();
-        for (component, situation, ending) in [
-            (Configuration, Failover, ".one-node"),
-            (Configuration, SeveralNodesLostData, ".several-nodes"),
-            (Broker, SeveralNodesLostData, ""),
+    fn a_loss_that_only_strict_forbids_has_a_signature_of_its_own_after_that_of_a_bug() {
+        use CauseKind::{LeaderChange, PowerLoss};
+        use Situation::{Failover, SeveralNodesLostData};
+        for (options, kind, situation, expected) in [
+            (
+                "",
+                PowerLoss,
+                Failover,
+                "permitted-loss-one-node.log.power-loss",
+            ),
+            (
+                "",
+                PowerLoss,
+                SeveralNodesLostData,
+                "permitted-loss-several-nodes.log.power-loss",
+            ),
+            ("acks=1", PowerLoss, Failover, "strict-loss.log.power-loss"),
+            (
+                "acks=1",
+                LeaderChange,
+                Failover,
+                "strict-loss.log.leader-change.power-loss",
+            ),
         ] {
-            let mut record = Record {
-                status: RunStatus::Invalid,
-                workload: "log".into(),
-                situations: [PowerLoss, situation].into(),
-                ..Record::default()
+            let options = options.parse::<Overrides>().unwrap().options();
+            let loss = violation(Anomaly::LostWrite, Component::Configuration, Some(kind));
+            let loss = loss.due_to_strict_if(true);
+            let bug = violation(Anomaly::Custom("zero"), Component::Broker, None);
+            let record_of = |violations| {
+                let mut record = Record {
+                    status: RunStatus::Invalid,
+                    workload: "log".into(),
+                    situations: [Situation::PowerLoss, situation].into(),
+                    ..Record::default()
+                };
+                SignatureInputs::from_simulation(&options, Vec::new(), violations)
+                    .apply_to(&mut record);
+                record
             };
-            let loss = violation(Anomaly::LostWrite, component, Some(CauseKind::PowerLoss));
-            SignatureInputs::from_simulation(&options, Vec::new(), vec![loss])
-                .apply_to(&mut record);
+            let alone = record_of(vec![loss.clone()]);
+            assert_eq!(alone.signatures, [expected]);
+            assert!(alone.fails_only_strict);
+            let mixed = record_of(vec![loss, bug]);
             assert_eq!(
-                record.signatures,
-                [format!("lost-write.log.power-loss{ending}")]
+                mixed.signatures,
+                ["zero.log.unclassified.power-loss", expected]
             );
-            assert_eq!(record.fails_only_strict, component == Configuration);
+            assert!(!mixed.fails_only_strict);
         }
     }
 

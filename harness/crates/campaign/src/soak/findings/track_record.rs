@@ -379,7 +379,6 @@ mod tests {
                 component,
                 library: None,
                 damage: None,
-                extent: None,
             };
             let tested = [(Software::Client(library), version.to_owned())];
             KnownBug::recognize(&signature, &tested).map(|bug| bug.name)
@@ -411,7 +410,6 @@ mod tests {
             component: Component::Unknown,
             library: None,
             damage: None,
-            extent: None,
         };
         for (library, version, expected) in [
             (ConfluentKafka, "2.16.2", Some("KAFKA-17754")),
@@ -436,7 +434,6 @@ mod tests {
             component: Component::Client,
             library: None,
             damage: None,
-            extent: None,
         };
         for (version, is_known) in [("3.5.2", true), ("3.6.0", false)] {
             let tested = [(Software::Client(Java), version.to_owned())];
@@ -472,7 +469,6 @@ mod tests {
                 component: Component::Unknown,
                 library: None,
                 damage: None,
-                extent: None,
             };
             let tested = [(Software::Client(ConfluentKafka), "2.16.2".to_owned())];
             let bug = KnownBug::recognize(&signature, &tested);
@@ -493,7 +489,6 @@ mod tests {
                 component: Component::Broker,
                 library: None,
                 damage,
-                extent: None,
             };
             let tested = [(Software::Kafka, "1.1.0".to_owned())];
             assert!(KnownBug::recognize(&signature, &tested).is_none());

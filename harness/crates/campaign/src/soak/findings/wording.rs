@@ -38,6 +38,7 @@ pub fn title(anomaly: Anomaly) -> Option<&'static str> {
         Anomaly::PermittedLossSeveralNodes => {
             "storage faults on several nodes lose acknowledged records"
         }
+        Anomaly::StrictLoss => "a loss is forbidden only by --strict",
         Anomaly::FailedRestart => "a node does not restart",
         Anomaly::NotRecovered => "the cluster does not recover",
         Anomaly::StalledConsumers => "consumers do not recover, although writes do",

@@ -88,8 +88,11 @@ fn inconclusive_watch(context: &Context<'_>, verdict: &LogVerdict) -> String {
 }
 
 fn with_violation(context: &Context<'_>, verdict: &LogVerdict) -> Headline {
-    if verdict.measures.lost_acked > 0 && verdict.violations.contains(&Anomaly::LostWrite) {
-        let comment = join([why_forbidden(verdict), custom_violations(context)], " ");
+    if verdict.measures.lost_acked > 0 && verdict.main_violations().contains(&Anomaly::LostWrite) {
+        let comment = join(
+            [why_forbidden(context, verdict), custom_violations(context)],
+            " ",
+        );
         return loss(context, verdict, &comment);
     }
     match other_topics::headline(verdict) {
@@ -250,8 +253,12 @@ fn custom_violations(context: &Context<'_>) -> String {
     text_if(!list.is_empty(), format!("Also found: {list}."))
 }
 
-fn why_forbidden(verdict: &LogVerdict) -> String {
-    let guarantees = &verdict.guarantees;
+fn why_forbidden(context: &Context<'_>, verdict: &LogVerdict) -> String {
+    let guarantees = if context.fails_only_strict() {
+        verdict.guarantees.clone()
+    } else {
+        verdict.guarantees.without_strict()
+    };
     let reason = match (&guarantees.settings, guarantees.strict) {
         (Some(_), true) => "--strict forbids every loss.",
         (None, true) => "With unknown settings, every loss is forbidden.",

@@ -19,7 +19,7 @@ pub(super) const WITHOUT_ACKS: &str = "With acks=0, the producer does not wait f
 pub(super) fn is_the_result(context: &Context<'_>, verdict: &LogVerdict) -> bool {
     match context.outcome {
         Outcome::Permitted(Effect::Loss) => verdict.measures.lost_acked > 0,
-        Outcome::Forbidden(Effect::Loss) => verdict.violations.contains(&Anomaly::LostWrite),
+        Outcome::Forbidden(Effect::Loss) => verdict.main_violations().contains(&Anomaly::LostWrite),
         _ => false,
     }
 }

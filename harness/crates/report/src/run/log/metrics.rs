@@ -12,10 +12,11 @@ pub(super) fn metrics(verdict: &LogVerdict) -> Vec<Fact> {
     let measures = &verdict.measures;
     let totals = &verdict.totals;
     let status = |anomaly| {
-        if verdict.violations.contains(&anomaly) {
-            "forbidden".to_owned()
-        } else {
-            text_if(verdict.permitted.contains(&anomaly), "permitted")
+        let is_permitted = verdict.permitted.contains(&anomaly);
+        match (verdict.violations.contains(&anomaly), is_permitted) {
+            (true, true) => "partly forbidden".to_owned(),
+            (true, false) => "forbidden".to_owned(),
+            (false, _) => text_if(is_permitted, "permitted"),
         }
     };
     let [attempted, acked, failed, mut indeterminate] = write_outcomes(totals);
