@@ -48,7 +48,7 @@ impl CapClass {
     pub(crate) fn meaning(self) -> &'static str {
         match self {
             Self::Consistent => {
-                "An isolated node did not stay available, and the store behaved like a single copy of the data."
+                "The store behaved like a single copy of the data. The price was that an isolated node did not stay available."
             }
             Self::FreshReads => {
                 "An isolated node did not stay available. No read was stale, but the store did not behave like a single copy."

@@ -79,7 +79,7 @@ impl Scheme {
                 mode.writes
             )
         } else if properties.has_isr {
-            "Kafka's scheme, with acks=all. A write waits for the replicas that keep up with the leader."
+            "As in Kafka with acks=all, a write waits for the replicas that keep up with the leader."
                 .to_owned()
         } else if properties.uses_consensus {
             "A write waits for a majority of the replicas.".to_owned()
@@ -92,6 +92,10 @@ impl Scheme {
             ReadLevel::Local => "Each node serves reads from its own copy.".to_owned(),
             ReadLevel::Newest if properties.is_leaderless() => {
                 format!("A read asks {}.", mode.reads)
+            }
+            ReadLevel::Newest if properties.has_isr => {
+                "The leader serves the reads, and stops when it loses contact. Kafka's leader does not stop, so Kafka's reads can be stale and are not linearizable."
+                    .to_owned()
             }
             ReadLevel::Newest => "The leader serves the reads.".to_owned(),
         };
@@ -152,6 +156,12 @@ mod tests {
             Scheme::parse("quorum:W=3,R=1").unwrap().meaning(),
             "There is no leader. A write waits for 3 of 3 replicas. A read asks 1."
         );
+    }
+
+    #[test]
+    fn isr_is_not_mistaken_for_kafka() {
+        let meaning = Scheme::parse("isr").unwrap().meaning();
+        assert!(meaning.contains("Kafka's reads can be stale"), "{meaning}");
     }
 
     #[test]

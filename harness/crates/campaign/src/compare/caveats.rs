@@ -13,6 +13,8 @@ const UNCLEAN_ELECTIONS: &str = "In lagging-followers, the leader loses power an
     --scenario isr-shrink-kill-leader.";
 const NO_DUPLICATES: &str = "No run had a duplicate, so the effect of retries and idempotence was not \
     seen. To provoke duplicates, use --faults drop-response and --retries, without --simulate.";
+const MODE_TIMERS: &str =
+    "Each mode has its own timers, so the downtimes do not show which design recovers faster.";
 
 impl ComparisonResult<'_> {
     /// Returns a sentence or two for each such conclusion.
@@ -26,6 +28,7 @@ impl ComparisonResult<'_> {
         let sentences = [
             lucky_mirrors(all),
             missed_incidents(all),
+            text_if(varies(Key::Mode), MODE_TIMERS),
             text_if(
                 varies(Key::UncleanElections) && has_loss_after_power_loss,
                 UNCLEAN_ELECTIONS,
@@ -45,6 +48,21 @@ fn lucky_mirrors(all: &[Tradeoff<'_>]) -> String {
     let lucky = Vec::from_iter(lucky.map(|row| row.label()));
     let caveat = format!(
         "{}, no record was in flight when the primary was destroyed. A mirror loses those that are, so try a higher --rate.",
+        labels::with_any(&lucky)
+    );
+    text_if(!lucky.is_empty(), caveat)
+}
+
+/// Keeps a run that passed with a single copy of its latest records from looking safe.
+pub(super) fn lucky_single_copies(all: &[Tradeoff<'_>]) -> String {
+    let lucky = all.iter().filter(|row| {
+        let mut results = row.results.iter();
+        row.lacks_safeguard
+            && results.any(|result| result.checked > 0 && result.runs_with_loss == 0)
+    });
+    let lucky = Vec::from_iter(lucky.map(|row| row.label()));
+    let caveat = format!(
+        "{}, a write does not wait for a second copy. The failure of one broker can then lose records, even where these runs lost none.",
         labels::with_any(&lucky)
     );
     text_if(!lucky.is_empty(), caveat)

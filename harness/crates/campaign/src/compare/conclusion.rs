@@ -125,21 +125,12 @@ impl ComparisonResult<'_> {
     }
 
     fn unexercised_headline(&self, all: &[Tradeoff<'_>]) -> Headline {
-        let has_finding = all.iter().any(|row| row.effect().is_some());
+        let effects = self.effects_sentence(all);
         let names = and_list(&self.unexercised_names());
-        let sentences = [
-            text_if(has_finding, self.effects_sentence(all)),
-            format!("The runs did not exercise {names}."),
-        ];
-        let fix = if self.comparison.has_incidents() {
-            "Choose an --incident that reaches that state."
-        } else {
-            "Remove the fault options. A comparison then runs incidents that reach that state."
-        };
         Headline {
-            text: join(sentences, " "),
+            text: format!("{effects} The runs did not exercise {names}."),
             cause: self.explain_unexercised(),
-            fix: fix.to_owned(),
+            fix: self.fix_unexercised(),
             ..Headline::default()
         }
     }
@@ -161,10 +152,7 @@ impl ComparisonResult<'_> {
             explanation: scope.to_owned(),
             cause: causes(all),
             fix: fix(&best, all),
-            cost: best
-                .first()
-                .map(|first| cost(*first, all))
-                .unwrap_or_default(),
+            cost: cost(&best, all),
             ..Headline::default()
         }
     }
@@ -251,15 +239,16 @@ fn fix(best: &[Tradeoff<'_>], all: &[Tradeoff<'_>]) -> String {
         );
     };
     let has_stopped = first.downtime().is_endless();
+    let have_passed = best.iter().all(|row| row.outcome() == Outcome::Passed);
     let merit = if has_stopped {
         "lost nothing, but stopped taking writes"
-    } else if first.outcome() == Outcome::Passed && !all.iter().any(|row| row.has_loss()) {
+    } else if have_passed && !all.iter().any(|row| row.has_loss()) {
         "passed every run"
     } else {
         "lost nothing in these runs"
     };
     let others = Vec::from_iter(others.iter().map(|other| other.label()));
-    let equals = format!("The same holds for {}.", labels::list(&others));
+    let equals = format!("So did {}.", labels::list(&others));
     let more_replicas = "To keep writing while a broker is down, raise --replication-factor above min.insync.replicas.";
     let sentences = [
         format!("Use {}, which {merit}.", first.label()),

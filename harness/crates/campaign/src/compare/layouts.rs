@@ -14,10 +14,13 @@ use crate::driver::record::Measurements;
 /// What each incident does, for a reader who has not seen an audit.
 const MEANINGS: [(&str, &str); 3] = [
     (RACK_OUTAGE, "a site goes down, and returns with its data."),
-    (LINK_CUT, "a site is cut off, with clients on both sides."),
+    (
+        LINK_CUT,
+        "a site is cut off, with clients on both sides. A side without a majority of the controllers is not expected to recover.",
+    ),
     (
         SITE_DESTROYED,
-        "a site is lost with its data. A cluster that spans sites meets its worst case: replication stalls for some seconds first, and an operator then forces an election at once. A mirror's link stays healthy.",
+        "a site is lost with its data. A cluster that spans sites meets its worst case: replication stalls for some seconds first, and an operator then forces an election at once. Refusing writes during that stall counts as an outage. A mirror's link stays healthy.",
     ),
 ];
 /// The settings that decide how many sites have a record when it is acknowledged.

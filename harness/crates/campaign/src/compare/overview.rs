@@ -15,10 +15,11 @@ use crate::driver::Medium;
 
 const LOSS_LEGEND: &str = "Loss is the sum over all runs. Downtime is how long a part of the topic took no writes, in the run where that was longest.";
 const ACKS_0_LEGEND: &str = "With acks=0 nothing is acknowledged, so records that are gone are called missing, and downtime cannot be measured.";
-const UNTIL_HEALED_LEGEND: &str = "\"until healed\" means for as long as the fault lasted.";
+const UNTIL_HEALED_LEGEND: &str =
+    "\"until healed\" means that writes did not resume until plimsoll undid the fault.";
 const NONE_SEEN: &str = "none seen";
 const NONE_SEEN_LEGEND: &str = "\"none seen\" means that the runs lost nothing, but could have missed a loss. The results below say why.";
-const SETTINGS_LEGEND: &str = "With acks=1, a write is acknowledged once the leader has it. With acks=all, it waits for all in-sync replicas (the ISR), which are those that keep up with the leader. If they are fewer than min-insync (min.insync.replicas), it is refused.";
+const SETTINGS_LEGEND: &str = "Several brokers (replicas) store each record, and one of them, the leader, takes the writes. With acks=1, a write is acknowledged once the leader has it. With acks=all, it waits for every replica that is in sync, which means keeping up. An acks=all write is refused if fewer than min-insync (min.insync.replicas) replicas are in sync.";
 
 impl ComparisonResult<'_> {
     /// Returns the chart or the table, and its legend.
@@ -35,8 +36,8 @@ impl ComparisonResult<'_> {
             .into_iter()
             .any(|key| self.comparison.varies(key));
         vec![
-            figure,
             Block::Note(text_if(varies_durability, SETTINGS_LEGEND)),
+            figure,
             Block::Note(join([loss_legend(&all), text_if(is_chart, ticks)], " ")),
             Block::Note(self.speed_legend(&all)),
         ]
@@ -119,10 +120,10 @@ impl ComparisonResult<'_> {
         let limit = if is_simulated {
             "The simulator only models a network, so the figures do not predict those of a real cluster."
         } else {
-            "The test machine limits it too."
+            "The test machine limits the speed too."
         };
         format!(
-            "Speed was measured without faults. It is not the cluster's maximum, because {producers} waited for each acknowledgment. {limit} A range has the lowest and the highest of several measurements."
+            "Speed was measured without faults, and 99 in 100 writes were faster than the p99. Each of {producers} sent one record at a time, so the cluster could go faster. {limit} A range has the lowest and the highest of several measurements."
         )
     }
 }

@@ -8,7 +8,7 @@ use plimsoll_run::Situation;
 
 use super::labels;
 use super::result::{ComparisonResult, ConfigurationResult, Downtime};
-use super::speed::{Measure, ranges_differ};
+use super::speed::{Figure, Measure, ranges_differ};
 use super::tradeoff::Tradeoff;
 use crate::audit::cost::range;
 use crate::driver::record::Measurements;
@@ -25,7 +25,7 @@ impl ComparisonResult<'_> {
         }
         let all = self.tradeoffs();
         let mut candidates = all.clone();
-        candidates.retain(|candidate| can_be_best(*candidate, &all));
+        candidates.retain(|candidate| can_be_best(*candidate));
         let mut best = candidates.clone();
         best.retain(|own| {
             all.iter().any(|other| own.is_safer_than(*other))
@@ -36,12 +36,13 @@ impl ComparisonResult<'_> {
 }
 
 /// Returns `false` for a configuration that may have lost nothing only by luck, or for lack of a test.
-fn can_be_best(candidate: Tradeoff<'_>, all: &[Tradeoff<'_>]) -> bool {
-    let has_acks_all = |tradeoff: Tradeoff<'_>| tradeoff.runs().any(|run| run.facts.acks_all);
-    let has_weaker_acks = !has_acks_all(candidate) && all.iter().any(|other| has_acks_all(*other));
+fn can_be_best(candidate: Tradeoff<'_>) -> bool {
     // A mirror always loses the records that are on their way.
     let is_mirror = candidate.configuration.catalog().has_backup_cluster;
-    candidate.lost() == Some(0) && !has_weaker_acks && !candidate.missed_incident && !is_mirror
+    candidate.lost() == Some(0)
+        && !candidate.lacks_safeguard
+        && !candidate.missed_incident
+        && !is_mirror
 }
 
 /// Says why the configurations had their findings, with a sentence for each cause that names those that had it.
@@ -61,7 +62,7 @@ fn cause(tradeoff: Tradeoff<'_>) -> Option<&'static str> {
     let has_stopped = tradeoff.downtime().is_endless();
     match tradeoff.effect()? {
         Effect::Loss if tradeoff.missing() > Some(0) => {
-            Some("the producer never learns whether a record was stored")
+            Some("records that are sent to a failing leader vanish unnoticed")
         }
         Effect::Loss if any(has_lost_tail) => {
             Some("the primary acknowledges a record before the mirror has copied it")
@@ -83,7 +84,7 @@ fn loss_cause(run: &Measurements) -> Option<&'static str> {
     match run.loss_cause_kind? {
         CauseKind::LeaderChange => Some("a replica that lacked the latest records became leader"),
         CauseKind::UncleanElection if was_forced => Some(
-            "every replica that had the records failed, and an operator forced another to lead",
+            "the records were only on replicas that failed, and an operator forced another to lead",
         ),
         CauseKind::UncleanElection => {
             Some("an unclean election chose a leader that had fallen behind")
@@ -112,9 +113,12 @@ enum Change {
     NotMeasured,
 }
 
-/// States the price of `best`, compared with the fastest of the configurations that are less safe.
-/// A gap that the tables show is never denied, even if it may be noise.
-pub(crate) fn cost(best: Tradeoff<'_>, all: &[Tradeoff<'_>]) -> String {
+/// States the price of the first of the `winners`, compared with the fastest of the configurations that
+/// are less safe. A gap that the tables show is never denied, even if it may be noise.
+pub(crate) fn cost(winners: &[Tradeoff<'_>], all: &[Tradeoff<'_>]) -> String {
+    let Some(&best) = winners.first() else {
+        return String::new();
+    };
     let Some(other) = fastest_alternative(best, all) else {
         return String::new();
     };
@@ -131,7 +135,11 @@ pub(crate) fn cost(best: Tradeoff<'_>, all: &[Tradeoff<'_>]) -> String {
     parts.push(text_if(!no_worse.is_empty(), same));
     let unknown = format!("{} not measured", and_list(&unmeasured));
     parts.push(text_if(!unmeasured.is_empty(), unknown));
-    format!("Compared with {}: {}.", other.label(), join(parts, "; "))
+    let opening = match winners.len() {
+        1 => "Compared".to_owned(),
+        _ => format!("For {}, compared", best.label()),
+    };
+    format!("{opening} with {}: {}.", other.label(), join(parts, "; "))
 }
 
 fn fastest_alternative<'a>(best: Tradeoff<'_>, all: &[Tradeoff<'a>]) -> Option<Tradeoff<'a>> {
@@ -157,6 +165,7 @@ fn speed_change(measure: Measure, best: Tradeoff<'_>, other: Tradeoff<'_>) -> Ch
         return Change::NoWorse;
     }
     let doubt = text_if(!own.differs_from(theirs), MAY_BE_NOISE);
+    let [own, theirs] = [own, theirs].map(Figure::with_wide_range);
     Change::Worse(format!("{own} instead of {theirs}{doubt}"))
 }
 

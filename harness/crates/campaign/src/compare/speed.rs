@@ -127,6 +127,14 @@ impl Figure {
         self.measure.format(self.value)
     }
 
+    /// Formats the value with its unit, and with its range if the samples differ more than twofold.
+    pub(crate) fn with_wide_range(&self) -> String {
+        let [low, high] = self.range;
+        let range = self.range_text();
+        let is_wide = high > 2.0 * low && !range.is_empty();
+        format!("{self}{}", text_if(is_wide, format!(" ({range})")))
+    }
+
     /// Formats the range, as in "1.1–1.4". It is empty if both ends are rounded to the same number.
     pub(crate) fn range_text(&self) -> String {
         let [low, high] = self.range.map(|value| self.measure.format(value));

@@ -446,8 +446,77 @@ fn weaker_acks_are_not_the_best_because_they_were_lucky() {
             }
         })
     });
-    let headline = "Outage, permitted: No configuration lost records, but 1 stopped taking writes until a fault ended.\n";
+    let headline = "Outage, permitted: No configuration was seen to lose records, but 1 stopped taking writes until a fault ended.\n";
     assert_contains(&text, &[headline, "no safer choice"]);
+}
+
+#[test]
+fn a_single_copy_is_not_the_best_because_no_incident_lost_it() {
+    for (line, first, replicas) in [
+        (
+            "mode=primary-async mode=primary-sync",
+            "mode=primary-async",
+            3,
+        ),
+        (
+            "replication-factor=1 replication-factor=3 min-insync=1",
+            "replication-factor=1",
+            1,
+        ),
+    ] {
+        let (_, text) = compare(line, |key| match key.configuration {
+            0 => run(|run| run.facts.replication_factor = replicas),
+            _ => run(stall),
+        });
+        let row = format!("| {first} | none seen |");
+        let note = format!("With {first}, a write does not wait for a second copy.");
+        assert_contains(&text, &[row.as_str(), note.as_str()]);
+        assert!(!text.contains("did best"), "{text}");
+    }
+}
+
+#[test]
+fn the_cost_says_which_of_several_best_configurations_it_describes() {
+    let outcome = |key: &RunKey| match (key.is_load(), key.configuration) {
+        (true, _) => load_run(&[1.0]),
+        (false, 0) => run(|run| lose(run, 7)),
+        (false, _) => run(|_| {}),
+    };
+    let headline = inspect("retries=0 retries=1 retries=2", outcome, |result| {
+        result.headline()
+    });
+    assert_contains(&headline.fix, &["Use retries=1,", "So did retries=2."]);
+    assert_contains(&headline.cost, &["For retries=1, compared with retries=0:"]);
+}
+
+#[test]
+fn min_insync_is_not_exercised_without_acks_all() {
+    let (_, text) = compare("acks=1 min-insync=1 min-insync=2", |_| {
+        run(|run| {
+            run.facts.acks_all = false;
+            run.situations.insert(Situation::LastReplicaLost);
+        })
+    });
+    assert_contains(
+        &text,
+        &["protects only writes with acks=all", "with --acks all."],
+    );
+}
+
+#[test]
+fn the_fix_for_an_unexercised_setting_names_an_incident_that_has_not_run() {
+    for (incident, fix) in [
+        ("isolated-leader", "Add --incident forced-election."),
+        ("forced-election", ""),
+    ] {
+        let mut manifest = manifest("min-insync=1 min-insync=2");
+        manifest.incidents = vec![incident.to_owned()];
+        let comparison = Comparison::new(&manifest).unwrap();
+        let keys = plan(&comparison).missing(&[]).into_iter();
+        let records = Vec::from_iter(keys.map(|key| record(key, run(|_| {}))));
+        let result = ComparisonResult::new(&comparison, &manifest, &records, Vec::new(), false);
+        assert_eq!(result.headline().fix, fix);
+    }
 }
 
 /// Returns the cost of a configuration that loses nothing, and whose samples have these median
@@ -471,7 +540,7 @@ fn the_cost_shows_every_rise_in_latency_and_says_if_it_may_be_noise() {
         ([24.0, 25.0, 26.0], "25 ms instead of 22 ms (may be noise);"),
         (
             [10.0, 200.0, 210.0],
-            "200 ms instead of 22 ms (may be noise);",
+            "200 ms (10–210) instead of 22 ms (may be noise);",
         ),
         (
             [1.0, 2.0, 3.0],
@@ -545,7 +614,7 @@ fn a_loss_with_clean_elections_names_the_operator_and_a_better_scenario() {
     assert_contains(
         &text,
         &[
-            "=false, every replica that had the records failed, and an operator forced",
+            "=false, the records were only on replicas that failed, and an operator forced",
             "=true, an unclean election chose",
             "--scenario isr-shrink-kill-leader",
         ],

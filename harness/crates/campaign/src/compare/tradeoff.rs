@@ -19,12 +19,20 @@ pub(crate) struct Tradeoff<'a> {
     pub is_tested: bool,
     /// Whether an incident that applies to another configuration does not apply to this one.
     pub missed_incident: bool,
+    /// Whether it lacks one of the [`safeguards`] of another configuration. It then loses nothing
+    /// only by luck, or for lack of a test.
+    pub lacks_safeguard: bool,
 }
 
 impl ComparisonResult<'_> {
     pub(crate) fn tradeoffs(&self) -> Vec<Tradeoff<'_>> {
         let configurations = self.comparison.configurations.iter();
-        let rows = configurations.zip(&self.rows).zip(&self.speeds);
+        let rows = configurations.zip(&self.rows);
+        let all_safeguards = Vec::from_iter(
+            rows.clone()
+                .map(|(configuration, results)| safeguards(configuration, results)),
+        );
+        let rows = rows.zip(&self.speeds);
         rows.map(|((configuration, results), speed)| Tradeoff {
             configuration,
             results,
@@ -34,9 +42,26 @@ impl ComparisonResult<'_> {
                 let mut pairs = other.iter().zip(results);
                 pairs.any(|(theirs, own)| theirs.applies() && !own.applies())
             }),
+            lacks_safeguard: all_safeguards.iter().any(|other| {
+                let mut pairs = other.iter().zip(safeguards(configuration, results));
+                pairs.any(|(theirs, own)| *theirs && !own)
+            }),
         })
         .collect()
     }
+}
+
+/// Returns whether the producer, the replication mode and the number of replicas each let a write wait
+/// for a second copy.
+fn safeguards(configuration: &Configuration, results: &[ConfigurationResult]) -> [bool; 3] {
+    let runs = || results.iter().flat_map(ConfigurationResult::runs);
+    let mode = configuration.spec.options().mode;
+    let has_quorum_of_one = mode.properties.is_leaderless() && mode.writes == 1;
+    [
+        runs().any(|run| run.facts.acks_all),
+        !mode.properties.acknowledges_alone && !has_quorum_of_one,
+        runs().any(|run| run.facts.replication_factor > 1),
+    ]
 }
 
 impl<'a> Tradeoff<'a> {
@@ -92,9 +117,12 @@ impl<'a> Tradeoff<'a> {
         results.any(ConfigurationResult::had_nothing_in_flight)
     }
 
-    /// Returns whether its runs could have shown a loss wherever those of the others could.
+    /// Returns whether the absence of loss means as much for it as for the others.
     pub(crate) fn had_full_test(self) -> bool {
-        self.is_tested && !self.missed_incident && !self.had_nothing_in_flight()
+        self.is_tested
+            && !self.missed_incident
+            && !self.lacks_safeguard
+            && !self.had_nothing_in_flight()
     }
 
     /// Returns the worst that happened to it.

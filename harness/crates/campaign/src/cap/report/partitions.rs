@@ -19,11 +19,13 @@ const EXPLANATION: &str = "A node that a network partition has isolated must eit
 const METHOD: &str = "The leader is isolated with its clients, and later a follower is. In a scheme \
     without a leader, both are ordinary nodes. Each cell has the percentage of that time in which \
     reads / writes succeeded within one second.";
-const AVAILABILITY_NOTE: &str = "A node stayed available if it reached 80 %, and did not if it \
-    reached at most 60 %. That allows for a leader that keeps responding until it notices the \
-    partition. How soon it does, and how soon another node takes over, depends on timers.";
+const AVAILABILITY_NOTE: &str = "A node counts as available if it served requests at least 80 % of \
+    the time, and as unavailable at 60 % or less. An isolated leader keeps responding until it notices \
+    the partition. Timers decide how soon it does, and how soon another node takes over, so the \
+    percentages do not rank the schemes.";
 const ANOMALIES_NOTE: &str = "A stale read missed a write that was acknowledged before the read \
-    began. A lost write was acknowledged, is on no replica at the end, and was not overwritten. \
+    began. Its age counts from when the value that it returned was overwritten. \
+    A lost write was acknowledged, is on no replica at the end, and was not overwritten. \
     Siblings are concurrent values of one key, which a read returns together. The replicas have \
     converged when they agree again after the last partition. Each scheme runs once, so an anomaly \
     that is absent here may still be possible.";
@@ -108,7 +110,8 @@ fn class_counts(rows: &[(Cell, &Figures)]) -> (String, String) {
         let subject = match all.filter(|own| *own == class).count() as u64 {
             0 => continue,
             number if clauses.is_empty() => format!("{number} of {schemes}"),
-            number => count(number),
+            number if clauses.len() == 1 => count(number),
+            number => counted(number, "scheme"),
         };
         clauses.push(format!("{subject} {behavior}"));
     }
@@ -122,9 +125,9 @@ fn availability(rows: &[(Cell, &Figures)]) -> Section {
         "scheme",
         "class",
         "isolated\nleader",
-        "nodes without\nthe leader",
+        "the other\nnodes",
         "isolated\nfollower",
-        "nodes without\nthe follower",
+        "the other\nnodes",
     ];
     let mut table = Table::new(&header).align_right(2..);
     for (name, figures) in rows {

@@ -74,7 +74,7 @@ fn summarizes_and_groups_schemes_by_class() {
         &html,
         &[
             "1 of 3 schemes stayed consistent (CP), and 1 stayed available (AP).",
-            "1 stayed available only for reads.",
+            "1 scheme stayed available only for reads.",
             "<b>CP</b>",
             "<b>raft</b>",
             "<b>AP for reads</b>",
