@@ -13,7 +13,7 @@ use super::speed::{Figure, Measure};
 use super::tradeoff::Tradeoff;
 use crate::driver::Medium;
 
-const LOSS_LEGEND: &str = "Loss is the sum over all runs. Downtime is how long a part of the topic took no writes, in the run where that was longest.";
+const LOSS_LEGEND: &str = "Loss is the sum over all runs. Downtime is how long the worst partition took no writes, in the worst run.";
 const ACKS_0_LEGEND: &str = "With acks=0 nothing is acknowledged, so records that are gone are called missing, and downtime cannot be measured.";
 const UNTIL_HEALED_LEGEND: &str =
     "\"until healed\" means that writes did not resume until plimsoll undid the fault.";
