@@ -2,6 +2,9 @@
 
 use super::CauseKind;
 
+/// The fix of both ways to commit too early, which the requests cannot always tell apart.
+const COMMIT_LAST: &str = "Commit an input's offset only after its output has been delivered: flush the producer, check every send, and then commit. Automatic commits do not wait for that, so if they are on, set enable.auto.commit=false.";
+
 struct Wording {
     title: &'static str,
     recommendation: &'static str,
@@ -32,7 +35,7 @@ fn wording(kind: CauseKind) -> Option<Wording> {
         },
         CauseKind::CommittedBeforeWork => Wording {
             title: "inputs are committed before the work is done",
-            recommendation: "Commit or store an offset only after its output has been delivered without an error. Most clients commit automatically, and wait neither for the producer nor for your own buffers, so make sure that enable.auto.commit=false.",
+            recommendation: COMMIT_LAST,
         },
         CauseKind::CommittedAtShutdown => Wording {
             title: "a graceful shutdown commits inputs that it does not finish",
@@ -40,7 +43,7 @@ fn wording(kind: CauseKind) -> Option<Wording> {
         },
         CauseKind::CommittedBeforeAck => Wording {
             title: "the commit does not wait for the send",
-            recommendation: "Wait until every output has been delivered without an error before you commit or store the offset of its input. Automatic commits do not wait, so make sure that enable.auto.commit=false.",
+            recommendation: COMMIT_LAST,
         },
         CauseKind::AcceptedBeforeAck => Wording {
             title: "a request is answered before its output is acknowledged",
@@ -96,7 +99,7 @@ fn wording(kind: CauseKind) -> Option<Wording> {
         },
         CauseKind::CrashLoop => Wording {
             title: "one input crashes the application every time",
-            recommendation: "Catch the error, send that input to a dead-letter topic, and go on. If the error is a database's unique constraint, the input is already stored, so treat that as success.",
+            recommendation: "Catch the error, send that input to a dead-letter topic, and go on. If you write to a database, treat a duplicate key as success, because the input is already stored.",
         },
         CauseKind::Redelivered => Wording {
             title: "a redelivered input has its effect twice",

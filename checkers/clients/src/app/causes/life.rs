@@ -3,6 +3,9 @@
 use std::collections::BTreeSet;
 
 use plimsoll_checkers_core::cause::{Life, LifeEvent, Step};
+use plimsoll_checkers_core::history::FaultAction;
+use plimsoll_checkers_core::history::request_log::Reply;
+use plimsoll_checkers_core::timeline::{FAULT_MARGIN_NS, FaultWindow};
 
 use super::context::Context;
 use crate::Input;
@@ -59,7 +62,7 @@ pub(super) fn of(
         &involved.iter().map(|request| request.process).collect(),
         &period,
     );
-    life.add_faults(&period);
+    life.add_faults(&period, &requests.sends(id));
     life.events.sort_by_key(|event| event.time_ns);
     if matches!(affected, Affected::CrashLoop(_)) {
         life.shorten_crash_loop();
@@ -174,7 +177,7 @@ impl LifeBuilder<'_> {
         }
     }
 
-    fn add_faults(&mut self, period: &Period) {
+    fn add_faults(&mut self, period: &Period, sends: &[&Request]) {
         let context = self.context;
         // The exit of an instance already tells of a fault that stopped it.
         let faults = context.faults(period.clone()).filter(|fault| {
@@ -185,7 +188,7 @@ impl LifeBuilder<'_> {
                 [target] => format!("{} ({target})", fault.description.label),
                 _ => fault.description.label.clone(),
             };
-            self.add_without_instance(fault.from_ns, Step::Fault(label.clone()));
+            self.add_without_instance(fault_start_ns(fault, sends), Step::Fault(label.clone()));
             if let Some(healed_ns) = fault.to_ns
                 && period.contains(&healed_ns)
             {
@@ -219,6 +222,23 @@ impl LifeBuilder<'_> {
             step,
         });
     }
+}
+
+/// Returns when `fault` began. One that fails requests is recorded only after its first hit, so it
+/// would otherwise seem to follow the failure of one of the `sends` that it caused.
+fn fault_start_ns(fault: &FaultWindow, sends: &[&Request]) -> u64 {
+    let fails_requests = matches!(
+        fault.description.action,
+        Some(FaultAction::RejectRequest | FaultAction::ReplaceResponse | FaultAction::DropResponse)
+    );
+    if !fails_requests {
+        return fault.from_ns;
+    }
+    let just_before = fault.from_ns.saturating_sub(FAULT_MARGIN_NS)..fault.from_ns;
+    let first_hit = sends
+        .iter()
+        .find(|send| just_before.contains(&send.sent_ns) && send.reply() != Reply::Ok);
+    first_hit.map_or(fault.from_ns, |send| send.sent_ns)
 }
 
 /// Returns the first and the last of `requests`.

@@ -329,6 +329,22 @@ fn a_life_ends_with_the_exit_that_cut_it_short_and_quotes_errors_first() {
 }
 
 #[test]
+fn a_fault_that_is_recorded_after_its_first_hit_precedes_the_error() {
+    let mut run = run("at-least-once", "fetch 1 2; send 1; reject 2");
+    run.fault("reject-request", "app-1")
+        .play("commit 2; fetch 3 4; send 3 4; commit 4");
+    let verdict = run.finish(&INPUTS, &[1, 3, 4]).check();
+    let events = &verdict.input_causes[0].life.as_ref().unwrap().events;
+    let position = |is_wanted: fn(&Step) -> bool| {
+        let mut events = events.iter();
+        events.position(|event| is_wanted(&event.step)).unwrap()
+    };
+    let fault = position(|step| matches!(step, Step::Fault(_)));
+    let error = position(|step| matches!(step, Step::Replied(_)));
+    assert!(fault < error, "{events:?}");
+}
+
+#[test]
 fn the_life_of_a_crash_loop_counts_its_later_exits_and_marks_a_malformed_input() {
     let mut run = run("at-least-once", "");
     run.push(Malformed { id: 2 }.to_op()).commit(1).commit(1);

@@ -313,17 +313,18 @@ impl<'f, 'h> StallFinder<'f, 'h> {
         }
         let last = crashes.last()?;
         let malformed = self.first_malformed(plateau);
-        let hint = match malformed.and_then(|input| input.offset) {
-            Some(offset) if offset == plateau.offset.max(0) => {
-                ", which is a malformed input".to_owned()
+        let (partition, resumed) = (plateau.partition, plateau.offset.max(0));
+        let place = match malformed.and_then(|input| input.offset) {
+            Some(offset) if offset == resumed => {
+                format!("at offset {offset} of {partition}, which is a malformed input")
             }
-            Some(offset) => format!(", which is followed by a malformed input at offset {offset}"),
-            None => String::new(),
+            Some(offset) => format!(
+                "before it got past the malformed input at offset {offset} of {partition}, and resumed at offset {resumed}"
+            ),
+            None => format!("at offset {resumed} of {partition}"),
         };
         let message = format!(
-            "The application kept exiting at offset {} of {}{hint}. The last exit was that of {} ({}).{}",
-            plateau.offset.max(0),
-            plateau.partition,
+            "The application kept exiting {place}. The last exit was that of {} ({}).{}",
             last.instance,
             last.status,
             self.logs.quote(Some(&last.instance), calm_ns..=u64::MAX)

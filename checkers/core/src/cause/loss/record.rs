@@ -561,7 +561,7 @@ impl Search<'_> {
             .is_some_and(|high_watermark| Some(high_watermark) <= missing.offset)
         {
             return Some(
-                " The records were acknowledged before the leader knew that every in-sync replica had them (above the high watermark).",
+                " The records were acknowledged before the leader knew that every in-sync replica had them.",
             );
         }
         let next = (origin + 1..self.terms.len())

@@ -36,6 +36,11 @@ impl ApplicationBug {
         self.incidents.iter().any(|incident| incident == NO_FAULT)
     }
 
+    /// Returns whether the fix of this bug is not that of the `related` cause.
+    pub(crate) fn needs_own_fix(&self, related: CauseKind) -> bool {
+        related.recommendation() != self.example.kind.recommendation()
+    }
+
     fn includes(&self, found: &CauseSummary) -> bool {
         let (own, new) = (self.example.kind, found.kind);
         // Two anomalies of unknown cause need not have the same one.

@@ -48,7 +48,7 @@ pub(crate) fn describe_fix(recommendation: Option<Recommendation>) -> String {
 
 /// Says what to know before one changes these `settings`. It is empty if there is nothing.
 pub(crate) fn describe_conditions(settings: SaferSettings) -> String {
-    let elr = "Eligible leader replicas are a feature level that needs Kafka 4.0 or later. Before that, flush.messages=1 protects against a power loss.";
+    let elr = "Eligible leader replicas need Kafka 4.0, and are enabled with kafka-features.sh. Before 4.0, flush.messages=1 protects against a power loss.";
     let flush = "flush.messages=1 slows down every write.";
     let sentences = [
         text_if(settings.contains(SaferSetting::EligibleLeaderReplicas), elr),

@@ -120,7 +120,7 @@ fn other_fix(group: &LossGroup) -> String {
     match group.prevented_by {
         Some(settings) => {
             let assignments = Vec::from_iter(settings.iter().map(SaferSetting::assignment));
-            format!("For {runs}, it takes {}.", and_list(&assignments))
+            format!("For {runs}, the fix is {}.", and_list(&assignments))
         }
         None => format!("For {runs}, no setting is known."),
     }
@@ -134,7 +134,7 @@ fn weakness(setting: SaferSetting) -> &'static str {
         SaferSetting::ThreeReplicas => "fewer than three replicas",
         SaferSetting::TwoInSync => "min.insync.replicas=1",
         SaferSetting::CleanElections => "unclean elections",
-        SaferSetting::EligibleLeaderReplicas => "no eligible leader replicas",
+        SaferSetting::EligibleLeaderReplicas => "eligible.leader.replicas.version=0",
         SaferSetting::Flush => "no fsync before an acknowledgment",
         SaferSetting::Idempotence => "a producer that is not idempotent",
     }
@@ -173,7 +173,7 @@ pub(super) mod tests {
         assert_eq!(
             tally.fix(),
             "Set acks=all. That would have prevented the loss in 3 runs. \
-             For 1 other run, it takes acks=all and flush.messages=1. \
+             For 1 other run, the fix is acks=all and flush.messages=1. \
              For 5 other runs, no setting is known. flush.messages=1 slows down every write."
         );
     }

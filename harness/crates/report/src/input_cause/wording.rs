@@ -28,7 +28,7 @@ pub(super) fn step(step: &Step, id: i64) -> String {
         Step::Exited(status) => format!("exited ({status})"),
         Step::ExitedAgain(count) => {
             format!(
-                "the application had exited {}",
+                "by now, the application had exited {}",
                 counted(*count, "more time")
             )
         }

@@ -16,8 +16,8 @@ const SLOWER_WRITES: [SaferSetting; 3] = [
 ];
 const HOW_TO_MEASURE: &str =
     "Use `plimsoll compare` to measure the effect on latency and throughput.";
-const ALSO_TWO_IN_SYNC: &str = "Also set min.insync.replicas=2. With 1, acks=all waits for no other \
-    broker once the followers have fallen behind.";
+const ALSO_TWO_IN_SYNC: &str = "Also set min.insync.replicas=2. With a minimum of 1, acks=all waits \
+    for no other broker once the followers have fallen behind.";
 const WITHOUT_ELR: &str =
     "Before Kafka 4.0, set flush.messages=1 in place of eligible leader replicas.";
 
@@ -102,9 +102,17 @@ pub(super) fn add(headline: &mut Headline, context: &Context<'_>) {
             ),
         ];
         headline.fix = join(sentences, " ");
-        let also = needs_two_in_sync.then_some(SaferSetting::TwoInSync);
-        headline.cost = cost(settings.iter().chain(also).collect());
+        headline.cost = cost(with_prerequisite(settings, context));
     }
+}
+
+/// Returns `settings` and the one that they rely on, which the headline's fix names too.
+pub(super) fn with_prerequisite(settings: SaferSettings, context: &Context<'_>) -> SaferSettings {
+    let is_needed = context
+        .guarantees()
+        .is_some_and(|guarantees| relies_on_two_in_sync(settings, guarantees));
+    let also = is_needed.then_some(SaferSetting::TwoInSync);
+    settings.iter().chain(also).collect()
 }
 
 /// Returns whether the changed `settings` would still let a leader acknowledge records alone.

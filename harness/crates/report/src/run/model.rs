@@ -61,12 +61,17 @@ fn headline(context: &Context<'_>, verdict: &ModelVerdict) -> Headline {
     );
     // A mirror's failover is to another cluster, so it can be tested without a leader change.
     let is_mirror = verdict.model == Model::Mirror;
+    // An incident of an application needs no failover, and one that sends a bad input needs no fault.
+    let is_application_scenario = context.meta.header.scenario.is_some()
+        && verdict.model == Model::Pipeline
+        && verdict.checker_name() == "app";
     let leader_changes = verdict
         .totals
         .leader_changes
-        .filter(|count| *count > 0 || !is_mirror);
+        .filter(|count| *count > 0 || !(is_mirror || is_application_scenario));
     let coverage = summarize_faults(&context.events.faults, leader_changes);
-    let coverage = text_if(verdict.totals.faults.is_some(), coverage);
+    let needs_no_fault = is_application_scenario && context.events.faults.is_empty();
+    let coverage = text_if(verdict.totals.faults.is_some() && !needs_no_fault, coverage);
     let (text, figures) = what_happened(context, verdict);
     let mut headline = Headline::new(context.outcome, text);
     headline.explanation = join([figures, caveat, coverage], " ");

@@ -123,6 +123,16 @@ fn every_format_has_the_recommendation_of_a_finding_even_without_a_run() {
 }
 
 #[test]
+fn the_next_step_has_the_whole_fix() {
+    let mut script = Script::leader_killed().fail_over();
+    script.header["guarantees"]["settings"]["replication_factor"] = json!(3);
+    assert_contains(
+        &unwrapped(&run_report(&script.history(), "Kafka")),
+        &["run again with --acks all --min-insync 2 to confirm"],
+    );
+}
+
+#[test]
 fn permitted_loss() {
     let history = Script::leader_killed().fail_over().history();
     let report = run_report(&history, "Kafka");

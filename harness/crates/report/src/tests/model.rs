@@ -164,6 +164,19 @@ fn a_summary_is_the_headline_only_if_it_counts_the_main_anomaly() {
 }
 
 #[test]
+fn the_scenario_of_an_application_tests_something_without_a_fault() {
+    let mut script = Script::two_acks().final_log(&[1, 2]);
+    script.header["scenario"] = json!({"title": "One input is unreadable"});
+    let history = script.history();
+    for (workload, has_caveat) in [("app", false), ("group", true)] {
+        let mut verdict = ModelVerdict::named(Model::Pipeline, workload);
+        verdict.totals.faults = Some(0);
+        let text = unwrapped(&report(&history, verdict));
+        assert_eq!(text.contains("No fault was recorded"), has_caveat, "{text}");
+    }
+}
+
+#[test]
 fn unknown_verdict_states_its_reason() {
     let verdict = AnyVerdict::unknown("bank", "the budget ran out");
     let screen = Screen {

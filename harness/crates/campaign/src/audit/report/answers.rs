@@ -108,7 +108,9 @@ impl Report<'_> {
         }
         if let Some(finding) = self.main_finding() {
             let recommendation = finding.example.kind.recommendation();
-            let has_more = !finding.related.is_empty() || self.result.findings.len() > 1;
+            let mut related = finding.related.iter();
+            let has_more =
+                related.any(|kind| finding.needs_own_fix(*kind)) || self.result.findings.len() > 1;
             let more = text_if(
                 has_more,
                 "The section \"Findings\" has further causes to fix.",

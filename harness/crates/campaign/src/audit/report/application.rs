@@ -135,7 +135,7 @@ impl Report<'_> {
     /// Says how to avoid the duplicates that at-least-once delivery permits.
     pub(super) fn duplicates_fix(&self) -> String {
         let remedy = if self.options.output_choice().properties().is_in_cluster {
-            "make sure that the producer has enable.idempotence=true, so that its retries add no copies. To survive a crash too, use transactions, or let the receiver skip the ids that it has seen"
+            "use transactions, or let the receiver skip the ids that it has seen, because inputs are processed again after a restart or a rebalance. enable.idempotence=true prevents only the copies that the producer's own retries add"
         } else {
             "store the id of each input with its effect, and skip the ids that are already there"
         };
@@ -155,7 +155,7 @@ impl Report<'_> {
             "{} Fields that look like a date or a time are never compared.",
             sentence(description)
         );
-        let caption = "The same as options, which you can change in a config file or with --set";
+        let caption = "To override any of this, put these options in plimsoll.toml and edit them";
         vec![
             Block::Paragraph(description),
             Block::Listing(caption.to_owned(), declarations(control_runs).join("\n")),
@@ -166,8 +166,8 @@ impl Report<'_> {
 /// Completes a sentence such as "2 of 9 incidents ...".
 fn anomaly_phrase(anomaly: Anomaly) -> Option<&'static str> {
     match anomaly {
-        Anomaly::CrashLoop => Some("put it in a crash loop"),
-        Anomaly::StuckPartition | Anomaly::StalledInput => Some("made it stall"),
+        Anomaly::CrashLoop => Some("put the application in a crash loop"),
+        Anomaly::StuckPartition | Anomaly::StalledInput => Some("made the application stall"),
         Anomaly::WrongOutput => Some("led to wrong outputs"),
         Anomaly::BrokenInvariant => Some("made --check-command fail"),
         _ => None,
@@ -178,10 +178,14 @@ fn anomaly_phrase(anomaly: Anomaly) -> Option<&'static str> {
 /// one change to the code removes all of them.
 fn related_causes(finding: &ApplicationBug) -> [Block; 2] {
     let item = |kind: &CauseKind| {
-        let fix = kind.recommendation().unwrap_or_default();
-        Item::from(format!("{} Fix: {fix}", sentence(kind.title())))
+        let fix = if finding.needs_own_fix(*kind) {
+            format!("Fix: {}", kind.recommendation().unwrap_or_default())
+        } else {
+            "The fix is the same.".to_owned()
+        };
+        Item::from(format!("{} {fix}", sentence(kind.title())))
     };
-    let heading = "These causes also occurred. Each can be a bug of its own, so check its fix too";
+    let heading = "Some of those inputs had another cause";
     [
         Block::Heading(text_if(!finding.related.is_empty(), heading).into()),
         Block::List(finding.related.iter().map(item).collect()),

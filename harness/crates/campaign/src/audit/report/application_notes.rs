@@ -3,11 +3,12 @@
 use plimsoll_clusters::INSTANCE_LOG_DIR;
 use plimsoll_report::document::Block;
 use plimsoll_report::text::{and_list, text_if};
+use plimsoll_report::{Effect, Outcome};
 
 use super::inputs::Report;
 use crate::audit::catalog::application::{LONG_OUTAGE, MALFORMED_INPUT};
 
-const LEGEND: &str = "Write downtime is the time in which plimsoll's own inputs were not accepted, so it says nothing about the outputs. Read downtime is the time in which an input waited for its commit for over twice the usual interval, so a quick restart causes none. It is not measured in a run with too few commits.";
+const LEGEND: &str = "Write downtime is the time in which plimsoll's own inputs were not accepted, so it says nothing about the outputs. Read downtime is the time in which the application stopped committing, apart from short pauses. One that commits inputs and loses them has none.";
 const EVICTION: &str = "plimsoll removes a crashed or frozen consumer from its group at once. In production, its partitions would also wait for session.timeout.ms, which is 45 s in most clients.";
 const NO_LONG_OUTAGE: &str = "Not tested: an outage so long that the producer gives up, which by default takes up to 300 s. To test that, run --incident long-output-outage, which takes six minutes.";
 const NO_MALFORMED_INPUT: &str = "Not tested: an input that the application cannot parse. To test that, run --incident malformed-input.";
@@ -23,6 +24,7 @@ impl Report<'_> {
             return Vec::new();
         }
         let mut notes = Vec::from_iter(self.exits());
+        notes.extend(self.permitted_duplicates());
         if self.control_runs.is_none_or(|runs| runs.has_members) {
             notes.push(EVICTION.to_owned());
         }
@@ -35,6 +37,21 @@ impl Report<'_> {
             notes.push(NO_MALFORMED_INPUT.to_owned());
         }
         notes
+    }
+
+    /// Explains the permitted duplicates in the table, unless the headline is about them.
+    fn permitted_duplicates(&self) -> Option<String> {
+        let duplicates = Outcome::Permitted(Effect::Duplicates);
+        let incidents = self.result.incidents.iter();
+        let affected = incidents.filter(|incident| incident.summary.result == Some(duplicates));
+        let names = Vec::from_iter(affected.map(|incident| &incident.name));
+        if names.is_empty() || self.result.outcome() == duplicates {
+            return None;
+        }
+        Some(format!(
+            "At-least-once delivery permits the duplicates in {}. To get their causes and fixes, add --expect exactly-once.",
+            and_list(&names)
+        ))
     }
 
     /// Names the incidents in which the application exited. Their results do not show that, because an

@@ -306,15 +306,27 @@ fn a_finding_has_the_fix_of_each_merged_cause_and_does_not_repeat_that_of_the_he
         _ => violating(CauseKind::CommittedBeforeWork, Anomaly::LostInput),
     });
     let text = text(&manifest, &result);
-    assert_eq!(
-        text.matches("Commit or store an offset").count(),
-        1,
-        "{text}"
-    );
+    assert_eq!(text.matches("only after its output").count(), 1, "{text}");
     assert_contains(&text, "Check the result of every send");
     let headline = headline(&manifest, &result);
     assert_contains(&headline.text, "2 of 2 incidents lost 2 inputs.");
     assert_contains(&headline.fix, "has further causes");
+}
+
+#[test]
+fn a_cause_with_the_same_fix_is_no_further_bug_and_duplicates_beside_a_loss_are_explained() {
+    let mut manifest = manifest(&["post-commit-crash", "stalled-output", "flaky-output"]);
+    manifest.overrides = "app=shop".parse().unwrap();
+    let result = audit(&manifest, |key| match key.incident.as_str() {
+        "flaky-output" => run(|run| run.totals.duplicates = Some(1)),
+        "stalled-output" => violating(CauseKind::CommittedBeforeAck, Anomaly::LostInput),
+        _ => violating(CauseKind::CommittedBeforeWork, Anomaly::LostInput),
+    });
+    let fix = headline(&manifest, &result).fix;
+    assert!(!fix.contains("further causes"), "{fix}");
+    let text = text(&manifest, &result);
+    assert_contains(&text, "The fix is the same.");
+    assert_contains(&text, "permits the duplicates in flaky-output.");
 }
 
 #[test]
@@ -326,7 +338,7 @@ fn the_headline_of_an_application_names_its_anomaly() {
     });
     assert_contains(
         &headline(&manifest, &result).text,
-        "put it in a crash loop.",
+        "put the application in a crash loop.",
     );
     let text = text(&manifest, &result);
     assert!(!text.contains("cannot parse"), "{text}");

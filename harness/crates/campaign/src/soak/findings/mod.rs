@@ -414,7 +414,7 @@ mod tests {
         assert_eq!(finding.outcome(), Outcome::Permitted(Effect::Loss));
         assert!(finding.stalls_note().starts_with("In 1 run, "));
         let fix = finding.fix();
-        for part in ["For 1 other run, it takes flush.messages=1.", "Kafka 4.0"] {
+        for part in ["For 1 other run, the fix is flush.messages=1.", "Kafka 4.0"] {
             assert!(fix.contains(part), "{fix}");
         }
     }

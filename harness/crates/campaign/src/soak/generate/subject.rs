@@ -164,10 +164,16 @@ impl Subject {
     }
 
     fn is_fixed_by_user(&self, key: Key) -> bool {
-        let is_related = |(given, fixed): &(&[Key], &[Key])| {
-            fixed.contains(&key) && self.given.first_of(given).is_some()
-        };
-        self.given.contains(key) || RELATED.iter().any(is_related)
+        self.fixed_by(key).is_some()
+    }
+
+    /// Returns an option that the user gave, and because of which `key` is not varied.
+    fn fixed_by(&self, key: Key) -> Option<Key> {
+        if self.given.contains(key) {
+            return Some(key);
+        }
+        let mut related = RELATED.iter().filter(|(_, fixed)| fixed.contains(&key));
+        related.find_map(|(given, _)| self.given.first_of(given))
     }
 
     fn is_fixed_by_cluster(&self, key: Key) -> bool {
@@ -296,8 +302,13 @@ impl Subject {
         if !requires.is_empty() && self.vary(&settings, requires).is_none() {
             let required: Overrides = requires.parse().unwrap_or_default();
             let keys = Vec::from_iter(required.iter().map(Setting::key));
-            return if keys.iter().any(|key| self.is_fixed_by_user(*key)) {
-                format!("your options keep the soak from setting {requires}")
+            return if let Some(given) = keys.iter().find_map(|key| self.fixed_by(*key)) {
+                let names = Vec::from_iter(keys.iter().map(|key| key.name()));
+                format!(
+                    "it must choose {} itself, which a soak does not do if your options include {}",
+                    and_list(&names),
+                    given.name()
+                )
             } else if keys.iter().any(|key| self.is_fixed_by_cluster(*key)) {
                 format!("the soak does not change a Compose cluster to {requires}")
             } else {

@@ -716,6 +716,8 @@ fn a_profile_is_unsupported_only_if_it_concerns_the_subject_and_cannot_run() {
 fn an_unsupported_profile_has_its_own_reason() {
     for (given, profile, reason) in [
         ("simulate acks=all", "unclean elections", "your options"),
+        ("simulate acks=1", "unclean elections", "include acks"),
+        ("simulate strict", "unclean elections", "include strict"),
         ("simulate", "group", "cannot run a client library"),
         (
             "simulate",

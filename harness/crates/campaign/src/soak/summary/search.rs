@@ -129,7 +129,7 @@ fn reached(ledger: &Ledger) -> Block {
     let others = text_if(
         !others.is_empty(),
         format!(
-            " Another {} need a workload that did not run.",
+            " That total leaves out {} that need another workload.",
             others.len()
         ),
     );

@@ -67,7 +67,7 @@ fn overview(trend: &Trend<'_>, last: &Night) -> String {
     let parts = Vec::from_iter(nonzero.map(|(number, words)| format!("{number} {words}")));
     if parts.is_empty() && trend.current.result.effect().is_some() {
         format!(
-            "There is no finding to compare with {since}. A soak does not track what weak settings such as acks=1 permit."
+            "Neither this soak nor {since} found a bug. What weak settings such as acks=1 permit is not compared."
         )
     } else if parts.is_empty() {
         format!("Neither this soak nor {since} had a finding.")

@@ -14,7 +14,7 @@ use crate::run::inconclusive;
 use crate::text::{and_list, join, text_if, was_or_were};
 
 /// A reader who has to approve a change could take "permitted" for "approved".
-const PERMITTED_LOSS: &str = "The producers had been told that these records were stored. \
+const PERMITTED_LOSS: &str = "The producers had been told that the lost records were stored. \
     \"Permitted\" does not mean harmless. It means that the loss is a known risk, and not a bug.";
 
 pub(super) fn headline(context: &Context<'_>, verdict: &LogVerdict) -> Headline {
@@ -127,10 +127,7 @@ fn without_violation(context: &Context<'_>, verdict: &LogVerdict) -> Headline {
         downtime.clone(),
     ];
     Headline {
-        explanation: text_if(
-            !downtime.is_empty(),
-            "A single run sets no limit on downtime.",
-        ),
+        explanation: text_if(!downtime.is_empty(), "Downtime alone does not fail a run."),
         ..Headline::new(context.outcome, join(sentences, " "))
     }
 }

@@ -52,7 +52,7 @@ pub(super) fn metrics(verdict: &LogVerdict) -> Vec<Fact> {
     let reads = format!(
         "of {} missed a recent write{}",
         counted(measures.reads, "read"),
-        text_if(!is_violation, "; not a violation")
+        text_if(!is_violation, "; consumers may lag behind")
     );
     facts.extend([
         latency(totals.latency_ms),

@@ -17,7 +17,7 @@ pub(in crate::run) fn next_step(context: &Context<'_>) -> Option<String> {
     }
     match (context.verdict, fix::recommendation(context)) {
         (AnyVerdict::Log(_), Some(Recommendation::ChangeSettings { settings })) => {
-            Some(confirm(settings))
+            Some(confirm(fix::with_prerequisite(settings, context)))
         }
         (AnyVerdict::Log(verdict), _) => shrink(context, verdict, run),
         (AnyVerdict::KeyValue(_), Some(Recommendation::SyncWrites)) => {

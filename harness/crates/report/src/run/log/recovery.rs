@@ -9,7 +9,7 @@ use crate::meta::is_external;
 use crate::numbers::{NOT_MEASURED, after_ms, count, elapsed, measured, outage_ms};
 use crate::row;
 use crate::run::context::{Context, Medium, omission_note, time_link};
-use crate::text::text_if;
+use crate::text::{join, text_if};
 
 const NOT_SEEN: &str = "not seen";
 const WRITE_DOWNTIME: &str = "write downtime";
@@ -33,6 +33,8 @@ const TIMING_NOTE: &str = "Times are medians, and are only as precise as the mon
 
 const OVERLAP_NOTE: &str =
     "Several faults took part in one loss, so the same lost records are in several rows.";
+
+const SIDE_NOTE: &str = "A client on a node's side cannot reach what that node cannot reach.";
 
 const OUTAGE_NOTE: &str = "An outage is at least 500 ms with requests but no success. Each row \
     sums the outages of its worst partition. The first row counts a success by any client. Clients \
@@ -162,6 +164,7 @@ pub(super) fn outages_by_side(context: &Context<'_>, measures: &Measures) -> Sec
     if !has_outage || !has_sides || outages.by_location.is_empty() {
         return Section::default();
     }
-    let note = Block::Note(text_if(context.is_page(), OUTAGE_NOTE));
+    let details = text_if(context.is_page(), OUTAGE_NOTE);
+    let note = Block::Note(join([SIDE_NOTE, details.as_str()], " "));
     Section::new("Downtime by client location", vec![table.into(), note])
 }
