@@ -48,8 +48,8 @@ pub(crate) fn describe_fix(recommendation: Option<Recommendation>) -> String {
 
 /// Says what to know before one changes these `settings`. It is empty if there is nothing.
 pub(crate) fn describe_conditions(settings: SaferSettings) -> String {
-    let elr = "Eligible leader replicas need Kafka 4.0, and are enabled with kafka-features.sh. Before 4.0, flush.messages=1 protects against a power loss.";
-    let flush = "flush.messages=1 slows down every write.";
+    let elr = "Eligible leader replicas need Kafka 4.0, and are enabled with kafka-features.sh, or in a test with --elr. Before 4.0, flush.messages=1 protects against a power loss.";
+    let flush = "Flushing slows down every write.";
     let sentences = [
         text_if(settings.contains(SaferSetting::EligibleLeaderReplicas), elr),
         text_if(settings.contains(SaferSetting::Flush), flush),

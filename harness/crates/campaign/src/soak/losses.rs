@@ -174,7 +174,7 @@ pub(super) mod tests {
             tally.fix(),
             "Set acks=all. That would have prevented the loss in 3 runs. \
              For 1 other run, the fix is acks=all and flush.messages=1. \
-             For 5 other runs, no setting is known. flush.messages=1 slows down every write."
+             For 5 other runs, no setting is known. Flushing slows down every write."
         );
     }
 

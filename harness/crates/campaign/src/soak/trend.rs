@@ -45,6 +45,9 @@ pub(crate) struct NightFinding {
     signatures: BTreeSet<String>,
     pub title: String,
     pub result: Outcome,
+    /// Whether `--known` accepted it.
+    #[serde(default)]
+    pub is_known: bool,
     runs: u64,
 }
 
@@ -56,6 +59,7 @@ impl Night {
             signatures: finding.signatures.clone(),
             title: finding.title(),
             result: finding.outcome(),
+            is_known: finding.is_known(),
             runs: finding.runs,
         });
         let reached = ledger.coverage.runs.len() as u64;

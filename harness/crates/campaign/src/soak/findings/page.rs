@@ -106,7 +106,7 @@ impl Page<'_> {
             href: "../summary.html".to_owned(),
         });
         let signatures = join(&finding.signatures, "\n");
-        let accept = "Its runs had these, which may be several bugs. A run passes if --known lists all of its own";
+        let accept = "These signatures may be several bugs. To accept the finding, put all of them in the file of --known";
         let first_run = if finding.is_permitted_loss() {
             "Anomalies in the first run"
         } else {

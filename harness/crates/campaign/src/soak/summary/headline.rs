@@ -140,14 +140,7 @@ fn sample_size(ledger: &Ledger, manifest: &SoakManifest) -> String {
             (1..configurations).contains(&started),
             of(configurations, "configuration"),
         ),
-        (profiles, _) => {
-            let others = match manifest.unsupported_profiles.len() {
-                0 => String::new(),
-                1 => ", and 1 other does not apply".to_owned(),
-                others => format!(", and {others} others do not apply"),
-            };
-            of(profiles, "applicable profile") + &others
-        }
+        (profiles, _) => of(profiles, "applicable profile") + ". A profile is a kind of test",
     }
 }
 

@@ -10,7 +10,7 @@ use plimsoll_report::text::{and_list, join, sentence, text_if};
 use plimsoll_run::Situation;
 use serde_json::{Value, json};
 
-use super::trend::label;
+use super::trend::{label, mark_accepted};
 use crate::driver::Medium;
 use crate::soak::coverage::Missing;
 use crate::soak::evidence::Triage;
@@ -69,15 +69,15 @@ fn occurrences(finding: &FindingGroup, change: Option<Change>) -> String {
     let hit_rate = finding.hit_rate();
     let clauses = [
         format!("{}, in {runs}", finding.outcome().label()),
-        change.map_or("", label).to_owned(),
+        mark_accepted(change.map_or("", label), finding.is_known()),
         finding.strict_note(),
         finding.stalls_note(),
         text_if(
             finding.is_known(),
-            "It is known, so it does not fail the soak",
+            "It is listed in --known, so it does not fail the soak",
         ),
         hit_rate.map_or_else(String::new, |rate| {
-            format!("Its scenario reproduced it in {rate}")
+            format!("The finding recurred in {rate} of its scenario")
         }),
     ];
     join(clauses.map(|clause| sentence(&clause)), " ")

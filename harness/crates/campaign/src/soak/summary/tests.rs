@@ -57,7 +57,10 @@ fn the_headline_says_how_many_profiles_ran() {
     });
     let headline = headline(&ledger, &manifest, Phase::Finished);
     assert_eq!(headline.title(), "Passed: No violation in 1 run.");
-    assert_eq!(headline.explanation, "1 of 3 applicable profiles ran.");
+    assert_eq!(
+        headline.explanation,
+        "1 of 3 applicable profiles ran. A profile is a kind of test."
+    );
     assert_eq!(
         ledger.without_runs(&manifest.profiles),
         ["replication", "disk"]
@@ -351,7 +354,8 @@ fn every_format_says_what_changed_since_the_last_soak() {
     const BACK: &str = "duplicate.log.new-epoch";
     const GONE: &str = "G1a.log.unclassified";
     let (ledger, manifest) = (ledger_with(&[&[LOST], &[BACK]]), manifest());
-    let earlier = [night(&[&[BACK]]), night(&[&[GONE]])];
+    let mut earlier = [night(&[&[BACK]]), night(&[&[GONE]])];
+    earlier[1].findings[0].is_known = true;
     let mut summary = summary(&ledger, &manifest);
     assert!(terminal(&summary).contains("There is nothing to compare with yet."));
     assert!(summary.json()["since_last_soak"].is_null());
@@ -365,6 +369,7 @@ fn every_format_says_what_changed_since_the_last_soak() {
             "1 new, 1 that came back and 1 not seen.",
             "not proved to be fixed",
             "Came back: ",
+            "Not seen and accepted: ",
         ] {
             assert!(text.contains(part), "{part}: {text}");
         }

@@ -42,6 +42,12 @@ pub(super) fn label(change: Change) -> &'static str {
     }
 }
 
+/// Keeps a finding that `--known` accepts from looking like one that needs attention.
+pub(super) fn mark_accepted(change: &str, is_known: bool) -> String {
+    let mark = text_if(is_known && !change.is_empty(), " and accepted");
+    format!("{change}{mark}")
+}
+
 fn why_not_compared(manifest: &SoakManifest) -> String {
     if manifest.header.shard.is_whole() {
         format!(
@@ -85,10 +91,9 @@ fn changes(trend: &Trend<'_>) -> Block {
     ];
     let mut items = Vec::new();
     for (change, findings) in groups {
-        for NightFinding {
-            title, signature, ..
-        } in findings
-        {
+        for finding in findings {
+            let (title, signature) = (&finding.title, &finding.signature);
+            let change = mark_accepted(change, finding.is_known);
             items.push(Item::from(format!(
                 "{change}: {title}. Signature: {signature}"
             )));
@@ -139,7 +144,7 @@ fn row(finding: &NightFinding, change: &str, nights: &[&Night]) -> FindingRow {
     FindingRow {
         title: finding.title.clone(),
         signature: finding.signature.clone(),
-        change: change.to_owned(),
+        change: mark_accepted(change, finding.is_known),
         link: None,
         results: results.collect(),
     }

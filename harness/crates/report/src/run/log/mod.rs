@@ -46,7 +46,7 @@ pub(super) fn document(context: &Context<'_>, verdict: &LogVerdict) -> Document 
 fn terms(context: &Context<'_>, measures: &Measures) -> Block {
     let explanation = measures.lost.first().map(|record| {
         format!(
-            "A broker is a server, with a name such as n1. A partition, such as {}, is one part of the data. One broker is its leader and takes the writes, and the others copy them. A broker is in sync while its copy is up to date. With acks=1 the leader confirms a write at once, and with acks=all it first waits for those copies.",
+            "A broker is a server, with a name such as n1. A partition, such as {}, is one part of the data. One broker is its leader and takes the writes, and the others copy them. A broker is in sync while its copy is up to date. With acks=1 the leader confirms a write at once, and with acks=all it first waits for those copies. A loss in seconds of writes applies only to the partitions that lost records.",
             record.key
         )
     });
