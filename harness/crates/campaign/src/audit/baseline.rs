@@ -64,11 +64,18 @@ pub(crate) fn regression(
         .find(|failure| before.is_none_or(|before| !before.would_fail(failure.kind, limits)))
     {
         return Some(match before {
+            Some(before) if had_looser_limit(before, new.kind, limits) => {
+                regression("the limit is stricter than that of the baseline", false)
+            }
             Some(_) => regression(&new.message, true),
             None => regression("the baseline does not have this incident", false),
         });
     }
     let before = before?;
+    if let Some(bug) = now.new_bug(before) {
+        let message = format!("{bug} points to a bug that the baseline did not have");
+        return Some(regression(&message, false));
+    }
     if now.status == Status::NotApplicable && before.status == Status::Survived {
         return Some(regression(
             "it was tested in the baseline, and no longer applies",
@@ -107,6 +114,18 @@ pub(crate) fn regression(
             )
         })
     })
+}
+
+/// Returns whether the figures of `before` exceed one of today's `limits`, although they met their own.
+fn had_looser_limit(before: &Summary, kind: FailureKind, limits: &Thresholds) -> bool {
+    let mean = |sum: Option<u64>| sum?.checked_div(before.runs as u64);
+    let exceeds_limit = match kind {
+        FailureKind::Loss => !before.has_gap() && mean(before.lost) > Some(limits.max_lost),
+        FailureKind::Duplicates => mean(before.duplicated) > limits.max_duplicates,
+        FailureKind::Downtime => before.limited_downtime_ms() > limits.max_downtime_ms,
+        _ => false,
+    };
+    exceeds_limit && !before.has(kind)
 }
 
 fn larger_loss(before: &Summary, now: &Summary) -> Option<String> {

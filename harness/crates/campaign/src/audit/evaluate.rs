@@ -67,6 +67,7 @@ pub(crate) fn evaluate(
         missing,
         thresholds: manifest.thresholds,
         findings: findings::group(losses, unchanged_runs(&incidents, records).into_iter()),
+        rerun_with_bug: rerun_with_bug(&incidents, records).cloned(),
         incidents,
         changes,
         weak_settings: weak,
@@ -101,6 +102,20 @@ fn incident_result(log: &mut RunLog<'_>, name: &str) -> IncidentResult {
         cause: run.map(|run| run.cause.clone()).unwrap_or_default(),
         has_exited: run.is_some_and(|run| run.detail.exit_count.is_some()),
     }
+}
+
+/// Returns the first run that points to a bug, and whose incident has none among its own results.
+fn rerun_with_bug<'a>(
+    incidents: &[IncidentResult],
+    records: &'a [AuditRecord],
+) -> Option<&'a AuditRecord> {
+    records.iter().find(|record| {
+        let is_reported = incidents.iter().any(|incident| {
+            incident.name == record.key.incident && !incident.summary.suspected_bugs.is_empty()
+        });
+        let run = record.measurements();
+        !is_reported && run.is_some_and(|run| !run.detail.suspected_bugs.is_empty())
+    })
 }
 
 /// Returns the command that repeats one run, unless it would only be refused again.

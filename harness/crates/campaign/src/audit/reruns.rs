@@ -125,7 +125,8 @@ impl BrokerCrash {
         let mut failures = self.after.failures.iter();
         let is_new = failures
             .any(|failure| failure.kind != FailureKind::Downtime && !self.before.has(failure.kind));
-        (self.before.runs > 0 && is_new).then(|| self.after.reasons())
+        let has_new_bug = self.after.new_bug(&self.before).is_some();
+        (self.before.runs > 0 && (is_new || has_new_bug)).then(|| self.after.reasons())
     }
 
     /// Returns whether it fails with the changes only as it did without them.

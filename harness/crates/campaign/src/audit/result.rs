@@ -8,7 +8,7 @@ use super::baseline;
 use super::change::Change;
 use super::cost::Cost;
 use super::findings::ApplicationBug;
-use super::run_key::RunKey;
+use super::run_key::{AuditRecord, RunKey};
 use super::summary::{Status, Summary};
 use super::thresholds::{FailureKind, Thresholds};
 use crate::driver::record::Measurements;
@@ -53,6 +53,9 @@ pub(crate) struct AuditResult {
     /// The first run that has a verdict, which describes the setup.
     #[serde(skip)]
     pub setup: Option<Measurements>,
+    /// The first rerun that points to a bug, if its incident did not with the user's own settings.
+    #[serde(skip)]
+    pub rerun_with_bug: Option<AuditRecord>,
     /// The runs to execute next. Reruns wait for all incidents.
     #[serde(skip)]
     pub missing: Vec<RunKey>,
@@ -176,6 +179,11 @@ impl Recommendation {
     pub(crate) fn leaves_downtime(&self) -> bool {
         self.after()
             .is_some_and(|after| after.status == Status::Failed)
+    }
+
+    /// Returns whether the changes are verified, and the incident still loses records.
+    pub(crate) fn leaves_loss(&self) -> bool {
+        self.after().is_some_and(|after| after.lost > Some(0))
     }
 
     /// Returns whether one of the changes has a serious drawback.

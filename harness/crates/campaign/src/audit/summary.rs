@@ -1,7 +1,9 @@
 //! Combines the runs of an incident, and decides by the rule for a pass whether the setup survived it.
 
+use std::collections::BTreeSet;
+
 use plimsoll_checkers::mirror::MirrorFigures;
-use plimsoll_checkers::{Conclusion, Coverage, SiteMeasures, Validity};
+use plimsoll_checkers::{Anomaly, Conclusion, Coverage, SiteMeasures, Validity};
 use plimsoll_report::numbers::{after_ms, sum_measured};
 use plimsoll_report::text::join;
 use plimsoll_report::{Effect, Outcome};
@@ -39,6 +41,9 @@ pub(crate) struct Summary {
     /// Why the incident was not tested.
     pub reason: Option<String>,
     pub failures: Vec<Failure>,
+    /// The violations that the configuration does not explain.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub suspected_bugs: BTreeSet<Anomaly>,
     /// The number of runs that have a verdict.
     pub runs: usize,
     pub failed_runs: usize,
@@ -176,6 +181,10 @@ impl Summary {
             reason,
             untested_site,
             failures: distinct_failures(&checked),
+            suspected_bugs: runs
+                .iter()
+                .flat_map(|run| run.detail.suspected_bugs.iter().copied())
+                .collect(),
             runs: runs.len(),
             failed_runs: checked.iter().filter(|run| run.has_failed()).count(),
             acked: sum(|run| run.totals.acked),
@@ -222,17 +231,45 @@ impl Summary {
         Some(sum?.div_ceil(self.failed_runs.max(1) as u64))
     }
 
-    /// Returns whether the incident failed in this way, and would also fail with other `limits`.
-    pub(crate) fn would_fail(&self, kind: FailureKind, limits: &Thresholds) -> bool {
+    /// Returns the downtime that `--max-downtime` applies to.
+    pub(crate) fn limited_downtime_ms(&self) -> Option<u64> {
         let longest_ms = self.producer_downtime_ms.max(self.consumer_downtime_ms);
-        let downtime_ms = self.downtime_after_lag_ms.or(longest_ms);
+        self.downtime_after_lag_ms.or(longest_ms)
+    }
+
+    /// Returns a suspected bug that `before` did not have. One bug shows as different anomalies from run
+    /// to run, so those with the same effect count as one, and a loss includes its side effects.
+    pub(crate) fn new_bug(&self, before: &Self) -> Option<Anomaly> {
+        let has = |summary: &Self, effect: Effect| {
+            let mut bugs = summary.suspected_bugs.iter();
+            bugs.any(|bug| Effect::of(*bug) == effect)
+        };
+        let mut others = self
+            .suspected_bugs
+            .difference(&before.suspected_bugs)
+            .copied();
+        others.find(|bug| match Effect::of(*bug) {
+            Effect::Anomaly => !has(self, Effect::Loss),
+            effect => !has(before, effect),
+        })
+    }
+
+    /// Returns whether the incident failed in this way or a worse one, and would also fail with other
+    /// `limits`.
+    pub(crate) fn would_fail(&self, kind: FailureKind, limits: &Thresholds) -> bool {
+        // A run records only the worst of stopped writes, stopped consumers and too much downtime.
+        if matches!(kind, FailureKind::ConsumersStopped | FailureKind::Downtime)
+            && self.has_stopped()
+        {
+            return true;
+        }
         self.has(kind)
             && match kind {
                 FailureKind::Loss => self.lost_per_run() > Some(limits.max_lost),
                 FailureKind::Duplicates => {
                     self.per_failed_run(self.duplicated) > limits.max_duplicates
                 }
-                FailureKind::Downtime => downtime_ms > limits.max_downtime_ms,
+                FailureKind::Downtime => self.limited_downtime_ms() > limits.max_downtime_ms,
                 _ => true,
             }
     }

@@ -122,6 +122,14 @@ pub(super) fn losing(count: u64) -> RunEnd {
     run(|run| run.totals.lost_acked = Some(count))
 }
 
+/// Returns a run that violates a guarantee. Without `bugs`, its configuration explains that.
+pub(super) fn with_bugs(bugs: &[Anomaly]) -> RunEnd {
+    run(|run| {
+        (run.valid, run.totals.lost_acked) = (Validity::Invalid, Some(1));
+        run.detail.suspected_bugs = bugs.iter().copied().collect();
+    })
+}
+
 pub(super) fn audit(manifest: &AuditManifest, outcome: impl Fn(&RunKey) -> RunEnd) -> AuditResult {
     audit_with_progress(manifest, outcome).0
 }
@@ -650,6 +658,55 @@ fn a_baseline_does_not_permit_a_threshold_that_it_would_have_met() {
     );
     manifest.thresholds.max_lost = 50;
     assert_eq!(audit(&manifest, |_| losing(74)).valid, Validity::Invalid);
+}
+
+/// Returns how `now` is worse than a baseline of `before`. Each has its own limits.
+fn regression(before: (&RunEnd, Thresholds), now: (&RunEnd, Thresholds)) -> Option<String> {
+    let mut manifest = manifest(&["long-pause"]);
+    (manifest.reruns, manifest.thresholds) = (false, before.1);
+    let known = audit(&manifest, |_| before.0.clone()).incidents.remove(0);
+    manifest.baseline = Some([(known.name, known.summary)].into());
+    manifest.thresholds = now.1;
+    let incident = audit(&manifest, |_| now.0.clone()).incidents.remove(0);
+    incident.regression.map(|regression| regression.message)
+}
+
+#[test]
+fn a_baseline_accepts_only_the_bugs_that_it_had() {
+    use Anomaly::{Duplicate, HwRegression, LostWrite, VanishedRead};
+    let limits = Thresholds::default();
+    let is_new = |before: &[Anomaly], now: &[Anomaly]| {
+        regression((&with_bugs(before), limits), (&with_bugs(now), limits)).is_some()
+    };
+    assert!(is_new(&[], &[LostWrite, VanishedRead]));
+    assert!(is_new(&[LostWrite], &[LostWrite, Duplicate]));
+    assert!(is_new(&[VanishedRead], &[HwRegression]));
+    assert!(!is_new(&[LostWrite], &[LostWrite, VanishedRead]));
+    assert!(!is_new(&[], &[]));
+}
+
+#[test]
+fn too_much_downtime_is_no_worse_than_writes_that_never_resumed() {
+    let limits = Thresholds {
+        max_downtime_ms: Some(1000),
+        ..Thresholds::default()
+    };
+    let stopped = run(|run| run.writes_stalled_ms = Some(9000));
+    assert_eq!(regression((&stopped, limits), (&losing(0), limits)), None);
+    assert!(regression((&losing(0), limits), (&stopped, limits)).is_some());
+}
+
+#[test]
+fn a_regression_says_if_the_limit_has_become_stricter() {
+    let strict = Thresholds::default();
+    let loose = Thresholds {
+        max_lost: 100,
+        ..strict
+    };
+    for (before, part) in [(35, "limit is stricter"), (0, "35 of 100")] {
+        let message = regression((&losing(before), loose), (&losing(35), strict)).unwrap();
+        assert!(message.contains(part), "{message}");
+    }
 }
 
 #[test]

@@ -6,7 +6,9 @@ use plimsoll_checkers::cause::{CauseKind, CauseSummary};
 use plimsoll_checkers::clients::{EXIT_COUNT, MALFORMED_COUNT, MISSED_COUNT};
 use plimsoll_checkers::mirror::MirrorFigures;
 use plimsoll_checkers::models::Unit;
-use plimsoll_checkers::{Anomaly, Latency, SiteMeasures, StoredVerdict, Totals, Validity};
+use plimsoll_checkers::{
+    Anomaly, Component, Latency, SiteMeasures, StoredVerdict, Totals, Validity,
+};
 use plimsoll_report::comparison::SmallTimeline;
 use plimsoll_report::sites::SiteMap;
 use plimsoll_report::{Effect, Outcome, TestedSystem};
@@ -140,6 +142,9 @@ pub(crate) struct WorkloadFigures {
     pub output_acks: Option<u64>,
     /// The downtime of a log since a node was stopped, if the scenario had blocked replication before that.
     pub downtime_after_lag_ms: Option<u64>,
+    /// The violations that the configuration does not explain, as it does those of `--strict`.
+    #[serde(default)]
+    pub suspected_bugs: BTreeSet<Anomaly>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub mirror: Option<MirrorFigures>,
     #[serde(flatten)]
@@ -167,10 +172,12 @@ impl Measurements {
             None
         };
         let loss_cause_kind = loss_cause_kind(&verdict);
+        let suspected_bugs = suspected_bugs(&verdict);
         let valid = verdict.valid();
         let reason = verdict.reason().map(str::to_owned);
         let mut totals = verdict.totals;
         let mut detail = verdict.detail;
+        detail.suspected_bugs = suspected_bugs;
         detail.malformed_count = verdict.counts.get(MALFORMED_COUNT).copied();
         detail.missed_count = verdict.counts.get(MISSED_COUNT).copied();
         detail.exit_count = verdict.counts.get(EXIT_COUNT).copied();
@@ -221,6 +228,15 @@ fn first_violation(verdict: &StoredVerdict<WorkloadFigures>) -> Option<String> {
         finding.anomaly,
         finding.message.trim_end_matches('.')
     ))
+}
+
+fn suspected_bugs(verdict: &StoredVerdict<WorkloadFigures>) -> BTreeSet<Anomaly> {
+    let findings = verdict.findings.iter();
+    findings
+        .filter(|finding| !finding.is_permitted())
+        .filter(|finding| finding.cause.component != Component::Configuration)
+        .map(|finding| finding.anomaly)
+        .collect()
 }
 
 fn loss_cause_kind(verdict: &StoredVerdict<WorkloadFigures>) -> Option<CauseKind> {

@@ -11,6 +11,7 @@ use crate::audit::change::{self, Change};
 use crate::audit::findings::ApplicationBug;
 use crate::audit::manifest::AuditManifest;
 use crate::audit::result::{IncidentResult, Recommendation};
+use crate::driver::progress::PlanProgress;
 use crate::driver::resume_command;
 
 const ELR_CONDITION: &str = "Eligible leader replicas need Kafka 4.0, and are enabled with kafka-features.sh. Before 4.0, set flush.messages=1 instead.";
@@ -94,6 +95,19 @@ impl Report<'_> {
         ))
     }
 
+    /// Points to a rerun that found a bug, which the audit's own result does not count.
+    pub(super) fn rerun_to_read(&self) -> String {
+        let Some(record) = &self.result.rerun_with_bug else {
+            return String::new();
+        };
+        let name = self.manifest.name(&record.key);
+        let path = self.dir.join(record.report().unwrap_or_default());
+        format!(
+            "The violation was in {name}. Read {} first, which also says how to repeat it.",
+            path.display()
+        )
+    }
+
     pub(super) fn fix(&self, outcome: Outcome) -> String {
         if outcome == Outcome::Incomplete {
             let command = resume_command::<AuditManifest>(self.dir);
@@ -157,6 +171,13 @@ impl Report<'_> {
         let (_, all) = self.recommended(|_| true);
         if self.names_kafka_settings && all.contains(&Change::EligibleLeaderReplicas) {
             sentences.push(ELR_CONDITION.to_owned());
+        }
+        let (names, _) = self.recommended(Recommendation::leaves_loss);
+        if !names.is_empty() {
+            sentences.push(format!(
+                "Even with the fix, {} lost records, which --max-lost accepts.",
+                and_list(&names)
+            ));
         }
         let (names, _) = self.recommended(Recommendation::leaves_downtime);
         if !names.is_empty() {

@@ -13,9 +13,16 @@ const RISE_MIN_MS: u64 = 1000;
 impl Report<'_> {
     /// Returns the headline's line on cost.
     pub(super) fn cost(&self) -> String {
-        let rises = Vec::from_iter(self.incidents_to_fix().filter_map(downtime_rise));
-        let downtime = format!("With the fix, write downtime rose in {}.", and_list(&rises));
-        let mut sentences = vec![text_if(!rises.is_empty(), downtime)];
+        let writes = Vec::from_iter(self.incidents_to_fix().filter_map(write_downtime_rise));
+        let reads = Vec::from_iter(self.incidents_to_fix().filter_map(read_downtime_rise));
+        let mut sentences = Vec::new();
+        for (kind, rises) in [("write", writes), ("read", reads)] {
+            let downtime = format!(
+                "With the fix, {kind} downtime rose in {}.",
+                and_list(&rises)
+            );
+            sentences.push(text_if(!rises.is_empty(), downtime));
+        }
 
         let incidents = self.incidents_to_fix();
         let fixes = incidents.filter_map(|incident| incident.recommendation.as_ref());
@@ -66,7 +73,7 @@ impl Report<'_> {
 }
 
 /// Names `incident` with the figures of its table, if its verified fix stops writes for longer.
-fn downtime_rise(incident: &IncidentResult) -> Option<String> {
+fn write_downtime_rise(incident: &IncidentResult) -> Option<String> {
     let IncidentResult {
         name,
         summary: before,
@@ -79,7 +86,24 @@ fn downtime_rise(incident: &IncidentResult) -> Option<String> {
     if after.sites.down_until_replaced_ms().is_some() {
         return Some(format!("{name} (until the site was replaced)"));
     }
-    let (before_ms, after_ms) = (before.producer_downtime_ms?, after.producer_downtime_ms?);
+    rise(
+        name,
+        before.producer_downtime_ms?,
+        after.producer_downtime_ms?,
+    )
+}
+
+/// Does the same for reads, unless the rise for writes already names `incident`.
+fn read_downtime_rise(incident: &IncidentResult) -> Option<String> {
+    if write_downtime_rise(incident).is_some() {
+        return None;
+    }
+    let before_ms = incident.summary.consumer_downtime_ms?;
+    let after = incident.recommendation.as_ref()?.after()?;
+    rise(&incident.name, before_ms, after.consumer_downtime_ms?)
+}
+
+fn rise(name: &str, before_ms: u64, after_ms: u64) -> Option<String> {
     if after_ms < before_ms + RISE_MIN_MS {
         return None;
     }

@@ -36,7 +36,7 @@ impl Report<'_> {
         let failing = Vec::from_iter(self.result.failing());
         if self.manifest.baseline.is_some() && !failing.is_empty() {
             let incidents = counted(failing.len() as u64, "incident");
-            return Some(format!("{incidents} got worse since the baseline"));
+            return Some(format!("the baseline does not accept {incidents}"));
         }
         if matches!(outcome, Outcome::Forbidden(_)) {
             return None;

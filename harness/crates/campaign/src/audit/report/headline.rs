@@ -30,7 +30,7 @@ impl Report<'_> {
         Headline {
             explanation: join(explanation, " "),
             cause: self.cause(outcome),
-            fix: self.fix(outcome),
+            fix: join([self.rerun_to_read(), self.fix(outcome)], " "),
             cost: self.cost(),
             system: self.system(),
             context: format!("plimsoll audit, {}", self.manifest.header.started_utc),
@@ -46,6 +46,10 @@ impl Report<'_> {
         let position = if is_gap_first { 0 } else { sentences.len() };
         sentences.insert(position, self.untested_count(is_gap_first));
         sentences.retain(|sentence| !sentence.is_empty());
+        if self.result.rerun_with_bug.is_some() {
+            let bug = "A rerun violated a guarantee, which points to a bug.";
+            sentences.insert(sentences.len().min(1), bug.to_owned());
+        }
         sentences
     }
 
@@ -72,7 +76,7 @@ impl Report<'_> {
         }
         let incidents = counted(result.tested().count().max(failing) as u64, "incident");
         match self.manifest.baseline {
-            Some(_) => format!("{failing} of {incidents} got worse since the baseline."),
+            Some(_) => format!("{failing} of {incidents} had a regression."),
             None if self.fails_by_downtime() => {
                 format!("{failing} of {incidents} had too much downtime.")
             }
@@ -177,6 +181,10 @@ impl Report<'_> {
         let applicable = result.incidents.len() - self.inapplicable_count();
         if !result.is_complete {
             let tested = result.tested().count();
+            let lacks_planned_run = result.missing.iter().any(|key| self.manifest.plans(key));
+            if tested == applicable && !lacks_planned_run {
+                return "The audit was interrupted while it was verifying fixes.".to_owned();
+            }
             let all = counted(applicable as u64, "applicable incident");
             return format!("The audit was interrupted after it had tested {tested} of {all}.");
         }

@@ -99,10 +99,12 @@ impl Report<'_> {
                 rows.push(Row::new("after", summary));
             } else if is_fix {
                 rows.push(Row::new("after", summary));
-                let fixed = if incident.summary.has(FailureKind::Loss) {
-                    "This stops the loss"
-                } else {
+                let fixed = if !incident.summary.has(FailureKind::Loss) {
                     "This fixes the incident"
+                } else if recommendation.leaves_loss() {
+                    "This brings the loss within --max-lost"
+                } else {
+                    "This stops the loss"
                 };
                 let reason = summary.reasons();
                 notes.push(format!(

@@ -104,11 +104,11 @@ impl Report<'_> {
             return String::new();
         }
         let lag = format!(
-            "In {}, replication is first blocked for longer than replica.lag.time.max.ms, which stops writes with acks=all.",
+            "In {}, replication is first blocked on purpose. Writes with acks=all then wait at least until the followers are dropped from the ISR, after replica.lag.time.max.ms.",
             and_list(&names)
         );
         let limit = format!(
-            "--max-downtime counts only the downtime after that: {}.",
+            "--max-downtime counts only the downtime after the brokers fail: {}.",
             and_list(&parts)
         );
         let has_limit = self.result.thresholds.max_downtime_ms.is_some();

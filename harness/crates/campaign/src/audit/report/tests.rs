@@ -15,7 +15,7 @@ use crate::audit::evaluate::evaluate;
 use crate::audit::manifest::AuditManifest;
 use crate::audit::result::AuditResult;
 use crate::audit::run_key::{AuditRecord, RunKey};
-use crate::audit::tests::{audit, losing, manifest, run};
+use crate::audit::tests::{audit, losing, manifest, run, with_bugs};
 use crate::driver::Medium;
 use crate::driver::record::RunEnd;
 
@@ -221,7 +221,7 @@ fn a_baseline_marks_what_it_accepts_and_what_got_worse() {
     );
     assert_contains(
         &headline(&manifest, &result).explanation,
-        "because 1 incident got worse",
+        "because the baseline does not accept 1 incident",
     );
     let headline = headline(&manifest, &result);
     assert_eq!(
@@ -238,7 +238,8 @@ fn a_failing_audit_mentions_an_accepted_effect_only_if_that_is_its_result() {
     manifest.reruns = false;
     let outcome = |key: &RunKey| match key.incident.as_str() {
         "long-pause" => run(|run| run.totals.duplicates = Some(1)),
-        _ => losing(1),
+        // With a limit on duplicates, a run that did not measure them is not tested.
+        _ => run(|run| (run.totals.lost_acked, run.totals.duplicates) = (Some(1), Some(0))),
     };
     let result = audit(&manifest, outcome);
     assert_eq!(
@@ -255,6 +256,62 @@ fn a_failing_audit_mentions_an_accepted_effect_only_if_that_is_its_result() {
     assert_eq!(
         headline(&manifest, &audit(&manifest, outcome)).text,
         "1 of 2 incidents lost acknowledged records, which the audit accepts. 1 other incident duplicated records."
+    );
+}
+
+#[test]
+fn a_bug_that_only_a_rerun_shows_is_in_the_headline() {
+    let manifest = manifest(&["power-outage"]);
+    let result = audit(&manifest, |key| {
+        if key.changes.is_empty() {
+            losing(1)
+        } else {
+            with_bugs(&[Anomaly::LostWrite])
+        }
+    });
+    let found = headline(&manifest, &result);
+    assert_contains(&found.text, "A rerun violated a guarantee");
+    assert_contains(&found.fix, "in power-outage with flush.messages=1.");
+
+    let result = audit(&manifest, |_| with_bugs(&[Anomaly::LostWrite]));
+    assert!(result.rerun_with_bug.is_none());
+}
+
+#[test]
+fn a_fix_names_the_loss_that_it_leaves_and_a_rise_in_read_downtime() {
+    let mut manifest = manifest(&["forced-election"]);
+    manifest.thresholds.max_lost = 60;
+    let result = audit(&manifest, |key| {
+        run(|run| match (key.incident.as_str(), key.changes.len()) {
+            ("forced-election", 0) => run.totals.lost_acked = Some(79),
+            ("forced-election", _) => {
+                run.totals.lost_acked = Some(50);
+                run.totals.reads_unavailable_ms = Some(12_000);
+            }
+            _ => {}
+        })
+    });
+    let headline = headline(&manifest, &result);
+    assert_contains(
+        &headline.fix,
+        "Even with the fix, forced-election lost records",
+    );
+    assert_contains(&headline.cost, "read downtime rose in forced-election");
+}
+
+#[test]
+fn an_audit_that_lacks_only_reruns_says_so() {
+    let manifest = manifest(&["power-outage"]);
+    let record = AuditRecord {
+        key: evaluate(&manifest, None, &[]).missing.remove(0),
+        run_dir: None,
+        wall_ms: 0,
+        outcome: losing(1),
+    };
+    let result = evaluate(&manifest, None, &[record]);
+    assert_contains(
+        &headline(&manifest, &result).text,
+        "while it was verifying fixes",
     );
 }
 
