@@ -134,7 +134,7 @@ impl Problem<'_> {
         let services = self.facts.volatile_dirs.iter();
         let dirs = services.map(|(service, dirs)| format!("{} of {service}", and_list(dirs)));
         format!(
-            "Mount a named volume at {}. Without one, a new container starts empty.",
+            "Mount a named volume at each data directory: {}. Without one, a new container starts empty. Adding a volume recreates the container, so copy its data out first.",
             and_list(&Vec::from_iter(dirs))
         )
     }

@@ -14,7 +14,8 @@ use crate::audit::result::{IncidentResult, Recommendation};
 use crate::driver::progress::PlanProgress;
 use crate::driver::resume_command;
 
-const ELR_CONDITION: &str = "Eligible leader replicas need Kafka 4.0, and are enabled with kafka-features.sh. Before 4.0, set flush.messages=1 instead.";
+const ELR_CONDITION: &str = "Eligible leader replicas need Kafka 4.0, and are enabled with kafka-features.sh. Before 4.0, use flush.messages=1 in their place.";
+const VOLUME_WARNING: &str = "Move the brokers' data to volumes before you change a setting, or Compose erases it when it recreates the containers.";
 
 impl Report<'_> {
     /// Returns the incidents that prevent a pass because they were not tested, each with the reason.
@@ -138,7 +139,10 @@ impl Report<'_> {
             "To protect other topics, change the {} under Recommendations.",
             counted(weak, "broker setting")
         );
-        join([fix, text_if(weak > 0, weak_fix)], " ")
+        let may_erase_data =
+            self.compose_override().is_some() && !self.services_without_volume().is_empty();
+        let warning = text_if(may_erase_data, VOLUME_WARNING);
+        join([fix, text_if(weak > 0, weak_fix), warning], " ")
     }
 
     /// Returns the incidents whose recommendation satisfies `is_wanted`, and all their changes.

@@ -1,7 +1,7 @@
 //! The part of the report that says how to make the recommended changes.
 
 use plimsoll_report::document::{Block, Item, Status};
-use plimsoll_report::text::{join, text_if};
+use plimsoll_report::text::{and_list, join, text_if};
 use plimsoll_spec::options::shell_quote;
 
 use super::inputs::Report;
@@ -37,7 +37,15 @@ impl Report<'_> {
     fn with_warnings(&self, text: String) -> String {
         let incomplete = text_if(
             self.result.existing_cluster.is_some(),
-            format!("# For a new cluster. One that has data also needs {SCRIPT_FILE}.\n"),
+            format!(
+                "# This alone is enough only for a new cluster. For one with data, read {SCRIPT_FILE}.\n"
+            ),
+        );
+        let services = self.services_without_volume();
+        let erases_data = format!(
+            "# WARNING: The data of {} is not on a volume, and this file adds none.\n\
+             # A new setting recreates a container, which ERASES that data. Move it to a volume first.\n",
+            and_list(&services)
         );
         let unverified = text_if(
             self.result
@@ -46,7 +54,29 @@ impl Report<'_> {
                 .any(|verification| !verification.verified),
             "# These changes were not shown to work together; see the audit's report.\n",
         );
-        incomplete + &unverified + &text
+        text_if(!services.is_empty(), erases_data) + &incomplete + &unverified + &text
+    }
+
+    /// Returns the compose services that would lose their data if their containers were recreated.
+    pub(super) fn services_without_volume(&self) -> Vec<&String> {
+        let runs = self.result.setup.iter();
+        runs.flat_map(|run| run.facts.volatile_dirs.keys())
+            .collect()
+    }
+
+    /// Names the failed incidents whose fix is not among the recommended changes.
+    fn unfixed_note(&self) -> Block {
+        let mut names = Vec::new();
+        for incident in &self.result.incidents {
+            if let Some(fix) = &incident.recommendation
+                && (!fix.verified || fix.is_costly())
+            {
+                names.push(&incident.name);
+            }
+        }
+        let note = format!("These settings include no fix for {}.", and_list(&names));
+        let is_needed = !names.is_empty() && !self.result.changes.is_empty();
+        Block::Note(text_if(is_needed, note))
     }
 
     fn path(&self, name: &str) -> String {
@@ -55,6 +85,7 @@ impl Report<'_> {
 
     pub(super) fn new_cluster(&self) -> Vec<Block> {
         let mut blocks = Vec::from_iter(self.result.new_cluster.as_ref().map(verification));
+        blocks.push(self.unfixed_note());
         let setup = &self.manifest.overrides;
         let changes = self.result.changes.iter().copied();
         let (features, mut settings): (Vec<Change>, Vec<Change>) =
@@ -82,7 +113,7 @@ impl Report<'_> {
 
     pub(super) fn existing_cluster(&self, medium: Medium) -> Vec<Block> {
         let setup = &self.manifest.overrides;
-        if !self.result.is_complete {
+        if !self.result.is_complete && self.result.existing_cluster.is_none() {
             return Vec::new();
         }
         let Some(script) = RecommendedScript::of(self.result, setup) else {

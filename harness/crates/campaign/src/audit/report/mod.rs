@@ -24,6 +24,8 @@ pub(super) use self::inputs::Report;
 pub(super) use self::results::INCIDENTS_DIR;
 pub(crate) use self::results::SETTINGS;
 pub(crate) use self::table::summary_table;
+use super::catalog::FORCED_ELECTION;
+use super::change::Change;
 use super::result::IncidentResult;
 use crate::driver::Medium;
 
@@ -85,7 +87,20 @@ impl Report<'_> {
 
     fn notes(&self) -> Vec<Item> {
         let mut notes = self.application_notes();
+        notes.extend(self.untested_minimum());
         notes.extend(self.manifest.notes.iter().cloned());
         notes.into_iter().map(Item::from).collect()
+    }
+
+    /// Keeps the recommendations from reading as complete if the incident for this setting was skipped.
+    fn untested_minimum(&self) -> Option<String> {
+        let facts = &self.result.setup.as_ref()?.facts;
+        let has_isr = self.names_kafka_settings && self.options.mode.properties.has_isr;
+        let is_weak = has_isr && facts.min_insync == 1 && facts.replication_factor > 2;
+        let is_untested = self.result.skipped.contains(&FORCED_ELECTION)
+            && !self.result.changes.contains(&Change::MinInsync(2));
+        (is_weak && is_untested).then(|| {
+            format!("With min.insync.replicas=1, the leader alone can acknowledge a record, even with acks=all. {FORCED_ELECTION} tests that, but was skipped.")
+        })
     }
 }

@@ -82,6 +82,9 @@ impl Report<'_> {
                 format!("{name}: needs {changes} (verified)")
             }
             (true, _) => format!("{name}: set {changes} (verified)"),
+            (_, Some(_)) if recommendation.attempts.is_empty() => {
+                format!("{name}: what to do (not verified)")
+            }
             (_, Some(_)) => format!("{name}: no verified change"),
             (_, None) => format!("{name}: try {changes} (not verified)"),
         };

@@ -300,6 +300,31 @@ fn a_fix_names_the_loss_that_it_leaves_and_a_rise_in_read_downtime() {
 }
 
 #[test]
+fn settings_for_containers_without_a_volume_come_with_a_warning() {
+    let mut manifest = manifest(&["recreated-containers"]);
+    manifest.overrides = "system=compose:x.yml".parse().unwrap();
+    let result = audit(&manifest, |key| {
+        run(|run| {
+            run.totals.lost_acked = Some(u64::from(key.incident == "recreated-containers"));
+            run.services = [("a".to_owned(), "KAFKA_".to_owned())].into();
+            run.facts.volatile_dirs = [("a".to_owned(), vec!["/data".to_owned()])].into();
+        })
+    });
+    let file = read(&manifest, &result, |report| report.compose_override());
+    assert_contains(
+        &file.unwrap(),
+        "# WARNING: The data of a is not on a volume",
+    );
+    assert_contains(
+        &headline(&manifest, &result).fix,
+        "before you change a setting",
+    );
+    let text = text(&manifest, &result);
+    assert_contains(&text, "no fix for recreated-containers");
+    assert_contains(&text, "forced-election tests that, but was skipped");
+}
+
+#[test]
 fn an_audit_that_lacks_only_reruns_says_so() {
     let manifest = manifest(&["power-outage"]);
     let record = AuditRecord {

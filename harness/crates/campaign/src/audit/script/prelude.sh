@@ -2,6 +2,7 @@
 # Applies an audit's recommendations to a running Kafka cluster. It can be run again.
 #
 # Usage: sh recommended.sh HOST:PORT [TOPIC_REGEX]
+# The commands are at the end. They need TOPIC_REGEX only if they use $topics.
 # Kafka's tools must be on PATH. COMMAND_CONFIG names a file with TLS and SASL settings, and
 # THROTTLE limits the copying of replicas, in bytes per second.
 set -eu
