@@ -82,6 +82,9 @@ impl Report<'_> {
                 format!("{name}: needs {changes} (verified)")
             }
             (true, _) => format!("{name}: set {changes} (verified)"),
+            (_, Some(_)) if recommendation.attempts.is_empty() => {
+                format!("{name}: what to do (not verified)")
+            }
             (_, Some(_)) => format!("{name}: no verified change"),
             (_, None) => format!("{name}: try {changes} (not verified)"),
         };
@@ -99,10 +102,12 @@ impl Report<'_> {
                 rows.push(Row::new("after", summary));
             } else if is_fix {
                 rows.push(Row::new("after", summary));
-                let fixed = if incident.summary.has(FailureKind::Loss) {
-                    "This stops the loss"
-                } else {
+                let fixed = if !incident.summary.has(FailureKind::Loss) {
                     "This fixes the incident"
+                } else if recommendation.leaves_loss() {
+                    "This brings the loss within --max-lost"
+                } else {
+                    "This stops the loss"
                 };
                 let reason = summary.reasons();
                 notes.push(format!(
