@@ -17,8 +17,8 @@ mod tests;
 
 use std::collections::BTreeSet;
 
-use plimsoll_checkers_core::coverage::NotTested;
 use plimsoll_checkers_core::cause::Component;
+use plimsoll_checkers_core::coverage::NotTested;
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
 use plimsoll_checkers_core::history::HistoryError;
 use plimsoll_checkers_core::history::events::InstanceExit;
@@ -50,9 +50,10 @@ pub(super) fn check(facts: &Facts<'_>, verdict: &mut PipelineVerdict) -> Result<
     let logs = Logs::read(facts.history)?;
     let requests = Requests::read(facts)?;
     match facts.expected.shape() {
-        Some(Shape::Unknown) => {
-            verdict.add_not_tested(NotTested::new("this is a control run, so its outputs were not checked", "None is needed. An audit compares its other runs with this one"))
-        }
+        Some(Shape::Unknown) => verdict.add_not_tested(NotTested::new(
+            "this is a control run, so its outputs were not checked",
+            "None is needed. An audit compares its other runs with this one",
+        )),
         Some(Shape::Anonymous | Shape::Latest) => {
             contents::check_all(facts, &expectation, verdict)?
         }
