@@ -206,11 +206,12 @@ pub fn run_tests(
     interrupted: &AtomicBool,
     on_result: &mut dyn FnMut(RunResult),
 ) -> u64 {
-    // The user may have started the project since the campaign checked it.
+    // The user may have started the project since the campaign checked it. That is not a usage error,
+    // which a soak would take for an unsupported scenario and skip.
     if let Some(first) = tests.first()
         && let Err(error) = refuse_running_project(first.options())
     {
-        on_result(RunResult::from_error(&anyhow::Error::from(error)));
+        on_result(RunResult::Failed(error.to_string(), Vec::new()));
         return 0;
     }
     let ran = Child::new(Job::new(tests))

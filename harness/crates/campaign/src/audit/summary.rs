@@ -238,7 +238,7 @@ impl Summary {
     }
 
     /// Returns a suspected bug that `before` did not have. One bug shows as different anomalies from run
-    /// to run, so those with the same effect count as one, and a loss includes its side effects.
+    /// to run, so two losses, duplications or reorderings count as one, and a loss includes its side effects.
     pub(crate) fn new_bug(&self, before: &Self) -> Option<Anomaly> {
         let has = |summary: &Self, effect: Effect| {
             let mut bugs = summary.suspected_bugs.iter();

@@ -7,7 +7,7 @@ use plimsoll_checkers::clients::{EXIT_COUNT, MALFORMED_COUNT, MISSED_COUNT};
 use plimsoll_checkers::mirror::MirrorFigures;
 use plimsoll_checkers::models::Unit;
 use plimsoll_checkers::{
-    Anomaly, Component, Latency, SiteMeasures, StoredVerdict, Totals, Validity,
+    Anomaly, Component, Finding, Latency, SiteMeasures, StoredVerdict, Totals, Validity,
 };
 use plimsoll_report::comparison::SmallTimeline;
 use plimsoll_report::sites::SiteMap;
@@ -172,7 +172,7 @@ impl Measurements {
             None
         };
         let loss_cause_kind = loss_cause_kind(&verdict);
-        let suspected_bugs = suspected_bugs(&verdict);
+        let suspected_bugs = suspected_bugs(&verdict.findings);
         let valid = verdict.valid();
         let reason = verdict.reason().map(str::to_owned);
         let mut totals = verdict.totals;
@@ -230,10 +230,10 @@ fn first_violation(verdict: &StoredVerdict<WorkloadFigures>) -> Option<String> {
     ))
 }
 
-fn suspected_bugs(verdict: &StoredVerdict<WorkloadFigures>) -> BTreeSet<Anomaly> {
-    let findings = verdict.findings.iter();
+fn suspected_bugs(findings: &[Finding]) -> BTreeSet<Anomaly> {
     findings
-        .filter(|finding| !finding.is_permitted())
+        .iter()
+        .filter(|finding| finding.is_violation_without_strict())
         .filter(|finding| finding.cause.component != Component::Configuration)
         .map(|finding| finding.anomaly)
         .collect()
@@ -270,4 +270,20 @@ fn reordered(verdict: &StoredVerdict<WorkloadFigures>) -> Option<u64> {
         .filter(|summary| Effect::of(summary.anomaly) == Effect::Reordering)
         .map(|summary| summary.found);
     found.reduce(u64::saturating_add)
+}
+
+#[cfg(test)]
+mod tests {
+    use plimsoll_checkers::Permitted;
+
+    use super::*;
+
+    #[test]
+    fn only_a_violation_without_strict_is_a_suspected_bug() {
+        let mut undecided = Finding::of(Anomaly::Duplicate);
+        undecided.permitted = Permitted::Undecided;
+        let by_strict = Finding::of(Anomaly::VanishedRead).due_to_strict_if(true);
+        let findings = [undecided, by_strict, Finding::of(Anomaly::LostWrite)];
+        assert_eq!(suspected_bugs(&findings), [Anomaly::LostWrite].into());
+    }
 }
