@@ -47,7 +47,7 @@ fn nightly_brokers_and_disks_can_be_replaced() {
 fn nightly_a_rack_outage_loses_nothing() {
     assert_valid(
         "rack-cut-then-power-loss --system kafka",
-        &["partition n1", "power loss n2"],
+        &["network partition n1", "power loss n2"],
     );
 }
 
