@@ -108,6 +108,10 @@ def sarama(version, argument=""):
     return ["--app", f"{go('sarama', version, f'github.com/IBM/sarama@v{version}')} {argument}", "--ordered"]
 
 
+def pool(variant):
+    return ["--app", f"{go('pool', '0.4.51', 'github.com/segmentio/kafka-go@v0.4.51')} {variant}"]
+
+
 def bytewax(environment=""):
     run = f"{venv('bytewax==0.21.1')} -B -m bytewax"
     app = f"{environment} PYTHONPATH={SERVICES}/python {run}.run bytewax_copy:flow -r $STATE -s 1 -b 0"
@@ -163,7 +167,7 @@ def twins(name, causes, options=list, environment=""):
 
 SLOW_HANDLERS = "-Dwork.ms=4000 -Dslow.from=2"
 COOPERATIVE = "--spring.kafka.consumer.properties.partition.assignment.strategy=org.apache.kafka.clients.consumer.CooperativeStickyAssignor"
-EARLY_COMMIT = "committed-before-work committed-before-ack committed-at-shutdown"
+EARLY_COMMIT = "committed-before-work committed-before-ack committed-out-of-order committed-at-shutdown"
 # The name, the causes that are true or None if the audit must pass, and the options.
 CASES = [
     *twins("delivery_errors", "ignored-delivery-error"),
@@ -195,6 +199,8 @@ CASES = [
     # Without transactions, an instance that was frozen can also overwrite newer counts in the changelog.
     ("streams count-id at_least_once", "redelivered wrong-after-takeover", lambda: counts("count-id", "at_least_once")),
     ("streams count-id-nolog", "wrong-after-takeover", lambda: counts("count-id-nolog", "exactly_once_v2")),
+    ("tool pool buggy", "committed-out-of-order", lambda: pool("buggy")),
+    ("tool pool correct", None, lambda: pool("correct")),
     ("tool sarama 1.41", "overtaken-retry", lambda: sarama("1.41.0")),
     ("tool sarama 1.62 idempotent", None, lambda: sarama("1.62.0", "idempotent")),
     ("tool bytewax 5 s", "ignored-delivery-error", lambda: bytewax("SEND_TIMEOUT_MS=5000")),

@@ -30,8 +30,8 @@ mod txn;
 mod verdict;
 
 pub use app::{
-    EXIT_COUNT, Expected, MALFORMED_COUNT, MISSED_COUNT, describe_control_runs, is_reproduced,
-    learn_control_runs,
+    EARLY_COMMIT_COUNT, EARLY_CRASH_COUNT, EXIT_COUNT, Expected, MALFORMED_COUNT, MISSED_COUNT,
+    describe_control_runs, is_reproduced, learn_control_runs,
 };
 
 pub use facts::SINK;

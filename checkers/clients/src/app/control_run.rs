@@ -12,6 +12,7 @@ use super::causes::add_causes;
 use super::contents::recorded_outputs;
 use super::crashes;
 use super::difference::is_total;
+use super::early_commits::{EarlyCommits, Matching};
 use super::log::Logs;
 use crate::affected::Affected;
 use crate::requests::{Request, Requests};
@@ -99,6 +100,13 @@ impl<'h> ControlRun<'h> {
         self.requests()
             .iter()
             .any(|request| self.facts.output_acks(request) == Some(0))
+    }
+
+    /// Returns its early commits, unless its outputs are not in the request log or have no ids.
+    pub fn early_commits(&self) -> Option<EarlyCommits> {
+        let requests = self.requests.as_ref()?;
+        let is_visible = self.facts.info.output.is_some() && self.has_ids();
+        is_visible.then(|| EarlyCommits::find_with(&self.facts, requests, Matching::ById))
     }
 
     /// Returns how long the application took from its start until it consumed.

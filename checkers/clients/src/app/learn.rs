@@ -26,6 +26,11 @@ pub fn learn_control_runs(
             second.forget_ids();
         }
     }
+    let runs = std::iter::once(&first).chain(&second);
+    for early in runs.filter_map(ControlRun::early_commits) {
+        learned.commits += early.commits;
+        learned.early_commits += early.count;
+    }
     if let Some(problem) = first.problem() {
         learned.shape = Shape::Unreliable(problem);
     } else if let Some(second) = &second {
@@ -134,6 +139,13 @@ pub fn describe_control_runs(control_runs: &ControlRuns) -> String {
     }
     if !clauses.is_empty() {
         sentences.push(format!("An instance {}", and_list(&clauses)));
+    }
+    if control_runs.early_commits > 0 {
+        sentences.push(format!(
+            "{} of {} commits passed an input whose output had not been acknowledged",
+            with_separators(control_runs.early_commits),
+            with_separators(control_runs.commits)
+        ));
     }
     if !control_runs.ignored.is_empty() {
         let fields = and_list(&Vec::from_iter(&control_runs.ignored));

@@ -4,6 +4,7 @@ mod causes;
 mod contents;
 mod control_run;
 mod difference;
+mod early_commits;
 mod expected;
 mod idempotency;
 mod learn;
@@ -27,6 +28,7 @@ use plimsoll_checkers_core::statistics::with_separators;
 use plimsoll_checkers_core::verdict::Unit;
 
 pub use self::contents::is_reproduced;
+pub use self::early_commits::{EARLY_COMMIT_COUNT, EARLY_CRASH_COUNT};
 pub use self::expected::Expected;
 pub use self::learn::{describe_control_runs, learn_control_runs};
 use self::log::Logs;
@@ -73,6 +75,7 @@ pub(super) fn check(facts: &Facts<'_>, verdict: &mut PipelineVerdict) -> Result<
     check_invariant(facts, verdict)?;
     report_expected(facts, verdict);
     not_tested::report(facts, requests.as_ref(), settings.expect, verdict);
+    early_commits::report(facts, requests.as_ref(), settings.expect, verdict);
     causes::add_causes(facts, requests.as_ref(), &logs, verdict);
     report_instances(facts, verdict)?;
     report_dependencies(facts, &settings.dependencies, verdict);

@@ -223,6 +223,8 @@ pub enum CauseKind {
     CommittedAtShutdown,
     /// The input's output was sent, and the input was committed before any acknowledgment.
     CommittedBeforeAck,
+    /// The commit of a later input, which was finished, also passed this one, which was not.
+    CommittedOutOfOrder,
     /// The application accepted the input as a request before its output was acknowledged.
     AcceptedBeforeAck,
     /// The input's output was in an aborted transaction, and its offset was not.
@@ -347,15 +349,21 @@ impl CauseKind {
     pub fn explains(self, other: Self) -> bool {
         use CauseKind::{
             AcceptedBeforeAck, CommittedAtShutdown, CommittedBeforeAck, CommittedBeforeWork,
-            Dropped, DroppedInDependencyFault, DroppedInRebalance, DroppedWhileOutputStalled,
-            IgnoredDeliveryError,
+            CommittedOutOfOrder, Dropped, DroppedInDependencyFault, DroppedInRebalance,
+            DroppedWhileOutputStalled, IgnoredDeliveryError,
         };
         match (self, other) {
             // A record in the producer's buffer looks like one that has not been processed.
             (CommittedBeforeWork, CommittedBeforeAck)
             | (CommittedBeforeAck, CommittedBeforeWork) => true,
+            // Workers that finish out of order can make any early commit look as if it had waited.
+            (CommittedBeforeWork | CommittedBeforeAck, CommittedOutOfOrder)
+            | (CommittedOutOfOrder, CommittedBeforeWork | CommittedBeforeAck) => true,
             // One that always commits too early also does so when it stops.
-            (CommittedBeforeWork | CommittedBeforeAck, CommittedAtShutdown) => true,
+            (
+                CommittedBeforeWork | CommittedBeforeAck | CommittedOutOfOrder,
+                CommittedAtShutdown,
+            ) => true,
             // An application that does not wait for a send does not see it fail.
             (
                 CommittedBeforeWork | CommittedBeforeAck | AcceptedBeforeAck,

@@ -45,6 +45,10 @@ fn wording(kind: CauseKind) -> Option<Wording> {
             title: "the commit does not wait for the send",
             recommendation: COMMIT_LAST,
         },
+        CauseKind::CommittedOutOfOrder => Wording {
+            title: "the commit of a finished input also covers older ones that are still in progress",
+            recommendation: "Commit each partition only up to its oldest unfinished input, because a committed offset covers all earlier ones. Let one task commit in the order of fetching, or give each partition to a single worker. Neither the workers nor a timer can commit on their own.",
+        },
         CauseKind::AcceptedBeforeAck => Wording {
             title: "a request is answered before its output is acknowledged",
             recommendation: "Respond only after the broker has acknowledged the output, and respond with an error if the send fails.",

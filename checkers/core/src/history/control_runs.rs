@@ -88,6 +88,10 @@ pub struct ControlRuns {
     pub commit_interval_ms: Option<u64>,
     /// The longest time between two commits.
     pub slowest_commit_ms: Option<u64>,
+    /// The number of commits in both runs that passed an input, if their outputs were seen and have ids.
+    pub commits: u64,
+    /// The number of those that passed an input whose output had not been acknowledged.
+    pub early_commits: u64,
     /// The CPU time of the runs, in percent of their duration.
     pub cpu_percent: Option<u64>,
     /// Whether each instance had its own network, and so its own ports.

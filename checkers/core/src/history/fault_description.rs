@@ -34,6 +34,10 @@ pub enum FaultAction {
     ReplaceResponse,
     /// It responds with an error, and the broker never sees the request.
     RejectRequest,
+    /// It kills an instance at a request that the proxy chooses.
+    KillAtRequest,
+    /// It leaves the requests to a dependency unanswered.
+    HangDependency,
     /// It elects a replica from outside the ISR, as an operator can.
     ForceElection,
     /// It restarts a node with another version.
@@ -164,6 +168,8 @@ fn action_of(name: &str) -> Option<FaultAction> {
         "drop-response" => FaultAction::DropResponse,
         "error-response" => FaultAction::ReplaceResponse,
         "reject-request" => FaultAction::RejectRequest,
+        "kill-client" => FaultAction::KillAtRequest,
+        "dependency-hangs" => FaultAction::HangDependency,
         "force-election" => FaultAction::ForceElection,
         "upgrade" => FaultAction::Upgrade,
         "bit-flip" => FaultAction::CorruptRecords,

@@ -7,6 +7,7 @@ use plimsoll_engine::system::Layout;
 use plimsoll_nemesis::faults::{Api, RequestAction, RequestFault, TargetSelector};
 use tokio::runtime::{Builder, Runtime};
 
+use super::aim::CrashAim;
 use super::frame::FrameReader;
 use super::leaders::LeaderHistory;
 use super::recorder::{Recorder, Scope};
@@ -53,6 +54,7 @@ pub fn relay(variant: u8, request: &[u8], response: &[u8]) -> usize {
         },
         leaders: LeaderHistory::default(),
         recorder: Recorder::default(),
+        aim: CrashAim::default(),
     };
     tap.recorder
         .start(SCOPES[variant % SCOPES.len()], BTreeMap::new());

@@ -17,6 +17,7 @@ use plimsoll_nemesis::inject::Nemesis;
 use plimsoll_nemesis::lab::{Netns, Stage, stage};
 use tokio::sync::oneshot;
 
+use super::aim::CrashAim;
 use super::leaders::LeaderHistory;
 use super::nemesis::RequestNemesis;
 use super::port::PortMirrors;
@@ -153,6 +154,7 @@ impl HostProxy {
                     broker: node.name.clone(),
                 },
                 recorder: recorder.clone(),
+                aim: CrashAim::default(),
             };
             let (broker, endpoints) = (node.socket(port), endpoints.clone());
             let serve = move |stream| serve(stream, broker, endpoints.clone(), tap.clone());

@@ -4,6 +4,7 @@
 //! repeated. The proxy runs inside the client's network namespace, so network faults apply to its
 //! broker connections, and brokers see the client's address.
 
+mod aim;
 mod frame;
 #[doc(hidden)]
 pub mod fuzzing;
@@ -38,6 +39,8 @@ use tokio::sync::oneshot;
 
 use crate::request_log::RequestEvents;
 
+use self::aim::CrashAim;
+pub use self::aim::{AimTimes, InputQueries, InputQuery, Position};
 pub use self::frame::{FrameReader, write_frame};
 pub use self::host::{HostPorts, HostProxy};
 pub use self::latest_requests::LatestRequests;
@@ -64,6 +67,7 @@ pub struct Proxy {
     rules: Rules,
     leaders: LeaderHistory,
     recorder: Recorder,
+    aim: CrashAim,
     /// The ports of all namespaces.
     pub ports: PortMirrors,
     /// A thread ends when its sender is dropped.
@@ -89,6 +93,7 @@ impl Proxy {
             rules: Rules::default(),
             leaders: LeaderHistory::default(),
             recorder: Recorder::default(),
+            aim: CrashAim::default(),
             ports: PortMirrors::default(),
             threads: Vec::new(),
         };
@@ -128,6 +133,12 @@ impl Proxy {
         self.recorder.events()
     }
 
+    /// Makes a `kill-client` fault on commits prefer a moment at which an input is committed and its output
+    /// is still on its way. The proxy must be recording, and the caller must reply to the queries.
+    pub fn aim_crashes(&self, times: AimTimes) -> InputQueries {
+        self.aim.start(times, &self.recorder)
+    }
+
     /// Starts to keep the log of a client library, in a run that began at `origin`. Returns `None` for
     /// other clients, whose workload writes their log.
     pub fn keep_latest_requests(&self, origin: Instant) -> Option<LatestRequests> {
@@ -149,6 +160,7 @@ impl Proxy {
                 rules: self.rules.clone(),
                 leaders: self.leaders.clone(),
                 recorder: self.recorder.clone(),
+                aim: self.aim.clone(),
                 route: Route {
                     client: client.to_owned(),
                     broker: node.name.clone(),

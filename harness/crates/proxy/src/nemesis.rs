@@ -32,7 +32,10 @@ impl RequestNemesis {
     fn first_hit_or_disarm(&self, id: u64) -> Option<(Route, String)> {
         let mut rules = self.rules.lock();
         let rule = rules.remove(&id)?;
-        let hit = (rule.first_hit.clone()?, rule.evidence().into_iter().next()?);
+        let hit = (
+            rule.first_hit.get()?.clone(),
+            rule.evidence().into_iter().next()?,
+        );
         rules.insert(id, rule);
         Some(hit)
     }

@@ -101,7 +101,9 @@ impl<'a> Connection<'a> {
                 None => None,
             };
             if let Some(tap) = self.active_tap()
-                && let Some(mut interruption) = tap.on_request(&mut request, &frame).await
+                && let Some(mut interruption) = tap
+                    .on_request(&mut request, &frame, recording.as_ref())
+                    .await
             {
                 if let Interruption::Hold(held) = &mut interruption {
                     recording.iter_mut().for_each(Recording::held);

@@ -1,7 +1,7 @@
 //! The armed request faults: which requests they select, and what they have hit.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 use std::time::{Duration, Instant};
 
 use plimsoll_nemesis::faults::{Api, ErrorCode, RequestAction, RequestFault};
@@ -50,8 +50,8 @@ struct Hold {
 /// One armed fault.
 pub(crate) struct Rule {
     pub fault: RequestFault,
-    /// The connection of the first hit.
-    pub first_hit: Option<Route>,
+    /// The connection of the first hit. A request that is held back can outlive the rule, and needs it too.
+    pub first_hit: Arc<OnceLock<Route>>,
     /// The number of held requests that the broker accepted after their planned release.
     pub applied_late: u64,
     /// Each error that a client got, once.
@@ -71,7 +71,7 @@ pub(crate) struct Rule {
 impl Rule {
     pub fn new(fault: RequestFault, targets: Vec<String>) -> Self {
         Self {
-            first_hit: None,
+            first_hit: Arc::default(),
             applied_late: 0,
             rejections: Vec::new(),
             apis: fault.selected_apis(),
@@ -128,7 +128,7 @@ impl Rule {
 
     /// Records a hit and returns its number.
     pub fn hit(&mut self, route: &Route, request: &Request, effect: &str) -> usize {
-        self.first_hit.get_or_insert_with(|| route.clone());
+        self.first_hit.get_or_init(|| route.clone());
         if self.hits < EVIDENCE_MAX {
             let end =
                 request.committed.map_or(
@@ -175,8 +175,19 @@ impl Rule {
         self.fault.action == RequestAction::KillClient
             && self
                 .first_hit
-                .as_ref()
+                .get()
                 .is_some_and(|route| route.client == client)
+    }
+
+    /// Returns whether this is a kill after a commit that has looked for a better moment for less than `time`.
+    pub fn is_aiming(&self, route: &Route, time: Duration) -> bool {
+        // A commit must still come before the fault is skipped.
+        let time = time.min(Duration::from_millis(self.fault.timeout_ms / 2));
+        self.fault.action == RequestAction::KillClient
+            && self.apis.contains(&Api::OffsetCommit)
+            && self.hits == 0
+            && self.covers(route)
+            && self.armed.elapsed() < time
     }
 
     /// Starts to hold a request. Returns its trigger, unless only time releases it.

@@ -1,6 +1,7 @@
 //! Applies the armed faults to the messages between one client and one broker.
 
 use std::io;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -9,6 +10,7 @@ use plimsoll_nemesis::schedule::UNTIL_HEALED_MS;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::oneshot;
 
+use super::aim::{CrashAim, Position};
 use super::frame::{FrameReader, write_frame};
 use super::leaders::LeaderHistory;
 use super::recorder::{Recorder, Recording};
@@ -19,6 +21,9 @@ use super::rules::{Delay, Release, Route, Rule, Rules};
 
 /// How long to wait for the response to a released request. The broker may be unreachable.
 const DELIVERY_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long a crash that is being aimed holds back each Produce request. A commit that does not wait for
+/// the request has this long to overtake it.
+const OUTPUT_HOLD: Duration = Duration::from_millis(100);
 
 #[derive(Clone)]
 pub(crate) struct Tap {
@@ -26,6 +31,7 @@ pub(crate) struct Tap {
     pub route: Route,
     pub leaders: LeaderHistory,
     pub recorder: Recorder,
+    pub aim: CrashAim,
 }
 
 /// The reason to reset the client's side of a connection.
@@ -38,14 +44,68 @@ pub(crate) enum Interruption {
 
 impl Tap {
     /// Returns `None` if the request is to be forwarded.
-    pub async fn on_request(&self, request: &mut Request, frame: &Bytes) -> Option<Interruption> {
+    pub async fn on_request(
+        &self,
+        request: &mut Request,
+        frame: &Bytes,
+        recording: Option<&Recording>,
+    ) -> Option<Interruption> {
         // The signal takes milliseconds to arrive. To the brokers, the client is already dead.
         if let Some(mut silence) = self.pending_kill().or_else(|| self.black_hole(request)) {
             silence.healed().await;
             return Some(Interruption::Reset);
         }
+        if let Some(recording) = recording
+            && self.hold_output(request, recording).await
+        {
+            if let Some(mut silence) = self.pending_kill() {
+                silence.healed().await;
+            }
+            return Some(Interruption::Reset);
+        }
         request.inspect_body(frame);
         self.intercept_request(request, frame)
+    }
+
+    /// While a crash is being aimed, holds back a Produce request, and starts the crash if one of its inputs
+    /// has been committed by then. Returns whether the client has crashed, for that reason or another.
+    async fn hold_output(&self, request: &Request, recording: &Recording) -> bool {
+        if !request.is(Api::Produce) {
+            return false;
+        }
+        let Some((id, first_hit)) = self.aiming_rule() else {
+            return false;
+        };
+        let (inputs, ()) = tokio::join!(
+            self.aim.inputs(recording.parts()),
+            tokio::time::sleep(OUTPUT_HOLD)
+        );
+        if let Some(input) = self.aim.first_committed(inputs) {
+            self.hit_late_output(id, request, &input);
+        }
+        let victim = first_hit.get();
+        victim.is_some_and(|route| route.client == self.route.client)
+    }
+
+    /// Returns the id and the first hit of a rule that holds back outputs.
+    fn aiming_rule(&self) -> Option<(u64, Arc<OnceLock<Route>>)> {
+        let time = self.aim.times().holds_outputs;
+        let rules = self.rules.lock();
+        let mut all = rules.iter();
+        let (id, rule) = all.find(|(_, rule)| rule.is_aiming(&self.route, time))?;
+        Some((*id, Arc::clone(&rule.first_hit)))
+    }
+
+    fn hit_late_output(&self, id: u64, request: &Request, input: &Position) {
+        let Position { partition, offset } = input;
+        let effect = format!(
+            "discarded, because it has an output for offset {offset} of {partition}, which was already committed"
+        );
+        if let Some(rule) = self.rules.lock().get_mut(&id)
+            && rule.is_pending()
+        {
+            rule.hit(&self.route, request, &effect);
+        }
     }
 
     /// Returns what to send instead of the write in `frame`, if a fault rejects it.
@@ -219,6 +279,7 @@ impl Tap {
         frame: &Bytes,
         outcome: &Outcome,
     ) -> Option<(Delay, Option<Bytes>)> {
+        let spared = self.aim.times().spares_commits;
         self.rules.lock().values_mut().find_map(|rule| {
             let action = rule.fault.action;
             if !matches!(
@@ -226,7 +287,8 @@ impl Tap {
                 RequestAction::DropResponse
                     | RequestAction::ErrorResponse
                     | RequestAction::KillClient
-            ) {
+            ) || rule.is_aiming(&self.route, spared)
+            {
                 return None;
             }
             let api = rule.select(&self.route, request)?;

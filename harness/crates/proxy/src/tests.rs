@@ -4,10 +4,17 @@ use std::io::{Read, Write};
 use std::net::{TcpListener, TcpStream};
 
 use bytes::{Bytes, BytesMut};
+use kafka_protocol::messages::offset_commit_request::{
+    OffsetCommitRequestPartition, OffsetCommitRequestTopic,
+};
+use kafka_protocol::messages::offset_commit_response::{
+    OffsetCommitResponsePartition, OffsetCommitResponseTopic,
+};
 use kafka_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use kafka_protocol::messages::produce_response::{PartitionProduceResponse, TopicProduceResponse};
 use kafka_protocol::messages::{
-    EndTxnRequest, EndTxnResponse, ProduceRequest, ProduceResponse, RequestHeader, ResponseHeader,
+    EndTxnRequest, EndTxnResponse, OffsetCommitRequest, OffsetCommitResponse, ProduceRequest,
+    ProduceResponse, RequestHeader, ResponseHeader,
 };
 use kafka_protocol::protocol::{Encodable, HeaderVersion, Request, StrBytes};
 use plimsoll_checkers::history::error_code::{self, CONCURRENT_TRANSACTIONS};
@@ -93,6 +100,26 @@ fn produced(correlation: i32, code: i16) -> Bytes {
         VERSION,
         &ProduceResponse::default().with_responses(vec![topic]),
     )
+}
+
+/// Returns a commit of `offset` in `input-0`.
+fn commit(correlation: i32, offset: i64) -> Bytes {
+    let partition = OffsetCommitRequestPartition::default().with_committed_offset(offset);
+    let topic = OffsetCommitRequestTopic::default()
+        .with_name(StrBytes::from_static_str("input").into())
+        .with_partitions(vec![partition]);
+    request(
+        correlation,
+        &OffsetCommitRequest::default().with_topics(vec![topic]),
+    )
+}
+
+fn committed(correlation: i32) -> Bytes {
+    let topic = OffsetCommitResponseTopic::default()
+        .with_name(StrBytes::from_static_str("input").into())
+        .with_partitions(vec![OffsetCommitResponsePartition::default()]);
+    let body = OffsetCommitResponse::default().with_topics(vec![topic]);
+    response(correlation, VERSION, &body)
 }
 
 fn end_txn(correlation: i32, committed: bool) -> Bytes {
@@ -364,6 +391,59 @@ fn the_log_tells_what_the_broker_did_from_what_the_client_was_told() {
         );
         assert_ne!(seen.reply(), Reply::Ok);
     }
+}
+
+/// Returns a kill that holds back outputs, and a function that waits for its next query.
+fn aimed_kill(
+    spares_commits: Duration,
+) -> (Fixture, impl FnMut() -> oneshot::Sender<Vec<Position>>) {
+    let fixture = Fixture::new(RequestAction::KillClient, |fault| {
+        fault.timeout_ms = 600_000
+    });
+    fixture.proxy.record(Scope::Application);
+    let mut queries = fixture.proxy.aim_crashes(AimTimes {
+        holds_outputs: Duration::MAX,
+        spares_commits,
+    });
+    (fixture, move || wait_for(|| queries.try_recv().ok()).reply)
+}
+
+fn input_at(offset: i64) -> Vec<Position> {
+    let partition = "input-0".to_owned();
+    vec![Position { partition, offset }]
+}
+
+#[test]
+fn an_aimed_kill_discards_the_first_output_that_a_commit_has_overtaken() {
+    let (fixture, mut next_query) = aimed_kill(Duration::MAX);
+    let (producer, consumer) = (fixture.connect(), fixture.connect());
+    consumer.assert_unaffected(&commit(1, 7), &committed(1));
+    let timely = produce_record(1, 8, None);
+    producer.client.send(&[&timely]);
+    next_query().send(input_at(7)).unwrap();
+    assert_eq!(producer.broker.receive(), Some(timely));
+
+    producer.client.send(&[&produce_record(2, 9, None)]);
+    let reply = next_query();
+    consumer.assert_unaffected(&commit(2, 9), &committed(2));
+    reply.send(input_at(8)).unwrap();
+    fixture.await_hit();
+    assert!(fixture.heal().contains("offset 8 of input-0"));
+    assert_eq!(producer.broker.receive(), None);
+}
+
+#[test]
+fn an_output_that_was_held_back_does_not_outlive_a_kill_after_a_commit() {
+    let (fixture, mut next_query) = aimed_kill(Duration::ZERO);
+    let (producer, consumer) = (fixture.connect(), fixture.connect());
+    producer.client.send(&[&produce_record(1, 8, None)]);
+    let reply = next_query();
+    consumer.forward(&commit(1, 7));
+    consumer.broker.send(&[&committed(1)]);
+    fixture.await_hit();
+    assert!(fixture.heal().contains("withheld"));
+    reply.send(Vec::new()).unwrap();
+    assert_eq!(producer.broker.receive(), None);
 }
 
 #[test]

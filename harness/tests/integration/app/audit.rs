@@ -41,6 +41,26 @@ fn finds_a_commit_ahead_of_the_work_and_passes_the_fix() {
 }
 
 #[test]
+#[ignore = "requires confluent-kafka"]
+fn nightly_aims_a_crash_at_an_early_commit_which_only_a_journal_makes_safe() {
+    let (python, script) = (
+        require_python("confluent_kafka"),
+        fixture_path("apps/workers.py"),
+    );
+    for (mode, code) in [("memory", 1), ("journal", 0)] {
+        let line = "audit --nodes 1 --replication-factor 1 --incident post-commit-crash --set control-runs=none --format json";
+        let app = format!("{python:?} {script:?} {mode}");
+        let audit = verdict(Sandbox::new().command(line).args(["--app", &app]), code);
+        assert_eq!(
+            audit["early_commits"]["crashed_in"][0], "post-commit-crash",
+            "{audit}"
+        );
+        let cause = &audit["findings"][0]["example"]["kind"];
+        assert_eq!(cause == "committed-out-of-order", code == 1, "{audit}");
+    }
+}
+
+#[test]
 fn a_sink_must_be_emptied_between_the_runs() {
     let output = Sandbox::new().run("audit --app x --output-command x");
     assert_exit_code(&output, 64);

@@ -7,6 +7,7 @@ use plimsoll_checkers_core::history::{FaultEffect, Outcome};
 use plimsoll_checkers_core::timeline::FaultWindow;
 
 use crate::affected::{Affected, InputViolation};
+use crate::app::early_commits::EarlyCommits;
 use crate::requests::{Request, Requests, fetched_ids};
 use crate::time::Period;
 use crate::{Facts, Input};
@@ -22,6 +23,8 @@ pub(super) struct Context<'f> {
     pub has_redelivery: bool,
     /// Whether the application was seen to commit inputs after sending their outputs, and never before.
     pub commits_after_sending: bool,
+    /// Whether it lost inputs, and its early commits [were out of order](EarlyCommits::are_out_of_order).
+    pub commits_out_of_order: bool,
     /// By process and then by key, when it first received the newest input that it finished.
     newest_finished_ns: BTreeMap<usize, BTreeMap<i64, u64>>,
     /// By process, the sends that the cluster or a fault did not let succeed.
@@ -45,6 +48,8 @@ impl<'f> Context<'f> {
             has_redelivery: facts.inputs.iter().any(is_redelivered),
             commits_after_sending: first_loss_ns.is_empty()
                 && is_each_commit_after_a_send(facts, requests),
+            commits_out_of_order: !lost.is_empty()
+                && EarlyCommits::find(facts, requests).is_some_and(|early| early.are_out_of_order),
             lost,
             first_loss_ns,
             newest_finished_ns: BTreeMap::new(),

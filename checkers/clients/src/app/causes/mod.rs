@@ -2,6 +2,7 @@
 //!
 //! A cause never changes a verdict. A rule applies only if the request log shows all that it claims.
 
+mod commit_order;
 mod context;
 mod life;
 mod loss;
@@ -107,7 +108,9 @@ fn cause_kind(context: Option<&Context<'_>>, affected: &Affected, id: Option<i64
         }
     };
     match affected {
-        Affected::Lost(_) => from_requests(&loss::cause_of),
+        Affected::Lost(_) => from_requests(&|context, input| {
+            commit_order::refine(context, input, loss::cause_of(context, input))
+        }),
         Affected::Duplicated(_) => from_requests(&output::duplicate),
         Affected::Wrong(_) => from_requests(&output::wrong),
         Affected::CountedTwice(_) => from_requests(&|context, _| output::counted_twice(context)),

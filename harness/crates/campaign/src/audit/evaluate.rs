@@ -8,6 +8,7 @@ use plimsoll_spec::options::{Key, Overrides};
 
 use super::catalog::{self, BETWEEN_SITES, Catalog};
 use super::change::{self, Change, Scope};
+use super::early_commits::EarlyCommits;
 use super::manifest::AuditManifest;
 use super::recommendation::weak_settings;
 use super::result::{AuditResult, IncidentResult};
@@ -28,6 +29,13 @@ pub(crate) fn evaluate(
     let names = manifest.incidents.iter();
     let mut incidents: Vec<_> = names.map(|name| incident_result(&mut log, name)).collect();
     let first_round = std::mem::take(&mut log.missing);
+    let early_commits = EarlyCommits::of(&unchanged_runs(&incidents, records));
+    // Until the last run has ended, its crash may still hit one.
+    if let Some(early_commits) = &early_commits
+        && first_round.is_empty()
+    {
+        withhold_passes(early_commits, &mut incidents);
+    }
     for incident in &mut incidents {
         incident.recommendation =
             reruns::recommend(&mut log, &incident.name, &incident.summary, &options);
@@ -67,6 +75,7 @@ pub(crate) fn evaluate(
         missing,
         thresholds: manifest.thresholds,
         findings: findings::group(losses, unchanged_runs(&incidents, records).into_iter()),
+        early_commits,
         rerun_with_bug: rerun_with_bug(&incidents, records).cloned(),
         incidents,
         changes,
@@ -101,6 +110,18 @@ fn incident_result(log: &mut RunLog<'_>, name: &str) -> IncidentResult {
         replay: record.and_then(|record| replay(manifest, record)),
         cause: run.map(|run| run.cause.clone()).unwrap_or_default(),
         has_exited: run.is_some_and(|run| run.detail.exit_count.is_some()),
+    }
+}
+
+/// Keeps the incidents whose early commits were not tested from passing.
+fn withhold_passes(early_commits: &EarlyCommits, incidents: &mut [IncidentResult]) {
+    for incident in incidents {
+        if incident.summary.status == Status::Survived
+            && let Some(reason) = early_commits.not_tested(&incident.name)
+        {
+            incident.summary.status = Status::Inconclusive;
+            incident.summary.reason = Some(reason.to_owned());
+        }
     }
 }
 

@@ -20,6 +20,7 @@ pub(crate) mod catalog;
 mod change;
 pub(crate) mod cost;
 pub(crate) mod defaults;
+mod early_commits;
 mod evaluate;
 mod findings;
 mod index;

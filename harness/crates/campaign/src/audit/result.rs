@@ -7,6 +7,7 @@ use serde::Serialize;
 use super::baseline;
 use super::change::Change;
 use super::cost::Cost;
+use super::early_commits::EarlyCommits;
 use super::findings::ApplicationBug;
 use super::run_key::{AuditRecord, RunKey};
 use super::summary::{Status, Summary};
@@ -23,6 +24,9 @@ pub(crate) struct AuditResult {
     /// The bugs of an application.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub findings: Vec<ApplicationBug>,
+    /// Its commits that passed unfinished inputs.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub early_commits: Option<EarlyCommits>,
     pub incidents: Vec<IncidentResult>,
     /// The default incidents that the user left out.
     pub skipped: Vec<&'static str>,

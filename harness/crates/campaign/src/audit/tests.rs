@@ -729,6 +729,25 @@ fn a_crash_that_missed_is_repeated_and_never_counts_as_survived() {
 }
 
 #[test]
+fn early_commits_prevent_a_pass_until_a_crash_of_any_incident_has_hit_one() {
+    let manifest = manifest(&["post-commit-crash", "rebalance"]);
+    for (crashes, valid) in [(None, Validity::Unknown), (Some(1), Validity::Valid)] {
+        let result = audit(&manifest, |key| {
+            run(|run| {
+                if key.incident == "rebalance" {
+                    run.detail.early_commit_count = Some(3);
+                } else {
+                    run.detail.early_commit_count = crashes;
+                    run.detail.early_crash_count = crashes;
+                }
+            })
+        });
+        assert_eq!(result.valid, valid, "{crashes:?}");
+        assert_eq!(result.incidents[0].summary.status, Status::Survived);
+    }
+}
+
+#[test]
 fn a_failover_is_survived_only_with_acks_all_or_without_followers() {
     for (acks, replicas, valid) in [
         (Some(1), 3, Validity::Unknown),

@@ -3,7 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use plimsoll_checkers::cause::{CauseKind, CauseSummary};
-use plimsoll_checkers::clients::{EXIT_COUNT, MALFORMED_COUNT, MISSED_COUNT};
+use plimsoll_checkers::clients::{
+    EARLY_COMMIT_COUNT, EARLY_CRASH_COUNT, EXIT_COUNT, MALFORMED_COUNT, MISSED_COUNT,
+};
 use plimsoll_checkers::mirror::MirrorFigures;
 use plimsoll_checkers::models::Unit;
 use plimsoll_checkers::{
@@ -134,6 +136,10 @@ pub(crate) struct WorkloadFigures {
     pub malformed_count: Option<u64>,
     /// The number of crashes, pauses and rebalances, if none of them met work in flight.
     pub missed_count: Option<u64>,
+    /// The number of commits that passed an input whose output had not been acknowledged, if there were any.
+    pub early_commit_count: Option<u64>,
+    /// The number of crashes between such a commit and that output, if there were any.
+    pub early_crash_count: Option<u64>,
     /// The number of times that an instance of an application exited by itself.
     pub exit_count: Option<u64>,
     #[serde(default)]
@@ -180,6 +186,8 @@ impl Measurements {
         detail.suspected_bugs = suspected_bugs;
         detail.malformed_count = verdict.counts.get(MALFORMED_COUNT).copied();
         detail.missed_count = verdict.counts.get(MISSED_COUNT).copied();
+        detail.early_commit_count = verdict.counts.get(EARLY_COMMIT_COUNT).copied();
+        detail.early_crash_count = verdict.counts.get(EARLY_CRASH_COUNT).copied();
         detail.exit_count = verdict.counts.get(EXIT_COUNT).copied();
         if let Some(steps) = steps {
             totals.latency_ms = steps.healthy_latency_ms;

@@ -18,6 +18,9 @@ use tokio::net::TcpStream;
 use tokio::sync::watch;
 
 const FIRST_HIT_TIMEOUT: Duration = Duration::from_secs(15);
+/// After the first request hangs, those on other connections pass for this long. If all workers of a pool
+/// stopped at once, none could commit past the input of another.
+const HANG_DELAY: Duration = Duration::from_millis(500);
 /// The responses that pass before each dropped one. Consecutive numbers reach every step of a short
 /// transaction, and leave room to reconnect.
 const PASSED_RESPONSES: [usize; 6] = [0, 9, 10, 11, 12, 13];
@@ -36,15 +39,20 @@ struct Armed {
     since: Instant,
     /// The instance of the first hit.
     instance: Option<String>,
+    first_hit: Option<Instant>,
     hits: usize,
     passed: usize,
 }
 
 impl Armed {
     fn hit(&mut self, instance: &str, is_response: bool) -> bool {
+        let is_spared = self.kind == FaultKind::DependencyHangs
+            && self
+                .first_hit
+                .is_some_and(|first| first.elapsed() < HANG_DELAY);
         let is_hit = if self.kind != FaultKind::DependencyDrops {
             // A request that has been applied keeps its response.
-            !is_response
+            !is_response && !is_spared
         } else if is_response {
             self.passed += 1;
             PASSED_RESPONSES
@@ -54,6 +62,7 @@ impl Armed {
             false
         };
         if is_hit {
+            self.first_hit.get_or_insert_with(Instant::now);
             self.hits += 1;
             self.passed = 0;
             self.instance.get_or_insert_with(|| instance.to_owned());
@@ -174,6 +183,7 @@ impl Nemesis for DependencyNemesis {
                 kind,
                 since: Instant::now(),
                 instance: None,
+                first_hit: None,
                 hits: 0,
                 passed: 0,
             };

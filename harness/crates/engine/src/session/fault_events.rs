@@ -82,6 +82,8 @@ fn action(kind: FaultKind) -> Option<FaultAction> {
         FaultKind::Request(RequestAction::DropResponse) => FaultAction::DropResponse,
         FaultKind::Request(RequestAction::ErrorResponse) => FaultAction::ReplaceResponse,
         FaultKind::Request(RequestAction::RejectRequest) => FaultAction::RejectRequest,
+        FaultKind::Request(RequestAction::KillClient) => FaultAction::KillAtRequest,
+        FaultKind::DependencyHangs => FaultAction::HangDependency,
         FaultKind::Operation(OperationKind::ForceElection) => FaultAction::ForceElection,
         FaultKind::Operation(OperationKind::Upgrade) => FaultAction::Upgrade,
         _ => return None,

@@ -97,6 +97,11 @@ impl Recording {
         entries.any(|entry| self.shared.was_forwarded(&entry.request))
     }
 
+    /// Returns what is known of it so far.
+    pub fn parts(&self) -> Vec<RequestPart> {
+        self.entries.clone()
+    }
+
     /// Returns whether there is more to record once the request has been forwarded.
     pub fn awaits_response(&self) -> bool {
         let has_no_acks = |entry: &RequestPart| entry.request.fields.acks == Some(0);

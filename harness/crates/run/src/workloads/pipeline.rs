@@ -51,12 +51,17 @@ pub fn workload(run: Run<'_>, kind: PipelineKind) -> anyhow::Result<BoundWorkloa
         Some(proxy) if run.options.needs_request_log() => Some(proxy.request_events()),
         _ => None,
     };
+    let input_queries = match (&run.cluster.proxy, config.aim_times()) {
+        (Some(proxy), Some(times)) if requests.is_some() => Some(proxy.aim_crashes(times)),
+        _ => None,
+    };
     let workload = PipelineWorkload {
         config: Rc::new(config),
         subject,
         instances: run.cluster.instances.clone(),
         client: run.cluster.kafka_client(&run.options.topic),
         requests: requests.map(|events| Rc::new(events.into())),
+        input_queries: input_queries.into(),
     };
     Ok(bind_async(run, Rc::new(workload), settings))
 }

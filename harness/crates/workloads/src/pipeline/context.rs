@@ -10,6 +10,7 @@ use plimsoll_engine::session::NodeIndex;
 use plimsoll_engine::tasks::TaskContext;
 use plimsoll_kafka_client::messages::groups::CoordinatorKey;
 use plimsoll_nemesis::schedule::script::Feed;
+use plimsoll_proxy::Position;
 use plimsoll_proxy::request_log::RequestEvent;
 
 use super::output::OutputReader;
@@ -30,6 +31,8 @@ pub(super) struct Observed {
     pub committed: Offsets,
     /// By partition of any topic, the offset after the last record that an instance has fetched.
     pub fetched: Offsets,
+    /// Where each acknowledged input is, by id, if crashes are aimed.
+    pub positions: BTreeMap<i64, Position>,
     /// The end offsets of the input and the output.
     pub ends: EndOffsets,
     pub coordinators: BTreeMap<CoordinatorKey, NodeIndex>,

@@ -4,6 +4,7 @@
 //! A [`Subject`] supplies the processes. The workload's own connections are never partitioned, and
 //! it never joins the group.
 
+mod aim;
 mod compacted;
 mod context;
 mod control_runs;
@@ -27,7 +28,7 @@ mod topic;
 mod topic_reader;
 mod visibility;
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
 use plimsoll_checkers::history::Header;
@@ -40,6 +41,7 @@ use plimsoll_engine::tasks::{AsyncWorkload, LocalFuture, TaskContext};
 use plimsoll_kafka_client::KafkaClient;
 pub use plimsoll_kafka_client::messages::records::Record;
 use plimsoll_kafka_client::messages::{NewTopic, RecordFormat};
+use plimsoll_proxy::InputQueries;
 use plimsoll_proxy::request_log::{RequestBuffer, RequestEvents};
 
 pub(crate) use self::compacted::CompactedTopic;
@@ -132,6 +134,8 @@ pub struct PipelineWorkload {
     pub client: KafkaClient,
     /// The requests of the instances, if the workload needs them.
     pub requests: Option<Rc<RefCell<RequestEvents>>>,
+    /// The proxy's queries, if it aims crashes by [`PipelineConfig::aim_times`]. The run takes them.
+    pub input_queries: Cell<Option<InputQueries>>,
 }
 
 impl PipelineWorkload {
@@ -148,6 +152,9 @@ impl PipelineWorkload {
             other_topics::exclude_existing(cx).await?;
         } else if cx.requests.is_some() {
             fetch_counter = Some(followers::spawn(cx));
+        }
+        if let Some(queries) = self.input_queries.take() {
+            aim::spawn(cx, queries);
         }
         self.subject.prepare(cx).await?;
         cx.instances.start(Rc::clone(&self.subject).start(cx)?)?;

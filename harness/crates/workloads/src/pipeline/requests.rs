@@ -56,7 +56,7 @@ fn identify_records(cx: &PipelineContext, part: &mut RequestPart) {
 }
 
 /// Returns the inputs that some batches for `topic` stand for, unless they cannot be read.
-fn input_ids(cx: &PipelineContext, topic: &str, batches: &Bytes) -> Option<Vec<i64>> {
+pub(super) fn input_ids(cx: &PipelineContext, topic: &str, batches: &Bytes) -> Option<Vec<i64>> {
     let is_output = cx
         .output
         .as_ref()

@@ -2,14 +2,17 @@
 
 use plimsoll_clusters::INSTANCE_LOG_DIR;
 use plimsoll_report::document::Block;
+use plimsoll_report::numbers::counted;
 use plimsoll_report::text::{and_list, text_if};
 use plimsoll_report::{Effect, Outcome};
 
 use super::inputs::Report;
 use crate::audit::catalog::application::{LONG_OUTAGE, MALFORMED_INPUT};
+use crate::audit::summary::Status;
 
 const LEGEND: &str = "Write downtime is the time in which plimsoll's own inputs were not accepted, so it says nothing about the outputs. Read downtime is the time in which the application stopped committing, apart from short pauses. One that commits inputs and loses them has none.";
 const EVICTION: &str = "plimsoll removes a crashed or frozen consumer from its group at once. In production, its partitions would also wait for session.timeout.ms, which is 45 s in most clients.";
+const NO_EARLY_COMMITS: &str = "The request log does not show the writes to your sink, so plimsoll cannot count the commits that come before them, or aim a crash at one. A crash shows such a commit only if it loses an input.";
 const NO_LONG_OUTAGE: &str = "Not tested: an outage so long that the producer gives up, which by default takes up to 300 s. To test that, run --incident long-output-outage, which takes six minutes.";
 const NO_MALFORMED_INPUT: &str = "Not tested: an input that the application cannot parse. To test that, run --incident malformed-input.";
 
@@ -25,6 +28,7 @@ impl Report<'_> {
         }
         let mut notes = Vec::from_iter(self.exits());
         notes.extend(self.permitted_duplicates());
+        notes.extend(self.early_commits());
         if self.control_runs.is_none_or(|runs| runs.has_members) {
             notes.push(EVICTION.to_owned());
         }
@@ -37,6 +41,35 @@ impl Report<'_> {
             notes.push(NO_MALFORMED_INPUT.to_owned());
         }
         notes
+    }
+
+    /// Says how many commits passed unfinished inputs, and what a crash at such a moment did.
+    fn early_commits(&self) -> Option<String> {
+        let Some(early) = &self.result.early_commits else {
+            let has_commits = self.control_runs?.commit_interval_ms.is_some();
+            let has_sink = !self.options.output_choice().properties().is_in_cluster;
+            return (has_commits && has_sink).then(|| NO_EARLY_COMMITS.to_owned());
+        };
+        let has_survived = |name: &String| {
+            let mut incidents = self.result.incidents.iter();
+            incidents.any(|incident| {
+                incident.name == *name && incident.summary.status == Status::Survived
+            })
+        };
+        let crashes = and_list(&early.crashed_in);
+        let result = if early.crashed_in.is_empty() {
+            "No crash hit such a moment.".to_owned()
+        } else if self.result.findings.is_empty() && early.crashed_in.iter().all(has_survived) {
+            format!(
+                "A crash hit such a moment in {crashes}, and the application recovered the input."
+            )
+        } else {
+            format!("A crash hit such a moment in {crashes}.")
+        };
+        Some(format!(
+            "In the incidents, {} passed an input whose output had not been acknowledged. {result}",
+            counted(early.count, "commit")
+        ))
     }
 
     /// Explains the permitted duplicates in the table, unless the headline is about them.

@@ -15,7 +15,7 @@ use tokio::time::sleep;
 use super::Ledger;
 use crate::pipeline::input::{BACKOFF, Batch};
 use crate::pipeline::topic::Topic;
-use crate::pipeline::{PipelineContext, Record};
+use crate::pipeline::{PipelineContext, Record, aim};
 
 const ACKS_ALL: i16 = -1;
 
@@ -113,6 +113,7 @@ impl PartitionWriter {
                     .send_value(self.partition, ids, Some(base_offset)));
                 let end = base_offset.saturating_add_unsigned(ids.len() as u64);
                 let key = self.topic.key(self.partition);
+                aim::note_inputs(&self.cx, &key, base_offset, ids);
                 self.ledger.borrow_mut().ends.insert(key, end);
                 Outcome::Ok
             }

@@ -1,0 +1,136 @@
+//! Works out from the Produce requests when an application had finished an input.
+//!
+//! Each time is the earliest that the requests allow, so no commit is called early by mistake.
+
+use std::collections::BTreeSet;
+
+use plimsoll_checkers_core::history::Outcome;
+use plimsoll_checkers_core::history::events::topic_of;
+use plimsoll_checkers_core::history::pipeline::{ControlRuns, Shape};
+
+use crate::requests::{Request, Requests};
+use crate::{Facts, Input};
+
+/// How the outputs of an input are found among the requests.
+#[derive(Clone, Copy)]
+pub(in crate::app) enum Matching {
+    /// They have its id.
+    ById,
+    /// They have no id, but every input has some effect on them. No request before its fetch can have that.
+    ByTime,
+}
+
+impl Matching {
+    /// Returns `None` if they cannot be found, as in a database.
+    pub(super) fn of(facts: &Facts<'_>) -> Option<Self> {
+        if facts.info.output.is_none() {
+            None
+        } else if facts.expected.may_have_ids() {
+            Some(Self::ById)
+        } else if facts.control_runs().is_some_and(reflects_every_input) {
+            Some(Self::ByTime)
+        } else {
+            None
+        }
+    }
+}
+
+/// Returns whether the outputs show that the application filters out no input.
+fn reflects_every_input(control_runs: &ControlRuns) -> bool {
+    let outputs = control_runs.outputs.len() as u64;
+    control_runs.shape == Shape::Anonymous
+        && outputs > 0
+        && outputs.is_multiple_of(control_runs.inputs.unsigned_abs())
+}
+
+/// When all outputs of an input had got so far. It is `u64::MAX` if they never did.
+pub(super) struct Completion {
+    /// They may have reached a broker.
+    pub forwarded_ns: u64,
+    /// The application had their acknowledgments.
+    pub acknowledged_ns: u64,
+}
+
+impl Completion {
+    /// Returns `None` if a commit of `input` has no output to wait for.
+    pub fn of(
+        facts: &Facts<'_>,
+        requests: &Requests,
+        matching: Matching,
+        input: &Input<'_>,
+    ) -> Option<Self> {
+        let fetch = *requests.fetches(input.id).first()?;
+        // A later stage, a retry or a dead letter has taken over such an input.
+        let is_handed_on = requests.forwarded.contains(&input.id)
+            || facts.expected.has_reached_another_topic(input.id);
+        if is_handed_on || facts.expected.malformed.contains(&input.id) {
+            return None;
+        }
+        match matching {
+            Matching::ById => Self::by_id(facts, requests, input.id),
+            Matching::ByTime => Some(Self::by_time(requests, fetch)),
+        }
+    }
+
+    fn by_id(facts: &Facts<'_>, requests: &Requests, id: i64) -> Option<Self> {
+        let sends = requests.sends(id);
+        let required = match facts.expected.shape() {
+            None | Some(Shape::Each(_) | Shape::Varying) => facts.expected.count(id) as usize,
+            // The outputs that did come are all that is known.
+            Some(_) => 0,
+        };
+        Some(Self {
+            forwarded_ns: complete_ns(&sends, required, forwarded_ns)?,
+            acknowledged_ns: complete_ns(&sends, required, acknowledged_ns)?,
+        })
+    }
+
+    fn by_time(requests: &Requests, fetch: &Request) -> Self {
+        let (_, later) = requests.split_at(fetch.ended_ns);
+        let mut sends = later.iter().filter(|request| request.produced().is_some());
+        let next_ns = sends.find_map(forwarded_ns).unwrap_or(u64::MAX);
+        Self {
+            forwarded_ns: next_ns,
+            acknowledged_ns: next_ns,
+        }
+    }
+}
+
+/// Returns when `required` of the `sends` had their `time_ns`, and also one in each topic that got an output.
+/// Further copies may be duplicates. It is `None` if there is nothing to wait for.
+fn complete_ns(
+    sends: &[&Request],
+    required: usize,
+    time_ns: fn(&Request) -> Option<u64>,
+) -> Option<u64> {
+    let mut times_ns: Vec<u64> = sends.iter().copied().filter_map(time_ns).collect();
+    times_ns.sort_unstable();
+    let last_index = required.checked_sub(1);
+    let enough_ns = last_index.map(|index| times_ns.get(index).copied().unwrap_or(u64::MAX));
+
+    let acknowledged = sends
+        .iter()
+        .copied()
+        .filter(|send| acknowledged_ns(send).is_some());
+    let topics: BTreeSet<Option<&str>> = acknowledged.map(topic).collect();
+    let first_times_ns = topics.into_iter().filter_map(|name| {
+        let own = sends.iter().copied().filter(|send| topic(send) == name);
+        own.filter_map(time_ns).min()
+    });
+    first_times_ns.max().max(enough_ns)
+}
+
+fn topic(send: &Request) -> Option<&str> {
+    send.produced().map(topic_of)
+}
+
+fn forwarded_ns(send: &Request) -> Option<u64> {
+    (send.outcome() != Outcome::Fail).then_some(send.sent_ns)
+}
+
+fn acknowledged_ns(send: &Request) -> Option<u64> {
+    if send.fields.acks == Some(0) {
+        return forwarded_ns(send);
+    }
+    send.is_acknowledged().then_some(send.ended_ns)
+}

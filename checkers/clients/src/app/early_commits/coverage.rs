@@ -1,0 +1,83 @@
+//! Reports the early commits of a run, and whether a crash has tested them.
+
+use plimsoll_checkers_core::coverage::NotTested;
+use plimsoll_checkers_core::guarantees::Delivery;
+use plimsoll_checkers_core::history::FaultAction;
+use plimsoll_checkers_core::statistics::with_separators;
+use plimsoll_checkers_core::timeline::FaultWindow;
+use plimsoll_checkers_core::verdict::Unit;
+
+use super::EarlyCommits;
+use crate::requests::Requests;
+use crate::{Facts, MISSED_COUNT, PipelineVerdict};
+
+/// The count that a verdict has if commits passed unfinished inputs, and no input may be lost.
+pub const EARLY_COMMIT_COUNT: &str = "early_commit_count";
+/// The count that it also has if instances exited at such a moment.
+pub const EARLY_CRASH_COUNT: &str = "early_crash_count";
+
+pub(in crate::app) fn report(
+    facts: &Facts<'_>,
+    requests: Option<&Requests>,
+    delivery: Delivery,
+    verdict: &mut PipelineVerdict,
+) {
+    let Some(early) = requests.and_then(|requests| EarlyCommits::find(facts, requests)) else {
+        return;
+    };
+    if early.commits == 0 || delivery.permits_loss().is_some() {
+        return;
+    }
+    verdict.metric("early commits", Some(early.count), Unit::Count);
+    let has_violation = !verdict.input_violations.is_empty();
+    if early.count > 0 {
+        verdict.counts.insert(EARLY_COMMIT_COUNT, early.count);
+        verdict.note(describe(&early));
+    }
+    if early.crashes > 0 {
+        verdict.counts.insert(EARLY_CRASH_COUNT, early.crashes);
+        if !has_violation && facts.incomplete_reason().is_none() {
+            verdict.note("an instance crashed between such a commit and its output, and the application recovered the input");
+        }
+    } else if !has_violation {
+        report_missed(facts, &early, verdict);
+    }
+}
+
+fn describe(early: &EarlyCommits) -> String {
+    format!(
+        "{} of {} commits passed an input whose output had not been acknowledged",
+        with_separators(early.count),
+        with_separators(early.commits)
+    )
+}
+
+/// Keeps a run from passing if its crashes should have hit an early commit. Another scenario is about
+/// something else, so an audit decides that from all of its runs.
+fn report_missed(facts: &Facts<'_>, early: &EarlyCommits, verdict: &mut PipelineVerdict) {
+    let control_runs = facts.control_runs();
+    let seen = if early.count > 0 {
+        describe(early)
+    } else if control_runs.is_some_and(|runs| runs.early_commits > 0) {
+        "without faults, commits passed inputs whose outputs had not been acknowledged".to_owned()
+    } else {
+        return;
+    };
+    let missing = format!("{seen}, but no crash hit such a moment");
+    let is_aimed = |fault: &FaultWindow| fault.description.does(FaultAction::KillAtRequest);
+    let is_crash =
+        |fault: &FaultWindow| fault.description.stops_node() && facts.hits_instance(fault);
+    let has_random_faults = facts.header.fault_goal.is_some();
+    if facts.faults().any(is_aimed) {
+        verdict.counts.insert(MISSED_COUNT, 1);
+        verdict.add_not_tested(NotTested::new(
+            missing,
+            "Repeat the run, or commit an input only after its outputs are acknowledged",
+        ));
+    } else if has_random_faults && facts.faults().any(is_crash) {
+        verdict.add_not_tested(NotTested::new(
+            missing,
+            "Run an audit, whose incident post-commit-crash aims a crash at one",
+        ));
+    }
+}

@@ -1,0 +1,145 @@
+//! Requests with and without early commits, and crashes that hit and miss them.
+
+use plimsoll_checkers_core::cause::CauseKind;
+use plimsoll_checkers_core::history::Observation;
+use plimsoll_checkers_core::history::pipeline::{ControlRuns, Output, Outputs, Shape};
+use plimsoll_checkers_core::verdict::{ModelVerdict, Validity};
+use serde_json::json;
+
+use super::{EARLY_COMMIT_COUNT, EARLY_CRASH_COUNT};
+use crate::MISSED_COUNT;
+use crate::test_run::TestRun;
+
+const INPUTS: [i64; 3] = [1, 2, 3];
+
+fn run(expect: &str, script: &str) -> TestRun {
+    let mut run = TestRun::new("app", json!({"expect": expect, "ordered": false}));
+    run.feed(&INPUTS).play("start; fetch 1 3").play(script);
+    run
+}
+
+fn count(verdict: &ModelVerdict, name: &str) -> u64 {
+    verdict.counts.get(name).copied().unwrap_or(0)
+}
+
+#[test]
+fn a_commit_is_early_if_it_passes_an_input_without_an_acknowledged_output() {
+    for (script, expected) in [
+        ("send 1 2 3; commit 3", 0),
+        ("send 3; send 1; commit 1; send 2; commit 3", 0),
+        ("send 1 2 3; commit 3; send 2", 0),
+        ("send 1 3; forward 2; commit 3; fetch-forwarded; send 2", 0),
+        ("commit 3; send 1 2 3", 1),
+        ("commit 1; send 1; commit 2; send 2 3; commit 3", 2),
+        ("send 1 3; commit 3; send 2; commit 2", 1),
+        ("send 1 2; send-unanswered 3; commit 3; send 3", 1),
+    ] {
+        let verdict = run("at-least-once", script)
+            .finish(&INPUTS, &INPUTS)
+            .check();
+        assert_eq!(count(&verdict, EARLY_COMMIT_COUNT), expected, "{script}");
+        assert_eq!(verdict.valid(), Validity::Valid, "{script}");
+    }
+}
+
+#[test]
+fn an_aimed_crash_passes_only_if_it_hit_an_early_commit_or_there_was_none() {
+    for (before, after, crashes, is_tested) in [
+        ("send 1; commit 1", "fetch 2 3; send 2 3", 0, true),
+        ("send 1; commit 3; reset 2", "send 2 3", 1, true),
+        ("commit 1; send 1", "fetch 2 3; send 2 3", 0, false),
+        ("send 1 2; send-unanswered 3; commit 3", "", 0, false),
+        (
+            "send 1 3; commit 3; commit 1",
+            "fetch 2 3; send 2",
+            0,
+            false,
+        ),
+    ] {
+        let mut run = run("at-least-once", before);
+        run.play("kill").fault("kill-client", "app-1");
+        let verdict = run
+            .play("start")
+            .play(after)
+            .finish(&INPUTS, &INPUTS)
+            .check();
+        assert_eq!(count(&verdict, EARLY_CRASH_COUNT), crashes, "{before}");
+        assert_eq!(verdict.valid() == Validity::Valid, is_tested, "{before}");
+        assert_eq!(count(&verdict, MISSED_COUNT) == 0, is_tested, "{before}");
+    }
+}
+
+#[test]
+fn an_application_that_may_lose_inputs_may_commit_early() {
+    let mut run = run("at-most-once", "commit 1; send 1; kill");
+    run.fault("kill-client", "app-1")
+        .play("start; fetch 2 3; commit 3; send 2 3");
+    let verdict = run.finish(&INPUTS, &INPUTS).check();
+    assert_eq!(count(&verdict, EARLY_COMMIT_COUNT), 0);
+    assert_eq!(verdict.valid(), Validity::Valid);
+}
+
+#[test]
+fn without_ids_a_commit_is_early_if_nothing_was_sent_and_no_input_is_filtered_out() {
+    for (outputs, script, expected) in [
+        (3, "commit 3; send", 1),
+        (3, "send; commit 3", 0),
+        (2, "commit 3; send", 0),
+    ] {
+        let control_runs = ControlRuns {
+            inputs: 3,
+            shape: Shape::Anonymous,
+            ..ControlRuns::default()
+        };
+        let outputs = Outputs {
+            is_control_run: true,
+            records: vec![Output::default(); outputs],
+        };
+        let mut run = run("at-least-once", script);
+        run.push(control_runs.to_op()).push(outputs.to_op());
+        let verdict = run.finish(&INPUTS, &[]).check();
+        assert_eq!(count(&verdict, EARLY_COMMIT_COUNT), expected, "{script}");
+    }
+}
+
+fn causes(run: &mut TestRun, outputs: &[i64]) -> Vec<CauseKind> {
+    let verdict = run.finish(&INPUTS, outputs).check();
+    let causes = verdict.input_causes.iter();
+    causes.map(|cause| cause.kind).collect()
+}
+
+#[test]
+fn a_commit_that_waited_only_for_its_newest_input_is_out_of_order() {
+    for (script, expected) in [
+        ("send 1 3; commit 3", CauseKind::CommittedOutOfOrder),
+        (
+            "send 1 3; reset 2; commit 3",
+            CauseKind::CommittedOutOfOrder,
+        ),
+        (
+            "commit 1; send 1 3; commit 3",
+            CauseKind::CommittedBeforeWork,
+        ),
+        (
+            "send 1 3; reject 2; commit 3",
+            CauseKind::IgnoredDeliveryError,
+        ),
+    ] {
+        let mut run = run("at-least-once", script);
+        let found = causes(run.play("kill; start"), &[1, 3]);
+        assert_eq!(found, [expected], "{script}");
+    }
+}
+
+#[test]
+fn a_sink_shows_no_early_commits_but_its_rows_show_their_order() {
+    for (rows, expected) in [
+        (&[1, 3][..], CauseKind::CommittedOutOfOrder),
+        (&[1], CauseKind::CommittedBeforeWork),
+    ] {
+        let mut run = run("at-least-once", "commit 3; kill; start");
+        run.header.pipeline.as_mut().unwrap().output = None;
+        assert_eq!(causes(&mut run, rows), [expected]);
+        assert_eq!(count(&run.check(), EARLY_COMMIT_COUNT), 0);
+    }
+}

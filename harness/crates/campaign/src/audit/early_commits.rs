@@ -1,0 +1,50 @@
+//! Decides from all runs of an audit whether an application's early commits were tested.
+//!
+//! An early commit passes an input whose output has not been acknowledged. Any incident can have some, and
+//! one crash at such a moment shows whether the application recovers from it.
+
+use serde::Serialize;
+
+use super::run_key::AuditRecord;
+
+/// The early commits in the runs of an audit.
+#[derive(Debug, Default, Serialize)]
+pub(crate) struct EarlyCommits {
+    /// Their number.
+    pub count: u64,
+    /// The incidents that had some.
+    pub incidents: Vec<String>,
+    /// Those of them in which an instance crashed between one and its output.
+    pub crashed_in: Vec<String>,
+}
+
+impl EarlyCommits {
+    /// Returns `None` if no run had one.
+    pub(super) fn of(records: &[&AuditRecord]) -> Option<Self> {
+        let mut all = Self::default();
+        for record in records {
+            let Some(run) = record.measurements() else {
+                continue;
+            };
+            if let Some(count) = run.detail.early_commit_count {
+                all.count += count;
+                all.incidents.push(record.key.incident.clone());
+            }
+            if run.detail.early_crash_count.is_some() {
+                all.crashed_in.push(record.key.incident.clone());
+            }
+        }
+        // The runs of an incident follow each other.
+        all.incidents.dedup();
+        all.crashed_in.dedup();
+        (all.count > 0).then_some(all)
+    }
+
+    /// Says why `incident` cannot pass, if it had early commits and no crash of the audit hit any.
+    pub(super) fn not_tested(&self, incident: &str) -> Option<&'static str> {
+        let is_affected = self.incidents.iter().any(|name| name == incident);
+        (is_affected && self.crashed_in.is_empty()).then_some(
+            "commits passed inputs whose outputs had not been acknowledged, and no crash hit such a moment; post-commit-crash aims at those that need no other fault",
+        )
+    }
+}

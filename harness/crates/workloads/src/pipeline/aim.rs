@@ -1,0 +1,120 @@
+//! Helps the proxy to crash an application between a commit and an output that the commit has passed.
+//!
+//! The proxy sees both requests, but only the workload knows which input an output belongs to.
+
+use std::time::Duration;
+
+use plimsoll_checkers::history::events::topic_of;
+use plimsoll_checkers::history::pipeline::ControlRuns;
+use plimsoll_proxy::request_log::{Records, RequestPart};
+use plimsoll_proxy::{AimTimes, InputQueries, InputQuery, Position};
+
+use super::requests::input_ids;
+use super::{PipelineConfig, PipelineContext};
+use crate::PipelineKind;
+
+/// How long a crash waits for an early commit if the control runs had none. Slow sends can still cause one.
+const SHORT_SEARCH: Duration = Duration::from_secs(1);
+/// How long it waits if they had some.
+const LONG_SEARCH: Duration = Duration::from_secs(10);
+
+impl PipelineConfig {
+    /// Returns how the proxy aims a crash, if the subject is an application whose outputs pass the proxy.
+    pub fn aim_times(&self) -> Option<AimTimes> {
+        let has_visible_outputs = self.kind == PipelineKind::App && self.output.is_some();
+        has_visible_outputs.then(|| aim_times(self.control_runs.as_ref()))
+    }
+}
+
+fn aim_times(control_runs: Option<&ControlRuns>) -> AimTimes {
+    let interval_ms = control_runs.and_then(|runs| runs.commit_interval_ms);
+    let interval = Duration::from_millis(interval_ms.unwrap_or(0));
+    match control_runs {
+        // No output can be recognized as late, so the first commit is as good as any.
+        Some(runs) if !runs.has_ids => AimTimes {
+            holds_outputs: SHORT_SEARCH,
+            spares_commits: Duration::ZERO,
+        },
+        Some(runs) if runs.early_commits > 0 => AimTimes {
+            holds_outputs: LONG_SEARCH.saturating_add(interval),
+            spares_commits: LONG_SEARCH,
+        },
+        // A commit is spared only if the next one is due within the search.
+        _ => AimTimes {
+            holds_outputs: SHORT_SEARCH,
+            spares_commits: SHORT_SEARCH.saturating_sub(interval),
+        },
+    }
+}
+
+/// Remembers that the inputs `ids` are in `partition`, from `base_offset` on.
+pub(super) fn note_inputs(cx: &PipelineContext, partition: &str, base_offset: i64, ids: &[i64]) {
+    if cx.config.aim_times().is_none() {
+        return;
+    }
+    let positions = &mut cx.observed.borrow_mut().positions;
+    for (id, offset) in ids.iter().zip(base_offset..) {
+        let partition = partition.to_owned();
+        positions.insert(*id, Position { partition, offset });
+    }
+}
+
+/// Replies to the proxy's `queries` until the run ends.
+pub(super) fn spawn(cx: &PipelineContext, mut queries: InputQueries) {
+    let context = cx.clone();
+    cx.tasks.spawn(async move {
+        while let Some(InputQuery { parts, reply }) = queries.recv().await {
+            let inputs = parts.iter().flat_map(|part| inputs_of(&context, part));
+            // An error means that the connection has been closed.
+            let _ = reply.send(inputs.collect());
+        }
+        Ok(())
+    });
+}
+
+/// Returns where the inputs are whose outputs `part` has.
+fn inputs_of(cx: &PipelineContext, part: &RequestPart) -> Vec<Position> {
+    let (Some(partition), Records::Encoded(batches)) = (&part.request.partition, &part.records)
+    else {
+        return Vec::new();
+    };
+    let topic = topic_of(partition);
+    if !has_outputs_with_ids(cx, topic) {
+        return Vec::new();
+    }
+    let ids = input_ids(cx, topic, batches).unwrap_or_default();
+    let observed = cx.observed.borrow();
+    let positions = ids.iter().filter_map(|id| observed.positions.get(id));
+    positions.cloned().collect()
+}
+
+/// A number in any other record, such as a count, could be mistaken for the id of an old input.
+fn has_outputs_with_ids(cx: &PipelineContext, topic: &str) -> bool {
+    let output = cx.output.as_ref();
+    output.is_some_and(|output| output.name == topic)
+        && cx.control_runs().is_none_or(|runs| runs.has_ids)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_crash_waits_long_only_for_an_application_that_is_known_to_commit_early() {
+        for (has_ids, early_commits, interval_ms, spared_ms) in [
+            (true, 0, 100, 900),
+            (true, 0, 5_000, 0),
+            (false, 0, 100, 0),
+            (true, 1, 5_000, 10_000),
+        ] {
+            let times = aim_times(Some(&ControlRuns {
+                has_ids,
+                early_commits,
+                commit_interval_ms: Some(interval_ms),
+                ..ControlRuns::default()
+            }));
+            assert_eq!(times.spares_commits, Duration::from_millis(spared_ms));
+            assert!(times.holds_outputs > times.spares_commits);
+        }
+    }
+}
