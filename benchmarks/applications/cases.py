@@ -139,6 +139,15 @@ def javascript(argument=""):
     return ["--app", f"node {directory}/pause_when_slow.js {argument}"]
 
 
+def kafkajs(name, variant):
+    directory = project("kafkajs", "2.2.4", ["npm", "install", "--prefix", ".", "kafkajs@2.2.4"])
+    return ["--app", f"node {directory}/{name}.js {variant}"]
+
+
+def transactional(variant, environment=""):
+    return [*python("transactional", variant, environment=environment), "--system", "kafka", "--expect", "exactly-once"]
+
+
 def flink(connector):
     target = maven("flink", connector, "compile", "dependency:copy-dependencies", f"-Dconnector.version={connector}-1.19")
     opens = " ".join(f"--add-opens=java.base/java.{it}=ALL-UNNAMED" for it in ["util", "lang"])
@@ -177,6 +186,8 @@ CASES = [
     *twins("http_producer", "accepted-before-ack", lambda: ["--input", "http://localhost:8080/orders"]),
     ("rebalance_listener 3.0.8", "stalled", lambda: python("rebalance_listener", package="kafka-python==3.0.8")),
     ("rebalance_listener 3.0.9", None, lambda: python("rebalance_listener")),
+    *twins("slow_batch", "poll-interval-exceeded"),
+    ("fixed_address", None, lambda: python("fixed_address")),
     *twins("dual_write", "skipped-redelivery", outbox, "TABLE=outbox"),
     *twins("wrong_payload", "wrong-after-takeover", lambda: ["--record-template", ORDER, "--output-id", "json:/order"]),
     ("wrong_payload avro", "unknown-without-ids", lambda: [*python("wrong_payload", "buggy", environment="FORMAT=avro"), "--record-template", ORDER]),
@@ -195,6 +206,11 @@ CASES = [
     # Without transactions, an instance that was frozen can also overwrite newer counts in the changelog.
     ("streams count-id at_least_once", "redelivered wrong-after-takeover", lambda: counts("count-id", "at_least_once")),
     ("streams count-id-nolog", "wrong-after-takeover", lambda: counts("count-id-nolog", "exactly_once_v2")),
+    ("tool kafkajs no_heartbeat buggy", "missed-heartbeats", lambda: kafkajs("no_heartbeat", "buggy")),
+    ("tool kafkajs no_heartbeat correct", None, lambda: kafkajs("no_heartbeat", "correct")),
+    ("tool transactional unfenced", "unfenced-transaction", lambda: transactional("buggy", "BUG=unfenced")),
+    ("tool transactional open", "transaction-across-rebalance", lambda: transactional("buggy", "BUG=open")),
+    ("tool transactional correct", None, lambda: transactional("correct")),
     ("tool sarama 1.41", "overtaken-retry", lambda: sarama("1.41.0")),
     ("tool sarama 1.62 idempotent", None, lambda: sarama("1.62.0", "idempotent")),
     ("tool bytewax 5 s", "ignored-delivery-error", lambda: bytewax("SEND_TIMEOUT_MS=5000")),

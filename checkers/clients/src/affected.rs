@@ -2,6 +2,8 @@
 
 use plimsoll_checkers_core::finding::Anomaly;
 
+use crate::time::Period;
+
 /// What is wrong with some inputs, which are given by their ids.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Affected {
@@ -21,6 +23,8 @@ pub(super) enum Affected {
     Stalled(Vec<i64>),
     /// The application exits at this input.
     CrashLoop(i64),
+    /// The application keeps starting over at the input `id`. It last worked on it in `attempt`.
+    Livelock { id: i64, attempt: Period },
     /// The inputs are unknown, because the outputs have no ids.
     Anonymous,
     /// The violation is not about particular inputs.
@@ -36,7 +40,9 @@ impl Affected {
             | Self::CountedTwice(ids)
             | Self::NewIdempotencyKey(ids)
             | Self::Stalled(ids) => ids,
-            Self::Overtaken { id, .. } | Self::CrashLoop(id) => std::slice::from_ref(id),
+            Self::Overtaken { id, .. } | Self::CrashLoop(id) | Self::Livelock { id, .. } => {
+                std::slice::from_ref(id)
+            }
             Self::Anonymous | Self::Other => &[],
         }
     }

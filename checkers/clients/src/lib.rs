@@ -30,8 +30,8 @@ mod txn;
 mod verdict;
 
 pub use app::{
-    EXIT_COUNT, Expected, MALFORMED_COUNT, MISSED_COUNT, describe_control_runs, is_reproduced,
-    learn_control_runs,
+    EXIT_COUNT, Expected, Expiries, MALFORMED_COUNT, MISSED_COUNT, describe_control_runs,
+    is_reproduced, learn_control_runs,
 };
 
 pub use facts::SINK;
@@ -63,7 +63,9 @@ pub fn check(history: &History, timeline: &Timeline) -> Result<ModelVerdict, His
         input::check(&facts, &mut verdict);
         return Ok(verdict.finish());
     }
-    if let Some(reason) = facts.incomplete_reason() {
+    if let Some(reason) = facts.incomplete_reason()
+        && !app::full_backlog(history).is_some_and(|backlog| backlog.is_survived)
+    {
         verdict.add_not_tested(reason);
     }
     if let Some(reason) = fencing::timeout_reason(&facts) {

@@ -17,6 +17,15 @@ const WRITES: [Api; 4] = [
     Api::EndTxn,
 ];
 
+/// The requests with which a consumer enters its group, stays in it and leaves it.
+pub(super) const MEMBERSHIP: [Api; 5] = [
+    Api::JoinGroup,
+    Api::SyncGroup,
+    Api::Heartbeat,
+    Api::ConsumerGroupHeartbeat,
+    Api::LeaveGroup,
+];
+
 const SIGKILL: i32 = 9;
 
 /// One incarnation of an instance. Its memory ends with it.
@@ -61,6 +70,17 @@ impl Request {
     /// Returns whether it was in flight at some time in `period`.
     pub fn overlaps(&self, period: &Period) -> bool {
         self.sent_ns <= *period.end() && *period.start() <= self.ended_ns
+    }
+
+    /// Returns the generation of the group in a commit. Without one, the coordinator cannot fence it.
+    pub fn sent_generation(&self) -> Option<i32> {
+        self.fields.generation.filter(|generation| *generation >= 0)
+    }
+
+    /// Returns the generation or the member epoch (KIP-848) that the response gave its member.
+    pub fn received_generation(&self) -> Option<i32> {
+        let generation = self.received.as_ref()?.fields.generation;
+        generation.filter(|generation| *generation >= 0)
     }
 }
 
@@ -260,7 +280,8 @@ fn hides_progress(request: &request_log::Request) -> bool {
 fn is_relevant(request: &request_log::Request) -> bool {
     request.fetched().is_some()
         || WRITES.contains(&request.api)
-        || matches!(request.api, Api::JoinGroup | Api::LeaveGroup)
+        || MEMBERSHIP.contains(&request.api)
+        || request.api == Api::ListOffsets
 }
 
 /// Returns the ids of the inputs that `request` returned, if it is a fetch.

@@ -281,6 +281,21 @@ fn request(verb: &str, ids: Vec<i64>) -> Request {
     };
     let mut commit = forwarded(Api::OffsetCommit, "input-0");
     commit.fields.offset = Some(last);
+    // The second number is the generation of the group.
+    let mut offsets = forwarded(Api::TxnOffsetCommit, "input-0");
+    offsets.fields.offset = Some(first);
+    offsets.fields.generation = Some(ids.get(1).map_or(-1, |number| *number as i32));
+    let mut end = forwarded(Api::EndTxn, "input-0");
+    end.fields.is_commit = Some(verb == "commit-txn");
+    let mut join = forwarded(Api::JoinGroup, "input-0");
+    join.fields.session_timeout_ms = Some(1_500);
+    join.fields.rebalance_timeout_ms = Some(2_000);
+    let mut joined = Response::default();
+    joined.fields.generation = ids.first().map(|number| *number as i32);
+    let mut lookup = forwarded(Api::ListOffsets, "input-0");
+    lookup.fields.timestamp = Some(first);
+    let mut idempotent = send(-1);
+    idempotent.fields.producer = Some((1, 0));
     let ok = Response::default();
     let mut records = Response::default();
     (records.fields.offset, records.fields.end_offset) = (Some(first - 1), Some(last));
@@ -308,7 +323,15 @@ fn request(verb: &str, ids: Vec<i64>) -> Request {
         "commit" => (commit, Some(&ok), Some(&ok)),
         "commit-unanswered" => (commit, None, None),
         "commit-withheld" => (commit, Some(&ok), None),
-        "join" => (forwarded(Api::JoinGroup, "input-0"), Some(&ok), Some(&ok)),
+        "commit-refused" => (commit, Some(&rejection), Some(&rejection)),
+        "offsets" => (offsets, Some(&ok), Some(&ok)),
+        "commit-txn" | "abort-txn" => (end, Some(&ok), Some(&ok)),
+        "idempotent" => (idempotent, Some(&ok), Some(&ok)),
+        "idempotent-unanswered" => (idempotent, Some(&ok), None),
+        "lookup" => (lookup, Some(&ok), Some(&ok)),
+        "join" => (join, Some(&joined), Some(&joined)),
+        "heartbeat" => (forwarded(Api::Heartbeat, "input-0"), Some(&ok), Some(&ok)),
+        "leave" => (forwarded(Api::LeaveGroup, "input-0"), Some(&ok), Some(&ok)),
         "unreadable" => (unreadable, None, None),
         _ => panic!("unknown step {verb}"),
     };

@@ -40,6 +40,8 @@ pub enum Feed {
     Backlog,
     /// As much as the application processes in several seconds, all at once.
     DeepBacklog,
+    /// Enough to fill a poll or a fetch. The run then tests only progress, and ends at the first commit.
+    FullBacklog,
     /// From now on, one record at a time, with a commit between them.
     Trickle,
     /// A backlog with one unreadable record in the middle.
@@ -264,8 +266,12 @@ pub enum ApplicationState {
     CommitInterval,
     /// The same for the slowest commit timer that the application may have.
     SlowestCommit,
+    /// The last backlog is in the input topic.
+    BacklogWritten,
     /// An instance has fetched part of the last backlog.
     BacklogFetched,
+    /// It has become clear whether the application gets through a batch of the full backlog.
+    FirstBatch,
     /// The output has stopped growing.
     Idle,
 }
@@ -333,7 +339,9 @@ impl fmt::Display for Condition {
                 ApplicationState::BeforeCommit => "the next commit to be due",
                 ApplicationState::CommitInterval => "a commit interval to pass",
                 ApplicationState::SlowestCommit => "the slowest commit timer to fire",
+                ApplicationState::BacklogWritten => "the backlog to be written",
                 ApplicationState::BacklogFetched => "an instance to fetch the backlog",
+                ApplicationState::FirstBatch => "the first batch of the backlog to end",
                 ApplicationState::Idle => "the application to be idle",
             }),
             Self::Mirror(state) => f.write_str(match state {

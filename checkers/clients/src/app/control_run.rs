@@ -29,7 +29,7 @@ pub(super) type OutputCounts = BTreeMap<i64, u32>;
 /// One run without faults.
 pub(super) struct ControlRun<'h> {
     pub facts: Facts<'h>,
-    requests: Option<Requests>,
+    pub requests: Option<Requests>,
     pub outputs: Vec<Output>,
 }
 
@@ -273,6 +273,17 @@ impl<'h> ControlRun<'h> {
         );
         let logs = Logs::read(self.facts.history)?;
         add_causes(&self.facts, self.requests.as_ref(), &logs, &mut verdict);
+        Ok(verdict.finish().detail.input_causes)
+    }
+
+    /// Returns the cause of a livelock in this run, if it had one.
+    pub fn livelock(&self) -> Result<Vec<CauseSummary>, HistoryError> {
+        let mut verdict = PipelineVerdict::new(&self.facts.info.workload);
+        let logs = Logs::read(self.facts.history)?;
+        let requests = self.requests.as_ref();
+        if super::stall::check_livelock(&self.facts, requests, &logs, &mut verdict) {
+            add_causes(&self.facts, requests, &logs, &mut verdict);
+        }
         Ok(verdict.finish().detail.input_causes)
     }
 

@@ -1,12 +1,13 @@
 //! Derives [`ControlRuns`] from the histories of an application's runs without faults.
 
+use plimsoll_checkers_core::finding::Anomaly;
 use plimsoll_checkers_core::history::pipeline::{ControlRuns, Output, Shape};
 use plimsoll_checkers_core::history::{History, HistoryError};
 use plimsoll_checkers_core::statistics::{and_list, seconds, with_separators};
 
 use super::contents::NULL;
 use super::control_run::ControlRun;
-use super::shape;
+use super::{practices, shape, speed};
 use crate::time::ms_to_ns;
 
 /// Returns what the control runs show. With only the `first`, the shape is still unknown.
@@ -35,12 +36,17 @@ pub fn learn_control_runs(
             first.add_lost_outputs_from(second);
         }
     }
+    learned.losses.extend(first.livelock()?);
+    if let Some(second) = &second {
+        learned.losses.extend(second.livelock()?);
+    }
     learned.outputs = first.outputs;
     Ok(learned)
 }
 
 fn learn_from_first(run: &ControlRun<'_>) -> Result<ControlRuns, HistoryError> {
     let facts = &run.facts;
+    let requests = run.requests.as_ref();
     let intervals_ms = run.commit_intervals_ms();
     let mut learned = ControlRuns {
         inputs: run.input_count(),
@@ -50,6 +56,8 @@ fn learn_from_first(run: &ControlRun<'_>) -> Result<ControlRuns, HistoryError> {
         // The longer intervals of an application that commits after each batch are pauses in its input.
         commit_interval_ms: intervals_ms.get(intervals_ms.len() / 4).copied(),
         slowest_commit_ms: intervals_ms.last().copied(),
+        input_us: requests.and_then(|requests| speed::input_us(facts, requests)),
+        practices: practices::observe(facts, requests),
         side_topics: facts.expected.side_topics.clone(),
         has_members: facts.has_members(),
         has_namespaces: run.has_namespaces(),
@@ -117,7 +125,8 @@ pub fn describe_control_runs(control_runs: &ControlRuns) -> String {
         Shape::Latest => "only the last output of each key is the same in every run".to_owned(),
     };
     let mut sentences = vec![format!("without faults, {shape}")];
-    if !control_runs.losses.is_empty() {
+    let mut losses = control_runs.losses.iter();
+    if losses.any(|loss| loss.anomaly == Anomaly::LostInput) {
         sentences.push("Some inputs were lost even then".to_owned());
     }
     if !control_runs.silent_topics.is_empty() {

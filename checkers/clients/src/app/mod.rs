@@ -9,8 +9,10 @@ mod idempotency;
 mod learn;
 mod log;
 mod not_tested;
+mod practices;
 mod restart;
 mod shape;
+mod speed;
 mod stall;
 #[cfg(test)]
 mod tests;
@@ -20,9 +22,9 @@ use std::collections::BTreeSet;
 use plimsoll_checkers_core::cause::Component;
 use plimsoll_checkers_core::coverage::NotTested;
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
-use plimsoll_checkers_core::history::HistoryError;
 use plimsoll_checkers_core::history::events::InstanceExit;
-use plimsoll_checkers_core::history::pipeline::{Eviction, Invariant, Shape};
+use plimsoll_checkers_core::history::pipeline::{Eviction, FullBacklog, Invariant, Shape};
+use plimsoll_checkers_core::history::{History, HistoryError};
 use plimsoll_checkers_core::statistics::with_separators;
 use plimsoll_checkers_core::verdict::Unit;
 
@@ -31,6 +33,7 @@ pub use self::expected::Expected;
 pub use self::learn::{describe_control_runs, learn_control_runs};
 use self::log::Logs;
 pub use self::not_tested::MISSED_COUNT;
+pub use self::stall::Expiries;
 use crate::end_to_end::{self, Expectation};
 use crate::requests::Requests;
 use crate::{Facts, Observed, PipelineVerdict};
@@ -49,6 +52,10 @@ pub(super) fn check(facts: &Facts<'_>, verdict: &mut PipelineVerdict) -> Result<
     };
     let logs = Logs::read(facts.history)?;
     let requests = Requests::read(facts)?;
+    if let Some(backlog) = full_backlog(facts.history) {
+        check_full_backlog(facts, requests.as_ref(), &logs, &backlog, verdict);
+        return report_instances(facts, verdict);
+    }
     match facts.expected.shape() {
         Some(Shape::Unknown) => verdict.add_not_tested(NotTested::new(
             "this is a control run, so its outputs were not checked",
@@ -68,7 +75,7 @@ pub(super) fn check(facts: &Facts<'_>, verdict: &mut PipelineVerdict) -> Result<
             contents::check_each(facts, expectation.delivery, verdict)?;
         }
     }
-    stall::check(facts, &logs, verdict);
+    stall::check(facts, requests.as_ref(), &logs, verdict);
     restart::check(facts, verdict)?;
     check_invariant(facts, verdict)?;
     report_expected(facts, verdict);
@@ -77,6 +84,37 @@ pub(super) fn check(facts: &Facts<'_>, verdict: &mut PipelineVerdict) -> Result<
     report_instances(facts, verdict)?;
     report_dependencies(facts, &settings.dependencies, verdict);
     Ok(())
+}
+
+/// Returns what became of the run's full backlog, if it had one.
+pub(super) fn full_backlog(history: &History) -> Option<FullBacklog> {
+    let (_, backlog) = history.observations::<FullBacklog>().next_back()?;
+    Some(backlog)
+}
+
+/// Checks only that the application makes progress. The run did not wait for the outputs of `backlog`,
+/// and the control runs may not show what they should be.
+fn check_full_backlog(
+    facts: &Facts<'_>,
+    requests: Option<&Requests>,
+    logs: &Logs<'_>,
+    backlog: &FullBacklog,
+    verdict: &mut PipelineVerdict,
+) {
+    let inputs = with_separators(backlog.inputs);
+    verdict.note("a run with a full backlog tests only progress, so its outputs were not checked");
+    if backlog.is_survived {
+        stall::declare_livelock(verdict);
+        verdict.set_summary(format!(
+            "The application kept its partitions under a backlog of {inputs} inputs."
+        ));
+        return;
+    }
+    verdict.add_not_tested(format!(
+        "the application committed nothing of a backlog of {inputs} inputs"
+    ));
+    stall::check(facts, requests, logs, verdict);
+    causes::add_causes(facts, requests, logs, verdict);
 }
 
 /// Says which inputs need no output, and what the control runs showed.

@@ -26,7 +26,7 @@ pub(super) fn eviction(request_log: &RequestLog, events: &[&Op]) -> Option<Infer
     };
     let mut own = membership_requests(request_log, connect.time..=after.time);
     own.retain(|request| request.is_from(connect));
-    let has_left = |request: &Entry<'_>| request.sent_ns >= before.time && is_leave(request);
+    let has_left = |request: &Entry<'_>| request.sent_ns >= before.time && request.is_leave();
     find(&own, CauseKind::LeftGroup, has_left).or_else(|| {
         let patience_ms = parse_value::<Connected>(connect).ok()?.patience_ms?;
         missed_heartbeats(&own, ms_to_ns(patience_ms), before.time..=after.time)
@@ -66,9 +66,11 @@ pub(super) fn storm(request_log: &RequestLog, events: &[&Op]) -> Option<Inferenc
             .is_some_and(|code| FENCING_ERRORS.contains(&code))
     };
     let is_join = |request: &Entry<'_>| request.api == Api::JoinGroup;
-    find(&requests, CauseKind::LeftGroup, is_leave)
-        .or_else(|| find(&requests, CauseKind::FencedMember, is_fenced))
-        .or_else(|| find(&requests, CauseKind::Rejoined, is_join))
+    find(&requests, CauseKind::LeftGroup, |request| {
+        request.is_leave()
+    })
+    .or_else(|| find(&requests, CauseKind::FencedMember, is_fenced))
+    .or_else(|| find(&requests, CauseKind::Rejoined, is_join))
 }
 
 fn membership_requests(request_log: &RequestLog, period: Period) -> Vec<Entry<'_>> {
@@ -90,16 +92,4 @@ fn find(
         return None;
     }
     Some(Inference::of(kind).citing(positions))
-}
-
-/// With KIP-848, a member leaves with a negative epoch, which the response repeats.
-fn is_leave(request: &Entry<'_>) -> bool {
-    let epoch = request
-        .response
-        .as_ref()
-        .and_then(|response| response.fields.generation);
-    match request.api {
-        Api::ConsumerGroupHeartbeat => epoch.is_some_and(|epoch| epoch < 0),
-        api => api == Api::LeaveGroup && request.is_accepted(),
-    }
 }

@@ -4,7 +4,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::CauseKind;
+use super::{CauseKind, Practices};
 use crate::finding::Anomaly;
 use crate::history::request_log::Reply;
 
@@ -21,6 +21,16 @@ pub struct CauseSummary {
     pub message: String,
     /// What happened to the first of those inputs.
     pub life: Option<Life>,
+    /// What the application was seen to do in that run.
+    #[serde(default)]
+    pub practices: Practices,
+}
+
+impl CauseSummary {
+    /// Returns what to change in the application, or else how to learn more.
+    pub fn recommendation(&self) -> Option<&'static str> {
+        self.kind.recommendation(self.practices)
+    }
 }
 
 /// What happened to one input.
@@ -66,8 +76,24 @@ pub enum Step {
     Retried(u64),
     /// The instance committed this offset, which is past the input.
     Committed(i64),
+    /// The instance asked to commit this offset, and got an error.
+    TriedToCommit(i64),
+    /// The instance added this offset to its transaction, with this generation of its group if it sent one.
+    AddedOffset(i64, Option<i32>),
+    /// The instance asked to commit its transaction.
+    CommittedTransaction,
+    /// The instance asked to abort its transaction.
+    AbortedTransaction,
     /// The instance asked to join its group.
     Joined,
+    /// The instance became a member of this generation of its group, or got this member epoch (KIP-848).
+    EnteredGeneration(i32),
+    /// The instance sent no further heartbeat before it dropped out of its group.
+    LastHeartbeat,
+    /// The instance asked to leave its group.
+    Left,
+    /// The coordinator no longer listed the instance, which was still running.
+    DroppedOut,
     /// The instance got SIGTERM.
     Terminated,
     /// The instance started.

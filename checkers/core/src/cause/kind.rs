@@ -251,8 +251,14 @@ pub enum CauseKind {
     Stalled,
     /// The application kept exiting at one offset.
     CrashLoop,
+    /// The consumer kept sending heartbeats during a batch, and gave up its partitions when `max.poll.interval.ms` had passed.
+    PollIntervalExceeded,
     /// An input that was delivered again had its effect twice.
     Redelivered,
+    /// The input has a second output, and one of its transactions sent its offsets without the generation of the group.
+    UnfencedTransaction,
+    /// An instance fetched the input in one generation of its group, and committed the transaction with its output in another.
+    TransactionAcrossRebalance,
     /// The broker applied a send whose acknowledgment was lost, and also its retry.
     RetriedWithoutIdempotence,
     /// The input was fetched once, and had its effect twice while a dependency had a fault.
@@ -348,7 +354,7 @@ impl CauseKind {
         use CauseKind::{
             AcceptedBeforeAck, CommittedAtShutdown, CommittedBeforeAck, CommittedBeforeWork,
             Dropped, DroppedInDependencyFault, DroppedInRebalance, DroppedWhileOutputStalled,
-            IgnoredDeliveryError,
+            IgnoredDeliveryError, Redelivered, TransactionAcrossRebalance, UnfencedTransaction,
         };
         match (self, other) {
             // A record in the producer's buffer looks like one that has not been processed.
@@ -366,6 +372,8 @@ impl CauseKind {
                 Dropped,
                 DroppedInRebalance | DroppedInDependencyFault | DroppedWhileOutputStalled,
             ) => true,
+            // A stale transaction can also move the committed offset back.
+            (UnfencedTransaction | TransactionAcrossRebalance, Redelivered) => true,
             _ => self == other,
         }
     }

@@ -1,9 +1,14 @@
 //! What each bug of an application is called, and how to fix it.
+//!
+//! Each bug has a usual fix. If that asks for a [`Practice`], the bug also has a fix for an application
+//! that already follows the practice. A test checks this for every combination.
 
-use super::CauseKind;
+use super::{CauseKind, Practice, Practices};
 
 /// The fix of both ways to commit too early, which the requests cannot always tell apart.
 const COMMIT_LAST: &str = "Commit an input's offset only after its output has been delivered: flush the producer, check every send, and then commit. Automatic commits do not wait for that, so if they are on, set enable.auto.commit=false.";
+/// The fix of a transaction that Kafka cannot tell from that of the partition's current owner.
+const FENCE_TRANSACTIONS: &str = "Pass the consumer's current group metadata with the offsets of each transaction, so that Kafka refuses those of an instance that has lost its partitions. Get it from the consumer every time, and abort the transaction if the offsets are refused.";
 
 struct Wording {
     title: &'static str,
@@ -17,9 +22,71 @@ impl CauseKind {
         wording(self).map_or(self.label(), |wording| wording.title)
     }
 
-    /// Returns what to change in an application, or else how to learn more, in complete sentences.
-    pub fn recommendation(self) -> Option<&'static str> {
-        wording(self).map(|wording| wording.recommendation)
+    /// Returns what to change in an application with these `practices`, or else how to learn more, in
+    /// complete sentences.
+    pub fn recommendation(self, practices: Practices) -> Option<&'static str> {
+        let usual = wording(self)?.recommendation;
+        let mut alternatives = alternatives(self).iter();
+        let fitting = alternatives.find(|(practice, _)| practices.contains(*practice));
+        Some(fitting.map_or(usual, |(_, text)| *text))
+    }
+}
+
+/// Returns the fixes for applications that follow a practice. The first that applies replaces the usual one.
+fn alternatives(kind: CauseKind) -> &'static [(Practice, &'static str)] {
+    match kind {
+        CauseKind::Skipped => &[(
+            Practice::ResetsToEarliest,
+            "Without a commit, the consumer already starts at the oldest record. Look for a seek, or for a commit of an offset that the instance has not reached, as in a rebalance callback.",
+        )],
+        CauseKind::CommittedBeforeWork | CauseKind::CommittedBeforeAck => &[(
+            Practice::CommitsOnlyInTransactions,
+            "Give a transaction only the offsets of inputs whose outputs are in it. The position of the consumer can be ahead of those.",
+        )],
+        CauseKind::CommittedOutsideTransaction => &[(
+            Practice::OffsetsInTransactions,
+            "The transactions already have offsets, but the consumer also commits by itself. Set enable.auto.commit=false, and remove every other commit.",
+        )],
+        CauseKind::SkippedRedelivery => &[(
+            Practice::Transactions,
+            "Mark an input as done only after the transaction with its output has committed. An abort must also undo that mark.",
+        )],
+        CauseKind::DroppedInDependencyFault => &[(
+            Practice::DeadLetters,
+            "Retry the call until it succeeds. The application sets other inputs aside in a topic, so check why this error does not reach that handler.",
+        )],
+        CauseKind::DroppedWithMalformedInput => &[(
+            Practice::DeadLetters,
+            "Handle each record's error separately, and go on with the rest of the batch after setting that record aside.",
+        )],
+        CauseKind::CrashLoop => &[(
+            Practice::DeadLetters,
+            "Catch the error, and set that input aside like the others that fail. An error in a deserializer often comes before that handler. If you write to a database, treat a duplicate key as success.",
+        )],
+        CauseKind::Redelivered => &[
+            (
+                Practice::FencedTransactions,
+                "The transactions already have the offsets and are fenced, so look for what an abort does not undo, such as state in memory, a database or a second producer. Also check that each transaction has the offset after its last input.",
+            ),
+            (Practice::OffsetsInTransactions, FENCE_TRANSACTIONS),
+            (
+                Practice::Transactions,
+                "The outputs are already in transactions, but the offsets are not. Send the offsets to the transaction, with the consumer's group metadata, and commit them in no other way.",
+            ),
+        ],
+        CauseKind::RetriedWithoutIdempotence => &[(
+            Practice::Idempotence,
+            "The producer is already idempotent, but that covers only the library's own retries. Do not send a record again after a timeout, because it may have been written. Let the library retry for longer, or let the receiver skip the ids that it has seen.",
+        )],
+        CauseKind::OvertakenRetry => &[(
+            Practice::Idempotence,
+            "The producer is already idempotent, but that orders only the library's own retries. If the application sends a failed output again, hold back the later outputs of its key until then. Otherwise update the library or report the bug.",
+        )],
+        CauseKind::WrongAfterTakeover => &[(
+            Practice::Transactions,
+            "Look for state that only the first instance had in memory, or that an abort does not undo. Store it in the same transaction as the outputs, as in a changelog topic, and restore it before you process a partition.",
+        )],
+        _ => &[],
     }
 }
 
@@ -52,6 +119,10 @@ fn wording(kind: CauseKind) -> Option<Wording> {
         CauseKind::CommittedOutsideTransaction => Wording {
             title: "offsets are committed outside the transaction of their outputs",
             recommendation: "Set enable.auto.commit=false, and send the offsets to the transaction.",
+        },
+        CauseKind::SkippedAfterAbort => Wording {
+            title: "the inputs of an aborted transaction are not processed again",
+            recommendation: "After an abort, seek back to the committed offsets, or exit. An abort does not move the consumer back.",
         },
         CauseKind::IgnoredDeliveryError => Wording {
             title: "a delivery error is ignored",
@@ -101,12 +172,28 @@ fn wording(kind: CauseKind) -> Option<Wording> {
             title: "one input crashes the application every time",
             recommendation: "Catch the error, send that input to a dead-letter topic, and go on. If you write to a database, treat a duplicate key as success, because the input is already stored.",
         },
+        CauseKind::MissedHeartbeats => Wording {
+            title: "the consumer sends no heartbeat during a batch, and its session expires before it commits",
+            recommendation: "Send heartbeats while you work on a batch, as by calling heartbeat() after each record in KafkaJS, and do not block the thread that sends them. Or fetch so few records that a batch takes much less than the session timeout.",
+        },
+        CauseKind::PollIntervalExceeded => Wording {
+            title: "a full batch takes longer than max.poll.interval.ms, so it is never committed",
+            recommendation: "Take fewer records from each poll, as with a lower max.poll.records, or raise max.poll.interval.ms well above the time that a full batch takes. A longer session timeout does not help.",
+        },
+        CauseKind::UnfencedTransaction => Wording {
+            title: "an instance that has lost its partition can still commit its transaction",
+            recommendation: FENCE_TRANSACTIONS,
+        },
+        CauseKind::TransactionAcrossRebalance => Wording {
+            title: "a transaction commits inputs from before a rebalance",
+            recommendation: "End the open transaction in the callback for revoked partitions, and abort it if they were lost. Also discard the inputs that are still buffered. Kafka checks only the generation at the commit, and not the one in which an input was fetched.",
+        },
         CauseKind::Redelivered => Wording {
             title: "a redelivered input has its effect twice",
             recommendation: "Write the output and the offset in one transaction. For another sink, store the input's id with the effect, and skip the ids that are already there.",
         },
         CauseKind::RetriedWithoutIdempotence => Wording {
-            title: "a send that was applied is retried without idempotence",
+            title: "a send that was already applied is repeated",
             recommendation: "Set enable.idempotence=true, and leave the retries to the client library.",
         },
         CauseKind::RepeatedCall => Wording {
@@ -147,4 +234,79 @@ fn wording(kind: CauseKind) -> Option<Wording> {
         },
         _ => return None,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use strum::VariantArray;
+
+    use super::*;
+
+    /// Returns the words, in lowercase, with which a recommendation asks for `practice`.
+    fn requests_for(practice: Practice) -> &'static [&'static str] {
+        match practice {
+            Practice::ResetsToEarliest => &["auto.offset.reset"],
+            Practice::Idempotence => &["enable.idempotence"],
+            Practice::Transactions => &[
+                "in one transaction",
+                "transactions prevent",
+                "use transactions",
+            ],
+            Practice::OffsetsInTransactions => &["send the offsets to"],
+            Practice::FencedTransactions => &["group metadata"],
+            Practice::CommitsOnlyInTransactions => &["enable.auto.commit"],
+            Practice::DeadLetters => &["to a dead-letter topic"],
+        }
+    }
+
+    /// Returns whether a run can show these `practices`, and have a finding of this `kind`.
+    fn is_possible(kind: CauseKind, practices: Practices) -> bool {
+        let implies = |one, other| !practices.contains(one) || practices.contains(other);
+        let contradiction = match kind {
+            CauseKind::UnfencedTransaction => Some(Practice::FencedTransactions),
+            CauseKind::CommittedOutsideTransaction => Some(Practice::CommitsOnlyInTransactions),
+            _ => None,
+        };
+        implies(
+            Practice::FencedTransactions,
+            Practice::OffsetsInTransactions,
+        ) && implies(
+            Practice::CommitsOnlyInTransactions,
+            Practice::OffsetsInTransactions,
+        ) && contradiction.is_none_or(|practice| !practices.contains(practice))
+    }
+
+    #[test]
+    fn no_recommendation_asks_for_what_the_application_already_does() {
+        for subset in 0..1_u32 << Practice::VARIANTS.len() {
+            let all = Practice::VARIANTS.iter().copied();
+            let followed = Vec::from_iter(all.filter(|each| subset & (1 << *each as u32) != 0));
+            let practices = Practices::from(followed.clone());
+            for &kind in CauseKind::VARIANTS {
+                if !is_possible(kind, practices) {
+                    continue;
+                }
+                let text = kind.recommendation(practices).unwrap_or_default();
+                for words in followed.iter().flat_map(|each| requests_for(*each)) {
+                    let asks = text.to_lowercase().contains(*words);
+                    assert!(!asks, "{kind:?} with {followed:?}: {text}");
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn each_step_toward_exactly_once_is_recommended_until_it_is_taken() {
+        let mut followed = Vec::new();
+        for next in [
+            Practice::Transactions,
+            Practice::OffsetsInTransactions,
+            Practice::FencedTransactions,
+        ] {
+            let fix = CauseKind::Redelivered.recommendation(followed.clone().into());
+            let text = fix.unwrap().to_lowercase();
+            assert!(text.contains(requests_for(next)[0]), "{text}");
+            followed.push(next);
+        }
+    }
 }

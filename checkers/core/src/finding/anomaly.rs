@@ -217,6 +217,8 @@ pub enum Anomaly {
     StalledInput,
     /// The application kept exiting at one offset.
     CrashLoop,
+    /// The application kept dropping out of its group in the middle of a batch, and starting that batch again.
+    Livelock,
     /// The user's `--check-command` failed after all input was processed.
     BrokenInvariant,
 

@@ -284,6 +284,7 @@ mod tests {
         let settings = vec![SaferSetting::AcksAll, SaferSetting::Flush].into();
         let application = Recommendation::FixApplication {
             cause: CauseKind::WeakAcks,
+            practices: vec![crate::cause::Practice::DeadLetters].into(),
         };
         for (recommendation, expected) in [
             (
@@ -292,7 +293,7 @@ mod tests {
             ),
             (
                 application,
-                json!({"kind": "fix-application", "cause": "weak-acks", "text": "Set acks=all."}),
+                json!({"kind": "fix-application", "cause": "weak-acks", "practices": ["dead-letters"], "text": "Set acks=all."}),
             ),
             (
                 Recommendation::SyncWrites,

@@ -7,7 +7,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize, Serializer};
 
-use crate::cause::{CauseKind, Component};
+use crate::cause::{CauseKind, Component, Practices};
 use crate::guarantees::{SaferSetting, SaferSettings};
 use crate::statistics::and_list;
 
@@ -39,6 +39,8 @@ pub enum Recommendation {
     FixApplication {
         /// The bug.
         cause: CauseKind,
+        /// What the application already does.
+        practices: Practices,
     },
 
     // A topic that a watch follows. Its settings are not known.
@@ -74,10 +76,10 @@ impl Recommendation {
         }
     }
 
-    /// Returns the fix for a bug of an application, if `cause` is one.
-    pub fn for_application(cause: CauseKind) -> Option<Self> {
-        let is_known = cause.recommendation().is_some();
-        is_known.then_some(Self::FixApplication { cause })
+    /// Returns the fix for a bug of an application with these `practices`, if `cause` is one.
+    pub fn for_application(cause: CauseKind, practices: Practices) -> Option<Self> {
+        let is_known = cause.recommendation(practices).is_some();
+        is_known.then_some(Self::FixApplication { cause, practices })
     }
 }
 
@@ -94,7 +96,9 @@ impl fmt::Display for Recommendation {
                 let assignments = Vec::from_iter(settings.iter().map(SaferSetting::assignment));
                 return write!(out, "Set {}.", and_list(&assignments));
             }
-            Self::FixApplication { cause } => cause.recommendation().unwrap_or(cause.description()),
+            Self::FixApplication { cause, practices } => cause
+                .recommendation(practices)
+                .unwrap_or(cause.description()),
             Self::SyncWrites => "Make the store sync every write before it acknowledges it.",
             Self::UseVolumes => "Put the data of every broker and controller on a named volume.",
             Self::ReportServerBug => {

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
 use super::side_topic::SideRole;
-use crate::cause::CauseSummary;
+use crate::cause::{CauseSummary, Practices};
 
 const FIELDS_MAX: usize = 64;
 /// A longer value is replaced with its hash.
@@ -78,7 +78,7 @@ pub struct ControlRuns {
     pub passed_topics: BTreeSet<String>,
     /// The topics besides the output that had records, and the most advanced role of their records.
     pub side_topics: BTreeMap<String, SideRole>,
-    /// The inputs that were lost even without faults.
+    /// The inputs that were lost, or that it never got past, even without faults.
     pub losses: Vec<CauseSummary>,
     /// The number of inputs in other topics that may stand in for an output.
     pub diverted: u64,
@@ -88,6 +88,10 @@ pub struct ControlRuns {
     pub commit_interval_ms: Option<u64>,
     /// The longest time between two commits.
     pub slowest_commit_ms: Option<u64>,
+    /// The microseconds that one busy instance needs for an input. `None` without a request log.
+    pub input_us: Option<u64>,
+    /// What its requests show it to do.
+    pub practices: Practices,
     /// The CPU time of the runs, in percent of their duration.
     pub cpu_percent: Option<u64>,
     /// Whether each instance had its own network, and so its own ports.

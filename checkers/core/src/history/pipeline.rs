@@ -199,6 +199,17 @@ impl Malformed {
     pub const VALUE: &[u8] = b"\xff{\"malformed";
 }
 
+/// An application got a backlog that fills a poll. It is recorded when it is sent, and again if the
+/// application survives it. The run ends without waiting for the rest, so its outputs prove nothing.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FullBacklog {
+    /// The number of inputs in each partition.
+    pub inputs: u64,
+    /// Whether the application has committed part of it, or has worked on it for longer than its
+    /// timeouts and stayed in its group.
+    pub is_survived: bool,
+}
+
 /// Inputs that the final read found in a topic other than the output, such as dead letters.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Diverted {
@@ -305,6 +316,7 @@ super::observation::observations! {
     PartitionRead = "partition-read",
     Eviction = "eviction",
     Malformed = "malformed",
+    FullBacklog = "full-backlog",
     Diverted = "diverted",
     Outputs = "outputs",
     Invariant = "invariant",

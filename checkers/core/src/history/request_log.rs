@@ -164,6 +164,15 @@ pub struct Fields {
     /// The group's generation, or the member epoch (KIP-848).
     #[serde(skip_serializing_if = "Option::is_none")]
     pub generation: Option<i32>,
+    /// The session timeout that JoinGroup asks for.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub session_timeout_ms: Option<u32>,
+    /// The rebalance timeout of a member that joins. Most libraries send `max.poll.interval.ms`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub rebalance_timeout_ms: Option<u32>,
+    /// The time that ListOffsets looks up. It is -2 for the start of the log, and -1 for its end.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub timestamp: Option<i64>,
     /// Whether EndTxn commits.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub is_commit: Option<bool>,
@@ -274,6 +283,17 @@ impl Request {
     pub fn is_accepted(&self) -> bool {
         let response = self.response.as_ref();
         response.is_some_and(|response| response.error.is_none())
+    }
+
+    /// Returns whether its member left the group with it. With KIP-848, a member leaves with a negative
+    /// epoch, which the response repeats.
+    pub fn is_leave(&self) -> bool {
+        let response = self.response.as_ref();
+        let epoch = response.and_then(|response| response.fields.generation);
+        match self.api {
+            Api::ConsumerGroupHeartbeat => epoch.is_some_and(|epoch| epoch < 0),
+            api => api == Api::LeaveGroup && self.is_accepted(),
+        }
     }
 
     /// Returns whether the broker may have received it, but was not seen to respond.

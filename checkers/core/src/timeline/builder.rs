@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use super::faults::{FaultTracker, FaultWindow, Faults};
 use super::index::{Leaders, Timeline};
+use super::request_faults::backdate_request_faults;
 use super::terms::{MONITOR_LAG_NS, View};
 use crate::history::events::{
     LogEnd, MemberChange, Membership, NodePoll, NodeStart, Phase, PhaseStart, ReplicaPoll,
@@ -18,6 +19,7 @@ impl Timeline {
         for op in history.ops() {
             builder.observe(op);
         }
+        backdate_request_faults(&mut builder.faults.windows, history);
         builder.finish(history.header())
     }
 }

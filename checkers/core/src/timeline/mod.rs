@@ -9,6 +9,7 @@ mod faults;
 mod index;
 mod leadership;
 mod nodes;
+mod request_faults;
 mod terms;
 mod topics;
 

@@ -91,8 +91,15 @@ impl LiveNodes {
             let clients = Vec::from_iter(
                 namespaces.filter(|netns| nodes.iter().all(|node| node != netns.name())),
             );
-            let proxy = Proxy::start(&info.layout, info.client_port(), &clients)
+            let mut proxy = Proxy::start(&info.layout, info.client_port(), &clients)
                 .context("starting the proxy for request faults")?;
+            if lab.is_some() && effective.options.is_app() {
+                let instances = info.instances.iter();
+                for netns in instances.filter_map(|instance| instance.netns()) {
+                    let served = proxy.serve_localhost(netns);
+                    served.context("serving localhost:9092 for the application")?;
+                }
+            }
             if let Some(scope) = request_log_scope(effective) {
                 proxy.record(scope);
             }

@@ -10,6 +10,7 @@ pub mod fuzzing;
 mod host;
 mod latest_requests;
 mod leaders;
+mod localhost;
 mod nemesis;
 mod port;
 mod recorder;
@@ -99,6 +100,18 @@ impl Proxy {
             netns.within(|| proxy.listen(netns.name(), brokers, port))?;
         }
         Ok(proxy)
+    }
+
+    /// Also serves `localhost:9092` in `netns`, which must be one of the proxy's namespaces.
+    ///
+    /// # Errors
+    /// If the port cannot be bound or a thread cannot be started.
+    pub fn serve_localhost(&mut self, netns: &Netns) -> anyhow::Result<()> {
+        let brokers = self.layout.nodes.iter().filter(|node| node.is_broker);
+        let brokers = Vec::from_iter(brokers.map(|node| node.socket(self.port)));
+        let thread = netns.within(|| spawn(localhost::listen(&brokers)?))?;
+        self.threads.push(thread);
+        Ok(())
     }
 
     /// Returns the nodes with the addresses at which clients reach them through the proxy.

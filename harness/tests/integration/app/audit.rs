@@ -41,6 +41,20 @@ fn finds_a_commit_ahead_of_the_work_and_passes_the_fix() {
 }
 
 #[test]
+#[ignore = "requires confluent-kafka"]
+fn nightly_a_batch_that_outlasts_the_poll_interval_is_a_livelock() {
+    let script = fixture_path("../../benchmarks/applications/services/python/slow_batch.py");
+    let python = require_python("confluent_kafka");
+    let line = "audit --nodes 1 --replication-factor 1 --incident full-backlog --set control-runs=none --format json";
+    for (variant, code) in [("buggy", 1), ("correct", 0)] {
+        let app = format!("{python:?} -B {script:?} {variant}");
+        let audit = verdict(Sandbox::new().command(line).args(["--app", &app]), code);
+        let cause = &audit["findings"][0]["example"]["kind"];
+        assert_eq!(cause == "poll-interval-exceeded", code == 1, "{audit}");
+    }
+}
+
+#[test]
 fn a_sink_must_be_emptied_between_the_runs() {
     let output = Sandbox::new().run("audit --app x --output-command x");
     assert_exit_code(&output, 64);

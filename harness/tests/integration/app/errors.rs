@@ -37,6 +37,16 @@ fn an_application_that_needs_what_the_broker_lacks_is_told_so() {
 }
 
 #[test]
+fn port_9092_of_an_instance_leads_to_the_cluster_under_test() {
+    // Only that cluster can report the old version of this request.
+    let fetch_v3 = r"\0\0\0\x0a\0\x01\0\x03\0\0\0\x01\xff\xff";
+    let app = format!(
+        r#"bash -c 'exec 3<>/dev/tcp/localhost/9092; printf "{fetch_v3}" >&3; cat <&3; exit 1'"#
+    );
+    assert_error(&Sandbox::new(), &app, &[], 64, &["(Fetch version 3)"]);
+}
+
+#[test]
 fn an_application_that_never_consumes_is_reported_with_its_log() {
     let (app, parts) = (
         "echo idle $((6 * 7)); sleep 600",

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use plimsoll_checkers_core::cause::Practices;
 use plimsoll_checkers_core::history::request_log::Api;
 use plimsoll_checkers_core::history::{FaultEffect, Outcome};
 use plimsoll_checkers_core::timeline::FaultWindow;
@@ -14,6 +15,8 @@ use crate::{Facts, Input};
 pub(super) struct Context<'f> {
     pub facts: &'f Facts<'f>,
     pub requests: &'f Requests,
+    /// What the application was seen to do in the whole run.
+    pub practices: Practices,
     /// The ids of all lost inputs.
     pub lost: BTreeSet<i64>,
     /// By process, when it received the first lost input that was fetched only once.
@@ -34,6 +37,7 @@ impl<'f> Context<'f> {
     pub fn new(
         facts: &'f Facts<'f>,
         requests: &'f Requests,
+        practices: Practices,
         violations: &[InputViolation],
     ) -> Self {
         let lost = lost_ids(violations);
@@ -42,6 +46,7 @@ impl<'f> Context<'f> {
         let mut context = Self {
             facts,
             requests,
+            practices,
             has_redelivery: facts.inputs.iter().any(is_redelivered),
             commits_after_sending: first_loss_ns.is_empty()
                 && is_each_commit_after_a_send(facts, requests),

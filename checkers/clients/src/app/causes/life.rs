@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 
 use plimsoll_checkers_core::cause::{Life, LifeEvent, Step};
-use plimsoll_checkers_core::history::FaultAction;
-use plimsoll_checkers_core::history::request_log::Reply;
-use plimsoll_checkers_core::timeline::{FAULT_MARGIN_NS, FaultWindow};
+use plimsoll_checkers_core::history::request_log::{Api, Reply};
 
 use super::context::Context;
+use super::membership;
+use super::transaction::Transaction;
 use crate::Input;
 use crate::affected::Affected;
 use crate::app::log::Logs;
@@ -39,18 +39,20 @@ pub(super) fn of(
     if let Affected::Overtaken { by, .. } = affected {
         life.add_sends(*by, &requests.sends(*by));
     }
-    if let Some(commit) = commit
-        && let Some(offset) = commit.committed(input.partition)
-    {
-        life.add(commit.sent_ns, commit.process, Step::Committed(offset));
+    let commits = commits(context, input, &sends, commit);
+    for request in &commits {
+        life.add_commit(input, request);
     }
 
-    let involved: Vec<&Request> = sends.into_iter().chain(fetches).chain(commit).collect();
+    let involved: Vec<&Request> = sends.into_iter().chain(fetches).chain(commits).collect();
     let last = involved
         .iter()
         .copied()
         .max_by_key(|request| request.ended_ns);
-    let end_ns = last.map_or(input.op.time, |last| life_end_ns(context, last));
+    let mut end_ns = last.map_or(input.op.time, |last| life_end_ns(context, last));
+    if let Affected::Livelock { attempt, .. } = affected {
+        end_ns = end_ns.max(*attempt.end());
+    }
     let is_stall = matches!(affected, Affected::Stalled(_) | Affected::CrashLoop(_));
     let start_ns = match context.faults(0..=input.sent_ns).last() {
         // A stall can begin before the first input that it holds up.
@@ -62,7 +64,7 @@ pub(super) fn of(
         &involved.iter().map(|request| request.process).collect(),
         &period,
     );
-    life.add_faults(&period, &requests.sends(id));
+    life.add_faults(&period);
     life.events.sort_by_key(|event| event.time_ns);
     if matches!(affected, Affected::CrashLoop(_)) {
         life.shorten_crash_loop();
@@ -76,6 +78,39 @@ pub(super) fn of(
         events: life.events,
         log: logs.excerpt(instance, start_ns..=log_end_ns),
     })
+}
+
+/// Returns the requests that committed `input` or tried to, and those that ended the transactions of its
+/// `sends`. `commit` is the one that moved the group past it.
+fn commits<'f>(
+    context: &Context<'f>,
+    input: &Input<'_>,
+    sends: &[&'f Request],
+    commit: Option<&'f Request>,
+) -> Vec<&'f Request> {
+    let mut commits = Vec::from_iter(commit);
+    let mut in_transactions = Vec::from_iter(commit);
+    in_transactions.retain(|commit| commit.api == Api::TxnOffsetCommit);
+    for series in sends.chunk_by(|a, b| a.process == b.process) {
+        in_transactions.extend(first_and_last(series));
+    }
+    for request in in_transactions {
+        if let Some(transaction) = Transaction::of(context, request) {
+            let mut offsets = transaction.offsets.into_iter();
+            commits.extend(offsets.rfind(|offsets| offsets.is_about(input.partition)));
+            commits.extend(transaction.end);
+        }
+    }
+    let until_ns = commit.map_or(u64::MAX, |commit| commit.sent_ns);
+    let (earlier, _) = context.requests.split_at(until_ns);
+    let refused = Vec::from_iter(earlier.iter().filter(|request| {
+        request.committed(input.partition) > input.offset
+            && matches!(request.reply(), Reply::Error { .. })
+    }));
+    commits.extend(first_and_last(&refused));
+    commits.sort_by_key(|request| request.sent_ns);
+    commits.dedup_by_key(|request| request.id);
+    commits
 }
 
 /// A life ends with its `last` request, or with the exit of that request's process if it was cut short.
@@ -149,6 +184,25 @@ impl LifeBuilder<'_> {
         }
     }
 
+    /// Adds a request that commits an offset or ends a transaction, and any error that it got.
+    fn add_commit(&mut self, input: &Input<'_>, request: &Request) {
+        let reply = request.reply();
+        let is_refused = matches!(reply, Reply::Error { .. });
+        let step = match request.committed(input.partition) {
+            Some(offset) if request.api == Api::TxnOffsetCommit => {
+                Step::AddedOffset(offset, request.sent_generation())
+            }
+            Some(offset) if is_refused => Step::TriedToCommit(offset),
+            Some(offset) => Step::Committed(offset),
+            None if request.fields.is_commit == Some(true) => Step::CommittedTransaction,
+            None => Step::AbortedTransaction,
+        };
+        self.add(request.sent_ns, request.process, step);
+        if is_refused {
+            self.add(request.ended_ns, request.process, Step::Replied(reply));
+        }
+    }
+
     fn add_processes(&mut self, indices: &BTreeSet<usize>, period: &Period) {
         let context = self.context;
         for &index in indices {
@@ -156,8 +210,8 @@ impl LifeBuilder<'_> {
             if period.contains(&process.start_ns) {
                 self.add(process.start_ns, index, Step::Started);
             }
-            if let Some(join) = context.requests.first_join(index, period) {
-                self.add(join.sent_ns, index, Step::Joined);
+            for (time_ns, step) in membership::steps(context, index, period) {
+                self.add(time_ns, index, step);
             }
             if let Some(shutdown_ns) = process.shutdown_ns()
                 && period.contains(&shutdown_ns)
@@ -177,7 +231,7 @@ impl LifeBuilder<'_> {
         }
     }
 
-    fn add_faults(&mut self, period: &Period, sends: &[&Request]) {
+    fn add_faults(&mut self, period: &Period) {
         let context = self.context;
         // The exit of an instance already tells of a fault that stopped it.
         let faults = context.faults(period.clone()).filter(|fault| {
@@ -188,7 +242,7 @@ impl LifeBuilder<'_> {
                 [target] => format!("{} ({target})", fault.description.label),
                 _ => fault.description.label.clone(),
             };
-            self.add_without_instance(fault_start_ns(fault, sends), Step::Fault(label.clone()));
+            self.add_without_instance(fault.from_ns, Step::Fault(label.clone()));
             if let Some(healed_ns) = fault.to_ns
                 && period.contains(&healed_ns)
             {
@@ -222,23 +276,6 @@ impl LifeBuilder<'_> {
             step,
         });
     }
-}
-
-/// Returns when `fault` began. One that fails requests is recorded only after its first hit, so it
-/// would otherwise seem to follow the failure of one of the `sends` that it caused.
-fn fault_start_ns(fault: &FaultWindow, sends: &[&Request]) -> u64 {
-    let fails_requests = matches!(
-        fault.description.action,
-        Some(FaultAction::RejectRequest | FaultAction::ReplaceResponse | FaultAction::DropResponse)
-    );
-    if !fails_requests {
-        return fault.from_ns;
-    }
-    let just_before = fault.from_ns.saturating_sub(FAULT_MARGIN_NS)..fault.from_ns;
-    let first_hit = sends
-        .iter()
-        .find(|send| just_before.contains(&send.sent_ns) && send.reply() != Reply::Ok);
-    first_hit.map_or(fault.from_ns, |send| send.sent_ns)
 }
 
 /// Returns the first and the last of `requests`.

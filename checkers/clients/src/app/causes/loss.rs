@@ -7,6 +7,7 @@ use plimsoll_checkers_core::cause::CauseKind;
 use plimsoll_checkers_core::history::request_log::{Api, Reply};
 
 use super::context::Context;
+use super::transaction::is_abort;
 use crate::Input;
 use crate::requests::Request;
 use crate::time::Period;
@@ -49,6 +50,9 @@ pub(super) fn cause_of(context: &Context<'_>, input: &Input<'_>) -> CauseKind {
     };
     if is_skipped_redelivery(context, input, &holder) {
         return CauseKind::SkippedRedelivery;
+    }
+    if is_skipped_after_abort(context, &holder) {
+        return CauseKind::SkippedAfterAbort;
     }
     match (holder.sends.first(), holder.sends.last()) {
         (Some(first), Some(last)) => after_failed_send(context, &holder, first, last),
@@ -185,6 +189,22 @@ fn has_other_reason_to_lose(context: &Context<'_>, input: &Input<'_>, holder: &H
         // Its death cut the work short only if the application commits ahead of its work.
         !context.commits_after_sending
     }
+}
+
+/// Returns whether the holder aborted a transaction after its last attempt, and later committed the input
+/// without having fetched it again.
+fn is_skipped_after_abort(context: &Context<'_>, holder: &Holder<'_>) -> bool {
+    let Some(commit_ns) = holder.commit_ns else {
+        return false;
+    };
+    let attempts_ns = holder.sends.iter().map(|send| send.sent_ns);
+    let (_, later) = context
+        .requests
+        .split_at(attempts_ns.fold(holder.fetch.ended_ns, u64::max));
+    later
+        .iter()
+        .take_while(|request| request.sent_ns < commit_ns)
+        .any(|request| request.process == holder.process && is_abort(request))
 }
 
 fn after_failed_send(

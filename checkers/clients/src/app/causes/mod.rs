@@ -5,9 +5,11 @@
 mod context;
 mod life;
 mod loss;
+mod membership;
 mod output;
 #[cfg(test)]
 mod tests;
+mod transaction;
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -17,6 +19,7 @@ use plimsoll_checkers_core::finding::Recommendation;
 
 use self::context::Context;
 use super::log::Logs;
+use super::practices;
 use crate::affected::Affected;
 use crate::requests::Requests;
 use crate::{Facts, Input, PipelineVerdict};
@@ -37,7 +40,8 @@ pub(super) fn add_causes(
     verdict: &mut PipelineVerdict,
 ) {
     let violations = std::mem::take(&mut verdict.input_violations);
-    let context = requests.map(|requests| Context::new(facts, requests, &violations));
+    let practices = practices::observe(facts, requests);
+    let context = requests.map(|requests| Context::new(facts, requests, practices, &violations));
     let mut summaries: Vec<CauseSummary> = Vec::new();
     for violation in &violations {
         let causes = input_causes(context.as_ref(), &violation.affected);
@@ -60,6 +64,7 @@ pub(super) fn add_causes(
                 inputs,
                 message: violation.message.clone(),
                 life,
+                practices,
             });
         }
         if let Some(index) = violation.listed_at
@@ -67,7 +72,7 @@ pub(super) fn add_causes(
         {
             let finding = &mut verdict.findings[index];
             finding.cause.fill_in(kind);
-            finding.recommendation = Recommendation::for_application(kind);
+            finding.recommendation = Recommendation::for_application(kind, practices);
         }
     }
     summaries.sort_by_key(|summary| (summary.kind.is_unknown(), Reverse(summary.inputs)));
@@ -117,6 +122,9 @@ fn cause_kind(context: Option<&Context<'_>>, affected: &Affected, id: Option<i64
         Affected::Anonymous => from_requests(&|_, _| CauseKind::UnknownWithoutIds),
         Affected::Stalled(_) => CauseKind::Stalled,
         Affected::CrashLoop(_) => CauseKind::CrashLoop,
+        Affected::Livelock { attempt, .. } => {
+            from_requests(&|context, input| membership::livelock(context, input, attempt))
+        }
         Affected::NewIdempotencyKey(_) => CauseKind::NewIdempotencyKey,
         Affected::Other => CauseKind::Unknown,
     }

@@ -4,7 +4,8 @@ use plimsoll_checkers_core::cause::CauseKind;
 use plimsoll_checkers_core::history::Outcome;
 
 use super::context::Context;
-use super::loss;
+use super::transaction::Transaction;
+use super::{loss, membership};
 use crate::requests::Request;
 use crate::{Input, pairs};
 
@@ -23,7 +24,10 @@ pub(super) fn duplicate(context: &Context<'_>, input: &Input<'_>) -> CauseKind {
             .any(|(first, next)| first.process != next.process || is_fetched_between(first, next))
     };
     if is_redelivered {
-        CauseKind::Redelivered
+        sends
+            .iter()
+            .find_map(|send| stale_transaction(context, &fetches, send))
+            .unwrap_or(CauseKind::Redelivered)
     } else if pairs(&sends).any(|(first, _)| !first.is_acknowledged()) {
         CauseKind::RetriedWithoutIdempotence
     } else if sends.is_empty() && was_held_in_dependency_fault(context, input) {
@@ -31,6 +35,25 @@ pub(super) fn duplicate(context: &Context<'_>, input: &Input<'_>) -> CauseKind {
     } else {
         CauseKind::Unknown
     }
+}
+
+/// Returns why the transaction of `send` could commit after its input had passed to another owner, if
+/// its requests show that. `fetches` are those of the input.
+fn stale_transaction(
+    context: &Context<'_>,
+    fetches: &[&Request],
+    send: &Request,
+) -> Option<CauseKind> {
+    let transaction = Transaction::of(context, send)?;
+    let commit = transaction.commit()?;
+    let offsets = transaction.offsets.last()?;
+    let mut own = fetches.iter().filter(|fetch| fetch.process == send.process);
+    let fetch = own.rfind(|fetch| fetch.ended_ns <= send.sent_ns)?;
+    if offsets.sent_generation().is_none() {
+        return Some(CauseKind::UnfencedTransaction);
+    }
+    membership::has_new_generation(context, send.process, &(fetch.ended_ns..=commit.sent_ns))
+        .then_some(CauseKind::TransactionAcrossRebalance)
 }
 
 /// A total depends on earlier inputs, so it is not this input that must have been delivered again.

@@ -260,6 +260,91 @@ fn duplicates_and_reordering_have_their_causes() {
 }
 
 #[test]
+fn a_duplicate_of_a_transactional_application_gets_the_fix_that_it_still_lacks() {
+    let again = "fetch 4; send 4; offsets 4 2; commit-txn";
+    for (first, second, expected, fix) in [
+        (
+            "send 1 2 3 4; commit-txn; kill; start",
+            "fetch 4; send 4; commit-txn; commit 4",
+            Redelivered,
+            "Send the offsets to the transaction",
+        ),
+        (
+            "send 1 2 3 4; offsets 4; commit-txn; join 2",
+            "fetch 4; send 4; offsets 4; commit-txn",
+            UnfencedTransaction,
+            "group metadata",
+        ),
+        (
+            "send 1 2 3 4; join 2; offsets 3 2; commit-txn",
+            again,
+            TransactionAcrossRebalance,
+            "revoked partitions",
+        ),
+        (
+            "send 1 2 3 4; offsets 3 1; commit-txn; join 2",
+            again,
+            Redelivered,
+            "the offset after its last input",
+        ),
+    ] {
+        let mut run = run("exactly-once", "join 1; fetch 1 4");
+        run.play(first).play(second);
+        assert_eq!(causes(&mut run, &[1, 2, 3, 4, 4]), [expected], "{first}");
+        let text = run.check().findings[0].recommendation.unwrap().to_string();
+        assert!(text.contains(fix), "{text}");
+    }
+}
+
+#[test]
+fn the_life_of_an_input_has_its_transactions_and_the_generations_of_the_group() {
+    let script = "join 1; fetch 1 4; send 1 2 3 4; join 2; offsets 4; commit-txn; fetch 4; send 4; offsets 4 2; commit-txn";
+    let mut run = run("exactly-once", script);
+    let verdict = run.finish(&INPUTS, &[1, 2, 3, 4, 4]).check();
+    let events = &verdict.input_causes[0].life.as_ref().unwrap().events;
+    let mut steps = Vec::from_iter(events.iter().map(|event| event.step.clone()));
+    steps.retain(|step| !matches!(step, Step::Sent(..) | Step::Replied(_) | Step::Fetched(..)));
+    let expected = [
+        Step::EnteredGeneration(1),
+        Step::EnteredGeneration(2),
+        Step::AddedOffset(4, None),
+        Step::CommittedTransaction,
+        Step::AddedOffset(4, Some(2)),
+        Step::CommittedTransaction,
+    ];
+    assert!(steps.ends_with(&expected), "{steps:?}");
+}
+
+#[test]
+fn an_input_is_lost_to_an_abort_unless_it_was_tried_again() {
+    for (after_abort, expected) in [("", SkippedAfterAbort), ("reject 2", IgnoredDeliveryError)] {
+        let mut run = run("at-least-once", "fetch 1 2; send 1; reject 2; abort-txn");
+        run.play(after_abort)
+            .play("fetch 3 4; send 3 4; offsets 4 1; commit-txn");
+        assert_eq!(causes(&mut run, &[1, 3, 4]), [expected]);
+    }
+}
+
+#[test]
+fn a_setting_is_recommended_only_if_the_requests_do_not_show_it() {
+    let (lost, repeated) = (&[1, 3, 4][..], &[1, 2, 3, 4, 4][..]);
+    let skip = "fetch 1; send 1; fetch 3 4; send 3 4; commit 4";
+    let retry = "fetch 1 4; send 1 2 3; send-unanswered 4; send 4";
+    let own_retry = "fetch 1 4; idempotent 1 2 3; idempotent-unanswered 4; idempotent 4";
+    for (lookup, script, outputs, setting, is_recommended) in [
+        ("lookup -1", skip, lost, "auto.offset.reset", true),
+        ("lookup -2", skip, lost, "auto.offset.reset", false),
+        ("", retry, repeated, "enable.idempotence", true),
+        ("", own_retry, repeated, "enable.idempotence", false),
+    ] {
+        let mut run = run("exactly-once", lookup);
+        let verdict = run.play(script).finish(&INPUTS, outputs).check();
+        let text = verdict.input_causes[0].recommendation().unwrap();
+        assert_eq!(text.contains(setting), is_recommended, "{text}");
+    }
+}
+
+#[test]
 fn a_permitted_duplicate_has_no_cause() {
     let script = "fetch 1 2 3 4; send 1 2 3 4; kill; start; fetch 4; send 4";
     assert_eq!(

@@ -6,6 +6,8 @@
 //! control runs show that the application is faster than that. A partition that moves on by itself was
 //! only slow, and gets a note.
 
+mod expiries;
+mod livelock;
 mod plateau;
 mod recovery;
 
@@ -16,11 +18,14 @@ use plimsoll_checkers_core::finding::{Anomaly, Finding};
 use plimsoll_checkers_core::history::pipeline::GroupMember;
 use plimsoll_checkers_core::statistics::seconds;
 
+pub use self::expiries::Expiries;
+pub(super) use self::expiries::is_about_timeout;
 use self::plateau::{Plateau, plateaus};
 use super::crashes;
 use super::log::Logs;
 use crate::affected::Affected;
 use crate::disturbance::Disturbance;
+use crate::requests::Requests;
 use crate::time::{SECOND_NS, ms_to_ns};
 use crate::{Facts, Input, PipelineVerdict};
 
@@ -60,7 +65,42 @@ struct StallFinder<'f, 'h> {
     disturbances: Vec<Disturbance>,
 }
 
-pub(super) fn check<'h>(facts: &Facts<'h>, logs: &Logs<'h>, verdict: &mut PipelineVerdict) {
+/// Lists `livelock` among the anomalies that were checked.
+pub(super) fn declare_livelock(verdict: &mut PipelineVerdict) {
+    verdict.checked(
+        Anomaly::Livelock,
+        "the application kept dropping out of its group in one batch, with no fault active",
+    );
+}
+
+/// Reports a livelock, and returns whether there is one.
+pub(super) fn check_livelock(
+    facts: &Facts<'_>,
+    requests: Option<&Requests>,
+    logs: &Logs<'_>,
+    verdict: &mut PipelineVerdict,
+) -> bool {
+    if !facts.has_members() {
+        return false;
+    }
+    declare_livelock(verdict);
+    let Some((affected, finding)) = livelock::find(facts, requests, logs) else {
+        return false;
+    };
+    verdict.add_with(affected, finding);
+    true
+}
+
+pub(super) fn check<'h>(
+    facts: &Facts<'h>,
+    requests: Option<&Requests>,
+    logs: &Logs<'h>,
+    verdict: &mut PipelineVerdict,
+) {
+    // A livelock would also look like a stuck partition, or like a crash loop if a refused commit is fatal.
+    if check_livelock(facts, requests, logs, verdict) {
+        return;
+    }
     let plateaus = plateaus(facts);
     if plateaus.iter().all(|plateau| plateau.offset <= 0) {
         return;

@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 
 use plimsoll_checkers::Validity;
 use plimsoll_checkers::cause::{CauseKind, CauseSummary};
+use plimsoll_report::{Effect, Outcome};
 use serde::Serialize;
 
 use super::run_key::AuditRecord;
@@ -36,9 +37,14 @@ impl ApplicationBug {
         self.incidents.iter().any(|incident| incident == NO_FAULT)
     }
 
+    /// Returns the result of a run that shows it.
+    pub(crate) fn outcome(&self) -> Outcome {
+        Outcome::Forbidden(Effect::of(self.example.anomaly))
+    }
+
     /// Returns whether the fix of this bug is not that of the `related` cause.
     pub(crate) fn needs_own_fix(&self, related: CauseKind) -> bool {
-        related.recommendation() != self.example.kind.recommendation()
+        related.recommendation(self.example.practices) != self.example.recommendation()
     }
 
     fn includes(&self, found: &CauseSummary) -> bool {

@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use plimsoll_checkers::Coverage;
+use plimsoll_report::Outcome;
 use plimsoll_report::document::{Headline, TestCase, TestResult, TestSuite};
 use plimsoll_report::text::{capitalize, join, sentence};
-use plimsoll_report::{Effect, Outcome};
 
 use super::findings::NO_FAULT;
 use super::manifest::AuditManifest;
@@ -36,10 +36,7 @@ pub(crate) fn suite(
     cases.extend(without_faults.take(1).map(|finding| TestCase {
         class: "audit".to_owned(),
         name: NO_FAULT.to_owned(),
-        result: TestResult::Failed(message(
-            Outcome::Forbidden(Effect::Loss),
-            &finding.example.message,
-        )),
+        result: TestResult::Failed(message(finding.outcome(), &finding.example.message)),
         ..TestCase::default()
     }));
     if result.count(Status::NotApplicable) == result.incidents.len() as u64 {

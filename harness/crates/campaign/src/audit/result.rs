@@ -210,15 +210,15 @@ fn as_properties<S: serde::Serializer>(changes: &[Change], out: S) -> Result<S::
 impl AuditResult {
     /// Returns the result of the audit: that of its worst incident, with the user's own settings.
     pub(crate) fn outcome(&self) -> Outcome {
-        let has_loss_without_faults = self.findings.iter().any(ApplicationBug::needs_no_fault);
-        let without_faults = has_loss_without_faults.then_some(Outcome::Forbidden(Effect::Loss));
+        let without_faults = self.findings.iter().find(|bug| bug.needs_no_fault());
+        let without_faults = without_faults.map(ApplicationBug::outcome);
         let results = self.tested().filter_map(|incident| incident.summary.result);
         let mut results = Vec::from_iter(results.chain(without_faults));
         if results.iter().all(|result| result.effect().is_none()) {
             results.extend(self.failing().filter_map(exceeded_limit));
         }
         // An inconclusive run can exceed a limit, and an incident that no longer applies is a regression.
-        let is_proven = has_loss_without_faults || self.failing().any(has_conclusive_run);
+        let is_proven = without_faults.is_some() || self.failing().any(has_conclusive_run);
         let valid = match self.valid {
             Validity::Invalid if !is_proven => Validity::Unknown,
             valid => valid,

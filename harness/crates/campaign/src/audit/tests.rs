@@ -803,6 +803,7 @@ fn with_cause(kind: CauseKind, inputs: u64) -> CauseSummary {
         inputs,
         message: String::new(),
         life: None,
+        practices: Default::default(),
     }
 }
 

@@ -8,7 +8,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use anyhow::{Context, anyhow};
-use plimsoll_engine::forward::Forwarding;
+use plimsoll_engine::forward::{Forwarding, is_kafka_port_open};
 use plimsoll_engine::run_dir::RunDir;
 use plimsoll_engine::runner::RunOutcome;
 use plimsoll_engine::system::{Instances, MachineSetup, NodeSet, System};
@@ -112,6 +112,11 @@ fn fall_back(
         || spec.options().has_site_latency();
     if failed_step.is_none() || asks_for_lab {
         return Err(error);
+    }
+    if spec.options().is_app() && is_kafka_port_open() {
+        return Err(error.context(
+            "without the lab, the application could reach the server on this machine's localhost:9092; stop that server, or add --set isolation=none if the application uses only the brokers that it is given",
+        ));
     }
     cluster.refuse_faults(needs_lab, error.to_string());
     // The options are valid, so this is not a usage error.

@@ -25,6 +25,8 @@ use tokio::runtime::Runtime;
 
 pub use self::faults::{DependencyNemesis, Gate};
 
+/// Kafka's usual port. On the loopback interface of an instance, it leads to the cluster under test.
+pub const KAFKA_PORT: u16 = 9092;
 /// Names the directory of the Unix sockets.
 const DIR_VARIABLE: &str = "PLIMSOLL_LAB_FORWARD";
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -43,6 +45,11 @@ pub enum ForwardsError {
     /// Two items have this local port.
     #[error("port {0} is listed twice")]
     RepeatedPort(u16),
+    /// An item has [`KAFKA_PORT`] as its local port.
+    #[error(
+        "an instance's port 9092 already leads to the cluster under test; to reach another service on that port, use 19092:localhost:9092"
+    )]
+    KafkaPort,
 }
 
 /// The lab's half of the forwarding. It ends when this is dropped.
@@ -82,11 +89,14 @@ impl Forwards {
     /// Parses a comma-separated list of `PORT` and `PORT:HOST:PORT`.
     ///
     /// # Errors
-    /// If an item is malformed or a port is repeated.
+    /// If an item is malformed, or its port is repeated or reserved.
     pub fn parse(text: &str) -> Result<Self, ForwardsError> {
         let mut forwards = BTreeMap::new();
         for item in text.split(',').map(str::trim) {
             let (port, destination) = parse_item(item).ok_or(ForwardsError::Malformed)?;
+            if port == KAFKA_PORT {
+                return Err(ForwardsError::KafkaPort);
+            }
             if forwards.insert(port, destination).is_some() {
                 return Err(ForwardsError::RepeatedPort(port));
             }
@@ -162,6 +172,11 @@ impl Forwards {
             gates,
         }))
     }
+}
+
+/// Returns whether anything accepts connections at `localhost:9092` in the caller's namespace.
+pub fn is_kafka_port_open() -> bool {
+    reachable_addr(&format!("localhost:{KAFKA_PORT}")).is_ok()
 }
 
 fn parse_item(item: &str) -> Option<(u16, String)> {
@@ -256,7 +271,9 @@ mod tests {
             parsed,
             [(5432, "localhost:5432".into()), (80, "[::1]:8080".into())].into()
         );
-        for invalid in ["", "0", "db:5432", "1:2", "1::2", "1:db:x", "70000", "1,1"] {
+        for invalid in [
+            "", "0", "db:5432", "1:2", "1::2", "1:db:x", "70000", "1,1", "9092",
+        ] {
             assert!(Forwards::parse(invalid).is_err(), "{invalid}");
         }
     }

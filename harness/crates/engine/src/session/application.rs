@@ -28,6 +28,7 @@ impl GroupTracker {
         application.report = report;
         // The workload learns of these feeds only now.
         application.report.awaits_backlog |= !application.orders.feeds.is_empty();
+        application.report.is_sending_backlog |= !application.orders.feeds.is_empty();
         ApplicationOrders {
             silenced: application.orders.silenced.clone(),
             feeds: std::mem::take(&mut application.orders.feeds),
@@ -122,8 +123,17 @@ impl GroupTracker {
             ApplicationState::SlowestCommit => {
                 self.unless_passed(self.slowest_commit_ns(), since_ns)
             }
+            ApplicationState::BacklogWritten => {
+                unless(!self.is_sending_backlog(), "it is still being sent")
+            }
             ApplicationState::BacklogFetched => {
                 unless(!self.awaits_backlog(), "no instance has fetched it")
+            }
+            ApplicationState::FirstBatch => {
+                let report = self.application_report();
+                let is_open =
+                    self.is_sending_backlog() || report.is_some_and(|report| report.awaits_batch);
+                unless(!is_open, "none of it is committed")
             }
             ApplicationState::Idle => {
                 let is_quiet = self.output_ns().max(since_ns) + OBSERVATION_NS <= self.now_ns;
@@ -186,6 +196,12 @@ impl GroupTracker {
     fn awaits_backlog(&self) -> bool {
         self.application.as_ref().is_some_and(|application| {
             application.report.awaits_backlog || !application.orders.feeds.is_empty()
+        })
+    }
+
+    fn is_sending_backlog(&self) -> bool {
+        self.application.as_ref().is_some_and(|application| {
+            application.report.is_sending_backlog || !application.orders.feeds.is_empty()
         })
     }
 

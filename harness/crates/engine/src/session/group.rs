@@ -95,6 +95,10 @@ pub struct ApplicationReport {
     pub slowest_commit_ms: Option<u64>,
     /// Whether a backlog is still being sent, or no instance has fetched any of it.
     pub awaits_backlog: bool,
+    /// Whether a backlog is still being sent.
+    pub is_sending_backlog: bool,
+    /// Whether it is still open if the application gets through a batch of the full backlog.
+    pub awaits_batch: bool,
     /// The time that an instance took to start without faults, if it is known.
     pub start_ms: Option<u64>,
 }

@@ -5,12 +5,13 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use kafka_protocol::messages::{
-    AlterConfigsRequest, ApiKey, ConsumerGroupHeartbeatResponse, DeleteTopicsResponse,
-    EndTxnRequest, FetchRequest, FetchResponse, IncrementalAlterConfigsRequest,
-    InitProducerIdResponse, JoinGroupResponse, LeaveGroupResponse, ListOffsetsRequest,
-    ListOffsetsResponse, MetadataResponse, OffsetCommitRequest, OffsetCommitResponse,
-    OffsetFetchResponse, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse, ProduceRequest,
-    ProduceResponse, SyncGroupResponse, TxnOffsetCommitRequest, TxnOffsetCommitResponse,
+    AlterConfigsRequest, ApiKey, ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse,
+    DeleteTopicsResponse, EndTxnRequest, FetchRequest, FetchResponse,
+    IncrementalAlterConfigsRequest, InitProducerIdResponse, JoinGroupRequest, JoinGroupResponse,
+    LeaveGroupResponse, ListOffsetsRequest, ListOffsetsResponse, MetadataResponse,
+    OffsetCommitRequest, OffsetCommitResponse, OffsetFetchResponse, OffsetForLeaderEpochRequest,
+    OffsetForLeaderEpochResponse, ProduceRequest, ProduceResponse, SyncGroupResponse,
+    TxnOffsetCommitRequest, TxnOffsetCommitResponse,
 };
 use plimsoll_broker::record::batch::batches;
 use plimsoll_checkers::history::request_log::{Api, Fields};
@@ -161,7 +162,9 @@ fn other_request_parts(
             for topic in request.body::<ListOffsetsRequest>(frame)?.topics {
                 for partition in &topic.partitions {
                     let name = key(&topic.name, partition.partition_index);
-                    parts.push(Part::in_epoch(name, partition.current_leader_epoch));
+                    let mut part = Part::in_epoch(name, partition.current_leader_epoch);
+                    part.fields.timestamp = Some(partition.timestamp);
+                    parts.push(part);
                 }
             }
         }
@@ -196,6 +199,24 @@ fn other_request_parts(
                     parts.push(part);
                 }
             }
+        }
+        // A negative timeout means that the request has none.
+        Api::JoinGroup => {
+            let body = request.body::<JoinGroupRequest>(frame)?;
+            let fields = Fields {
+                session_timeout_ms: body.session_timeout_ms.try_into().ok(),
+                rebalance_timeout_ms: body.rebalance_timeout_ms.try_into().ok(),
+                ..Fields::default()
+            };
+            parts.push(Part::whole(0, fields));
+        }
+        Api::ConsumerGroupHeartbeat => {
+            let body = request.body::<ConsumerGroupHeartbeatRequest>(frame)?;
+            let fields = Fields {
+                rebalance_timeout_ms: body.rebalance_timeout_ms.try_into().ok(),
+                ..Fields::default()
+            };
+            parts.push(Part::whole(0, fields));
         }
         Api::EndTxn => {
             let body = request.body::<EndTxnRequest>(frame)?;

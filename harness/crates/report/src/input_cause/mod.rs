@@ -39,7 +39,7 @@ fn fix(found: &CauseSummary) -> Option<Block> {
     } else {
         "Fix"
     };
-    let text = found.kind.recommendation()?;
+    let text = found.recommendation()?;
     Some(Block::Paragraph(format!("{label}: {text}")))
 }
 
@@ -122,6 +122,7 @@ mod tests {
             kind: CauseKind::CommittedBeforeWork,
             anomaly: Anomaly::LostInput,
             inputs: 1,
+            practices: Default::default(),
             message: String::new(),
             life: Some(Life {
                 id: 7,

@@ -61,10 +61,20 @@ fn message(event: &LifeEvent, id: i64, actors: &[&str], row: usize) -> Markup {
     let note = (own - 1, own + 1);
     let all_actors = (2, lifeline(actors.len()) - 1);
     let (class, (from, to)) = match event.step {
-        Step::Fetched(..) | Step::Replied(Reply::Ok) => ("arrow inward", arrow),
+        Step::Fetched(..) | Step::Replied(Reply::Ok) | Step::EnteredGeneration(_) => {
+            ("arrow inward", arrow)
+        }
         Step::Replied(_) => ("arrow inward bad", arrow),
-        Step::Sent(..) | Step::Committed(_) | Step::Joined => ("arrow outward", arrow),
-        Step::Terminated | Step::Killed | Step::Exited(_) => ("note bad", note),
+        Step::Sent(..)
+        | Step::Committed(_)
+        | Step::TriedToCommit(_)
+        | Step::AddedOffset(..)
+        | Step::CommittedTransaction
+        | Step::AbortedTransaction
+        | Step::Joined
+        | Step::LastHeartbeat
+        | Step::Left => ("arrow outward", arrow),
+        Step::DroppedOut | Step::Terminated | Step::Killed | Step::Exited(_) => ("note bad", note),
         Step::ExitedAgain(_) => ("note bad", all_actors),
         Step::Written(..) | Step::Accepted | Step::Retried(_) | Step::Started => ("note", note),
         Step::Fault(_) | Step::Healed(_) => ("note fault", all_actors),

@@ -21,7 +21,22 @@ pub(super) fn step(step: &Step, id: i64) -> String {
         Step::Replied(Reply::Missing) => "got no response".to_owned(),
         Step::Retried(count) => format!("made {}", counted(*count, "more attempt")),
         Step::Committed(offset) => format!("committed offset {offset}"),
+        Step::TriedToCommit(offset) => format!("tried to commit offset {offset}"),
+        Step::AddedOffset(offset, Some(generation)) => {
+            format!("sent offset {offset} to its transaction, with generation {generation}")
+        }
+        Step::AddedOffset(offset, None) => {
+            format!("sent offset {offset} to its transaction, without a generation")
+        }
+        Step::CommittedTransaction => "committed its transaction".to_owned(),
+        Step::AbortedTransaction => "aborted its transaction".to_owned(),
         Step::Joined => "asked to join the group".to_owned(),
+        Step::EnteredGeneration(generation) => {
+            format!("became a member of generation {generation}")
+        }
+        Step::LastHeartbeat => "was last heard from by the coordinator".to_owned(),
+        Step::Left => "left the group".to_owned(),
+        Step::DroppedOut => "was no longer in the group".to_owned(),
         Step::Terminated => "got SIGTERM from plimsoll".to_owned(),
         Step::Started => "started".to_owned(),
         Step::Killed => "was killed by plimsoll (SIGKILL)".to_owned(),

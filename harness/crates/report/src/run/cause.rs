@@ -33,7 +33,7 @@ pub(super) fn of_findings(context: &Context<'_>) -> String {
 
 /// Says how `finding` came about. It is empty if that is not known.
 pub(super) fn explain(finding: &Finding) -> String {
-    if let Some(Recommendation::FixApplication { cause }) = finding.recommendation {
+    if let Some(Recommendation::FixApplication { cause, .. }) = finding.recommendation {
         return sentence(cause.title());
     }
     if let Some(reason) = &finding.reason {

@@ -22,7 +22,7 @@ pub(super) fn document(context: &Context<'_>, verdict: &ModelVerdict) -> Documen
     document.summary.extend(notes.map(Block::Note));
     let in_headline = fix::recommendation(context);
     let causes = verdict.input_causes.iter().flat_map(|cause| {
-        let needs_fix = Recommendation::for_application(cause.kind) != in_headline;
+        let needs_fix = Recommendation::for_application(cause.kind, cause.practices) != in_headline;
         input_cause::of_run(cause, needs_fix, context.is_page())
     });
     document.sections = vec![

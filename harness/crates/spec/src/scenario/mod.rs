@@ -114,6 +114,7 @@ pub const INCIDENTS: &[(&str, &str)] = &[
     incident!("pre-commit-crash"),
     incident!("rejected-output"),
     incident!("output-outage"),
+    incident!("full-backlog"),
     incident!("rebalance"),
     incident!("restore-rebalance"),
     incident!("zombie"),

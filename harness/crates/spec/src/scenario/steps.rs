@@ -37,7 +37,7 @@ const CONDITIONS: &str = "serving, isr-full, isr-shrinks, isr-splits, in-isr, ou
                           leader-changes, leader, not-leader, acknowledged, writes, side-writes, flushed, consumed, operations, \
                           recovered, replicated, working, takeover, \
                           processing, progress, rebalancing, rebalanced, before-commit, commit-interval, \
-                          slowest-commit, backlog-fetched, idle, mirrored, offsets-translated, offsets-synced";
+                          slowest-commit, backlog-written, backlog-fetched, first-batch, idle, mirrored, offsets-translated, offsets-synced";
 /// The value of `heal` that means every active fault.
 pub(super) const ALL_FAULTS: &str = "all";
 /// The value of `lasts` for a node that is never restarted.

@@ -12,6 +12,7 @@ use plimsoll_kafka_client::messages::groups::CoordinatorKey;
 use plimsoll_nemesis::schedule::script::Feed;
 use plimsoll_proxy::request_log::RequestEvent;
 
+use super::batches::Batches;
 use super::output::OutputReader;
 use super::topic::Topic;
 use super::topic_reader::read_output_topic;
@@ -38,6 +39,7 @@ pub(super) struct Observed {
     /// The extra input that the scenario has asked for.
     pub feeds: VecDeque<Feed>,
     pub backlog: Backlog,
+    pub batches: Batches,
     /// How far the log of each instance has been recorded.
     pub logs: BTreeMap<String, LogPosition>,
     /// The topics that belong to other users of the cluster.
@@ -151,6 +153,12 @@ impl PipelineContext {
                     .is_some_and(|fetched| fetched > start)
             }),
         }
+    }
+
+    /// Returns whether a backlog has yet to be sent.
+    pub(super) fn is_sending_backlog(&self) -> bool {
+        let observed = self.observed.borrow();
+        !observed.feeds.is_empty() || matches!(observed.backlog, Backlog::Sending)
     }
 
     /// Returns the last observed end offsets of the input and the output.

@@ -4,6 +4,7 @@
 //! A [`Subject`] supplies the processes. The workload's own connections are never partitioned, and
 //! it never joins the group.
 
+mod batches;
 mod compacted;
 mod context;
 mod control_runs;
@@ -144,6 +145,7 @@ impl PipelineWorkload {
         if self.config.kind == PipelineKind::App {
             supervision::spawn(cx);
             requests::spawn(cx);
+            batches::spawn(cx);
             control_runs::record(cx);
             other_topics::exclude_existing(cx).await?;
         } else if cx.requests.is_some() {
@@ -157,7 +159,11 @@ impl PipelineWorkload {
         let first_id = feeder.end_probes();
         cx.tasks.record(Consuming { first_id }.to_op());
         if cx.is_first_control_run() {
-            control_runs::calibrate(cx, &mut feeder).await?;
+            // In a livelock, the output of a burst never stops growing.
+            tokio::select! {
+                calibrated = control_runs::calibrate(cx, &mut feeder) => calibrated?,
+                _ = batches::conclusion(cx) => {}
+            }
         }
         cx.tasks.ready();
         // Control runs must all have the same input, which is sent in bursts and not at a rate.

@@ -22,6 +22,7 @@ pub(super) fn record(cx: &PipelineContext) {
         if event.stage == Stage::Ended {
             for part in &mut event.parts {
                 note_fetch(cx, part);
+                note_timeouts(cx, part);
                 identify_records(cx, part);
             }
         }
@@ -41,6 +42,12 @@ fn note_fetch(cx: &PipelineContext, part: &RequestPart) {
         let highest = fetched.entry(partition.clone()).or_default();
         *highest = offsets.end.max(*highest);
     }
+}
+
+/// Notes the timeouts with which a consumer joins its group.
+fn note_timeouts(cx: &PipelineContext, part: &RequestPart) {
+    let batches = &mut cx.observed.borrow_mut().batches;
+    batches.expiries.observe_request(&part.request);
 }
 
 /// Adds the ids of the inputs that a Produce request carries to its entry.

@@ -214,7 +214,7 @@ impl Idleness {
 /// Fails if an instance keeps exiting.
 fn require_running(cx: &PipelineContext) -> Result<()> {
     let hint = if cx.config.kind == PipelineKind::App && cx.group_state().is_none() {
-        "; check that it connects to KAFKA_BOOTSTRAP_SERVERS or {bootstrap}"
+        "; check that it connects without TLS or SASL to KAFKA_BOOTSTRAP_SERVERS, {bootstrap} or, in the lab, localhost:9092"
     } else {
         ""
     };
@@ -311,7 +311,7 @@ fn describe_unconsumed_input(cx: &PipelineContext, seconds: u64) -> String {
             format!("group {group} is not assigned that topic; check --input")
         }
     } else {
-        "no consumer group exists; check --input, and that it connects to KAFKA_BOOTSTRAP_SERVERS or {bootstrap}".to_owned()
+        "no consumer group exists; check --input, and that it connects without TLS or SASL to KAFKA_BOOTSTRAP_SERVERS, {bootstrap} or, in the lab, localhost:9092".to_owned()
     };
     format!(
         "did not consume topic {input} within {seconds} s (`settle-limit` extends that): {groups}"

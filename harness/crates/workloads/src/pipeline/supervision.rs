@@ -35,6 +35,8 @@ async fn report(cx: &PipelineContext) {
         commit_interval_ms: control_runs.and_then(|runs| runs.commit_interval_ms),
         slowest_commit_ms: control_runs.and_then(|runs| runs.slowest_commit_ms),
         awaits_backlog: cx.awaits_backlog(),
+        is_sending_backlog: cx.is_sending_backlog(),
+        awaits_batch: super::batches::awaits_batch(cx),
         start_ms: control_runs.and_then(|runs| runs.start_ms),
     };
     let ApplicationOrders { silenced, feeds } = cx

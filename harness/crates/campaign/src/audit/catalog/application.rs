@@ -7,6 +7,8 @@ use plimsoll_spec::options::{Key, Options, Overrides, Setting};
 
 /// The incident that outlasts the client libraries' delivery timeouts.
 pub(crate) const LONG_OUTAGE: &str = "long-output-outage";
+/// The incident that tests only progress, and checks no outputs.
+pub(crate) const FULL_BACKLOG: &str = "full-backlog";
 /// The incident that sends an unreadable input.
 pub(crate) const MALFORMED_INPUT: &str = "malformed-input";
 /// The incidents that run only if they are named. That one takes minutes, and the right response to a
@@ -46,12 +48,13 @@ const fn incident(name: &'static str, needs: Needs) -> Incident {
 }
 
 /// In execution order. The longest come early, so that they do not run alone at the end.
-pub(crate) const CATALOG: [Incident; 22] = [
+pub(crate) const CATALOG: [Incident; 23] = [
     incident("post-commit-crash", Needs::Commits),
     incident("post-output-crash", Needs::OwnProgress),
     incident("post-fetch-crash", Needs::OwnOffsets),
     incident("stalled-output", Needs::OutputTopic),
     incident("output-outage", Needs::OutputTopic),
+    incident(FULL_BACKLOG, Needs::CommittingMembers),
     incident(LONG_OUTAGE, Needs::OutputTopic),
     incident("rejected-output", Needs::Responses),
     incident("idle-rejection", Needs::Responses),

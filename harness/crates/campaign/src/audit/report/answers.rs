@@ -122,7 +122,7 @@ impl Report<'_> {
                 + &text_if(can_skip, skip);
         }
         if let Some(finding) = self.main_finding() {
-            let recommendation = finding.example.kind.recommendation();
+            let recommendation = finding.example.recommendation();
             let mut related = finding.related.iter();
             let has_more =
                 related.any(|kind| finding.needs_own_fix(*kind)) || self.result.findings.len() > 1;

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use plimsoll_checkers::Anomaly;
-use plimsoll_checkers::cause::CauseKind;
+use plimsoll_checkers::cause::{CauseKind, Practice};
 use plimsoll_checkers::history::pipeline::{ControlRuns, Shape, SideRole};
 use plimsoll_clusters::INSTANCE_LOG_DIR;
 use plimsoll_report::document::{Block, Cell, Fact, Item, Status};
@@ -70,7 +70,7 @@ impl Report<'_> {
             Block::Heading(Item::new(Status::Invalid, heading)),
             Block::Paragraph(describe(finding)),
         ];
-        let fix = example.kind.recommendation();
+        let fix = example.recommendation();
         let is_in_headline = fix.is_some_and(|fix| main_fix.starts_with(fix));
         let payload = example
             .life
@@ -134,6 +134,10 @@ impl Report<'_> {
 
     /// Says how to avoid the duplicates that at-least-once delivery permits.
     pub(super) fn duplicates_fix(&self) -> String {
+        let practices = self.control_runs.map(|runs| runs.practices);
+        if practices.is_some_and(|practices| practices.contains(Practice::Transactions)) {
+            return "The application uses transactions, which should prevent duplicates. With --expect exactly-once, the audit fails on them and names their causes.".to_owned();
+        }
         let remedy = if self.options.output_choice().properties().is_in_cluster {
             "use transactions, or let the receiver skip the ids that it has seen, because inputs are processed again after a restart or a rebalance. enable.idempotence=true prevents only the copies that the producer's own retries add"
         } else {
@@ -167,6 +171,7 @@ impl Report<'_> {
 fn anomaly_phrase(anomaly: Anomaly) -> Option<&'static str> {
     match anomaly {
         Anomaly::CrashLoop => Some("put the application in a crash loop"),
+        Anomaly::Livelock => Some("made the application repeat one batch forever"),
         Anomaly::StuckPartition | Anomaly::StalledInput => Some("made the application stall"),
         Anomaly::WrongOutput => Some("led to wrong outputs"),
         Anomaly::BrokenInvariant => Some("made --check-command fail"),
@@ -179,7 +184,8 @@ fn anomaly_phrase(anomaly: Anomaly) -> Option<&'static str> {
 fn related_causes(finding: &ApplicationBug) -> [Block; 2] {
     let item = |kind: &CauseKind| {
         let fix = if finding.needs_own_fix(*kind) {
-            format!("Fix: {}", kind.recommendation().unwrap_or_default())
+            let fix = kind.recommendation(finding.example.practices);
+            format!("Fix: {}", fix.unwrap_or_default())
         } else {
             "The fix is the same.".to_owned()
         };
@@ -209,7 +215,8 @@ pub(super) fn occurrence(finding: &ApplicationBug) -> String {
         ),
     ];
     // A stall names only the first input of each partition.
-    let is_stall = matches!(example.kind, CauseKind::Stalled | CauseKind::CrashLoop);
+    let is_stall = matches!(example.kind, CauseKind::Stalled | CauseKind::CrashLoop)
+        || example.anomaly == Anomaly::Livelock;
     let inputs = text_if(
         finding.inputs > 0 && !is_stall,
         format!(" to {}", counted(finding.inputs, "input")),

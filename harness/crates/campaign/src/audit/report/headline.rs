@@ -8,6 +8,7 @@ use plimsoll_report::{Effect, Outcome};
 use plimsoll_workloads::WorkloadChoice;
 
 use super::inputs::Report;
+use crate::audit::catalog::application::FULL_BACKLOG;
 use crate::audit::manifest::AuditManifest;
 use crate::audit::result::AuditResult;
 use crate::audit::setup;
@@ -85,8 +86,10 @@ impl Report<'_> {
     }
 
     fn no_loss(&self) -> String {
-        let summaries = Vec::from_iter(self.result.tested().map(|incident| &incident.summary));
-        if summaries.iter().any(|summary| summary.lost != Some(0)) {
+        let tested = self.result.tested();
+        let checked = tested.filter(|incident| incident.name != FULL_BACKLOG);
+        let summaries = Vec::from_iter(checked.map(|incident| &incident.summary));
+        if summaries.is_empty() || summaries.iter().any(|summary| summary.lost != Some(0)) {
             return text_if(self.effects().is_empty(), "No incident had a finding.");
         }
         let incidents = counted(summaries.len() as u64, "incident");

@@ -375,6 +375,7 @@ fn violating(kind: CauseKind, anomaly: Anomaly) -> RunEnd {
             inputs: 1,
             message: String::new(),
             life: None,
+            practices: Default::default(),
         }];
     })
 }

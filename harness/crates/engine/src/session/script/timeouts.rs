@@ -25,6 +25,7 @@ pub(super) fn timeout_ms(wait: &Wait, lacks_writes: bool, context: &StepContext<
         Condition::Replicated => UNLIMITED_MS,
         // These give up by themselves, and then hold.
         Condition::Working { .. } | Condition::Takeover { .. } => UNLIMITED_MS,
+        Condition::Application(ApplicationState::FirstBatch) => UNLIMITED_MS,
         Condition::Application(ApplicationState::Progress) => group.progress_timeout_ms(),
         Condition::Application(_) if wait.is_optional => group.start_timeout_ms(),
         // These can include the start of an instance.

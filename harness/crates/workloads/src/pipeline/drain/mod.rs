@@ -29,7 +29,11 @@ pub(super) async fn run(cx: &PipelineContext, feeder: &mut Feeder) -> Result<()>
     let settled = timeout(cx.settle_limit(), settle(cx, feeder)).await.is_ok();
     cx.tasks.record(Settled::new(settled).to_op());
     let result = if settled {
-        await_subject(cx, feeder).await?
+        tokio::select! {
+            biased;
+            reason = super::batches::conclusion(cx) => DrainResult::NotDrained(reason),
+            result = await_subject(cx, feeder) => result?,
+        }
     } else {
         DrainResult::NotDrained("the cluster did not recover".to_owned())
     };

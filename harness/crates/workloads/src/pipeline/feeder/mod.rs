@@ -21,7 +21,7 @@ use super::input::BACKOFF;
 use super::pacing::{QUIET, REQUEST_TIMEOUT};
 use super::topic::Topic;
 use super::visibility::PartitionLog;
-use super::{PipelineContext, Record};
+use super::{PipelineContext, Record, batches};
 use crate::pacing::next_due_ns;
 
 /// Ids that wait for one partition. Further ids are skipped, which limits the burst after an outage.
@@ -222,6 +222,7 @@ impl Feeder {
         match feed {
             Feed::Backlog => self.feed_backlog(size).await,
             Feed::DeepBacklog => self.feed_backlog(size * BACKLOGS_PER_CONTROL_RUN).await,
+            Feed::FullBacklog => self.feed_full_backlog().await,
             Feed::Malformed => {
                 let id = self.next_id + i64::from(self.cx.input.partitions);
                 self.ledger.borrow_mut().malformed.insert(id);
@@ -261,6 +262,19 @@ impl Feeder {
         };
     }
 
+    /// Feeds enough to fill a poll in each partition. Nobody checks the outputs of these inputs, so there
+    /// may be more of them than the control runs had.
+    async fn feed_full_backlog(&mut self) {
+        let default = self.cx.config.format.record(self.next_id);
+        let sample = self.cx.subject.encode(self.next_id, default);
+        let size = batches::begin_backlog(&self.cx, self.end_offsets(), &sample);
+        for _ in 0..size * self.queues.len() {
+            self.feed_when_accepted().await;
+        }
+        self.flush().await;
+        self.cx.observed.borrow_mut().backlog = Backlog::Done;
+    }
+
     /// Feeds one input at a time, until the future is dropped. A filter or a buffer may write nothing for
     /// one input, so the number doubles for as long as the output does not grow.
     async fn trickle(&mut self) {
@@ -289,13 +303,18 @@ impl Feeder {
             if self.is_exhausted() {
                 return;
             }
-            // Waiting for room first keeps the id unused if this future is dropped.
-            if let Ok(room) = self.queues[self.queue_of(self.next_id)].reserve().await {
-                room.send(self.next_id);
-                self.ledger.borrow_mut().pending += 1;
-            }
-            self.next_id += 1;
+            self.feed_when_accepted().await;
         }
+    }
+
+    /// Queues the next input as soon as its partition has room.
+    async fn feed_when_accepted(&mut self) {
+        // Waiting for room first keeps the id unused if this future is dropped.
+        if let Ok(room) = self.queues[self.queue_of(self.next_id)].reserve().await {
+            room.send(self.next_id);
+            self.ledger.borrow_mut().pending += 1;
+        }
+        self.next_id += 1;
     }
 
     /// Feeds the remaining inputs if the outputs can be compared with the control runs only as a whole,

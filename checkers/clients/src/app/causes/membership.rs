@@ -1,0 +1,108 @@
+//! What a process did to stay in its group, and the rule for one that kept dropping out.
+
+use plimsoll_checkers_core::cause::{CauseKind, Step};
+
+use super::context::Context;
+use crate::app::stall::is_about_timeout;
+use crate::requests::{MEMBERSHIP, Request};
+use crate::time::Period;
+use crate::{Input, pairs};
+
+/// Returns which timeout ended the `attempt` to finish the batch of `input`.
+pub(super) fn livelock(context: &Context<'_>, input: &Input<'_>, attempt: &Period) -> CauseKind {
+    let (start_ns, end_ns) = (*attempt.start(), *attempt.end());
+    let fetches = context.requests.fetches(input.id);
+    let Some(fetch) = fetches.iter().rfind(|fetch| fetch.sent_ns <= end_ns) else {
+        return CauseKind::Unknown;
+    };
+    let own = requests_until(context, fetch.process, end_ns);
+    let mut joins = own.iter().rev();
+    let (Some(join), Some(last)) = (
+        joins.find(|request| request.fields.rebalance_timeout_ms.is_some()),
+        own.last(),
+    ) else {
+        return CauseKind::Unknown;
+    };
+    let has_passed = |timeout_ms: Option<u32>, from_ns: u64, to_ns: u64| {
+        timeout_ms.is_some_and(|ms| is_about_timeout(to_ns.saturating_sub(from_ns), ms))
+    };
+    if has_passed(join.fields.rebalance_timeout_ms, start_ns, last.sent_ns) {
+        CauseKind::PollIntervalExceeded
+    } else if has_passed(join.fields.session_timeout_ms, last.sent_ns, end_ns) {
+        CauseKind::MissedHeartbeats
+    } else {
+        CauseKind::Unknown
+    }
+}
+
+/// Returns the requests about its membership that `process` had made by `time_ns`. One that failed does
+/// not count, because it may only have told the process that it had dropped out.
+fn requests_until<'f>(context: &Context<'f>, process: usize, time_ns: u64) -> Vec<&'f Request> {
+    let (earlier, _) = context.requests.split_at(time_ns);
+    let is_own = |request: &&Request| {
+        request.process == process && MEMBERSHIP.contains(&request.api) && request.is_accepted()
+    };
+    earlier.iter().filter(is_own).collect()
+}
+
+/// Returns whether `process` entered another generation of its group in `period`.
+pub(super) fn has_new_generation(context: &Context<'_>, process: usize, period: &Period) -> bool {
+    let entered = generations(context, process);
+    entered.iter().any(|(time_ns, _)| period.contains(time_ns))
+}
+
+/// Returns when `process` entered each generation.
+fn generations(context: &Context<'_>, process: usize) -> Vec<(u64, i32)> {
+    let all = context.requests.all.iter();
+    let own = all.filter(|request| request.process == process);
+    let mut entered: Vec<(u64, i32)> = own
+        .filter_map(|request| Some((request.ended_ns, request.received_generation()?)))
+        .collect();
+    // Every heartbeat of a KIP-848 member gets its epoch.
+    entered.dedup_by_key(|(_, generation)| *generation);
+    entered
+}
+
+/// Returns the changes to the membership of `process` in `period`, with their times.
+pub(super) fn steps(context: &Context<'_>, process: usize, period: &Period) -> Vec<(u64, Step)> {
+    let mut steps = Vec::new();
+    if let Some(join) = context.requests.first_join(process, period) {
+        steps.push((join.sent_ns, Step::Joined));
+    }
+    for (time_ns, generation) in generations(context, process) {
+        if period.contains(&time_ns) {
+            steps.push((time_ns, Step::EnteredGeneration(generation)));
+        }
+    }
+    for time_ns in dropouts_ns(context, process) {
+        if !period.contains(&time_ns) {
+            continue;
+        }
+        match requests_until(context, process, time_ns).last() {
+            Some(last) if last.is_leave() => steps.push((last.sent_ns, Step::Left)),
+            Some(last) => steps.extend([
+                (last.ended_ns, Step::LastHeartbeat),
+                (time_ns, Step::DroppedOut),
+            ]),
+            None => {}
+        }
+    }
+    steps
+}
+
+/// Returns when the coordinator stopped listing a member of `process` while that was running.
+fn dropouts_ns(context: &Context<'_>, process: usize) -> Vec<u64> {
+    let process = &context.requests.processes[process];
+    let mut times_ns = Vec::new();
+    for (before, after) in pairs(&context.facts.group_states) {
+        let has_dropped_out = before.members.iter().any(|old| {
+            old.instance.as_ref() == Some(&process.instance)
+                && after.members.iter().all(|new| new.id != old.id)
+        });
+        let is_running = process.start_ns <= before.op.time && after.op.time < process.end_ns();
+        if has_dropped_out && is_running {
+            times_ns.push(after.op.time);
+        }
+    }
+    times_ns
+}

@@ -1,0 +1,44 @@
+//! Measures how fast an application works when it has a backlog.
+
+use crate::requests::Requests;
+use crate::{Facts, Input};
+
+/// Returns the microseconds that it needs for one input.
+///
+/// The application was busy for as long as an input waited, so this takes the longest wait, and counts
+/// the inputs that it finished meanwhile.
+pub(super) fn input_us(facts: &Facts<'_>, requests: &Requests) -> Option<u64> {
+    let wait_ns = |input: &Input<'_>| {
+        let sends = requests.sends(input.id);
+        let done = sends.first().copied().or(requests.commit_past(input))?;
+        Some(input.sent_ns..=done.sent_ns)
+    };
+    let waits_ns = Vec::from_iter(facts.inputs_after_startup().filter_map(wait_ns));
+    let longest = waits_ns
+        .iter()
+        .max_by_key(|wait| wait.end().saturating_sub(*wait.start()))?;
+    let finished = waits_ns.iter().filter(|wait| longest.contains(wait.end()));
+    let duration_us = longest.end().saturating_sub(*longest.start()) / 1_000;
+    duration_us.checked_div(finished.count() as u64)
+}
+
+#[cfg(test)]
+mod tests {
+    use plimsoll_checkers_core::history::History;
+    use serde_json::json;
+
+    use crate::learn_control_runs;
+    use crate::test_run::TestRun;
+
+    #[test]
+    fn the_speed_is_that_of_the_longest_burst() {
+        let mut run = TestRun::new("app", json!({"expect": "at-least-once", "ordered": false}));
+        // The last of the three inputs waits for six steps of 100 ms.
+        run.play("start").feed(&[1, 2, 3]);
+        run.play("join; fetch 1 3; send 1; send 2; send 3");
+        run.finish(&[1, 2, 3], &[1, 2, 3]);
+        let history = History::new(Some(run.header), run.ops).unwrap();
+        let control_runs = learn_control_runs(&history, None).unwrap();
+        assert_eq!(control_runs.input_us, Some(200_000));
+    }
+}

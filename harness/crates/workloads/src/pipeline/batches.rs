@@ -1,0 +1,177 @@
+//! Follows whether an application gets through its batches, and sizes the backlog that tests this.
+//!
+//! Two observations end a run before its input is processed. After a livelock, it never will be. After
+//! the first batch of a full backlog, the rest would show nothing new.
+
+use std::time::Duration;
+
+use plimsoll_checkers::clients::Expiries;
+use plimsoll_checkers::history::pipeline::{FullBacklog, Observation, Offsets};
+use plimsoll_engine::session::Phase;
+use tokio::time::{Instant, sleep};
+
+use super::pacing::POLL_INTERVAL;
+use super::{PipelineContext, Record};
+
+/// The default `max.poll.records` of the Java client and of kafka-python.
+const POLL_RECORDS: usize = 500;
+/// The default `max.partition.fetch.bytes`, which is all that limits a batch in KafkaJS or aiokafka.
+const FETCH_BYTES: usize = 1 << 20;
+/// The least that a record takes in a batch, besides its contents.
+const RECORD_OVERHEAD_BYTES: usize = 7;
+/// An application that exits this often under the backlog is left to the drain.
+const EXITS_MAX: u64 = 3;
+
+/// What is known about the batches of an application.
+#[derive(Default)]
+pub(super) struct Batches {
+    pub expiries: Expiries,
+    /// Since when no fault has been active.
+    calm_ns: u64,
+    /// How many processes of the instances have ended.
+    exits: u64,
+    /// The size of the output topic.
+    outputs: u64,
+    backlog: Option<SentBacklog>,
+}
+
+struct SentBacklog {
+    observation: FullBacklog,
+    /// Its first offset in each partition.
+    starts: Offsets,
+    /// When a livelock would have shown, if the application works at its usual speed.
+    deadline: Instant,
+    exits_before: u64,
+}
+
+pub(super) fn spawn(cx: &PipelineContext) {
+    cx.repeat(POLL_INTERVAL, async |cx| observe(cx));
+}
+
+fn observe(cx: &PipelineContext) {
+    let now_ns = cx.tasks.now_ns();
+    let (state, committed) = (cx.group_state(), cx.committed());
+    let (exits, outputs) = (exits(cx), cx.output_count());
+    let may_have_faults = !cx.is_control_run() && cx.tasks.phase() < Phase::Settle;
+    let batches = &mut cx.observed.borrow_mut().batches;
+    if may_have_faults && batches.backlog.is_none() {
+        batches.calm_ns = now_ns;
+    }
+    if std::mem::replace(&mut batches.exits, exits) < exits {
+        batches.expiries.observe_exit();
+    }
+    batches.expiries.observe_commits(&committed, now_ns);
+    if let Some(state) = &state {
+        batches.expiries.observe_group(state, now_ns);
+    }
+    let is_working = std::mem::replace(&mut batches.outputs, outputs) < outputs;
+    let is_safe = is_working && batches.expiries.has_outlasted_timeouts(now_ns);
+    if let Some(backlog) = &mut batches.backlog
+        && !backlog.observation.is_survived
+    {
+        let mut starts = backlog.starts.iter();
+        if is_safe || starts.any(|(key, start)| committed.get(key) > Some(start)) {
+            backlog.observation.is_survived = true;
+            cx.tasks.record(backlog.observation.to_op());
+        }
+    }
+}
+
+fn exits(cx: &PipelineContext) -> u64 {
+    let statuses = cx.instances.iter().map(|instance| instance.status());
+    statuses
+        .map(|status| status.incarnation.saturating_sub(status.is_running.into()))
+        .sum()
+}
+
+/// Records a full backlog that begins at `starts`, and returns how many inputs each partition must get.
+/// `sample` is one of them.
+pub(super) fn begin_backlog(cx: &PipelineContext, starts: Offsets, sample: &Record) -> usize {
+    let input_us = cx.control_runs().and_then(|runs| runs.input_us);
+    let input_time = input_us.map(Duration::from_micros);
+    let batches = &mut cx.observed.borrow_mut().batches;
+    let limit = batches.expiries.batch_limit();
+    let size = backlog_size(sample, input_time, limit);
+    let work = input_time.map_or(limit, |time| time.mul_f64(size as f64));
+    let observation = FullBacklog {
+        inputs: size as u64,
+        is_survived: false,
+    };
+    cx.tasks.record(observation.to_op());
+    batches.backlog = Some(SentBacklog {
+        observation,
+        starts,
+        deadline: Instant::now() + 2 * work + limit + cx.settle_limit(),
+        exits_before: exits(cx),
+    });
+    size
+}
+
+/// Returns the size of a full fetch, or of a smaller batch that already takes the application longer than
+/// the `limit` of its timeouts. It is never less than a full poll.
+fn backlog_size(sample: &Record, input_time: Option<Duration>, limit: Duration) -> usize {
+    let Some(input_time) = input_time else {
+        return POLL_RECORDS;
+    };
+    let headers = sample.headers.iter();
+    let header_bytes: usize = headers.map(|(name, value)| name.len() + value.len()).sum();
+    let content_bytes: usize = sample.key.iter().chain(&sample.value).map(Vec::len).sum();
+    let fetch = FETCH_BYTES.div_ceil(RECORD_OVERHEAD_BYTES + header_bytes + content_bytes);
+    let in_limit = limit.as_micros() / input_time.as_micros().max(1);
+    let in_limit = usize::try_from(in_limit).unwrap_or(usize::MAX);
+    fetch.min(in_limit).max(POLL_RECORDS)
+}
+
+/// Returns whether the application has a full backlog, and may yet show how it copes with that.
+pub(super) fn awaits_batch(cx: &PipelineContext) -> bool {
+    let batches = &cx.observed.borrow().batches;
+    batches.conclusion().is_none()
+        && batches.backlog.as_ref().is_some_and(|backlog| {
+            Instant::now() < backlog.deadline && batches.exits < backlog.exits_before + EXITS_MAX
+        })
+}
+
+/// Waits until there is no point in waiting for the rest of the input, and returns why.
+pub(super) async fn conclusion(cx: &PipelineContext) -> String {
+    loop {
+        let conclusion = cx.observed.borrow().batches.conclusion();
+        if let Some(reason) = conclusion {
+            return reason.to_owned();
+        }
+        sleep(POLL_INTERVAL).await;
+    }
+}
+
+impl Batches {
+    fn conclusion(&self) -> Option<&'static str> {
+        let backlog = self.backlog.as_ref();
+        if backlog.is_some_and(|backlog| backlog.observation.is_survived) {
+            Some("the rest of the backlog was not awaited")
+        } else if self.expiries.is_livelock(self.calm_ns) {
+            Some("the consumer dropped out of its group twice without a commit")
+        } else {
+            None
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_backlog_fills_a_poll_and_outlasts_the_timeouts_unless_a_fetch_is_smaller() {
+        let sample = Record {
+            value: Some(vec![0; 128 - RECORD_OVERHEAD_BYTES]),
+            ..Record::default()
+        };
+        let size = |input_ms: Option<u64>| {
+            let input_time = input_ms.map(Duration::from_millis);
+            backlog_size(&sample, input_time, Duration::from_secs(75))
+        };
+        assert_eq!(
+            [None, Some(2_000), Some(100), Some(1), Some(0)].map(size),
+            [500, 500, 750, 8_192, 8_192]
+        );
+    }
+}
