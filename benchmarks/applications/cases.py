@@ -11,6 +11,7 @@ SERVICES = Path(__file__).resolve().parent / "services"
 BUILD = SERVICES.parents[2] / "target" / "applications"
 ORDER = '{"order":{id},"quantity":2}'
 ORDER_IDS = ["--record-template", '{"order":{id}}', "--output-id", "json:/order"]
+LOCK_FILES = ["--setup-command", 'rm -f "$STATE".*.lock']
 BALANCED = "SELECT coalesce(sum(balance), 0) = 5 * (SELECT count(*) FROM payments) FROM balances"
 
 
@@ -139,6 +140,11 @@ def javascript(argument=""):
     return ["--app", f"node {directory}/pause_when_slow.js {argument}"]
 
 
+def kafkajs(name, variant):
+    directory = project("kafkajs", "2.2.4", ["npm", "install", "--prefix", ".", "kafkajs@2.2.4"])
+    return ["--app", f"node {directory}/{name}.js {variant}"]
+
+
 def flink(connector):
     target = maven("flink", connector, "compile", "dependency:copy-dependencies", f"-Dconnector.version={connector}-1.19")
     opens = " ".join(f"--add-opens=java.base/java.{it}=ALL-UNNAMED" for it in ["util", "lang"])
@@ -170,6 +176,11 @@ CASES = [
     *twins("thread_pool", EARLY_COMMIT),
     *twins("swallowed_db_error", "dropped-in-dependency-fault", lambda: table("orders")),
     *twins("offset_reset", "skipped"),
+    *twins("commit_offset", "committed-one-short"),
+    ("commit_offset buggy, too far", "committed-too-far", lambda: python("commit_offset", "buggy", environment="STEP=2")),
+    *twins("rare_commits", f"{EARLY_COMMIT} ignored-delivery-error"),
+    ("fail_fast buggy", "crash-at-startup", lambda: [*python("fail_fast", "buggy"), *LOCK_FILES, "--incident", "stalled-output"]),
+    ("fail_fast correct", None, lambda: python("fail_fast", "correct")),
     *twins("running_total", "unknown", payments),
     ("poison buggy", "dropped-with-malformed-input", lambda: poison("buggy")),
     ("poison buggy, crashing", "crash-loop", lambda: poison("buggy", "ON_POISON=crash")),
@@ -205,6 +216,8 @@ CASES = [
     ("tool collector safe", "stalled", lambda: collector("safe")),
     ("tool javascript flow", "dropped-while-output-stalled", lambda: javascript("flow")),
     ("tool javascript", None, javascript),
+    ("tool kafkajs off_by_one buggy", "committed-one-short", lambda: kafkajs("off_by_one", "buggy")),
+    ("tool kafkajs off_by_one correct", None, lambda: kafkajs("off_by_one", "correct")),
     ("tool flink 3.2.0", "ignored-delivery-error", lambda: flink("3.2.0")),
     ("tool flink 3.3.0", None, lambda: flink("3.3.0")),
     ("tool debezium", "stalled ignored-delivery-error skipped-at-restart", debezium),

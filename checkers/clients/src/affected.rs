@@ -21,6 +21,10 @@ pub(super) enum Affected {
     Stalled(Vec<i64>),
     /// The application exits at this input.
     CrashLoop(i64),
+    /// The committed offset stays at this input, which has been processed.
+    CommitOneShort(i64),
+    /// They were committed before they were written.
+    CommitTooFar(Vec<i64>),
     /// The inputs are unknown, because the outputs have no ids.
     Anonymous,
     /// The violation is not about particular inputs.
@@ -35,8 +39,11 @@ impl Affected {
             | Self::Wrong(ids)
             | Self::CountedTwice(ids)
             | Self::NewIdempotencyKey(ids)
-            | Self::Stalled(ids) => ids,
-            Self::Overtaken { id, .. } | Self::CrashLoop(id) => std::slice::from_ref(id),
+            | Self::Stalled(ids)
+            | Self::CommitTooFar(ids) => ids,
+            Self::Overtaken { id, .. } | Self::CrashLoop(id) | Self::CommitOneShort(id) => {
+                std::slice::from_ref(id)
+            }
             Self::Anonymous | Self::Other => &[],
         }
     }

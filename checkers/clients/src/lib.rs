@@ -20,6 +20,7 @@ mod lag;
 mod leaderless;
 pub mod library_causes;
 mod observed;
+mod probes;
 mod recommendation;
 mod requests;
 mod stability;
@@ -39,6 +40,7 @@ pub(crate) use facts::{BLOCKED_COUNT, Facts, FinalRead, Input, StoredRecord};
 pub(crate) use fencing::FENCED_COUNT;
 pub use lag::lag_series;
 pub(crate) use observed::Observed;
+pub use probes::Probes;
 pub(crate) use verdict::PipelineVerdict;
 
 use std::borrow::Cow;

@@ -35,6 +35,8 @@ pub(super) struct Exit {
     pub status: String,
     /// Whether the harness ended it with SIGKILL.
     pub is_killed: bool,
+    /// Whether the harness asked for it in any way.
+    is_expected: bool,
     /// When the process got the SIGTERM that led to the exit.
     shutdown_ns: Option<u64>,
 }
@@ -42,6 +44,12 @@ pub(super) struct Exit {
 impl Process {
     pub fn end_ns(&self) -> u64 {
         self.exit.as_ref().map_or(u64::MAX, |exit| exit.time_ns)
+    }
+
+    /// Returns when it exited by itself.
+    pub fn crash_ns(&self) -> Option<u64> {
+        let exit = self.exit.as_ref()?;
+        (!exit.is_expected).then_some(exit.time_ns)
     }
 
     /// Returns when it got the SIGTERM that led to its exit.
@@ -232,6 +240,14 @@ impl Requests {
         indices.map(|index| &self.all[*index]).collect()
     }
 
+    /// Returns the first commit that names the offset of `input` itself, after it was fetched.
+    pub fn commit_at(&self, input: &Input<'_>) -> Option<&Request> {
+        let offset = input.offset?;
+        let (_, later) = self.split_at(self.fetches(input.id).first()?.ended_ns);
+        let mut requests = later.iter();
+        requests.find(|request| request.committed(input.partition) == Some(offset))
+    }
+
     /// Returns the first commit that moved the group past `input`.
     pub fn commit_past(&self, input: &Input<'_>) -> Option<&Request> {
         let commits = self.commits.get(input.partition)?;
@@ -293,6 +309,7 @@ fn processes(history: &History) -> Vec<Process> {
             time_ns: op.time,
             status: exit.status.clone(),
             is_killed: exit.expected && exit.signal == Some(SIGKILL),
+            is_expected: exit.expected,
             shutdown_ns: exit
                 .shutdown_ms
                 .map(|ms| op.time.saturating_sub(ms_to_ns(ms))),

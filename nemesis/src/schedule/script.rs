@@ -260,9 +260,9 @@ pub enum ApplicationState {
     Rebalanced,
     /// A periodic commit is about to happen.
     BeforeCommit,
-    /// More than one commit interval has passed since the step began.
+    /// The application has committed again, or has had more than one commit interval to do so.
     CommitInterval,
-    /// The same for the slowest commit timer that the application may have.
+    /// The slowest commit timer that the application may have has had time to fire.
     SlowestCommit,
     /// An instance has fetched part of the last backlog.
     BacklogFetched,

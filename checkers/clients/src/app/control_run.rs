@@ -5,7 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use plimsoll_checkers_core::cause::CauseSummary;
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
 use plimsoll_checkers_core::history::events::{InstanceStart, topic_of};
-use plimsoll_checkers_core::history::pipeline::{Consuming, Output, OutputsPerInput};
+use plimsoll_checkers_core::history::pipeline::{
+    Consuming, Output, OutputsPerInput, RestingCommit,
+};
 use plimsoll_checkers_core::history::{History, HistoryError, Outcome};
 
 use super::causes::add_causes;
@@ -115,11 +117,11 @@ impl<'h> ControlRun<'h> {
     }
 
     /// Returns the times between commits in ascending order. There are none unless the application
-    /// committed all its input.
+    /// drained.
     pub fn commit_intervals_ms(&self) -> Vec<u64> {
-        if !self.has_committed_everything() {
+        let Some(resting_commit) = self.resting_commit() else {
             return Vec::new();
-        }
+        };
         let mut highest_total = 0;
         let mut times_ns = Vec::new();
         for commit in &self.facts.commits {
@@ -132,6 +134,7 @@ impl<'h> ControlRun<'h> {
         }
         // A single commit shows an interval only together with the first input.
         if times_ns.len() == 1
+            && resting_commit != RestingCommit::Behind
             && let Some(first) = self.facts.inputs.first()
         {
             times_ns.insert(0, first.sent_ns);
@@ -143,11 +146,9 @@ impl<'h> ControlRun<'h> {
         intervals_ms
     }
 
-    fn has_committed_everything(&self) -> bool {
-        self.facts.drain.as_ref().is_some_and(|drain| {
-            let mut ends = drain.end.iter();
-            ends.all(|(partition, end)| *end == 0 || drain.committed.get(partition) >= Some(end))
-        })
+    /// Returns where the commits had got to, if the application drained.
+    pub fn resting_commit(&self) -> Option<RestingCommit> {
+        self.facts.drain.as_ref()?.resting_commit
     }
 
     /// Says why this run does not show how the application normally behaves, if that is so.

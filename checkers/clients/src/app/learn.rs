@@ -47,6 +47,7 @@ fn learn_from_first(run: &ControlRun<'_>) -> Result<ControlRuns, HistoryError> {
         first_id: facts.first_id.unwrap_or(0),
         has_ids: run.has_ids(),
         start_ms: run.start_ms()?,
+        resting_commit: run.resting_commit().unwrap_or_default(),
         // The longer intervals of an application that commits after each batch are pauses in its input.
         commit_interval_ms: intervals_ms.get(intervals_ms.len() / 4).copied(),
         slowest_commit_ms: intervals_ms.last().copied(),

@@ -3,11 +3,13 @@
 mod causes;
 mod contents;
 mod control_run;
+mod crash_loop;
 mod difference;
 mod expected;
 mod idempotency;
 mod learn;
 mod log;
+mod misplaced_commit;
 mod not_tested;
 mod restart;
 mod shape;
@@ -69,7 +71,9 @@ pub(super) fn check(facts: &Facts<'_>, verdict: &mut PipelineVerdict) -> Result<
         }
     }
     stall::check(facts, &logs, verdict);
+    crash_loop::check_without_offset(facts, &logs, verdict);
     restart::check(facts, verdict)?;
+    misplaced_commit::check(facts, verdict);
     check_invariant(facts, verdict)?;
     report_expected(facts, verdict);
     not_tested::report(facts, requests.as_ref(), settings.expect, verdict);

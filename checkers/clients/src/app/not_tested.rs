@@ -6,7 +6,7 @@ use plimsoll_checkers_core::guarantees::Delivery;
 use plimsoll_checkers_core::history::Outcome;
 use plimsoll_checkers_core::history::pipeline::Shape;
 use plimsoll_checkers_core::history::request_log::{Api, RequestLog};
-use plimsoll_checkers_core::timeline::FaultWindow;
+use plimsoll_checkers_core::timeline::{FAULT_MARGIN_NS, FaultWindow};
 
 use crate::requests::{Request, Requests, fetched_ids};
 use crate::time::Period;
@@ -44,7 +44,7 @@ fn report_missed_work(facts: &Facts<'_>, requests: &Requests, verdict: &mut Pipe
         .faults()
         .filter_map(|fault| work.is_met_by(fault))
         .collect();
-    if !met_work.is_empty() && !met_work.contains(&true) {
+    if !met_work.is_empty() && !met_work.contains(&true) && !work.is_met_by_own_exit() {
         verdict.counts.insert(MISSED_COUNT, met_work.len() as u64);
         verdict.note("no crash, pause or rebalance met an unfinished input that needs an output");
     }
@@ -127,6 +127,24 @@ impl Work<'_> {
             let exit_ns = processes[target].end_ns();
             Some(self.is_in_flight(Some(target), fault.from_ns.min(exit_ns)..=exit_ns))
         }
+    }
+
+    /// Returns whether a process exited by itself with unfinished work, while a fault made its requests
+    /// fail. That is the crash which a later kill was meant to cause, and the kill then finds an idle process.
+    fn is_met_by_own_exit(&self) -> bool {
+        let faults = self.facts.faults();
+        let failures = Vec::from_iter(faults.filter(|fault| self.is_met_by(fault).is_none()));
+        let mut processes = self.requests.processes.iter().enumerate();
+        processes.any(|(index, process)| {
+            let Some(exit_ns) = process.crash_ns() else {
+                return false;
+            };
+            // A fault is recorded only after it has hit a request, so the exit can come first.
+            let is_in_fault = failures.iter().any(|fault| {
+                (fault.from_ns.saturating_sub(FAULT_MARGIN_NS)..=fault.end_ns()).contains(&exit_ns)
+            });
+            is_in_fault && self.is_in_flight(Some(index), exit_ns..=exit_ns)
+        })
     }
 
     /// Returns the time from the start of `fault` until the group had taken in the new instance.

@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 
 use plimsoll_checkers_core::history::Outcome;
+use plimsoll_checkers_core::history::pipeline::Offsets;
 
 use crate::requests::Requests;
-use crate::{Facts, FinalRead, Input, input};
+use crate::{Facts, FinalRead, Input, Probes, input};
 
 /// Records of one input partition that have the same number of outputs.
 #[derive(Clone, Copy)]
@@ -98,6 +99,7 @@ impl<'f> Tally<'f> {
         let mut order = Vec::from_iter(0..facts.inputs.len());
         order.sort_by_key(|&index| (facts.inputs[index].partition, offsets[index]));
         let mut tally = Self::default();
+        let mut probes = Probes::new(facts.first_id.unwrap_or(i64::MAX));
         for index in order {
             let input = &facts.inputs[index];
             let offset = offsets[index].unwrap_or(-1);
@@ -110,7 +112,9 @@ impl<'f> Tally<'f> {
                 count: 1,
             };
             let was_sent = requests.is_some_and(|requests| !requests.sends(input.id).is_empty());
-            tally.add(facts, record, stored[index], was_sent);
+            let was_handled = stored[index] > 0 && (record.outputs > 0 || was_sent);
+            let is_skipped_probe = probes.is_skipped(input.partition, input.id, was_handled);
+            tally.add(facts, record, stored[index], is_skipped_probe);
         }
         tally
     }
@@ -120,12 +124,16 @@ impl<'f> Tally<'f> {
     }
 
     /// Adds the next record in offset order, of which the input topic has `stored` copies.
-    /// `was_sent` is whether the subject tried to write an output of it.
-    fn add(&mut self, facts: &Facts<'_>, record: InputRange<'f>, stored: u32, was_sent: bool) {
+    fn add(
+        &mut self,
+        facts: &Facts<'_>,
+        record: InputRange<'f>,
+        stored: u32,
+        is_skipped_probe: bool,
+    ) {
         let input = record.first;
         let acked = u64::from(input.outcome == Outcome::Ok);
         let is_lost_by_broker = stored == 0 && input::must_be_stored(facts, input);
-        let is_probe = facts.first_id.is_none_or(|first| input.id < first);
         self.acked += acked;
         self.delivered += u64::from(record.outputs > 0);
         self.duplicated += u64::from(record.outputs > 1);
@@ -148,8 +156,7 @@ impl<'f> Tally<'f> {
             self.exempt += acked;
             return;
         }
-        let has_started = was_sent || self.last_delivered.contains_key(input.partition);
-        if is_probe && !has_started {
+        if is_skipped_probe {
             self.skipped_probes += acked;
         } else if stored > 0 && was_awaited(facts, &record) {
             self.missing_acked += acked;
@@ -171,11 +178,19 @@ pub(super) fn input_offsets(facts: &Facts<'_>) -> Vec<Option<i64>> {
     offsets
 }
 
-/// Returns whether the drain waited for `record`. A send that timed out can be appended after the drain.
+/// Returns whether the drain waited for `record`. A send that timed out can be appended after the drain,
+/// and a group that commits still gets the records that it has not committed.
 fn was_awaited(facts: &Facts<'_>, record: &InputRange<'_>) -> bool {
-    let drain = facts.drain.as_ref();
-    let end = drain.and_then(|drain| drain.end.get(record.first.partition));
-    end.is_some_and(|&end| record.first_offset < end)
+    let Some(drain) = &facts.drain else {
+        return false;
+    };
+    let is_below = |offsets: &Offsets| {
+        let offset = offsets.get(record.first.partition);
+        offset.is_some_and(|&offset| record.first_offset < offset)
+    };
+    let has_commits = drain.committed.values().any(|offset| *offset > 0);
+    let is_uncommitted = drain.drained && has_commits && !is_below(&drain.committed);
+    is_below(&drain.end) && !is_uncommitted
 }
 
 fn append<'f>(ranges: &mut Vec<InputRange<'f>>, next: InputRange<'f>) {

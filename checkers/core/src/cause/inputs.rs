@@ -64,7 +64,7 @@ pub enum Step {
     Replied(Reply),
     /// This many further attempts to send are left out.
     Retried(u64),
-    /// The instance committed this offset, which is past the input.
+    /// The instance committed this offset.
     Committed(i64),
     /// The instance asked to join its group.
     Joined,

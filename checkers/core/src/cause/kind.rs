@@ -251,6 +251,12 @@ pub enum CauseKind {
     Stalled,
     /// The application kept exiting at one offset.
     CrashLoop,
+    /// The application kept exiting before it had fetched any input.
+    CrashAtStartup,
+    /// The committed offset stayed at the last processed input, and never moved past it.
+    CommittedOneShort,
+    /// The committed offset went beyond the end of the partition.
+    CommittedTooFar,
     /// An input that was delivered again had its effect twice.
     Redelivered,
     /// The broker applied a send whose acknowledgment was lost, and also its retry.

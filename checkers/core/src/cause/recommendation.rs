@@ -101,6 +101,18 @@ fn wording(kind: CauseKind) -> Option<Wording> {
             title: "one input crashes the application every time",
             recommendation: "Catch the error, send that input to a dead-letter topic, and go on. If you write to a database, treat a duplicate key as success, because the input is already stored.",
         },
+        CauseKind::CrashAtStartup => Wording {
+            title: "the application keeps exiting when it is started again",
+            recommendation: "It exits before it fetches any input. Look in its log for what the previous process left behind, such as a lock file or half-written state, and let a new process recover from that.",
+        },
+        CauseKind::CommittedOneShort => Wording {
+            title: "commits stay one short of the end, so each restart repeats an input; nothing is lost",
+            recommendation: "Once a record is processed, commit its offset plus 1. A committed offset names the next record to read, and not the last one that is done.",
+        },
+        CauseKind::CommittedTooFar => Wording {
+            title: "commits go too far, so a restart skips an input",
+            recommendation: "Commit the offset of the last processed record of that partition plus 1, and no more. Do not add 1 to the consumer's position, or in a call that adds it by itself.",
+        },
         CauseKind::Redelivered => Wording {
             title: "a redelivered input has its effect twice",
             recommendation: "Write the output and the offset in one transaction. For another sink, store the input's id with the effect, and skip the ids that are already there.",

@@ -215,8 +215,10 @@ pub enum Anomaly {
     WrongOutput,
     /// Inputs got their outputs only after a restart.
     StalledInput,
-    /// The application kept exiting at one offset.
+    /// The application kept exiting after all faults had ended.
     CrashLoop,
+    /// The committed offset is not that of the next input to process.
+    MisplacedCommit,
     /// The user's `--check-command` failed after all input was processed.
     BrokenInvariant,
 

@@ -52,6 +52,19 @@ impl OutputsPerInput {
     }
 }
 
+/// Where the commits of an application have got to once it has processed all of its input.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum RestingCommit {
+    /// They have passed the last input of every partition, even if a later commit went backward.
+    #[default]
+    AtEnd,
+    /// They name the last input of each partition instead of the offset after it.
+    OneShort,
+    /// They are anywhere else, because it commits only every so many records, or not at all.
+    Behind,
+}
+
 /// The behavior of an application in two runs without faults on the same inputs.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -84,7 +97,9 @@ pub struct ControlRuns {
     pub diverted: u64,
     /// The milliseconds from an instance's start until it processed a record.
     pub start_ms: Option<u64>,
-    /// The typical time between commits. `None` if the application did not commit all of its input.
+    /// Where its commits ended in the first run. If that did not drain, they are assumed to reach the end.
+    pub resting_commit: RestingCommit,
+    /// The typical time between commits. `None` if the application did not commit, or did not drain.
     pub commit_interval_ms: Option<u64>,
     /// The longest time between two commits.
     pub slowest_commit_ms: Option<u64>,

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 
 pub use super::Observation;
 use super::Outcome;
-pub use super::control_runs::{ControlRuns, Output, OutputsPerInput, Shape};
+pub use super::control_runs::{ControlRuns, Output, OutputsPerInput, RestingCommit, Shape};
 pub use super::input_description::InputDescription;
 pub use super::side_topic::SideRole;
 use crate::guarantees::Delivery;
@@ -149,6 +149,9 @@ pub struct Drain {
     pub committed: Offsets,
     /// The last observed high watermarks of the input.
     pub end: Offsets,
+    /// Where the commits had got to, if the subject drained.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub resting_commit: Option<RestingCommit>,
 }
 
 /// The result of the final read of one partition. It follows the partition's polls, which hold

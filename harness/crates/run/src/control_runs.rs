@@ -33,6 +33,8 @@ const UNUSED: [Key; 11] = [
     Key::Scenario, Key::Faults, Key::FaultInterval, Key::FaultTarget, Key::FaultPlane,
     Key::TornWrites, Key::UpgradeTo, Key::StopOnViolation, Key::WarmUp, Key::Rate, Key::Bug,
 ];
+/// The shortest that is allowed. A control run sends its inputs before and after this time.
+const TIME_LIMIT: Duration = Duration { ms: 100 };
 /// The most inputs per second in a campaign. More would only lengthen each recovery.
 pub const APP_RATE_MAX: f64 = 100.0;
 /// The control runs' inputs took the application 5 to 15 s. Spreading them over this many seconds lets
@@ -120,7 +122,7 @@ pub fn record_control_runs(
             .without(&UNUSED)
             .with(Setting::Faults(FaultSet::default()))
             .with(Setting::Workload(resolve(given)?.options().workload))
-            .with(Setting::TimeLimit(Duration { ms: 1_000 }))
+            .with(Setting::TimeLimit(TIME_LIMIT))
             .with(Setting::ControlRuns(draft.clone()));
         fs::create_dir_all(dir)?;
         write_control_runs(&draft, &ControlRuns::default())?;

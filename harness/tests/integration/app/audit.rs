@@ -41,6 +41,21 @@ fn finds_a_commit_ahead_of_the_work_and_passes_the_fix() {
 }
 
 #[test]
+#[ignore = "requires confluent-kafka"]
+fn nightly_a_service_may_exit_when_a_send_fails_but_must_start_again() {
+    let python = require_python("confluent_kafka");
+    let script = fixture_path("../../benchmarks/applications/services/python/fail_fast.py");
+    let line = "audit --nodes 1 --replication-factor 1 --incident stalled-output --set control-runs=none --format json";
+    for (variant, cause) in [("correct", None), ("buggy", Some("crash-at-startup"))] {
+        let app = format!("STATE=state {python:?} -B {script:?} {variant}");
+        let code = i32::from(cause.is_some());
+        let audit = verdict(Sandbox::new().command(line).args(["--app", &app]), code);
+        let found = audit["findings"][0]["example"]["kind"].as_str();
+        assert_eq!(found, cause, "{audit}");
+    }
+}
+
+#[test]
 fn a_sink_must_be_emptied_between_the_runs() {
     let output = Sandbox::new().run("audit --app x --output-command x");
     assert_exit_code(&output, 64);

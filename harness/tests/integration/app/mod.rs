@@ -86,6 +86,31 @@ fn nightly_commit_order_decides_between_loss_and_duplicates() {
 }
 
 #[test]
+#[ignore = "requires confluent-kafka"]
+fn nightly_a_commit_that_is_off_by_one_is_a_finding_and_a_late_one_is_not() {
+    let python = require_python("confluent_kafka");
+    let services = fixture_path("../../benchmarks/applications/services/python");
+    for (step, service, variant, cause) in [
+        (0, "commit_offset.py", "buggy", Some("committed-one-short")),
+        (2, "commit_offset.py", "buggy", Some("committed-too-far")),
+        (1, "commit_offset.py", "correct", None),
+        (1, "rare_commits.py", "correct", None),
+    ] {
+        let app = format!(
+            "STEP={step} {python:?} -B {:?} {variant}",
+            services.join(service)
+        );
+        let options = format!(
+            "{SMALL} --app-instances 1 --faults none --time-limit 3 --set control-runs=none --set settle-limit=20s"
+        );
+        let code = i32::from(cause.is_some());
+        let found = verdict(&mut test_app(&Sandbox::new(), &app, &options), code);
+        assert_eq!(found["input_causes"][0]["kind"].as_str(), cause, "{found}");
+        assert_eq!(found["lost_acked"], 0);
+    }
+}
+
+#[test]
 #[ignore = "requires Java and Maven"]
 fn nightly_kafka_streams_is_exactly_once_only_with_transactions() {
     require_java();

@@ -18,6 +18,8 @@ pub(super) struct Context<'f> {
     pub lost: BTreeSet<i64>,
     /// By process, when it received the first lost input that was fetched only once.
     pub first_loss_ns: BTreeMap<usize, u64>,
+    /// Whether the application was seen to commit beyond the end of a partition.
+    pub commits_too_far: bool,
     /// Whether any input was fetched twice.
     pub has_redelivery: bool,
     /// Whether the application was seen to commit inputs after sending their outputs, and never before.
@@ -42,6 +44,9 @@ impl<'f> Context<'f> {
         let mut context = Self {
             facts,
             requests,
+            commits_too_far: violations
+                .iter()
+                .any(|violation| matches!(violation.affected, Affected::CommitTooFar(_))),
             has_redelivery: facts.inputs.iter().any(is_redelivered),
             commits_after_sending: first_loss_ns.is_empty()
                 && is_each_commit_after_a_send(facts, requests),
@@ -125,6 +130,19 @@ impl<'f> Context<'f> {
             .filter(|later_id| *later_id > id);
         let mut sends = later.flat_map(|later_id| self.requests.sends(later_id));
         sends.any(|send| send.process == fetch.process && send.is_acknowledged())
+    }
+
+    /// Returns whether the last process that exited by itself had fetched no input.
+    pub fn crashes_before_fetching(&self) -> bool {
+        let mut processes = self.requests.processes.iter();
+        let Some(last) = processes.rposition(|process| process.crash_ns().is_some()) else {
+            return false;
+        };
+        let has_fetched_input =
+            self.requests.all.iter().any(|request| {
+                request.process == last && !fetched_ids(self.facts, request).is_empty()
+            });
+        self.facts.is_consumed() && !has_fetched_input
     }
 
     /// Returns the key of the input `id`. Without keys, all inputs share one.

@@ -28,7 +28,10 @@ pub(super) fn of(
     let requests = context.requests;
     let fetches = requests.fetches(id);
     let sends = requests.sends(id);
-    let commit = requests.commit_past(input);
+    let commit = match affected {
+        Affected::CommitOneShort(_) => requests.commit_at(input),
+        _ => requests.commit_past(input),
+    };
 
     let mut life = LifeBuilder {
         context,

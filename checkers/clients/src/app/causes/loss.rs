@@ -44,6 +44,9 @@ pub(super) fn cause_of(context: &Context<'_>, input: &Input<'_>) -> CauseKind {
     if !context.facts.is_consumed() || context.requests.forwarded.contains(&input.id) {
         return without_fetch(context, input);
     }
+    if is_overshot(context, input) {
+        return CauseKind::CommittedTooFar;
+    }
     let Some(holder) = holder(context, input) else {
         return without_holder(context, input);
     };
@@ -54,6 +57,14 @@ pub(super) fn cause_of(context: &Context<'_>, input: &Input<'_>) -> CauseKind {
         (Some(first), Some(last)) => after_failed_send(context, &holder, first, last),
         _ => without_send(context, input, &holder),
     }
+}
+
+/// Returns whether the application commits too far, and `input` is the newest that a commit passed.
+fn is_overshot(context: &Context<'_>, input: &Input<'_>) -> bool {
+    let (Some(commit), Some(offset)) = (context.requests.commit_past(input), input.offset) else {
+        return false;
+    };
+    context.commits_too_far && commit.committed(input.partition) == offset.checked_add(1)
 }
 
 /// Returns a cause if the application had reason to believe that all outputs were stored.

@@ -116,7 +116,12 @@ fn cause_kind(context: Option<&Context<'_>>, affected: &Affected, id: Option<i64
         }
         Affected::Anonymous => from_requests(&|_, _| CauseKind::UnknownWithoutIds),
         Affected::Stalled(_) => CauseKind::Stalled,
+        Affected::CrashLoop(_) if context.is_some_and(Context::crashes_before_fetching) => {
+            CauseKind::CrashAtStartup
+        }
         Affected::CrashLoop(_) => CauseKind::CrashLoop,
+        Affected::CommitOneShort(_) => CauseKind::CommittedOneShort,
+        Affected::CommitTooFar(_) => CauseKind::CommittedTooFar,
         Affected::NewIdempotencyKey(_) => CauseKind::NewIdempotencyKey,
         Affected::Other => CauseKind::Unknown,
     }

@@ -13,11 +13,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use plimsoll_checkers_core::cause::Component;
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
-use plimsoll_checkers_core::history::pipeline::GroupMember;
+use plimsoll_checkers_core::history::pipeline::{GroupMember, RestingCommit};
 use plimsoll_checkers_core::statistics::seconds;
 
 use self::plateau::{Plateau, plateaus};
-use super::crashes;
+use super::crash_loop::CrashLoop;
 use super::log::Logs;
 use crate::affected::Affected;
 use crate::disturbance::Disturbance;
@@ -30,7 +30,6 @@ const STUCK_NS: u64 = 30 * SECOND_NS;
 const STUCK_AFTER_TIMEOUT_NS: u64 = 70 * SECOND_NS;
 /// How long the outputs of earlier work may still arrive.
 const IN_FLIGHT_NS: u64 = 5 * SECOND_NS;
-const CRASHES_MIN: usize = 3;
 
 /// A partition that made no progress.
 struct Stall {
@@ -123,9 +122,14 @@ impl<'f, 'h> StallFinder<'f, 'h> {
         &inputs[inputs.partition_point(|input| input.offset < Some(plateau.offset))..]
     }
 
-    /// Returns how often the application commits without faults.
+    /// Returns how often the application commits without faults, unless it may then leave inputs
+    /// uncommitted for good.
     fn commit_interval_ns(&self) -> Option<u64> {
-        self.facts.control_runs()?.commit_interval_ms.map(ms_to_ns)
+        let control_runs = self.facts.control_runs()?;
+        if control_runs.resting_commit == RestingCommit::Behind {
+            return None;
+        }
+        control_runs.commit_interval_ms.map(ms_to_ns)
     }
 
     /// Returns the member that had the partition just before `time_ns`.
@@ -304,14 +308,7 @@ impl<'f, 'h> StallFinder<'f, 'h> {
             .filter(|plateau| drain.committed.get(plateau.partition) == Some(&plateau.offset))
             .filter(|plateau| !self.backlog(plateau).is_empty())
             .min_by_key(|plateau| (self.first_malformed(plateau).is_none(), plateau.first.time))?;
-        let fault_ends_ns = self.facts.faults().map(|fault| fault.end_ns());
-        let calm_ns = fault_ends_ns.fold(plateau.first.time, u64::max);
-        let mut crashes = crashes(self.facts);
-        crashes.retain(|crash| (calm_ns..drain.op.time).contains(&crash.op.time));
-        if crashes.len() < CRASHES_MIN {
-            return None;
-        }
-        let last = crashes.last()?;
+        let crash_loop = CrashLoop::find(self.facts, plateau.first.time)?;
         let malformed = self.first_malformed(plateau);
         let (partition, resumed) = (plateau.partition, plateau.offset.max(0));
         let place = match malformed.and_then(|input| input.offset) {
@@ -323,18 +320,14 @@ impl<'f, 'h> StallFinder<'f, 'h> {
             ),
             None => format!("at offset {resumed} of {partition}"),
         };
-        let message = format!(
-            "The application kept exiting {place}. The last exit was that of {} ({}).{}",
-            last.instance,
-            last.status,
-            self.logs.quote(Some(&last.instance), calm_ns..=u64::MAX)
-        );
+        let message = crash_loop.describe(&place, self.logs);
+        let events = [plateau.first, crash_loop.last.op];
         let evidence =
             "No fault was active, and the committed offset did not move between the exits.";
         let input = malformed.or(self.backlog(plateau).first().copied())?;
         Some(Stall {
             affected: Affected::CrashLoop(input.id),
-            finding: Finding::from_events(Anomaly::CrashLoop, message, [plateau.first, last.op])
+            finding: Finding::from_events(Anomaly::CrashLoop, message, events)
                 .with_key(plateau.partition)
                 .caused_by(Component::Application, evidence),
         })

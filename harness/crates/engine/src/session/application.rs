@@ -116,6 +116,12 @@ impl GroupTracker {
             ApplicationState::BeforeCommit => {
                 unless(self.is_commit_due(since_ns), "no commit is due")
             }
+            // An earlier commit may cover only the inputs from before the step.
+            ApplicationState::CommitInterval
+                if self.has_committed_all_since(since_ns + OBSERVATION_NS) =>
+            {
+                None
+            }
             ApplicationState::CommitInterval => {
                 self.unless_passed(self.commit_interval_ns(), since_ns)
             }
@@ -171,6 +177,11 @@ impl GroupTracker {
         last_ns.is_some_and(|last_ns| {
             (self.now_ns - last_ns) % interval_ns + BEFORE_COMMIT_NS >= interval_ns
         })
+    }
+
+    /// Returns whether there was a commit since `since_ns`, and one in each partition with a backlog.
+    fn has_committed_all_since(&self, since_ns: u64) -> bool {
+        self.committed_since(since_ns).is_some() && self.lagging(since_ns).is_none()
     }
 
     fn slowest_commit_ns(&self) -> u64 {
@@ -236,6 +247,25 @@ mod tests {
                 is_due,
                 "at {ms} ms"
             );
+        }
+    }
+
+    #[test]
+    fn a_commit_ends_the_wait_for_a_commit_interval_unless_it_came_at_once() {
+        for (commit_ms, now_ms, is_over) in [
+            (500, 3_000, false),
+            (500, 8_000, true),
+            (2_000, 2_000, true),
+        ] {
+            let mut group = GroupTracker::default();
+            let report = GroupReport {
+                committed: [("input-0".to_owned(), 5)].into(),
+                ..GroupReport::default()
+            };
+            group.observe(report, commit_ms * MS);
+            group.now_ns = now_ms * MS;
+            let unmet = group.unmet(ApplicationState::CommitInterval, 0, 0);
+            assert_eq!(unmet.is_none(), is_over, "at {now_ms} ms");
         }
     }
 

@@ -94,6 +94,10 @@ impl Subject for App {
         true
     }
 
+    fn has_invariant(&self) -> bool {
+        self.config.check_command.is_some()
+    }
+
     fn may_write_other_topics(&self) -> bool {
         true
     }

@@ -15,6 +15,7 @@ use plimsoll_proxy::request_log::RequestEvent;
 use super::output::OutputReader;
 use super::topic::Topic;
 use super::topic_reader::read_output_topic;
+use super::writes::Writes;
 use super::{PipelineContext, PipelineWorkload};
 
 /// The latest observations.
@@ -38,6 +39,8 @@ pub(super) struct Observed {
     /// The extra input that the scenario has asked for.
     pub feeds: VecDeque<Feed>,
     pub backlog: Backlog,
+    /// What the subject has sent and committed so far.
+    pub writes: Writes,
     /// How far the log of each instance has been recorded.
     pub logs: BTreeMap<String, LogPosition>,
     /// The topics that belong to other users of the cluster.

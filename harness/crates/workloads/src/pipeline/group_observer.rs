@@ -87,6 +87,9 @@ async fn observe_offsets(
         .borrow_mut()
         .committed
         .extend(committed.offsets.clone());
+    for (key, offset) in &committed.offsets {
+        cx.observed.borrow_mut().writes.note_commit(key, *offset);
+    }
     let is_repeat_due = committed.start_ns >= recorded.start_ns + REPEAT_NS;
     if committed.offsets != recorded.offsets || is_repeat_due {
         cx.tasks.record(committed.to_op());

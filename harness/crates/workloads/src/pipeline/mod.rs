@@ -26,6 +26,7 @@ mod supervision;
 mod topic;
 mod topic_reader;
 mod visibility;
+mod writes;
 
 use std::cell::RefCell;
 use std::rc::Rc;

@@ -23,8 +23,10 @@ pub(super) fn record(cx: &PipelineContext) {
             for part in &mut event.parts {
                 note_fetch(cx, part);
                 identify_records(cx, part);
+                note_attempt(cx, part);
             }
         }
+        cx.observed.borrow_mut().writes.observe(&event);
         let sent_ns = cx.tasks.time_ns(event.sent);
         buffer.push(event, sent_ns);
     }
@@ -40,6 +42,16 @@ fn note_fetch(cx: &PipelineContext, part: &RequestPart) {
         let fetched = &mut cx.observed.borrow_mut().fetched;
         let highest = fetched.entry(partition.clone()).or_default();
         *highest = offsets.end.max(*highest);
+    }
+}
+
+/// Notes the inputs of which an instance has tried to send an output.
+fn note_attempt(cx: &PipelineContext, part: &RequestPart) {
+    if let (Some(output), Some(partition)) = (&cx.output, part.request.produced())
+        && output.contains(partition)
+    {
+        let attempted = &mut cx.observed.borrow_mut().writes.attempted;
+        attempted.extend(&part.request.fields.values);
     }
 }
 

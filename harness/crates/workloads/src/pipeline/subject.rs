@@ -52,6 +52,11 @@ pub trait Subject: 'static {
         false
     }
 
+    /// Returns whether the final read also checks state that no request to a broker shows.
+    fn has_invariant(&self) -> bool {
+        false
+    }
+
     /// Returns whether it may write to topics besides its output, such as one for dead letters.
     fn may_write_other_topics(&self) -> bool {
         false

@@ -167,6 +167,7 @@ impl Report<'_> {
 fn anomaly_phrase(anomaly: Anomaly) -> Option<&'static str> {
     match anomaly {
         Anomaly::CrashLoop => Some("put the application in a crash loop"),
+        Anomaly::MisplacedCommit => Some("showed a wrong committed offset"),
         Anomaly::StuckPartition | Anomaly::StalledInput => Some("made the application stall"),
         Anomaly::WrongOutput => Some("led to wrong outputs"),
         Anomaly::BrokenInvariant => Some("made --check-command fail"),
@@ -195,6 +196,9 @@ fn related_causes(finding: &ApplicationBug) -> [Block; 2] {
 /// Says in which incidents, and to how many inputs, `finding` happened.
 pub(super) fn occurrence(finding: &ApplicationBug) -> String {
     let example = &finding.example;
+    if example.anomaly == Anomaly::MisplacedCommit {
+        return "It does not depend on a fault.".to_owned();
+    }
     let incidents = Vec::from_iter(
         finding
             .incidents
@@ -209,7 +213,10 @@ pub(super) fn occurrence(finding: &ApplicationBug) -> String {
         ),
     ];
     // A stall names only the first input of each partition.
-    let is_stall = matches!(example.kind, CauseKind::Stalled | CauseKind::CrashLoop);
+    let is_stall = matches!(
+        example.kind,
+        CauseKind::Stalled | CauseKind::CrashLoop | CauseKind::CrashAtStartup
+    );
     let inputs = text_if(
         finding.inputs > 0 && !is_stall,
         format!(" to {}", counted(finding.inputs, "input")),

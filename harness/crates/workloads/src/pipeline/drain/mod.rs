@@ -2,34 +2,37 @@
 //!
 //! The subject must have consumed every input: it has committed them, or fetched them if it keeps its
 //! offsets elsewhere. That alone is not enough, because a subject that commits early may still hold
-//! records. Its output must also stay quiet, and for much longer if some of it is missing.
+//! records. Its output must also stay quiet, and for much longer if some of it is missing. Only if
+//! the request log shows that the subject has finished does the wait end at once.
 
+mod commits;
+mod crashes;
 mod restart;
 mod status;
 
-use anyhow::{Result, bail};
+use anyhow::Result;
 use plimsoll_checkers::history::events::Settled;
 use plimsoll_checkers::history::pipeline::{Drain, EndOffsets, GroupState, Observation, Offsets};
 use plimsoll_engine::system::Instance;
 use tokio::time::{Instant, sleep, timeout};
 
+use self::commits::CommitWatch;
+use self::crashes::CrashWatch;
 use self::status::{DrainResult, QUIET_IF_MISSING, Status};
 use super::feeder::{Feeder, Missing};
 use super::group_observer::{is_rebalancing, owned};
 use super::pacing::{QUIET, SLOW_INTERVAL};
-use super::{PipelineContext, control_runs, supervision};
+use super::{PipelineContext, control_runs, requests, supervision};
 use crate::PipelineKind;
-
-/// An application that exits this often without a commit is not going to drain.
-const CRASHES_MAX: u64 = 5;
 
 /// Waits for the cluster and then for the subject, and records both results.
 pub(super) async fn run(cx: &PipelineContext, feeder: &mut Feeder) -> Result<()> {
     let start = Instant::now();
     let settled = timeout(cx.settle_limit(), settle(cx, feeder)).await.is_ok();
     cx.tasks.record(Settled::new(settled).to_op());
+    let mut commits = CommitWatch::new(cx);
     let result = if settled {
-        await_subject(cx, feeder).await?
+        await_subject(cx, feeder, &mut commits).await?
     } else {
         DrainResult::NotDrained("the cluster did not recover".to_owned())
     };
@@ -43,6 +46,7 @@ pub(super) async fn run(cx: &PipelineContext, feeder: &mut Feeder) -> Result<()>
     };
     let drain = Drain {
         drained: reason.is_none(),
+        resting_commit: reason.is_none().then(|| commits.resting(cx, feeder)),
         reason,
         waited_ms: u64::try_from(start.elapsed().as_millis()).unwrap_or(u64::MAX),
         committed: cx.committed(),
@@ -66,9 +70,13 @@ async fn settle(cx: &PipelineContext, feeder: &mut Feeder) {
     feeder.feed_each_partition().await;
 }
 
-async fn await_subject(cx: &PipelineContext, feeder: &mut Feeder) -> Result<DrainResult> {
+async fn await_subject(
+    cx: &PipelineContext,
+    feeder: &mut Feeder,
+    commits: &mut CommitWatch,
+) -> Result<DrainResult> {
     let mut wait = Wait::begin(cx).await;
-    let mut crashes_at_commit = crashes(cx);
+    let mut crashes = CrashWatch::new(cx);
     let mut may_expire = cx
         .config
         .input
@@ -79,18 +87,23 @@ async fn await_subject(cx: &PipelineContext, feeder: &mut Feeder) -> Result<Drai
         sleep(SLOW_INTERVAL).await;
         let position = Position::observe(cx).await?;
         if position.consumed != wait.position.consumed {
-            crashes_at_commit = crashes(cx);
-        } else if cx.config.kind == PipelineKind::App
-            && crashes(cx) >= crashes_at_commit + CRASHES_MAX
-        {
-            return give_up_after_crashes(cx);
+            crashes = CrashWatch::new(cx);
+        } else if cx.config.kind == PipelineKind::App && crashes.is_loop(cx) {
+            return crashes::give_up(cx);
         }
         wait.update(cx, position);
-        let status = wait.status(cx, feeder);
+        if wait.output == OutputState::Unread && has_finished(cx, feeder).await? {
+            return Ok(DrainResult::Drained);
+        }
+        let status = wait.status(cx, feeder, commits);
+        commits.update(cx, feeder, status.time_at_rest());
         if may_expire && status.lag > 0 && status.time_at_rest() >= QUIET_IF_MISSING {
             // Nobody commits past records that expired before they were read, unless a new one follows.
             may_expire = false;
             _ = timeout(cx.settle_limit(), feeder.feed_each_partition()).await;
+        } else if commits.needs_batch(cx, feeder, status.time_at_rest()) {
+            _ = timeout(cx.settle_limit(), commits.feed_batch(feeder)).await;
+            wait.output = OutputState::Unread;
         } else if wait.output == OutputState::Unread && status.quiet >= QUIET {
             wait.output = read_output(cx, feeder).await?;
         } else if let Some(result) = status.decide(cx.settle_limit()) {
@@ -102,6 +115,33 @@ async fn await_subject(cx: &PipelineContext, feeder: &mut Feeder) -> Result<Drai
             };
         }
     }
+}
+
+/// Returns whether the request log shows that nothing more will happen: the application's last write was
+/// the commit of its last inputs, no send is in flight, and every output is there.
+async fn has_finished(cx: &PipelineContext, feeder: &Feeder) -> Result<bool> {
+    // A control run has yet to learn what follows a commit, and a later stage has commits of its own.
+    if !is_output_visible(cx) || cx.is_control_run() || has_later_stages(cx) {
+        return Ok(false);
+    }
+    let ends_with_last_commit = || {
+        requests::record(cx);
+        let ends_with_commit = cx.observed.borrow().writes.ends_with_commit;
+        ends_with_commit
+            && lag(&cx.committed(), &feeder.end_offsets()) == 0
+            && !cx.has_open_transactions()
+    };
+    // The application may write again while its output is being read.
+    Ok(ends_with_last_commit()
+        && control_runs::missing_output(cx, feeder).await?.is_none()
+        && ends_with_last_commit())
+}
+
+/// Returns whether the subject is an application of which only topics are checked.
+fn is_output_visible(cx: &PipelineContext) -> bool {
+    cx.config.kind == PipelineKind::App
+        && cx.output_reader.properties.is_in_cluster
+        && !cx.subject.has_invariant()
 }
 
 /// Everything that changes while the subject makes progress.
@@ -183,18 +223,14 @@ impl Wait {
         }
     }
 
-    fn status(&self, cx: &PipelineContext, feeder: &Feeder) -> Status {
+    fn status(&self, cx: &PipelineContext, feeder: &Feeder, commits: &CommitWatch) -> Status {
         let lacks_newest_output =
             matches!(&self.output, OutputState::Incomplete(missing) if missing.has_newest);
         Status {
             waited: self.start.elapsed(),
             quiet: self.last_change.elapsed(),
             since_rebalance: self.last_rebalance.elapsed(),
-            lag: if cx.input_writer.properties().is_consumed {
-                lag(&self.position.consumed, &feeder.end_offsets())
-            } else {
-                0
-            },
+            lag: self.awaited_inputs(cx, feeder, commits),
             has_open_transactions: cx.has_open_transactions(),
             has_later_stages: has_later_stages(cx),
             // Without faults there is no backoff to wait for, and the shutdown flushes any buffer.
@@ -205,11 +241,46 @@ impl Wait {
             has_stalled_early: self.has_stalled_early,
         }
     }
+
+    /// Returns the number of inputs that the subject is still expected to consume.
+    fn awaited_inputs(&self, cx: &PipelineContext, feeder: &Feeder, commits: &CommitWatch) -> i64 {
+        if !cx.input_writer.properties().is_consumed {
+            return 0;
+        }
+        if cx.subject.always_commits() {
+            return lag(&self.position.consumed, &feeder.end_offsets());
+        }
+        match &self.output {
+            OutputState::Complete if commits.may_never_reach_end() => 0,
+            // The outputs of new inputs show that it has recovered, and its commit would add nothing.
+            OutputState::Complete
+                if commits.is_rare() && is_output_visible(cx) && !feeder.is_exhausted() =>
+            {
+                0
+            }
+            OutputState::Complete => lag(&commits.consumed(cx), &feeder.acked_ends()),
+            // The newest outputs show that it has gone past the missing ones.
+            OutputState::Incomplete(missing)
+                if commits.may_never_reach_end()
+                    && !missing.has_newest
+                    && !missing.ids.is_empty() =>
+            {
+                0
+            }
+            OutputState::Incomplete(_) | OutputState::Unread => {
+                lag(&commits.consumed(cx), &feeder.end_offsets())
+            }
+        }
+    }
 }
 
 /// Returns whether records pass through other topics on their way to the output.
 fn has_later_stages(cx: &PipelineContext) -> bool {
-    let owns_other_topic = |state: GroupState| owned(&state).any(|key| !cx.is_input(key));
+    // Some frameworks own an empty topic to elect a leader. Only the request log can show that.
+    let may_have_records =
+        |key: &str| !cx.has_fetched() || cx.observed.borrow().fetched.contains_key(key);
+    let owns_other_topic =
+        |state: GroupState| owned(&state).any(|key| !cx.is_input(key) && may_have_records(key));
     cx.group_state().is_some_and(owns_other_topic)
         || cx
             .control_runs()
@@ -224,31 +295,6 @@ fn lag(consumed: &Offsets, ends: &Offsets) -> i64 {
     ends.iter()
         .map(|(key, end)| (end - position(key)).max(0))
         .sum()
-}
-
-/// Returns how often the instances have exited by themselves.
-fn crashes(cx: &PipelineContext) -> u64 {
-    cx.instances
-        .iter()
-        .map(|instance| instance.status().unexpected_exits)
-        .sum()
-}
-
-/// Ends the wait for an application that keeps exiting. In a control run, no fault can be the cause.
-fn give_up_after_crashes(cx: &PipelineContext) -> Result<DrainResult> {
-    if cx.is_control_run() {
-        let most_crashed = cx
-            .instances
-            .iter()
-            .max_by_key(|instance| instance.status().unexpected_exits);
-        let log_tail = most_crashed
-            .map(|instance| instance.log_tail())
-            .unwrap_or_default();
-        bail!("the application keeps exiting even without faults; check its input; {log_tail}");
-    }
-    Ok(DrainResult::NotDrained(format!(
-        "the application exited {CRASHES_MAX} times without a commit"
-    )))
 }
 
 #[cfg(test)]

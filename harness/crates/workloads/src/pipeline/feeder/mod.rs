@@ -7,6 +7,7 @@ use std::collections::{BTreeSet, HashMap, HashSet};
 use std::rc::Rc;
 use std::time::Duration;
 
+use plimsoll_checkers::clients::Probes;
 use plimsoll_checkers::history::pipeline::{Malformed, Observation, Offsets, PartitionRead};
 use plimsoll_checkers::history::record_key;
 use plimsoll_nemesis::schedule::script::Feed;
@@ -64,8 +65,8 @@ struct Ledger {
 
 /// Numbers the inputs, and hands each to the writer of its partition.
 ///
-/// The first inputs are probes, which only show whether the subject has started. A probe needs no output
-/// unless an earlier input of its partition has one.
+/// The first inputs are probes, which only show whether the subject has started. [`Probes`] says which
+/// of them need an output.
 pub(super) struct Feeder {
     cx: PipelineContext,
     /// One for each partition of each input topic, in order.
@@ -157,10 +158,13 @@ impl Feeder {
         outputs: &BTreeSet<i64>,
     ) -> Option<Missing> {
         let ledger = self.ledger.borrow();
-        let acked = BTreeSet::from_iter(ledger.acked.iter().copied());
-        let mut needed =
-            without_skipped_probes(&acked, self.first_id, outputs, |id| self.queue_of(id));
-        needed.retain(|id| needs_output(*id));
+        let observed = self.cx.observed.borrow();
+        let mut probes = Probes::new(self.first_id);
+        let mut needed = BTreeSet::from_iter(ledger.acked.iter().copied());
+        needed.retain(|id| {
+            let was_handled = outputs.contains(id) || observed.writes.attempted.contains(id);
+            !probes.is_skipped(self.queue_of(*id), *id, was_handled) && needs_output(*id)
+        });
         let ids = Vec::from_iter(needed.difference(outputs).copied());
         if ids.is_empty() {
             return None;
@@ -180,6 +184,12 @@ impl Feeder {
             *end = acked.get(key).copied().unwrap_or(0).max(*end);
         }
         ends
+    }
+
+    /// Returns the offset after the last acknowledged input of each partition. Unlike an end offset, it is
+    /// not moved by what the subject writes there, such as aborted records and transaction markers.
+    pub fn acked_ends(&self) -> Offsets {
+        self.ledger.borrow().ends.clone()
     }
 
     pub fn last_error(&self) -> String {
@@ -317,7 +327,7 @@ impl Feeder {
     }
 
     /// Returns whether the run may have only the inputs of the control runs, and has sent them all.
-    fn is_exhausted(&self) -> bool {
+    pub fn is_exhausted(&self) -> bool {
         self.cx.control_runs().is_some_and(|control_runs| {
             control_runs.limits_inputs() && self.next_id > control_runs.inputs
         })
@@ -378,43 +388,5 @@ impl Feeder {
         let first_queue: usize = topics[..turn].iter().map(partition_count).sum();
         let partition = usize::try_from(key).unwrap_or(0) % partition_count(&topics[turn]);
         first_queue + partition
-    }
-}
-
-/// Returns the `inputs` other than the probes, below `first_id`, that precede the first output of their
-/// queue. A consumer with `auto.offset.reset=latest` never sees those.
-///
-/// The checker has the same rule. If the drain did not wait for a probe that the checker expects, a
-/// subject that starts slowly would be blamed for a loss.
-fn without_skipped_probes(
-    inputs: &BTreeSet<i64>,
-    first_id: i64,
-    outputs: &BTreeSet<i64>,
-    queue_of: impl Fn(i64) -> usize,
-) -> BTreeSet<i64> {
-    let mut started_queues = BTreeSet::new();
-    let mut seen = BTreeSet::new();
-    for &id in inputs {
-        if outputs.contains(&id) {
-            started_queues.insert(queue_of(id));
-        }
-        if id >= first_id || started_queues.contains(&queue_of(id)) {
-            seen.insert(id);
-        }
-    }
-    seen
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_drain_waits_for_the_probes_after_the_first_output_of_their_partition() {
-        let inputs = BTreeSet::from_iter(1..=8);
-        let outputs = BTreeSet::from([4]);
-        let odd_or_even = |id: i64| usize::from(id % 2 == 0);
-        let awaited = without_skipped_probes(&inputs, 7, &outputs, odd_or_even);
-        assert_eq!(awaited, BTreeSet::from([4, 6, 7, 8]));
     }
 }
