@@ -235,8 +235,8 @@ impl Comparison {
         self.configurations.len() * self.incidents.len() * self.seeds.len() + self.load_runs().len()
     }
 
-    /// Returns the load runs in order. Each pass reverses the one before, so that a cluster which keeps
-    /// getting faster widens the noise instead of favoring the configurations that come late.
+    /// Returns the load runs in order. Each pass reverses the one before, because a cluster that keeps
+    /// getting faster favors the configurations that come late.
     pub(crate) fn load_runs(&self) -> Vec<RunKey> {
         let mut runs = Vec::new();
         if !self.seeds.contains(&self.first_seed) {

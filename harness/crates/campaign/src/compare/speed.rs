@@ -1,7 +1,8 @@
 //! The latency and throughput of each configuration, with their noise.
 //!
-//! A figure is the median of the samples of a configuration's load runs, and its noise is their range.
-//! The [audit's rule](exceeds_noise) decides whether two ranges differ.
+//! A JVM keeps getting faster for minutes, so the load runs of one configuration can differ as much as
+//! two configurations do. A figure therefore comes from the better load run, and two configurations are
+//! compared within each pass, by the [audit's rule](exceeds_noise).
 
 use std::fmt;
 
@@ -32,6 +33,16 @@ pub(crate) struct Figure {
     pub value: f64,
     pub range: [f64; 2],
     pub samples: Vec<f64>,
+    #[serde(skip)]
+    passes: Vec<Pass>,
+}
+
+/// The samples of one measure in one load run.
+#[derive(Clone, Copy, Debug)]
+struct Pass {
+    median: f64,
+    range: [f64; 2],
+    sample_count: usize,
 }
 
 /// What the load runs of one configuration showed.
@@ -91,25 +102,53 @@ impl Measure {
     }
 }
 
-impl Figure {
-    /// Returns `None` unless every sample has the measure.
+impl Pass {
     fn new(measure: Measure, samples: &[SpeedSample]) -> Option<Self> {
         let values = samples.iter().map(|sample| measure.of(sample));
-        let samples: Vec<f64> = values.clone().collect::<Option<_>>()?;
-        let mut sorted = samples.clone();
+        let mut sorted: Vec<f64> = values.clone().collect::<Option<_>>()?;
         sorted.sort_by(f64::total_cmp);
         Some(Self {
-            measure,
-            value: quantile(&sorted, 0.5)?,
             range: range(values)?,
-            samples,
+            median: quantile(&sorted, 0.5)?,
+            sample_count: sorted.len(),
+        })
+    }
+}
+
+impl Figure {
+    /// Returns `None` unless every sample of the load `runs` has the measure.
+    fn new(measure: Measure, runs: &[&[SpeedSample]]) -> Option<Self> {
+        let passes = runs.iter().map(|samples| Pass::new(measure, samples));
+        let passes: Vec<Pass> = passes.collect::<Option<_>>()?;
+        let [lowest, highest] = range(passes.iter().map(|pass| Some(pass.median)))?;
+        // A cold cluster and a busy machine can only make a run slower.
+        let value = if measure == Measure::Throughput {
+            highest
+        } else {
+            lowest
+        };
+        let all_samples = runs.concat();
+        let values = all_samples.iter().map(|sample| measure.of(sample));
+        Some(Self {
+            measure,
+            value,
+            range: range(values.clone())?,
+            samples: values.flatten().collect(),
+            passes,
         })
     }
 
-    /// Returns whether the two differ by more than their noise, in either direction.
+    /// Returns whether the two differ by more than their noise, in the same direction in every pass.
+    /// The passes have opposite orders, so a cluster that is getting faster cannot cause that.
     pub(crate) fn differs_from(&self, other: &Self) -> bool {
-        let samples = self.samples.len().min(other.samples.len());
-        ranges_differ(self.range, other.range, samples)
+        self.is_always_above(other) || other.is_always_above(self)
+    }
+
+    fn is_always_above(&self, other: &Self) -> bool {
+        self.passes.iter().zip(&other.passes).all(|(own, theirs)| {
+            let samples = own.sample_count.min(theirs.sample_count);
+            exceeds_noise(theirs.range, own.range, samples)
+        })
     }
 
     /// Returns whether its value is worse than that of `other`, by enough to show after rounding.
@@ -167,8 +206,11 @@ impl Speed {
         }
         let mut figures = Vec::new();
         if not_measured.is_none() {
-            let runs = records.iter().filter_map(|record| record.measurements());
-            let samples = Vec::from_iter(runs.flat_map(|run| run.speed.iter().copied()));
+            // A resumed comparison may have repeated the first pass after the second.
+            let mut by_pass = records.to_vec();
+            by_pass.sort_by_key(|record| record.key.load_pass);
+            let runs = by_pass.iter().filter_map(|record| record.measurements());
+            let samples = Vec::from_iter(runs.map(|run| run.speed.as_slice()));
             let measures = Measure::ALL.into_iter();
             figures.extend(measures.filter_map(|measure| Figure::new(measure, &samples)));
         }

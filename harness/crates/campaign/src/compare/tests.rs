@@ -15,6 +15,7 @@ use super::manifest::{CompareManifest, CompareRecord, RunKey};
 use super::output::{csv_table, to_json};
 use super::plan::ComparePlan;
 use super::result::{ComparisonResult, ConfigurationResult};
+use super::speed::{Measure, Speed};
 use crate::audit::tests::run;
 use crate::driver::record::{Measurements, RunEnd};
 use crate::driver::{Header, Medium, RunPlan};
@@ -680,6 +681,42 @@ fn a_cluster_that_is_still_warming_up_makes_no_configuration_look_slow() {
         load_run(&[ms; 5])
     });
     assert_contains(&text, &["| retries=0 | none | 9.0 s | 20 ms (20–90)"]);
+}
+
+/// Returns the speed of a configuration whose two load runs had these median latencies.
+fn speed_of(passes: [&[f64]; 2]) -> Speed {
+    let records = [1, 2].map(|pass: usize| {
+        let key = RunKey {
+            configuration: 0,
+            incident: None,
+            seed: 1,
+            load_pass: Some(pass),
+        };
+        record(key, load_run(passes[pass - 1]))
+    });
+    Speed::new(&records.each_ref(), 2)
+}
+
+#[test]
+fn two_speeds_differ_only_if_one_is_slower_in_both_passes() {
+    let differ = |first: &Speed, second: &Speed| {
+        let latency = Measure::MedianLatency;
+        let second = second.get(latency).unwrap();
+        first.get(latency).unwrap().differs_from(second)
+    };
+    // Measured on Kafka 4.4. The ranges of the two overlap, because the brokers kept getting faster.
+    let acks_one = speed_of([&[13.9, 13.7, 14.5, 14.0, 13.5], &[9.4, 9.3, 10.4, 9.2, 8.6]]);
+    let acks_all = speed_of([&[20.6, 22.7, 25.5, 22.1, 24.5], &[16.4, 15.1, 14.5, 16.6, 16.3]]);
+    assert!(differ(&acks_one, &acks_all) && differ(&acks_all, &acks_one));
+    assert_eq!(
+        acks_one.to_string(),
+        "median latency 9.3 ms, throughput 1,290 records/s"
+    );
+
+    // Equal configurations, in the order first, second, second, first.
+    let first = speed_of([&[40.0; 5], &[10.0; 5]]);
+    let second = speed_of([&[25.0; 5], &[15.0; 5]]);
+    assert!(!differ(&first, &second));
 }
 
 #[test]
