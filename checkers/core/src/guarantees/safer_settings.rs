@@ -40,6 +40,9 @@ pub enum SaferSetting {
 }
 
 impl SaferSetting {
+    /// What to do on a cluster that is too old for [`Self::EligibleLeaderReplicas`].
+    pub const WITHOUT_ELR: &str = "Before Kafka 4.0, use flush.messages=1 against a power loss.";
+
     /// Returns the setting with its value, as in a configuration file.
     pub fn assignment(self) -> &'static str {
         match self {
@@ -73,7 +76,7 @@ impl SaferSetting {
                 "Without unclean elections, a partition stays offline until an in-sync replica returns."
             }
             Self::EligibleLeaderReplicas => {
-                "Eligible leader replicas (KIP-966) require Kafka 4.0 or later in KRaft mode. They are a feature that `kafka-features upgrade` turns on, and not a property of a broker."
+                "Eligible leader replicas need Kafka 4.0, and are enabled with kafka-features.sh."
             }
             Self::Flush => {
                 "Every replica syncs each batch to disk, which raises latency and lowers throughput by an amount that depends on the disk. Most operators accept this loss instead, and spread the replicas over independent power supplies. Otherwise, set it only on the topics that need it."

@@ -33,6 +33,19 @@ pub fn join(parts: impl IntoIterator<Item = impl AsRef<str>>, separator: &str) -
     joined
 }
 
+/// Groups the values of `pairs` by their keys, in order of first occurrence, so that each group can have
+/// one sentence.
+pub fn group<K: PartialEq, V>(pairs: impl IntoIterator<Item = (K, V)>) -> Vec<(K, Vec<V>)> {
+    let mut groups: Vec<(K, Vec<V>)> = Vec::new();
+    for (key, value) in pairs {
+        match groups.iter_mut().find(|(known, _)| *known == key) {
+            Some((_, values)) => values.push(value),
+            None => groups.push((key, vec![value])),
+        }
+    }
+    groups
+}
+
 /// Formats the nonzero counts as "3 on every replica, 1 unknown".
 pub(crate) fn breakdown<'a>(counts: impl IntoIterator<Item = (u64, &'a str)>) -> String {
     let nonzero = counts.into_iter().filter(|(number, _)| *number > 0);

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::document::Block;
 use crate::numbers::duration_ms;
-use crate::text::{join, text_if};
+use crate::text::{group, join, text_if};
 
 /// The number of timers that a summary names.
 const SUMMARY_MAX: usize = 4;
@@ -54,14 +54,8 @@ impl ChangedTimers {
 
     /// Names each setting once, with all the values that it had.
     fn settings_sentence(&self, max: usize) -> String {
-        let mut settings: Vec<(&str, Vec<String>)> = Vec::new();
-        for timer in self.0.iter().filter(|timer| !is_raw(&timer.name)) {
-            let value = timer.ms.to_string();
-            match settings.iter_mut().find(|(name, _)| *name == timer.name) {
-                Some((_, values)) => values.push(value),
-                None => settings.push((timer.name.as_str(), vec![value])),
-            }
-        }
+        let timers = self.0.iter().filter(|timer| !is_raw(&timer.name));
+        let settings = group(timers.map(|timer| (timer.name.as_str(), timer.ms.to_string())));
         let named = settings.iter().take(max).map(|(name, values)| {
             let unit = text_if(!name.ends_with("ms"), " ms");
             format!("{name}={}{unit}", values.join(" or "))

@@ -228,42 +228,42 @@ fn is_at_risk(log: &RunLog<'_>, incident: &IncidentResult, changes: &[Change]) -
 fn verification(log: &RunLog<'_>, reruns: &[CombinedRerun], all: &[Change]) -> Verification {
     let relaxed = log.manifest.thresholds.without_downtime();
     let mut within_limits = Vec::new();
-    let mut within_other_limits = Vec::new();
+    let mut too_long_down = Vec::new();
+    let mut failures = Vec::new();
     for CombinedRerun { incident, summary } in reruns {
         let Some(summary) = summary else {
             return Verification::failed(INTERRUPTED);
         };
-        if summary.status == Status::Survived {
-            within_limits.push(incident);
-            continue;
-        }
-        let outcome = match log.summary_with(&relaxed, incident, all).status {
+        let outcome = match summary.status {
             Status::Survived => {
-                within_other_limits.push(incident);
+                within_limits.push(incident);
                 continue;
             }
             Status::Failed => "did not pass",
             Status::Inconclusive | Status::NotApplicable => "was not tested",
         };
         let reason = summary.reasons();
-        return Verification::failed(format!(
-            "{incident} {outcome} with these settings: {reason}"
-        ));
+        let failure = format!("{incident} {outcome} with these settings: {reason}");
+        let meets_other_limits = summary.status == Status::Failed
+            && log.summary_with(&relaxed, incident, all).status == Status::Survived;
+        if !meets_other_limits {
+            return Verification::failed(failure);
+        }
+        too_long_down.push(incident.clone());
+        failures.push(failure);
     }
-    let mut outcomes = Vec::new();
-    if !within_limits.is_empty() {
-        let names = and_list(&within_limits);
-        outcomes.push(format!("stayed within the limits in {names}"));
+    if !failures.is_empty() {
+        return Verification {
+            too_long_down,
+            ..Verification::failed(failures.join("; "))
+        };
     }
-    if !within_other_limits.is_empty() {
-        let names = and_list(&within_other_limits);
-        outcomes.push(format!("met every limit except --max-downtime in {names}"));
-    }
-    if outcomes.is_empty() {
-        outcomes.push(format!("did no worse in {BROKER_CRASH}"));
-    }
+    let outcome = if within_limits.is_empty() {
+        format!("did no worse in {BROKER_CRASH}")
+    } else {
+        format!("stayed within the limits in {}", and_list(&within_limits))
+    };
     Verification::passed(format!(
-        "a new cluster with the recommended settings {}",
-        outcomes.join(", and ")
+        "a new cluster with the recommended settings {outcome}"
     ))
 }

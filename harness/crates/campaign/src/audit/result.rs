@@ -67,6 +67,9 @@ pub(crate) struct Verification {
     pub verified: bool,
     /// What was observed, or why the changes are not verified. It has no final period.
     pub detail: String,
+    /// The incidents that exceeded the limit on downtime, if nothing else prevents the verification.
+    #[serde(skip)]
+    pub too_long_down: Vec<String>,
 }
 
 impl Verification {
@@ -74,6 +77,7 @@ impl Verification {
         Self {
             verified: true,
             detail: observation,
+            too_long_down: Vec::new(),
         }
     }
 
@@ -81,6 +85,7 @@ impl Verification {
         Self {
             verified: false,
             detail: reason.into(),
+            too_long_down: Vec::new(),
         }
     }
 }
@@ -110,11 +115,10 @@ pub(crate) struct IncidentResult {
 impl IncidentResult {
     /// Returns the words of the result, and what the audit makes of it where they do not imply that.
     pub(crate) fn label(&self) -> String {
-        let words = self.summary.result_words();
         if self.regression.is_some() {
-            format!("{words}; regression")
+            format!("{}; regression", self.summary.result_words())
         } else if self.summary.status == Status::Failed && !self.fails_audit {
-            format!("{words}; as in the baseline")
+            format!("{}; as in the baseline", self.summary.audit_label())
         } else {
             self.summary.audit_label()
         }

@@ -613,9 +613,9 @@ fn a_downtime_limit_does_not_change_the_fix_for_a_loss() {
         assert_eq!(fix.leaves_downtime(), limit_ms.is_some());
         assert_eq!(result.changes, needed);
         let together = result.new_cluster.unwrap();
-        assert!(together.verified, "{}", together.detail);
+        assert_eq!(together.verified, limit_ms.is_none(), "{}", together.detail);
         assert_eq!(
-            together.detail.contains("except --max-downtime"),
+            together.detail.contains("12.0 s of downtime exceeds"),
             limit_ms.is_some()
         );
     }

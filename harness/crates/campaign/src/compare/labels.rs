@@ -27,20 +27,6 @@ fn shortened(labels: &[&str]) -> Vec<String> {
     names
 }
 
-/// Groups labels by a text about them, in order of first occurrence.
-pub(crate) fn group<'a, T: PartialEq>(
-    pairs: impl IntoIterator<Item = (T, &'a str)>,
-) -> Vec<(T, Vec<&'a str>)> {
-    let mut groups: Vec<(T, Vec<&str>)> = Vec::new();
-    for (text, label) in pairs {
-        match groups.iter_mut().find(|(known, _)| *known == text) {
-            Some((_, labels)) => labels.push(label),
-            None => groups.push((text, vec![label])),
-        }
-    }
-    groups
-}
-
 /// Returns a label such as `acks=all min-insync=2`.
 pub(crate) fn full(varied: &Overrides) -> String {
     join(varied.iter().map(Setting::to_string), " ")

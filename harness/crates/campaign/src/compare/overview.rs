@@ -4,7 +4,7 @@ use plimsoll_clusters::capabilities;
 use plimsoll_report::comparison::{Bar, BarKind, ChartColumn, ChartRow, chart};
 use plimsoll_report::document::{Block, Cell, Item, Table};
 use plimsoll_report::numbers::{NOT_MEASURED, count, counted};
-use plimsoll_report::text::{join, text_if};
+use plimsoll_report::text::{group, join, text_if};
 use plimsoll_spec::options::Key;
 
 use super::labels;
@@ -96,7 +96,7 @@ impl ComparisonResult<'_> {
         let reasons = all
             .iter()
             .filter_map(|row| Some((row.speed.not_measured.as_deref()?, row.label())));
-        for (reason, labels) in labels::group(reasons) {
+        for (reason, labels) in group(reasons) {
             let reason = reason.trim_end_matches('.');
             let labels = labels::list(&labels);
             sentences.push(format!("Speed was not measured for {labels}: {reason}."));

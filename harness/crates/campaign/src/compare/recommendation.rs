@@ -2,7 +2,7 @@
 
 use plimsoll_checkers::CauseKind;
 use plimsoll_report::numbers::{after_ms, outage_ms};
-use plimsoll_report::text::{and_list, join, text_if};
+use plimsoll_report::text::{and_list, group, join, text_if};
 use plimsoll_report::{Effect, Outcome};
 use plimsoll_run::Situation;
 
@@ -50,7 +50,7 @@ pub(crate) fn causes(all: &[Tradeoff<'_>]) -> String {
     let pairs = all
         .iter()
         .filter_map(|tradeoff| Some((cause(*tradeoff)?, tradeoff.label())));
-    let sentences = labels::group(pairs)
+    let sentences = group(pairs)
         .into_iter()
         .map(|(cause, labels)| format!("{}, {cause}.", labels::with_any(&labels)));
     join(sentences, " ")

@@ -26,7 +26,7 @@ pub(crate) fn describe_cause(cause: &Cause) -> String {
     }
 }
 
-/// Says what to do about a finding that already has a scenario, and so needs no advice to shrink it.
+/// Says what to do about a finding that already has a scenario, and so need not be shrunk.
 pub(crate) fn describe_fix(recommendation: Option<Recommendation>) -> String {
     let report_to = |component: &str| {
         format!(
@@ -48,10 +48,11 @@ pub(crate) fn describe_fix(recommendation: Option<Recommendation>) -> String {
 
 /// Says what to know before one changes these `settings`. It is empty if there is nothing.
 pub(crate) fn describe_conditions(settings: SaferSettings) -> String {
-    let elr = "Eligible leader replicas need Kafka 4.0, and are enabled with kafka-features.sh, or in a test with --elr. Before 4.0, flush.messages=1 protects against a power loss.";
+    let elr = SaferSetting::EligibleLeaderReplicas;
     let flush = "Flushing slows down every write.";
     let sentences = [
-        text_if(settings.contains(SaferSetting::EligibleLeaderReplicas), elr),
+        text_if(settings.contains(elr), elr.cost()),
+        text_if(settings.contains(elr), SaferSetting::WITHOUT_ELR),
         text_if(settings.contains(SaferSetting::Flush), flush),
     ];
     join(sentences, " ")

@@ -18,8 +18,6 @@ const HOW_TO_MEASURE: &str =
     "Use `plimsoll compare` to measure the effect on latency and throughput.";
 const ALSO_TWO_IN_SYNC: &str = "Also set min.insync.replicas=2. With a minimum of 1, acks=all waits \
     for no other broker once the followers have fallen behind.";
-const WITHOUT_ELR: &str =
-    "Before Kafka 4.0, set flush.messages=1 in place of eligible leader replicas.";
 
 /// Returns the one recommendation that the headline shows. The sections below have any others.
 pub(super) fn recommendation(context: &Context<'_>) -> Option<Recommendation> {
@@ -99,7 +97,7 @@ pub(super) fn add(headline: &mut Headline, context: &Context<'_>) {
         let sentences = [
             recommendation.to_string(),
             text_if(needs_two_in_sync, ALSO_TWO_IN_SYNC),
-            text_if(has_alternative, WITHOUT_ELR),
+            text_if(has_alternative, SaferSetting::WITHOUT_ELR),
             text_if(
                 is_partial(context),
                 "No setting is known to prevent the rest.",

@@ -1,8 +1,9 @@
 //! The lines below an audit's headline: the cause, the fix, its cost and the system.
 
+use plimsoll_checkers::guarantees::SaferSetting;
 use plimsoll_checkers::{Coverage, NotTested, Recommendation as RunRecommendation};
 use plimsoll_report::numbers::counted;
-use plimsoll_report::text::{and_list, join, sentence, text_if};
+use plimsoll_report::text::{and_list, group, join, sentence, text_if};
 use plimsoll_report::{Effect, Outcome};
 
 use super::application::occurrence;
@@ -14,7 +15,6 @@ use crate::audit::result::{IncidentResult, Recommendation};
 use crate::driver::progress::PlanProgress;
 use crate::driver::resume_command;
 
-const ELR_CONDITION: &str = "Eligible leader replicas need Kafka 4.0, and are enabled with kafka-features.sh. Before 4.0, use flush.messages=1 in their place.";
 const VOLUME_WARNING: &str = "Move the brokers' data to volumes before you change a setting, or Compose erases it when it recreates the containers.";
 
 impl Report<'_> {
@@ -134,7 +134,7 @@ impl Report<'_> {
         }
         let mut fix = self.changes_to_make();
         if fix.is_empty() {
-            fix = self.advice_for_accepted(outcome);
+            fix = self.fix_for_accepted(outcome);
         }
         let weak = self.result.weak_settings.len() as u64;
         let weak_fix = format!(
@@ -167,7 +167,9 @@ impl Report<'_> {
         let (_, changes) = self.recommended(|fix| fix.verified && !fix.is_costly());
         if !changes.is_empty() {
             let proof = match &self.result.new_cluster {
-                Some(together) if !together.verified => "verified, but not in combination",
+                Some(together) if !together.verified && together.too_long_down.is_empty() => {
+                    "verified, but not in combination"
+                }
                 _ => "verified",
             };
             sentences.push(format!("Set {} ({proof}).", self.describe(&changes)));
@@ -176,7 +178,8 @@ impl Report<'_> {
         let has_room = sentences.is_empty();
         let (_, all) = self.recommended(|_| true);
         if self.names_kafka_settings && all.contains(&Change::EligibleLeaderReplicas) {
-            sentences.push(ELR_CONDITION.to_owned());
+            sentences.push(SaferSetting::EligibleLeaderReplicas.cost().to_owned());
+            sentences.push(SaferSetting::WITHOUT_ELR.to_owned());
         }
         let (names, _) = self.recommended(Recommendation::leaves_loss);
         if !names.is_empty() {
@@ -185,7 +188,7 @@ impl Report<'_> {
                 and_list(&names)
             ));
         }
-        let (names, _) = self.recommended(Recommendation::leaves_downtime);
+        let names = self.still_too_long_down();
         if !names.is_empty() {
             sentences.push(format!(
                 "Even with the fix, the downtime in {} is above --max-downtime.",
@@ -196,31 +199,33 @@ impl Report<'_> {
         join(sentences, " ")
     }
 
-    /// Returns a sentence for each set of changes that is optional or not verified, with its incidents.
-    fn separate_changes(&self) -> Vec<String> {
-        let mut groups: Vec<(String, Vec<&str>)> = Vec::new();
-        for incident in self.incidents_to_fix() {
-            let Some(fix) = &incident.recommendation else {
-                continue;
-            };
-            if fix.changes.is_empty() || fix.verified && !fix.is_costly() {
-                continue;
-            }
-            let advice = self.advice(fix);
-            let name = incident.name.as_str();
-            match groups.iter_mut().find(|(other, _)| *other == advice) {
-                Some((_, names)) => names.push(name),
-                None => groups.push((advice, vec![name])),
+    /// Returns the incidents that exceed the limit on downtime with their own fix, or with all changes.
+    fn still_too_long_down(&self) -> Vec<&str> {
+        let (mut names, _) = self.recommended(Recommendation::leaves_downtime);
+        let together = self.result.new_cluster.iter();
+        for name in together.flat_map(|together| &together.too_long_down) {
+            if !names.contains(&name.as_str()) {
+                names.push(name);
             }
         }
-        let groups = groups.into_iter();
-        groups
-            .map(|(advice, names)| format!("For {}, {advice}.", and_list(&names)))
+        names
+    }
+
+    /// Returns a sentence for each set of changes that is optional or not verified, with its incidents.
+    fn separate_changes(&self) -> Vec<String> {
+        let clauses = self.incidents_to_fix().filter_map(|incident| {
+            let fix = incident.recommendation.as_ref()?;
+            let is_separate = !fix.changes.is_empty() && (!fix.verified || fix.is_costly());
+            is_separate.then(|| (self.change_clause(fix), incident.name.as_str()))
+        });
+        group(clauses)
+            .into_iter()
+            .map(|(clause, names)| format!("For {}, {clause}.", and_list(&names)))
             .collect()
     }
 
     /// Returns a clause such as "set flush.messages=1 (verified), which slows every write".
-    fn advice(&self, fix: &Recommendation) -> String {
+    fn change_clause(&self, fix: &Recommendation) -> String {
         let changes = self.describe(&fix.changes);
         let drawbacks = fix.changes.iter().filter_map(|change| change.drawback());
         let clauses = Vec::from_iter(drawbacks.map(|drawback| drawback.clause));
@@ -232,7 +237,7 @@ impl Report<'_> {
         }
     }
 
-    /// Names the incidents that no change fixes. If the line `has_room`, it gives the first one's advice.
+    /// Names the incidents that no change fixes. If the line `has_room`, it gives the first one's text.
     fn fix_in_words(&self, has_room: bool) -> String {
         let (names, _) = self.recommended(|fix| fix.text.is_some());
         let mut incidents = self.incidents_to_fix();
@@ -245,7 +250,7 @@ impl Report<'_> {
     }
 
     /// Says what could be done about a result that fails no incident.
-    fn advice_for_accepted(&self, outcome: Outcome) -> String {
+    fn fix_for_accepted(&self, outcome: Outcome) -> String {
         let incidents = self.result.incidents.iter();
         let mut mirrors = incidents.filter_map(|incident| incident.summary.mirror.as_ref());
         if mirrors.any(|mirror| mirror.tail > 0) {

@@ -4,11 +4,8 @@ use plimsoll_report::numbers::{duration_ms, outage_ms};
 use plimsoll_report::text::{and_list, join, text_if};
 
 use super::inputs::Report;
-use crate::audit::cost::Cost;
+use crate::audit::cost::{Cost, RUNS_MIN, exceeds_noise};
 use crate::audit::result::{IncidentResult, Recommendation};
-
-/// An incident has few runs, so a rise in its downtime counts only from this size.
-const RISE_MIN_MS: u64 = 1000;
 
 impl Report<'_> {
     /// Returns the headline's line on cost.
@@ -104,7 +101,9 @@ fn read_downtime_rise(incident: &IncidentResult) -> Option<String> {
 }
 
 fn rise(name: &str, before_ms: u64, after_ms: u64) -> Option<String> {
-    if after_ms < before_ms + RISE_MIN_MS {
+    // An incident is not repeated to learn its noise, so each side gets the least that the rule assumes.
+    let [before, after] = [before_ms, after_ms].map(|ms| [ms as f64; 2]);
+    if !exceeds_noise(before, after, RUNS_MIN) {
         return None;
     }
     let (from, to) = (outage_ms(before_ms), outage_ms(after_ms));

@@ -52,6 +52,7 @@ impl Report<'_> {
         let rows = Vec::from_iter(incidents.map(|incident| Row {
             name: incident.name.clone(),
             result: incident.label(),
+            is_failure: incident.fails_audit,
             summary: &incident.summary,
         }));
         vec![

@@ -13,6 +13,8 @@ pub(super) struct Row<'a> {
     pub name: String,
     /// The text of the result column.
     pub result: String,
+    /// Whether the result is shown in red.
+    pub is_failure: bool,
     pub summary: &'a Summary,
 }
 
@@ -22,6 +24,7 @@ impl<'a> Row<'a> {
         Self {
             name: name.into(),
             result: summary.audit_label(),
+            is_failure: summary.status == Status::Failed,
             summary,
         }
     }
@@ -36,6 +39,7 @@ pub(crate) fn summary_table<'a>(
     let rows = rows.map(|(name, summary)| Row {
         name,
         result: summary.result_words(),
+        is_failure: summary.status == Status::Failed,
         summary,
     });
     results_table(key, &Vec::from_iter(rows), medium)
@@ -87,7 +91,7 @@ fn cells(row: &Row<'_>, medium: Medium) -> Vec<Cell> {
     };
     row![
         &row.name,
-        Cell::from(&row.result).alert_if(summary.status == Status::Failed),
+        Cell::from(&row.result).alert_if(row.is_failure),
         Cell::from(lost).alert_if(summary.lost.or(summary.missing) > Some(0)),
         number(summary.duplicated),
         number(summary.reordered),

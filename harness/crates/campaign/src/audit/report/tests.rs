@@ -233,6 +233,64 @@ fn a_baseline_marks_what_it_accepts_and_what_got_worse() {
 }
 
 #[test]
+fn downtime_that_a_baseline_accepts_is_named_and_is_not_red() {
+    let mut manifest = manifest(&["long-pause"]);
+    manifest.reruns = false;
+    manifest.thresholds.max_downtime_ms = Some(5000);
+    let is_red = |manifest: &AuditManifest, result: &AuditResult| {
+        let page = read(manifest, result, |report| report.document(Medium::Html));
+        render::html(&page).contains(r#"<b class="alert">passed"#)
+    };
+    let before = audit(&manifest, |_| losing(0));
+    assert!(is_red(&manifest, &before));
+
+    let before = before.incidents.into_iter();
+    let before = before.map(|incident| (incident.name, incident.summary));
+    manifest.baseline = Some(before.collect());
+    let result = audit(&manifest, |_| losing(0));
+    assert_eq!(
+        labels(&result),
+        ["passed; too much downtime; as in the baseline"]
+    );
+    assert!(!is_red(&manifest, &result));
+}
+
+#[test]
+fn a_fix_names_the_downtime_that_only_the_rerun_with_all_changes_shows() {
+    let mut manifest = manifest(&["lagging-followers"]);
+    manifest.thresholds.max_downtime_ms = Some(10_000);
+    let result = audit(&manifest, |key| {
+        match (key.incident.as_str(), key.changes.is_empty()) {
+            ("lagging-followers", true) => losing(1),
+            ("broker-crash", false) => run(|run| run.totals.unavailable_ms = Some(12_000)),
+            _ => losing(0),
+        }
+    });
+    assert_eq!(
+        headline(&manifest, &result).fix,
+        "Set min.insync.replicas=2 (verified). \
+         Even with the fix, the downtime in broker-crash is above --max-downtime."
+    );
+    assert!(!result.new_cluster.unwrap().verified);
+}
+
+#[test]
+fn a_rise_in_downtime_that_is_within_the_noise_is_no_cost() {
+    let manifest = manifest(&["forced-election"]);
+    for (after_ms, is_cost) in [(10_500, false), (11_000, true)] {
+        let result = audit(&manifest, |key| {
+            match (key.incident.as_str(), key.changes.is_empty()) {
+                ("forced-election", true) => losing(1),
+                ("forced-election", false) => run(|run| run.totals.unavailable_ms = Some(after_ms)),
+                _ => losing(0),
+            }
+        });
+        let cost = headline(&manifest, &result).cost;
+        assert_eq!(cost.contains("downtime rose"), is_cost, "{cost}");
+    }
+}
+
+#[test]
 fn a_failing_audit_mentions_an_accepted_effect_only_if_that_is_its_result() {
     let mut manifest = manifest(&["long-pause", "power-outage"]);
     manifest.reruns = false;
