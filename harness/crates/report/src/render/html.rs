@@ -39,10 +39,10 @@ pub fn html(document: &Document) -> String {
                 span { (context) }
             }
             h1 {
-                @if let Some(rest) = text.strip_prefix(highlight) { em { (highlight) } (rest) }
-                @else { (text) }
+                @if let Some(rest) = text.strip_prefix(highlight) { em { (highlight) } (with_whole_flags(rest)) }
+                @else { (with_whole_flags(text)) }
             }
-            p.why { (explanation) }
+            p.why { (with_whole_flags(explanation)) }
             dl.answers {
                 @for answer in headline.answers() {
                     div { dt { (answer.name) } dd { (with_code(&answer.value.text)) } }
@@ -108,11 +108,22 @@ impl Render for Status {
 fn with_code(text: &str) -> Markup {
     let has_pairs = text.matches('`').count().is_multiple_of(2);
     if !has_pairs {
-        return text.render();
+        return with_whole_flags(text);
     }
     html! {
         @for (index, part) in text.split('`').enumerate() {
-            @if index % 2 == 1 { code { (part) } } @else { (part) }
+            @if index % 2 == 1 { code { (with_whole_flags(part)) } } @else { (with_whole_flags(part)) }
+        }
+    }
+}
+
+/// Renders `text` so that a browser does not break a flag such as `--min-insync` at a hyphen.
+fn with_whole_flags(text: &str) -> Markup {
+    let is_flag = |word: &str| word.trim_start_matches('(').starts_with("--");
+    html! {
+        @for (index, word) in text.split(' ').enumerate() {
+            @if index > 0 { " " }
+            @if is_flag(word) { span.option { (word) } } @else { (word) }
         }
     }
 }
@@ -166,7 +177,9 @@ impl Render for Block {
 impl Render for Item {
     fn render(&self) -> Markup {
         match self.status {
-            Some(status) => html! { span.status.(status_class(status)) { (status) (self.text) } },
+            Some(status) => html! {
+                span.status.(status_class(status)) { (status) span { (with_whole_flags(&self.text)) } }
+            },
             None => with_code(&self.text),
         }
     }
@@ -240,7 +253,7 @@ impl Render for Cell {
                 html! { a href=(link) class=[self.is_alert.then_some("alert")] data-t=[link.strip_prefix("#t=")] { (self.text) } }
             }
             None if self.is_alert => html! { b.alert { (self.text) } },
-            None => self.text.render(),
+            None => with_whole_flags(&self.text),
         }
     }
 }

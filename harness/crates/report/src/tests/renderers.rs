@@ -43,6 +43,20 @@ fn empty_sections_are_omitted() {
 }
 
 #[test]
+fn a_page_keeps_a_flag_on_one_line() {
+    let mut document = Document::new(Headline::default());
+    let text = "Raise the  limit (--max-lost), or run `audit --min-insync 2`.";
+    document.summary.push(Block::Paragraph(text.to_owned()));
+    assert_contains(
+        &render::html(&document),
+        &[
+            r#"Raise the  limit <span class="option">(--max-lost),</span> or run"#,
+            r#"<code>audit <span class="option">--min-insync</span> 2</code>."#,
+        ],
+    );
+}
+
+#[test]
 fn csv_escapes_formulas_but_not_numbers() {
     for (field, expected) in [
         ("=1+1", "'=1+1"),

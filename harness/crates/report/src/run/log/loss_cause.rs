@@ -53,7 +53,7 @@ pub(super) fn extent(context: &Context<'_>, verdict: &LogVerdict) -> String {
                 " The simulator has no such limit, so a long run overstates the loss.",
             );
             format!(
-                "A real power loss can erase up to about 30 s of writes, because Linux writes older ones to disk.{in_simulator}"
+                "By default, Linux writes data to disk after about 30 s, so a real power loss can erase about 30 s of writes. This run did not measure that.{in_simulator}"
             )
         }
         Some(CauseKind::UncleanElection) => {
