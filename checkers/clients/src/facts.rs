@@ -146,9 +146,10 @@ impl<'h> Facts<'h> {
             drain,
         };
         facts.broker_loss = facts.find_broker_loss(&facts.header.guarantees);
-        let configured = facts.header.guarantees.without_strict();
-        facts.strict_forbids_broker_loss =
-            facts.broker_loss.is_none() && facts.find_broker_loss(&configured).is_some();
+        if facts.header.guarantees.strict && facts.broker_loss.is_none() {
+            let configured = facts.header.guarantees.without_strict();
+            facts.strict_forbids_broker_loss = facts.find_broker_loss(&configured).is_some();
+        }
         Ok(facts)
     }
 

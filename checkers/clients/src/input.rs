@@ -1,8 +1,8 @@
 //! Checks that the broker stored each input once. The subject has no part in these anomalies.
 
-use plimsoll_checkers_core::cause::{Component, MissingRecord, OffsetState};
-use plimsoll_checkers_core::finding::{Anomaly, Finding, Permitted};
-use plimsoll_checkers_core::guarantees::{Scope, Settings};
+use plimsoll_checkers_core::cause::{Component, MissingRecord};
+use plimsoll_checkers_core::finding::{Anomaly, Finding};
+use plimsoll_checkers_core::guarantees::Scope;
 use plimsoll_checkers_core::history::Outcome;
 
 use super::{Facts, Input, PipelineVerdict, offsets_were};
@@ -66,51 +66,29 @@ fn report_loss(
         offsets_were(first.partition, first_offset, last_offset),
         at(last.op)
     );
-    let guarantees = &facts.header.guarantees;
-    let settings = guarantees
-        .settings
-        .clone()
-        .unwrap_or_else(Settings::assumed);
+    let finding = Finding::from_events(Anomaly::LostWrite, message, [first.op, last.op])
+        .with_key(first.partition);
     // The oldest record of a range had the most time to be replicated.
-    let cause = facts
-        .timeline
-        .explain(&settings, first.partition, &missing_record(facts, first));
-    let component = match cause.permitted {
-        Permitted::Yes if settings_permit_loss(facts) => Component::Configuration,
-        Permitted::Undecided if settings_permit_loss(facts) => Component::Unknown,
-        _ => Component::Broker,
-    };
-    let mut finding = Finding::from_events(Anomaly::LostWrite, message, [first.op, last.op])
-        .with_key(first.partition)
-        .caused_by(component, format!("{EVIDENCE} {}", cause.evidence))
-        .through(cause.kind);
-    if guarantees.permits(Anomaly::LostWrite, Scope::Any).is_some() {
-        finding.decide(cause.decision());
-    }
-    verdict.add(finding.due_to_strict_if(component != Component::Broker));
+    let missing = missing_record(facts, first);
+    verdict.add(facts.timeline.explain_lost_write(
+        finding,
+        &facts.header.guarantees,
+        first.partition,
+        &missing,
+        EVIDENCE,
+    ));
 }
 
 fn missing_record(facts: &Facts<'_>, input: &Input<'_>) -> MissingRecord {
     let later = facts
         .input_log
         .records_from(input.partition, input.offset.unwrap_or(i64::MIN));
-    let replacement = later.first().and_then(|record| facts.input(record.id));
-    let offset_state = match replacement {
-        Some(other) if other.outcome == Outcome::Ok => OffsetState::Replaced {
-            time_ns: other.op.time,
-            node: other.op.node.clone(),
-        },
-        _ => OffsetState::Missing,
-    };
-    let waited_for_replicas = input.op.acks != Some(1);
-    MissingRecord {
-        offset: input.offset,
-        sent_ns: input.sent_ns,
-        stored_ns: input.op.time,
-        node: input.op.node.clone(),
-        committed_ns: waited_for_replicas.then_some(input.op.time),
-        offset_state,
-    }
+    let replacement = later
+        .first()
+        .and_then(|record| facts.input(record.id))
+        .filter(|other| other.outcome == Outcome::Ok)
+        .map(|other| other.op);
+    MissingRecord::acknowledged(input.offset, input.sent_ns, input.op, replacement)
 }
 
 fn duplicate(input: &Input<'_>, copies: u32) -> Finding {

@@ -1,5 +1,7 @@
 //! What the clients' operations show about a record that is missing from the final log.
 
+use crate::history::Op;
+
 /// The history of one copy of a record. Times are in nanoseconds since the start of the run.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct MissingRecord {
@@ -36,6 +38,32 @@ pub enum OffsetState {
 }
 
 impl MissingRecord {
+    /// Returns the record that `ack` acknowledged at `offset`. `replacement` acknowledged the record
+    /// that took its place, if one is known.
+    pub fn acknowledged(
+        offset: Option<i64>,
+        sent_ns: u64,
+        ack: &Op,
+        replacement: Option<&Op>,
+    ) -> Self {
+        let offset_state = match replacement {
+            Some(other) => OffsetState::Replaced {
+                time_ns: other.time,
+                node: other.node.clone(),
+            },
+            None => OffsetState::Missing,
+        };
+        let waited_for_replicas = ack.acks != Some(1);
+        Self {
+            offset,
+            sent_ns,
+            stored_ns: ack.time,
+            node: ack.node.clone(),
+            committed_ns: waited_for_replicas.then_some(ack.time),
+            offset_state,
+        }
+    }
+
     /// Returns a time by which the record was certainly gone.
     pub(super) fn gone_ns(&self) -> u64 {
         match self.offset_state {

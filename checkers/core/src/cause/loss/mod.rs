@@ -7,6 +7,7 @@
 //! `record` finds the terms in which a record can have been lost. `election` decides whether one
 //! election of an ISR protocol can have lost it, and `quorum` does the same for a quorum protocol.
 
+mod acknowledged;
 mod election;
 mod event;
 mod missing_record;
