@@ -194,6 +194,12 @@ impl Finding {
         self.is_violation() && !self.is_due_to_strict
     }
 
+    /// Returns whether the `findings` of a run have violations, and would have none without `--strict`.
+    pub fn fail_only_strict(findings: &[Self]) -> bool {
+        findings.iter().any(|finding| finding.is_due_to_strict)
+            && !findings.iter().any(Self::is_violation_without_strict)
+    }
+
     /// Returns the affected partition or key, if the finding concerns one.
     pub fn affected_key(&self) -> Option<&str> {
         (!self.key.is_empty()).then_some(&self.key)

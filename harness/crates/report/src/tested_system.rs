@@ -48,6 +48,11 @@ impl TestedSystem {
         common
     }
 
+    /// Returns the name and version of the system, without its settings.
+    pub fn name(&self) -> String {
+        and_list(&present(&self.names))
+    }
+
     /// Returns whether the built-in broker was tested, whose results a reader could take for Kafka's.
     pub(crate) fn has_built_in_broker(&self) -> bool {
         self.names

@@ -149,7 +149,6 @@ pub fn finished(
         headline: report.headline(),
         dir: run.record.dir.path().to_owned(),
         cause: report.cause(),
-        system: run.cluster.title.clone(),
         tested_system: report.tested_system(),
         system_version: run.cluster.system.version.clone(),
         upgrade_version: upgrade.map(|upgrade| upgrade.version.clone()),

@@ -51,8 +51,6 @@ pub struct Finished {
     pub dir: PathBuf,
     /// The cause that the report gives. Only for display.
     pub cause: String,
-    /// The system's name and version.
-    pub system: String,
     /// The system with its settings, as the report names it.
     pub tested_system: TestedSystem,
     /// The system's version. Empty if it is unknown.

@@ -38,7 +38,7 @@ pub(crate) fn publish(
     json["headline"] = json!(headline.text);
     json["plimsoll"] = json!(manifest.header.version);
     json["started_utc"] = json!(manifest.header.started_utc);
-    json["system"] = json!(result.setup.as_ref().map(|run| &run.system));
+    json["system"] = json!(result.setup.as_ref().map(|run| run.tested_system.name()));
     json["settings"] = json!(result.setup.as_ref().map(|run| &run.facts));
     json["site_map"] = json!(result.setup.as_ref().map(|run| &run.site_map));
     json["notes"] = json!(manifest.notes);

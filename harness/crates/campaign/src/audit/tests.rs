@@ -73,7 +73,6 @@ pub(crate) fn run(edit: impl FnOnce(&mut Measurements)) -> RunEnd {
         consumers_stalled_ms: None,
         stalled_rack: None,
         incident_ms: 0,
-        system: String::new(),
         tested_system: Default::default(),
         facts: ClusterFacts {
             brokers: 3,

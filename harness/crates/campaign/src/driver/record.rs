@@ -99,8 +99,6 @@ pub(crate) struct Measurements {
     pub stalled_rack: Option<String>,
     /// The time from the first fault until the cluster had recovered.
     pub incident_ms: u64,
-    /// The system's name and version.
-    pub system: String,
     /// The system with its settings, as the run's own report names it.
     pub tested_system: TestedSystem,
     pub facts: ClusterFacts,
@@ -207,7 +205,6 @@ impl Measurements {
             consumers_stalled_ms: steps.and_then(|steps| steps.consumers_stalled_ms),
             stalled_rack: steps.and_then(|steps| steps.stalled_rack.clone()),
             incident_ms: steps.map_or(0, |steps| steps.incident_ms),
-            system: run.system,
             tested_system: run.tested_system,
             facts: run.facts,
             site_map: run.site_map,

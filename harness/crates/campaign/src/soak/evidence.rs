@@ -62,7 +62,7 @@ impl Evidence {
         let mut evidence = Self {
             loss_cause: loss.and_then(|finding| finding.cause.kind.known()),
             loss_fix: loss.and_then(|finding| finding.recommendation),
-            system: run.system.clone(),
+            system: run.tested_system.name(),
             upgrade_version: run.upgrade_version.clone().unwrap_or_default(),
             settings: run.settings.clone(),
             sentences: sentences(verdict),

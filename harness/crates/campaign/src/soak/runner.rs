@@ -94,9 +94,10 @@ impl<'a> Runner<'a> {
             ..Record::default()
         };
         match (child.verdict, child.finished) {
-            (Ok(verdict), Some(finished)) => {
-                add_results(&mut record, &finished, &verdict, &limited)
-            }
+            (Ok(verdict), Some(finished)) => match LogLosses::read(&finished.verdict) {
+                Ok(losses) => add_results(&mut record, &finished, &verdict, losses, &limited),
+                Err(error) => record.finding = format!("cannot parse the verdict: {error}"),
+            },
             (Ok(_), None) => {}
             (Err(error), _) => record.finding = error.to_string(),
         }
@@ -116,6 +117,7 @@ fn add_results(
     record: &mut Record,
     run: &Finished,
     verdict: &StoredVerdict,
+    losses: Option<LogLosses>,
     overrides: &Overrides,
 ) {
     // Resolving adds the options of the scenario.
@@ -125,8 +127,8 @@ fn add_results(
     };
     record.apply_verdict(verdict);
     record.result = Some(run.outcome);
-    record.loss = loss_summary(run);
-    record.system.clone_from(&run.system);
+    record.loss = losses.as_ref().and_then(LogLosses::summary);
+    record.system = run.tested_system.name();
     record.library = run.client.as_ref().map(|client| client.title.clone());
     record.workload = options.workload.name().to_owned();
     record.changed_timers = ChangedTimers::union([&run.facts.changed_timers]);
@@ -141,7 +143,8 @@ fn add_results(
             record.culprits.push(FaultKind::Wipe.name().to_owned());
         }
     }
-    let positions = SignatureInputs::new(run, verdict, &options).apply_to(record);
+    let causes = losses.map(|losses| losses.causes).unwrap_or_default();
+    let positions = SignatureInputs::new(run, verdict, causes, &options).apply_to(record);
     for (signature, position) in &positions {
         if let Some(scenario) = &run.scenario
             && let Some(example) = run.examples.get(*position)
@@ -159,11 +162,25 @@ fn add_results(
     }
 }
 
-/// Only the verdict of a log has the causes of its losses.
-fn loss_summary(run: &Finished) -> Option<LossSummary> {
-    let events = Vec::<LossCause>::deserialize(&run.verdict["causes"]).ok()?;
-    let guarantees = Guarantees::deserialize(&run.verdict["guarantees"]).ok()?;
-    LossSummary::new(&events, &guarantees)
+/// The part of a log's verdict that explains its losses.
+#[derive(Deserialize)]
+struct LogLosses {
+    causes: Vec<LossCause>,
+    guarantees: Guarantees,
+}
+
+impl LogLosses {
+    /// Returns `None` for the `verdict` of another workload, which has no causes.
+    fn read(verdict: &serde_json::Value) -> serde_json::Result<Option<Self>> {
+        if verdict.get("causes").is_none() {
+            return Ok(None);
+        }
+        Self::deserialize(verdict).map(Some)
+    }
+
+    fn summary(&self) -> Option<LossSummary> {
+        LossSummary::new(&self.causes, &self.guarantees)
+    }
 }
 
 /// Returns the steps during which `violation` occurred.
@@ -201,4 +218,15 @@ fn a_violation_is_suspected_at_its_own_time_and_proven_by_its_last_event() {
         let steps = locate(&violation, &scenario);
         assert_eq!((steps.suspect, steps.proven), (Some(1), proven));
     }
+}
+
+#[cfg(test)]
+#[test]
+fn losses_that_cannot_be_parsed_are_an_error_and_not_the_absence_of_a_loss() {
+    use serde_json::json;
+
+    let log = |causes| json!({"causes": causes, "guarantees": Guarantees::unspecified()});
+    assert!(LogLosses::read(&json!({"valid": true})).unwrap().is_none());
+    assert!(LogLosses::read(&log(json!([]))).unwrap().is_some());
+    assert!(LogLosses::read(&log(json!([{"kind": 7}]))).is_err());
 }

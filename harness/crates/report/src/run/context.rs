@@ -73,9 +73,7 @@ impl Context<'_> {
 
     /// Returns whether the run has violations, and would have none without `--strict`.
     pub fn fails_only_strict(&self) -> bool {
-        let findings = || self.findings.iter();
-        findings().any(|finding| finding.is_due_to_strict)
-            && !findings().any(Finding::is_violation_without_strict)
+        Finding::fail_only_strict(self.findings)
     }
 
     /// Returns the findings that the outcome is about, without those that only follow from a loss.

@@ -70,7 +70,7 @@ impl Report<'_> {
             return Vec::new();
         };
         let row = |label| Some(Fact::new(label, setup.settings.get(label)?));
-        let mut facts = vec![Fact::new("system", &setup.system)];
+        let mut facts = vec![Fact::new("system", setup.tested_system.name())];
         let keys: &[Key] = if self.catalog().tests_application {
             &APP_SETTINGS
         } else if self.options.system.properties.has_log {

@@ -9,7 +9,6 @@ use plimsoll_checkers::{
 use plimsoll_run::{Finished, Situation};
 use plimsoll_spec::options::{Acks, Options};
 use plimsoll_systems::client_library::Library;
-use serde::Deserialize;
 
 use super::signature::{NO_RECOVERY, OTHER_LIBRARY, Signature, needs_strict};
 use super::track_record::{KnownBug, Software};
@@ -58,7 +57,7 @@ pub struct SignatureInputs {
 }
 
 impl SignatureInputs {
-    pub fn new(run: &Finished, verdict: &StoredVerdict, options: &Options) -> Self {
+    pub fn new(run: &Finished, verdict: &StoredVerdict, causes: Vec<LossCause>, options: &Options) -> Self {
         let properties = &options.system.properties;
         let system = if properties.kafka.is_some() {
             Some(Software::Kafka)
@@ -72,8 +71,6 @@ impl SignatureInputs {
         let library = options.library_version();
         let library =
             library.map(|(client, version)| (Software::Client(client), version.to_owned()));
-        // Only the verdict of a log has this key.
-        let causes = Deserialize::deserialize(&run.verdict["causes"]).unwrap_or_default();
         let violations = run.examples.iter().map(|example| example.violation.clone());
         Self {
             unrecovered: run.scenario.as_ref().and_then(|scenario| scenario.stall),
@@ -109,11 +106,8 @@ impl SignatureInputs {
     /// Gives `record` its signatures, and recognizes them. Returns the position of each one's violation.
     pub fn apply_to(&self, record: &mut Record) -> BTreeMap<String, usize> {
         record.suspects_overload = self.is_stall_of_unstable_cluster(record);
-        record.fails_only_strict = record.status == RunStatus::Invalid
-            && !self.violations.is_empty()
-            && self.violations.iter().all(|violation| {
-                violation.is_due_to_strict && violation.cause.component == Component::Configuration
-            });
+        record.fails_only_strict =
+            record.status == RunStatus::Invalid && Finding::fail_only_strict(&self.violations);
         let mut positions = BTreeMap::new();
         for RunSignature {
             signature,
@@ -550,6 +544,18 @@ mod tests {
             );
             assert!(!mixed.fails_only_strict);
         }
+    }
+
+    #[test]
+    fn a_loss_of_unknown_cause_can_fail_only_because_of_strict() {
+        let loss = violation(Anomaly::LostWrite, Component::Unknown, None).due_to_strict_if(true);
+        let mut record = Record {
+            status: RunStatus::Invalid,
+            ..Record::default()
+        };
+        SignatureInputs::from_simulation(&Options::default(), Vec::new(), vec![loss])
+            .apply_to(&mut record);
+        assert!(needs_strict(&record.signatures[0]) && record.fails_only_strict);
     }
 
     #[test]

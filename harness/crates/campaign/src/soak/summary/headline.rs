@@ -120,10 +120,10 @@ fn result_detail(ledger: &Ledger, outcome: Outcome) -> String {
         Outcome::Forbidden(_) => match ledger.strict_violations_count {
             0 => String::new(),
             runs if runs == ledger.violations_count => {
-                "The settings permit the loss, but --strict forbids it".to_owned()
+                "Only --strict forbids the loss".to_owned()
             }
             runs => format!(
-                "{} of them had only a loss that the settings permit and --strict forbids",
+                "{} of them failed only because of --strict",
                 count(runs)
             ),
         },

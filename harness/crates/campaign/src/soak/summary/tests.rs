@@ -290,12 +290,12 @@ fn the_headline_says_when_strict_is_the_reason() {
         (
             1,
             true,
-            "The settings permit the loss, but --strict forbids it.",
+            "Only --strict forbids the loss.",
         ),
         (
             2,
             false,
-            "1 of them had only a loss that the settings permit and --strict forbids.",
+            "1 of them failed only because of --strict.",
         ),
     ] {
         ledger.add(&Record {
