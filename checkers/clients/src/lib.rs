@@ -74,7 +74,10 @@ pub fn check(history: &History, timeline: &Timeline) -> Result<ModelVerdict, His
     }
     input::check(&facts, &mut verdict);
     match facts.info.workload.as_str() {
-        "app" => app::check(&facts, &mut verdict)?,
+        "app" => {
+            verdict.tests_application = true;
+            app::check(&facts, &mut verdict)?;
+        }
         "group" => group::check(&facts, &mut verdict)?,
         "txn" => txn::check(&facts, &mut verdict)?,
         other => {

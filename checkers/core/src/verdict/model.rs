@@ -34,6 +34,9 @@ pub struct ModelDetail {
     /// Further measurements to display.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub metrics: Vec<Metric>,
+    /// Whether the subject is the user's application.
+    #[serde(skip)]
+    pub tests_application: bool,
     /// The causes of an application's violations, with the number of inputs that each affected.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub input_causes: Vec<CauseSummary>,
@@ -70,6 +73,7 @@ impl ModelVerdict {
             notes: Vec::new(),
             summary: None,
             metrics: Vec::new(),
+            tests_application: false,
             input_causes: Vec::new(),
             output_acks: None,
             details: BTreeMap::new(),

@@ -167,7 +167,7 @@ pub fn finished(
         scenario: run
             .spec
             .ends_with_last_step()
-            .then(|| ScenarioMeasures::new(history, &timeline.faults, report.verdict())),
+            .then(|| ScenarioMeasures::new(history, &timeline.faults, report)),
     }))
 }
 

@@ -8,9 +8,9 @@ use plimsoll_checkers::history::events::{
     AfterExit, NodeExit, Phase, Stall, StepDone, StepOutcome,
 };
 use plimsoll_checkers::{AnyVerdict, FaultWindow, Latency, quantile};
-use plimsoll_nemesis::faults::FaultKind;
+use plimsoll_nemesis::faults::{FaultKind, Plane};
 use plimsoll_nemesis::schedule::script::NodeGroup;
-use plimsoll_report::Stalls;
+use plimsoll_report::RunReport;
 use serde::{Deserialize, Serialize};
 
 use crate::speed::{self, SpeedSample};
@@ -48,8 +48,8 @@ pub struct ScenarioMeasures {
 }
 
 impl ScenarioMeasures {
-    pub(crate) fn new(history: &History, faults: &[FaultWindow], verdict: &AnyVerdict) -> Self {
-        let stalls = Stalls::find(history.ops());
+    pub(crate) fn new(history: &History, faults: &[FaultWindow], report: &RunReport<'_>) -> Self {
+        let stalls = report.stalls();
         Self {
             healthy_latency_ms: healthy_latency(history),
             speed: if faults.is_empty() {
@@ -59,7 +59,7 @@ impl ScenarioMeasures {
             },
             writes_stalled_ms: stalls.writes_ms(),
             consumers_stalled_ms: stalls.consumers_ms(),
-            downtime_after_lag_ms: downtime_after_lag_ms(faults, verdict),
+            downtime_after_lag_ms: downtime_after_lag_ms(faults, report.verdict()),
             stalled_rack: stalled_rack(history),
             incident_ms: until_recovery_ms(history, first_fault_ns(history)),
             active_ms: until_recovery_ms(history, first_action_ns(history)),
@@ -92,7 +92,7 @@ fn downtime_after_lag_ms(faults: &[FaultWindow], verdict: &AnyVerdict) -> Option
         return None;
     };
     let (first, later) = faults.split_first()?;
-    let blocks_replication = first.injection.plane.as_deref() == Some("replication");
+    let blocks_replication = first.injection.plane.as_deref() == Some(Plane::Replication.name());
     if !blocks_replication || log.totals.unavailable_ms.is_none() {
         return None;
     }

@@ -23,15 +23,12 @@ pub(crate) fn publish_partitions(
     conclusion: &CapConclusion,
 ) -> anyhow::Result<String> {
     let rows = Vec::from_iter(results.iter().map(|result| result.row.clone()));
-    let document = || {
-        let mut document = report::partitions::document(results, dir);
-        document
-            .sections
-            .push(commands(options, &rows, "cuts.toml"));
-        document
-    };
+    let mut document = report::partitions::document(results, dir);
+    document
+        .sections
+        .push(commands(options, &rows, "cuts.toml"));
     let json = json!({ "rows": Vec::from_iter(results.iter().map(row_json)) });
-    publish_with_result(options, dir, conclusion, &document, json)
+    publish_with_result(options, dir, conclusion, document, json)
 }
 
 /// Reports each row's latency by round-trip time. Returns the headline.
@@ -43,32 +40,25 @@ pub(crate) fn publish_latency(
     conclusion: &CapConclusion,
 ) -> anyhow::Result<String> {
     let scenario = format!("rtt-{}ms.toml", options.rtt_ms.iter().max().unwrap_or(&0));
-    let document = || {
-        let mut document = report::latency::document(curves);
-        document.sections.push(report::terms::schemes(rows));
-        document.sections.push(commands(options, rows, &scenario));
-        document
-    };
+    let mut document = report::latency::document(curves);
+    document.sections.push(report::terms::schemes(rows));
+    document.sections.push(commands(options, rows, &scenario));
     let json = json!({ "curves": curves });
-    publish_with_result(options, dir, conclusion, &document, json)
+    publish_with_result(options, dir, conclusion, document, json)
 }
 
 fn publish_with_result(
     options: &CapOptions,
     dir: &Path,
     conclusion: &CapConclusion,
-    measurements: &dyn Fn() -> Document,
+    mut document: Document,
     mut json: Value,
 ) -> anyhow::Result<String> {
-    let document = || {
-        let mut document = measurements();
-        conclusion.add_to(&mut document.headline);
-        document
-    };
-    let headline = document().headline.text;
+    conclusion.add_to(&mut document.headline);
+    let headline = document.headline.text.clone();
     json["result"] = json!(conclusion.outcome);
     json["headline"] = json!(headline);
-    publish(dir, "cap", &|_| document(), &json, options.test.format)?;
+    publish(dir, "cap", &|_| document.clone(), &json, options.test.format)?;
     Ok(headline)
 }
 

@@ -15,7 +15,7 @@ pub use table::{Cell, NarrowLayout, Table};
 pub use test_suite::{TestCase, TestResult, TestSuite};
 
 /// A complete report.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct Document {
     /// The pages above this one, the outermost first. Shown only in HTML.
     pub links: Vec<Link>,
@@ -43,7 +43,7 @@ impl Document {
 }
 
 /// The opening of a report: the result, its cause and its fix. Renderers omit the parts that are empty.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub struct Headline {
     /// Selects the label, color and icon. `None` is for a report that only measures.
     pub outcome: Option<Outcome>,
@@ -112,7 +112,7 @@ pub struct Link {
 }
 
 /// A group of blocks.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub struct Section {
     /// The heading, which may be empty.
     pub title: String,
@@ -133,7 +133,7 @@ impl Section {
 }
 
 /// A unit of content.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub enum Block {
     /// A heading within a section.
     Heading(Item),
@@ -186,7 +186,7 @@ impl From<Table> for Block {
 }
 
 /// A list item or heading.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct Item {
     /// Selects an icon. The terminal has no icons, so `text` must be clear without it.
     pub status: Option<Status>,
@@ -209,7 +209,7 @@ impl From<String> for Item {
 }
 
 /// A named value.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct Fact {
     /// The name.
     pub name: String,

@@ -11,7 +11,7 @@ macro_rules! row {
 }
 
 /// A table with one header row.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub struct Table {
     pub(crate) header: Vec<String>,
     pub(crate) right_aligned: Vec<bool>,

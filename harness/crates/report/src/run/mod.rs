@@ -149,6 +149,11 @@ impl<'h> RunReport<'h> {
         &self.events.timeline
     }
 
+    /// Returns the waits of the run's scenario that timed out.
+    pub fn stalls(&self) -> &Stalls {
+        &self.stalls
+    }
+
     /// Returns the faults and writes over time, in a form that is small enough for a campaign's log.
     pub fn small_timeline(&self) -> SmallTimeline {
         SmallTimeline::new(self.history, &self.events, &self.verdict)

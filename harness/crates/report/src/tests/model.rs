@@ -170,6 +170,7 @@ fn the_scenario_of_an_application_tests_something_without_a_fault() {
     let history = script.history();
     for (workload, has_caveat) in [("app", false), ("group", true)] {
         let mut verdict = ModelVerdict::named(Model::Pipeline, workload);
+        verdict.tests_application = workload == "app";
         verdict.totals.faults = Some(0);
         let text = unwrapped(&report(&history, verdict));
         assert_eq!(text.contains("No fault was recorded"), has_caveat, "{text}");
