@@ -53,15 +53,15 @@ use thiserror::Error;
 
 /// A failed storage operation, with the attempted action, the path and the cause.
 #[derive(Debug, Error)]
-#[error("cannot {action} {}: {source}{}", path.display(), advice(source))]
+#[error("cannot {action} {}: {source}{}", path.display(), hint(source))]
 pub struct StorageError {
     action: &'static str,
     path: PathBuf,
     source: std::io::Error,
 }
 
-/// Returns advice to append to errors whose fix is not obvious.
-fn advice(source: &std::io::Error) -> &'static str {
+/// Returns a hint to append to errors whose fix is not obvious.
+fn hint(source: &std::io::Error) -> &'static str {
     use std::io::ErrorKind as Kind;
     match source.kind() {
         Kind::IsADirectory => "; expected a file but found a directory: move it away and restart",

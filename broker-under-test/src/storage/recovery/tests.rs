@@ -356,7 +356,7 @@ fn count(segment: &[u8]) -> usize {
 }
 
 #[test]
-fn directory_in_place_of_a_file_fails_with_advice() {
+fn directory_in_place_of_a_file_fails_with_a_hint() {
     for name in [
         "quorum.log",
         "hard-state",

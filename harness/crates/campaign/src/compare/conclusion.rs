@@ -72,11 +72,11 @@ impl ComparisonResult<'_> {
                 (cause, report)
             }
         };
-        let advice = |path| format!("The run's report names the component at fault: {path}");
+        let point_to = |path| format!("The run's report names the component at fault: {path}");
         Headline {
             text: format!("{} violated a guarantee.", self.some(violating.len())),
             cause,
-            fix: report.map(advice).unwrap_or_default(),
+            fix: report.map(point_to).unwrap_or_default(),
             ..Headline::default()
         }
     }

@@ -99,8 +99,8 @@ impl ComparisonResult<'_> {
             let mut results = self.results();
             !results.any(|result| result.incident.as_deref() == Some(*name))
         });
-        let advice = format!("Add --incident {}.", incidents.join(","));
-        text_if(!incidents.is_empty(), advice)
+        let recommendation = format!("Add --incident {}.", incidents.join(","));
+        text_if(!incidents.is_empty(), recommendation)
     }
 
     /// Returns whether the setting needs acks=all to prevent any loss, and no run had that.

@@ -164,9 +164,9 @@ fn speed_change(measure: Measure, best: Tradeoff<'_>, other: Tradeoff<'_>) -> Ch
     if !own.looks_worse_than(theirs) {
         return Change::NoWorse;
     }
-    let doubt = text_if(!own.differs_from(theirs), MAY_BE_NOISE);
+    let caveat = text_if(!own.differs_from(theirs), MAY_BE_NOISE);
     let [own, theirs] = [own, theirs].map(Figure::with_wide_range);
-    Change::Worse(format!("{own} instead of {theirs}{doubt}"))
+    Change::Worse(format!("{own} instead of {theirs}{caveat}"))
 }
 
 /// Returns the name of the time without writes that the two can be compared by, and how it differs.
@@ -243,10 +243,10 @@ fn time_change(own_ms: &[f64], their_ms: &[f64], format: fn(u64) -> String, plac
     if own_worst < their_worst || own_text == their_text {
         return Change::NoWorse;
     }
-    let doubt = match own_ms.len().min(their_ms.len()) {
+    let caveat = match own_ms.len().min(their_ms.len()) {
         runs if ranges_differ(own, theirs, runs) => "",
         1 => " (one run each)",
         _ => MAY_BE_NOISE,
     };
-    Change::Worse(format!("{own_text} instead of {their_text}{place}{doubt}"))
+    Change::Worse(format!("{own_text} instead of {their_text}{place}{caveat}"))
 }

@@ -648,7 +648,7 @@ fn idempotence_is_compared_by_duplicates() {
 }
 
 #[test]
-fn a_choice_that_needs_every_replica_comes_with_the_advice_to_add_one() {
+fn a_choice_that_needs_every_replica_comes_with_the_recommendation_to_add_one() {
     let (_, text) = compare("retries=0 retries=1", |key| match key.configuration {
         0 => run(|run| {
             lose(run, 7);

@@ -47,8 +47,8 @@ fn example(found: &CauseSummary, payload: Option<&[u8]>, is_page: bool) -> Vec<B
     let Some(life) = &found.life else {
         return Vec::new();
     };
-    let fate = text_if(found.anomaly == Anomaly::LostInput, ", which was lost");
-    let caption = format!("What happened to input {}{fate}", life.id);
+    let if_lost = text_if(found.anomaly == Anomaly::LostInput, ", which was lost");
+    let caption = format!("What happened to input {}{if_lost}", life.id);
     let mut blocks = vec![if is_page {
         Block::Figure(sequence::diagram(life, &caption))
     } else {

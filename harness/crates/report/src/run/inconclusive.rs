@@ -140,10 +140,10 @@ fn fix(context: &Context<'_>, reasons: &[&NotTested]) -> String {
     let is_our_run = context.meta.header.setup.is_some() && !context.events.timeline.is_from_proxy;
     // After a stall, no fault was left that could excuse the cluster.
     let mut ends = context.history.observations::<ScenarioIncomplete>();
-    let advice = if ends.any(|(_, end)| end.stall.is_none()) {
+    let fix = if ends.any(|(_, end)| end.stall.is_none()) {
         AFTER_UNFINISHED_SCENARIO
     } else {
         WITHOUT_RECOMMENDATION
     };
-    text_if(is_our_run, advice)
+    text_if(is_our_run, fix)
 }

@@ -283,7 +283,7 @@ mod tests {
     }
 
     #[test]
-    fn it_counts_writes_by_their_fate_and_leaves_out_the_final_read() {
+    fn it_counts_writes_by_their_outcome_and_leaves_out_the_final_read() {
         let timeline = timeline(Script::leader_killed().fail_over());
         assert_eq!(timeline.kept.iter().sum::<u64>(), 2);
         assert_eq!(timeline.lost.iter().sum::<u64>(), 1);

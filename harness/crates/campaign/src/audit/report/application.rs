@@ -134,13 +134,13 @@ impl Report<'_> {
 
     /// Says how to avoid the duplicates that at-least-once delivery permits.
     pub(super) fn duplicates_fix(&self) -> String {
-        let remedy = if self.options.output_choice().properties().is_in_cluster {
+        let recommendation = if self.options.output_choice().properties().is_in_cluster {
             "use transactions, or let the receiver skip the ids that it has seen, because inputs are processed again after a restart or a rebalance. enable.idempotence=true prevents only the copies that the producer's own retries add"
         } else {
             "store the id of each input with its effect, and skip the ids that are already there"
         };
         format!(
-            "None is needed if an output may appear twice. Otherwise, {remedy}. With --expect exactly-once, the audit fails on duplicates and names their causes."
+            "None is needed if an output may appear twice. Otherwise, {recommendation}. With --expect exactly-once, the audit fails on duplicates and names their causes."
         )
     }
 
