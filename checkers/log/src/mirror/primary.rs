@@ -24,9 +24,10 @@ pub(super) fn explain(
         ack,
         facts.replacement(record).and_then(|other| other.ack),
     );
-    let finding = facts
-        .timeline
-        .explain_lost_write(finding, &guarantees, record.key, &missing, EVIDENCE);
+    let finding =
+        facts
+            .timeline
+            .explain_lost_write(finding, &guarantees, record.key, &missing, EVIDENCE);
     let recommendation = match finding.cause.component {
         Component::Configuration => guarantees
             .without_strict()

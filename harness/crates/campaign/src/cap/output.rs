@@ -58,7 +58,13 @@ fn publish_with_result(
     let headline = document.headline.text.clone();
     json["result"] = json!(conclusion.outcome);
     json["headline"] = json!(headline);
-    publish(dir, "cap", &|_| document.clone(), &json, options.test.format)?;
+    publish(
+        dir,
+        "cap",
+        &|_| document.clone(),
+        &json,
+        options.test.format,
+    )?;
     Ok(headline)
 }
 

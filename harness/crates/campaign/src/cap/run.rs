@@ -100,7 +100,10 @@ pub(crate) fn run_row(
     if !capabilities(&options.test).has_virtual_time {
         let child = run_child(&overrides, &scenario.with_file_name("runs"), interrupted);
         let mut verdict: RowVerdict = child.verdict?;
-        verdict.detail.system = child.finished.map(|run| run.tested_system.name()).unwrap_or_default();
+        verdict.detail.system = child
+            .finished
+            .map(|run| run.tested_system.name())
+            .unwrap_or_default();
         return Ok(verdict);
     }
     let test = SimulatedTest::new(&overrides)?;

@@ -706,7 +706,10 @@ fn two_speeds_differ_only_if_one_is_slower_in_both_passes() {
     };
     // Measured on Kafka 4.4. The ranges of the two overlap, because the brokers kept getting faster.
     let acks_one = speed_of([&[13.9, 13.7, 14.5, 14.0, 13.5], &[9.4, 9.3, 10.4, 9.2, 8.6]]);
-    let acks_all = speed_of([&[20.6, 22.7, 25.5, 22.1, 24.5], &[16.4, 15.1, 14.5, 16.6, 16.3]]);
+    let acks_all = speed_of([
+        &[20.6, 22.7, 25.5, 22.1, 24.5],
+        &[16.4, 15.1, 14.5, 16.6, 16.3],
+    ]);
     assert!(differ(&acks_one, &acks_all) && differ(&acks_all, &acks_one));
     assert_eq!(
         acks_one.to_string(),

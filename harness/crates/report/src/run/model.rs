@@ -62,7 +62,8 @@ fn headline(context: &Context<'_>, verdict: &ModelVerdict) -> Headline {
     // A mirror's failover is to another cluster, so it can be tested without a leader change.
     let is_mirror = verdict.model == Model::Mirror;
     // An incident of an application needs no failover, and one that sends a bad input needs no fault.
-    let is_application_scenario = context.meta.header.scenario.is_some() && verdict.tests_application;
+    let is_application_scenario =
+        context.meta.header.scenario.is_some() && verdict.tests_application;
     let leader_changes = verdict
         .totals
         .leader_changes

@@ -347,7 +347,11 @@ fn a_loss_says_when_its_size_does_not_carry_over() {
     };
     assert_contains(
         &text(CauseKind::PowerLoss),
-        &["By default, Linux", "about 30 s of writes", "The simulator has no such limit"],
+        &[
+            "By default, Linux",
+            "about 30 s of writes",
+            "The simulator has no such limit",
+        ],
     );
     let warning = "can be far larger than in this run";
     assert_contains(&text(CauseKind::UncleanElection), &[warning]);

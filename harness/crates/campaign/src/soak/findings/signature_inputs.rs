@@ -57,7 +57,12 @@ pub struct SignatureInputs {
 }
 
 impl SignatureInputs {
-    pub fn new(run: &Finished, verdict: &StoredVerdict, causes: Vec<LossCause>, options: &Options) -> Self {
+    pub fn new(
+        run: &Finished,
+        verdict: &StoredVerdict,
+        causes: Vec<LossCause>,
+        options: &Options,
+    ) -> Self {
         let properties = &options.system.properties;
         let system = if properties.kafka.is_some() {
             Some(Software::Kafka)

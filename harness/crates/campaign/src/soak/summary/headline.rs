@@ -119,13 +119,8 @@ fn result_detail(ledger: &Ledger, outcome: Outcome) -> String {
         }
         Outcome::Forbidden(_) => match ledger.strict_violations_count {
             0 => String::new(),
-            runs if runs == ledger.violations_count => {
-                "Only --strict forbids the loss".to_owned()
-            }
-            runs => format!(
-                "{} of them failed only because of --strict",
-                count(runs)
-            ),
+            runs if runs == ledger.violations_count => "Only --strict forbids the loss".to_owned(),
+            runs => format!("{} of them failed only because of --strict", count(runs)),
         },
         _ => String::new(),
     }

@@ -287,16 +287,8 @@ fn losses_without_a_finding_have_a_cause_and_a_fix_for_each_kind_even_if_they_we
 fn the_headline_says_when_strict_is_the_reason() {
     let mut ledger = ledger_with(&[]);
     for (run, fails_only_strict, ending) in [
-        (
-            1,
-            true,
-            "Only --strict forbids the loss.",
-        ),
-        (
-            2,
-            false,
-            "1 of them failed only because of --strict.",
-        ),
+        (1, true, "Only --strict forbids the loss."),
+        (2, false, "1 of them failed only because of --strict."),
     ] {
         ledger.add(&Record {
             fails_only_strict,
