@@ -57,7 +57,10 @@ fn nightly_replacing_the_only_disk_loses_records_and_a_refused_operation_is_unkn
     require_java();
     let sandbox = Sandbox::new();
     let one_broker = "--system kafka --nodes 1 --replication-factor 1 --min-insync 1 --rate 200";
-    let (code, verdict) = sandbox.verdict(&format!("--scenario replace-disk {one_broker}"));
+    // Kafka elects the returning broker only if it reports its new directory before it is unfenced.
+    // If it loses that race, the partitions stay offline until the next periodic election.
+    let elect = "--unclean-elections --broker-config unclean.leader.election.interval.ms=1000";
+    let (code, verdict) = sandbox.verdict(&format!("--scenario replace-disk {one_broker} {elect}"));
     assert_eq!(code, 1, "{verdict:#}");
 
     let steps = "title='t'\nsteps=[{wait='acknowledged'}, {operation='decommission', target='n1'}]";
