@@ -41,8 +41,8 @@ pub use plimsoll_checkers_log::anomalies::by_severity as log_anomalies;
 pub use plimsoll_checkers_log::watch::other_topics;
 pub use plimsoll_checkers_log::{
     Availability, Consistency, Downtime, FaultRequests, FaultWindowMeasures, Findings, Lag,
-    LocationAvailability, LogDetail, LogVerdict, LostRecord, LostSite, Measures, RemovedRecords,
-    SideAvailability, SiteMeasures, SiteWrites, check, check_full, evaluate, mirror, realtime_lag,
-    stream,
+    LocationAvailability, LogDetail, LogVerdict, LostRecord, LostSite, Measures, RecordsAtRisk,
+    RemovedRecords, SideAvailability, SiteMeasures, SiteWrites, check, check_full, evaluate,
+    mirror, realtime_lag, stream,
 };
 pub use plimsoll_linearizability::{models, search};

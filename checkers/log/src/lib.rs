@@ -40,6 +40,7 @@ pub use consistency::Consistency;
 pub use fault_requests::FaultRequests;
 pub use measures::{
     Availability, Downtime, FaultWindowMeasures, Lag, LocationAvailability, LostRecord, LostSite,
-    Measures, RemovedRecords, SideAvailability, SiteMeasures, SiteWrites, realtime_lag,
+    Measures, RecordsAtRisk, RemovedRecords, SideAvailability, SiteMeasures, SiteWrites,
+    realtime_lag,
 };
 pub use verdict::{LogDetail, LogVerdict, evaluate};

@@ -148,6 +148,7 @@ fn the_result_of_a_rack_outage_does_not_depend_on_the_seed() {
 fn each_weak_setting_fails_its_incident_and_gets_its_own_fix() {
     let sandbox = Sandbox::new();
     for (options, name, kind, changes) in [
+        ("--acks 1", "broker-crash", "loss", json!({"acks": "all"})),
         (
             "--acks 1",
             "isolated-leader",

@@ -23,6 +23,8 @@ fn assert_separates_the_settings(result: &Value) {
             .unwrap()
     };
     let lost = |label, incident| entry(label, incident)["lost"].as_u64().unwrap();
+    assert!(lost("acks=1", "broker-crash") > 0, "{result:#}");
+    assert_eq!(lost("acks=all min-insync=2", "broker-crash"), 0);
     assert!(lost("acks=1", "isolated-leader") > 0, "{result:#}");
     assert_eq!(lost("acks=all min-insync=1", "isolated-leader"), 0);
     assert!(lost("acks=all min-insync=1", "forced-election") > 0);

@@ -17,6 +17,7 @@ mod wait;
 mod app;
 mod audit;
 mod broker;
+mod broker_crash;
 mod browser;
 mod cli;
 mod clients;

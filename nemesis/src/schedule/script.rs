@@ -209,6 +209,9 @@ pub enum Condition {
     NotLeader(TargetRole),
     /// This many writes were acknowledged since the step began.
     Acknowledged(u64),
+    /// A partition that one of the nodes leads has acknowledged a send of the log workload that began
+    /// after the step did.
+    AcknowledgedBy(TargetRole),
     /// Every partition has acknowledged a write since the step began.
     Writes,
     /// The same for the clients that are pinned to the nodes, or for those pinned to the other nodes.
@@ -281,6 +284,7 @@ impl Condition {
         match self {
             Self::Serving(role)
             | Self::IsrSplits(role)
+            | Self::AcknowledgedBy(role)
             | Self::SideWrites(role)
             | Self::InIsr(role)
             | Self::OutOfIsr(role)
@@ -349,6 +353,7 @@ impl fmt::Display for Condition {
             Self::Consumed => write!(f, "consumers to advance on every partition"),
             Self::Acknowledged(1) => write!(f, "an acknowledged write"),
             Self::Acknowledged(count) => write!(f, "{count} acknowledged writes"),
+            Self::AcknowledgedBy(role) => write!(f, "{role} to acknowledge a new write"),
         }
     }
 }

@@ -208,6 +208,12 @@ impl Settings {
         }
     }
 
+    /// Returns whether a leader has followers, and a write succeeds before any of them has the record.
+    pub fn acknowledges_before_replication(&self) -> bool {
+        let waits = self.effective_acks() == Acks::All && self.mode != Replication::PrimaryAsync;
+        self.replication_factor > 1 && !waits
+    }
+
     /// Returns whether a replica that lacks committed records can become leader.
     pub fn allows_unclean_election(&self) -> bool {
         match self.mode {

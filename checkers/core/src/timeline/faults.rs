@@ -80,6 +80,12 @@ impl FaultWindow {
         self.targets.iter().any(|target| target == node)
     }
 
+    /// Returns whether the fault blocked the traffic between replicas, and no other.
+    pub fn blocks_replication(&self) -> bool {
+        self.description.effect == FaultEffect::Partition
+            && self.injection.plane.as_deref() == Some("replication")
+    }
+
     /// Returns whether the fault blocked or degraded a link between the two nodes.
     pub(crate) fn separates(&self, a: &str, b: &str) -> bool {
         let mut links = self.injection.cuts.iter().chain(&self.injection.impaired);

@@ -1,5 +1,6 @@
 //! Counts, availability and latency of a log run. Measurements are never violations by themselves.
 
+mod at_risk;
 mod availability;
 mod counts;
 mod fault_coverage;
@@ -18,6 +19,7 @@ use std::collections::BTreeSet;
 use plimsoll_checkers_core::measures::{Latency, LatencyHistogram};
 use serde::Serialize;
 
+pub use at_risk::RecordsAtRisk;
 pub(crate) use availability::{Access, AvailabilityTracker, Request};
 pub use availability::{Availability, Downtime, LocationAvailability};
 pub use counts::RemovedRecords;

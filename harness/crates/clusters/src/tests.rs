@@ -207,6 +207,38 @@ fn an_incident_gets_the_sites_and_the_workload_that_it_needs() {
 }
 
 #[test]
+fn a_broker_crash_holds_back_replication_only_where_that_applies() {
+    for (options, holds) in [
+        ("acks=1", true),
+        ("acks=all", true),
+        ("system=compose:x.yml", true),
+        ("replication-factor=1", false),
+        ("workload=set", false),
+        ("isolation=none", false),
+    ] {
+        let spec = parse(&format!("scenario=broker-crash {options}")).expect(options);
+        let has_hold = spec.faults().any(|kind| kind.affects_links());
+        assert_eq!(has_hold, holds, "{options}");
+    }
+}
+
+#[test]
+fn an_optional_fault_is_left_out_if_the_cluster_turns_out_not_to_support_it() {
+    let effective_faults = |incident: &str| {
+        let spec = parse(&format!("scenario={incident}")).unwrap();
+        let mut cluster = crate::capabilities(spec.options());
+        cluster.refuse_faults(
+            |kind| kind.affects_links(),
+            "its traffic bypasses the harness",
+        );
+        crate::Effective::new(&spec, 1, &cluster, false).map(|effective| effective.faults())
+    };
+    let faults = effective_faults("broker-crash").unwrap();
+    assert!(!faults.is_empty() && !faults.any(|kind| kind.affects_links()));
+    assert!(effective_faults("isolated-leader").is_err());
+}
+
+#[test]
 fn an_incident_that_lacks_something_says_what_to_add() {
     assert_refused(
         "",

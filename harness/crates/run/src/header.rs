@@ -23,7 +23,7 @@ use crate::workloads::{changed_timers, clients};
 pub fn header(run: Run<'_>, session: &dyn Driver) -> Header {
     let options = run.options;
     let cluster = run.cluster;
-    let scenario = run.spec.scenario();
+    let scenario = run.effective.scenario.as_ref();
     let is_simulated = cluster.capabilities.has_virtual_time;
     // The checker of a key-value store expects a replica on each of these nodes.
     let layout = cluster.layout_with_backup();

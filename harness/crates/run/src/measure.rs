@@ -92,8 +92,7 @@ fn downtime_after_lag_ms(faults: &[FaultWindow], verdict: &AnyVerdict) -> Option
         return None;
     };
     let (first, later) = faults.split_first()?;
-    let blocks_replication = first.injection.plane.as_deref() == Some("replication");
-    if !blocks_replication || log.totals.unavailable_ms.is_none() {
+    if !first.blocks_replication() || log.totals.unavailable_ms.is_none() {
         return None;
     }
     let stop = later.iter().find(|fault| fault.description.stops_node())?;

@@ -26,7 +26,7 @@ pub fn script(run: Run<'_>) -> Script {
 }
 
 fn step_source(run: Run<'_>) -> StepSource {
-    match run.spec.scenario() {
+    match &run.effective.scenario {
         Some(scenario) => StepSource::Listed(scenario.on_topic(&run.options.topic).steps),
         None if run.spec.takes_steps() => StepSource::Caller,
         None => StepSource::Generated(Box::new(random_scenario(run))),

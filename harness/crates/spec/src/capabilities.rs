@@ -2,10 +2,12 @@
 
 use plimsoll_engine::usage::{caused_by, not_applicable, unsupported};
 use plimsoll_nemesis::faults::{FaultKind, Need};
+use plimsoll_nemesis::schedule::script::{Action, Step};
 
 use crate::options::{Key, Options, Overrides};
 use crate::planned_faults::PlannedFaults;
 use crate::run_spec::RunSpec;
+use crate::scenario::Scenario;
 
 type FaultFilter = fn(FaultKind) -> bool;
 
@@ -72,17 +74,49 @@ impl Capabilities {
         faults.any(self.needs_fuse)
     }
 
+    /// Returns `scenario` without the optional faults that the cluster cannot inject, and their heals.
+    pub fn without_refused_optional(&self, mut scenario: Scenario) -> Scenario {
+        self.drop_refused_optional(&mut scenario.steps, &mut Vec::new());
+        scenario
+    }
+
+    /// `dropped` gets the names of the faults that are removed.
+    fn drop_refused_optional(&self, steps: &mut Vec<Step>, dropped: &mut Vec<String>) {
+        steps.retain_mut(|step| match &mut step.action {
+            Action::Inject {
+                fault,
+                name,
+                is_optional: true,
+                ..
+            } if self.refusal(fault.kind()).is_some() => {
+                dropped.extend(name.clone());
+                false
+            }
+            Action::Heal(Some(name)) => !dropped.contains(name),
+            Action::ForEach(_, body)
+            | Action::ForEachDependency(body)
+            | Action::Meanwhile(body) => {
+                self.drop_refused_optional(body, dropped);
+                true
+            }
+            _ => true,
+        });
+    }
+
     /// Returns the options of `spec` without the default faults that the cluster does not support,
     /// and a sentence about each omission.
     ///
     /// # Errors
-    /// [`Unsupported`](plimsoll_engine::usage::Unsupported) if such a fault was requested.
+    /// [`Unsupported`](plimsoll_engine::usage::Unsupported) if such a fault was requested, unless
+    /// its step is optional.
     pub fn restrict(&self, spec: &RunSpec) -> anyhow::Result<(Options, Vec<String>)> {
         let mut options = spec.options().clone();
         let mut notes = Vec::new();
         let is_requested = spec.scenario().is_some() || spec.is_set(Key::Faults);
+        let scenario = spec.scenario().cloned();
+        let scenario = scenario.map(|scenario| self.without_refused_optional(scenario));
         for (filter, reason) in &self.refused_faults {
-            let faults = PlannedFaults::new(&options, spec.scenario());
+            let faults = PlannedFaults::new(&options, scenario.as_ref());
             match faults.find(filter) {
                 Some(name) if is_requested => {
                     let message = format!("cannot inject {name}: {reason}");

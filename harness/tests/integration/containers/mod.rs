@@ -248,6 +248,17 @@ fn nightly_kafka_with_combined_nodes_fails_over() {
 
 #[test]
 #[ignore = "nightly: requires Docker, Java and Maven"]
+fn nightly_only_acks_1_loses_records_when_a_container_crashes() {
+    let fixture = Fixture::kafka("orders-cluster.yml", "4.4.0");
+    for (acks, result) in [("1", "loss-permitted"), ("all", "passed")] {
+        let options = format!("--scenario broker-crash --min-insync 2 --acks {acks}");
+        let verdict = run_valid(&mut fixture.test(&options));
+        assert_eq!(verdict["result"], result, "{verdict:#}");
+    }
+}
+
+#[test]
+#[ignore = "nightly: requires Docker, Java and Maven"]
 fn nightly_kafka_with_separate_controllers_fails_over() {
     kafka_fails_over(&Fixture::kafka("separate-controllers.yml", "4.4.0"), "");
 }

@@ -165,6 +165,9 @@ fn describe(faults: &[&FaultWindow]) -> String {
         let description = &fault.description;
         match &fault.targets[..] {
             [] => format!("{} began at {time}", description.label),
+            [target] if fault.blocks_replication() => {
+                format!("{target} had its replication blocked at {time}")
+            }
             [target] => format!("{target} {} at {time}", description.past_tense),
             targets => format!(
                 "{} {} at {time}",

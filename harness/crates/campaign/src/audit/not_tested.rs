@@ -6,11 +6,15 @@
 use plimsoll_checkers::{Coverage, Validity};
 use plimsoll_spec::options::Overrides;
 
+use super::catalog::BROKER_CRASH;
 use super::catalog::application::{self, Incident};
 use super::placement::{UntestedSite, spared_sites};
 use super::setup::workload;
 use super::thresholds::Thresholds;
 use crate::driver::record::{Measurements, RunEnd};
+
+const MISSED_RECORDS_AT_RISK: &str = "the followers happened to have every record when the leader \
+    crashed, but writes do not wait for them, so another crash can lose records; set acks=all";
 
 /// Notes in a valid `run` if it could not have shown the loss that its `incident` is about.
 pub(crate) fn note_hidden_loss(setup: &Overrides, incident: &str, run: &mut Measurements) {
@@ -28,11 +32,18 @@ pub(crate) fn note_hidden_loss(setup: &Overrides, incident: &str, run: &mut Meas
         run.not_tested = Some(format!(
             "the application produces with acks={acks}, so it loses outputs if a leader fails while its followers lag; set acks=all"
         ));
+    } else if incident == BROKER_CRASH && has_missed_records_at_risk(run) {
+        run.not_tested = Some(MISSED_RECORDS_AT_RISK.to_owned());
     } else if hides_lost_writes {
         run.not_tested =
             Some("a later write to a register hides a lost one; use --workload set".to_owned());
         run.totals.lost_acked.take_if(|lost| *lost == 0);
     }
+}
+
+/// A crash can miss them if the cluster has no network faults to hold back replication, or few writes.
+fn has_missed_records_at_risk(run: &Measurements) -> bool {
+    run.detail.records_at_risk.is_some() && run.totals.lost_acked == Some(0)
 }
 
 /// Returns how a run counts toward the survival of its incident. `site` is one that it left untested.

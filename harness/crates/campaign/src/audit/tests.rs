@@ -747,6 +747,29 @@ fn a_failover_is_survived_only_with_acks_all_or_without_followers() {
 }
 
 #[test]
+fn a_crash_that_missed_the_records_at_risk_is_not_survived() {
+    for (incident, is_at_risk, lost, valid) in [
+        ("broker-crash", true, 0, Validity::Unknown),
+        ("broker-crash", true, 3, Validity::Invalid),
+        ("broker-crash", false, 0, Validity::Valid),
+        ("rolling-restart", true, 0, Validity::Valid),
+    ] {
+        let mut manifest = manifest(&[incident]);
+        manifest.reruns = false;
+        let result = audit(&manifest, |_| {
+            run(|run| {
+                run.totals.lost_acked = Some(lost);
+                run.detail.records_at_risk = is_at_risk.then(Default::default);
+                note_hidden_loss(&manifest.overrides, incident, run);
+            })
+        });
+        assert_eq!(result.valid, valid, "{incident}, {lost} lost");
+        let limits = limits_of_pass(&manifest, &result);
+        assert_eq!(limits.contains("can lose records"), is_at_risk, "{limits}");
+    }
+}
+
+#[test]
 fn a_pass_of_a_key_value_store_says_that_it_had_no_minority_side() {
     for (options, expected) in [("system=kafka", false), ("workload=set", true)] {
         let mut manifest = manifest(&["long-pause"]);

@@ -7,7 +7,8 @@ use plimsoll_checkers::clients::{EXIT_COUNT, MALFORMED_COUNT, MISSED_COUNT};
 use plimsoll_checkers::mirror::MirrorFigures;
 use plimsoll_checkers::models::Unit;
 use plimsoll_checkers::{
-    Anomaly, Component, Finding, Latency, SiteMeasures, StoredVerdict, Totals, Validity,
+    Anomaly, Component, Finding, Latency, RecordsAtRisk, SiteMeasures, StoredVerdict, Totals,
+    Validity,
 };
 use plimsoll_report::comparison::SmallTimeline;
 use plimsoll_report::sites::SiteMap;
@@ -142,6 +143,9 @@ pub(crate) struct WorkloadFigures {
     pub output_acks: Option<u64>,
     /// The downtime of a log since a node was stopped, if the scenario had blocked replication before that.
     pub downtime_after_lag_ms: Option<u64>,
+    /// Present only if the writes to a log do not wait for its followers.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub records_at_risk: Option<RecordsAtRisk>,
     /// The violations that the configuration does not explain, as it does those of `--strict`.
     #[serde(default)]
     pub suspected_bugs: BTreeSet<Anomaly>,

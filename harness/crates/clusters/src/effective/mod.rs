@@ -18,6 +18,7 @@ use plimsoll_kafka_client::messages::{ConfigEntry, NewTopic};
 use plimsoll_nemesis::disk::DiskConfig;
 use plimsoll_nemesis::schedule::Timers;
 use plimsoll_spec::options::{Key, Options};
+use plimsoll_spec::scenario::Scenario;
 use plimsoll_spec::{Capabilities, PlannedFaults, RunSpec};
 
 /// The values in force in one run.
@@ -29,6 +30,8 @@ pub struct Effective<'a> {
     pub seed: u64,
     /// The options of the spec, except where the cluster or the client library reports another value.
     pub options: Options,
+    /// The scenario of the spec, without the optional faults that the cluster turned out not to support.
+    pub scenario: Option<Scenario>,
     /// Whether eligible leader replicas are enabled (KIP-966).
     pub elr: bool,
     /// The client library's `retries`, if it reports them. They are not passed back to it.
@@ -74,10 +77,12 @@ impl<'a> Effective<'a> {
         if !spec.takes_steps() {
             notes.iter().for_each(|note| say!("plimsoll: {note}"));
         }
+        let scenario = spec.scenario().cloned();
         Ok(Self {
             spec,
             seed,
             options,
+            scenario: scenario.map(|scenario| cluster.without_refused_optional(scenario)),
             elr,
             library_retries: None,
             library_max_in_flight: None,
@@ -98,7 +103,7 @@ impl<'a> Effective<'a> {
 
     /// Returns the faults that the run may inject.
     pub fn faults(&self) -> PlannedFaults {
-        PlannedFaults::new(&self.options, self.spec.scenario())
+        PlannedFaults::new(&self.options, self.scenario.as_ref())
     }
 
     /// Returns the times until a failed leader is replaced and a lagging follower leaves the ISR.

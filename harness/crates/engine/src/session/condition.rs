@@ -53,6 +53,7 @@ impl ConditionContext<'_> {
             Condition::Acknowledged(count) => {
                 (self.acked < *count).then(|| format!("{} were acknowledged", self.acked))
             }
+            Condition::AcknowledgedBy(_) => self.unmet_acknowledgment(),
             Condition::Writes => self.unmet_writes(),
             Condition::SideWrites(_) => self.unmet_side_writes(),
             Condition::Flushed => {
@@ -130,6 +131,21 @@ impl ConditionContext<'_> {
             .iter()
             .find(|node| !self.cluster.is_serving(node))?;
         Some(format!("{down} is not serving"))
+    }
+
+    fn unmet_acknowledgment(&self) -> Option<String> {
+        let cluster = self.cluster;
+        let is_led_by_target = |partition: i32| {
+            let leader = cluster
+                .partition_state(partition)
+                .and_then(|state| state.leader);
+            leader.is_some_and(|leader| self.nodes.contains(&leader))
+        };
+        let holds = cluster.partitions().any(|(partition, _)| {
+            cluster.clients.last_acked_start_ns(partition) > Some(self.since_ns)
+                && is_led_by_target(partition)
+        });
+        (!holds).then(|| "none was acknowledged".to_owned())
     }
 
     fn unmet_writes(&self) -> Option<String> {

@@ -3,7 +3,7 @@
 use plimsoll_checkers::guarantees::{Guarantees, Scope};
 use plimsoll_checkers::history::History;
 use plimsoll_checkers::models::Model;
-use plimsoll_checkers::{Anomaly, AnomalySummary, AnyVerdict, Finding};
+use plimsoll_checkers::{Anomaly, AnomalySummary, AnyVerdict, Finding, RecordsAtRisk};
 
 use crate::document::{Block, Cell, Section};
 use crate::events::RunEvents;
@@ -32,6 +32,7 @@ pub(super) struct Context<'a> {
     pub outcome: Outcome,
     pub meta: &'a RunMeta,
     pub losses: &'a LossReport,
+    pub records_at_risk: Option<RecordsAtRisk>,
     /// The anomalies that were checked or found.
     pub anomalies: Vec<AnomalySummary>,
     /// The findings, with violations first.

@@ -22,7 +22,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use plimsoll_checkers::history::{ChangedTimer, History};
-use plimsoll_checkers::{AnyVerdict, SiteMeasures, Timeline};
+use plimsoll_checkers::{AnyVerdict, RecordsAtRisk, SiteMeasures, Timeline};
 use serde::Serialize;
 use thiserror::Error;
 
@@ -60,6 +60,8 @@ pub struct RunReport<'h> {
     losses: LossReport,
     /// The same.
     sites: SiteMeasures,
+    /// Present only for a log whose writes do not wait for its followers.
+    records_at_risk: Option<RecordsAtRisk>,
     /// The path of the HTML page, once it has been written.
     page: String,
 }
@@ -91,6 +93,8 @@ struct VerdictFile<'a> {
 struct LogFields<'a> {
     time_limit_ms: Option<u64>,
     loss_report: &'a LossReport,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    records_at_risk: Option<RecordsAtRisk>,
     #[serde(flatten)]
     sites: &'a SiteMeasures,
 }
@@ -114,10 +118,13 @@ impl<'h> RunReport<'h> {
         let ends_when_stopped = is_external(history) || events.timeline.is_from_proxy;
         let is_interrupted = verdict.stopped().is_some() && !ends_when_stopped;
         let outcome = decide_outcome(&verdict, &stalls, is_interrupted);
-        let (losses, sites) = match &verdict {
+        let (losses, sites, records_at_risk) = match &verdict {
             AnyVerdict::Log(log) => (
                 LossReport::new(history, &events, log, meta.disks.as_ref()),
                 SiteMeasures::measure(history, &events.timeline),
+                log.guarantees.settings.as_ref().and_then(|settings| {
+                    RecordsAtRisk::measure(history, &events.timeline, settings, &log.measures.lost)
+                }),
             ),
             _ => Default::default(),
         };
@@ -130,6 +137,7 @@ impl<'h> RunReport<'h> {
             meta,
             losses,
             sites,
+            records_at_risk,
             page: String::new(),
         }
     }
@@ -163,6 +171,7 @@ impl<'h> RunReport<'h> {
             log: matches!(self.verdict, AnyVerdict::Log(_)).then_some(LogFields {
                 time_limit_ms: self.meta.time_limit_ms,
                 loss_report: &self.losses,
+                records_at_risk: self.records_at_risk,
                 sites: &self.sites,
             }),
         });
@@ -280,6 +289,7 @@ impl<'h> RunReport<'h> {
             outcome: self.outcome,
             meta: &self.meta,
             losses: &self.losses,
+            records_at_risk: self.records_at_risk,
             anomalies: context::anomalies(&self.verdict),
             findings: self.verdict.findings(),
         }

@@ -102,6 +102,39 @@ fn a_loss_opens_with_its_cause_one_example_its_fix_and_the_cost() {
 }
 
 #[test]
+fn a_pass_with_acks_1_says_what_a_crash_could_have_lost() {
+    let parts = [
+        "These settings can still lose records in a crash.",
+        "a leader had at most 2 of them.",
+        "grows with the write rate and the replication delay",
+    ];
+    assert_contains(&opening(&without_loss().history()), &parts);
+
+    let mut script = without_loss();
+    script.header["guarantees"]["settings"]["acks"] = json!("all");
+    let text = unwrapped(&log_report(&script.history()));
+    assert!(
+        !text.contains(parts[0]) && !text.contains("at risk"),
+        "{text}"
+    );
+}
+
+#[test]
+fn a_loss_says_for_how_long_replication_was_blocked_before_the_crash() {
+    let hold = json!({"id": 1, "phase": "installed", "targets": ["n1"], "plane": "replication"});
+    let history = Script::leader_killed()
+        .nemesis(880, "partition", hold)
+        .fail_over()
+        .history();
+    let parts = [
+        "the test blocked the replication of n1 for 120 ms before it.",
+        "n1 had its replication blocked at 0.9 s and n1 was killed at 1.0 s.",
+        "Fix: Set acks=all.",
+    ];
+    assert_contains(&opening(&history), &parts);
+}
+
+#[test]
 fn acks_all_is_recommended_with_the_minimum_that_it_relies_on() {
     let mut script = Script::leader_killed().fail_over();
     script.header["guarantees"]["settings"]["replication_factor"] = json!(3);
@@ -356,7 +389,9 @@ fn a_loss_says_when_its_size_does_not_carry_over() {
 
 #[test]
 fn a_pass_states_its_write_downtime() {
-    let history = without_loss().history();
+    let mut script = without_loss();
+    script.header["guarantees"]["settings"]["acks"] = json!("all");
+    let history = script.history();
     let mut verdict = log_verdict(&history);
     verdict.totals.unavailable_ms = Some(63_200);
     assert_eq!(

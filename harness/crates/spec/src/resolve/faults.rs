@@ -11,7 +11,6 @@ use plimsoll_nemesis::faults::{
 use plimsoll_nemesis::schedule::script::{Action, Step, flatten};
 use plimsoll_systems::PREVIOUS_VERSION;
 
-use crate::capabilities::Capabilities;
 use crate::options::{Key, Options, Setting};
 use crate::planned_faults::PlannedFaults;
 use crate::run_spec::RunSpec;
@@ -90,31 +89,6 @@ pub(super) fn conflict(spec: &RunSpec) -> Option<String> {
         return None;
     };
     Some(problem.to_owned())
-}
-
-/// Removes the optional faults that `cluster` cannot inject, and their heals. `dropped` gets their names.
-pub(super) fn drop_refused_optional(
-    steps: &mut Vec<Step>,
-    cluster: &Capabilities,
-    dropped: &mut Vec<String>,
-) {
-    steps.retain_mut(|step| match &mut step.action {
-        Action::Inject {
-            fault,
-            name,
-            is_optional: true,
-            ..
-        } if cluster.refusal(fault.kind()).is_some() => {
-            dropped.extend(name.clone());
-            false
-        }
-        Action::Heal(Some(name)) => !dropped.contains(name),
-        Action::ForEach(_, body) | Action::ForEachDependency(body) | Action::Meanwhile(body) => {
-            drop_refused_optional(body, cluster, dropped);
-            true
-        }
-        _ => true,
-    });
 }
 
 fn needs_instances(options: &Options, faults: &PlannedFaults) -> Option<String> {

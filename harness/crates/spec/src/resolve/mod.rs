@@ -9,6 +9,7 @@ mod faults;
 mod group;
 mod layers;
 mod pipeline;
+mod replication_hold;
 mod txn;
 mod up;
 
@@ -90,9 +91,12 @@ pub fn resolve(
     {
         leaderless::adapt(&mut scenario.steps);
     }
-    if let Some(scenario) = &mut scenario {
-        faults::drop_refused_optional(&mut scenario.steps, &cluster, &mut Vec::new());
+    if let Some(scenario) = &mut scenario
+        && scenario.is_incident()
+    {
+        replication_hold::adapt(&mut scenario.steps, &options, description.speaks, &cluster);
     }
+    let scenario = scenario.map(|scenario| cluster.without_refused_optional(scenario));
     // Until the nodes are discovered, assume that there are enough.
     if cluster.is_discovered && !explicit.contains(Key::Nodes) {
         options.nodes = options.replication_factor;

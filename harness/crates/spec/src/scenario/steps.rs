@@ -34,7 +34,7 @@ pub(super) const ACTIONS: [&str; 15] = [
     "mirror",
 ];
 const CONDITIONS: &str = "serving, isr-full, isr-shrinks, isr-splits, in-isr, out-of-isr, catching-up, \
-                          leader-changes, leader, not-leader, acknowledged, writes, side-writes, flushed, consumed, operations, \
+                          leader-changes, leader, not-leader, acknowledged, acknowledged-by, writes, side-writes, flushed, consumed, operations, \
                           recovered, replicated, working, takeover, \
                           processing, progress, rebalancing, rebalanced, before-commit, commit-interval, \
                           slowest-commit, backlog-fetched, idle, mirrored, offsets-translated, offsets-synced";
@@ -290,6 +290,7 @@ fn condition(name: &str, fields: &mut Fields) -> Result<Condition, StepError> {
         "offsets-translated" => Condition::Mirror(MirrorState::OffsetsTranslated),
         "offsets-synced" => Condition::Mirror(MirrorState::OffsetsSynced),
         "acknowledged" => Condition::Acknowledged(fields.take("count")?.unwrap_or(1)),
+        "acknowledged-by" => Condition::AcknowledgedBy(fields.target()?),
         _ => Condition::Application(Value::from(name).try_into().map_err(|_| {
             StepError::Invalid(format!(
                 "unknown condition \"{name}\"; use one of {CONDITIONS}"

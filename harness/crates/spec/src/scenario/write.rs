@@ -195,6 +195,7 @@ fn condition_fields(condition: &Condition) -> Fields {
         Condition::Leader(_) => fields.with("wait", "leader"),
         Condition::NotLeader(_) => fields.with("wait", "not-leader"),
         Condition::Acknowledged(count) => fields.with("wait", "acknowledged").with("count", count),
+        Condition::AcknowledgedBy(_) => fields.with("wait", "acknowledged-by"),
         Condition::Writes => fields.with("wait", "writes"),
         Condition::SideWrites(_) => fields.with("wait", "side-writes"),
         Condition::Flushed => fields.with("wait", "flushed"),

@@ -144,6 +144,7 @@ impl LogWorkload {
         if outcome == Outcome::Ok {
             let side = self.workers[worker].plan.side;
             cx.cluster.acknowledged_to(side, op.partition, cx.now_ns);
+            cx.cluster.acknowledged_send(op.partition, op.sent_ns);
             if let Some(embedding) = &mut self.embedding {
                 embedding.acknowledged.push((op.partition, op.value));
             }

@@ -251,5 +251,10 @@ pub(in crate::audit) fn limits_of_pass(manifest: &AuditManifest, result: &AuditR
         counted(result.filtered_inputs, "input")
     );
     let filtered = text_if(result.filtered_inputs > 0, filtered);
-    join([minority, filtered], " ")
+    let mut runs = result.setup.iter();
+    let at_risk = text_if(
+        runs.any(|run| run.detail.records_at_risk.is_some()),
+        "Writes do not wait for the followers, so a leader that crashes can lose records.",
+    );
+    join([minority, filtered, at_risk], " ")
 }

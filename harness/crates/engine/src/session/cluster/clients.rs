@@ -9,6 +9,8 @@ use crate::session::placement::Side;
 #[derive(Debug, Default)]
 pub(in crate::session) struct ClientProgress {
     acks: BTreeMap<i32, Acks>,
+    /// When the newest of the acknowledged sends began.
+    acked_starts_ns: BTreeMap<i32, u64>,
     deliveries: BTreeMap<i32, Delivery>,
 }
 
@@ -34,6 +36,11 @@ impl ClientProgress {
         if let Side::With(node) = side {
             acks.pinned_ns.insert(node, now_ns);
         }
+    }
+
+    pub fn acknowledged_send(&mut self, partition: i32, start_ns: u64) {
+        let newest_ns = self.acked_starts_ns.entry(partition).or_default();
+        *newest_ns = start_ns.max(*newest_ns);
     }
 
     pub fn delivered(&mut self, partition: i32, next_offset: i64, now_ns: u64) {
@@ -62,6 +69,10 @@ impl ClientProgress {
 
     pub fn last_ack_ns(&self, partition: i32) -> Option<u64> {
         Some(self.acks.get(&partition)?.last_ns)
+    }
+
+    pub fn last_acked_start_ns(&self, partition: i32) -> Option<u64> {
+        self.acked_starts_ns.get(&partition).copied()
     }
 
     pub fn last_delivery_ns(&self, partition: i32) -> Option<u64> {

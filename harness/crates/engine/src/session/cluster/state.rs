@@ -162,6 +162,11 @@ impl ObservedCluster {
         self.clients.acknowledged(side, partition, now_ns);
     }
 
+    /// Records that the write which `partition` has acknowledged was sent at `start_ns`.
+    pub fn acknowledged_send(&mut self, partition: i32, start_ns: u64) {
+        self.clients.acknowledged_send(partition, start_ns);
+    }
+
     /// Returns how often an instance has exited by itself.
     pub fn unexpected_instance_exits(&self) -> u64 {
         self.group.unexpected_exits

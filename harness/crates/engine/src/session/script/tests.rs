@@ -292,6 +292,34 @@ fn writes_from_a_side_count_only_if_that_side_reaches_every_partition() {
 }
 
 #[test]
+fn an_acknowledgment_counts_only_if_the_target_leads_and_the_send_is_new() {
+    let nodes = [("n1", 1), ("n2", 2)].map(|(name, id)| NodeInfo {
+        name: name.to_owned(),
+        id,
+        is_broker: true,
+        ..NodeInfo::default()
+    });
+    let report = NodeReport {
+        node_id: 1,
+        partitions: vec![ReplicaReport {
+            topic: "t".into(),
+            leader: 1,
+            ..ReplicaReport::default()
+        }],
+        ..NodeReport::default()
+    };
+    for (target, sent_ms, holds) in [("n1", 6, true), ("n1", 4, false), ("n2", 6, false)] {
+        let condition = Condition::AcknowledgedBy(TargetRole::Node(target.to_owned()));
+        let wait = Action::Wait(Wait::new(condition));
+        let mut cluster = ObservedCluster::new("t", 1, nodes.to_vec());
+        cluster.observe(0, Some(report.clone()), 0);
+        cluster.acknowledged_send(0, sent_ms * MS);
+        let progress = Stepper::default().run(&wait, &mut cluster, 5 * MS);
+        assert_eq!(progress == State::Done, holds, "{target} {sent_ms}");
+    }
+}
+
+#[test]
 fn a_fault_keeps_its_time_without_leaders_and_while_another_is_unverified() {
     let sleep = Action::Sleep(Span::Millis(0));
     let mut run = ScriptedRun::new([

@@ -74,5 +74,6 @@ fn depends_on_clients(condition: &Condition) -> bool {
             | Condition::Flushed
             | Condition::Consumed
             | Condition::Acknowledged(_)
+            | Condition::AcknowledgedBy(_)
     )
 }

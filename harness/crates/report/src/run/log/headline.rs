@@ -4,7 +4,7 @@ use plimsoll_checkers::guarantees::{Flush, Replication, Scope};
 use plimsoll_checkers::history::Requirement;
 use plimsoll_checkers::{Anomaly, LogVerdict, Measures, Permitted, Validity, log_anomalies};
 
-use super::{changes, loss_cause, other_topics};
+use super::{at_risk, changes, loss_cause, other_topics};
 use crate::document::Headline;
 use crate::numbers::{count, counted, duration_ms, outage_ms};
 use crate::outcome::{Effect, Outcome};
@@ -127,10 +127,15 @@ fn without_violation(context: &Context<'_>, verdict: &LogVerdict) -> Headline {
     let sentences = [
         describe_anomaly(context, verdict),
         no_loss(context, verdict),
+        text_if(context.records_at_risk.is_some(), at_risk::NOT_PROTECTED),
         downtime.clone(),
     ];
+    let explanation = [
+        at_risk::describe(context),
+        text_if(!downtime.is_empty(), "Downtime alone does not fail a run."),
+    ];
     Headline {
-        explanation: text_if(!downtime.is_empty(), "Downtime alone does not fail a run."),
+        explanation: join(explanation, " "),
         ..Headline::new(context.outcome, join(sentences, " "))
     }
 }

@@ -3,6 +3,7 @@
 use plimsoll_checkers::guarantees::{Acks, Guarantees, Replication, Settings};
 use plimsoll_checkers::{Anomaly, CauseKind, LogVerdict, LossCause, Permitted};
 
+use super::at_risk;
 use crate::losses::loss_events;
 use crate::numbers::counted;
 use crate::outcome::{Effect, Outcome};
@@ -46,8 +47,12 @@ pub(super) fn describe(context: &Context<'_>, verdict: &LogVerdict) -> String {
 /// Says what decides the size of the main loss, if the figure of this run does not carry over to another.
 pub(super) fn extent(context: &Context<'_>, verdict: &LogVerdict) -> String {
     let events = loss_events(&verdict.measures);
-    match events.first().map(|(event, _)| event.kind) {
-        Some(CauseKind::PowerLoss) => {
+    let Some(&(event, _)) = events.first() else {
+        return String::new();
+    };
+    match event.kind {
+        CauseKind::LeaderChange => at_risk::of_crash(context, verdict, event),
+        CauseKind::PowerLoss => {
             let in_simulator = text_if(
                 context.meta.setup().is_simulated,
                 " The simulator has no such limit, so a long run overstates the loss.",
@@ -56,7 +61,7 @@ pub(super) fn extent(context: &Context<'_>, verdict: &LogVerdict) -> String {
                 "A real power loss can erase up to about 30 s of writes, because Linux writes older ones to disk.{in_simulator}"
             )
         }
-        Some(CauseKind::UncleanElection) => {
+        CauseKind::UncleanElection => {
             "The loss grows with the time for which the other brokers are behind, so it can be far larger than in this run.".to_owned()
         }
         _ => String::new(),

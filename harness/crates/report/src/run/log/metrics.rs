@@ -3,12 +3,14 @@
 use maud::html;
 use plimsoll_checkers::{Anomaly, Downtime, LogVerdict, Measures};
 
+use super::at_risk;
 use crate::document::{Block, Fact};
 use crate::numbers::{count, counted, measured, share};
+use crate::run::context::Context;
 use crate::run::metrics::{downtimes, if_nonzero, latency, problem_count, write_outcomes};
 use crate::text::{breakdown, join, text_if};
 
-pub(super) fn metrics(verdict: &LogVerdict) -> Vec<Fact> {
+pub(super) fn metrics(context: &Context<'_>, verdict: &LogVerdict) -> Vec<Fact> {
     let measures = &verdict.measures;
     let totals = &verdict.totals;
     let status = |anomaly| {
@@ -31,6 +33,7 @@ pub(super) fn metrics(verdict: &LogVerdict) -> Vec<Fact> {
     let lost = problem_count("lost", totals.lost_acked)
         .note(join([loss_note, status(Anomaly::LostWrite)], "; "));
     let mut facts = vec![attempted, acked, failed, indeterminate, lost];
+    facts.extend(context.records_at_risk.map(at_risk::fact));
     facts.extend(unusual_counts(measures).into_iter().flatten());
     facts.push(problem_count("duplicated", totals.duplicates).note(status(Anomaly::Duplicate)));
     if measures.reordered.is_some() {

@@ -1,5 +1,6 @@
 //! The report for a replicated log: what was lost, why, and how the cluster recovered.
 
+mod at_risk;
 mod changes;
 mod csv;
 mod disks;
@@ -28,7 +29,10 @@ pub(super) fn document(context: &Context<'_>, verdict: &LogVerdict) -> Document 
     document.summary = vec![terms(context, measures), metrics::outcome_bar(measures)];
     let figures = text_if(context.is_watch(), "Figures of the probe topic");
     document.sections = vec![
-        Section::new(&figures, vec![Block::Metrics(metrics::metrics(verdict))]),
+        Section::new(
+            &figures,
+            vec![Block::Metrics(metrics::metrics(context, verdict))],
+        ),
         context.timeline(acks_during_faults(measures)),
         lost::section(context, verdict),
         changes::section(context),
