@@ -8,7 +8,7 @@ use plimsoll_checkers::history::events::{
     AfterExit, NodeExit, Phase, Stall, StepDone, StepOutcome,
 };
 use plimsoll_checkers::{AnyVerdict, FaultWindow, Latency, quantile};
-use plimsoll_nemesis::faults::{FaultKind, Plane};
+use plimsoll_nemesis::faults::FaultKind;
 use plimsoll_nemesis::schedule::script::NodeGroup;
 use plimsoll_report::RunReport;
 use serde::{Deserialize, Serialize};
@@ -92,8 +92,7 @@ fn downtime_after_lag_ms(faults: &[FaultWindow], verdict: &AnyVerdict) -> Option
         return None;
     };
     let (first, later) = faults.split_first()?;
-    let blocks_replication = first.injection.plane.as_deref() == Some(Plane::Replication.name());
-    if !blocks_replication || log.totals.unavailable_ms.is_none() {
+    if !first.blocks_replication() || log.totals.unavailable_ms.is_none() {
         return None;
     }
     let stop = later.iter().find(|fault| fault.description.stops_node())?;
