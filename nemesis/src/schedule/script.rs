@@ -80,9 +80,9 @@ impl fmt::Display for MirrorAction {
 pub enum MirrorState {
     /// From every partition, it has copied a record that was acknowledged after the step began.
     CaughtUp,
-    /// It has translated the group's offsets, in checkpoints or in the backup's group.
+    /// It has translated new offsets since the step began, in checkpoints or in the backup's group.
     OffsetsTranslated,
-    /// It has committed them in the backup's group.
+    /// It has committed the checkpoints that it had when the step began in the backup's group.
     OffsetsSynced,
 }
 

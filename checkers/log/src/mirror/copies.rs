@@ -37,18 +37,12 @@ pub(super) fn check(facts: &Facts<'_>, verdict: &mut ModelVerdict) {
 
 /// Returns whether `fault` cut the mirror off, and a record was both sent and copied during it.
 fn is_bypassed(facts: &Facts<'_>, fault: &FaultWindow) -> bool {
-    let instances = facts
-        .history
-        .header()
-        .map_or(&[][..], |header| &header.instances);
     let from_ns = fault.from_ns.saturating_add(FAULT_MARGIN_NS);
     let to_ns = fault.end_ns().saturating_sub(FAULT_MARGIN_NS);
     let has_crossed = |record: &Record<'_>| {
         record.invocation.time > from_ns && record.arrival.is_some_and(|op| op.time < to_ns)
     };
-    fault.description.effect == FaultEffect::Partition
-        && instances.iter().any(|instance| fault.has_target(instance))
-        && facts.records.values().any(has_crossed)
+    facts.hits_mirror(fault, FaultEffect::Partition) && facts.records.values().any(has_crossed)
 }
 
 /// A record that a producer's retry stored twice in the primary is not the mirror's duplicate.

@@ -7,8 +7,8 @@ use plimsoll_checkers_core::history::mirror::{
     BackupRead, BackupRecords, BackupWrite, GroupMoved, GroupProcessed, KeysChanged, MirrorFound,
     SourceRecreated, SourceTrimmed,
 };
-use plimsoll_checkers_core::history::{History, HistoryError, Observation, Op};
-use plimsoll_checkers_core::timeline::Timeline;
+use plimsoll_checkers_core::history::{FaultEffect, History, HistoryError, Observation, Op};
+use plimsoll_checkers_core::timeline::{FaultWindow, Timeline};
 
 /// A place in a source partition: how often the topic had been recreated, and the offset.
 pub(super) type Position = (usize, i64);
@@ -254,6 +254,23 @@ impl<'h> Facts<'h> {
                 fault.description.stops_node()
                     && fault.has_target(broker)
                     && fault.contains(read.time)
+            })
+        })
+    }
+
+    /// Returns whether `fault` has this `effect` on the mirror.
+    pub fn hits_mirror(&self, fault: &FaultWindow, effect: FaultEffect) -> bool {
+        let header = self.history.header();
+        let mut instances = header.into_iter().flat_map(|header| &header.instances);
+        fault.description.effect == effect && instances.any(|instance| fault.has_target(instance))
+    }
+
+    /// Returns whether the mirror's link was degraded when the backup was read.
+    pub fn has_slow_link(&self) -> bool {
+        self.read.is_some_and(|read| {
+            let mut faults = self.timeline.faults.iter();
+            faults.any(|fault| {
+                self.hits_mirror(fault, FaultEffect::Impair) && fault.contains(read.time)
             })
         })
     }

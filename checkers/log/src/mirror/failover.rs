@@ -6,9 +6,10 @@ use plimsoll_checkers_core::cause::Component;
 use plimsoll_checkers_core::finding::{Anomaly, Finding, Recommendation};
 use plimsoll_checkers_core::history::Op;
 use plimsoll_checkers_core::history::mirror::{GroupResumed, Offsets};
+use plimsoll_checkers_core::statistics::with_separators;
 use plimsoll_checkers_core::verdict::ModelVerdict;
 
-use super::facts::Facts;
+use super::facts::{Facts, Record};
 use super::figures::GroupFigures;
 use super::records;
 
@@ -41,6 +42,12 @@ pub(super) fn check_group(facts: &Facts<'_>, verdict: &mut ModelVerdict) -> Opti
             verdict.add_not_tested(format!("the mirror translated no offset for {key}"));
         }
     }
+    let uncopied = processed_but_not_copied(facts).count() as u64;
+    if uncopied == 0 && facts.has_slow_link() {
+        verdict.add_not_tested(
+            "the mirror did not fall behind the group, although its link was slowed. Raise --rate",
+        );
+    }
     verdict.checked(
         Anomaly::SkippedRecord,
         "a record in the backup precedes the group's translated offset, and was never processed",
@@ -57,6 +64,7 @@ pub(super) fn check_group(facts: &Facts<'_>, verdict: &mut ModelVerdict) -> Opti
     let resumed = facts.history.observations::<GroupResumed>().next();
     Some(GroupFigures {
         is_synced: !moved.synced.is_empty(),
+        ahead: uncopied,
         skipped,
         repeated: ahead
             .iter()
@@ -71,6 +79,12 @@ fn is_processed(facts: &Facts<'_>, value: i64) -> bool {
         .records
         .get(&value)
         .is_some_and(|record| record.is_processed)
+}
+
+/// Returns the records by which the group was ahead of the mirror.
+fn processed_but_not_copied<'a, 'h>(facts: &'a Facts<'h>) -> impl Iterator<Item = &'a Record<'h>> {
+    let records = facts.records.values();
+    records.filter(|record| record.is_processed && record.arrival.is_none())
 }
 
 /// Returns the records that the group gets from the backup.
@@ -93,13 +107,31 @@ fn count_skipped(facts: &Facts<'_>, key: &str, offset: i64, ahead: &BTreeSet<i64
     (BTreeSet::from_iter(mirrored).len() + written.count()) as u64
 }
 
+/// Explains an offset that is `overshoot` beyond the end of the partition `key`, if the group's lead over
+/// the mirror accounts for that.
+fn explain_overshoot(facts: &Facts<'_>, key: &str, overshoot: u64) -> Option<String> {
+    let number = key.rsplit('-').next();
+    let uncopied = processed_but_not_copied(facts);
+    let lead = uncopied.filter(|record| record.key.rsplit('-').next() == number);
+    let lead = lead.count() as u64;
+    (overshoot <= lead).then(|| {
+        format!(
+            " The group had processed {} of this partition that the mirror had not copied yet, and the mirror counted {} as if the backup had them (as in KAFKA-12468).",
+            records(lead),
+            with_separators(overshoot)
+        )
+    })
+}
+
 fn finding(facts: &Facts<'_>, moved: &Op, key: &str, offset: i64, count: u64) -> Finding {
     let mut message = format!(
         "The group continues at offset {offset} of {key}, after {} that it never processed.",
         records(count)
     );
     let write = facts.writes.iter().find(|(_, write)| write.key == key);
+    let mut evidence = "The mirror translated this offset.".to_owned();
     if let Some((_, write)) = write.filter(|(_, write)| write.offset < offset) {
+        evidence.extend(explain_overshoot(facts, key, offset.abs_diff(write.offset)));
         message += &format!(
             " At the failover, the partition ended at offset {}. A consumer skips what is written up to its offset, or else applies auto.offset.reset.",
             write.offset
@@ -107,6 +139,6 @@ fn finding(facts: &Facts<'_>, moved: &Op, key: &str, offset: i64, count: u64) ->
     }
     Finding::from_events(Anomaly::SkippedRecord, message, [moved])
         .with_key(key)
-        .caused_by(Component::Application, "The mirror translated this offset.")
+        .caused_by(Component::Application, evidence)
         .with_recommendation(Recommendation::AvoidTranslatedOffsets)
 }

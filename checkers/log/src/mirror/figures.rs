@@ -19,6 +19,8 @@ pub struct MirrorFigures {
     pub remote_topic: Option<String>,
     /// The acknowledged records that the mirror had yet to copy when the primary was destroyed.
     pub tail: u64,
+    /// Whether the harness degraded the mirror's link, so that it fell behind.
+    pub has_slow_link: bool,
     /// Whether the mirror left out what the topic had when it first started. That is not counted as lost.
     pub lacks_earlier_records: bool,
     /// The time from the primary's last acknowledgment until the backup took writes, after a failover.
@@ -34,6 +36,8 @@ pub struct MirrorFigures {
 pub struct GroupFigures {
     /// Whether the mirror had committed the offsets on the backup. Otherwise they are from checkpoints.
     pub is_synced: bool,
+    /// The records that the group had processed, but that the mirror never copied.
+    pub ahead: u64,
     /// The records in the backup that the group never processes.
     pub skipped: u64,
     /// The records that it processes on both clusters.
@@ -81,10 +85,24 @@ impl Alarm {
 }
 
 impl MirrorFigures {
+    /// Returns how many of the lost records the harness caused: a gap, or the tail behind a slow link.
+    pub fn deliberate_loss(&self) -> u64 {
+        let tail = if self.has_slow_link { self.tail } else { 0 };
+        tail + self.gap.as_ref().map_or(0, GapFigures::size)
+    }
+
     /// Describes what the totals do not show. The sentences have no final period.
     pub fn sentences(&self) -> Vec<String> {
         let group = self.group.iter().map(GroupFigures::sentence);
-        group
+        let slow_link = (self.has_slow_link && self.tail > 0).then(|| {
+            format!(
+                "the harness slowed the mirror's link, so that it was {} behind when the primary was destroyed",
+                records(self.tail)
+            )
+        });
+        slow_link
+            .into_iter()
+            .chain(group)
             .chain(self.gap.iter().map(GapFigures::sentence))
             .chain(
                 self.lacks_earlier_records
@@ -105,8 +123,12 @@ impl GroupFigures {
             Some(ms) => format!("resumed after {}", seconds(ms.saturating_mul(1_000_000))),
             None => "did not resume".to_owned(),
         };
+        let ahead = match self.ahead {
+            0 => "the group was not ahead of the mirror".to_owned(),
+            count => format!("the group was {} ahead of the mirror", records(count)),
+        };
         format!(
-            "with {source}, the group skipped {}, processed {} again, and {resumed}",
+            "{ahead}. With {source}, it skipped {}, processed {} again, and {resumed}",
             records(self.skipped),
             records(self.repeated)
         )

@@ -55,6 +55,7 @@ fn check_backup(facts: &Facts<'_>, verdict: &mut ModelVerdict) -> MirrorFigures 
     let figures = MirrorFigures {
         remote_topic: facts.found.as_ref().map(|found| found.remote_topic.clone()),
         tail: losses::count(&missing, Loss::Tail),
+        has_slow_link: facts.has_slow_link(),
         lacks_earlier_records: facts.lacks_earlier_records(),
         writes_resumed_ms: failover::writes_resumed_ms(facts),
         group: failover::check_group(facts, verdict),

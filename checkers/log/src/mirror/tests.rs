@@ -305,6 +305,58 @@ fn a_group_may_repeat_records_but_not_skip_them() {
     assert_unknown(&moved(None, None), "neither synced");
 }
 
+/// The mirror's link is slow, and the group has processed records 1 to 4 of 5.
+fn moved_behind_slow_link(backup: &[i64], translated: i64) -> ModelVerdict {
+    let mut run = Run::new(5);
+    run.fault("bandwidth", "app-1").observe(GroupProcessed {
+        key: SOURCE.to_owned(),
+        records: at_source(&[1, 2, 3, 4]),
+    });
+    let killed = json!({"id": 2, "phase": "installed", "targets": ["n1"]});
+    run.push(Op::new(
+        Process::Nemesis,
+        OpType::Info,
+        "kill",
+        killed.into(),
+    ));
+    run.observe(BackupWrite {
+        key: REMOTE.to_owned(),
+        offset: backup.len() as i64,
+    });
+    run.observe(GroupMoved {
+        synced: Offsets::from([(REMOTE.to_owned(), translated)]),
+        ..GroupMoved::default()
+    });
+    run.observe(GroupResumed {}).read_backup(backup).check()
+}
+
+#[test]
+fn records_that_never_reached_the_backup_are_lost_and_not_skipped() {
+    let verdict = moved_behind_slow_link(&[1, 2], 2);
+    assert_eq!(verdict.valid(), Validity::Valid, "{verdict:#?}");
+    assert_eq!(verdict.permitted, [Anomaly::LostTail]);
+    let figures = figures(&verdict);
+    assert_eq!(figures.deliberate_loss(), 3);
+    let group = figures.group.unwrap();
+    assert_eq!((group.ahead, group.skipped), (2, 0));
+}
+
+#[test]
+fn an_offset_beyond_the_end_is_explained_by_the_groups_lead_only_if_that_is_as_large() {
+    for (translated, is_explained) in [(4, true), (105, false)] {
+        let verdict = moved_behind_slow_link(&[1, 2], translated);
+        assert_eq!(verdict.violations, [Anomaly::SkippedRecord]);
+        let findings = format!("{:?}", verdict.findings);
+        assert_eq!(findings.contains("KAFKA-12468"), is_explained, "{findings}");
+    }
+}
+
+#[test]
+fn a_slow_link_with_which_the_mirror_keeps_up_tests_nothing() {
+    let verdict = moved_behind_slow_link(&[1, 2, 3, 4], 4);
+    assert_unknown(&verdict, "did not fall behind");
+}
+
 fn trimmed() -> Run {
     let mut run = Run::new(4);
     run.observe(SourceTrimmed {

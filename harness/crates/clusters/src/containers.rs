@@ -4,13 +4,15 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use anyhow::{Context, bail};
+use plimsoll_checkers::and_list;
 use plimsoll_checkers::history::Observation;
 use plimsoll_engine::run_dir::RunDir;
 use plimsoll_engine::runner::RunOutcome;
 use plimsoll_engine::session::{Phase, Placement};
 use plimsoll_engine::system::{Instances, NodeSet};
-use plimsoll_engine::usage::{UsageError, unsupported, usage_error};
+use plimsoll_engine::usage::{UsageError, caused_by, unsupported};
 use plimsoll_nemesis::faults::{FaultKind, Need, Plane, TargetRole};
+use plimsoll_report::text::text_if;
 use plimsoll_spec::options::{Key, Options, Overrides, Setting};
 use plimsoll_spec::{Capabilities, RunSpec};
 use plimsoll_workloads::WorkloadChoice;
@@ -34,6 +36,7 @@ struct Containers {
     live: LiveNodes,
     info: ClusterInfo,
     compose: ComposeCluster,
+    mirror: Option<MirrorService>,
     is_down: bool,
 }
 
@@ -117,22 +120,25 @@ fn discovered_capabilities(spec: &RunSpec, compose: &ComposeCluster) -> Capabili
     cluster
 }
 
-/// Returns the mirror of the compose file, unless `given` asks for a test of something else.
-fn find_mirror(given: &Overrides) -> Option<MirrorService> {
+/// Returns the mirrors of the compose file, unless `given` asks for a test of something else.
+fn find_mirrors(given: &Overrides) -> Vec<MirrorService> {
     let options = given.options();
     let is_requested = options.workload.is_mirror();
     let is_possible = options.app.is_none() && (is_requested || !given.contains(Key::Workload));
     let file = options.system.compose_file();
-    let file = file.filter(|file| is_possible && file.is_file())?;
+    let file = file.filter(|file| is_possible && file.is_file());
     // The run itself reports a file that cannot be read.
-    let model = model(file, &options).ok()?;
-    let mirror = MirrorService::find(&model, options.app_service.as_deref())?;
-    (is_requested || mirror.has_two_clusters(&model)).then_some(mirror)
+    let Some(model) = file.and_then(|file| model(file, &options).ok()) else {
+        return Vec::new();
+    };
+    let mut mirrors = MirrorService::find(&model, options.app_service.as_deref());
+    mirrors.retain(|mirror| is_requested || mirror.has_two_clusters(&model));
+    mirrors
 }
 
 /// Returns whether `given` names a compose file in which [`with_mirror`] finds a mirror.
 pub fn has_compose_mirror(given: &Overrides) -> bool {
-    find_mirror(given).is_some()
+    !find_mirrors(given).is_empty()
 }
 
 /// Selects the mirror workload if `sites` or the compose file has a mirror, and says what it found in
@@ -141,22 +147,40 @@ pub fn with_mirror(given: Overrides) -> Overrides {
     if given.options().mirror_site().is_some() && !given.contains(Key::Workload) {
         return given.with(Setting::Workload(WorkloadChoice::Mirror));
     }
-    let Some(mirror) = find_mirror(&given) else {
+    let mirrors = find_mirrors(&given);
+    if mirrors.is_empty() {
+        return given;
+    }
+    let given = given.with(Setting::Workload(WorkloadChoice::Mirror));
+    // The run asks the user to choose among several.
+    let [mirror] = &mirrors[..] else {
         return given;
     };
-    if mirror.source_hosts.is_empty() {
-        say!("found a mirror in the service {}", mirror.name)
-    } else {
-        say!(
-            "found a mirror in the service {} (source: {}; target: {})",
-            mirror.name,
-            mirror.source_hosts.join(", "),
-            mirror.target_hosts.join(", ")
-        )
+    announce_mirror(mirror, &given);
+    let given = given.with(Setting::AppService(mirror.name.clone()));
+    let needs_exact_topic = !given.contains(Key::Topic) && mirror.topics.prefix().is_none();
+    match mirror.topics.example() {
+        Some(topic) if needs_exact_topic => given.with(Setting::Topic(topic)),
+        _ => given,
     }
-    given
-        .with(Setting::Workload(WorkloadChoice::Mirror))
-        .with(Setting::AppService(mirror.name))
+}
+
+fn announce_mirror(mirror: &MirrorService, given: &Overrides) {
+    let name = &mirror.name;
+    match mirror.topics.describe() {
+        Some(patterns) => {
+            say!("found a mirror in the service {name}, for topics that match {patterns}")
+        }
+        None => say!("found a mirror in the service {name}"),
+    }
+    let options = given.options();
+    if given.contains(Key::Topic) && !mirror.topics.accepts(&options.topic) {
+        say!("warning: the topic {} does not match", options.topic);
+    }
+    if !mirror.others.is_empty() {
+        let others = and_list(&mirror.others);
+        say!("not starting {others}, so that only {name} can copy records");
+    }
 }
 
 /// Refuses a compose project that the user has started. Unlike a single test, a campaign chooses many
@@ -188,20 +212,36 @@ fn override_files(options: &Options) -> Vec<PathBuf> {
         .collect()
 }
 
-/// Returns the hosts that the mirror is known to read from, if the run tests one.
-fn source_hosts(file: &Path, options: &Options) -> anyhow::Result<Option<Vec<String>>> {
+/// Returns the mirror, if the run tests one.
+fn tested_mirror(file: &Path, spec: &RunSpec) -> anyhow::Result<Option<MirrorService>> {
+    let options = spec.options();
     if !options.workload.is_mirror() {
         return Ok(None);
     }
-    let Some(name) = options.app_service.as_deref() else {
-        bail!(usage_error(
-            "name the mirror's service with --app-service NAME"
-        ));
-    };
-    let mirror = MirrorService::find(&model(file, options)?, Some(name));
-    Ok(Some(
-        mirror.map(|mirror| mirror.source_hosts).unwrap_or_default(),
-    ))
+    let refusal = |message: String| caused_by([Key::AppService.name()], UsageError(message));
+    let named = options.app_service.as_deref();
+    let mut mirrors = MirrorService::find(&model(file, options)?, named);
+    if named.is_none() {
+        let names = Vec::from_iter(mirrors.iter().map(|mirror| &mirror.name));
+        let found = text_if(
+            !names.is_empty(),
+            format!("; the file has {}", and_list(&names)),
+        );
+        return Err(refusal(format!(
+            "name the mirror's service with --app-service NAME{found}"
+        )));
+    }
+    if let Some(mirror) = mirrors.first()
+        && !spec.is_set(Key::Topic)
+        && mirror.topics.prefix().is_none()
+    {
+        let patterns = mirror.topics.describe().unwrap_or_default();
+        return Err(refusal(format!(
+            "{} copies only topics that match {patterns}; name one with --set topic=NAME",
+            mirror.name
+        )));
+    }
+    Ok(mirrors.pop())
 }
 
 pub fn open(request: OpenRequest<'_>) -> anyhow::Result<Opened> {
@@ -212,9 +252,9 @@ pub fn open(request: OpenRequest<'_>) -> anyhow::Result<Opened> {
     let Some(file) = options.system.compose_file() else {
         bail!("the system is not a compose file");
     };
-    let (overrides, source_hosts) = (override_files(options), source_hosts(file, options)?);
+    let (overrides, mirror) = (override_files(options), tested_mirror(file, spec)?);
     let security = options.command_config.as_deref().map(command_config::load);
-    let compose = ComposeCluster::up(
+    let mut compose = ComposeCluster::up(
         file,
         &ClusterOptions {
             variables: &variables(options),
@@ -224,11 +264,16 @@ pub fn open(request: OpenRequest<'_>) -> anyhow::Result<Opened> {
                 name,
                 instances: options.instance_count().unwrap_or(0),
             }),
-            source_hosts: source_hosts.as_deref(),
+            mirror: mirror.as_ref(),
             storage_fault: spec.faults().find(FaultKind::needs_node),
             disks: disk_config(spec, &capabilities(options), options.seed.unwrap_or(0)),
         },
     )?;
+    let exact_topic = spec.is_set(Key::Topic).then_some(options.topic.as_str());
+    let is_two_way = match &mirror {
+        Some(mirror) => compose.observe_mirror(mirror, exact_topic)?,
+        None => false,
+    };
     let nodes = compose.topology.all_nodes();
     let nodes = nodes.map(|(spec, member)| format!("{} ({})", spec.name, member.container.name));
     say!("found {}", Vec::from_iter(nodes).join(", "));
@@ -244,7 +289,10 @@ pub fn open(request: OpenRequest<'_>) -> anyhow::Result<Opened> {
         services: compose.setting_prefixes(),
         node_services: compose.node_services(),
         volatile_dirs: compose.volatile_dirs.clone(),
-        backup: compose.open_backup(options.app_service.as_deref().unwrap_or_default())?,
+        backup: compose.open_backup(
+            options.app_service.as_deref().unwrap_or_default(),
+            is_two_way,
+        )?,
         dependencies: Vec::from_iter(
             compose
                 .dependencies
@@ -257,6 +305,7 @@ pub fn open(request: OpenRequest<'_>) -> anyhow::Result<Opened> {
         live: LiveNodes::default(),
         info,
         compose,
+        mirror,
         is_down: false,
     })))
 }
@@ -334,7 +383,7 @@ impl Cluster for Containers {
         let is_named = spec.is_set(Key::Topic) || spec.is_set(Key::Input) || options.is_app();
         // A mirror's warnings are recognized by the topic's name.
         if (self.compose.was_running || self.info.backup.is_some()) && !is_named {
-            options.topic = format!("plimsoll-{}", self.compose.run_id);
+            options.topic = self.compose.new_topic(self.mirror.as_ref());
         }
         if options.has_site_latency()
             && let Some(reason) = self.compose.topology.network_bypass()

@@ -28,6 +28,8 @@ pub struct Backup {
     pub site: String,
     /// What reports call the mirror.
     pub mirror: String,
+    /// Whether the mirror was also seen to copy from the backup to the primary.
+    pub is_two_way: bool,
 }
 
 /// What a [`Cluster`](crate::Cluster) says about itself.

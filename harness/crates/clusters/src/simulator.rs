@@ -109,6 +109,7 @@ impl Simulator {
             port: system.description.ports.client,
             site: site.to_owned(),
             mirror: "the simulated mirror".to_owned(),
+            is_two_way: false,
         });
         let info = ClusterInfo {
             backup,

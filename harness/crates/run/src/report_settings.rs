@@ -260,9 +260,14 @@ fn backup_rows(run: Run<'_>) -> Vec<(&'static str, String)> {
         None => node.name.clone(),
     };
     let list = |layout: &Layout| Vec::from_iter(layout.nodes.iter().map(&describe)).join(", ");
+    let directions = if backup.is_two_way {
+        "from the primary to the backup, and back, which is not tested"
+    } else {
+        "from the primary to the backup"
+    };
     vec![
         ("primary", list(&run.cluster.layout)),
         ("backup", list(&backup.layout)),
-        ("mirror", backup.mirror.clone()),
+        ("mirror", format!("{}, {directions}", backup.mirror)),
     ]
 }

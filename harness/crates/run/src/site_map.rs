@@ -58,6 +58,7 @@ pub fn site_map(run: Run<'_>, history: &History, timeline: &Timeline) -> Option<
         map.mirror = Some(MirrorLink {
             name: backup.mirror.clone(),
             backup_site: backup.site.clone(),
+            is_two_way: backup.is_two_way,
         });
     }
     Some(map)

@@ -4,17 +4,70 @@ use std::fs;
 
 use super::fixture::{Fixture, real_world};
 use crate::audit::incident;
-use crate::binary::{assert_exit_code, plimsoll, stdout_json};
+use crate::binary::{assert_exit_code, plimsoll, stderr, stdout_json};
 
 fn with_mirror_maker() -> Fixture {
+    with_mirror_maker_of("4.3.2")
+}
+
+fn with_mirror_maker_of(version: &str) -> Fixture {
     let fixture = Fixture::kafka("mirrormaker.yml", "4.4.0");
-    for file in ["mm2.properties", "mirror-libs.xml"] {
-        fs::copy(real_world(file), fixture.path(file)).unwrap();
-    }
+    fs::copy(real_world("mm2.properties"), fixture.path("mm2.properties")).unwrap();
+    download_mirror_maker(&fixture, version);
+    fixture
+}
+
+fn download_mirror_maker(fixture: &Fixture, version: &str) {
+    let pom = fs::read_to_string(real_world("mirror-libs.xml")).unwrap();
+    assert!(pom.contains("4.3.2"));
+    fixture.write("mirror-libs.xml", &pom.replace("4.3.2", version));
     fixture.shell(
         "mvn -B -q -f mirror-libs.xml dependency:copy-dependencies -DoutputDirectory=mirror-libs >&2",
     );
+}
+
+fn with_connect() -> Fixture {
+    let fixture = Fixture::kafka("mirror-on-connect/compose.yml", "4.4.0");
+    let directory = real_world("mirror-on-connect");
+    fixture.shell(&format!(
+        "cp -r '{0}/connectors' '{0}/worker.properties' .",
+        directory.display()
+    ));
+    download_mirror_maker(&fixture, "4.3.2");
     fixture
+}
+
+#[test]
+#[ignore = "nightly: requires Docker, Java and Maven"]
+fn nightly_an_audit_finds_connectors_with_their_topics_and_their_direction() {
+    let fixture = with_connect();
+    let line = "audit --system compose:compose.yml --incident group-failover";
+    let output = plimsoll(&fixture.path(""), line);
+    assert_exit_code(&output, 0);
+    let text = stderr(&output);
+    assert!(text.contains("mirrored from oslo to lyon"), "{text}");
+}
+
+#[test]
+#[ignore = "nightly: requires Docker, Java and Maven"]
+fn nightly_a_mirror_that_copies_nothing_is_refused() {
+    let fixture = with_connect();
+    let line = "audit --system compose:compose.yml --set topic=other";
+    let output = plimsoll(&fixture.path(""), line);
+    assert_exit_code(&output, 64);
+    let text = stderr(&output);
+    assert!(text.contains("connect copied nothing"), "{text}");
+}
+
+#[test]
+#[ignore = "nightly: requires Docker, Java and Maven"]
+fn nightly_an_old_mirror_maker_that_is_behind_translates_beyond_the_end() {
+    let fixture = with_mirror_maker_of("3.3.2");
+    let line = "audit --system compose:compose.yml --format json --incident group-failover";
+    let output = plimsoll(&fixture.path(""), line);
+    assert_exit_code(&output, 1);
+    let result = incident(&stdout_json(&output), "group-failover").to_string();
+    assert!(result.contains("KAFKA-12468"), "{result}");
 }
 
 #[test]
@@ -39,7 +92,7 @@ fn nightly_an_audit_finds_mirror_maker_and_measures_each_incident() {
     }
     for (name, path) in [
         ("site-destroyed", "/mirror/writes_resumed_ms"),
-        ("group-failover", "/mirror/group/repeated"),
+        ("group-failover", "/mirror/group/ahead"),
         ("retention-gap", "/mirror/gap/deleted"),
         // MirrorMaker applies its old position to the new topic.
         ("topic-recreated", "/mirror/gap/skipped"),

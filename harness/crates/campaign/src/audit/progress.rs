@@ -1,6 +1,7 @@
 //! Describes the runs of an audit, while it runs and for `plimsoll status`.
 
 use plimsoll_report::numbers::{counted, duration_ms};
+use plimsoll_report::sites::SiteMap;
 use plimsoll_report::text::text_if;
 
 use super::catalog::{self, Catalog};
@@ -31,7 +32,11 @@ impl PlanProgress<RunKey> for AuditManifest {
         let name = self.name(&record.key);
         let result = Summary::new(&[record], 1, &self.thresholds).audit_label();
         let time = duration_ms(record.wall_ms as f64);
-        format!("{name}: {result} ({time})")
+        let map = record.measurements().and_then(|run| run.site_map.as_ref());
+        match map.and_then(SiteMap::mirror_direction) {
+            Some(direction) => format!("{name}, mirrored {direction}: {result} ({time})"),
+            None => format!("{name}: {result} ({time})"),
+        }
     }
 
     fn weight(&self, key: &RunKey) -> Option<u32> {

@@ -325,12 +325,22 @@ impl Summary {
             (Status::Failed, _) if self.has_only(FailureKind::Downtime) => "too much downtime",
             (Status::Failed, _) => "over the limit",
             (Status::Inconclusive, Outcome::Passed | Outcome::Permitted(_)) => "not fully tested",
-            (Status::Survived, Outcome::Permitted(Effect::Loss)) if self.has_gap() => "on purpose",
+            (Status::Survived, Outcome::Permitted(Effect::Loss))
+                if self.has_gap() || self.has_slow_link() =>
+            {
+                "on purpose"
+            }
             (Status::Survived, Outcome::Permitted(Effect::Loss | Effect::Outage)) => {
                 "within limits"
             }
             _ => "",
         }
+    }
+
+    /// Returns whether the harness slowed a mirror's link, so that it fell behind.
+    fn has_slow_link(&self) -> bool {
+        let mirror = self.mirror.as_ref();
+        mirror.is_some_and(|mirror| mirror.has_slow_link)
     }
 
     /// Returns whether the harness deleted records before a mirror had copied them.

@@ -1013,6 +1013,26 @@ fn max_lost_bounds_the_tail_of_a_mirror_but_not_a_gap_and_nothing_is_rerun() {
 }
 
 #[test]
+fn the_tail_that_a_slowed_mirror_loses_does_not_count_toward_max_lost() {
+    let mut manifest = manifest(&["group-failover"]);
+    manifest.overrides = overrides(MIRROR);
+    for (has_slow_link, status) in [(true, Status::Survived), (false, Status::Failed)] {
+        let outcome = |_: &RunKey| {
+            run(|run| {
+                run.totals.lost_acked = Some(40);
+                run.detail.mirror = Some(MirrorFigures {
+                    tail: 40,
+                    has_slow_link,
+                    ..MirrorFigures::default()
+                });
+            })
+        };
+        let result = audit(&manifest, outcome);
+        assert_eq!(result.incidents[0].summary.status, status);
+    }
+}
+
+#[test]
 fn the_recommendation_for_a_mirror_follows_what_it_did_and_not_the_incident() {
     let mut manifest = manifest(&["topic-recreated"]);
     manifest.overrides = overrides(MIRROR);

@@ -1,6 +1,7 @@
 //! The limits of an audit, and the ways in which one run can exceed them.
 
 use plimsoll_checkers::Validity;
+use plimsoll_checkers::mirror::MirrorFigures;
 use plimsoll_report::numbers::{count, counted, duration_ms};
 use plimsoll_report::text::{join, text_if};
 use serde::{Deserialize, Serialize};
@@ -76,13 +77,8 @@ impl Thresholds {
     }
 
     fn loss(&self, run: &Measurements) -> Option<String> {
-        // The harness causes a gap in a mirror's source, and the verdict checks the response.
-        let gap = run
-            .detail
-            .mirror
-            .as_ref()
-            .and_then(|mirror| mirror.gap.as_ref());
-        let expected = gap.map_or(0, |gap| gap.size());
+        let mirror = run.detail.mirror.as_ref();
+        let expected = mirror.map_or(0, MirrorFigures::deliberate_loss);
         if let Some(lost) = run.totals.lost_acked
             && lost.saturating_sub(expected) > self.max_lost
         {

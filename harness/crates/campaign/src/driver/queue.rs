@@ -9,6 +9,7 @@ use plimsoll_engine::usage::UsageError;
 use plimsoll_report::progress::Activity;
 use plimsoll_run::{RunResult, can_share_cluster, run_tests};
 use plimsoll_spec::RunSpec;
+use plimsoll_spec::options::Key;
 
 use super::directory::CampaignDir;
 use super::manifest::{Manifest, millis};
@@ -260,7 +261,8 @@ where
 
     /// Ends the campaign if its first runs all fail.
     fn check_setup(&mut self, result: &RunResult) -> anyhow::Result<()> {
-        let (RunResult::Usage(reason, _) | RunResult::Failed(reason, _)) = result else {
+        let (RunResult::Usage(reason, culprits) | RunResult::Failed(reason, culprits)) = result
+        else {
             return Ok(());
         };
         if self
@@ -270,7 +272,10 @@ where
         {
             self.failed_starts += 1;
         }
-        if self.failed_starts < FAILED_STARTS_MAX {
+        // Every run has the same subject, and it can take minutes to find that it does not work.
+        let blames_subject = culprits.iter().any(|name| name == Key::AppService.name());
+        let failures_max = if blames_subject { 1 } else { FAILED_STARTS_MAX };
+        if self.failed_starts < failures_max {
             return Ok(());
         }
         if matches!(result, RunResult::Usage(..)) {

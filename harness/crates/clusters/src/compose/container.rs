@@ -99,6 +99,19 @@ impl Container {
         }
     }
 
+    /// Returns the same container as the node `name`.
+    pub(super) fn renamed(&self, name: &str) -> Container {
+        Container {
+            name: name.to_owned(),
+            ..self.clone()
+        }
+    }
+
+    /// Returns the project of a node, if this run started it.
+    pub(super) fn project(&self) -> Option<&DisposableProject> {
+        self.supervision.project.as_ref()
+    }
+
     /// Returns the Docker container id.
     pub(crate) fn id(&self) -> String {
         lock(&self.state).id.clone()

@@ -17,8 +17,8 @@ pub(crate) fn find_dependencies(
     for container in inspect(containers)? {
         let is_dependency = container.label("ignore") != Some("true")
             && topology
-                .members()
-                .all(|member| member.container.name != container.name)
+                .all_nodes()
+                .all(|(_, member)| member.container.name != container.name)
             && named
                 .iter()
                 .any(|name| name == container.service() || container.is_host(name));

@@ -7,7 +7,7 @@ use nix::sys::signal::Signal;
 use plimsoll_checkers::history::mirror::MirrorLog;
 use plimsoll_nemesis::inject::Target;
 
-use super::discovery::Member;
+use super::discovery::{Member, swap_clusters};
 use super::{ComposeCluster, Container, docker, mirror_log};
 use crate::info::Backup;
 
@@ -18,7 +18,11 @@ impl ComposeCluster {
     ///
     /// # Errors
     /// If no loopback port can be bound.
-    pub(crate) fn open_backup(&self, service: &str) -> anyhow::Result<Option<Backup>> {
+    pub(crate) fn open_backup(
+        &self,
+        service: &str,
+        is_two_way: bool,
+    ) -> anyhow::Result<Option<Backup>> {
         let Some(backup) = self.topology.backup.as_deref() else {
             return Ok(None);
         };
@@ -28,10 +32,24 @@ impl ComposeCluster {
             port: self.runtime.block_on(port)?,
             site: "backup".to_owned(),
             mirror: service.to_owned(),
+            is_two_way,
         }))
     }
 
-    fn mirror(&self) -> anyhow::Result<&Container> {
+    /// Makes the backup the primary, and the primary the backup.
+    pub(super) fn swap_clusters(&mut self) -> anyhow::Result<()> {
+        self.topology = swap_clusters(&self.topology)?;
+        let renamed = self.topology.all_nodes().map(|(spec, member)| {
+            let mut containers = self.containers.iter();
+            let container = containers.find(|container| container.id() == member.container.id);
+            Some(container?.renamed(&spec.name))
+        });
+        let renamed: Option<Vec<_>> = renamed.collect();
+        self.containers = renamed.context("a node has no container")?;
+        Ok(())
+    }
+
+    pub(super) fn mirror(&self) -> anyhow::Result<&Container> {
         self.instances.first().context("there is no mirror")
     }
 

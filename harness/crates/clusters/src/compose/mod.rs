@@ -8,6 +8,7 @@
 mod client_cuts;
 mod container;
 mod dependencies;
+mod direction;
 mod discovery;
 mod docker;
 mod gateway;
@@ -18,6 +19,7 @@ mod instance;
 mod interrupt;
 mod mirror;
 mod mirror_log;
+mod probe_topic;
 mod project;
 mod racks;
 mod storage;
@@ -87,8 +89,8 @@ pub struct ClusterOptions<'a> {
     pub overrides: &'a [PathBuf],
     /// The application's service, whose containers are created but not started.
     pub service: Option<AppService<'a>>,
-    /// Set if that service is a mirror between two clusters: the hosts that it is known to read from.
-    pub source_hosts: Option<&'a [String]>,
+    /// Set if that service is a mirror between two clusters.
+    pub(crate) mirror: Option<&'a MirrorService>,
     /// The name of a planned fault that replaces containers or acts on their storage.
     pub storage_fault: Option<&'a str>,
     /// Puts the nodes' data on the fault-injecting file system.
@@ -165,8 +167,8 @@ impl ComposeCluster {
             Some(service) => take_instances(service, &mut names, &helper)?,
             None => Vec::new(),
         };
-        let (source_hosts, security) = (options.source_hosts, &options.security);
-        let discover = || discovery::discover(&names, source_hosts, security, &helper, &interrupt);
+        let (has_mirror, security) = (options.mirror.is_some(), &options.security);
+        let discover = || discovery::discover(&names, has_mirror, security, &helper, &interrupt);
         let mut topology = discover()?;
         options.check_topology(&topology)?;
         let mut dirs = storage::node_dirs(&topology);
@@ -214,6 +216,14 @@ impl ComposeCluster {
             .iter()
             .map(|instance| Box::new(ContainerInstance(instance.clone())) as _)
             .collect()
+    }
+
+    /// Returns a name for a topic that no other run uses, and that `mirror` copies.
+    pub(crate) fn new_topic(&self, mirror: Option<&MirrorService>) -> String {
+        match mirror.and_then(|mirror| mirror.topics.prefix()) {
+            Some(prefix) => format!("{prefix}-{}", self.run_id),
+            None => format!("{PROJECT_PREFIX}{}", self.run_id),
+        }
     }
 
     /// Returns the nodes with their gateway addresses.

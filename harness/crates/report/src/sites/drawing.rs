@@ -152,12 +152,33 @@ mod tests {
         map.mirror = Some(MirrorLink {
             name: "mm2".to_owned(),
             backup_site: "west".to_owned(),
+            is_two_way: false,
         });
         let page = page(&map);
         let order =
             ["east", "primary", "mm2", "west", "backup"].map(|name| page.find(name).unwrap());
         assert!(order.is_sorted(), "{page}");
         assert!(markdown_blocks(&map.listing()).contains("to which mm2 copies"));
+    }
+
+    #[test]
+    fn the_direction_of_a_mirror_names_the_services_of_the_brokers() {
+        let mut map = map(&["west", "east"], 1);
+        map.mirror = Some(MirrorLink {
+            name: "mm2".to_owned(),
+            backup_site: "west".to_owned(),
+            is_two_way: true,
+        });
+        for (site, service) in map.sites.iter_mut().zip(["lyon", "oslo"]) {
+            for node in &mut site.nodes {
+                (node.service, node.role) = (Some(service.to_owned()), SiteRole::Broker);
+            }
+        }
+        let note = map.mirror_direction_note();
+        assert!(
+            note.contains("mm2 copies from oslo to lyon. It also"),
+            "{note}"
+        );
     }
 
     #[test]
@@ -170,6 +191,7 @@ mod tests {
             map.mirror = is_mirror.then(|| MirrorLink {
                 name: "mm2".to_owned(),
                 backup_site: "west".to_owned(),
+                is_two_way: false,
             });
             assert_eq!(map.mirror_caveat().contains("no latency"), has_caveat);
         }

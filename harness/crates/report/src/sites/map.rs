@@ -30,6 +30,8 @@ pub struct MirrorLink {
     pub name: String,
     /// The site whose nodes belong to the backup cluster.
     pub backup_site: String,
+    /// Whether it was also seen to copy from the backup, which was not tested.
+    pub is_two_way: bool,
 }
 
 /// A site and its nodes.
@@ -114,6 +116,32 @@ impl SiteMap {
         });
         let note = join([latency, mirror.unwrap_or_default(), self.omissions()], " ");
         vec![table.into(), Block::Note(note)]
+    }
+
+    /// Returns the direction of a mirror between compose services, as in "from oslo to lyon".
+    pub fn mirror_direction(&self) -> Option<String> {
+        let backup_site = &self.mirror.as_ref()?.backup_site;
+        let brokers = |is_backup: bool| {
+            let sites = self.sites.iter();
+            let sites = sites.filter(|site| (site.name == *backup_site) == is_backup);
+            let nodes = sites.flat_map(|site| &site.nodes);
+            let brokers =
+                nodes.filter(|node| matches!(node.role, SiteRole::Broker | SiteRole::Combined));
+            let mut services = Vec::from_iter(brokers.filter_map(|node| node.service.as_deref()));
+            services.dedup();
+            (!services.is_empty()).then(|| and_list(&services))
+        };
+        Some(format!("from {} to {}", brokers(false)?, brokers(true)?))
+    }
+
+    /// Says in which directions a mirror was seen to copy. The text is empty if none was observed.
+    pub fn mirror_direction_note(&self) -> String {
+        let Some((mirror, direction)) = self.mirror.as_ref().zip(self.mirror_direction()) else {
+            return String::new();
+        };
+        let observed = format!("Probes showed that {} copies {direction}.", mirror.name);
+        let other = "It also copies in the other direction, which was not tested. To test that, give a broker of the backup the label plimsoll.cluster=primary.";
+        join([observed, text_if(mirror.is_two_way, other)], " ")
     }
 
     /// Returns whether there is a mirror whose link had no latency.

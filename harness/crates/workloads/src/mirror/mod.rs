@@ -277,9 +277,9 @@ impl Workload for MirrorWorkload {
         }
         let (topic, limit) = (&self.topic.name, cx.settings.setup_limit_ms / 1000);
         let reason = match self.started_ns {
-            Some(_) => format!(
-                "the records of {topic} did not appear in the backup within {limit} s. If the mirror copies only some topics, name one with --set topic=NAME. If it copies in the other direction, give a broker of its source the label plimsoll.cluster=primary"
-            ),
+            Some(_) => {
+                format!("the records of {topic} did not appear in the backup within {limit} s")
+            }
             None => format!(
                 "could not prepare {topic} and its group on the primary within {limit} s: {}",
                 self.steps.obstacle.as_deref().unwrap_or("no response")

@@ -169,11 +169,11 @@ impl MirrorWorkload {
             }
             (Order::ReadSyncedOffsets, Response::Group(GroupResponse::Offsets(offsets))) => {
                 let committed = offsets.iter().filter(|(_, offset)| *offset >= 0);
-                self.translation.synced = committed.copied().collect();
+                self.translation.set_synced(committed.copied().collect(), cx.now_ns);
             }
             (Order::ReadCheckpoints(topic), Response::Log(slice)) if slice.code == 0 => {
                 let start = self.translation.position(topic);
-                self.translation.read(topic, slice, &self.group.id, &remote);
+                self.translation.read(topic, slice, &self.group.id, &remote, cx.now_ns);
                 if (start + 1..slice.high_watermark).contains(&slice.next_offset) {
                     return Some(Progress::Continue(order.clone()));
                 }

@@ -54,10 +54,21 @@ impl WorkloadSteps for MirrorWorkload {
                 .partitions()
                 .find(|(number, _)| !self.arrivals.has_copied_since(*number, since_ns))
                 .map(|(_, key)| format!("the backup has no new record of {key}")),
-            MirrorState::OffsetsTranslated => (!steps.has_checkpoints && !steps.has_synced_offsets)
-                .then(|| "a partition has neither a checkpoint nor a synced offset".to_owned()),
+            MirrorState::OffsetsTranslated => {
+                if !steps.has_checkpoints && !steps.has_synced_offsets {
+                    return Some(
+                        "a partition has neither a checkpoint nor a synced offset".to_owned(),
+                    );
+                }
+                (!self.translation.has_changed_since(since_ns))
+                    .then(|| "the translated offsets have not changed".to_owned())
+            }
             MirrorState::OffsetsSynced => {
-                (!steps.has_synced_offsets).then(|| "a partition has no synced offset".to_owned())
+                if !steps.has_synced_offsets {
+                    return Some("a partition has no synced offset".to_owned());
+                }
+                (!self.translation.is_synced_since(since_ns))
+                    .then(|| "the synced offsets are older than the checkpoints".to_owned())
             }
         }
     }

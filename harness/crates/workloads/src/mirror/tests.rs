@@ -191,6 +191,10 @@ struct Sites {
     skips_translation: bool,
     /// Whether it commits the ends of the backup's logs, so long ago that the group has passed them.
     translates_to_end: bool,
+    /// Once it has copied this many records of a partition, it only translates offsets.
+    stalls_after: Option<usize>,
+    /// Whether it translates as if it had copied every record that the group has processed.
+    extrapolates: bool,
     /// A partition for which it commits nothing.
     untranslated: Option<i32>,
     /// If set, it fetches every record at once, but writes only this often.
@@ -213,13 +217,18 @@ impl Sites {
                 self.origins.entry(partition).or_default(),
             );
             let position = origins.last().map_or(0, |last| last + 1).max(source.start);
-            for (offset, value) in source.read(position) {
-                origins.push(offset);
-                self.backup.log(partition).values.push(value);
+            let start = source.start;
+            if self.stalls_after.is_none_or(|count| origins.len() < count) {
+                for (offset, value) in source.read(position) {
+                    origins.push(offset);
+                    self.backup.log(partition).values.push(value);
+                }
             }
             let committed = self.primary.committed[&partition];
             let translated = if self.skips_translation {
                 committed
+            } else if self.extrapolates {
+                committed - start
             } else {
                 origins.iter().filter(|origin| **origin < committed).count() as i64
             };
@@ -470,6 +479,29 @@ fn stale_offsets_at_the_end_of_the_backup_skip_records() {
         run(sites, failover()).violations(),
         [Anomaly::SkippedRecord]
     );
+}
+
+#[test]
+fn only_a_mirror_that_is_behind_shows_that_it_extrapolates_offsets() {
+    for (stalls_after, extrapolates, violations) in [
+        (None, true, &[][..]),
+        (Some(350), false, &[][..]),
+        (Some(350), true, &[Anomaly::SkippedRecord][..]),
+    ] {
+        let sites = Sites {
+            stalls_after,
+            extrapolates,
+            ..Sites::default()
+        };
+        let mut steps = vec![
+            wait(Condition::Mirror(MirrorState::OffsetsTranslated)),
+            wait(Condition::Acknowledged(800)),
+        ];
+        steps.extend(failover());
+        let verdict = run(sites, steps);
+        assert_eq!(verdict.violations(), violations, "{verdict:#?}");
+        assert_ne!(verdict.valid(), Validity::Unknown, "{verdict:#?}");
+    }
 }
 
 #[test]

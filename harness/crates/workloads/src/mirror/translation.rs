@@ -15,6 +15,10 @@ pub(super) struct Translation {
     /// The group's committed offsets there.
     pub synced: Offsets,
     pub checkpoints: Offsets,
+    /// When the checkpoints were last seen to change.
+    checkpoints_changed_ns: u64,
+    /// The same for the synced offsets.
+    synced_changed_ns: u64,
     /// The next offset to read in each topic of checkpoints.
     positions: BTreeMap<String, i64>,
 }
@@ -25,7 +29,14 @@ impl Translation {
     }
 
     /// Keeps the checkpoints of `group` for `remote_topic` in a `slice` of `topic`.
-    pub fn read(&mut self, topic: &str, slice: &LogSlice, group: &str, remote_topic: &str) {
+    pub fn read(
+        &mut self,
+        topic: &str,
+        slice: &LogSlice,
+        group: &str,
+        remote_topic: &str,
+        now_ns: u64,
+    ) {
         self.positions.insert(topic.to_owned(), slice.next_offset);
         for (_, entry) in &slice.entries {
             if let LogEntry::Record { record, .. } = entry
@@ -33,10 +44,39 @@ impl Translation {
                 && (checkpoint.group, checkpoint.topic) == (group, remote_topic)
                 && checkpoint.offset >= 0
             {
-                self.checkpoints
+                let previous = self
+                    .checkpoints
                     .insert(checkpoint.partition, checkpoint.offset);
+                if previous != Some(checkpoint.offset) {
+                    self.checkpoints_changed_ns = now_ns;
+                }
             }
         }
+    }
+
+    pub fn set_synced(&mut self, synced: Offsets, now_ns: u64) {
+        if synced != self.synced {
+            self.synced = synced;
+            self.synced_changed_ns = now_ns;
+        }
+    }
+
+    /// Returns whether the mirror has translated a new offset since `since_ns`. If it writes checkpoints,
+    /// a sync only repeats one of them.
+    pub fn has_changed_since(&self, since_ns: u64) -> bool {
+        if self.checkpoints.is_empty() {
+            self.synced_changed_ns > since_ns
+        } else {
+            self.checkpoints_changed_ns > since_ns
+        }
+    }
+
+    /// Returns whether the synced offsets are at least as new as the checkpoints were at `since_ns`.
+    /// They may never be as new as the latest ones, because the mirror has a timer for each.
+    pub fn is_synced_since(&self, since_ns: u64) -> bool {
+        let mut checkpoints = self.checkpoints.iter();
+        self.synced_changed_ns > since_ns
+            || checkpoints.all(|(partition, offset)| self.synced.get(partition) >= Some(offset))
     }
 
     /// Returns the offsets at which the group continues, as the checker chooses them.

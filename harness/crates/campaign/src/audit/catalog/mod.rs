@@ -145,7 +145,9 @@ fn test_on_one_cluster(
     facts: Option<&ClusterFacts>,
 ) -> anyhow::Result<Overrides> {
     if mirror::OWN_INCIDENTS.contains(&incident) {
-        return Err(not_applicable("it requires two clusters and a mirror"));
+        return Err(not_applicable(
+            "it requires two clusters and a mirror; if the compose file has one, name it with --app-service",
+        ));
     }
     cluster::for_incident(setup, incident, facts)
 }

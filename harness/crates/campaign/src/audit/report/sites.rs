@@ -63,6 +63,7 @@ impl Report<'_> {
         }
         let map = self.site_map();
         let legend = [
+            map.map(SiteMap::mirror_direction_note).unwrap_or_default(),
             LEGEND.to_owned(),
             details,
             map.map(SiteMap::mirror_caveat).unwrap_or_default(),

@@ -18,6 +18,7 @@ use plimsoll_kafka_client::Security;
 pub use self::route::Route;
 use self::server::Server;
 pub use self::topology::{Member, Topology};
+pub(crate) use self::two_clusters::swap_clusters;
 use super::docker::log_tail;
 use super::helper::{Helper, Request, Snapshot};
 use super::inspect::{ContainerInfo, inspect};
@@ -36,11 +37,10 @@ const PROGRESS_INTERVAL: Duration = Duration::from_secs(20);
 const RESTARTS_MAX: i64 = 5;
 const NO_BROKER: &str = "no container runs a Kafka broker; for a broker that is not recognized, set the label plimsoll.client-port";
 
-/// Waits for the cluster in the named containers. With the `source_hosts` of a mirror, which may be
-/// empty, it waits for two.
+/// Waits for the cluster in the named containers. If they have a mirror, it waits for two.
 pub(crate) fn discover(
     names: &[String],
-    source_hosts: Option<&[String]>,
+    has_mirror: bool,
     security: &Security,
     helper: &Helper,
     interrupt: &Interrupt,
@@ -55,7 +55,7 @@ pub(crate) fn discover(
         inventory.check_containers()?;
         let has_work = !inventory.members.is_empty() || !inventory.starting.is_empty();
         let timeout = if has_work { TIMEOUT } else { NO_BROKER_TIMEOUT };
-        let reason = match inventory.probe(source_hosts, helper)? {
+        let reason = match inventory.probe(has_mirror, helper)? {
             Ok(topology) => return Ok(topology),
             Err(reason) => reason,
         };
@@ -198,7 +198,7 @@ impl Inventory {
     /// Requests metadata from every broker. The inner error explains why the cluster is not ready.
     fn probe(
         mut self,
-        source_hosts: Option<&[String]>,
+        has_mirror: bool,
         helper: &Helper,
     ) -> anyhow::Result<anyhow::Result<Topology>> {
         if let Some(container) = self.starting.first() {
@@ -240,12 +240,11 @@ impl Inventory {
                 }
             }
         }
-        let topology = match source_hosts {
-            Some(hosts) => two_clusters::assemble(self.members, hosts),
-            None => {
-                check_single_cluster(&self.members)?;
-                Topology::assemble(self.members)
-            }
+        let topology = if has_mirror {
+            two_clusters::assemble(self.members)
+        } else {
+            check_single_cluster(&self.members)?;
+            Topology::assemble(self.members)
         };
         Ok(topology)
     }

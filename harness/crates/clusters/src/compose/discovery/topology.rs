@@ -5,6 +5,7 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::Path;
 
 use anyhow::{Context, Result, bail};
+use plimsoll_checkers::and_list;
 use plimsoll_engine::system::{Layout, NodeSpec};
 use plimsoll_kafka_client::Security;
 use plimsoll_kafka_client::messages::BrokerMetadata;
@@ -85,6 +86,11 @@ impl Member {
         } else {
             None
         }
+    }
+
+    /// Returns whether the user wants its cluster to be the primary of a mirror that copies both ways.
+    pub(crate) fn is_labeled_primary(&self) -> bool {
+        self.container.label("cluster") == Some("primary")
     }
 
     /// Returns the configured rack, or else the one that the broker `id` reports.
@@ -234,6 +240,13 @@ impl Topology {
     /// Iterates over the members in node order.
     pub fn members(&self) -> impl Iterator<Item = &Member> {
         self.nodes.iter().map(|(_, member)| member)
+    }
+
+    /// Names the cluster by the services of its brokers.
+    pub(crate) fn broker_services(&self) -> String {
+        let brokers = self.members().filter(|member| member.server.is_broker);
+        let services = BTreeSet::from_iter(brokers.map(|member| member.container.service()));
+        and_list(&Vec::from_iter(services))
     }
 
     /// Returns a reason if traffic between nodes could bypass a network fault.

@@ -1,28 +1,46 @@
-//! Divides the members into a primary and a backup cluster.
+//! Divides the members into two clusters. Which is the primary is known only once the mirror has run.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use anyhow::{Result, anyhow};
+use anyhow::{Context, Result, anyhow};
 
 use super::topology::{Member, Topology};
 
-/// Words in a service's name that suggest its role, if nothing else does.
-const PRIMARY_WORDS: [&str; 4] = ["primary", "source", "src", "main"];
-const BACKUP_WORDS: [&str; 6] = ["backup", "target", "dest", "dst", "dr", "secondary"];
-
-/// Returns the primary with its backup, whose nodes are named `b1`, `b2` and so on. The mirror is
-/// configured to read from `source_hosts`, as far as that is known.
+/// Returns one cluster with the other as its backup. The first is the one with the label, or else the
+/// one with the first name.
 ///
 /// # Errors
 /// Unless the brokers form exactly two complete clusters.
-pub(crate) fn assemble(members: Vec<Member>, source_hosts: &[String]) -> Result<Topology> {
+pub(crate) fn assemble(members: Vec<Member>) -> Result<Topology> {
     let (brokers, others): (Vec<_>, Vec<_>) = members
         .into_iter()
         .partition(|member| member.server.is_broker);
-    let [mut primary, mut backup] = group(brokers)?;
-    if evidence(&backup, source_hosts) > evidence(&primary, source_hosts) {
-        std::mem::swap(&mut primary, &mut backup);
-    }
+    let mut clusters = group(brokers)?;
+    clusters.sort_by_key(|brokers| !brokers.iter().any(Member::is_labeled_primary));
+    pair(clusters, others)
+}
+
+/// Returns the backup of `topology` as the primary, with the other cluster as its backup.
+///
+/// # Errors
+/// If `topology` is not one that [`assemble`] has returned.
+pub(crate) fn swap_clusters(topology: &Topology) -> Result<Topology> {
+    let backup = topology.backup.as_deref().context("there is no backup")?;
+    let brokers = |cluster: &Topology| {
+        let brokers = cluster.members().filter(|member| member.server.is_broker);
+        Vec::from_iter(brokers.cloned())
+    };
+    let members = topology.members().chain(backup.members());
+    let others = members.filter(|member| !member.server.is_broker);
+    pair(
+        [brokers(backup), brokers(topology)],
+        others.cloned().collect(),
+    )
+}
+
+/// Gives each cluster those of the `others` that its brokers use. The nodes of the backup are named
+/// `b1`, `b2` and so on.
+fn pair([mut primary, mut backup]: [Vec<Member>; 2], others: Vec<Member>) -> Result<Topology> {
     for member in others {
         // A ZooKeeper that both clusters use must outlive the primary.
         if uses(&primary, &member) && !uses(&backup, &member) {
@@ -68,26 +86,6 @@ fn group(brokers: Vec<Member>) -> Result<[Vec<Member>; 2]> {
             all.len()
         )
     })
-}
-
-/// Returns the signs that `brokers` are the primary, the strongest first. The workload verifies the
-/// choice, because no record arrives after a wrong one.
-fn evidence(brokers: &[Member], source_hosts: &[String]) -> [bool; 5] {
-    let containers = || brokers.iter().map(|broker| &broker.container);
-    let has_label =
-        |role: &str| containers().any(|container| container.label("cluster") == Some(role));
-    let has_word = |words: &[&str]| {
-        let mut parts = containers()
-            .flat_map(|container| container.service().split(|c: char| !c.is_alphabetic()));
-        parts.any(|part| words.contains(&part))
-    };
-    [
-        has_label("primary"),
-        !has_label("backup"),
-        containers().any(|container| source_hosts.iter().any(|host| container.is_host(host))),
-        has_word(&PRIMARY_WORDS),
-        !has_word(&BACKUP_WORDS),
-    ]
 }
 
 /// Returns whether one of `nodes` is configured to connect to `other`.
@@ -167,27 +165,30 @@ mod tests {
                 broker("west", west_id),
                 controller("west-quorum"),
             ];
+            let topology = assemble(members).unwrap();
             assert_eq!(
-                names(&assemble(members, &["west".to_owned()]).unwrap()),
+                names(&topology),
+                ["n1=east", "c9=east-quorum", "b1=west", "b2=west-quorum"]
+            );
+            assert_eq!(
+                names(&swap_clusters(&topology).unwrap()),
                 ["n1=west", "c9=west-quorum", "b1=east", "b2=east-quorum"]
             );
         }
     }
 
     #[test]
-    fn a_label_overrides_the_mirrors_configuration() {
+    fn the_cluster_with_the_label_comes_first() {
         let mut west = broker("west", "b");
         let labels = &mut west.container.labels;
         labels.insert("plimsoll.cluster".to_owned(), "primary".to_owned());
-        let topology = assemble(vec![broker("east", "a"), west], &["east".to_owned()]);
+        let topology = assemble(vec![broker("east", "a"), west]);
         assert_eq!(names(&topology.unwrap()), ["n1=west", "b1=east"]);
     }
 
     #[test]
     fn one_cluster_is_not_enough() {
-        let error = assemble(vec![broker("east", "a")], &[])
-            .unwrap_err()
-            .to_string();
+        let error = assemble(vec![broker("east", "a")]).unwrap_err().to_string();
         assert!(error.contains("the brokers form 1"), "{error}");
     }
 }

@@ -172,10 +172,17 @@ fn release_name(service: &mut Value, taken: &[&str]) {
     if !is_taken {
         return;
     }
+    let entries = service.as_object_mut();
+    if let Some(name) = entries.and_then(|entries| entries.remove("container_name")) {
+        add_alias(service, &name);
+    }
+}
+
+/// Lets the other services resolve `name` to `service`.
+pub(super) fn add_alias(service: &mut Value, name: &Value) {
     let Some(service) = service.as_object_mut() else {
         return;
     };
-    let name = service.remove("container_name");
     if service.contains_key("network_mode") {
         return;
     }
@@ -189,8 +196,8 @@ fn release_name(service: &mut Value, taken: &[&str]) {
     {
         let aliases = network["aliases"].as_array().into_iter().flatten();
         network["aliases"] = aliases
-            .filter(|alias| Some(*alias) != name.as_ref())
-            .chain(&name)
+            .filter(|alias| *alias != name)
+            .chain([name])
             .cloned()
             .collect();
     }

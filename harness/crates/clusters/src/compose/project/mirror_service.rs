@@ -1,15 +1,24 @@
 //! Recognizes a mirror between two clusters in a resolved compose model, before anything starts.
 
 use std::collections::BTreeSet;
-use std::path::{Path, PathBuf};
 
-use plimsoll_systems::properties;
 use serde_json::Value;
 
-use super::isolate::bound_paths;
+use super::isolate::add_alias;
+use super::mirror_config::{self, Flow};
+use super::topic_filter::TopicFilter;
 
 /// The main class of MirrorMaker 2, and the script that starts it.
 const MIRROR_MAKER: [&str; 2] = ["connect.mirror.MirrorMaker", "connect-mirror-maker"];
+/// The same for a worker of Kafka Connect.
+const CONNECT_WORKER: [&str; 4] = [
+    "ConnectDistributed",
+    "ConnectStandalone",
+    "connect-distributed",
+    "connect-standalone",
+];
+/// The ending of a variable that the images of Kafka Connect require.
+const WORKER_VARIABLE: &str = "CONFIG_STORAGE_TOPIC";
 /// The endings of the variables in which a broker lists the nodes that hold its metadata.
 const QUORUM_VARIABLES: [&str; 3] = [
     "QUORUM_VOTERS",
@@ -18,39 +27,50 @@ const QUORUM_VARIABLES: [&str; 3] = [
 ];
 
 /// The service that copies one cluster to another.
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Debug)]
 pub(crate) struct MirrorService {
     /// Its name in the file.
     pub name: String,
-    /// The bootstrap hosts of its source. Empty unless MirrorMaker's properties could be read.
-    pub source_hosts: Vec<String>,
-    /// The same for its target.
-    pub target_hosts: Vec<String>,
+    /// The topics that it is configured to copy.
+    pub topics: TopicFilter,
+    /// The services that depend on it, such as one that registers its connectors.
+    pub dependents: Vec<String>,
+    /// Whether one of those waits until it is healthy.
+    pub has_health_condition: bool,
+    /// The other MirrorMakers and Connect workers. They would keep copying during its faults.
+    pub others: Vec<String>,
+    /// The bootstrap hosts of the two clusters of each flow.
+    clusters: Vec<[Vec<String>; 2]>,
 }
 
 impl MirrorService {
-    /// Returns the service that is `named`, or else the only one that runs MirrorMaker 2.
-    pub(crate) fn find(model: &Value, named: Option<&str>) -> Option<Self> {
-        let candidates = services(model).filter(|(name, service)| match named {
-            Some(named) => *name == named,
-            None => runs_mirror_maker(service),
-        });
-        let [(name, service)] = Vec::from_iter(candidates)[..] else {
-            return None;
-        };
-        let flow = config_texts(model, service)
-            .iter()
-            .find_map(|text| flow(text));
-        let [source_hosts, target_hosts] = flow.unwrap_or_default();
-        Some(Self {
+    /// Returns the service that is `named`, or else all that run MirrorMaker 2 or its connectors.
+    pub(crate) fn find(model: &Value, named: Option<&str>) -> Vec<Self> {
+        let names = named.map_or_else(|| candidates(model), |name| vec![name]);
+        let mirrors = names.into_iter().map(|name| Self::new(model, name));
+        mirrors.collect()
+    }
+
+    fn new(model: &Value, name: &str) -> Self {
+        let flows = flows(model, name);
+        let others = services(model)
+            .filter(|(other, service)| *other != name && can_run_mirror_maker(service));
+        let others = Vec::from_iter(others.map(|(other, _)| other.to_owned()));
+        let mut dependents = dependents(model, name);
+        dependents.retain(|dependent| !others.contains(dependent));
+        Self {
             name: name.to_owned(),
-            source_hosts,
-            target_hosts,
-        })
+            topics: TopicFilter(flows.iter().map(|flow| flow.selection.clone()).collect()),
+            dependents,
+            has_health_condition: services(model)
+                .any(|(_, other)| other["depends_on"][name]["condition"] == "service_healthy"),
+            others,
+            clusters: flows.into_iter().map(|flow| flow.clusters).collect(),
+        }
     }
 
     /// Returns whether the model has two clusters that are not ignored. Either two brokers have no
-    /// controller in common, or the mirror's source and target are both services.
+    /// controller in common, or the source and the target of a flow are both services.
     pub(crate) fn has_two_clusters(&self, model: &Value) -> bool {
         let nodes = || {
             services(model).filter(|(_, service)| service["labels"]["plimsoll.ignore"] != "true")
@@ -61,13 +81,25 @@ impl MirrorService {
                 name == host || service["hostname"] == *host || service["container_name"] == *host
             })
         };
+        let joins_services = |[source, target]: &[Vec<String>; 2]| {
+            source != target && source.iter().any(is_service) && target.iter().any(is_service)
+        };
         quorums
             .iter()
             .any(|a| quorums.iter().any(|b| a.is_disjoint(b)))
-            || self.source_hosts != self.target_hosts
-                && [&self.source_hosts, &self.target_hosts]
-                    .iter()
-                    .all(|hosts| hosts.iter().any(is_service))
+            || self.clusters.iter().any(joins_services)
+    }
+
+    /// Keeps the mirror reachable under the names that it loses when plimsoll scales it.
+    pub(super) fn keep_host_names(&self, model: &mut Value) {
+        let Some(service) = model["services"].get_mut(&self.name) else {
+            return;
+        };
+        for key in ["hostname", "container_name"] {
+            if let Some(name) = service.get(key).cloned() {
+                add_alias(service, &name);
+            }
+        }
     }
 }
 
@@ -76,9 +108,81 @@ fn services(model: &Value) -> impl Iterator<Item = (&str, &Value)> {
     all.map(|(name, service)| (name.as_str(), service))
 }
 
-fn runs_mirror_maker(service: &Value) -> bool {
+fn runs_any(service: &Value, programs: &[&str]) -> bool {
     let command = format!("{} {}", service["entrypoint"], service["command"]);
-    MIRROR_MAKER.iter().any(|name| command.contains(name))
+    programs.iter().any(|name| command.contains(name))
+}
+
+fn is_worker(service: &Value) -> bool {
+    let mut variables = service["environment"].as_object().into_iter().flatten();
+    runs_any(service, &CONNECT_WORKER) || variables.any(|(name, _)| name.ends_with(WORKER_VARIABLE))
+}
+
+fn can_run_mirror_maker(service: &Value) -> bool {
+    runs_any(service, &MIRROR_MAKER) || is_worker(service)
+}
+
+/// Returns the dedicated MirrorMakers, and the workers that get a source connector.
+fn candidates(model: &Value) -> Vec<&str> {
+    let candidates = services(model).filter(|(name, service)| {
+        runs_any(service, &MIRROR_MAKER)
+            || is_worker(service) && !connector_texts(model, name).is_empty()
+    });
+    candidates.map(|(name, _)| name).collect()
+}
+
+fn flows(model: &Value, name: &str) -> Vec<Flow> {
+    let service = &model["services"][name];
+    let texts = if is_worker(service) {
+        connector_texts(model, name)
+    } else {
+        mirror_config::texts(model, service)
+    };
+    let flows = texts.iter().flat_map(|text| mirror_config::flows(text));
+    flows.collect()
+}
+
+/// Returns the texts with source connectors for `worker`. A service that has such a text, but refers to no
+/// worker, may register the connector on any.
+fn connector_texts(model: &Value, worker: &str) -> Vec<String> {
+    let mut found = Vec::new();
+    for (name, service) in services(model) {
+        let mut texts = mirror_config::texts(model, service);
+        let refers_to = |other: &str| {
+            let url = format!("//{other}:");
+            name == other
+                || depends_on(service, other)
+                || texts.iter().any(|text| text.contains(&url))
+        };
+        let refers_to_any =
+            services(model).any(|(other, service)| is_worker(service) && refers_to(other));
+        if refers_to(worker) || !refers_to_any {
+            texts.retain(|text| mirror_config::has_source_connector(text));
+            found.extend(texts);
+        }
+    }
+    found
+}
+
+fn depends_on(service: &Value, name: &str) -> bool {
+    match &service["depends_on"] {
+        Value::Array(names) => names.iter().any(|other| other == name),
+        names => names.get(name).is_some(),
+    }
+}
+
+/// Returns the services that depend on `name`, also through others.
+fn dependents(model: &Value, name: &str) -> Vec<String> {
+    let (mut found, mut unvisited) = (Vec::new(), vec![name]);
+    while let Some(dependency) = unvisited.pop() {
+        for (other, service) in services(model) {
+            if depends_on(service, dependency) && !found.contains(&other) {
+                found.push(other);
+                unvisited.push(other);
+            }
+        }
+    }
+    found.into_iter().map(str::to_owned).collect()
 }
 
 /// Returns the addresses of a broker's controllers or ZooKeeper servers.
@@ -102,66 +206,15 @@ fn quorum(name: &str, service: &Value) -> Option<BTreeSet<String>> {
     Some(addresses.map(qualify).collect())
 }
 
-/// Returns the contents of the service's configs, of its mounted files, and of the `.properties` files
-/// in its mounted directories.
-fn config_texts(model: &Value, service: &Value) -> Vec<String> {
-    let (mut texts, mut paths) = (Vec::new(), bound_paths(service));
-    for reference in service["configs"].as_array().into_iter().flatten() {
-        let name = reference.as_str().or(reference["source"].as_str());
-        let config = &model["configs"][name.unwrap_or_default()];
-        texts.extend(config["content"].as_str().map(str::to_owned));
-        paths.extend(config["file"].as_str().map(PathBuf::from));
-    }
-    let files = paths.iter().flat_map(|path| files_at(path));
-    // Reading a device or a pipe could block.
-    texts.extend(
-        files
-            .filter(|path| path.is_file())
-            .filter_map(|file| properties::read(&file).ok()),
-    );
-    texts
-}
-
-fn files_at(path: &Path) -> Vec<PathBuf> {
-    let Ok(entries) = path.read_dir() else {
-        return vec![path.to_owned()];
-    };
-    let mut files = Vec::from_iter(entries.flatten().map(|entry| entry.path()));
-    files.retain(|path| {
-        path.extension()
-            .is_some_and(|extension| extension == "properties")
-    });
-    files.sort();
-    files
-}
-
-/// Returns the bootstrap hosts of the source and the target of the first enabled flow.
-fn flow(text: &str) -> Option<[Vec<String>; 2]> {
-    let entries = properties::parse(text).ok()?;
-    let (source, target) = entries.iter().find_map(|(name, value)| {
-        let (source, target) = name.strip_suffix(".enabled")?.split_once("->")?;
-        // A name such as `a->b.sync.group.offsets.enabled` is another setting.
-        (value.trim() == "true" && !hosts(&entries, target).is_empty()).then_some((source, target))
-    })?;
-    Some([hosts(&entries, source), hosts(&entries, target)])
-}
-
-fn hosts(entries: &[(String, String)], alias: &str) -> Vec<String> {
-    let name = format!("{alias}.bootstrap.servers");
-    let servers = entries.iter().rfind(|(key, _)| *key == name);
-    let servers = servers.into_iter().flat_map(|(_, list)| list.split(','));
-    let hosts = servers.filter_map(|server| server.trim().rsplit('/').next()?.split(':').next());
-    hosts.map(str::to_owned).collect()
-}
-
 #[cfg(test)]
 mod tests {
     use serde_json::json;
 
     use super::*;
 
-    const PROPERTIES: &str = "a.bootstrap.servers = east:9092\nb.bootstrap.servers = west:1, west2:1\n\
-        a->b.sync.group.offsets.enabled = true\na->b.enabled = false\nb->a.enabled = true";
+    const PROPERTIES: &str =
+        "a.bootstrap.servers = east:9092\nb.bootstrap.servers = west:1\nb->a.enabled = true";
+    const CONNECTOR: &str = r#"{"connector.class": "MirrorSourceConnector", "topics": "shop-.*"}"#;
 
     fn model(west_voters: &str) -> Value {
         let broker = |voters: &str| json!({"environment": {"KAFKA_LISTENERS": "A://:1", "KAFKA_CONTROLLER_QUORUM_VOTERS": voters}});
@@ -176,19 +229,52 @@ mod tests {
         })
     }
 
+    /// Returns two workers, and a service that runs `command` once the first is healthy.
+    fn workers(command: &str) -> Value {
+        json!({"services": {
+            "connect": {"command": ["connect-distributed.sh"], "container_name": "worker"},
+            "debezium": {"environment": {"CONFIG_STORAGE_TOPIC": "configs"}},
+            "register": {"command": [command], "depends_on": {"connect": {"condition": "service_healthy"}}},
+            "ui": {"depends_on": ["register"]},
+        }})
+    }
+
+    fn only(model: &Value, named: Option<&str>) -> MirrorService {
+        let mut found = MirrorService::find(model, named);
+        assert_eq!(found.len(), 1, "{found:?}");
+        found.remove(0)
+    }
+
     #[test]
-    fn mirror_maker_is_recognized_with_its_direction() {
-        let found = MirrorService::find(&model(""), None).unwrap();
+    fn mirror_maker_is_recognized_between_two_services() {
+        let found = only(&model(""), None);
         assert_eq!(found.name, "mm");
-        assert_eq!(found.source_hosts, ["west", "west2"]);
-        assert_eq!(found.target_hosts, ["east"]);
         assert!(found.has_two_clusters(&model("")));
+    }
+
+    #[test]
+    fn a_worker_is_a_mirror_only_if_it_gets_a_source_connector() {
+        let found = only(&workers(CONNECTOR), None);
+        assert_eq!(found.name, "connect");
+        assert_eq!(found.topics.prefix().unwrap(), "shop-plimsoll");
+        assert_eq!(found.dependents, ["register", "ui"]);
+        assert_eq!(found.others, ["debezium"]);
+        assert!(found.has_health_condition);
+        assert!(MirrorService::find(&workers("register a sink"), None).is_empty());
+    }
+
+    #[test]
+    fn a_worker_keeps_the_name_of_its_container() {
+        let mut model = workers(CONNECTOR);
+        only(&model, None).keep_host_names(&mut model);
+        let network = &model["services"]["connect"]["networks"]["default"];
+        assert_eq!(network["aliases"], json!(["worker"]));
     }
 
     #[test]
     fn a_named_service_is_a_mirror_only_between_two_clusters() {
         for (voters, is_mirror) in [("1@localhost:9093", true), ("1@east:9093", false)] {
-            let found = MirrorService::find(&model(voters), Some("copier")).unwrap();
+            let found = only(&model(voters), Some("copier"));
             assert_eq!(found.has_two_clusters(&model(voters)), is_mirror);
         }
     }
@@ -197,7 +283,6 @@ mod tests {
     fn an_ignored_cluster_does_not_count() {
         let mut model = model("1@west:9093");
         model["services"]["west"]["labels"] = json!({"plimsoll.ignore": "true"});
-        let found = MirrorService::find(&model, None).unwrap();
-        assert!(!found.has_two_clusters(&model));
+        assert!(!only(&model, None).has_two_clusters(&model));
     }
 }

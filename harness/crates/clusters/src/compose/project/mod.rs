@@ -2,10 +2,12 @@
 
 mod app_service;
 mod isolate;
+mod mirror_config;
 mod mirror_service;
 mod own_mounts;
 mod progress;
 mod scratch;
+mod topic_filter;
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -141,7 +143,8 @@ pub struct DisposableProject {
 
 impl DisposableProject {
     /// Starts the services of `file`, isolated from existing volumes, directories and networks.
-    /// The containers of the application's service are only created.
+    /// The containers of the application's service are only created. The services that depend on a
+    /// mirror are left for [`Self::start_again`].
     pub fn up(
         name: &str,
         file: &Path,
@@ -171,11 +174,19 @@ impl DisposableProject {
         for path in copies {
             say!("using a temporary substitute for {}", path.display());
         }
+        if let Some(mirror) = options.mirror {
+            mirror.keep_host_names(&mut project.model);
+            remove_services(&mut project.model, &mirror.others)?;
+        }
         let complete = options
             .service
             .map(|service| service.split_from(&mut project.model))
             .transpose()?;
-        project.run_up(&project.model, &["--detach"], interrupt)?;
+        let mut started = project.model.clone();
+        if let Some(mirror) = options.mirror {
+            remove_services(&mut started, &mirror.dependents)?;
+        }
+        project.run_up(&started, &["--detach"], interrupt)?;
         if let Some((service, complete)) = options.service.zip(complete) {
             project.named_by_app = service.named_hosts(&complete);
             let scale = format!("{}={}", service.name, service.instances + 1);
@@ -196,7 +207,7 @@ impl DisposableProject {
         isolate::replace_mount(&mut self.model["services"][service], source, target);
     }
 
-    /// Creates and starts the containers of `services`, which must have been removed.
+    /// Creates and starts the containers of `services`, which must not exist.
     pub fn start_again(&self, services: &[&str], interrupt: &Interrupt) -> anyhow::Result<()> {
         self.run_up(
             &self.model,
@@ -256,6 +267,14 @@ impl DisposableProject {
     fn compose(&self) -> Command {
         compose(self.has_plugin, &self.name, &self.file, &self.variables)
     }
+}
+
+/// Removes the services with these `names` from `model`, and the dependencies on them.
+fn remove_services(model: &mut Value, names: &[String]) -> anyhow::Result<()> {
+    for name in names {
+        AppService { name, instances: 0 }.split_from(model)?;
+    }
+    Ok(())
 }
 
 /// Returns the services of `file` as Compose would start them, without starting any.
