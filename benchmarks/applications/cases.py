@@ -100,6 +100,10 @@ def outbox():
     return ["--app-forward", os.environ["PGPORT"], "--setup-command", f"psql -qc '{reset}'"]
 
 
+def fanout(variant):
+    return [*python("fanout", variant, package="aiokafka==0.14.0"), *ORDER_IDS, "--input", "orders", "--output", "invoices"]
+
+
 def faststream(version):
     return [*python("faststream_app", package=f"faststream[confluent]=={version}"), *ORDER_IDS]
 
@@ -180,6 +184,10 @@ CASES = [
     *twins("dual_write", "skipped-redelivery", outbox, "TABLE=outbox"),
     *twins("wrong_payload", "wrong-after-takeover", lambda: ["--record-template", ORDER, "--output-id", "json:/order"]),
     ("wrong_payload avro", "unknown-without-ids", lambda: [*python("wrong_payload", "buggy", environment="FORMAT=avro"), "--record-template", ORDER]),
+    ("fanout buggy", EARLY_COMMIT, lambda: fanout("buggy")),
+    ("fanout correct", None, lambda: fanout("correct")),
+    *twins("window", "committed-before-flush"),
+    *twins("join", "committed-before-join", lambda: [*ORDER_IDS, "--input", "orders,payments"]),
     ("faststream 0.6.2", EARLY_COMMIT, lambda: faststream("0.6.2")),
     ("faststream 0.6.7", None, lambda: faststream("0.6.7")),
     ("spring sync", None, lambda: spring("sync")),

@@ -7,6 +7,8 @@ use plimsoll_checkers_core::finding::Anomaly;
 pub(super) enum Affected {
     /// They have no output.
     Lost(Vec<i64>),
+    /// This many were lost, or an unknown number if it is 0. No output names its input.
+    LostWithoutIds { count: u64, is_sum: bool },
     /// They have too many outputs.
     Duplicated(Vec<i64>),
     /// The output of the input `id` comes after that of the later input `by`.
@@ -37,7 +39,7 @@ impl Affected {
             | Self::NewIdempotencyKey(ids)
             | Self::Stalled(ids) => ids,
             Self::Overtaken { id, .. } | Self::CrashLoop(id) => std::slice::from_ref(id),
-            Self::Anonymous | Self::Other => &[],
+            Self::LostWithoutIds { .. } | Self::Anonymous | Self::Other => &[],
         }
     }
 }

@@ -1,14 +1,14 @@
 //! Parses the entries that all pipeline workloads record.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use plimsoll_checkers_core::finding::{Anomaly, Decision, Finding, Permitted};
 use plimsoll_checkers_core::guarantees::{Guarantees, Scope};
 use plimsoll_checkers_core::history::events::topic_of;
 use plimsoll_checkers_core::history::pipeline::{
     CommittedOffsets, Consuming, ControlRuns, Drain, EndOffsets, FEEDER, FINAL_READER, GroupState,
-    InputDescription, PartitionRead, PipelineInfo,
+    InputDescription, Join, PartitionRead, PipelineInfo,
 };
 use plimsoll_checkers_core::history::request_log::Request;
 use plimsoll_checkers_core::history::{
@@ -39,6 +39,8 @@ pub(crate) struct Facts<'h> {
     pub header: &'h Header,
     /// The workload and its topics.
     pub info: PipelineInfo,
+    /// Whether the output of these facts is another topic than the one that the user named.
+    pub is_other_output: bool,
     /// Every record that was sent to the input topic, sorted by id.
     pub inputs: Vec<Input<'h>>,
     /// The final contents of the input topic.
@@ -119,22 +121,39 @@ impl<'h> Facts<'h> {
         history: &'h History,
         timeline: Cow<'h, Timeline>,
     ) -> Result<Self, HistoryError> {
+        Self::with_output(history, timeline, None)
+    }
+
+    /// Like [`Self::with_timeline`], but an `other` topic of an application takes the place of its output.
+    pub(crate) fn with_output(
+        history: &'h History,
+        timeline: Cow<'h, Timeline>,
+        other: Option<&str>,
+    ) -> Result<Self, HistoryError> {
         let missing = || HistoryError::new(1, "the header has no valid `pipeline` field");
         let header = history.header().ok_or_else(missing)?;
-        let info = header.pipeline.clone().ok_or_else(missing)?;
+        let mut info = header.pipeline.clone().ok_or_else(missing)?;
+        if let Some(topic) = other {
+            info.output = Some(topic.to_owned());
+        }
         let is_input = |partition: &str| info.is_input(partition);
         let input_log = FinalRead::new(history, header, is_input)?;
-        let output_log = FinalRead::new(history, header, |partition| !is_input(partition))?;
+        let is_output = |partition: &str| match &info.output {
+            Some(topic) => topic_of(partition) == topic,
+            None => partition == SINK,
+        };
+        let output_log = FinalRead::new(history, header, is_output)?;
         let drain = Observed::<Drain>::all(history)?.pop();
         let consuming = Observed::<Consuming>::all(history)?;
         let mut facts = Self {
             timeline,
-            expected: Expected::read(history, &output_log.ids().collect())?,
+            expected: Expected::read(history, other, &output_log.ids().collect())?,
             broker_loss: None,
             strict_forbids_broker_loss: false,
             history,
             header,
             info,
+            is_other_output: other.is_some(),
             inputs: inputs(history),
             input_log,
             output_log,
@@ -145,11 +164,34 @@ impl<'h> Facts<'h> {
             drained: drain.as_ref().is_some_and(|drain| drain.drained),
             drain,
         };
+        if facts.join().is_used() {
+            facts.exempt_broken_joins();
+        }
         facts.broker_loss = facts.find_broker_loss(&facts.header.guarantees);
         let configured = facts.header.guarantees.without_strict();
         facts.strict_forbids_broker_loss =
             facts.broker_loss.is_none() && facts.find_broker_loss(&configured).is_some();
         Ok(facts)
+    }
+
+    /// A join needs no output if a part of it was not stored, or only at a second attempt, because that
+    /// can be too late for its window. Of several attempts, [`Self::inputs`] keeps the last.
+    fn exempt_broken_joins(&mut self) {
+        let failed = self
+            .inputs
+            .iter()
+            .filter(|input| input.outcome != Outcome::Ok);
+        let mut broken = BTreeSet::from_iter(failed.map(|input| input.id));
+        self.inputs.reverse();
+        self.inputs.dedup_by_key(|input| input.id);
+        self.inputs.reverse();
+        for (input, copies) in self.inputs.iter().zip(self.stored_copies()) {
+            if copies == 0 {
+                broken.insert(input.id);
+            }
+        }
+        let delivered = self.output_log.ids().collect();
+        self.expected.exempt_joins(&broken, &delivered);
     }
 
     /// Unwraps `settings`, the header field that is named after the workload.
@@ -183,6 +225,20 @@ impl<'h> Facts<'h> {
     /// Returns what the application's runs without faults showed.
     pub fn control_runs(&self) -> Option<&ControlRuns> {
         self.expected.control_runs.as_ref()
+    }
+
+    /// Returns which inputs share an id and a key.
+    pub fn join(&self) -> Join {
+        self.expected.join()
+    }
+
+    /// Returns the topic of the output, unless that is the one that the user named.
+    pub fn other_output(&self) -> Option<&str> {
+        if self.is_other_output {
+            self.info.output.as_deref()
+        } else {
+            None
+        }
     }
 
     /// Returns the verified faults, in order of their start.
@@ -267,7 +323,8 @@ impl<'h> Facts<'h> {
 
     /// Returns the record key of the input `id`, if inputs have keys.
     pub fn key_of(&self, id: i64) -> Option<i64> {
-        self.info.keys.map(|keys| record_key(id, keys))
+        let number = self.join().key_number(id);
+        self.info.keys.map(|keys| record_key(number, keys))
     }
 
     /// Returns the position of `id` in [`Self::inputs`].

@@ -147,8 +147,8 @@ impl Requests {
             };
             let ids = &request.fields.values;
             if facts.output_acks(request).is_some() {
-                for id in ids {
-                    self.sends.entry(*id).or_default().push(index);
+                for id in ids.iter().flat_map(|id| facts.join().parts(*id)) {
+                    self.sends.entry(id).or_default().push(index);
                 }
             } else if request.is_acknowledged() && consumed_topics.contains(topic_of(partition)) {
                 self.forwarded.extend(ids);

@@ -1,5 +1,6 @@
 //! One run of an application without faults, and what it shows alone or next to the other one.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use plimsoll_checkers_core::cause::CauseSummary;
@@ -7,6 +8,7 @@ use plimsoll_checkers_core::finding::{Anomaly, Finding};
 use plimsoll_checkers_core::history::events::{InstanceStart, topic_of};
 use plimsoll_checkers_core::history::pipeline::{Consuming, Output, OutputsPerInput};
 use plimsoll_checkers_core::history::{History, HistoryError, Outcome};
+use plimsoll_checkers_core::timeline::Timeline;
 
 use super::causes::add_causes;
 use super::contents::recorded_outputs;
@@ -34,12 +36,13 @@ pub(super) struct ControlRun<'h> {
 }
 
 impl<'h> ControlRun<'h> {
-    pub fn new(history: &'h History) -> Result<Self, HistoryError> {
-        let facts = Facts::new(history)?;
+    /// Reads the run with the output that the user named, or else with the `other` topic as its output.
+    pub fn new(history: &'h History, other: Option<&str>) -> Result<Self, HistoryError> {
+        let facts = Facts::with_output(history, Cow::Owned(Timeline::new(history)), other)?;
         Ok(Self {
             requests: Requests::read(&facts)?,
+            outputs: recorded_outputs(&facts)?,
             facts,
-            outputs: recorded_outputs(history)?,
         })
     }
 
@@ -55,6 +58,9 @@ impl<'h> ControlRun<'h> {
 
     /// Returns what the user said about the number of outputs of each input.
     pub fn declaration(&self) -> Option<OutputsPerInput> {
+        if self.facts.is_other_output {
+            return None;
+        }
         self.facts.header.app.as_ref()?.outputs_per_input
     }
 
@@ -85,13 +91,19 @@ impl<'h> ControlRun<'h> {
             .any(|request| self.facts.is_instance(&request.client))
     }
 
-    pub fn writes_other_topics(&self) -> bool {
+    /// Returns the topics besides its output to which the application was seen to send.
+    pub fn other_topics(&self) -> BTreeSet<&str> {
         let output = self.facts.info.output.as_deref();
-        let mut partitions = self
-            .requests()
-            .iter()
-            .filter_map(|request| request.produced());
-        partitions.any(|partition| Some(topic_of(partition)) != output)
+        let requests = self.requests().iter();
+        let topics = requests.filter_map(|request| request.produced().map(topic_of));
+        topics.filter(|topic| Some(*topic) != output).collect()
+    }
+
+    /// Returns whether some inputs ended in `topic` instead of the output, as dead letters do.
+    pub fn diverts_to(&self, topic: &str) -> bool {
+        let expected = &self.facts.expected;
+        let mut ids = expected.diverted.get(topic).into_iter().flatten();
+        !expected.passed_topics.contains(topic) && ids.any(|id| self.facts.input(*id).is_some())
     }
 
     /// Returns whether the application sends its outputs with `acks=0`.
@@ -198,6 +210,7 @@ impl<'h> ControlRun<'h> {
         let first_id = self.facts.first_id.max(other.facts.first_id).unwrap_or(1);
         let ids = self.facts.inputs.iter().map(|input| input.id).filter(|id| {
             *id >= first_id
+                && self.facts.join().is_first_part(*id)
                 && !self.facts.expected.is_diverted(*id)
                 && !other.facts.expected.is_diverted(*id)
         });

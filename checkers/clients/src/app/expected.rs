@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use plimsoll_checkers_core::history::pipeline::{
-    ControlRuns, Diverted, Malformed, Outputs, Shape, SideRole,
+    ControlRuns, Diverted, Join, Malformed, Outputs, Shape, SideRole,
 };
 use plimsoll_checkers_core::history::{History, HistoryError};
 
@@ -30,6 +30,8 @@ pub struct Expected {
     /// The number of possible dead letters in which no input was recognized, by topic.
     unrecognized: BTreeMap<String, u64>,
     pub(super) malformed: BTreeSet<i64>,
+    /// The first parts of the joins that have no output and need none.
+    broken_joins: BTreeSet<i64>,
 }
 
 impl Expected {
@@ -52,7 +54,21 @@ impl Expected {
         for (name, topic) in by_topic(other_topics) {
             expected.add_topic(name, topic, delivered);
         }
+        expected.exempt_joins(&expected.malformed.clone(), delivered);
         expected
+    }
+
+    /// Notes that the application could not use these `parts`, so that their joins need no output.
+    pub(crate) fn exempt_joins(&mut self, parts: &BTreeSet<i64>, delivered: &BTreeSet<i64>) {
+        let join = self.join();
+        let ids = parts.iter().map(|part| join.shared_id(*part));
+        self.broken_joins
+            .extend(ids.filter(|id| !delivered.contains(id)));
+    }
+
+    pub(crate) fn join(&self) -> Join {
+        let control_runs = self.control_runs.as_ref();
+        control_runs.map_or(Join::default(), |control_runs| control_runs.join)
     }
 
     fn add_topic(&mut self, name: String, topic: OtherTopic, delivered: &BTreeSet<i64>) {
@@ -101,14 +117,23 @@ impl Expected {
         Some(name)
     }
 
-    pub(crate) fn read(history: &History, delivered: &BTreeSet<i64>) -> Result<Self, HistoryError> {
-        let control_runs = read_control_runs(history)?;
+    /// Reads what is expected of the output that the user named, or else of the `other` topic.
+    pub(crate) fn read(
+        history: &History,
+        other: Option<&str>,
+        delivered: &BTreeSet<i64>,
+    ) -> Result<Self, HistoryError> {
+        let control_runs = read_control_runs(history, other)?;
         let others = Observed::<Diverted>::all(history)?;
         let others = others.into_iter().map(|observed| observed.value);
+        let others = others.filter(|entry| Some(entry.topic.as_str()) != other);
         let malformed = Observed::<Malformed>::all(history)?;
         let malformed = malformed.iter().map(|observed| observed.id).collect();
         let settings = history.header().and_then(|header| header.app.as_ref());
-        let declared = settings.and_then(|app| app.outputs_per_input?.count());
+        let declared = match other {
+            Some(_) => None,
+            None => settings.and_then(|app| app.outputs_per_input?.count()),
+        };
         Ok(Self::new(
             control_runs,
             declared,
@@ -141,6 +166,9 @@ impl Expected {
     /// Returns the number of outputs that the input `id` must have.
     pub fn count(&self, id: i64) -> u32 {
         if self.malformed.contains(&id) || self.is_diverted(id) {
+            return 0;
+        }
+        if !self.join().is_first_part(id) || self.broken_joins.contains(&id) {
             return 0;
         }
         match self.shape() {
@@ -223,14 +251,20 @@ fn count_outputs(control_runs: &ControlRuns) -> BTreeMap<i64, u32> {
 }
 
 /// Returns the control runs with their outputs, which the history has in separate entries.
-fn read_control_runs(history: &History) -> Result<Option<ControlRuns>, HistoryError> {
+fn read_control_runs(
+    history: &History,
+    other: Option<&str>,
+) -> Result<Option<ControlRuns>, HistoryError> {
     let Some(observed) = Observed::<ControlRuns>::all(history)?.pop() else {
         return Ok(None);
     };
+    let mut control_runs = observed.value;
+    // A control run has not learned about any other topic yet.
+    if let Some(learned) = other.and_then(|topic| control_runs.other_outputs.remove(topic)) {
+        control_runs = learned;
+    }
     let entries = Observed::<Outputs>::all(history)?.into_iter();
-    let entries = entries.filter(|entry| entry.is_control_run);
-    Ok(Some(ControlRuns {
-        outputs: entries.flat_map(|entry| entry.value.records).collect(),
-        ..observed.value
-    }))
+    let entries = entries.filter(|entry| entry.is_control_run && entry.topic.as_deref() == other);
+    control_runs.outputs = entries.flat_map(|entry| entry.value.records).collect();
+    Ok(Some(control_runs))
 }

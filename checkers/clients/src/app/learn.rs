@@ -1,13 +1,21 @@
 //! Derives [`ControlRuns`] from the histories of an application's runs without faults.
 
-use plimsoll_checkers_core::history::pipeline::{ControlRuns, Output, Shape};
+use std::collections::BTreeSet;
+
+use plimsoll_checkers_core::history::pipeline::{
+    ControlRuns, Output, Shape, SideRole, Sum, is_streams_topic,
+};
 use plimsoll_checkers_core::history::{History, HistoryError};
 use plimsoll_checkers_core::statistics::{and_list, seconds, with_separators};
 
-use super::contents::NULL;
+use super::contents::{NULL, last_by_key};
 use super::control_run::ControlRun;
-use super::shape;
+use super::other_outputs::name_topic;
+use super::{shape, sums};
 use crate::time::ms_to_ns;
+
+/// Two runs can agree by chance on fewer records of another topic, such as on their heartbeats.
+const OTHER_RECORDS_MIN: usize = 50;
 
 /// Returns what the control runs show. With only the `first`, the shape is still unknown.
 ///
@@ -17,9 +25,22 @@ pub fn learn_control_runs(
     first: &History,
     second: Option<&History>,
 ) -> Result<ControlRuns, HistoryError> {
-    let mut first = ControlRun::new(first)?;
-    let mut learned = learn_from_first(&first)?;
-    let mut second = second.map(ControlRun::new).transpose()?;
+    let mut first = ControlRun::new(first, None)?;
+    let second = second.map(|history| ControlRun::new(history, None));
+    let mut second = second.transpose()?;
+    let mut learned = learn_output(&mut first, second.as_mut())?;
+    if let Some(second) = &second {
+        learn_other_topics(&first, second, &mut learned)?;
+    }
+    Ok(learned)
+}
+
+/// Returns what the runs show about their output, and takes its contents from the `first`.
+fn learn_output<'h>(
+    first: &mut ControlRun<'h>,
+    mut second: Option<&mut ControlRun<'h>>,
+) -> Result<ControlRuns, HistoryError> {
+    let mut learned = learn_from_first(first)?;
     if !learned.has_ids {
         first.forget_ids();
         if let Some(second) = &mut second {
@@ -28,15 +49,84 @@ pub fn learn_control_runs(
     }
     if let Some(problem) = first.problem() {
         learned.shape = Shape::Unreliable(problem);
-    } else if let Some(second) = &second {
-        learn_shape(&first, second, &mut learned);
+    } else if let Some(second) = second {
+        learn_shape(first, second, &mut learned);
         if matches!(learned.shape, Shape::Each(_) | Shape::Varying) {
-            learn_missing_outputs(&first, second, &mut learned)?;
+            learn_missing_outputs(first, second, &mut learned)?;
             first.add_lost_outputs_from(second);
         }
     }
-    learned.outputs = first.outputs;
+    learned.outputs = std::mem::take(&mut first.outputs);
     Ok(learned)
+}
+
+/// Decides for each other topic of the application whether it is an output too.
+fn learn_other_topics(
+    first: &ControlRun<'_>,
+    second: &ControlRun<'_>,
+    learned: &mut ControlRuns,
+) -> Result<(), HistoryError> {
+    let roles = &first.facts.expected.side_topics;
+    let mut topics = BTreeSet::from_iter(roles.keys().map(String::as_str));
+    topics.extend(first.other_topics());
+    topics.extend(second.other_topics());
+    for topic in topics {
+        let role = roles.get(topic).copied();
+        // If every input needs an output, one that is missing from this topic is already found as lost.
+        let is_alternative = matches!(learned.shape, Shape::Each(_)) && first.diverts_to(topic);
+        if is_streams_topic(topic) || role.is_some_and(SideRole::has_reader) {
+            learned.intermediate_topics.insert(topic.to_owned());
+        } else if !is_alternative {
+            learn_other_output(first, second, topic, learned)?;
+        }
+    }
+    Ok(())
+}
+
+fn learn_other_output(
+    first: &ControlRun<'_>,
+    second: &ControlRun<'_>,
+    topic: &str,
+    learned: &mut ControlRuns,
+) -> Result<(), HistoryError> {
+    let diverted = first.facts.expected.diverted.get(topic);
+    let mut first = ControlRun::new(first.facts.history, Some(topic))?;
+    let mut second = ControlRun::new(second.facts.history, Some(topic))?;
+    let mut other = learn_output(&mut first, Some(&mut second))?;
+    if !follows_from_inputs(&other, first.key_count()) {
+        learned.untested_topics.insert(topic.to_owned());
+        return Ok(());
+    }
+    if !learned.has_ids {
+        // No input is known to have an output then, so all those in this topic seemed to have ended there.
+        let count = diverted.map_or(0, |ids| ids.len() as u64);
+        learned.diverted = learned.diverted.saturating_sub(count);
+        learned.passed_topics.insert(topic.to_owned());
+    }
+    // Faults can send further inputs there, as to a topic for dead letters.
+    other.filtered.clear();
+    let losses = other.losses.drain(..);
+    learned
+        .losses
+        .extend(losses.map(|loss| name_topic(loss, topic)));
+    learned.other_outputs.insert(topic.to_owned(), other);
+    Ok(())
+}
+
+/// Returns whether the records of an `other` topic are results. Metrics can also add up to the same in
+/// both runs, but a crash may lose or reset them. Unlike results, they are not kept for each of the `keys`.
+fn follows_from_inputs(other: &ControlRuns, keys: usize) -> bool {
+    let is_per_key = |groups: usize| keys > 0 && groups >= keys;
+    match &other.shape {
+        Shape::Each(_) | Shape::Varying | Shape::Anonymous => {
+            other.outputs.len() >= OTHER_RECORDS_MIN
+        }
+        Shape::Latest => is_per_key(last_by_key(&other.outputs).len()),
+        Shape::Sums(all) => all
+            .iter()
+            .all(|sum| is_per_key(sums::by_group(sum, &other.outputs).len())),
+        Shape::Unknown | Shape::Unreliable(_) => false,
+    }
 }
 
 fn learn_from_first(run: &ControlRun<'_>) -> Result<ControlRuns, HistoryError> {
@@ -45,6 +135,7 @@ fn learn_from_first(run: &ControlRun<'_>) -> Result<ControlRuns, HistoryError> {
     let mut learned = ControlRuns {
         inputs: run.input_count(),
         first_id: facts.first_id.unwrap_or(0),
+        join: facts.join(),
         has_ids: run.has_ids(),
         start_ms: run.start_ms()?,
         // The longer intervals of an application that commits after each batch are pauses in its input.
@@ -53,7 +144,7 @@ fn learn_from_first(run: &ControlRun<'_>) -> Result<ControlRuns, HistoryError> {
         side_topics: facts.expected.side_topics.clone(),
         has_members: facts.has_members(),
         has_namespaces: run.has_namespaces(),
-        writes_other_topics: run.writes_other_topics(),
+        writes_other_topics: !run.other_topics().is_empty(),
         ignores_responses: run.ignores_responses(),
         diverted: facts.expected.diverted_count(),
         ..ControlRuns::default()
@@ -72,6 +163,8 @@ fn learn_shape(first: &ControlRun<'_>, second: &ControlRun<'_>, learned: &mut Co
     };
     learned.may_be_cached = shape == Shape::Each(1) && first.may_hide_cache(&varying);
     learned.never_null = varying.iter().filter(is_never_null).cloned().collect();
+    // An id in a sum is that of only one of its inputs.
+    learned.has_ids &= !matches!(shape, Shape::Sums(_));
     learned.shape = shape;
     learned.ignored = varying;
 }
@@ -94,17 +187,27 @@ fn learn_missing_outputs(
     Ok(())
 }
 
-/// Describes `control_runs` in sentences. The first starts in lowercase, and the last has no period.
-pub fn describe_control_runs(control_runs: &ControlRuns) -> String {
-    let shape = match &control_runs.shape {
-        Shape::Unknown => return "the runs without faults did not finish".to_owned(),
-        Shape::Unreliable(reason) => {
-            return format!(
-                "the control runs are not reliable, so a missing output does not prove a loss: {reason}"
-            );
-        }
-        Shape::Each(1) => "each input has one output".to_owned(),
-        Shape::Each(count) => format!("each input has {count} outputs"),
+fn describe_sum(sum: &Sum) -> String {
+    match &sum.group {
+        Some(group) => format!("of {} for each {group}", sum.field),
+        None => format!("of {}", sum.field),
+    }
+}
+
+/// Returns a clause that starts in lowercase.
+fn describe_shape(control_runs: &ControlRuns) -> String {
+    let input = if control_runs.join.is_used() {
+        "id"
+    } else {
+        "input"
+    };
+    match &control_runs.shape {
+        Shape::Unknown => "the runs without faults did not finish".to_owned(),
+        Shape::Unreliable(reason) => format!(
+            "the control runs are not reliable, so a missing output does not prove a loss: {reason}"
+        ),
+        Shape::Each(1) => format!("each {input} has one output"),
+        Shape::Each(count) => format!("each {input} has {count} outputs"),
         Shape::Varying if control_runs.filtered.is_empty() => {
             "the number of outputs depends on the input".to_owned()
         }
@@ -115,8 +218,46 @@ pub fn describe_control_runs(control_runs: &ControlRuns) -> String {
         ),
         Shape::Anonymous => "the outputs have no id and are compared by their contents".to_owned(),
         Shape::Latest => "only the last output of each key is the same in every run".to_owned(),
-    };
+        Shape::Sums(sums) => format!(
+            "the outputs differ from run to run, so only the sums {} are compared",
+            and_list(&Vec::from_iter(sums.iter().map(describe_sum)))
+        ),
+    }
+}
+
+/// Returns sentences without periods that say what is checked in the application's other topics.
+fn describe_other_topics(control_runs: &ControlRuns) -> Vec<String> {
+    let mut sentences = Vec::new();
+    for (topic, other) in &control_runs.other_outputs {
+        let shape = describe_shape(other);
+        sentences.push(format!("Topic {topic} is an output too, in which {shape}"));
+    }
+    for (topics, result) in [
+        (
+            &control_runs.intermediate_topics,
+            "is read again, so it is checked only through the outputs",
+        ),
+        (&control_runs.untested_topics, "is not tested"),
+    ] {
+        if !topics.is_empty() {
+            let topics = and_list(&Vec::from_iter(topics));
+            sentences.push(format!("What the application writes to {topics} {result}"));
+        }
+    }
+    sentences
+}
+
+/// Describes `control_runs` in sentences. The first starts in lowercase, and the last has no period.
+pub fn describe_control_runs(control_runs: &ControlRuns) -> String {
+    let shape = describe_shape(control_runs);
+    if matches!(control_runs.shape, Shape::Unknown | Shape::Unreliable(_)) {
+        return shape;
+    }
     let mut sentences = vec![format!("without faults, {shape}")];
+    if control_runs.join.is_used() {
+        sentences.push("Each id is sent to every input topic, as for a join".to_owned());
+    }
+    sentences.extend(describe_other_topics(control_runs));
     if !control_runs.losses.is_empty() {
         sentences.push("Some inputs were lost even then".to_owned());
     }

@@ -9,9 +9,13 @@ mod idempotency;
 mod learn;
 mod log;
 mod not_tested;
+mod other_outputs;
+#[cfg(test)]
+mod output_tests;
 mod restart;
 mod shape;
 mod stall;
+mod sums;
 #[cfg(test)]
 mod tests;
 
@@ -31,6 +35,7 @@ pub use self::expected::Expected;
 pub use self::learn::{describe_control_runs, learn_control_runs};
 use self::log::Logs;
 pub use self::not_tested::MISSED_COUNT;
+use self::other_outputs::OtherOutputs;
 use crate::end_to_end::{self, Expectation};
 use crate::requests::Requests;
 use crate::{Facts, Observed, PipelineVerdict};
@@ -49,33 +54,43 @@ pub(super) fn check(facts: &Facts<'_>, verdict: &mut PipelineVerdict) -> Result<
     };
     let logs = Logs::read(facts.history)?;
     let requests = Requests::read(facts)?;
+    check_output(facts, requests.as_ref(), &expectation, verdict)?;
+    let other_outputs = OtherOutputs::check(facts, &logs, &expectation)?;
+    stall::check(facts, &logs, verdict);
+    // Inputs that are still missing from another output did not just wait for the restart.
+    if !other_outputs.have_loss() {
+        restart::check(facts, verdict)?;
+    }
+    check_invariant(facts, verdict)?;
+    report_expected(facts, verdict);
+    not_tested::report(facts, requests.as_ref(), settings.expect, verdict);
+    causes::add_causes(facts, requests.as_ref(), &logs, verdict);
+    other_outputs.add_to(facts, verdict);
+    report_instances(facts, verdict)?;
+    report_dependencies(facts, &settings.dependencies, verdict);
+    Ok(())
+}
+
+/// Compares one output with the inputs, in the way that its shape allows.
+fn check_output(
+    facts: &Facts<'_>,
+    requests: Option<&Requests>,
+    expectation: &Expectation,
+    verdict: &mut PipelineVerdict,
+) -> Result<(), HistoryError> {
     match facts.expected.shape() {
         Some(Shape::Unknown) => verdict.add_not_tested(NotTested::new(
             "this is a control run, so its outputs were not checked",
             "None is needed. An audit compares its other runs with this one",
         )),
-        Some(Shape::Anonymous | Shape::Latest) => {
-            contents::check_all(facts, &expectation, verdict)?
+        Some(shape) if shape.is_compared_as_whole() => {
+            contents::check_all(facts, expectation, verdict)?
         }
         _ => {
-            end_to_end::check(
-                facts,
-                &facts.output_log,
-                requests.as_ref(),
-                &expectation,
-                verdict,
-            );
+            end_to_end::check(facts, &facts.output_log, requests, expectation, verdict);
             contents::check_each(facts, expectation.delivery, verdict)?;
         }
     }
-    stall::check(facts, &logs, verdict);
-    restart::check(facts, verdict)?;
-    check_invariant(facts, verdict)?;
-    report_expected(facts, verdict);
-    not_tested::report(facts, requests.as_ref(), settings.expect, verdict);
-    causes::add_causes(facts, requests.as_ref(), &logs, verdict);
-    report_instances(facts, verdict)?;
-    report_dependencies(facts, &settings.dependencies, verdict);
     Ok(())
 }
 

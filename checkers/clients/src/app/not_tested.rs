@@ -183,7 +183,7 @@ impl Work<'_> {
 }
 
 /// Notes weak `acks`. Even an incomplete request log shows them.
-fn report_acks(facts: &Facts<'_>, verdict: &mut PipelineVerdict) {
+pub(super) fn report_acks(facts: &Facts<'_>, verdict: &mut PipelineVerdict) {
     let events = facts.history.observations::<RequestLog>();
     let requests = events.flat_map(|(_, event)| event.requests);
     let all_acks = requests.filter_map(|request| facts.output_acks(&request));

@@ -37,7 +37,7 @@ pub(super) fn check(facts: &Facts<'_>, verdict: &mut PipelineVerdict) -> Result<
         )
     } else if let Some(control_runs) = facts.control_runs()
         && restart.missing.is_empty()
-        && is_reproduced(control_runs, &recorded_outputs(facts.history)?)
+        && is_reproduced(control_runs, &recorded_outputs(facts)?)
     {
         // The outputs have no ids, and were complete only after the restart.
         format!("some outputs were missing {until}")

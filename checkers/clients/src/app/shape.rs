@@ -2,10 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use plimsoll_checkers_core::history::pipeline::{Output, OutputsPerInput, Shape};
+use plimsoll_checkers_core::history::pipeline::{Output, OutputsPerInput, Shape, Sum};
 
 use super::contents::last_by_key;
 use super::control_run::{ControlRun, OutputCounts};
+use super::sums::{self, BothRuns};
 
 /// Stands for the id among the fields of an output.
 const ID: &str = "";
@@ -57,6 +58,12 @@ pub(super) fn learn(
             varying,
         };
     }
+    if let Some(sums) = runs.sums() {
+        return LearnedShape {
+            shape: Shape::Sums(sums),
+            varying: BTreeSet::new(),
+        };
+    }
     if runs.may_have_cache(&varying)
         && let Some(varying) = runs.varying_in_last_outputs()
     {
@@ -72,6 +79,11 @@ pub(super) fn learn(
     if !has_ids && !runs.has_stable_field_in_each_output(&varying) {
         return LearnedShape::unreliable(
             "the outputs have no id, and no field that is equal in two runs; use --output-id",
+        );
+    }
+    if !has_ids && runs.ignores_all_data(&varying) {
+        return LearnedShape::unreliable(
+            "the outputs have no id, and all of their data differs between two runs, even when it is added up; use --output-id or --check-command",
         );
     }
     let shape = if has_ids {
@@ -123,8 +135,13 @@ impl Runs<'_> {
     /// Returns whether most inputs have no output of their own.
     fn is_sparse(&self) -> bool {
         let outputs = select(self.first, |id| self.is_compared(id));
-        2 * outputs.len() < self.first_counts.len()
-            || self.declaration() == Some(OutputsPerInput::Latest)
+        // Without ids, every input that another topic has seems to need no output.
+        let inputs = if self.has_ids {
+            self.first_counts.len()
+        } else {
+            self.first.facts.inputs_after_startup().count()
+        };
+        2 * outputs.len() < inputs || self.declaration() == Some(OutputsPerInput::Latest)
     }
 
     /// A cache omits many outputs, or else shows in a total. Any other output that comes and goes is lost.
@@ -142,6 +159,37 @@ impl Runs<'_> {
             .all(|output| output.fields.keys().any(is_stable))
     }
 
+    fn outputs(&self) -> BothRuns<'_> {
+        [&self.first.outputs, &self.second.outputs]
+    }
+
+    /// Returns whether the field `name` says more than the key does.
+    fn has_data(&self, name: &str) -> bool {
+        sums::changes_within(self.outputs(), Output::KEY, name)
+    }
+
+    /// Returns whether the outputs summarize several inputs, and only `varying` fields say how. Their
+    /// number then proves nothing, even if both runs happen to agree on it.
+    fn ignores_all_data(&self, varying: &BTreeSet<String>) -> bool {
+        let outputs = &self.first.outputs;
+        let names = BTreeSet::from_iter(outputs.iter().flat_map(|output| output.fields.keys()));
+        let is_checked = |name: &&String| !varying.contains(*name) && self.has_data(name);
+        self.is_sparse() && !varying.is_empty() && !names.iter().any(is_checked)
+    }
+
+    /// Returns the sums on which the runs agree, if they show more than the last output of each key does.
+    fn sums(&self) -> Option<Vec<Sum>> {
+        if (self.has_ids && !self.is_sparse()) || self.declaration().is_some() {
+            return None;
+        }
+        let varying = self.varying_fields(|id| self.is_compared(id));
+        let inputs = self.first.input_count().unsigned_abs();
+        let sums = sums::learn(self.outputs(), &varying, inputs);
+        let in_last = self.varying_at_end_of_keys().unwrap_or(varying);
+        let is_new = sums.iter().any(|sum| in_last.contains(&sum.field));
+        is_new.then_some(sums)
+    }
+
     /// Returns the fields that differ between the runs, in the outputs of the inputs that `selects` accepts.
     fn varying_fields(&self, selects: impl Fn(i64) -> bool) -> BTreeSet<String> {
         let first = select(self.first, &selects);
@@ -149,23 +197,28 @@ impl Runs<'_> {
         varying_fields(&first, &second, |output| output.id)
     }
 
-    /// If only the last output of each key is determined, returns the fields that vary even there.
-    fn varying_in_last_outputs(&self) -> Option<BTreeSet<String>> {
+    /// Returns the fields that differ in the last output of some key, if both runs have the same keys.
+    fn varying_at_end_of_keys(&self) -> Option<BTreeSet<String>> {
         let first = Vec::from_iter(last_by_key(&self.first.outputs).into_values());
         let second = Vec::from_iter(last_by_key(&self.second.outputs).into_values());
-        let mut varying = varying_fields(&first, &second, |output| {
+        let varying = varying_fields(&first, &second, |output| {
             output.fields.get(Output::KEY).cloned()
         });
         let has_same_keys = !first.is_empty() && !varying.contains(Output::KEY);
-        if !has_same_keys {
-            return None;
-        }
+        has_same_keys.then_some(varying)
+    }
+
+    /// If only the last output of each key is determined, returns the fields that vary even there.
+    fn varying_in_last_outputs(&self) -> Option<BTreeSet<String>> {
+        let mut varying = self.varying_at_end_of_keys()?;
         let varying_in_all = self.varying_fields(|id| self.is_compared(id));
+        // A constant or a copy of the key differs as well if the runs have different numbers of outputs.
         let converges = varying_in_all
             .difference(&varying)
-            .any(|name| name != Output::KEY);
+            .any(|name| name != Output::KEY && (self.has_ids || self.has_data(name)));
         // Both runs can flush their caches at the same inputs, so that nothing differs between them.
-        let is_cached = self.is_sparse() && self.ends_with_newest_inputs(&first);
+        let last = Vec::from_iter(last_by_key(&self.first.outputs).into_values());
+        let is_cached = self.is_sparse() && self.ends_with_newest_inputs(&last);
         varying.remove(ID);
         (converges || is_cached).then_some(varying)
     }

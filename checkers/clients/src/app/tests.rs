@@ -48,6 +48,7 @@ fn run(expect: &str, control_runs: &ControlRuns, records: &Records) -> TestRun {
     .push(
         Outputs {
             is_control_run: true,
+            topic: None,
             records: control_runs.outputs.clone(),
         }
         .to_op(),
@@ -60,6 +61,7 @@ fn run(expect: &str, control_runs: &ControlRuns, records: &Records) -> TestRun {
     .push(
         Outputs {
             is_control_run: false,
+            topic: None,
             records: records.iter().map(output).collect(),
         }
         .to_op(),

@@ -2,6 +2,8 @@
 //!
 //! These are only the types. The rules are in the checker of the `app` workload.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 
 use super::CauseKind;
@@ -17,6 +19,9 @@ pub struct CauseSummary {
     pub anomaly: Anomaly,
     /// The number of affected inputs. It is 0 if the violation names none.
     pub inputs: u64,
+    /// The output topics that were affected, if the application has several.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub topics: BTreeSet<String>,
     /// The description of the first violation.
     pub message: String,
     /// What happened to the first of those inputs.
@@ -54,6 +59,8 @@ pub struct LifeEvent {
 pub enum Step {
     /// The input was acknowledged, at this offset of this partition.
     Written(String, i64),
+    /// The same for an input with which this one is to be joined.
+    PartWritten(String, i64),
     /// An input that is not a record of a topic was accepted.
     Accepted,
     /// The instance received the offsets in this range, whose end is exclusive.

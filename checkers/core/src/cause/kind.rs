@@ -221,6 +221,10 @@ pub enum CauseKind {
     SkippedAtRestart,
     /// An instance that had been told to shut down committed the input before any attempt to send its output.
     CommittedAtShutdown,
+    /// A sum is too low, and an instance committed inputs before it had sent any output since fetching them.
+    CommittedBeforeFlush,
+    /// One part of a join was committed, and another went to an instance that did not have the first and sent nothing.
+    CommittedBeforeJoin,
     /// The input's output was sent, and the input was committed before any acknowledgment.
     CommittedBeforeAck,
     /// The application accepted the input as a request before its output was acknowledged.
@@ -356,6 +360,11 @@ impl CauseKind {
             | (CommittedBeforeAck, CommittedBeforeWork) => true,
             // One that always commits too early also does so when it stops.
             (CommittedBeforeWork | CommittedBeforeAck, CommittedAtShutdown) => true,
+            // One that commits what it only holds in memory does not wait for a send either.
+            (
+                Self::CommittedBeforeFlush | Self::CommittedBeforeJoin,
+                CommittedBeforeWork | CommittedBeforeAck | CommittedAtShutdown,
+            ) => true,
             // An application that does not wait for a send does not see it fail.
             (
                 CommittedBeforeWork | CommittedBeforeAck | AcceptedBeforeAck,

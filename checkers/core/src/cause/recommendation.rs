@@ -41,6 +41,14 @@ fn wording(kind: CauseKind) -> Option<Wording> {
             title: "a graceful shutdown commits inputs that it does not finish",
             recommendation: "When the instance stops, finish the batch, or commit only the inputs that are done. Some libraries mark a whole batch as done when its handler returns.",
         },
+        CauseKind::CommittedBeforeFlush => Wording {
+            title: "inputs are committed while their sums are only in memory",
+            recommendation: "Commit only after the outputs of a window have been sent and acknowledged, or store the open window durably before each commit. Automatic commits do not wait for that, so if they are on, set enable.auto.commit=false.",
+        },
+        CauseKind::CommittedBeforeJoin => Wording {
+            title: "inputs are committed while they wait in memory for the other part of their join",
+            recommendation: "Store a waiting input durably before you commit it, as in a changelog topic or a database, and restore it when a partition is assigned. Or commit no further than the oldest input that is still waiting.",
+        },
         CauseKind::CommittedBeforeAck => Wording {
             title: "the commit does not wait for the send",
             recommendation: COMMIT_LAST,

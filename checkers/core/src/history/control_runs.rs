@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
+use super::join::Join;
 use super::side_topic::SideRole;
 use crate::cause::CauseSummary;
 
@@ -27,8 +28,30 @@ pub enum Shape {
     Anonymous,
     /// Only the last output of each key is determined, as in a cached aggregate.
     Latest,
+    /// Only these sums are determined, as in an aggregate over windows of wall-clock time.
+    Sums(Vec<Sum>),
     /// The runs without faults show no shape, for this reason.
     Unreliable(String),
+}
+
+impl Shape {
+    /// Returns whether the outputs can be compared only all at once, and not input by input.
+    pub fn is_compared_as_whole(&self) -> bool {
+        matches!(self, Self::Anonymous | Self::Latest | Self::Sums(_))
+    }
+}
+
+/// A numeric field of the outputs that adds up to the same in every run.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Sum {
+    /// The field that is added up.
+    pub field: String,
+    /// The field for each of whose values there is a sum. Without one, there is only a total.
+    pub group: Option<String>,
+    /// An output replaces an earlier one that agrees with it in these fields. If empty, none is replaced.
+    pub identity: Vec<String>,
+    /// What each input adds, if that is the same for all of them.
+    pub millionths_per_input: Option<u64>,
 }
 
 /// What the user has declared about the outputs of each input.
@@ -60,6 +83,8 @@ pub struct ControlRuns {
     pub inputs: i64,
     /// The inputs below this id were sent while the application started.
     pub first_id: i64,
+    /// Which inputs share an id and a key.
+    pub join: Join,
     /// How the outputs relate to the inputs.
     pub shape: Shape,
     /// Whether each output has a total, and came too slowly to show whether a cache merges outputs.
@@ -78,6 +103,12 @@ pub struct ControlRuns {
     pub passed_topics: BTreeSet<String>,
     /// The topics besides the output that had records, and the most advanced role of their records.
     pub side_topics: BTreeMap<String, SideRole>,
+    /// The other topics that are outputs too, and what these runs showed about each.
+    pub other_outputs: BTreeMap<String, ControlRuns>,
+    /// The other topics that the application writes and that are read again, such as a changelog.
+    pub intermediate_topics: BTreeSet<String>,
+    /// The other topics whose records do not follow from the inputs, or that the user ignores.
+    pub untested_topics: BTreeSet<String>,
     /// The inputs that were lost even without faults.
     pub losses: Vec<CauseSummary>,
     /// The number of inputs in other topics that may stand in for an output.
@@ -105,15 +136,25 @@ pub struct ControlRuns {
 impl ControlRuns {
     /// Returns whether a run must not have more inputs, because their outputs could not be predicted.
     pub fn limits_inputs(&self) -> bool {
-        self.shape == Shape::Varying || self.needs_all_inputs()
+        self.shape == Shape::Varying
+            || self.needs_all_inputs()
+            || self.other_outputs.values().any(Self::limits_inputs)
     }
 
     /// Returns whether a run must have exactly the same inputs.
     pub fn needs_all_inputs(&self) -> bool {
-        matches!(
-            self.shape,
-            Shape::Unknown | Shape::Anonymous | Shape::Latest
-        ) && self.inputs > 0
+        let needs_all = self.shape == Shape::Unknown
+            || self.shape.is_compared_as_whole()
+            || self.other_outputs.values().any(Self::needs_all_inputs);
+        needs_all && self.inputs > 0
+    }
+
+    /// Returns whether records may pass through other topics on their way to the output.
+    pub fn has_stages(&self) -> bool {
+        let mut topics = self.passed_topics.iter();
+        topics.any(|topic| {
+            !self.other_outputs.contains_key(topic) && !self.untested_topics.contains(topic)
+        })
     }
 }
 
@@ -124,6 +165,9 @@ pub struct Output {
     pub id: Option<i64>,
     /// The `key`, and the value: by JSON pointer, as `word N` of a text, or as a whole.
     pub fields: BTreeMap<String, String>,
+    /// The fields that look like a date or a time. They are never compared, but can name a window.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub times: BTreeMap<String, String>,
 }
 
 impl Output {
@@ -150,6 +194,12 @@ impl Output {
             _ => output.add("value".to_owned(), value),
         }
         output
+    }
+
+    /// Returns the value of a field, even if it is a time.
+    pub fn get(&self, name: &str) -> Option<&str> {
+        let value = self.fields.get(name).or(self.times.get(name));
+        value.map(String::as_str)
     }
 
     /// Adds a header if it holds an idempotency key.
@@ -181,8 +231,13 @@ impl Output {
 
     fn add(&mut self, name: String, value: &[u8]) {
         // A date, or a time in minutes, can be equal in both runs without faults and differ later.
-        if self.fields.len() < FIELDS_MAX && !as_text(value).is_some_and(is_time) {
-            self.fields.insert(name, shorten(value));
+        let fields = if as_text(value).is_some_and(is_time) {
+            &mut self.times
+        } else {
+            &mut self.fields
+        };
+        if fields.len() < FIELDS_MAX {
+            fields.insert(name, shorten(value));
         }
     }
 }

@@ -17,6 +17,7 @@ pub mod events;
 mod fault_description;
 mod header;
 mod input_description;
+mod join;
 mod lines;
 pub mod member;
 pub mod mirror;

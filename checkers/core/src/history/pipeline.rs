@@ -11,9 +11,10 @@ use serde::{Deserialize, Serialize};
 
 pub use super::Observation;
 use super::Outcome;
-pub use super::control_runs::{ControlRuns, Output, OutputsPerInput, Shape};
+pub use super::control_runs::{ControlRuns, Output, OutputsPerInput, Shape, Sum};
 pub use super::input_description::InputDescription;
-pub use super::side_topic::SideRole;
+pub use super::join::Join;
+pub use super::side_topic::{SideRole, is_streams_topic};
 use crate::guarantees::Delivery;
 
 /// Offsets by partition.
@@ -219,6 +220,9 @@ pub struct Diverted {
 pub struct Outputs {
     /// Whether they are from the run without faults, instead of this run.
     pub is_control_run: bool,
+    /// Their topic, unless they are in the output that the user named.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub topic: Option<String>,
     /// The outputs.
     pub records: Vec<Output>,
 }

@@ -18,3 +18,15 @@ pub enum SideRole {
     /// The topic is in `dead-letter-topics`, so they are final even if a group consumes them.
     DeadLetter,
 }
+
+impl SideRole {
+    /// Returns whether the records are meant to be read again, so that they are not a result.
+    pub fn has_reader(self) -> bool {
+        matches!(self, Self::Waiting | Self::Retry | Self::Consumed)
+    }
+}
+
+/// Returns whether `name` is an internal topic of Kafka Streams, which holds state or records in transit.
+pub fn is_streams_topic(name: &str) -> bool {
+    name.ends_with("-changelog") || name.ends_with("-repartition")
+}

@@ -2,7 +2,7 @@
 
 use std::fs;
 use std::path::Path;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 
 use anyhow::{Context, bail};
@@ -11,7 +11,7 @@ use nix::sys::time::TimeValLike;
 use plimsoll_checkers::Anomaly;
 use plimsoll_checkers::clients::{describe_control_runs, learn_control_runs};
 use plimsoll_checkers::history::History;
-use plimsoll_checkers::history::pipeline::ControlRuns;
+use plimsoll_checkers::history::pipeline::{ControlRuns, Join};
 use plimsoll_clusters::{capabilities, random_seed, resolve};
 use plimsoll_engine::duration::Duration;
 use plimsoll_engine::journal::read_history;
@@ -123,15 +123,9 @@ pub fn record_control_runs(
             .with(Setting::TimeLimit(Duration { ms: 1_000 }))
             .with(Setting::ControlRuns(draft.clone()));
         fs::create_dir_all(dir)?;
-        write_control_runs(&draft, &ControlRuns::default())?;
         let start = Instant::now();
         let cpu_at_start = cpu_of_children();
-        // Fields that name the instance differ between one instance and several.
-        let first = run(
-            &calm.clone().with(Setting::AppInstances(1)),
-            dir,
-            interrupted,
-        )?;
+        let first = run_first(&calm, &draft, dir, interrupted)?;
         let mut control_runs = learn_control_runs(&first, None)?;
         if control_runs.needs_all_inputs() {
             write_control_runs(&draft, &control_runs)?;
@@ -148,6 +142,39 @@ pub fn record_control_runs(
         say!("plimsoll: {}", describe_control_runs(&control_runs));
     }
     Ok(given.clone().with(Setting::ControlRuns(file)))
+}
+
+/// Executes the first control run, which reads its settings from the file `draft`.
+///
+/// With several input topics, it first sends each id to all of them. That run fails if the application
+/// does not join them, and is then repeated with an id for each input.
+fn run_first(
+    calm: &Overrides,
+    draft: &Path,
+    out: &Path,
+    interrupted: &AtomicBool,
+) -> anyhow::Result<History> {
+    // Fields that name the instance differ between one instance and several.
+    let options = calm.clone().with(Setting::AppInstances(1));
+    let run_with = |join: Join| -> anyhow::Result<History> {
+        let settings = ControlRuns {
+            join,
+            ..ControlRuns::default()
+        };
+        write_control_runs(draft, &settings)?;
+        run(&options, out, interrupted)
+    };
+    let topics = calm.options().input_topics().len();
+    let further_topics = u16::try_from(topics.saturating_sub(1))?;
+    if further_topics > 0 {
+        match run_with(Join { further_topics }) {
+            Err(error) if !interrupted.load(Ordering::Relaxed) => say!(
+                "plimsoll: giving each input an id of its own, because the application did not work as a join: {error:#}"
+            ),
+            result => return result,
+        }
+    }
+    run_with(Join::default())
 }
 
 /// Returns the CPU time of the child processes that have ended, in milliseconds.

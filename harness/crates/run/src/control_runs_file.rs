@@ -25,13 +25,11 @@ pub fn read_control_runs(options: &Options) -> Result<Option<ControlRuns>, Usage
     };
     let read = || {
         let mut control_runs: ControlRuns = serde_json::from_slice(&fs::read(file)?)?;
-        for name in options
-            .ignore_fields
-            .iter()
-            .flat_map(|list| list.split(','))
-        {
-            control_runs.never_null.remove(name);
-            control_runs.ignored.insert(name.to_owned());
+        for topic in items(options.ignore_topics.as_deref()) {
+            ignore_topic(topic, &mut control_runs);
+        }
+        for field in items(options.ignore_fields.as_deref()) {
+            ignore_field(field, &mut control_runs);
         }
         anyhow::Ok(control_runs)
     };
@@ -47,6 +45,27 @@ pub fn read_control_runs(options: &Options) -> Result<Option<ControlRuns>, Usage
         apply(declared, &mut control_runs)?;
     }
     Ok(Some(control_runs))
+}
+
+fn items(list: Option<&str>) -> impl Iterator<Item = &str> {
+    list.into_iter().flat_map(|list| list.split(','))
+}
+
+fn ignore_topic(topic: &str, control_runs: &mut ControlRuns) {
+    if control_runs.other_outputs.remove(topic).is_some() {
+        control_runs.untested_topics.insert(topic.to_owned());
+        control_runs
+            .losses
+            .retain(|loss| !loss.topics.contains(topic));
+    }
+}
+
+fn ignore_field(field: &str, control_runs: &mut ControlRuns) {
+    control_runs.never_null.remove(field);
+    control_runs.ignored.insert(field.to_owned());
+    for other in control_runs.other_outputs.values_mut() {
+        ignore_field(field, other);
+    }
 }
 
 /// Like [`read_control_runs`], for a run that is about to start and so cannot record one.
@@ -131,6 +150,22 @@ mod tests {
             fs::write(&file, format!(r#"{{"shape":"{shape}","has_ids":true}}"#)).unwrap();
             assert_eq!(final_control_runs(&options).is_ok(), is_accepted, "{shape}");
         }
+    }
+
+    #[test]
+    fn an_ignored_topic_is_no_output_and_is_named_as_not_tested() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        fs::write(&file, r#"{"other_outputs":{"log":{},"shipments":{}}}"#).unwrap();
+        let options = Overrides::from_iter([
+            Setting::ControlRuns(file.path().into()),
+            Setting::parse("ignore-topics", "log").unwrap(),
+        ]);
+        let control_runs = read_control_runs(&options.options()).unwrap().unwrap();
+        assert_eq!(Vec::from_iter(control_runs.untested_topics), ["log"]);
+        assert_eq!(
+            Vec::from_iter(control_runs.other_outputs.into_keys()),
+            ["shipments"]
+        );
     }
 
     #[test]

@@ -45,7 +45,11 @@ pub(super) fn of(
         life.add(commit.sent_ns, commit.process, Step::Committed(offset));
     }
 
-    let involved: Vec<&Request> = sends.into_iter().chain(fetches).chain(commit).collect();
+    let mut involved: Vec<&Request> = sends.into_iter().chain(fetches).chain(commit).collect();
+    for part in context.facts.join().parts(id).filter(|part| *part != id) {
+        life.add_part(part);
+        involved.extend(requests.fetches(part));
+    }
     let last = involved
         .iter()
         .copied()
@@ -116,6 +120,18 @@ impl LifeBuilder<'_> {
             instance,
             step,
         });
+    }
+
+    /// Adds how the input `id` arrived, which is to be joined with this one.
+    fn add_part(&mut self, id: i64) {
+        let context = self.context;
+        if let Some(part) = context.facts.input(id)
+            && let Some(offset) = part.offset
+        {
+            let step = Step::PartWritten(part.partition.to_owned(), offset);
+            self.add_without_instance(part.sent_ns, step);
+        }
+        self.add_fetches(&context.requests.fetches(id));
     }
 
     /// A consumer that seeks back fetches an input many times, so only the first and last are shown.

@@ -3,6 +3,7 @@
 //! A cause never changes a verdict. A rule applies only if the request log shows all that it claims.
 
 mod context;
+mod held;
 mod life;
 mod loss;
 mod output;
@@ -10,7 +11,7 @@ mod output;
 mod tests;
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use plimsoll_checkers_core::cause::{CauseKind, CauseSummary};
 use plimsoll_checkers_core::finding::Recommendation;
@@ -45,7 +46,10 @@ pub(super) fn add_causes(
             let is_same = |summary: &&mut CauseSummary| {
                 summary.kind == kind && summary.anomaly == violation.anomaly
             };
-            let inputs = u64::from(id.is_some());
+            let inputs = match violation.affected {
+                Affected::LostWithoutIds { count, .. } => count,
+                _ => u64::from(id.is_some()),
+            };
             if let Some(summary) = summaries.iter_mut().find(is_same) {
                 summary.inputs += inputs;
                 continue;
@@ -58,6 +62,7 @@ pub(super) fn add_causes(
                 kind,
                 anomaly: violation.anomaly,
                 inputs,
+                topics: BTreeSet::new(),
                 message: violation.message.clone(),
                 life,
             });
@@ -85,6 +90,11 @@ fn most_common_known(kinds: impl Iterator<Item = CauseKind>) -> Option<CauseKind
 
 /// Returns the cause for each `affected` input, or one without an input if there is none.
 fn input_causes(context: Option<&Context<'_>>, affected: &Affected) -> Vec<InputCause> {
+    if let (Some(context), Affected::LostWithoutIds { is_sum, .. }) = (context, affected)
+        && let Some(cause) = held::without_ids(context, *is_sum)
+    {
+        return vec![cause];
+    }
     let cause = |id| InputCause {
         id,
         kind: cause_kind(context, affected, id),
@@ -107,14 +117,21 @@ fn cause_kind(context: Option<&Context<'_>>, affected: &Affected, id: Option<i64
         }
     };
     match affected {
+        Affected::Lost(_) if context.is_some_and(|context| context.facts.join().is_used()) => {
+            from_requests(&held::in_join)
+        }
         Affected::Lost(_) => from_requests(&loss::cause_of),
         Affected::Duplicated(_) => from_requests(&output::duplicate),
         Affected::Wrong(_) => from_requests(&output::wrong),
-        Affected::CountedTwice(_) => from_requests(&|context, _| output::counted_twice(context)),
+        Affected::CountedTwice(_) => {
+            context.map_or(CauseKind::UnknownWithoutRequestLog, output::counted_twice)
+        }
         Affected::Overtaken { by, .. } => {
             from_requests(&|context, input| output::reordering(context, input, *by))
         }
-        Affected::Anonymous => from_requests(&|_, _| CauseKind::UnknownWithoutIds),
+        Affected::LostWithoutIds { .. } | Affected::Anonymous => {
+            from_requests(&|_, _| CauseKind::UnknownWithoutIds)
+        }
         Affected::Stalled(_) => CauseKind::Stalled,
         Affected::CrashLoop(_) => CauseKind::CrashLoop,
         Affected::NewIdempotencyKey(_) => CauseKind::NewIdempotencyKey,

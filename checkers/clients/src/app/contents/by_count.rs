@@ -62,10 +62,16 @@ pub(super) fn check(comparison: &Comparison<'_>, verdict: &mut PipelineVerdict) 
     {
         let message = format!("{} {MISSING}, such as {example:?}.", with_separators(lost));
         let finding = comparison.finding(Anomaly::LostInput, message);
-        verdict.add_with(
-            Affected::Anonymous,
-            finding.permitted_if(delivery.permits_loss()),
-        );
+        // With any other number of outputs, an input that is committed without one may be filtered out.
+        let affected = if control_runs.outputs.len() as u64 == control_runs.inputs.unsigned_abs() {
+            Affected::LostWithoutIds {
+                count: lost,
+                is_sum: false,
+            }
+        } else {
+            Affected::Anonymous
+        };
+        verdict.add_with(affected, finding.permitted_if(delivery.permits_loss()));
     }
     if duplicated > 0
         && let Some((example, _)) = counts.iter().find(|(_, count)| count.surplus() > 0)
@@ -115,18 +121,10 @@ fn count<'o>(control_runs: &'o ControlRuns, outputs: &'o [Output]) -> Counts<'o>
 
 /// Returns how many outputs can be missing because their inputs were not stored, or went to another topic.
 fn not_needed(comparison: &Comparison<'_>) -> u64 {
-    let Comparison {
-        facts,
-        control_runs,
-        ..
-    } = *comparison;
+    let control_runs = comparison.control_runs;
     let inputs = control_runs.inputs.unsigned_abs().max(1);
     let outputs_per_input = (control_runs.outputs.len() as u64).div_ceil(inputs);
-    let diverted = facts
-        .expected
-        .diverted_count()
-        .saturating_sub(control_runs.diverted);
-    (comparison.changed_inputs.len() as u64 + diverted) * outputs_per_input
+    comparison.excused_inputs() * outputs_per_input
 }
 
 /// Pairs missing outputs with new ones of the same key. Such an output is wrong, and neither lost nor

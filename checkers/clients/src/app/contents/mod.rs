@@ -7,14 +7,15 @@
 mod by_count;
 mod by_input;
 mod by_key;
+mod by_sum;
 
 use std::collections::BTreeMap;
 
 use plimsoll_checkers_core::cause::Component;
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
 use plimsoll_checkers_core::guarantees::Delivery;
+use plimsoll_checkers_core::history::HistoryError;
 use plimsoll_checkers_core::history::pipeline::{ControlRuns, Output, Outputs, Shape};
-use plimsoll_checkers_core::history::{History, HistoryError};
 use plimsoll_checkers_core::statistics::with_separators;
 use plimsoll_checkers_core::verdict::Unit;
 
@@ -80,8 +81,9 @@ pub(super) fn check_all(
         Unit::Count,
     );
     verdict.totals.loss_permitted = Some(expectation.delivery.permits_loss().is_some());
-    match control_runs.shape {
+    match &control_runs.shape {
         Shape::Latest => by_key::check(&comparison, verdict),
+        Shape::Sums(sums) => by_sum::check(&comparison, sums, verdict),
         _ => by_count::check(&comparison, verdict),
     }
     Ok(())
@@ -89,8 +91,9 @@ pub(super) fn check_all(
 
 /// Returns whether `outputs` have everything that control runs without usable ids have.
 pub fn is_reproduced(control_runs: &ControlRuns, outputs: &[Output]) -> bool {
-    match control_runs.shape {
+    match &control_runs.shape {
         Shape::Latest => by_key::is_reproduced(control_runs, outputs),
+        Shape::Sums(sums) => by_sum::is_reproduced(control_runs, sums, outputs),
         _ => by_count::is_reproduced(control_runs, outputs),
     }
 }
@@ -112,10 +115,16 @@ impl<'a> Comparison<'a> {
         Ok(Self {
             facts,
             control_runs,
-            outputs: recorded_outputs(facts.history)?,
+            outputs: recorded_outputs(facts)?,
             changed_inputs: ids.filter(|id| !is_unchanged(id)).collect(),
             delivery,
         })
+    }
+
+    /// Returns how many inputs can be missing because they were not stored, or went to another topic.
+    fn excused_inputs(&self) -> u64 {
+        let diverted = self.facts.expected.diverted_count();
+        self.changed_inputs.len() as u64 + diverted.saturating_sub(self.control_runs.diverted)
     }
 
     /// Returns a finding about the outputs as a whole.
@@ -158,10 +167,10 @@ impl<'a> Comparison<'a> {
     }
 }
 
-pub(super) fn recorded_outputs(history: &History) -> Result<Vec<Output>, HistoryError> {
-    let chunks = Observed::<Outputs>::all(history)?
+pub(super) fn recorded_outputs(facts: &Facts<'_>) -> Result<Vec<Output>, HistoryError> {
+    let chunks = Observed::<Outputs>::all(facts.history)?
         .into_iter()
-        .filter(|chunk| !chunk.is_control_run);
+        .filter(|chunk| !chunk.is_control_run && chunk.topic.as_deref() == facts.other_output());
     Ok(chunks.flat_map(|chunk| chunk.value.records).collect())
 }
 

@@ -76,6 +76,10 @@ pub(crate) fn evaluate(
         existing_cluster: None,
         control_runs: control_runs.map(describe_control_runs),
         filtered_inputs: control_runs.map_or(0, |control_runs| control_runs.filtered.len() as u64),
+        untested_topics: control_runs
+            .iter()
+            .flat_map(|control_runs| control_runs.untested_topics.iter().cloned())
+            .collect(),
         wall_ms: planned().map(|record| record.wall_ms).sum(),
         incident_ms: measured().map(|run| run.incident_ms).sum(),
         changed_timers: ChangedTimers::union(measured().map(|run| &run.facts.changed_timers)),

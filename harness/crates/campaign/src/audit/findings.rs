@@ -75,6 +75,7 @@ impl ApplicationBug {
         // A loss without faults is the simplest example.
         let is_larger = found.inputs > self.example.inputs && !self.needs_no_fault();
         let is_better = new.explains(own) && (is_larger || !own.explains(new));
+        let topics = &self.example.topics | &found.topics;
         let other = if is_better {
             self.evidence = evidence;
             std::mem::replace(&mut self.example, found.clone()).kind
@@ -89,6 +90,7 @@ impl ApplicationBug {
             self.incidents.push(incident.to_owned());
         }
         self.inputs += found.inputs;
+        self.example.topics = topics;
     }
 }
 

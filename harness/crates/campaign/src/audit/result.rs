@@ -50,6 +50,9 @@ pub(crate) struct AuditResult {
     /// The number of inputs that had no output in those runs, and so need none.
     #[serde(skip)]
     pub filtered_inputs: u64,
+    /// The topics that an application writes, and that no incident checks.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub untested_topics: Vec<String>,
     /// The first run that has a verdict, which describes the setup.
     #[serde(skip)]
     pub setup: Option<Measurements>,

@@ -796,11 +796,23 @@ fn a_pass_names_the_inputs_that_it_took_for_filtered() {
     assert!(limits_of_pass(&manifest, &result).contains("380 inputs had no output"));
 }
 
+#[test]
+fn a_pass_names_the_topics_that_it_did_not_test() {
+    let manifest = manifest(&["post-commit-crash"]);
+    let mut result = audit(&manifest, |_| losing(0));
+    result.untested_topics = vec!["metrics".to_owned()];
+    assert!(
+        limits_of_pass(&manifest, &result)
+            .contains("Not tested: what the application writes to metrics")
+    );
+}
+
 fn with_cause(kind: CauseKind, inputs: u64) -> CauseSummary {
     CauseSummary {
         kind,
         anomaly: Anomaly::LostInput,
         inputs,
+        topics: [].into(),
         message: String::new(),
         life: None,
     }

@@ -122,6 +122,7 @@ mod tests {
             kind: CauseKind::CommittedBeforeWork,
             anomaly: Anomaly::LostInput,
             inputs: 1,
+            topics: [].into(),
             message: String::new(),
             life: Some(Life {
                 id: 7,

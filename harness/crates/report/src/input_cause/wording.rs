@@ -9,6 +9,9 @@ use crate::numbers::counted;
 pub(super) fn step(step: &Step, id: i64) -> String {
     match step {
         Step::Written(partition, offset) => format!("written to {partition} at offset {offset}"),
+        Step::PartWritten(partition, offset) => {
+            format!("another part of its join was written to {partition} at offset {offset}")
+        }
         Step::Accepted => "accepted".to_owned(),
         Step::Fetched(first, end) => match end.saturating_sub(1) {
             last if last == *first => format!("fetched offset {first}"),

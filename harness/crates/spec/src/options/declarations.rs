@@ -220,6 +220,8 @@ declare_options! {
         ControlRuns control_runs: PathBuf => "control-runs", parse::path, value("FILE").tuning();
         /// Fields of the output that may differ from the runs without faults, such as /cache_hit
         IgnoreFields ignore_fields: String => "ignore-fields", parse::fields, value("FIELD,...").list().tuning();
+        /// Topics that the application writes besides --output, and that may lose records, such as a log
+        IgnoreTopics ignore_topics: String => "ignore-topics", parse::topics, value("TOPIC,...").list().tuning();
         /// Number of outputs that each input must have. With `latest`, only the last output of each key
         /// counts. By default, the control runs show the number
         OutputsPerInput outputs_per_input: OutputsPerInput => "outputs-per-input", parse::outputs_per_input, value("N").tuning();

@@ -37,6 +37,7 @@ const APPLIES_TO: [(&[Key], &[WorkloadChoice]); 6] = [
             Key::CheckCommand,
             Key::ControlRuns,
             Key::IgnoreFields,
+            Key::IgnoreTopics,
             Key::InputCommand,
             Key::OutputsPerInput,
             Key::RetryTopics,

@@ -20,6 +20,8 @@ use crate::pipeline::{PipelineContext, Record, Subject, shell};
 
 /// The input header that holds the id, for frameworks that copy headers to their output.
 const ID_HEADER: &str = "plimsoll-id";
+/// The header that tells the later parts of a join from the first, which can be equal in all else.
+const PART_HEADER: &str = "plimsoll-part";
 
 /// How to run an application and read its output.
 #[derive(Clone, Debug)]
@@ -43,7 +45,13 @@ pub struct AppConfig {
 impl AppConfig {
     /// Returns the value of the input `id`.
     pub fn value(&self, id: i64) -> Vec<u8> {
-        samples::render(&self.samples, id).unwrap_or_else(|| self.template.render(id).into())
+        self.value_with(id, id)
+    }
+
+    /// The same for a part of a join, which has the id `shared_id`.
+    fn value_with(&self, id: i64, shared_id: i64) -> Vec<u8> {
+        samples::render(&self.samples, id, shared_id)
+            .unwrap_or_else(|| self.template.render(shared_id).into())
     }
 }
 
@@ -98,11 +106,16 @@ impl Subject for App {
         true
     }
 
-    fn encode(&self, id: i64, default: Record) -> Record {
+    fn encode(&self, id: i64, shared_id: i64, default: Record) -> Record {
+        let header = |name: &str, number: i64| (name.to_owned(), number.to_string().into());
+        let mut headers = vec![header(ID_HEADER, shared_id)];
+        if id != shared_id {
+            headers.push(header(PART_HEADER, id - shared_id + 1));
+        }
         Record {
             key: default.key,
-            value: Some(self.config.value(id)),
-            headers: vec![(ID_HEADER.to_owned(), id.to_string().into())],
+            value: Some(self.config.value_with(id, shared_id)),
+            headers,
         }
     }
 

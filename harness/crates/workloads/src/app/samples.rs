@@ -48,11 +48,11 @@ fn read_files(dir: &Path) -> io::Result<Vec<Vec<u8>>> {
         .collect()
 }
 
-/// Returns the value of input `id`. The samples are used in turn, with the id in place of any `{id}`.
-pub(super) fn render(samples: &[Vec<u8>], id: i64) -> Option<Vec<u8>> {
+/// Returns the value of input `id`. The samples are used in turn, with `shared_id` in place of any `{id}`.
+pub(super) fn render(samples: &[Vec<u8>], id: i64, shared_id: i64) -> Option<Vec<u8>> {
     let sample = &samples[usize::try_from(id - 1).ok()?.checked_rem(samples.len())?];
     Some(match std::str::from_utf8(sample) {
-        Ok(text) => text.replace("{id}", &id.to_string()).into(),
+        Ok(text) => text.replace("{id}", &shared_id.to_string()).into(),
         Err(_) => sample.clone(),
     })
 }
@@ -71,8 +71,9 @@ mod tests {
     #[test]
     fn repeats_text_and_binary_samples() {
         let samples = [b"order {id}".to_vec(), b"\xff\n".to_vec()];
-        let rendered = [2, 3].map(|id| render(&samples, id).unwrap());
+        let rendered = [2, 3].map(|id| render(&samples, id, id).unwrap());
         assert_eq!(rendered, [&b"\xff\n"[..], b"order 3"]);
+        assert_eq!(render(&samples, 3, 1).unwrap(), b"order 1");
         assert!(have_ids(&samples[..1]) && !have_ids(&samples));
     }
 }

@@ -5,7 +5,9 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::rc::Rc;
 use std::time::Duration;
 
-use plimsoll_checkers::history::pipeline::{ControlRuns, EndOffsets, GroupState, Offsets, Shape};
+use plimsoll_checkers::history::pipeline::{
+    ControlRuns, EndOffsets, GroupState, Join, Offsets, Shape,
+};
 use plimsoll_engine::session::NodeIndex;
 use plimsoll_engine::tasks::TaskContext;
 use plimsoll_kafka_client::messages::groups::CoordinatorKey;
@@ -186,6 +188,12 @@ impl PipelineContext {
     /// Returns what the control runs of an application have shown so far.
     pub(super) fn control_runs(&self) -> Option<&ControlRuns> {
         self.config.control_runs.as_ref()
+    }
+
+    /// Returns which inputs share an id and a key.
+    pub(super) fn join(&self) -> Join {
+        self.control_runs()
+            .map_or(Join::default(), |control_runs| control_runs.join)
     }
 
     /// Returns whether this is a control run. The shape of the outputs is known only after the last one.

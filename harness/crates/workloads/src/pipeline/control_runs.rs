@@ -1,9 +1,9 @@
 //! The part of a pipeline that records control runs, or compares an application with them.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use anyhow::Result;
+use anyhow::{Result, ensure};
 use plimsoll_checkers::clients::{Expected, is_reproduced};
 use plimsoll_checkers::history::pipeline::{
     ControlRuns, Diverted, Observation, Output, Outputs, Shape, SideRole,
@@ -12,6 +12,7 @@ use tokio::time::{Instant, sleep};
 
 use super::feeder::{Feeder, Missing};
 use super::pacing::{OUTPUTS_PER_ENTRY, POLL_INTERVAL};
+use super::visibility::PartitionLog;
 use super::{PipelineContext, other_topics};
 
 /// The first control run sends bursts of these sizes, for as long as the application keeps up.
@@ -22,6 +23,10 @@ const BURSTS_TIME: Duration = Duration::from_secs(7);
 const BURST_QUIET: Duration = Duration::from_millis(1_500);
 /// The same, if there is exactly one new output per input.
 const EXACT_BURST_QUIET: Duration = POLL_INTERVAL.saturating_mul(3);
+/// The number of joins whose later parts are withheld, to see whether the application waits for them.
+const WITHHELD_JOINS: usize = 20;
+/// It does if its output then stays quiet for this long.
+const WITHHELD_QUIET: Duration = Duration::from_secs(3);
 
 /// Records what the control runs showed, so that the history can be checked on its own.
 pub(super) fn record(cx: &PipelineContext) {
@@ -29,33 +34,66 @@ pub(super) fn record(cx: &PipelineContext) {
         return;
     };
     // The outputs would make the line too long, so they get entries of their own.
-    let summary = ControlRuns {
-        outputs: Vec::new(),
-        ..control_runs.clone()
-    };
+    let mut summary = control_runs.clone();
+    let outputs = std::mem::take(&mut summary.outputs);
+    for other in summary.other_outputs.values_mut() {
+        other.outputs.clear();
+    }
     cx.tasks.record(summary.to_op());
-    record_chunks(cx, &control_runs.outputs, true);
+    record_chunks(cx, None, &outputs, true);
+    for (topic, other) in &control_runs.other_outputs {
+        record_chunks(cx, Some(topic), &other.outputs, true);
+    }
 }
 
-/// Records the outputs of this run that can be compared with the control runs.
-pub(super) fn record_outputs(cx: &PipelineContext, mut outputs: Vec<Output>) {
+/// Records the outputs in `logs` that can be compared with the control runs. `topic` is `None` for the
+/// output that the user named.
+pub(super) fn record_outputs(cx: &PipelineContext, topic: Option<&str>, logs: Vec<PartitionLog>) {
     let Some(control_runs) = cx.control_runs() else {
         return;
     };
-    if let Shape::Each(_) = control_runs.shape {
+    let other = topic.and_then(|topic| control_runs.other_outputs.get(topic));
+    let mut outputs = contents(logs);
+    if let Shape::Each(_) = other.unwrap_or(control_runs).shape {
         outputs.retain(|output| output.id.is_none_or(|id| id <= control_runs.inputs));
     }
-    record_chunks(cx, &outputs, false);
+    record_chunks(cx, topic, &outputs, false);
 }
 
-fn record_chunks(cx: &PipelineContext, outputs: &[Output], is_control_run: bool) {
+fn contents(logs: Vec<PartitionLog>) -> Vec<Output> {
+    logs.into_iter().flat_map(|log| log.contents).collect()
+}
+
+fn record_chunks(
+    cx: &PipelineContext,
+    topic: Option<&str>,
+    outputs: &[Output],
+    is_control_run: bool,
+) {
     for chunk in outputs.chunks(OUTPUTS_PER_ENTRY) {
         let entry = Outputs {
             is_control_run,
+            topic: topic.map(str::to_owned),
             records: chunk.to_vec(),
         };
         cx.tasks.record(entry.to_op());
     }
+}
+
+/// Fails unless the application waits for all parts of a join. One that merely merges its input topics
+/// needs an id for each input, because the output of one part could hide the loss of another.
+pub(super) async fn require_join(cx: &PipelineContext, feeder: &mut Feeder) -> Result<()> {
+    let withheld = feeder.feed_first_parts(WITHHELD_JOINS).await;
+    await_quiet(cx, |_| WITHHELD_QUIET).await?;
+    let outputs = contents(cx.output_reader.read(cx).await?);
+    let mut ids = outputs.iter().filter_map(|output| output.id);
+    ensure!(
+        !ids.any(|id| withheld.contains(&id)),
+        "an id has an output although only topic {} has it",
+        cx.input.name
+    );
+    feeder.release_later_parts().await;
+    Ok(())
 }
 
 /// Sends as many inputs as the application processes in a few seconds. Later runs derive their rate
@@ -73,20 +111,25 @@ pub(super) async fn calibrate(cx: &PipelineContext, feeder: &mut Feeder) -> Resu
 
 /// Sends `size` inputs, and waits until the output has stopped growing.
 async fn process_burst(cx: &PipelineContext, feeder: &mut Feeder, size: usize) -> Result<()> {
-    let mut count = count_outputs(cx).await?;
-    let mut last_change = Instant::now();
-    let one_per_input = count + size as u64;
+    let one_per_input = count_outputs(cx).await? + size.div_ceil(cx.join().size()) as u64;
     feeder.feed_burst(size).await;
-    loop {
-        // With several outputs per input, passing that count proves nothing, so it must be exact.
-        let required_quiet = if count == one_per_input {
+    feeder.await_later_parts().await;
+    // With several outputs per input, passing that count proves nothing, so it must be exact.
+    let required_quiet = |count: u64| {
+        if count == one_per_input {
             EXACT_BURST_QUIET
         } else {
             BURST_QUIET
-        };
-        if last_change.elapsed() >= required_quiet {
-            return Ok(());
         }
+    };
+    await_quiet(cx, required_quiet).await
+}
+
+/// Waits until the number of outputs has stayed the same for as long as `required` returns for it.
+async fn await_quiet(cx: &PipelineContext, required: impl Fn(u64) -> Duration) -> Result<()> {
+    let mut count = count_outputs(cx).await?;
+    let mut last_change = Instant::now();
+    while last_change.elapsed() < required(count) {
         sleep(POLL_INTERVAL).await;
         let current = count_outputs(cx).await?;
         if current != count {
@@ -94,69 +137,120 @@ async fn process_burst(cx: &PipelineContext, feeder: &mut Feeder, size: usize) -
             last_change = Instant::now();
         }
     }
+    Ok(())
 }
 
 async fn count_outputs(cx: &PipelineContext) -> Result<u64> {
     Ok(cx.output_reader.count(cx).await?.unwrap_or(0))
 }
 
-/// Returns the outputs that the application must still write, if there are any.
+/// Returns the outputs that the application must still write, if there are any. Of several output topics,
+/// it is the first that lacks some.
 pub(super) async fn missing_output(
     cx: &PipelineContext,
     feeder: &Feeder,
 ) -> Result<Option<Missing>> {
-    let logs = cx.output_reader.read(cx).await?;
-    let outputs = Vec::from_iter(logs.into_iter().flat_map(|log| log.contents));
-    let delivered = BTreeSet::from_iter(outputs.iter().filter_map(|output| output.id));
-    let diverted = other_topics::read(cx).await?;
-    let is_complete = match &cx.config.control_runs {
-        Some(control_runs) if matches!(control_runs.shape, Shape::Anonymous | Shape::Latest) => {
-            is_reproduced(control_runs, &outputs)
-        }
-        Some(control_runs) if control_runs.shape == Shape::Unknown => {
-            has_enough_outputs(control_runs, &outputs, &delivered, &diverted, feeder)
-        }
-        control_runs => {
-            let declared = cx.config.declared.outputs_per_input;
-            let expected = Expected::new(
-                control_runs.clone(),
-                declared,
-                diverted,
-                feeder.malformed(),
-                &delivered,
-            );
-            return Ok(feeder.missing_from(&|id| expected.count(id) > 0, &delivered));
-        }
-    };
-    if is_complete {
-        return Ok(None);
+    let outputs = contents(cx.output_reader.read(cx).await?);
+    let mut others = other_topics::read(cx).await?;
+    let control_runs = cx.control_runs();
+    if let Some(first) = control_runs
+        && cx.is_control_run()
+    {
+        let is_complete = has_enough_outputs(first, &outputs, &others.diverted, feeder)
+            && !has_lagging_topic(cx, &others.diverted, feeder);
+        return Ok((!is_complete).then(|| missing_without_ids(cx)));
     }
-    Ok(Some(Missing {
+    let declared = cx.config.declared.outputs_per_input;
+    let diverted = others.diverted.clone();
+    if let Some(missing) = missing_in(cx, feeder, control_runs, declared, &outputs, diverted) {
+        return Ok(Some(missing));
+    }
+    for (topic, learned) in control_runs
+        .into_iter()
+        .flat_map(|runs| &runs.other_outputs)
+    {
+        let entries = others.diverted.iter().cloned();
+        let (own, diverted): (Vec<_>, Vec<_>) = entries.partition(|entry| entry.topic == *topic);
+        // The checker does not take such a topic for an output either.
+        if own.iter().any(|entry| entry.role.has_reader()) {
+            continue;
+        }
+        let outputs = contents(others.logs.remove(topic).unwrap_or_default());
+        if let Some(missing) = missing_in(cx, feeder, Some(learned), None, &outputs, diverted) {
+            return Ok(Some(missing));
+        }
+    }
+    Ok(None)
+}
+
+/// Returns what is missing from the `outputs` of one topic or sink, which `control_runs` describe.
+fn missing_in(
+    cx: &PipelineContext,
+    feeder: &Feeder,
+    control_runs: Option<&ControlRuns>,
+    declared: Option<u32>,
+    outputs: &[Output],
+    diverted: Vec<Diverted>,
+) -> Option<Missing> {
+    if let Some(control_runs) = control_runs
+        && control_runs.shape.is_compared_as_whole()
+    {
+        return (!is_reproduced(control_runs, outputs)).then(|| missing_without_ids(cx));
+    }
+    let delivered = BTreeSet::from_iter(outputs.iter().filter_map(|output| output.id));
+    let expected = Expected::new(
+        control_runs.cloned(),
+        declared,
+        diverted,
+        feeder.malformed(),
+        &delivered,
+    );
+    feeder.missing_from(&|id| expected.count(id) > 0, &delivered)
+}
+
+fn missing_without_ids(cx: &PipelineContext) -> Missing {
+    Missing {
         ids: Vec::new(),
         // A fetch does not show that a record has left the buffers, as a commit should.
         has_newest: cx.is_control_run() || cx.keeps_own_offsets(),
-    }))
+    }
 }
 
 /// Returns whether a control run has as many outputs as the `first` one. The first one itself needs as
 /// many as it had inputs, where an input that has ended in another topic also counts.
-///
-/// `delivered` has the ids in `outputs`.
 fn has_enough_outputs(
     first: &ControlRuns,
     outputs: &[Output],
-    delivered: &BTreeSet<i64>,
     diverted: &[Diverted],
     feeder: &Feeder,
 ) -> bool {
     if first.inputs != 0 {
-        return outputs.len() >= first.outputs.len();
+        // More outputs without ids can be more windows, of which the last is still open.
+        let has_more = first.has_ids && outputs.len() > first.outputs.len();
+        return has_more || outputs.len() == first.outputs.len();
     }
+    let delivered = BTreeSet::from_iter(outputs.iter().filter_map(|output| output.id));
     let only_diverted: BTreeSet<&i64> = diverted
         .iter()
         .filter(|side| side.role != SideRole::Consumed)
         .flat_map(|side| &side.ids)
         .filter(|id| !delivered.contains(id))
         .collect();
-    outputs.len() + only_diverted.len() >= feeder.acked_since_start()
+    outputs.len() + only_diverted.len() >= feeder.acked_since_start() / first.join.size()
+}
+
+/// Returns whether another topic has most inputs, but not the newest. If a control run ended now, those
+/// would look lost without a fault.
+fn has_lagging_topic(cx: &PipelineContext, diverted: &[Diverted], feeder: &Feeder) -> bool {
+    let mut ids_by_topic: BTreeMap<&str, BTreeSet<i64>> = BTreeMap::new();
+    for entry in diverted {
+        if entry.role == SideRole::Unread {
+            let ids = ids_by_topic.entry(&entry.topic).or_default();
+            ids.extend(&entry.ids);
+        }
+    }
+    ids_by_topic.values().any(|ids| {
+        let missing = feeder.missing_from(&|id| cx.join().is_first_part(id), ids);
+        missing.is_some_and(|missing| missing.has_newest && missing.ids.len() < ids.len())
+    })
 }

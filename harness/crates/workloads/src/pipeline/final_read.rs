@@ -1,8 +1,11 @@
 //! Reads the input and the output, and records them.
 
+use std::collections::BTreeMap;
+
 use anyhow::{Result, bail};
-use plimsoll_checkers::history::pipeline::{FINAL_READER, Observation};
+use plimsoll_checkers::history::pipeline::{FINAL_READER, Observation, PartitionRead};
 use plimsoll_checkers::history::{Outcome, ReadInfo, Value};
+use plimsoll_engine::session::key;
 
 use super::feeder::Feeder;
 use super::pacing::IDS_PER_ENTRY;
@@ -14,7 +17,7 @@ pub(super) async fn run(cx: &PipelineContext, feeder: &Feeder) -> Result<()> {
     let stored = cx.input_writer.read(cx, &ids).await;
     let input = stored.unwrap_or_else(|| feeder.accepted());
     // In the other order, a retry that succeeds between the two reads would look consumed and lost.
-    let diverted = other_topics::read(cx).await?;
+    let others = other_topics::read(cx).await?;
     let output = cx.output_reader.read(cx).await?;
     for log in input.iter().chain(&output) {
         record(cx, log);
@@ -22,12 +25,38 @@ pub(super) async fn run(cx: &PipelineContext, feeder: &Feeder) -> Result<()> {
     if !cx.output_reader.properties.holds_lines {
         require_ids(cx, &output)?;
     }
-    let outputs = Vec::from_iter(output.into_iter().flat_map(|log| log.contents));
-    control_runs::record_outputs(cx, outputs);
-    for entry in &diverted {
+    control_runs::record_outputs(cx, None, output);
+    record_other_outputs(cx, others.logs);
+    for entry in &others.diverted {
         cx.tasks.record(entry.to_op());
     }
     Ok(())
+}
+
+/// Records the other topics that are outputs too. In a control run, any of them may turn out to be one.
+fn record_other_outputs(cx: &PipelineContext, mut topics: BTreeMap<String, Vec<PartitionLog>>) {
+    let Some(control_runs) = cx.control_runs() else {
+        return;
+    };
+    if !cx.is_control_run() {
+        topics.retain(|name, _| control_runs.other_outputs.contains_key(name));
+    }
+    // A topic that does not exist is empty, and not unread.
+    for name in control_runs.other_outputs.keys() {
+        if !topics.contains_key(name) {
+            let empty = PartitionRead {
+                key: key(name, 0),
+                ..PartitionRead::default()
+            };
+            cx.tasks.record(empty.to_op());
+        }
+    }
+    for (name, logs) in topics {
+        for log in &logs {
+            record(cx, log);
+        }
+        control_runs::record_outputs(cx, Some(&name), logs);
+    }
 }
 
 /// Fails if the output has committed records but none of them has an id, unless control runs replace

@@ -154,6 +154,9 @@ impl PipelineWorkload {
 
         let mut feeder = Feeder::spawn(cx);
         startup::await_subject(cx, &mut feeder).await?;
+        if cx.is_first_control_run() && cx.join().is_used() {
+            control_runs::require_join(cx, &mut feeder).await?;
+        }
         let first_id = feeder.end_probes();
         cx.tasks.record(Consuming { first_id }.to_op());
         if cx.is_first_control_run() {

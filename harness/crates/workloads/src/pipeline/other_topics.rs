@@ -1,10 +1,13 @@
-//! Finds inputs in the topics that an application writes besides its output, such as dead letters.
+//! Reads the topics that an application writes besides the output that the user named. They can hold
+//! further outputs, or inputs such as dead letters.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
-use plimsoll_checkers::history::pipeline::{Diverted, Offsets, SideRole};
+use plimsoll_checkers::history::pipeline::{
+    ControlRuns, Diverted, Offsets, Shape, SideRole, is_streams_topic,
+};
 use plimsoll_kafka_client::messages::{Request, Response};
 use tokio::time::{Instant, sleep};
 
@@ -34,7 +37,7 @@ pub struct Declared {
 pub(super) async fn exclude_existing(cx: &PipelineContext) -> Result<()> {
     let existing = list(cx).await?;
     for topic in &existing {
-        let is_unused = existing.len() <= EXISTING_MAX && has_records(topic).await == Some(false);
+        let is_unused = existing.len() <= EXISTING_MAX && size(topic).await == Some(0);
         if !is_unused {
             cx.observed
                 .borrow_mut()
@@ -45,9 +48,17 @@ pub(super) async fn exclude_existing(cx: &PipelineContext) -> Result<()> {
     Ok(())
 }
 
-/// Returns the ids of the inputs in each other topic, by what became of them there.
-pub(super) async fn read(cx: &PipelineContext) -> Result<Vec<Diverted>> {
-    let mut diverted = Vec::new();
+/// The contents of the other topics.
+#[derive(Default)]
+pub(super) struct OtherTopics {
+    /// The ids of the inputs in each of them, by what became of them there.
+    pub diverted: Vec<Diverted>,
+    /// The partitions of each of them.
+    pub logs: BTreeMap<String, Vec<PartitionLog>>,
+}
+
+pub(super) async fn read(cx: &PipelineContext) -> Result<OtherTopics> {
+    let mut others = OtherTopics::default();
     for topic in list(cx).await? {
         topic.refresh_all_metadata().await;
         let consumed = retry(cx, async || consumed(cx, &topic).await).await;
@@ -58,8 +69,9 @@ pub(super) async fn read(cx: &PipelineContext) -> Result<Vec<Diverted>> {
             )
         })?;
         let unconsumed = unconsumed_role(cx, &topic, &consumed);
-        for log in read_topic(cx, &topic, &|record| cx.subject.diverted_ids(record)).await {
-            if let Some(error) = log.summary.error {
+        let logs = read_topic(cx, &topic, &|record| cx.subject.diverted_ids(record)).await;
+        for log in &logs {
+            if let Some(error) = &log.summary.error {
                 bail!("cannot read {}: {error}", log.summary.key);
             }
             // A dead letter has ended there, even if something consumes it.
@@ -68,10 +80,37 @@ pub(super) async fn read(cx: &PipelineContext) -> Result<Vec<Diverted>> {
             } else {
                 consumed.get(&log.summary.key).copied()
             };
-            diverted.extend(entries(&topic.name, &log, position, unconsumed));
+            let entries = entries(&topic.name, log, position, unconsumed);
+            others.diverted.extend(entries);
+        }
+        others.logs.insert(topic.name, logs);
+    }
+    Ok(others)
+}
+
+/// Counts the records in the other topics that are outputs, as far as their leaders respond.
+pub(super) async fn count_outputs(cx: &PipelineContext) -> u64 {
+    let outputs = cx.control_runs().into_iter();
+    let names: BTreeSet<&String> = outputs
+        .flat_map(|control_runs| &control_runs.other_outputs)
+        .filter(|(_, output)| comes_to_rest(output))
+        .map(|(name, _)| name)
+        .collect();
+    if names.is_empty() {
+        return 0;
+    }
+    let mut count = 0;
+    for topic in try_list(cx).await.unwrap_or_default() {
+        if names.contains(&topic.name) {
+            count += size(&topic).await.unwrap_or(0);
         }
     }
-    Ok(diverted)
+    count
+}
+
+/// Returns whether an output grows only with the inputs. One that also gets heartbeats would never be quiet.
+fn comes_to_rest(output: &ControlRuns) -> bool {
+    output.shape == Shape::Anonymous || output.outputs.iter().all(|record| record.id.is_some())
 }
 
 /// Returns the entries for one partition of `topic`. Its records have been consumed up to `position`, and
@@ -139,7 +178,7 @@ pub(super) async fn written(cx: &PipelineContext) -> Vec<String> {
         return names;
     }
     for topic in try_list(cx).await.unwrap_or_default() {
-        if has_records(&topic).await == Some(true) {
+        if size(&topic).await > Some(0) {
             names.push(topic.name);
         }
     }
@@ -210,20 +249,18 @@ fn is_other_topic(cx: &PipelineContext, name: &str) -> bool {
     let declared = &cx.config.declared;
     let is_declared =
         declared.retry_topics.contains(name) || declared.dead_letter_topics.contains(name);
-    // The internal topics of Kafka Streams hold state and records in transit, not results.
-    let is_internal =
-        name.starts_with('_') || name.ends_with("-changelog") || name.ends_with("-repartition");
+    let is_internal = name.starts_with('_') || is_streams_topic(name);
     is_declared || !is_internal
 }
 
-/// Returns whether any record was ever written to `topic`, or `None` if a leader does not respond.
-async fn has_records(topic: &Topic) -> Option<bool> {
+/// Returns how many records were ever written to `topic`, or `None` if a leader does not respond.
+async fn size(topic: &Topic) -> Option<u64> {
     topic.refresh_all_metadata().await;
+    let mut size = 0;
     for partition in 0..topic.partitions {
         let leader = topic.leader(partition)?;
-        if topic.high_watermark(leader, partition).await? > 0 {
-            return Some(true);
-        }
+        let end = topic.high_watermark(leader, partition).await?;
+        size += u64::try_from(end).ok()?;
     }
-    Some(false)
+    Some(size)
 }

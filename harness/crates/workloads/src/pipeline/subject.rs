@@ -62,8 +62,9 @@ pub trait Subject: 'static {
         Vec::new()
     }
 
-    /// Returns an input record. Records with different ids must differ.
-    fn encode(&self, _id: i64, default: Record) -> Record {
+    /// Returns an input record. Records with different ids must differ. The subject is to see
+    /// `shared_id` in it, which is the same as `id` except in the later parts of a join.
+    fn encode(&self, _id: i64, _shared_id: i64, default: Record) -> Record {
         default
     }
 

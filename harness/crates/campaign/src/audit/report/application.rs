@@ -214,7 +214,12 @@ pub(super) fn occurrence(finding: &ApplicationBug) -> String {
         finding.inputs > 0 && !is_stall,
         format!(" to {}", counted(finding.inputs, "input")),
     );
-    format!("It happened{inputs} {}.", join(occasions, ", and "))
+    let topics = Vec::from_iter(&example.topics);
+    let topics = text_if(
+        !topics.is_empty(),
+        format!(" It affected the outputs in {}.", and_list(&topics)),
+    );
+    format!("It happened{inputs} {}.{topics}", join(occasions, ", and "))
 }
 
 fn describe(finding: &ApplicationBug) -> String {
@@ -279,6 +284,7 @@ fn declarations(control_runs: &ControlRuns) -> Vec<String> {
             Key::DeadLetterTopics,
             &[SideRole::Unread, SideRole::DeadLetter],
         ),
+        list(Key::IgnoreTopics.name(), Vec::new()),
         list(
             Key::IgnoreFields.name(),
             control_runs

@@ -251,5 +251,10 @@ pub(in crate::audit) fn limits_of_pass(manifest: &AuditManifest, result: &AuditR
         counted(result.filtered_inputs, "input")
     );
     let filtered = text_if(result.filtered_inputs > 0, filtered);
-    join([minority, filtered], " ")
+    let untested = format!(
+        "Not tested: what the application writes to {}, which is ignored or does not follow from the inputs.",
+        and_list(&result.untested_topics)
+    );
+    let untested = text_if(!result.untested_topics.is_empty(), untested);
+    join([minority, filtered, untested], " ")
 }

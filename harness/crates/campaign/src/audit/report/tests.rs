@@ -373,6 +373,7 @@ fn violating(kind: CauseKind, anomaly: Anomaly) -> RunEnd {
             kind,
             anomaly,
             inputs: 1,
+            topics: [].into(),
             message: String::new(),
             life: None,
         }];

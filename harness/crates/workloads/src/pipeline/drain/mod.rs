@@ -213,7 +213,7 @@ fn has_later_stages(cx: &PipelineContext) -> bool {
     cx.group_state().is_some_and(owns_other_topic)
         || cx
             .control_runs()
-            .is_some_and(|control_runs| !control_runs.passed_topics.is_empty())
+            .is_some_and(|control_runs| control_runs.has_stages())
 }
 
 /// Returns the number of inputs that have not been consumed.

@@ -1,5 +1,6 @@
-//! Writes the input. Each partition has one request in flight, and no record is sent twice.
+//! Writes the input. Each partition has one request in flight, and no record is stored twice.
 
+mod join;
 mod writer;
 
 use std::cell::RefCell;
@@ -12,9 +13,10 @@ use plimsoll_checkers::history::record_key;
 use plimsoll_nemesis::schedule::script::Feed;
 use rand::SeedableRng;
 use rand::rngs::ChaCha8Rng;
-use tokio::sync::mpsc::{Sender, channel};
+use tokio::sync::mpsc::{Sender, UnboundedSender, channel};
 use tokio::time::{sleep, timeout};
 
+use self::join::{LaterPart, spawn_delay};
 use self::writer::{PartitionWriter, fingerprint};
 use super::context::Backlog;
 use super::input::BACKOFF;
@@ -59,6 +61,10 @@ struct Ledger {
     ends: Offsets,
     /// The number of ids that are queued or in flight.
     pending: usize,
+    /// The number of parts of joins that are not queued yet.
+    delayed: usize,
+    /// Whether those must wait even when they are due.
+    withholds_later_parts: bool,
     last_error: Option<String>,
 }
 
@@ -70,6 +76,7 @@ pub(super) struct Feeder {
     cx: PipelineContext,
     /// One for each partition of each input topic, in order.
     queues: Vec<Sender<i64>>,
+    later_parts: UnboundedSender<LaterPart>,
     ledger: Rc<RefCell<Ledger>>,
     next_id: i64,
     /// The lowest id that is not a probe.
@@ -78,7 +85,7 @@ pub(super) struct Feeder {
 
 impl Feeder {
     pub fn spawn(cx: &PipelineContext) -> Self {
-        let ledger = Rc::default();
+        let ledger: Rc<RefCell<Ledger>> = Rc::default();
         let mut queues = Vec::new();
         for topic in cx.inputs.iter() {
             for partition in 0..topic.partitions {
@@ -97,6 +104,7 @@ impl Feeder {
         Self {
             cx: cx.clone(),
             queues,
+            later_parts: spawn_delay(cx, Rc::clone(&ledger)),
             ledger,
             next_id: 1,
             first_id: 1,
@@ -192,6 +200,8 @@ impl Feeder {
         let tasks = self.cx.tasks.clone();
         let mut rng = ChaCha8Rng::seed_from_u64(tasks.settings().seed);
         let mut due_ns = tasks.now_ns();
+        // Each turn feeds all parts of a join.
+        let rate = tasks.settings().rate / self.cx.join().size() as f64;
         loop {
             let now_ns = tasks.now_ns();
             while due_ns <= now_ns {
@@ -199,7 +209,7 @@ impl Feeder {
                     self.feed_next();
                 }
                 let earliest_ns = now_ns.saturating_sub(CATCH_UP_NS);
-                due_ns = next_due_ns(due_ns, earliest_ns, tasks.settings().rate, &mut rng);
+                due_ns = next_due_ns(due_ns, earliest_ns, rate, &mut rng);
             }
             while let Some(feed) = self.take_requested_feed() {
                 self.feed_as_requested(feed).await;
@@ -251,7 +261,7 @@ impl Feeder {
         let starts = self.end_offsets();
         self.feed_burst(size).await;
         // A partition without a leader must not hold up the others.
-        let _ = timeout(REQUEST_TIMEOUT, self.flush()).await;
+        let _ = timeout(REQUEST_TIMEOUT, self.await_queued()).await;
         // Nobody can wait for a backlog if the request log shows no fetches, or if none of it was written.
         let can_be_awaited = self.cx.has_fetched() && self.end_offsets() != starts;
         self.cx.observed.borrow_mut().backlog = if can_be_awaited {
@@ -285,7 +295,7 @@ impl Feeder {
 
     /// Feeds `count` records as fast as they are accepted.
     pub async fn feed_burst(&mut self, count: usize) {
-        for _ in 0..count {
+        for _ in 0..count.div_ceil(self.cx.join().size()) {
             if self.is_exhausted() {
                 return;
             }
@@ -294,7 +304,7 @@ impl Feeder {
                 room.send(self.next_id);
                 self.ledger.borrow_mut().pending += 1;
             }
-            self.next_id += 1;
+            self.advance();
         }
     }
 
@@ -305,6 +315,7 @@ impl Feeder {
             self.feed_burst(usize::MAX).await;
         }
         self.flush().await;
+        self.complete_joins().await;
     }
 
     fn needs_all_inputs(&self) -> bool {
@@ -323,8 +334,14 @@ impl Feeder {
         })
     }
 
-    /// Waits until no input is queued or in flight.
+    /// Waits until all inputs so far have been sent.
     async fn flush(&self) {
+        self.await_later_parts().await;
+        self.await_queued().await;
+    }
+
+    /// Waits until no input is queued or in flight. The later parts of joins may still be to come.
+    async fn await_queued(&self) {
         while self.ledger.borrow().pending > 0 {
             sleep(BACKOFF).await;
         }
@@ -361,16 +378,17 @@ impl Feeder {
             // A skipped id would make the input differ from that of the control runs.
             return;
         }
-        self.next_id += 1;
+        self.advance();
     }
 
     /// Returns the index of the queue for input `id`.
     ///
     /// The topics take turns, as the lines of `--input-file` do. The key selects the partition.
     fn queue_of(&self, id: i64) -> usize {
+        let number = self.cx.join().key_number(id);
         let key = match self.cx.config.format.keys {
-            Some(keys) => record_key(id, keys),
-            None => id,
+            Some(keys) => record_key(number, keys),
+            None => number,
         };
         let topics = &self.cx.inputs;
         let partition_count = |topic: &Rc<Topic>| topic.partitions.unsigned_abs() as usize;

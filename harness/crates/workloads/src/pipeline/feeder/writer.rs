@@ -62,10 +62,12 @@ impl PartitionWriter {
         let mut records = Vec::new();
         let mut bytes = 0;
         let format = self.cx.config.format;
+        let join = self.cx.join();
         let queued = std::iter::from_fn(|| self.queue.try_recv().ok());
         for id in std::iter::once(first).chain(queued) {
             self.cx.output_reader.expect_id(id);
-            let mut record = self.cx.subject.encode(id, format.record(id));
+            let default = format.record(join.key_number(id));
+            let mut record = self.cx.subject.encode(id, join.shared_id(id), default);
             if self.ledger.borrow().malformed.contains(&id) {
                 record.value = Some(Malformed::VALUE.to_vec());
             }

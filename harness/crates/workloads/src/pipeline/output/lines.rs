@@ -10,7 +10,8 @@ use crate::pipeline::{PipelineContext, Record};
 /// Returns `text` as one partition, whose offsets count the lines that are not blank.
 pub(super) fn read(cx: &PipelineContext, text: &str) -> PartitionLog {
     let ids = |line: &str| cx.subject.line_ids(line);
-    parse(text, &ids, &|id| cx.config.format.key(id))
+    let key = |id| cx.config.format.key(cx.join().key_number(id));
+    parse(text, &ids, &key)
 }
 
 /// A line gets the `key` of its input, so that a table with one row per key is recognized.

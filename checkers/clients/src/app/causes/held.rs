@@ -1,0 +1,169 @@
+//! The rules for inputs that an application holds before they have an output: in a join or in a window.
+
+use std::collections::BTreeMap;
+
+use plimsoll_checkers_core::cause::CauseKind;
+use plimsoll_checkers_core::history::Outcome;
+use plimsoll_checkers_core::history::request_log::Reply;
+
+use super::context::Context;
+use super::{InputCause, loss};
+use crate::Input;
+use crate::requests::Request;
+
+/// The commit of an input, and the fetch with which the same process had received it.
+struct Consumption<'f> {
+    fetch: &'f Request,
+    commit: &'f Request,
+}
+
+fn consumption<'f>(context: &Context<'f>, input: &Input<'_>) -> Option<Consumption<'f>> {
+    let requests = context.requests;
+    let commit = requests.commit_past(input)?;
+    let mut fetches = requests.fetches(input.id).into_iter();
+    let fetch = fetches
+        .rfind(|fetch| fetch.process == commit.process && fetch.ended_ns <= commit.sent_ns)?;
+    Some(Consumption { fetch, commit })
+}
+
+/// An application that reads a topic besides its input may keep what it holds there, as in a changelog.
+fn may_restore_state(context: &Context<'_>) -> bool {
+    let requests = context.requests.all.iter();
+    requests
+        .filter_map(|request| request.fetched())
+        .any(|partition| !context.facts.info.is_input(partition))
+}
+
+/// Returns why the join of which `input` is the first part has no output.
+pub(super) fn in_join(context: &Context<'_>, input: &Input<'_>) -> CauseKind {
+    let requests = context.requests;
+    if !requests.trusted_acks(input.id).is_empty() {
+        return loss::cause_of(context, input);
+    }
+    let ids = context.facts.join().parts(input.id);
+    let parts = Vec::from_iter(ids.filter_map(|id| context.facts.input(id)));
+    if were_parts_separated(context, &parts) && !may_restore_state(context) {
+        return CauseKind::CommittedBeforeJoin;
+    }
+    // The work begins with the part that comes last. One that never came is the latest of all.
+    let last = parts.into_iter().max_by_key(|part| {
+        let fetches = requests.fetches(part.id);
+        fetches.last().map_or(u64::MAX, |fetch| fetch.ended_ns)
+    });
+    match last {
+        Some(last) => loss::cause_of(context, last),
+        None => loss::cause_of(context, input),
+    }
+}
+
+/// Returns whether one part was committed, and another then went to a process that sent nothing: to
+/// another process, or to the same one after a rebalance.
+fn were_parts_separated(context: &Context<'_>, parts: &[&Input<'_>]) -> bool {
+    let requests = context.requests;
+    let mut consumed = Vec::from_iter(parts.iter().filter_map(|part| consumption(context, part)));
+    consumed.sort_by_key(|part| part.commit.sent_ns);
+    let ([first, .., last], Some(part)) = (consumed.as_slice(), parts.first()) else {
+        return false;
+    };
+    let process = last.commit.process;
+    let between = first.commit.sent_ns..=last.fetch.ended_ns;
+    let has_rejoined = !between.is_empty() && requests.first_join(process, &between).is_some();
+    let sends = requests.sends(part.id);
+    let has_sent = sends.iter().any(|send| send.process == process);
+    (first.commit.process != process || has_rejoined) && !has_sent
+}
+
+/// Returns why inputs were lost although no output names its input. `is_sum` says that the outputs are
+/// aggregates. An output follows the fetch of its input, so it is enough to know when any was sent.
+pub(super) fn without_ids(context: &Context<'_>, is_sum: bool) -> Option<InputCause> {
+    if may_restore_state(context) {
+        return None;
+    }
+    let sends = OutputSends::new(context);
+    let unsent_kind = if is_sum {
+        CauseKind::CommittedBeforeFlush
+    } else {
+        CauseKind::CommittedBeforeWork
+    };
+    let mut has_unsent = false;
+    let mut has_unacknowledged = false;
+    for input in &context.facts.inputs {
+        let Some(Consumption { fetch, commit }) = consumption(context, input) else {
+            continue;
+        };
+        let later = sends.after(fetch);
+        let before_commit = &later[..later.partition_point(|send| send.sent_ns < commit.sent_ns)];
+        if !before_commit.is_empty() {
+            let is_done = |send: &&Request| {
+                send.fields.acks == Some(0)
+                    || (send.is_acknowledged() && send.ended_ns <= commit.sent_ns)
+            };
+            has_unacknowledged |= !before_commit.iter().any(is_done);
+        } else if later.iter().all(|send| send.outcome() == Outcome::Fail) {
+            // This input is certainly among the lost ones, so its life can be the evidence.
+            return Some(InputCause {
+                id: Some(input.id),
+                kind: unsent_kind,
+            });
+        } else {
+            has_unsent = true;
+        }
+    }
+    let kind = if has_unsent {
+        unsent_kind
+    } else if sends.all().any(|send| is_ignored_rejection(context, send)) {
+        CauseKind::IgnoredDeliveryError
+    } else if has_unacknowledged {
+        CauseKind::CommittedBeforeAck
+    } else {
+        return None;
+    };
+    Some(InputCause { id: None, kind })
+}
+
+/// Returns whether `send` got an error that no library retries, and its process then committed without
+/// writing to that partition again.
+fn is_ignored_rejection(context: &Context<'_>, send: &Request) -> bool {
+    let Reply::Error {
+        is_retriable: false,
+        ..
+    } = send.reply()
+    else {
+        return false;
+    };
+    let is_commit = |request: &Request| {
+        let partition = request.partition.as_deref();
+        partition.is_some_and(|partition| request.committed(partition).is_some())
+    };
+    let (_, later) = context.requests.split_at(send.ended_ns);
+    later
+        .iter()
+        .filter(|request| request.process == send.process && request.id != send.id)
+        .find(|request| is_commit(request) || request.produced() == send.produced())
+        .is_some_and(is_commit)
+}
+
+/// The attempts to write to the output topic, by process and in the order in which they were sent.
+struct OutputSends<'f>(BTreeMap<usize, Vec<&'f Request>>);
+
+impl<'f> OutputSends<'f> {
+    fn new(context: &Context<'f>) -> Self {
+        let mut by_process: BTreeMap<usize, Vec<&'f Request>> = BTreeMap::new();
+        for request in &context.requests.all {
+            if context.facts.output_acks(request).is_some() {
+                by_process.entry(request.process).or_default().push(request);
+            }
+        }
+        Self(by_process)
+    }
+
+    fn all(&self) -> impl Iterator<Item = &'f Request> {
+        self.0.values().flatten().copied()
+    }
+
+    /// Returns those that the process of `fetch` made after it had received the records.
+    fn after(&self, fetch: &Request) -> &[&'f Request] {
+        let sends = self.0.get(&fetch.process).map_or(&[][..], Vec::as_slice);
+        &sends[sends.partition_point(|send| send.sent_ns < fetch.ended_ns)..]
+    }
+}
