@@ -256,5 +256,10 @@ pub(in crate::audit) fn limits_of_pass(manifest: &AuditManifest, result: &AuditR
         runs.any(|run| run.detail.records_at_risk.is_some()),
         "Writes do not wait for the followers, so a leader that crashes can lose records.",
     );
-    join([minority, filtered, at_risk], " ")
+    let untested = format!(
+        "Not tested: what the application writes to {}, which is ignored or does not follow from the inputs.",
+        and_list(&result.untested_topics)
+    );
+    let untested = text_if(!result.untested_topics.is_empty(), untested);
+    join([minority, filtered, at_risk, untested], " ")
 }
