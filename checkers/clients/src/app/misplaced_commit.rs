@@ -26,6 +26,11 @@ pub(super) fn check(facts: &Facts<'_>, verdict: &mut PipelineVerdict) {
     }
 }
 
+/// Returns whether the application was seen to commit beyond the end of a partition.
+pub(super) fn goes_too_far(facts: &Facts<'_>) -> bool {
+    facts.is_consumed() && too_far(facts).is_some()
+}
+
 /// A lag of 1 proves nothing by itself, so this relies on the drain, which has sent further inputs to
 /// rule out an application that only commits rarely.
 fn one_short(facts: &Facts<'_>) -> Option<(Affected, Finding)> {

@@ -48,6 +48,7 @@ fn run(expect: &str, control_runs: &ControlRuns, records: &Records) -> TestRun {
     .push(
         Outputs {
             is_control_run: true,
+            topic: None,
             records: control_runs.outputs.clone(),
         }
         .to_op(),
@@ -60,6 +61,7 @@ fn run(expect: &str, control_runs: &ControlRuns, records: &Records) -> TestRun {
     .push(
         Outputs {
             is_control_run: false,
+            topic: None,
             records: records.iter().map(output).collect(),
         }
         .to_op(),
@@ -355,6 +357,22 @@ fn a_dead_letter_completes_a_partial_output_and_an_unreadable_one_is_inconclusiv
         .to_op(),
     );
     assert_verdict(&run, Unknown, &[]);
+}
+
+#[test]
+fn an_input_that_still_lacks_one_of_its_outputs_after_a_restart_is_lost_and_not_stalled() {
+    let doubled = [copies(), each(|id| Some(format!("{id} again")))].concat();
+    let control_runs = learn(&doubled, &doubled);
+    for (records, is_lost) in [(without(&doubled, 3), true), (doubled.clone(), false)] {
+        let restart = Restart {
+            missing: vec![4],
+            has_stopped: true,
+        };
+        let mut run = run("at-least-once", &control_runs, &records);
+        let violations = run.push(restart.to_op()).check().violations.clone();
+        assert_eq!(violations.contains(&Anomaly::LostInput), is_lost);
+        assert_eq!(violations.contains(&Anomaly::StalledInput), !is_lost);
+    }
 }
 
 #[test]

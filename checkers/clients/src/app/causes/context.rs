@@ -7,6 +7,7 @@ use plimsoll_checkers_core::history::{FaultEffect, Outcome};
 use plimsoll_checkers_core::timeline::FaultWindow;
 
 use crate::affected::{Affected, InputViolation};
+use crate::app::misplaced_commit;
 use crate::requests::{Request, Requests, fetched_ids};
 use crate::time::Period;
 use crate::{Facts, Input};
@@ -18,7 +19,7 @@ pub(super) struct Context<'f> {
     pub lost: BTreeSet<i64>,
     /// By process, when it received the first lost input that was fetched only once.
     pub first_loss_ns: BTreeMap<usize, u64>,
-    /// Whether the application was seen to commit beyond the end of a partition.
+    /// Whether inputs were lost, and the application was seen to commit beyond the end of a partition.
     pub commits_too_far: bool,
     /// Whether any input was fetched twice.
     pub has_redelivery: bool,
@@ -44,9 +45,7 @@ impl<'f> Context<'f> {
         let mut context = Self {
             facts,
             requests,
-            commits_too_far: violations
-                .iter()
-                .any(|violation| matches!(violation.affected, Affected::CommitTooFar(_))),
+            commits_too_far: !lost.is_empty() && misplaced_commit::goes_too_far(facts),
             has_redelivery: facts.inputs.iter().any(is_redelivered),
             commits_after_sending: first_loss_ns.is_empty()
                 && is_each_commit_after_a_send(facts, requests),

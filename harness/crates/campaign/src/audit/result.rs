@@ -50,6 +50,9 @@ pub(crate) struct AuditResult {
     /// The number of inputs that had no output in those runs, and so need none.
     #[serde(skip)]
     pub filtered_inputs: u64,
+    /// The topics that an application writes, and that no incident checks.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub untested_topics: Vec<String>,
     /// The first run that has a verdict, which describes the setup.
     #[serde(skip)]
     pub setup: Option<Measurements>,
@@ -67,6 +70,9 @@ pub(crate) struct Verification {
     pub verified: bool,
     /// What was observed, or why the changes are not verified. It has no final period.
     pub detail: String,
+    /// The incidents that exceeded the limit on downtime, if nothing else prevents the verification.
+    #[serde(skip)]
+    pub too_long_down: Vec<String>,
 }
 
 impl Verification {
@@ -74,6 +80,7 @@ impl Verification {
         Self {
             verified: true,
             detail: observation,
+            too_long_down: Vec::new(),
         }
     }
 
@@ -81,6 +88,7 @@ impl Verification {
         Self {
             verified: false,
             detail: reason.into(),
+            too_long_down: Vec::new(),
         }
     }
 }
@@ -110,11 +118,10 @@ pub(crate) struct IncidentResult {
 impl IncidentResult {
     /// Returns the words of the result, and what the audit makes of it where they do not imply that.
     pub(crate) fn label(&self) -> String {
-        let words = self.summary.result_words();
         if self.regression.is_some() {
-            format!("{words}; regression")
+            format!("{}; regression", self.summary.result_words())
         } else if self.summary.status == Status::Failed && !self.fails_audit {
-            format!("{words}; as in the baseline")
+            format!("{}; as in the baseline", self.summary.audit_label())
         } else {
             self.summary.audit_label()
         }

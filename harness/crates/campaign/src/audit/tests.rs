@@ -73,7 +73,6 @@ pub(crate) fn run(edit: impl FnOnce(&mut Measurements)) -> RunEnd {
         consumers_stalled_ms: None,
         stalled_rack: None,
         incident_ms: 0,
-        system: String::new(),
         tested_system: Default::default(),
         facts: ClusterFacts {
             brokers: 3,
@@ -613,9 +612,9 @@ fn a_downtime_limit_does_not_change_the_fix_for_a_loss() {
         assert_eq!(fix.leaves_downtime(), limit_ms.is_some());
         assert_eq!(result.changes, needed);
         let together = result.new_cluster.unwrap();
-        assert!(together.verified, "{}", together.detail);
+        assert_eq!(together.verified, limit_ms.is_none(), "{}", together.detail);
         assert_eq!(
-            together.detail.contains("except --max-downtime"),
+            together.detail.contains("12.0 s of downtime exceeds"),
             limit_ms.is_some()
         );
     }
@@ -747,6 +746,29 @@ fn a_failover_is_survived_only_with_acks_all_or_without_followers() {
 }
 
 #[test]
+fn a_crash_that_missed_the_records_at_risk_is_not_survived() {
+    for (incident, is_at_risk, lost, valid) in [
+        ("broker-crash", true, 0, Validity::Unknown),
+        ("broker-crash", true, 3, Validity::Invalid),
+        ("broker-crash", false, 0, Validity::Valid),
+        ("rolling-restart", true, 0, Validity::Valid),
+    ] {
+        let mut manifest = manifest(&[incident]);
+        manifest.reruns = false;
+        let result = audit(&manifest, |_| {
+            run(|run| {
+                run.totals.lost_acked = Some(lost);
+                run.detail.records_at_risk = is_at_risk.then(Default::default);
+                note_hidden_loss(&manifest.overrides, incident, run);
+            })
+        });
+        assert_eq!(result.valid, valid, "{incident}, {lost} lost");
+        let limits = limits_of_pass(&manifest, &result);
+        assert_eq!(limits.contains("can lose records"), is_at_risk, "{limits}");
+    }
+}
+
+#[test]
 fn a_pass_of_a_key_value_store_says_that_it_had_no_minority_side() {
     for (options, expected) in [("system=kafka", false), ("workload=set", true)] {
         let mut manifest = manifest(&["long-pause"]);
@@ -796,11 +818,23 @@ fn a_pass_names_the_inputs_that_it_took_for_filtered() {
     assert!(limits_of_pass(&manifest, &result).contains("380 inputs had no output"));
 }
 
+#[test]
+fn a_pass_names_the_topics_that_it_did_not_test() {
+    let manifest = manifest(&["post-commit-crash"]);
+    let mut result = audit(&manifest, |_| losing(0));
+    result.untested_topics = vec!["metrics".to_owned()];
+    assert!(
+        limits_of_pass(&manifest, &result)
+            .contains("Not tested: what the application writes to metrics")
+    );
+}
+
 fn with_cause(kind: CauseKind, inputs: u64) -> CauseSummary {
     CauseSummary {
         kind,
         anomaly: Anomaly::LostInput,
         inputs,
+        topics: [].into(),
         message: String::new(),
         life: None,
     }
@@ -1010,6 +1044,26 @@ fn max_lost_bounds_the_tail_of_a_mirror_but_not_a_gap_and_nothing_is_rerun() {
     assert!(result.changes.is_empty() && recommendation(&result, 0).text.is_some());
     manifest.thresholds.max_lost = 40;
     assert_eq!(audit(&manifest, outcome).valid, Validity::Valid);
+}
+
+#[test]
+fn the_tail_that_a_slowed_mirror_loses_does_not_count_toward_max_lost() {
+    let mut manifest = manifest(&["group-failover"]);
+    manifest.overrides = overrides(MIRROR);
+    for (has_slow_link, status) in [(true, Status::Survived), (false, Status::Failed)] {
+        let outcome = |_: &RunKey| {
+            run(|run| {
+                run.totals.lost_acked = Some(40);
+                run.detail.mirror = Some(MirrorFigures {
+                    tail: 40,
+                    has_slow_link,
+                    ..MirrorFigures::default()
+                });
+            })
+        };
+        let result = audit(&manifest, outcome);
+        assert_eq!(result.incidents[0].summary.status, status);
+    }
 }
 
 #[test]

@@ -47,9 +47,17 @@ fn note_fetch(cx: &PipelineContext, part: &RequestPart) {
 
 /// Notes the inputs of which an instance has tried to send an output.
 fn note_attempt(cx: &PipelineContext, part: &RequestPart) {
-    if let (Some(output), Some(partition)) = (&cx.output, part.request.produced())
-        && output.contains(partition)
-    {
+    let Some(topic) = part.request.produced().map(topic_of) else {
+        return;
+    };
+    let is_named_output = cx
+        .output
+        .as_ref()
+        .is_some_and(|output| output.name == topic);
+    let is_other_output = cx
+        .control_runs()
+        .is_some_and(|control_runs| control_runs.other_outputs.contains_key(topic));
+    if is_named_output || is_other_output {
         let attempted = &mut cx.observed.borrow_mut().writes.attempted;
         attempted.extend(&part.request.fields.values);
     }
