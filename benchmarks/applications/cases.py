@@ -11,6 +11,7 @@ SERVICES = Path(__file__).resolve().parent / "services"
 BUILD = SERVICES.parents[2] / "target" / "applications"
 ORDER = '{"order":{id},"quantity":2}'
 ORDER_IDS = ["--record-template", '{"order":{id}}', "--output-id", "json:/order"]
+LOCK_FILES = ["--setup-command", 'rm -f "$STATE".*.lock']
 BALANCED = "SELECT coalesce(sum(balance), 0) = 5 * (SELECT count(*) FROM payments) FROM balances"
 
 
@@ -100,6 +101,10 @@ def outbox():
     return ["--app-forward", os.environ["PGPORT"], "--setup-command", f"psql -qc '{reset}'"]
 
 
+def fanout(variant):
+    return [*python("fanout", variant, package="aiokafka==0.14.0"), *ORDER_IDS, "--input", "orders", "--output", "invoices"]
+
+
 def faststream(version):
     return [*python("faststream_app", package=f"faststream[confluent]=={version}"), *ORDER_IDS]
 
@@ -179,6 +184,11 @@ CASES = [
     *twins("thread_pool", EARLY_COMMIT),
     *twins("swallowed_db_error", "dropped-in-dependency-fault", lambda: table("orders")),
     *twins("offset_reset", "skipped"),
+    *twins("commit_offset", "committed-one-short"),
+    ("commit_offset buggy, too far", "committed-too-far", lambda: python("commit_offset", "buggy", environment="STEP=2")),
+    *twins("rare_commits", f"{EARLY_COMMIT} ignored-delivery-error"),
+    ("fail_fast buggy", "crash-at-startup", lambda: [*python("fail_fast", "buggy"), *LOCK_FILES, "--incident", "stalled-output"]),
+    ("fail_fast correct", None, lambda: python("fail_fast", "correct")),
     *twins("running_total", "unknown", payments),
     ("poison buggy", "dropped-with-malformed-input", lambda: poison("buggy")),
     ("poison buggy, crashing", "crash-loop", lambda: poison("buggy", "ON_POISON=crash")),
@@ -191,6 +201,10 @@ CASES = [
     *twins("dual_write", "skipped-redelivery", outbox, "TABLE=outbox"),
     *twins("wrong_payload", "wrong-after-takeover", lambda: ["--record-template", ORDER, "--output-id", "json:/order"]),
     ("wrong_payload avro", "unknown-without-ids", lambda: [*python("wrong_payload", "buggy", environment="FORMAT=avro"), "--record-template", ORDER]),
+    ("fanout buggy", EARLY_COMMIT, lambda: fanout("buggy")),
+    ("fanout correct", None, lambda: fanout("correct")),
+    *twins("window", "committed-before-flush"),
+    *twins("join", "committed-before-join", lambda: [*ORDER_IDS, "--input", "orders,payments"]),
     ("faststream 0.6.2", EARLY_COMMIT, lambda: faststream("0.6.2")),
     ("faststream 0.6.7", None, lambda: faststream("0.6.7")),
     ("spring sync", None, lambda: spring("sync")),
@@ -221,6 +235,8 @@ CASES = [
     ("tool collector safe", "stalled", lambda: collector("safe")),
     ("tool javascript flow", "dropped-while-output-stalled", lambda: javascript("flow")),
     ("tool javascript", None, javascript),
+    ("tool kafkajs off_by_one buggy", "committed-one-short", lambda: kafkajs("off_by_one", "buggy")),
+    ("tool kafkajs off_by_one correct", None, lambda: kafkajs("off_by_one", "correct")),
     ("tool flink 3.2.0", "ignored-delivery-error", lambda: flink("3.2.0")),
     ("tool flink 3.3.0", None, lambda: flink("3.3.0")),
     ("tool debezium", "stalled ignored-delivery-error skipped-at-restart", debezium),

@@ -9,6 +9,8 @@ use crate::time::Period;
 pub(super) enum Affected {
     /// They have no output.
     Lost(Vec<i64>),
+    /// This many were lost, or an unknown number if it is 0. No output names its input.
+    LostWithoutIds { count: u64, is_sum: bool },
     /// They have too many outputs.
     Duplicated(Vec<i64>),
     /// The output of the input `id` comes after that of the later input `by`.
@@ -25,6 +27,10 @@ pub(super) enum Affected {
     CrashLoop(i64),
     /// The application keeps starting over at the input `id`. It last worked on it in `attempt`.
     Livelock { id: i64, attempt: Period },
+    /// The committed offset stays at this input, which has been processed.
+    CommitOneShort(i64),
+    /// They were committed before they were written.
+    CommitTooFar(Vec<i64>),
     /// The inputs are unknown, because the outputs have no ids.
     Anonymous,
     /// The violation is not about particular inputs.
@@ -39,11 +45,13 @@ impl Affected {
             | Self::Wrong(ids)
             | Self::CountedTwice(ids)
             | Self::NewIdempotencyKey(ids)
-            | Self::Stalled(ids) => ids,
-            Self::Overtaken { id, .. } | Self::CrashLoop(id) | Self::Livelock { id, .. } => {
-                std::slice::from_ref(id)
-            }
-            Self::Anonymous | Self::Other => &[],
+            | Self::Stalled(ids)
+            | Self::CommitTooFar(ids) => ids,
+            Self::Overtaken { id, .. }
+            | Self::CrashLoop(id)
+            | Self::CommitOneShort(id)
+            | Self::Livelock { id, .. } => std::slice::from_ref(id),
+            Self::LostWithoutIds { .. } | Self::Anonymous | Self::Other => &[],
         }
     }
 }

@@ -2,8 +2,6 @@
 //!
 //! They are not lost, but in production they would wait for a manual restart.
 
-use std::collections::BTreeSet;
-
 use plimsoll_checkers_core::cause::Component;
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
 use plimsoll_checkers_core::history::HistoryError;
@@ -24,7 +22,7 @@ pub(super) fn check(facts: &Facts<'_>, verdict: &mut PipelineVerdict) -> Result<
         Anomaly::StalledInput,
         "inputs got their outputs only after a restart",
     );
-    let delivered = BTreeSet::from_iter(facts.output_log.ids());
+    let delivered = facts.expected.completed(facts.output_log.ids());
     let mut ids = restart.missing.clone();
     ids.retain(|id| delivered.contains(id));
     let first = ids.first().and_then(|id| facts.input(*id));
@@ -37,7 +35,7 @@ pub(super) fn check(facts: &Facts<'_>, verdict: &mut PipelineVerdict) -> Result<
         )
     } else if let Some(control_runs) = facts.control_runs()
         && restart.missing.is_empty()
-        && is_reproduced(control_runs, &recorded_outputs(facts.history)?)
+        && is_reproduced(control_runs, &recorded_outputs(facts)?)
     {
         // The outputs have no ids, and were complete only after the restart.
         format!("some outputs were missing {until}")

@@ -43,6 +43,10 @@ fn alternatives(kind: CauseKind) -> &'static [(Practice, &'static str)] {
             Practice::CommitsOnlyInTransactions,
             "Give a transaction only the offsets of inputs whose outputs are in it. The position of the consumer can be ahead of those.",
         )],
+        CauseKind::CommittedBeforeFlush => &[(
+            Practice::CommitsOnlyInTransactions,
+            "Give a transaction only the offsets of inputs whose window is in it, either as an output or as stored state.",
+        )],
         CauseKind::CommittedOutsideTransaction => &[(
             Practice::OffsetsInTransactions,
             "The transactions already have offsets, but the consumer also commits by itself. Set enable.auto.commit=false, and remove every other commit.",
@@ -108,6 +112,14 @@ fn wording(kind: CauseKind) -> Option<Wording> {
             title: "a graceful shutdown commits inputs that it does not finish",
             recommendation: "When the instance stops, finish the batch, or commit only the inputs that are done. Some libraries mark a whole batch as done when its handler returns.",
         },
+        CauseKind::CommittedBeforeFlush => Wording {
+            title: "inputs are committed while their sums are only in memory",
+            recommendation: "Commit only after the outputs of a window have been sent and acknowledged, or store the open window durably before each commit. Automatic commits do not wait for that, so if they are on, set enable.auto.commit=false.",
+        },
+        CauseKind::CommittedBeforeJoin => Wording {
+            title: "inputs are committed while they wait in memory for the other part of their join",
+            recommendation: "Store a waiting input durably before you commit it, as in a changelog topic or a database, and restore it when a partition is assigned. Or commit no further than the oldest input that is still waiting.",
+        },
         CauseKind::CommittedBeforeAck => Wording {
             title: "the commit does not wait for the send",
             recommendation: COMMIT_LAST,
@@ -171,6 +183,18 @@ fn wording(kind: CauseKind) -> Option<Wording> {
         CauseKind::CrashLoop => Wording {
             title: "one input crashes the application every time",
             recommendation: "Catch the error, send that input to a dead-letter topic, and go on. If you write to a database, treat a duplicate key as success, because the input is already stored.",
+        },
+        CauseKind::CrashAtStartup => Wording {
+            title: "the application keeps exiting when it is started again",
+            recommendation: "It exits before it fetches any input. Look in its log for what the previous process left behind, such as a lock file or half-written state, and let a new process recover from that.",
+        },
+        CauseKind::CommittedOneShort => Wording {
+            title: "commits stay one short of the end, so each restart repeats an input; nothing is lost",
+            recommendation: "Once a record is processed, commit its offset plus 1. A committed offset names the next record to read, and not the last one that is done.",
+        },
+        CauseKind::CommittedTooFar => Wording {
+            title: "commits go too far, so a restart skips an input",
+            recommendation: "Commit the offset of the last processed record of that partition plus 1, and no more. Do not add 1 to the consumer's position, or in a call that adds it by itself.",
         },
         CauseKind::MissedHeartbeats => Wording {
             title: "the consumer sends no heartbeat during a batch, and its session expires before it commits",

@@ -215,10 +215,12 @@ pub enum Anomaly {
     WrongOutput,
     /// Inputs got their outputs only after a restart.
     StalledInput,
-    /// The application kept exiting at one offset.
+    /// The application kept exiting after all faults had ended.
     CrashLoop,
     /// The application kept dropping out of its group in the middle of a batch, and starting that batch again.
     Livelock,
+    /// The committed offset is not that of the next input to process.
+    MisplacedCommit,
     /// The user's `--check-command` failed after all input was processed.
     BrokenInvariant,
 

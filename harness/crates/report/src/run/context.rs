@@ -3,7 +3,7 @@
 use plimsoll_checkers::guarantees::{Guarantees, Scope};
 use plimsoll_checkers::history::History;
 use plimsoll_checkers::models::Model;
-use plimsoll_checkers::{Anomaly, AnomalySummary, AnyVerdict, Finding};
+use plimsoll_checkers::{Anomaly, AnomalySummary, AnyVerdict, Finding, RecordsAtRisk};
 
 use crate::document::{Block, Cell, Section};
 use crate::events::RunEvents;
@@ -32,6 +32,7 @@ pub(super) struct Context<'a> {
     pub outcome: Outcome,
     pub meta: &'a RunMeta,
     pub losses: &'a LossReport,
+    pub records_at_risk: Option<RecordsAtRisk>,
     /// The anomalies that were checked or found.
     pub anomalies: Vec<AnomalySummary>,
     /// The findings, with violations first.
@@ -73,9 +74,7 @@ impl Context<'_> {
 
     /// Returns whether the run has violations, and would have none without `--strict`.
     pub fn fails_only_strict(&self) -> bool {
-        let findings = || self.findings.iter();
-        findings().any(|finding| finding.is_due_to_strict)
-            && !findings().any(Finding::is_violation_without_strict)
+        Finding::fail_only_strict(self.findings)
     }
 
     /// Returns the findings that the outcome is about, without those that only follow from a loss.

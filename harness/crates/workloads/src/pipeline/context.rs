@@ -5,7 +5,9 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::rc::Rc;
 use std::time::Duration;
 
-use plimsoll_checkers::history::pipeline::{ControlRuns, EndOffsets, GroupState, Offsets, Shape};
+use plimsoll_checkers::history::pipeline::{
+    ControlRuns, EndOffsets, GroupState, Join, Offsets, Shape,
+};
 use plimsoll_engine::session::NodeIndex;
 use plimsoll_engine::tasks::TaskContext;
 use plimsoll_kafka_client::messages::groups::CoordinatorKey;
@@ -16,6 +18,7 @@ use super::batches::Batches;
 use super::output::OutputReader;
 use super::topic::Topic;
 use super::topic_reader::read_output_topic;
+use super::writes::Writes;
 use super::{PipelineContext, PipelineWorkload};
 
 /// The latest observations.
@@ -40,6 +43,8 @@ pub(super) struct Observed {
     pub feeds: VecDeque<Feed>,
     pub backlog: Backlog,
     pub batches: Batches,
+    /// What the subject has sent and committed so far.
+    pub writes: Writes,
     /// How far the log of each instance has been recorded.
     pub logs: BTreeMap<String, LogPosition>,
     /// The topics that belong to other users of the cluster.
@@ -194,6 +199,12 @@ impl PipelineContext {
     /// Returns what the control runs of an application have shown so far.
     pub(super) fn control_runs(&self) -> Option<&ControlRuns> {
         self.config.control_runs.as_ref()
+    }
+
+    /// Returns which inputs share an id and a key.
+    pub(super) fn join(&self) -> Join {
+        self.control_runs()
+            .map_or(Join::default(), |control_runs| control_runs.join)
     }
 
     /// Returns whether this is a control run. The shape of the outputs is known only after the last one.

@@ -27,6 +27,7 @@ mod supervision;
 mod topic;
 mod topic_reader;
 mod visibility;
+mod writes;
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -156,6 +157,9 @@ impl PipelineWorkload {
 
         let mut feeder = Feeder::spawn(cx);
         startup::await_subject(cx, &mut feeder).await?;
+        if cx.is_first_control_run() && cx.join().is_used() {
+            control_runs::require_join(cx, &mut feeder).await?;
+        }
         let first_id = feeder.end_probes();
         cx.tasks.record(Consuming { first_id }.to_op());
         if cx.is_first_control_run() {

@@ -24,8 +24,10 @@ pub(super) fn record(cx: &PipelineContext) {
                 note_fetch(cx, part);
                 note_timeouts(cx, part);
                 identify_records(cx, part);
+                note_attempt(cx, part);
             }
         }
+        cx.observed.borrow_mut().writes.observe(&event);
         let sent_ns = cx.tasks.time_ns(event.sent);
         buffer.push(event, sent_ns);
     }
@@ -48,6 +50,24 @@ fn note_fetch(cx: &PipelineContext, part: &RequestPart) {
 fn note_timeouts(cx: &PipelineContext, part: &RequestPart) {
     let batches = &mut cx.observed.borrow_mut().batches;
     batches.expiries.observe_request(&part.request);
+}
+
+/// Notes the inputs of which an instance has tried to send an output.
+fn note_attempt(cx: &PipelineContext, part: &RequestPart) {
+    let Some(topic) = part.request.produced().map(topic_of) else {
+        return;
+    };
+    let is_named_output = cx
+        .output
+        .as_ref()
+        .is_some_and(|output| output.name == topic);
+    let is_other_output = cx
+        .control_runs()
+        .is_some_and(|control_runs| control_runs.other_outputs.contains_key(topic));
+    if is_named_output || is_other_output {
+        let attempted = &mut cx.observed.borrow_mut().writes.attempted;
+        attempted.extend(&part.request.fields.values);
+    }
 }
 
 /// Adds the ids of the inputs that a Produce request carries to its entry.

@@ -9,6 +9,7 @@ use plimsoll_spec::options::Key;
 
 use super::inputs::Report;
 use super::table::{Row, results_table};
+use crate::audit::catalog::BROKER_CRASH;
 use crate::audit::result::IncidentResult;
 use crate::audit::summary::Status;
 use crate::audit::thresholds::{Failure, FailureKind};
@@ -52,6 +53,7 @@ impl Report<'_> {
         let rows = Vec::from_iter(incidents.map(|incident| Row {
             name: incident.name.clone(),
             result: incident.label(),
+            is_failure: incident.fails_audit,
             summary: &incident.summary,
         }));
         vec![
@@ -69,7 +71,7 @@ impl Report<'_> {
             return Vec::new();
         };
         let row = |label| Some(Fact::new(label, setup.settings.get(label)?));
-        let mut facts = vec![Fact::new("system", &setup.system)];
+        let mut facts = vec![Fact::new("system", setup.tested_system.name())];
         let keys: &[Key] = if self.catalog().tests_application {
             &APP_SETTINGS
         } else if self.options.system.properties.has_log {
@@ -95,7 +97,10 @@ impl Report<'_> {
         let mut names = Vec::new();
         let mut parts = Vec::new();
         for IncidentResult { name, summary, .. } in &self.result.incidents {
-            if let Some(ms) = summary.downtime_after_lag_ms {
+            // A broker crash blocks replication too briefly to show in its downtime.
+            if let Some(ms) = summary.downtime_after_lag_ms
+                && name != BROKER_CRASH
+            {
                 names.push(name);
                 parts.push(format!("{} in {name}", outage_ms(ms)));
             }

@@ -1,5 +1,6 @@
-//! Writes the input. Each partition has one request in flight, and no record is sent twice.
+//! Writes the input. Each partition has one request in flight, and no record is stored twice.
 
+mod join;
 mod writer;
 
 use std::cell::RefCell;
@@ -7,14 +8,16 @@ use std::collections::{BTreeSet, HashMap, HashSet};
 use std::rc::Rc;
 use std::time::Duration;
 
+use plimsoll_checkers::clients::Probes;
 use plimsoll_checkers::history::pipeline::{Malformed, Observation, Offsets, PartitionRead};
 use plimsoll_checkers::history::record_key;
 use plimsoll_nemesis::schedule::script::Feed;
 use rand::SeedableRng;
 use rand::rngs::ChaCha8Rng;
-use tokio::sync::mpsc::{Sender, channel};
+use tokio::sync::mpsc::{Sender, UnboundedSender, channel};
 use tokio::time::{sleep, timeout};
 
+use self::join::{LaterPart, spawn_delay};
 use self::writer::{PartitionWriter, fingerprint};
 use super::context::Backlog;
 use super::input::BACKOFF;
@@ -59,17 +62,22 @@ struct Ledger {
     ends: Offsets,
     /// The number of ids that are queued or in flight.
     pending: usize,
+    /// The number of parts of joins that are not queued yet.
+    delayed: usize,
+    /// Whether those must wait even when they are due.
+    withholds_later_parts: bool,
     last_error: Option<String>,
 }
 
 /// Numbers the inputs, and hands each to the writer of its partition.
 ///
-/// The first inputs are probes, which only show whether the subject has started. A probe needs no output
-/// unless an earlier input of its partition has one.
+/// The first inputs are probes, which only show whether the subject has started. [`Probes`] says which
+/// of them need an output.
 pub(super) struct Feeder {
     cx: PipelineContext,
     /// One for each partition of each input topic, in order.
     queues: Vec<Sender<i64>>,
+    later_parts: UnboundedSender<LaterPart>,
     ledger: Rc<RefCell<Ledger>>,
     next_id: i64,
     /// The lowest id that is not a probe.
@@ -78,7 +86,7 @@ pub(super) struct Feeder {
 
 impl Feeder {
     pub fn spawn(cx: &PipelineContext) -> Self {
-        let ledger = Rc::default();
+        let ledger: Rc<RefCell<Ledger>> = Rc::default();
         let mut queues = Vec::new();
         for topic in cx.inputs.iter() {
             for partition in 0..topic.partitions {
@@ -97,6 +105,7 @@ impl Feeder {
         Self {
             cx: cx.clone(),
             queues,
+            later_parts: spawn_delay(cx, Rc::clone(&ledger)),
             ledger,
             next_id: 1,
             first_id: 1,
@@ -157,10 +166,13 @@ impl Feeder {
         outputs: &BTreeSet<i64>,
     ) -> Option<Missing> {
         let ledger = self.ledger.borrow();
-        let acked = BTreeSet::from_iter(ledger.acked.iter().copied());
-        let mut needed =
-            without_skipped_probes(&acked, self.first_id, outputs, |id| self.queue_of(id));
-        needed.retain(|id| needs_output(*id));
+        let observed = self.cx.observed.borrow();
+        let mut probes = Probes::new(self.first_id);
+        let mut needed = BTreeSet::from_iter(ledger.acked.iter().copied());
+        needed.retain(|id| {
+            let was_handled = outputs.contains(id) || observed.writes.attempted.contains(id);
+            !probes.is_skipped(self.queue_of(*id), *id, was_handled) && needs_output(*id)
+        });
         let ids = Vec::from_iter(needed.difference(outputs).copied());
         if ids.is_empty() {
             return None;
@@ -182,6 +194,12 @@ impl Feeder {
         ends
     }
 
+    /// Returns the offset after the last acknowledged input of each partition. Unlike an end offset, it is
+    /// not moved by what the subject writes there, such as aborted records and transaction markers.
+    pub fn acked_ends(&self) -> Offsets {
+        self.ledger.borrow().ends.clone()
+    }
+
     pub fn last_error(&self) -> String {
         let error = self.ledger.borrow().last_error.clone();
         error.unwrap_or_else(|| "a partition has no leader".to_owned())
@@ -192,6 +210,8 @@ impl Feeder {
         let tasks = self.cx.tasks.clone();
         let mut rng = ChaCha8Rng::seed_from_u64(tasks.settings().seed);
         let mut due_ns = tasks.now_ns();
+        // Each turn feeds all parts of a join.
+        let rate = tasks.settings().rate / self.cx.join().size() as f64;
         loop {
             let now_ns = tasks.now_ns();
             while due_ns <= now_ns {
@@ -199,7 +219,7 @@ impl Feeder {
                     self.feed_next();
                 }
                 let earliest_ns = now_ns.saturating_sub(CATCH_UP_NS);
-                due_ns = next_due_ns(due_ns, earliest_ns, tasks.settings().rate, &mut rng);
+                due_ns = next_due_ns(due_ns, earliest_ns, rate, &mut rng);
             }
             while let Some(feed) = self.take_requested_feed() {
                 self.feed_as_requested(feed).await;
@@ -252,7 +272,7 @@ impl Feeder {
         let starts = self.end_offsets();
         self.feed_burst(size).await;
         // A partition without a leader must not hold up the others.
-        let _ = timeout(REQUEST_TIMEOUT, self.flush()).await;
+        let _ = timeout(REQUEST_TIMEOUT, self.await_queued()).await;
         // Nobody can wait for a backlog if the request log shows no fetches, or if none of it was written.
         let can_be_awaited = self.cx.has_fetched() && self.end_offsets() != starts;
         self.cx.observed.borrow_mut().backlog = if can_be_awaited {
@@ -266,9 +286,9 @@ impl Feeder {
     /// may be more of them than the control runs had.
     async fn feed_full_backlog(&mut self) {
         let default = self.cx.config.format.record(self.next_id);
-        let sample = self.cx.subject.encode(self.next_id, default);
+        let sample = self.cx.subject.encode(self.next_id, self.next_id, default);
         let size = batches::begin_backlog(&self.cx, self.end_offsets(), &sample);
-        for _ in 0..size * self.queues.len() {
+        for _ in 0..size * self.queues.len() / self.cx.join().size() {
             self.feed_when_accepted().await;
         }
         self.flush().await;
@@ -299,7 +319,7 @@ impl Feeder {
 
     /// Feeds `count` records as fast as they are accepted.
     pub async fn feed_burst(&mut self, count: usize) {
-        for _ in 0..count {
+        for _ in 0..count.div_ceil(self.cx.join().size()) {
             if self.is_exhausted() {
                 return;
             }
@@ -314,7 +334,7 @@ impl Feeder {
             room.send(self.next_id);
             self.ledger.borrow_mut().pending += 1;
         }
-        self.next_id += 1;
+        self.advance();
     }
 
     /// Feeds the remaining inputs if the outputs can be compared with the control runs only as a whole,
@@ -324,6 +344,7 @@ impl Feeder {
             self.feed_burst(usize::MAX).await;
         }
         self.flush().await;
+        self.complete_joins().await;
     }
 
     fn needs_all_inputs(&self) -> bool {
@@ -336,14 +357,20 @@ impl Feeder {
     }
 
     /// Returns whether the run may have only the inputs of the control runs, and has sent them all.
-    fn is_exhausted(&self) -> bool {
+    pub fn is_exhausted(&self) -> bool {
         self.cx.control_runs().is_some_and(|control_runs| {
             control_runs.limits_inputs() && self.next_id > control_runs.inputs
         })
     }
 
-    /// Waits until no input is queued or in flight.
+    /// Waits until all inputs so far have been sent.
     async fn flush(&self) {
+        self.await_later_parts().await;
+        self.await_queued().await;
+    }
+
+    /// Waits until no input is queued or in flight. The later parts of joins may still be to come.
+    async fn await_queued(&self) {
         while self.ledger.borrow().pending > 0 {
             sleep(BACKOFF).await;
         }
@@ -380,16 +407,17 @@ impl Feeder {
             // A skipped id would make the input differ from that of the control runs.
             return;
         }
-        self.next_id += 1;
+        self.advance();
     }
 
     /// Returns the index of the queue for input `id`.
     ///
     /// The topics take turns, as the lines of `--input-file` do. The key selects the partition.
     fn queue_of(&self, id: i64) -> usize {
+        let number = self.cx.join().key_number(id);
         let key = match self.cx.config.format.keys {
-            Some(keys) => record_key(id, keys),
-            None => id,
+            Some(keys) => record_key(number, keys),
+            None => number,
         };
         let topics = &self.cx.inputs;
         let partition_count = |topic: &Rc<Topic>| topic.partitions.unsigned_abs() as usize;
@@ -397,43 +425,5 @@ impl Feeder {
         let first_queue: usize = topics[..turn].iter().map(partition_count).sum();
         let partition = usize::try_from(key).unwrap_or(0) % partition_count(&topics[turn]);
         first_queue + partition
-    }
-}
-
-/// Returns the `inputs` other than the probes, below `first_id`, that precede the first output of their
-/// queue. A consumer with `auto.offset.reset=latest` never sees those.
-///
-/// The checker has the same rule. If the drain did not wait for a probe that the checker expects, a
-/// subject that starts slowly would be blamed for a loss.
-fn without_skipped_probes(
-    inputs: &BTreeSet<i64>,
-    first_id: i64,
-    outputs: &BTreeSet<i64>,
-    queue_of: impl Fn(i64) -> usize,
-) -> BTreeSet<i64> {
-    let mut started_queues = BTreeSet::new();
-    let mut seen = BTreeSet::new();
-    for &id in inputs {
-        if outputs.contains(&id) {
-            started_queues.insert(queue_of(id));
-        }
-        if id >= first_id || started_queues.contains(&queue_of(id)) {
-            seen.insert(id);
-        }
-    }
-    seen
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_drain_waits_for_the_probes_after_the_first_output_of_their_partition() {
-        let inputs = BTreeSet::from_iter(1..=8);
-        let outputs = BTreeSet::from([4]);
-        let odd_or_even = |id: i64| usize::from(id % 2 == 0);
-        let awaited = without_skipped_probes(&inputs, 7, &outputs, odd_or_even);
-        assert_eq!(awaited, BTreeSet::from([4, 6, 7, 8]));
     }
 }
