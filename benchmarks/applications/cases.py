@@ -11,6 +11,7 @@ SERVICES = Path(__file__).resolve().parent / "services"
 BUILD = SERVICES.parents[2] / "target" / "applications"
 ORDER = '{"order":{id},"quantity":2}'
 ORDER_IDS = ["--record-template", '{"order":{id}}', "--output-id", "json:/order"]
+LOCK_FILES = ["--setup-command", 'rm -f "$STATE".*.lock']
 BALANCED = "SELECT coalesce(sum(balance), 0) = 5 * (SELECT count(*) FROM payments) FROM balances"
 
 
@@ -100,6 +101,10 @@ def outbox():
     return ["--app-forward", os.environ["PGPORT"], "--setup-command", f"psql -qc '{reset}'"]
 
 
+def fanout(variant):
+    return [*python("fanout", variant, package="aiokafka==0.14.0"), *ORDER_IDS, "--input", "orders", "--output", "invoices"]
+
+
 def faststream(version):
     return [*python("faststream_app", package=f"faststream[confluent]=={version}"), *ORDER_IDS]
 
@@ -143,6 +148,15 @@ def javascript(argument=""):
     return ["--app", f"node {directory}/pause_when_slow.js {argument}"]
 
 
+def kafkajs(name, variant):
+    directory = project("kafkajs", "2.2.4", ["npm", "install", "--prefix", ".", "kafkajs@2.2.4"])
+    return ["--app", f"node {directory}/{name}.js {variant}"]
+
+
+def transactional(variant, environment=""):
+    return [*python("transactional", variant, environment=environment), "--system", "kafka", "--expect", "exactly-once"]
+
+
 def flink(connector):
     target = maven("flink", connector, "compile", "dependency:copy-dependencies", f"-Dconnector.version={connector}-1.19")
     opens = " ".join(f"--add-opens=java.base/java.{it}=ALL-UNNAMED" for it in ["util", "lang"])
@@ -174,6 +188,11 @@ CASES = [
     *twins("thread_pool", EARLY_COMMIT),
     *twins("swallowed_db_error", "dropped-in-dependency-fault", lambda: table("orders")),
     *twins("offset_reset", "skipped"),
+    *twins("commit_offset", "committed-one-short"),
+    ("commit_offset buggy, too far", "committed-too-far", lambda: python("commit_offset", "buggy", environment="STEP=2")),
+    *twins("rare_commits", f"{EARLY_COMMIT} ignored-delivery-error"),
+    ("fail_fast buggy", "crash-at-startup", lambda: [*python("fail_fast", "buggy"), *LOCK_FILES, "--incident", "stalled-output"]),
+    ("fail_fast correct", None, lambda: python("fail_fast", "correct")),
     *twins("running_total", "unknown", payments),
     ("poison buggy", "dropped-with-malformed-input", lambda: poison("buggy")),
     ("poison buggy, crashing", "crash-loop", lambda: poison("buggy", "ON_POISON=crash")),
@@ -181,9 +200,15 @@ CASES = [
     *twins("http_producer", "accepted-before-ack", lambda: ["--input", "http://localhost:8080/orders"]),
     ("rebalance_listener 3.0.8", "stalled", lambda: python("rebalance_listener", package="kafka-python==3.0.8")),
     ("rebalance_listener 3.0.9", None, lambda: python("rebalance_listener")),
+    *twins("slow_batch", "poll-interval-exceeded"),
+    ("fixed_address", None, lambda: python("fixed_address")),
     *twins("dual_write", "skipped-redelivery", outbox, "TABLE=outbox"),
     *twins("wrong_payload", "wrong-after-takeover", lambda: ["--record-template", ORDER, "--output-id", "json:/order"]),
     ("wrong_payload avro", "unknown-without-ids", lambda: [*python("wrong_payload", "buggy", environment="FORMAT=avro"), "--record-template", ORDER]),
+    ("fanout buggy", EARLY_COMMIT, lambda: fanout("buggy")),
+    ("fanout correct", None, lambda: fanout("correct")),
+    *twins("window", "committed-before-flush"),
+    *twins("join", "committed-before-join", lambda: [*ORDER_IDS, "--input", "orders,payments"]),
     ("faststream 0.6.2", EARLY_COMMIT, lambda: faststream("0.6.2")),
     ("faststream 0.6.7", None, lambda: faststream("0.6.7")),
     ("spring sync", None, lambda: spring("sync")),
@@ -201,6 +226,11 @@ CASES = [
     ("streams count-id-nolog", "wrong-after-takeover", lambda: counts("count-id-nolog", "exactly_once_v2")),
     ("tool pool buggy", "committed-out-of-order", lambda: pool("buggy")),
     ("tool pool correct", None, lambda: pool("correct")),
+    ("tool kafkajs no_heartbeat buggy", "missed-heartbeats", lambda: kafkajs("no_heartbeat", "buggy")),
+    ("tool kafkajs no_heartbeat correct", None, lambda: kafkajs("no_heartbeat", "correct")),
+    ("tool transactional unfenced", "unfenced-transaction", lambda: transactional("buggy", "BUG=unfenced")),
+    ("tool transactional open", "transaction-across-rebalance", lambda: transactional("buggy", "BUG=open")),
+    ("tool transactional correct", None, lambda: transactional("correct")),
     ("tool sarama 1.41", "overtaken-retry", lambda: sarama("1.41.0")),
     ("tool sarama 1.62 idempotent", None, lambda: sarama("1.62.0", "idempotent")),
     ("tool bytewax 5 s", "ignored-delivery-error", lambda: bytewax("SEND_TIMEOUT_MS=5000")),
@@ -211,6 +241,8 @@ CASES = [
     ("tool collector safe", "stalled", lambda: collector("safe")),
     ("tool javascript flow", "dropped-while-output-stalled", lambda: javascript("flow")),
     ("tool javascript", None, javascript),
+    ("tool kafkajs off_by_one buggy", "committed-one-short", lambda: kafkajs("off_by_one", "buggy")),
+    ("tool kafkajs off_by_one correct", None, lambda: kafkajs("off_by_one", "correct")),
     ("tool flink 3.2.0", "ignored-delivery-error", lambda: flink("3.2.0")),
     ("tool flink 3.3.0", None, lambda: flink("3.3.0")),
     ("tool debezium", "stalled ignored-delivery-error skipped-at-restart", debezium),

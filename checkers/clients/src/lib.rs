@@ -20,6 +20,7 @@ mod lag;
 mod leaderless;
 pub mod library_causes;
 mod observed;
+mod probes;
 mod recommendation;
 mod requests;
 mod stability;
@@ -30,8 +31,8 @@ mod txn;
 mod verdict;
 
 pub use app::{
-    EARLY_COMMIT_COUNT, EARLY_CRASH_COUNT, EXIT_COUNT, Expected, MALFORMED_COUNT, MISSED_COUNT,
-    describe_control_runs, is_reproduced, learn_control_runs,
+    EARLY_COMMIT_COUNT, EARLY_CRASH_COUNT, EXIT_COUNT, Expected, Expiries, MALFORMED_COUNT,
+    MISSED_COUNT, describe_control_runs, is_reproduced, learn_control_runs,
 };
 
 pub use facts::SINK;
@@ -39,6 +40,7 @@ pub(crate) use facts::{BLOCKED_COUNT, Facts, FinalRead, Input, StoredRecord};
 pub(crate) use fencing::FENCED_COUNT;
 pub use lag::lag_series;
 pub(crate) use observed::Observed;
+pub use probes::Probes;
 pub(crate) use verdict::PipelineVerdict;
 
 use std::borrow::Cow;
@@ -63,7 +65,9 @@ pub fn check(history: &History, timeline: &Timeline) -> Result<ModelVerdict, His
         input::check(&facts, &mut verdict);
         return Ok(verdict.finish());
     }
-    if let Some(reason) = facts.incomplete_reason() {
+    if let Some(reason) = facts.incomplete_reason()
+        && !app::full_backlog(history).is_some_and(|backlog| backlog.is_survived)
+    {
         verdict.add_not_tested(reason);
     }
     if let Some(reason) = fencing::timeout_reason(&facts) {
@@ -74,7 +78,10 @@ pub fn check(history: &History, timeline: &Timeline) -> Result<ModelVerdict, His
     }
     input::check(&facts, &mut verdict);
     match facts.info.workload.as_str() {
-        "app" => app::check(&facts, &mut verdict)?,
+        "app" => {
+            verdict.tests_application = true;
+            app::check(&facts, &mut verdict)?;
+        }
         "group" => group::check(&facts, &mut verdict)?,
         "txn" => txn::check(&facts, &mut verdict)?,
         other => {

@@ -17,6 +17,15 @@ const WRITES: [Api; 4] = [
     Api::EndTxn,
 ];
 
+/// The requests with which a consumer enters its group, stays in it and leaves it.
+pub(super) const MEMBERSHIP: [Api; 5] = [
+    Api::JoinGroup,
+    Api::SyncGroup,
+    Api::Heartbeat,
+    Api::ConsumerGroupHeartbeat,
+    Api::LeaveGroup,
+];
+
 const SIGKILL: i32 = 9;
 
 /// One incarnation of an instance. Its memory ends with it.
@@ -35,6 +44,8 @@ pub(super) struct Exit {
     pub status: String,
     /// Whether the harness ended it with SIGKILL.
     pub is_killed: bool,
+    /// Whether the harness asked for it in any way.
+    is_expected: bool,
     /// When the process got the SIGTERM that led to the exit.
     shutdown_ns: Option<u64>,
 }
@@ -42,6 +53,12 @@ pub(super) struct Exit {
 impl Process {
     pub fn end_ns(&self) -> u64 {
         self.exit.as_ref().map_or(u64::MAX, |exit| exit.time_ns)
+    }
+
+    /// Returns when it exited by itself.
+    pub fn crash_ns(&self) -> Option<u64> {
+        let exit = self.exit.as_ref()?;
+        (!exit.is_expected).then_some(exit.time_ns)
     }
 
     /// Returns when it got the SIGTERM that led to its exit.
@@ -61,6 +78,17 @@ impl Request {
     /// Returns whether it was in flight at some time in `period`.
     pub fn overlaps(&self, period: &Period) -> bool {
         self.sent_ns <= *period.end() && *period.start() <= self.ended_ns
+    }
+
+    /// Returns the generation of the group in a commit. Without one, the coordinator cannot fence it.
+    pub fn sent_generation(&self) -> Option<i32> {
+        self.fields.generation.filter(|generation| *generation >= 0)
+    }
+
+    /// Returns the generation or the member epoch (KIP-848) that the response gave its member.
+    pub fn received_generation(&self) -> Option<i32> {
+        let generation = self.received.as_ref()?.fields.generation;
+        generation.filter(|generation| *generation >= 0)
     }
 }
 
@@ -147,8 +175,8 @@ impl Requests {
             };
             let ids = &request.fields.values;
             if facts.output_acks(request).is_some() {
-                for id in ids {
-                    self.sends.entry(*id).or_default().push(index);
+                for id in ids.iter().flat_map(|id| facts.join().parts(*id)) {
+                    self.sends.entry(id).or_default().push(index);
                 }
             } else if request.is_acknowledged() && consumed_topics.contains(topic_of(partition)) {
                 self.forwarded.extend(ids);
@@ -232,6 +260,14 @@ impl Requests {
         indices.map(|index| &self.all[*index]).collect()
     }
 
+    /// Returns the first commit that names the offset of `input` itself, after it was fetched.
+    pub fn commit_at(&self, input: &Input<'_>) -> Option<&Request> {
+        let offset = input.offset?;
+        let (_, later) = self.split_at(self.fetches(input.id).first()?.ended_ns);
+        let mut requests = later.iter();
+        requests.find(|request| request.committed(input.partition) == Some(offset))
+    }
+
     /// Returns the first commit that moved the group past `input`.
     pub fn commit_past(&self, input: &Input<'_>) -> Option<&Request> {
         let commits = self.commits.get(input.partition)?;
@@ -260,7 +296,8 @@ fn hides_progress(request: &request_log::Request) -> bool {
 fn is_relevant(request: &request_log::Request) -> bool {
     request.fetched().is_some()
         || WRITES.contains(&request.api)
-        || matches!(request.api, Api::JoinGroup | Api::LeaveGroup)
+        || MEMBERSHIP.contains(&request.api)
+        || request.api == Api::ListOffsets
 }
 
 /// Returns the ids of the inputs that `request` returned, if it is a fetch.
@@ -293,6 +330,7 @@ fn processes(history: &History) -> Vec<Process> {
             time_ns: op.time,
             status: exit.status.clone(),
             is_killed: exit.expected && exit.signal == Some(SIGKILL),
+            is_expected: exit.expected,
             shutdown_ns: exit
                 .shutdown_ms
                 .map(|ms| op.time.saturating_sub(ms_to_ns(ms))),

@@ -40,6 +40,8 @@ pub enum Feed {
     Backlog,
     /// As much as the application processes in several seconds, all at once.
     DeepBacklog,
+    /// Enough to fill a poll or a fetch. The run then tests only progress, and ends at the first commit.
+    FullBacklog,
     /// From now on, one record at a time, with a commit between them.
     Trickle,
     /// A backlog with one unreadable record in the middle.
@@ -80,9 +82,9 @@ impl fmt::Display for MirrorAction {
 pub enum MirrorState {
     /// From every partition, it has copied a record that was acknowledged after the step began.
     CaughtUp,
-    /// It has translated the group's offsets, in checkpoints or in the backup's group.
+    /// It has translated new offsets since the step began, in checkpoints or in the backup's group.
     OffsetsTranslated,
-    /// It has committed them in the backup's group.
+    /// It has committed the checkpoints that it had when the step began in the backup's group.
     OffsetsSynced,
 }
 
@@ -209,6 +211,9 @@ pub enum Condition {
     NotLeader(TargetRole),
     /// This many writes were acknowledged since the step began.
     Acknowledged(u64),
+    /// A partition that one of the nodes leads has acknowledged a send of the log workload that began
+    /// after the step did.
+    AcknowledgedBy(TargetRole),
     /// Every partition has acknowledged a write since the step began.
     Writes,
     /// The same for the clients that are pinned to the nodes, or for those pinned to the other nodes.
@@ -260,12 +265,16 @@ pub enum ApplicationState {
     Rebalanced,
     /// A periodic commit is about to happen.
     BeforeCommit,
-    /// More than one commit interval has passed since the step began.
+    /// The application has committed again, or has had more than one commit interval to do so.
     CommitInterval,
-    /// The same for the slowest commit timer that the application may have.
+    /// The slowest commit timer that the application may have has had time to fire.
     SlowestCommit,
+    /// The last backlog is in the input topic.
+    BacklogWritten,
     /// An instance has fetched part of the last backlog.
     BacklogFetched,
+    /// It has become clear whether the application gets through a batch of the full backlog.
+    FirstBatch,
     /// The output has stopped growing.
     Idle,
 }
@@ -281,6 +290,7 @@ impl Condition {
         match self {
             Self::Serving(role)
             | Self::IsrSplits(role)
+            | Self::AcknowledgedBy(role)
             | Self::SideWrites(role)
             | Self::InIsr(role)
             | Self::OutOfIsr(role)
@@ -333,7 +343,9 @@ impl fmt::Display for Condition {
                 ApplicationState::BeforeCommit => "the next commit to be due",
                 ApplicationState::CommitInterval => "a commit interval to pass",
                 ApplicationState::SlowestCommit => "the slowest commit timer to fire",
+                ApplicationState::BacklogWritten => "the backlog to be written",
                 ApplicationState::BacklogFetched => "an instance to fetch the backlog",
+                ApplicationState::FirstBatch => "the first batch of the backlog to end",
                 ApplicationState::Idle => "the application to be idle",
             }),
             Self::Mirror(state) => f.write_str(match state {
@@ -349,6 +361,7 @@ impl fmt::Display for Condition {
             Self::Consumed => write!(f, "consumers to advance on every partition"),
             Self::Acknowledged(1) => write!(f, "an acknowledged write"),
             Self::Acknowledged(count) => write!(f, "{count} acknowledged writes"),
+            Self::AcknowledgedBy(role) => write!(f, "{role} to acknowledge a new write"),
         }
     }
 }

@@ -1,12 +1,16 @@
 //! One run of an application without faults, and what it shows alone or next to the other one.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use plimsoll_checkers_core::cause::CauseSummary;
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
 use plimsoll_checkers_core::history::events::{InstanceStart, topic_of};
-use plimsoll_checkers_core::history::pipeline::{Consuming, Output, OutputsPerInput};
+use plimsoll_checkers_core::history::pipeline::{
+    Consuming, Output, OutputsPerInput, RestingCommit,
+};
 use plimsoll_checkers_core::history::{History, HistoryError, Outcome};
+use plimsoll_checkers_core::timeline::Timeline;
 
 use super::causes::add_causes;
 use super::contents::recorded_outputs;
@@ -30,17 +34,18 @@ pub(super) type OutputCounts = BTreeMap<i64, u32>;
 /// One run without faults.
 pub(super) struct ControlRun<'h> {
     pub facts: Facts<'h>,
-    requests: Option<Requests>,
+    pub requests: Option<Requests>,
     pub outputs: Vec<Output>,
 }
 
 impl<'h> ControlRun<'h> {
-    pub fn new(history: &'h History) -> Result<Self, HistoryError> {
-        let facts = Facts::new(history)?;
+    /// Reads the run with the output that the user named, or else with the `other` topic as its output.
+    pub fn new(history: &'h History, other: Option<&str>) -> Result<Self, HistoryError> {
+        let facts = Facts::with_output(history, Cow::Owned(Timeline::new(history)), other)?;
         Ok(Self {
             requests: Requests::read(&facts)?,
+            outputs: recorded_outputs(&facts)?,
             facts,
-            outputs: recorded_outputs(history)?,
         })
     }
 
@@ -56,6 +61,9 @@ impl<'h> ControlRun<'h> {
 
     /// Returns what the user said about the number of outputs of each input.
     pub fn declaration(&self) -> Option<OutputsPerInput> {
+        if self.facts.is_other_output {
+            return None;
+        }
         self.facts.header.app.as_ref()?.outputs_per_input
     }
 
@@ -86,13 +94,19 @@ impl<'h> ControlRun<'h> {
             .any(|request| self.facts.is_instance(&request.client))
     }
 
-    pub fn writes_other_topics(&self) -> bool {
+    /// Returns the topics besides its output to which the application was seen to send.
+    pub fn other_topics(&self) -> BTreeSet<&str> {
         let output = self.facts.info.output.as_deref();
-        let mut partitions = self
-            .requests()
-            .iter()
-            .filter_map(|request| request.produced());
-        partitions.any(|partition| Some(topic_of(partition)) != output)
+        let requests = self.requests().iter();
+        let topics = requests.filter_map(|request| request.produced().map(topic_of));
+        topics.filter(|topic| Some(*topic) != output).collect()
+    }
+
+    /// Returns whether some inputs ended in `topic` instead of the output, as dead letters do.
+    pub fn diverts_to(&self, topic: &str) -> bool {
+        let expected = &self.facts.expected;
+        let mut ids = expected.diverted.get(topic).into_iter().flatten();
+        !expected.passed_topics.contains(topic) && ids.any(|id| self.facts.input(*id).is_some())
     }
 
     /// Returns whether the application sends its outputs with `acks=0`.
@@ -123,11 +137,11 @@ impl<'h> ControlRun<'h> {
     }
 
     /// Returns the times between commits in ascending order. There are none unless the application
-    /// committed all its input.
+    /// drained.
     pub fn commit_intervals_ms(&self) -> Vec<u64> {
-        if !self.has_committed_everything() {
+        let Some(resting_commit) = self.resting_commit() else {
             return Vec::new();
-        }
+        };
         let mut highest_total = 0;
         let mut times_ns = Vec::new();
         for commit in &self.facts.commits {
@@ -140,6 +154,7 @@ impl<'h> ControlRun<'h> {
         }
         // A single commit shows an interval only together with the first input.
         if times_ns.len() == 1
+            && resting_commit != RestingCommit::Behind
             && let Some(first) = self.facts.inputs.first()
         {
             times_ns.insert(0, first.sent_ns);
@@ -151,11 +166,9 @@ impl<'h> ControlRun<'h> {
         intervals_ms
     }
 
-    fn has_committed_everything(&self) -> bool {
-        self.facts.drain.as_ref().is_some_and(|drain| {
-            let mut ends = drain.end.iter();
-            ends.all(|(partition, end)| *end == 0 || drain.committed.get(partition) >= Some(end))
-        })
+    /// Returns where the commits had got to, if the application drained.
+    pub fn resting_commit(&self) -> Option<RestingCommit> {
+        self.facts.drain.as_ref()?.resting_commit
     }
 
     /// Says why this run does not show how the application normally behaves, if that is so.
@@ -206,6 +219,7 @@ impl<'h> ControlRun<'h> {
         let first_id = self.facts.first_id.max(other.facts.first_id).unwrap_or(1);
         let ids = self.facts.inputs.iter().map(|input| input.id).filter(|id| {
             *id >= first_id
+                && self.facts.join().is_first_part(*id)
                 && !self.facts.expected.is_diverted(*id)
                 && !other.facts.expected.is_diverted(*id)
         });
@@ -281,6 +295,17 @@ impl<'h> ControlRun<'h> {
         );
         let logs = Logs::read(self.facts.history)?;
         add_causes(&self.facts, self.requests.as_ref(), &logs, &mut verdict);
+        Ok(verdict.finish().detail.input_causes)
+    }
+
+    /// Returns the cause of a livelock in this run, if it had one.
+    pub fn livelock(&self) -> Result<Vec<CauseSummary>, HistoryError> {
+        let mut verdict = PipelineVerdict::new(&self.facts.info.workload);
+        let logs = Logs::read(self.facts.history)?;
+        let requests = self.requests.as_ref();
+        if super::stall::check_livelock(&self.facts, requests, &logs, &mut verdict) {
+            add_causes(&self.facts, requests, &logs, &mut verdict);
+        }
         Ok(verdict.finish().detail.input_causes)
     }
 

@@ -3,16 +3,24 @@
 mod causes;
 mod contents;
 mod control_run;
+mod crash_loop;
 mod difference;
 mod early_commits;
 mod expected;
 mod idempotency;
 mod learn;
 mod log;
+mod misplaced_commit;
 mod not_tested;
+mod other_outputs;
+#[cfg(test)]
+mod output_tests;
+mod practices;
 mod restart;
 mod shape;
+mod speed;
 mod stall;
+mod sums;
 #[cfg(test)]
 mod tests;
 
@@ -21,18 +29,21 @@ use std::collections::BTreeSet;
 use plimsoll_checkers_core::cause::Component;
 use plimsoll_checkers_core::coverage::NotTested;
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
-use plimsoll_checkers_core::history::HistoryError;
 use plimsoll_checkers_core::history::events::InstanceExit;
-use plimsoll_checkers_core::history::pipeline::{Eviction, Invariant, Shape};
+use plimsoll_checkers_core::history::pipeline::{Eviction, FullBacklog, Invariant, Shape};
+use plimsoll_checkers_core::history::{History, HistoryError};
 use plimsoll_checkers_core::statistics::with_separators;
 use plimsoll_checkers_core::verdict::Unit;
 
 pub use self::contents::is_reproduced;
+use self::early_commits::EarlyCommits;
 pub use self::early_commits::{EARLY_COMMIT_COUNT, EARLY_CRASH_COUNT};
 pub use self::expected::Expected;
 pub use self::learn::{describe_control_runs, learn_control_runs};
 use self::log::Logs;
 pub use self::not_tested::MISSED_COUNT;
+use self::other_outputs::OtherOutputs;
+pub use self::stall::Expiries;
 use crate::end_to_end::{self, Expectation};
 use crate::requests::Requests;
 use crate::{Facts, Observed, PipelineVerdict};
@@ -51,35 +62,87 @@ pub(super) fn check(facts: &Facts<'_>, verdict: &mut PipelineVerdict) -> Result<
     };
     let logs = Logs::read(facts.history)?;
     let requests = Requests::read(facts)?;
+    if let Some(backlog) = full_backlog(facts.history) {
+        check_full_backlog(facts, requests.as_ref(), &logs, &backlog, verdict);
+        return report_instances(facts, verdict);
+    }
+    check_output(facts, requests.as_ref(), &expectation, verdict)?;
+    let other_outputs = OtherOutputs::check(facts, &logs, &expectation)?;
+    stall::check(facts, requests.as_ref(), &logs, verdict);
+    crash_loop::check_without_offset(facts, &logs, verdict);
+    // Inputs that are still missing from another output did not just wait for the restart.
+    if !other_outputs.have_loss() {
+        restart::check(facts, verdict)?;
+    }
+    misplaced_commit::check(facts, verdict);
+    check_invariant(facts, verdict)?;
+    report_expected(facts, verdict);
+    not_tested::report(facts, requests.as_ref(), settings.expect, verdict);
+    causes::add_causes(facts, requests.as_ref(), &logs, verdict);
+    let mut early_commits = other_outputs.early_commits.clone();
+    other_outputs.add_to(facts, verdict);
+    if let Some(requests) = &requests {
+        early_commits.merge(EarlyCommits::find(facts, requests));
+    }
+    early_commits::report(facts, &early_commits, settings.expect, verdict);
+    report_instances(facts, verdict)?;
+    report_dependencies(facts, &settings.dependencies, verdict);
+    Ok(())
+}
+
+/// Compares one output with the inputs, in the way that its shape allows.
+fn check_output(
+    facts: &Facts<'_>,
+    requests: Option<&Requests>,
+    expectation: &Expectation,
+    verdict: &mut PipelineVerdict,
+) -> Result<(), HistoryError> {
     match facts.expected.shape() {
         Some(Shape::Unknown) => verdict.add_not_tested(NotTested::new(
             "this is a control run, so its outputs were not checked",
             "None is needed. An audit compares its other runs with this one",
         )),
-        Some(Shape::Anonymous | Shape::Latest) => {
-            contents::check_all(facts, &expectation, verdict)?
+        Some(shape) if shape.is_compared_as_whole() => {
+            contents::check_all(facts, expectation, verdict)?
         }
         _ => {
-            end_to_end::check(
-                facts,
-                &facts.output_log,
-                requests.as_ref(),
-                &expectation,
-                verdict,
-            );
+            end_to_end::check(facts, &facts.output_log, requests, expectation, verdict);
             contents::check_each(facts, expectation.delivery, verdict)?;
         }
     }
-    stall::check(facts, &logs, verdict);
-    restart::check(facts, verdict)?;
-    check_invariant(facts, verdict)?;
-    report_expected(facts, verdict);
-    not_tested::report(facts, requests.as_ref(), settings.expect, verdict);
-    early_commits::report(facts, requests.as_ref(), settings.expect, verdict);
-    causes::add_causes(facts, requests.as_ref(), &logs, verdict);
-    report_instances(facts, verdict)?;
-    report_dependencies(facts, &settings.dependencies, verdict);
     Ok(())
+}
+
+/// Returns what became of the run's full backlog, if it had one.
+pub(super) fn full_backlog(history: &History) -> Option<FullBacklog> {
+    let (_, backlog) = history.observations::<FullBacklog>().next_back()?;
+    Some(backlog)
+}
+
+/// Checks only that the application makes progress. The run did not wait for the outputs of `backlog`,
+/// and the control runs may not show what they should be.
+fn check_full_backlog(
+    facts: &Facts<'_>,
+    requests: Option<&Requests>,
+    logs: &Logs<'_>,
+    backlog: &FullBacklog,
+    verdict: &mut PipelineVerdict,
+) {
+    let inputs = with_separators(backlog.inputs);
+    verdict.note("a run with a full backlog tests only progress, so its outputs were not checked");
+    if backlog.is_survived {
+        stall::declare_livelock(verdict);
+        verdict.set_summary(format!(
+            "The application kept its partitions under a backlog of {inputs} inputs."
+        ));
+        return;
+    }
+    verdict.add_not_tested(format!(
+        "the application committed nothing of a backlog of {inputs} inputs"
+    ));
+    stall::check(facts, requests, logs, verdict);
+    crash_loop::check_without_offset(facts, logs, verdict);
+    causes::add_causes(facts, requests, logs, verdict);
 }
 
 /// Says which inputs need no output, and what the control runs showed.

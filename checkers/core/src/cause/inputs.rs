@@ -2,9 +2,11 @@
 //!
 //! These are only the types. The rules are in the checker of the `app` workload.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 
-use super::CauseKind;
+use super::{CauseKind, Practices};
 use crate::finding::Anomaly;
 use crate::history::request_log::Reply;
 
@@ -17,10 +19,23 @@ pub struct CauseSummary {
     pub anomaly: Anomaly,
     /// The number of affected inputs. It is 0 if the violation names none.
     pub inputs: u64,
+    /// The output topics that were affected, if the application has several.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub topics: BTreeSet<String>,
     /// The description of the first violation.
     pub message: String,
     /// What happened to the first of those inputs.
     pub life: Option<Life>,
+    /// What the application was seen to do in that run.
+    #[serde(default)]
+    pub practices: Practices,
+}
+
+impl CauseSummary {
+    /// Returns what to change in the application, or else how to learn more.
+    pub fn recommendation(&self) -> Option<&'static str> {
+        self.kind.recommendation(self.practices)
+    }
 }
 
 /// What happened to one input.
@@ -54,6 +69,8 @@ pub struct LifeEvent {
 pub enum Step {
     /// The input was acknowledged, at this offset of this partition.
     Written(String, i64),
+    /// The same for an input with which this one is to be joined.
+    PartWritten(String, i64),
     /// An input that is not a record of a topic was accepted.
     Accepted,
     /// The instance received the offsets in this range, whose end is exclusive.
@@ -64,10 +81,26 @@ pub enum Step {
     Replied(Reply),
     /// This many further attempts to send are left out.
     Retried(u64),
-    /// The instance committed this offset, which is past the input.
+    /// The instance committed this offset.
     Committed(i64),
+    /// The instance asked to commit this offset, and got an error.
+    TriedToCommit(i64),
+    /// The instance added this offset to its transaction, with this generation of its group if it sent one.
+    AddedOffset(i64, Option<i32>),
+    /// The instance asked to commit its transaction.
+    CommittedTransaction,
+    /// The instance asked to abort its transaction.
+    AbortedTransaction,
     /// The instance asked to join its group.
     Joined,
+    /// The instance became a member of this generation of its group, or got this member epoch (KIP-848).
+    EnteredGeneration(i32),
+    /// The instance sent no further heartbeat before it dropped out of its group.
+    LastHeartbeat,
+    /// The instance asked to leave its group.
+    Left,
+    /// The coordinator no longer listed the instance, which was still running.
+    DroppedOut,
     /// The instance got SIGTERM.
     Terminated,
     /// The instance started.

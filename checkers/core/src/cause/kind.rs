@@ -221,6 +221,10 @@ pub enum CauseKind {
     SkippedAtRestart,
     /// An instance that had been told to shut down committed the input before any attempt to send its output.
     CommittedAtShutdown,
+    /// A sum is too low, and an instance committed inputs before it had sent any output since fetching them.
+    CommittedBeforeFlush,
+    /// One part of a join was committed, and another went to an instance that did not have the first and sent nothing.
+    CommittedBeforeJoin,
     /// The input's output was sent, and the input was committed before any acknowledgment.
     CommittedBeforeAck,
     /// The commit of a later input, which was finished, also passed this one, which was not.
@@ -253,8 +257,20 @@ pub enum CauseKind {
     Stalled,
     /// The application kept exiting at one offset.
     CrashLoop,
+    /// The application kept exiting before it had fetched any input.
+    CrashAtStartup,
+    /// The committed offset stayed at the last processed input, and never moved past it.
+    CommittedOneShort,
+    /// The committed offset went beyond the end of the partition.
+    CommittedTooFar,
+    /// The consumer kept sending heartbeats during a batch, and gave up its partitions when `max.poll.interval.ms` had passed.
+    PollIntervalExceeded,
     /// An input that was delivered again had its effect twice.
     Redelivered,
+    /// The input has a second output, and one of its transactions sent its offsets without the generation of the group.
+    UnfencedTransaction,
+    /// An instance fetched the input in one generation of its group, and committed the transaction with its output in another.
+    TransactionAcrossRebalance,
     /// The broker applied a send whose acknowledgment was lost, and also its retry.
     RetriedWithoutIdempotence,
     /// The input was fetched once, and had its effect twice while a dependency had a fault.
@@ -350,7 +366,8 @@ impl CauseKind {
         use CauseKind::{
             AcceptedBeforeAck, CommittedAtShutdown, CommittedBeforeAck, CommittedBeforeWork,
             CommittedOutOfOrder, Dropped, DroppedInDependencyFault, DroppedInRebalance,
-            DroppedWhileOutputStalled, IgnoredDeliveryError,
+            DroppedWhileOutputStalled, IgnoredDeliveryError, Redelivered,
+            TransactionAcrossRebalance, UnfencedTransaction,
         };
         match (self, other) {
             // A record in the producer's buffer looks like one that has not been processed.
@@ -364,6 +381,11 @@ impl CauseKind {
                 CommittedBeforeWork | CommittedBeforeAck | CommittedOutOfOrder,
                 CommittedAtShutdown,
             ) => true,
+            // One that commits what it only holds in memory does not wait for a send either.
+            (
+                Self::CommittedBeforeFlush | Self::CommittedBeforeJoin,
+                CommittedBeforeWork | CommittedBeforeAck | CommittedAtShutdown,
+            ) => true,
             // An application that does not wait for a send does not see it fail.
             (
                 CommittedBeforeWork | CommittedBeforeAck | AcceptedBeforeAck,
@@ -374,6 +396,8 @@ impl CauseKind {
                 Dropped,
                 DroppedInRebalance | DroppedInDependencyFault | DroppedWhileOutputStalled,
             ) => true,
+            // A stale transaction can also move the committed offset back.
+            (UnfencedTransaction | TransactionAcrossRebalance, Redelivered) => true,
             _ => self == other,
         }
     }

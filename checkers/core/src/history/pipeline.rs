@@ -11,9 +11,10 @@ use serde::{Deserialize, Serialize};
 
 pub use super::Observation;
 use super::Outcome;
-pub use super::control_runs::{ControlRuns, Output, OutputsPerInput, Shape};
+pub use super::control_runs::{ControlRuns, Output, OutputsPerInput, RestingCommit, Shape, Sum};
 pub use super::input_description::InputDescription;
-pub use super::side_topic::SideRole;
+pub use super::join::Join;
+pub use super::side_topic::{SideRole, is_streams_topic};
 use crate::guarantees::Delivery;
 
 /// Offsets by partition.
@@ -149,6 +150,9 @@ pub struct Drain {
     pub committed: Offsets,
     /// The last observed high watermarks of the input.
     pub end: Offsets,
+    /// Where the commits had got to, if the subject drained.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub resting_commit: Option<RestingCommit>,
 }
 
 /// The result of the final read of one partition. It follows the partition's polls, which hold
@@ -199,6 +203,17 @@ impl Malformed {
     pub const VALUE: &[u8] = b"\xff{\"malformed";
 }
 
+/// An application got a backlog that fills a poll. It is recorded when it is sent, and again if the
+/// application survives it. The run ends without waiting for the rest, so its outputs prove nothing.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FullBacklog {
+    /// The number of inputs in each partition.
+    pub inputs: u64,
+    /// Whether the application has committed part of it, or has worked on it for longer than its
+    /// timeouts and stayed in its group.
+    pub is_survived: bool,
+}
+
 /// Inputs that the final read found in a topic other than the output, such as dead letters.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Diverted {
@@ -219,6 +234,9 @@ pub struct Diverted {
 pub struct Outputs {
     /// Whether they are from the run without faults, instead of this run.
     pub is_control_run: bool,
+    /// Their topic, unless they are in the output that the user named.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub topic: Option<String>,
     /// The outputs.
     pub records: Vec<Output>,
 }
@@ -305,6 +323,7 @@ super::observation::observations! {
     PartitionRead = "partition-read",
     Eviction = "eviction",
     Malformed = "malformed",
+    FullBacklog = "full-backlog",
     Diverted = "diverted",
     Outputs = "outputs",
     Invariant = "invariant",

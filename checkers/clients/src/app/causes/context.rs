@@ -2,12 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use plimsoll_checkers_core::cause::Practices;
 use plimsoll_checkers_core::history::request_log::Api;
 use plimsoll_checkers_core::history::{FaultEffect, Outcome};
 use plimsoll_checkers_core::timeline::FaultWindow;
 
 use crate::affected::{Affected, InputViolation};
 use crate::app::early_commits::EarlyCommits;
+use crate::app::misplaced_commit;
 use crate::requests::{Request, Requests, fetched_ids};
 use crate::time::Period;
 use crate::{Facts, Input};
@@ -15,10 +17,14 @@ use crate::{Facts, Input};
 pub(super) struct Context<'f> {
     pub facts: &'f Facts<'f>,
     pub requests: &'f Requests,
+    /// What the application was seen to do in the whole run.
+    pub practices: Practices,
     /// The ids of all lost inputs.
     pub lost: BTreeSet<i64>,
     /// By process, when it received the first lost input that was fetched only once.
     pub first_loss_ns: BTreeMap<usize, u64>,
+    /// Whether inputs were lost, and the application was seen to commit beyond the end of a partition.
+    pub commits_too_far: bool,
     /// Whether any input was fetched twice.
     pub has_redelivery: bool,
     /// Whether the application was seen to commit inputs after sending their outputs, and never before.
@@ -37,6 +43,7 @@ impl<'f> Context<'f> {
     pub fn new(
         facts: &'f Facts<'f>,
         requests: &'f Requests,
+        practices: Practices,
         violations: &[InputViolation],
     ) -> Self {
         let lost = lost_ids(violations);
@@ -45,11 +52,13 @@ impl<'f> Context<'f> {
         let mut context = Self {
             facts,
             requests,
+            practices,
+            commits_too_far: !lost.is_empty() && misplaced_commit::goes_too_far(facts),
             has_redelivery: facts.inputs.iter().any(is_redelivered),
             commits_after_sending: first_loss_ns.is_empty()
                 && is_each_commit_after_a_send(facts, requests),
             commits_out_of_order: !lost.is_empty()
-                && EarlyCommits::find(facts, requests).is_some_and(|early| early.are_out_of_order),
+                && EarlyCommits::find(facts, requests).are_out_of_order(),
             lost,
             first_loss_ns,
             newest_finished_ns: BTreeMap::new(),
@@ -130,6 +139,19 @@ impl<'f> Context<'f> {
             .filter(|later_id| *later_id > id);
         let mut sends = later.flat_map(|later_id| self.requests.sends(later_id));
         sends.any(|send| send.process == fetch.process && send.is_acknowledged())
+    }
+
+    /// Returns whether the last process that exited by itself had fetched no input.
+    pub fn crashes_before_fetching(&self) -> bool {
+        let mut processes = self.requests.processes.iter();
+        let Some(last) = processes.rposition(|process| process.crash_ns().is_some()) else {
+            return false;
+        };
+        let has_fetched_input =
+            self.requests.all.iter().any(|request| {
+                request.process == last && !fetched_ids(self.facts, request).is_empty()
+            });
+        self.facts.is_consumed() && !has_fetched_input
     }
 
     /// Returns the key of the input `id`. Without keys, all inputs share one.

@@ -4,20 +4,24 @@
 
 mod commit_order;
 mod context;
+mod held;
 mod life;
 mod loss;
+mod membership;
 mod output;
 #[cfg(test)]
 mod tests;
+mod transaction;
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use plimsoll_checkers_core::cause::{CauseKind, CauseSummary};
 use plimsoll_checkers_core::finding::Recommendation;
 
 use self::context::Context;
 use super::log::Logs;
+use super::practices;
 use crate::affected::Affected;
 use crate::requests::Requests;
 use crate::{Facts, Input, PipelineVerdict};
@@ -38,7 +42,8 @@ pub(super) fn add_causes(
     verdict: &mut PipelineVerdict,
 ) {
     let violations = std::mem::take(&mut verdict.input_violations);
-    let context = requests.map(|requests| Context::new(facts, requests, &violations));
+    let practices = practices::observe(facts, requests);
+    let context = requests.map(|requests| Context::new(facts, requests, practices, &violations));
     let mut summaries: Vec<CauseSummary> = Vec::new();
     for violation in &violations {
         let causes = input_causes(context.as_ref(), &violation.affected);
@@ -46,7 +51,10 @@ pub(super) fn add_causes(
             let is_same = |summary: &&mut CauseSummary| {
                 summary.kind == kind && summary.anomaly == violation.anomaly
             };
-            let inputs = u64::from(id.is_some());
+            let inputs = match violation.affected {
+                Affected::LostWithoutIds { count, .. } => count,
+                _ => u64::from(id.is_some()),
+            };
             if let Some(summary) = summaries.iter_mut().find(is_same) {
                 summary.inputs += inputs;
                 continue;
@@ -59,8 +67,10 @@ pub(super) fn add_causes(
                 kind,
                 anomaly: violation.anomaly,
                 inputs,
+                topics: BTreeSet::new(),
                 message: violation.message.clone(),
                 life,
+                practices,
             });
         }
         if let Some(index) = violation.listed_at
@@ -68,7 +78,7 @@ pub(super) fn add_causes(
         {
             let finding = &mut verdict.findings[index];
             finding.cause.fill_in(kind);
-            finding.recommendation = Recommendation::for_application(kind);
+            finding.recommendation = Recommendation::for_application(kind, practices);
         }
     }
     summaries.sort_by_key(|summary| (summary.kind.is_unknown(), Reverse(summary.inputs)));
@@ -86,6 +96,11 @@ fn most_common_known(kinds: impl Iterator<Item = CauseKind>) -> Option<CauseKind
 
 /// Returns the cause for each `affected` input, or one without an input if there is none.
 fn input_causes(context: Option<&Context<'_>>, affected: &Affected) -> Vec<InputCause> {
+    if let (Some(context), Affected::LostWithoutIds { is_sum, .. }) = (context, affected)
+        && let Some(cause) = held::without_ids(context, *is_sum)
+    {
+        return vec![cause];
+    }
     let cause = |id| InputCause {
         id,
         kind: cause_kind(context, affected, id),
@@ -108,18 +123,33 @@ fn cause_kind(context: Option<&Context<'_>>, affected: &Affected, id: Option<i64
         }
     };
     match affected {
+        Affected::Lost(_) if context.is_some_and(|context| context.facts.join().is_used()) => {
+            from_requests(&held::in_join)
+        }
         Affected::Lost(_) => from_requests(&|context, input| {
             commit_order::refine(context, input, loss::cause_of(context, input))
         }),
         Affected::Duplicated(_) => from_requests(&output::duplicate),
         Affected::Wrong(_) => from_requests(&output::wrong),
-        Affected::CountedTwice(_) => from_requests(&|context, _| output::counted_twice(context)),
+        Affected::CountedTwice(_) => {
+            context.map_or(CauseKind::UnknownWithoutRequestLog, output::counted_twice)
+        }
         Affected::Overtaken { by, .. } => {
             from_requests(&|context, input| output::reordering(context, input, *by))
         }
-        Affected::Anonymous => from_requests(&|_, _| CauseKind::UnknownWithoutIds),
+        Affected::LostWithoutIds { .. } | Affected::Anonymous => {
+            from_requests(&|_, _| CauseKind::UnknownWithoutIds)
+        }
         Affected::Stalled(_) => CauseKind::Stalled,
+        Affected::CrashLoop(_) if context.is_some_and(Context::crashes_before_fetching) => {
+            CauseKind::CrashAtStartup
+        }
         Affected::CrashLoop(_) => CauseKind::CrashLoop,
+        Affected::Livelock { attempt, .. } => {
+            from_requests(&|context, input| membership::livelock(context, input, attempt))
+        }
+        Affected::CommitOneShort(_) => CauseKind::CommittedOneShort,
+        Affected::CommitTooFar(_) => CauseKind::CommittedTooFar,
         Affected::NewIdempotencyKey(_) => CauseKind::NewIdempotencyKey,
         Affected::Other => CauseKind::Unknown,
     }

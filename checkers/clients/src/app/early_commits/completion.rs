@@ -38,9 +38,13 @@ impl Matching {
 /// Returns whether the outputs show that the application filters out no input.
 fn reflects_every_input(control_runs: &ControlRuns) -> bool {
     let outputs = control_runs.outputs.len() as u64;
-    control_runs.shape == Shape::Anonymous
-        && outputs > 0
-        && outputs.is_multiple_of(control_runs.inputs.unsigned_abs())
+    match &control_runs.shape {
+        Shape::Anonymous => {
+            outputs > 0 && outputs.is_multiple_of(control_runs.inputs.unsigned_abs())
+        }
+        Shape::Sums(sums) => sums.iter().any(|sum| sum.millionths_per_input.is_some()),
+        _ => false,
+    }
 }
 
 /// When all outputs of an input had got so far. It is `u64::MAX` if they never did.
@@ -60,10 +64,7 @@ impl Completion {
         input: &Input<'_>,
     ) -> Option<Self> {
         let fetch = *requests.fetches(input.id).first()?;
-        // A later stage, a retry or a dead letter has taken over such an input.
-        let is_handed_on = requests.forwarded.contains(&input.id)
-            || facts.expected.has_reached_another_topic(input.id);
-        if is_handed_on || facts.expected.malformed.contains(&input.id) {
+        if facts.expected.malformed.contains(&input.id) {
             return None;
         }
         match matching {

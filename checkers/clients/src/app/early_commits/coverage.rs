@@ -8,7 +8,6 @@ use plimsoll_checkers_core::timeline::FaultWindow;
 use plimsoll_checkers_core::verdict::Unit;
 
 use super::EarlyCommits;
-use crate::requests::Requests;
 use crate::{Facts, MISSED_COUNT, PipelineVerdict};
 
 /// The count that a verdict has if commits passed unfinished inputs, and no input may be lost.
@@ -16,39 +15,37 @@ pub const EARLY_COMMIT_COUNT: &str = "early_commit_count";
 /// The count that it also has if instances exited at such a moment.
 pub const EARLY_CRASH_COUNT: &str = "early_crash_count";
 
+/// `verdict` must already have the findings of all outputs.
 pub(in crate::app) fn report(
     facts: &Facts<'_>,
-    requests: Option<&Requests>,
+    early: &EarlyCommits,
     delivery: Delivery,
     verdict: &mut PipelineVerdict,
 ) {
-    let Some(early) = requests.and_then(|requests| EarlyCommits::find(facts, requests)) else {
-        return;
-    };
-    if early.commits == 0 || delivery.permits_loss().is_some() {
+    if early.commits() == 0 || delivery.permits_loss().is_some() {
         return;
     }
-    verdict.metric("early commits", Some(early.count), Unit::Count);
-    let has_violation = !verdict.input_violations.is_empty();
-    if early.count > 0 {
-        verdict.counts.insert(EARLY_COMMIT_COUNT, early.count);
-        verdict.note(describe(&early));
+    verdict.metric("early commits", Some(early.count()), Unit::Count);
+    let has_violation = !verdict.violations.is_empty();
+    if early.count() > 0 {
+        verdict.counts.insert(EARLY_COMMIT_COUNT, early.count());
+        verdict.note(describe(early));
     }
-    if early.crashes > 0 {
-        verdict.counts.insert(EARLY_CRASH_COUNT, early.crashes);
+    if early.crashes() > 0 {
+        verdict.counts.insert(EARLY_CRASH_COUNT, early.crashes());
         if !has_violation && facts.incomplete_reason().is_none() {
-            verdict.note("an instance crashed between such a commit and its output, and the application recovered the input");
+            verdict.note("an instance crashed between the commit of an input and its output, and the application recovered that input");
         }
     } else if !has_violation {
-        report_missed(facts, &early, verdict);
+        report_missed(facts, early, verdict);
     }
 }
 
 fn describe(early: &EarlyCommits) -> String {
     format!(
         "{} of {} commits passed an input whose output had not been acknowledged",
-        with_separators(early.count),
-        with_separators(early.commits)
+        with_separators(early.count()),
+        with_separators(early.commits())
     )
 }
 
@@ -56,7 +53,7 @@ fn describe(early: &EarlyCommits) -> String {
 /// something else, so an audit decides that from all of its runs.
 fn report_missed(facts: &Facts<'_>, early: &EarlyCommits, verdict: &mut PipelineVerdict) {
     let control_runs = facts.control_runs();
-    let seen = if early.count > 0 {
+    let seen = if early.count() > 0 {
         describe(early)
     } else if control_runs.is_some_and(|runs| runs.early_commits > 0) {
         "without faults, commits passed inputs whose outputs had not been acknowledged".to_owned()

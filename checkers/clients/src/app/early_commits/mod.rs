@@ -21,58 +21,99 @@ pub use self::coverage::{EARLY_COMMIT_COUNT, EARLY_CRASH_COUNT};
 use crate::requests::{Request, Requests};
 use crate::{Facts, Input};
 
-/// The early commits of one run.
-#[derive(Debug, Default)]
+/// The early commits of one run. A commit is known by the id of its request.
+#[derive(Clone, Debug, Default)]
 pub(super) struct EarlyCommits {
-    /// The number of commits that moved the group past an input.
-    pub commits: u64,
-    /// The number of those that were early.
-    pub count: u64,
-    /// The number of exits that came after an early commit, and before the output reached a broker.
-    pub crashes: u64,
-    /// Whether there were some, and each had waited for the outputs of its newest input. Such an
-    /// application does wait, but overlooks the older inputs that other workers still have.
-    pub are_out_of_order: bool,
+    /// The commits that moved the group past an input.
+    all: BTreeSet<u64>,
+    early: BTreeSet<u64>,
+    /// Whether a commit did not even wait for the outputs of its newest input.
+    has_unfinished_newest: bool,
+    /// The processes that exited after an early commit, and before the output had reached a broker.
+    crashed: BTreeSet<usize>,
+    /// The same for the commits of inputs that had been handed to another topic.
+    crashed_after_handover: BTreeSet<usize>,
 }
 
 impl EarlyCommits {
-    /// Returns `None` if the requests cannot show when an input was finished.
-    pub fn find(facts: &Facts<'_>, requests: &Requests) -> Option<Self> {
-        Some(Self::find_with(facts, requests, Matching::of(facts)?))
+    /// Finds those for the output of `facts`. It has no commits at all if the requests cannot show when
+    /// an input was finished.
+    pub fn find(facts: &Facts<'_>, requests: &Requests) -> Self {
+        match Matching::of(facts) {
+            Some(matching) => Self::find_with(facts, requests, matching),
+            None => Self::default(),
+        }
     }
 
     /// Like [`Self::find`], for a control run, whose own history does not say how its outputs are matched.
     pub fn find_with(facts: &Facts<'_>, requests: &Requests, matching: Matching) -> Self {
-        let mut commits = BTreeSet::new();
-        let mut early = BTreeSet::new();
-        let mut crashed = BTreeSet::new();
+        let mut found = Self::default();
         // By commit and partition. The inputs ascend, so the newest one replaces the others.
         let mut is_newest_early = BTreeMap::new();
         for input in facts.inputs_after_startup() {
             let Some(commit) = requests.commit_past(input) else {
                 continue;
             };
-            commits.insert(commit.id);
+            found.all.insert(commit.id);
             let Some(completion) = Completion::of(facts, requests, matching, input) else {
                 continue;
             };
             let is_early = effective_ns(requests, commit) < completion.acknowledged_ns;
-            is_newest_early.insert((commit.id, input.partition), is_early);
-            if is_early {
-                early.insert(commit.id);
-                if is_cut_short(requests, commit.process, input, &completion) {
-                    crashed.insert(commit.process);
-                }
+            let is_hit = is_early && is_cut_short(requests, commit.process, input, &completion);
+            let crash = is_hit.then_some(commit.process);
+            if is_handed_over(facts, requests, input.id) {
+                found.crashed_after_handover.extend(crash);
+                continue;
             }
+            is_newest_early.insert((commit.id, input.partition), is_early);
+            found.early.extend(is_early.then_some(commit.id));
+            found.crashed.extend(crash);
         }
-        Self {
-            commits: commits.len() as u64,
-            count: early.len() as u64,
-            crashes: crashed.len() as u64,
-            are_out_of_order: !early.is_empty()
-                && !is_newest_early.values().any(|is_early| *is_early),
+        found.has_unfinished_newest = is_newest_early.values().any(|is_early| *is_early);
+        found
+    }
+
+    /// Adds those for another output of the same run.
+    pub fn merge(&mut self, other: Self) {
+        self.all.extend(other.all);
+        self.early.extend(other.early);
+        self.has_unfinished_newest |= other.has_unfinished_newest;
+        self.crashed.extend(other.crashed);
+        self.crashed_after_handover
+            .extend(other.crashed_after_handover);
+    }
+
+    /// Returns the number of commits that moved the group past an input.
+    pub fn commits(&self) -> u64 {
+        self.all.len() as u64
+    }
+
+    /// Returns the number of those that were early.
+    pub fn count(&self) -> u64 {
+        self.early.len() as u64
+    }
+
+    /// Returns the number of exits that hit one.
+    pub fn crashes(&self) -> u64 {
+        // A changelog is read only after a crash, so in other runs the same commits count as early.
+        if self.early.is_empty() {
+            self.crashed_after_handover.len() as u64
+        } else {
+            self.crashed.len() as u64
         }
     }
+
+    /// Returns whether there were some, and each had waited for the outputs of its newest input. Such an
+    /// application does wait, but overlooks the older inputs that other workers still have.
+    pub fn are_out_of_order(&self) -> bool {
+        !self.early.is_empty() && !self.has_unfinished_newest
+    }
+}
+
+/// Returns whether a later stage, a retry or a dead letter has taken over the input `id`.
+fn is_handed_over(facts: &Facts<'_>, requests: &Requests, id: i64) -> bool {
+    let id = facts.join().shared_id(id);
+    requests.forwarded.contains(&id) || facts.expected.has_reached_another_topic(id)
 }
 
 /// Returns when the application asked for `commit` to take effect. In a transaction, the outputs may

@@ -47,6 +47,12 @@ fn an_aimed_crash_passes_only_if_it_hit_an_early_commit_or_there_was_none() {
     for (before, after, crashes, is_tested) in [
         ("send 1; commit 1", "fetch 2 3; send 2 3", 0, true),
         ("send 1; commit 3; reset 2", "send 2 3", 1, true),
+        (
+            "forward 1 2 3; commit 3",
+            "fetch-forwarded; send 1 2 3",
+            1,
+            true,
+        ),
         ("commit 1; send 1", "fetch 2 3; send 2 3", 0, false),
         ("send 1 2; send-unanswered 3; commit 3", "", 0, false),
         (
@@ -93,6 +99,7 @@ fn without_ids_a_commit_is_early_if_nothing_was_sent_and_no_input_is_filtered_ou
         };
         let outputs = Outputs {
             is_control_run: true,
+            topic: None,
             records: vec![Output::default(); outputs],
         };
         let mut run = run("at-least-once", script);

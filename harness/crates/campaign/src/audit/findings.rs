@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 
 use plimsoll_checkers::Validity;
 use plimsoll_checkers::cause::{CauseKind, CauseSummary};
+use plimsoll_report::{Effect, Outcome};
 use serde::Serialize;
 
 use super::run_key::AuditRecord;
@@ -36,9 +37,14 @@ impl ApplicationBug {
         self.incidents.iter().any(|incident| incident == NO_FAULT)
     }
 
+    /// Returns the result of a run that shows it.
+    pub(crate) fn outcome(&self) -> Outcome {
+        Outcome::Forbidden(Effect::of(self.example.anomaly))
+    }
+
     /// Returns whether the fix of this bug is not that of the `related` cause.
     pub(crate) fn needs_own_fix(&self, related: CauseKind) -> bool {
-        related.recommendation() != self.example.kind.recommendation()
+        related.recommendation(self.example.practices) != self.example.recommendation()
     }
 
     fn includes(&self, found: &CauseSummary) -> bool {
@@ -75,6 +81,7 @@ impl ApplicationBug {
         // A loss without faults is the simplest example.
         let is_larger = found.inputs > self.example.inputs && !self.needs_no_fault();
         let is_better = new.explains(own) && (is_larger || !own.explains(new));
+        let topics = &self.example.topics | &found.topics;
         let other = if is_better {
             self.evidence = evidence;
             std::mem::replace(&mut self.example, found.clone()).kind
@@ -89,6 +96,7 @@ impl ApplicationBug {
             self.incidents.push(incident.to_owned());
         }
         self.inputs += found.inputs;
+        self.example.topics = topics;
     }
 }
 

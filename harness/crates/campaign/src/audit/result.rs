@@ -54,6 +54,9 @@ pub(crate) struct AuditResult {
     /// The number of inputs that had no output in those runs, and so need none.
     #[serde(skip)]
     pub filtered_inputs: u64,
+    /// The topics that an application writes, and that no incident checks.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub untested_topics: Vec<String>,
     /// The first run that has a verdict, which describes the setup.
     #[serde(skip)]
     pub setup: Option<Measurements>,
@@ -71,6 +74,9 @@ pub(crate) struct Verification {
     pub verified: bool,
     /// What was observed, or why the changes are not verified. It has no final period.
     pub detail: String,
+    /// The incidents that exceeded the limit on downtime, if nothing else prevents the verification.
+    #[serde(skip)]
+    pub too_long_down: Vec<String>,
 }
 
 impl Verification {
@@ -78,6 +84,7 @@ impl Verification {
         Self {
             verified: true,
             detail: observation,
+            too_long_down: Vec::new(),
         }
     }
 
@@ -85,6 +92,7 @@ impl Verification {
         Self {
             verified: false,
             detail: reason.into(),
+            too_long_down: Vec::new(),
         }
     }
 }
@@ -114,11 +122,10 @@ pub(crate) struct IncidentResult {
 impl IncidentResult {
     /// Returns the words of the result, and what the audit makes of it where they do not imply that.
     pub(crate) fn label(&self) -> String {
-        let words = self.summary.result_words();
         if self.regression.is_some() {
-            format!("{words}; regression")
+            format!("{}; regression", self.summary.result_words())
         } else if self.summary.status == Status::Failed && !self.fails_audit {
-            format!("{words}; as in the baseline")
+            format!("{}; as in the baseline", self.summary.audit_label())
         } else {
             self.summary.audit_label()
         }
@@ -214,15 +221,15 @@ fn as_properties<S: serde::Serializer>(changes: &[Change], out: S) -> Result<S::
 impl AuditResult {
     /// Returns the result of the audit: that of its worst incident, with the user's own settings.
     pub(crate) fn outcome(&self) -> Outcome {
-        let has_loss_without_faults = self.findings.iter().any(ApplicationBug::needs_no_fault);
-        let without_faults = has_loss_without_faults.then_some(Outcome::Forbidden(Effect::Loss));
+        let without_faults = self.findings.iter().find(|bug| bug.needs_no_fault());
+        let without_faults = without_faults.map(ApplicationBug::outcome);
         let results = self.tested().filter_map(|incident| incident.summary.result);
         let mut results = Vec::from_iter(results.chain(without_faults));
         if results.iter().all(|result| result.effect().is_none()) {
             results.extend(self.failing().filter_map(exceeded_limit));
         }
         // An inconclusive run can exceed a limit, and an incident that no longer applies is a regression.
-        let is_proven = has_loss_without_faults || self.failing().any(has_conclusive_run);
+        let is_proven = without_faults.is_some() || self.failing().any(has_conclusive_run);
         let valid = match self.valid {
             Validity::Invalid if !is_proven => Validity::Unknown,
             valid => valid,

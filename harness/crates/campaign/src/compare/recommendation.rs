@@ -2,7 +2,7 @@
 
 use plimsoll_checkers::CauseKind;
 use plimsoll_report::numbers::{after_ms, outage_ms};
-use plimsoll_report::text::{and_list, join, text_if};
+use plimsoll_report::text::{and_list, group, join, text_if};
 use plimsoll_report::{Effect, Outcome};
 use plimsoll_run::Situation;
 
@@ -50,7 +50,7 @@ pub(crate) fn causes(all: &[Tradeoff<'_>]) -> String {
     let pairs = all
         .iter()
         .filter_map(|tradeoff| Some((cause(*tradeoff)?, tradeoff.label())));
-    let sentences = labels::group(pairs)
+    let sentences = group(pairs)
         .into_iter()
         .map(|(cause, labels)| format!("{}, {cause}.", labels::with_any(&labels)));
     join(sentences, " ")
@@ -164,9 +164,9 @@ fn speed_change(measure: Measure, best: Tradeoff<'_>, other: Tradeoff<'_>) -> Ch
     if !own.looks_worse_than(theirs) {
         return Change::NoWorse;
     }
-    let doubt = text_if(!own.differs_from(theirs), MAY_BE_NOISE);
+    let caveat = text_if(!own.differs_from(theirs), MAY_BE_NOISE);
     let [own, theirs] = [own, theirs].map(Figure::with_wide_range);
-    Change::Worse(format!("{own} instead of {theirs}{doubt}"))
+    Change::Worse(format!("{own} instead of {theirs}{caveat}"))
 }
 
 /// Returns the name of the time without writes that the two can be compared by, and how it differs.
@@ -243,10 +243,10 @@ fn time_change(own_ms: &[f64], their_ms: &[f64], format: fn(u64) -> String, plac
     if own_worst < their_worst || own_text == their_text {
         return Change::NoWorse;
     }
-    let doubt = match own_ms.len().min(their_ms.len()) {
+    let caveat = match own_ms.len().min(their_ms.len()) {
         runs if ranges_differ(own, theirs, runs) => "",
         1 => " (one run each)",
         _ => MAY_BE_NOISE,
     };
-    Change::Worse(format!("{own_text} instead of {their_text}{place}{doubt}"))
+    Change::Worse(format!("{own_text} instead of {their_text}{place}{caveat}"))
 }

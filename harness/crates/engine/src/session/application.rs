@@ -28,6 +28,7 @@ impl GroupTracker {
         application.report = report;
         // The workload learns of these feeds only now.
         application.report.awaits_backlog |= !application.orders.feeds.is_empty();
+        application.report.is_sending_backlog |= !application.orders.feeds.is_empty();
         ApplicationOrders {
             silenced: application.orders.silenced.clone(),
             feeds: std::mem::take(&mut application.orders.feeds),
@@ -116,14 +117,29 @@ impl GroupTracker {
             ApplicationState::BeforeCommit => {
                 unless(self.is_commit_due(since_ns), "no commit is due")
             }
+            // An earlier commit may cover only the inputs from before the step.
+            ApplicationState::CommitInterval
+                if self.has_committed_all_since(since_ns + OBSERVATION_NS) =>
+            {
+                None
+            }
             ApplicationState::CommitInterval => {
                 self.unless_passed(self.commit_interval_ns(), since_ns)
             }
             ApplicationState::SlowestCommit => {
                 self.unless_passed(self.slowest_commit_ns(), since_ns)
             }
+            ApplicationState::BacklogWritten => {
+                unless(!self.is_sending_backlog(), "it is still being sent")
+            }
             ApplicationState::BacklogFetched => {
                 unless(!self.awaits_backlog(), "no instance has fetched it")
+            }
+            ApplicationState::FirstBatch => {
+                let report = self.application_report();
+                let is_open =
+                    self.is_sending_backlog() || report.is_some_and(|report| report.awaits_batch);
+                unless(!is_open, "none of it is committed")
             }
             ApplicationState::Idle => {
                 let is_quiet = self.output_ns().max(since_ns) + OBSERVATION_NS <= self.now_ns;
@@ -173,6 +189,11 @@ impl GroupTracker {
         })
     }
 
+    /// Returns whether there was a commit since `since_ns`, and one in each partition with a backlog.
+    fn has_committed_all_since(&self, since_ns: u64) -> bool {
+        self.committed_since(since_ns).is_some() && self.lagging(since_ns).is_none()
+    }
+
     fn slowest_commit_ns(&self) -> u64 {
         let slowest_ms = self
             .application_report()
@@ -186,6 +207,12 @@ impl GroupTracker {
     fn awaits_backlog(&self) -> bool {
         self.application.as_ref().is_some_and(|application| {
             application.report.awaits_backlog || !application.orders.feeds.is_empty()
+        })
+    }
+
+    fn is_sending_backlog(&self) -> bool {
+        self.application.as_ref().is_some_and(|application| {
+            application.report.is_sending_backlog || !application.orders.feeds.is_empty()
         })
     }
 
@@ -236,6 +263,25 @@ mod tests {
                 is_due,
                 "at {ms} ms"
             );
+        }
+    }
+
+    #[test]
+    fn a_commit_ends_the_wait_for_a_commit_interval_unless_it_came_at_once() {
+        for (commit_ms, now_ms, is_over) in [
+            (500, 3_000, false),
+            (500, 8_000, true),
+            (2_000, 2_000, true),
+        ] {
+            let mut group = GroupTracker::default();
+            let report = GroupReport {
+                committed: [("input-0".to_owned(), 5)].into(),
+                ..GroupReport::default()
+            };
+            group.observe(report, commit_ms * MS);
+            group.now_ns = now_ms * MS;
+            let unmet = group.unmet(ApplicationState::CommitInterval, 0, 0);
+            assert_eq!(unmet.is_none(), is_over, "at {now_ms} ms");
         }
     }
 

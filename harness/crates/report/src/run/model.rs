@@ -22,7 +22,7 @@ pub(super) fn document(context: &Context<'_>, verdict: &ModelVerdict) -> Documen
     document.summary.extend(notes.map(Block::Note));
     let in_headline = fix::recommendation(context);
     let causes = verdict.input_causes.iter().flat_map(|cause| {
-        let needs_fix = Recommendation::for_application(cause.kind) != in_headline;
+        let needs_fix = Recommendation::for_application(cause.kind, cause.practices) != in_headline;
         input_cause::of_run(cause, needs_fix, context.is_page())
     });
     document.sections = vec![
@@ -62,9 +62,8 @@ fn headline(context: &Context<'_>, verdict: &ModelVerdict) -> Headline {
     // A mirror's failover is to another cluster, so it can be tested without a leader change.
     let is_mirror = verdict.model == Model::Mirror;
     // An incident of an application needs no failover, and one that sends a bad input needs no fault.
-    let is_application_scenario = context.meta.header.scenario.is_some()
-        && verdict.model == Model::Pipeline
-        && verdict.checker_name() == "app";
+    let is_application_scenario =
+        context.meta.header.scenario.is_some() && verdict.tests_application;
     let leader_changes = verdict
         .totals
         .leader_changes

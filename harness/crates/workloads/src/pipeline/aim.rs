@@ -21,35 +21,61 @@ const LONG_SEARCH: Duration = Duration::from_secs(10);
 impl PipelineConfig {
     /// Returns how the proxy aims a crash, if the subject is an application whose outputs pass the proxy.
     pub fn aim_times(&self) -> Option<AimTimes> {
-        let has_visible_outputs = self.kind == PipelineKind::App && self.output.is_some();
-        has_visible_outputs.then(|| aim_times(self.control_runs.as_ref()))
+        let control_runs = self.control_runs.as_ref();
+        let mut topics = Vec::from_iter(self.output.iter().map(|output| &output.name));
+        topics.extend(
+            control_runs
+                .iter()
+                .flat_map(|runs| runs.other_outputs.keys()),
+        );
+        if self.kind != PipelineKind::App || topics.is_empty() {
+            return None;
+        }
+        let has_ids = topics.iter().any(|topic| self.has_outputs_with_ids(topic));
+        Some(aim_times(control_runs, has_ids))
+    }
+
+    /// A number in any other record, such as a count, could be mistaken for the id of an old input.
+    fn has_outputs_with_ids(&self, topic: &str) -> bool {
+        let control_runs = self.control_runs.as_ref();
+        if self
+            .output
+            .as_ref()
+            .is_some_and(|output| output.name == topic)
+        {
+            return control_runs.is_none_or(|runs| runs.has_ids);
+        }
+        let other = control_runs.and_then(|runs| runs.other_outputs.get(topic));
+        other.is_some_and(|other| other.has_ids)
     }
 }
 
-fn aim_times(control_runs: Option<&ControlRuns>) -> AimTimes {
+fn aim_times(control_runs: Option<&ControlRuns>, has_ids: bool) -> AimTimes {
     let interval_ms = control_runs.and_then(|runs| runs.commit_interval_ms);
     let interval = Duration::from_millis(interval_ms.unwrap_or(0));
-    match control_runs {
+    if !has_ids {
         // No output can be recognized as late, so the first commit is as good as any.
-        Some(runs) if !runs.has_ids => AimTimes {
+        AimTimes {
             holds_outputs: SHORT_SEARCH,
             spares_commits: Duration::ZERO,
-        },
-        Some(runs) if runs.early_commits > 0 => AimTimes {
+        }
+    } else if control_runs.is_some_and(|runs| runs.early_commits > 0) {
+        AimTimes {
             holds_outputs: LONG_SEARCH.saturating_add(interval),
             spares_commits: LONG_SEARCH,
-        },
+        }
+    } else {
         // A commit is spared only if the next one is due within the search.
-        _ => AimTimes {
+        AimTimes {
             holds_outputs: SHORT_SEARCH,
             spares_commits: SHORT_SEARCH.saturating_sub(interval),
-        },
+        }
     }
 }
 
 /// Remembers that the inputs `ids` are in `partition`, from `base_offset` on.
 pub(super) fn note_inputs(cx: &PipelineContext, partition: &str, base_offset: i64, ids: &[i64]) {
-    if cx.config.aim_times().is_none() {
+    if cx.config.kind != PipelineKind::App {
         return;
     }
     let positions = &mut cx.observed.borrow_mut().positions;
@@ -79,20 +105,15 @@ fn inputs_of(cx: &PipelineContext, part: &RequestPart) -> Vec<Position> {
         return Vec::new();
     };
     let topic = topic_of(partition);
-    if !has_outputs_with_ids(cx, topic) {
+    if !cx.config.has_outputs_with_ids(topic) {
         return Vec::new();
     }
     let ids = input_ids(cx, topic, batches).unwrap_or_default();
+    let join = cx.join();
     let observed = cx.observed.borrow();
-    let positions = ids.iter().filter_map(|id| observed.positions.get(id));
+    let inputs = ids.into_iter().flat_map(|id| join.parts(id));
+    let positions = inputs.filter_map(|id| observed.positions.get(&id));
     positions.cloned().collect()
-}
-
-/// A number in any other record, such as a count, could be mistaken for the id of an old input.
-fn has_outputs_with_ids(cx: &PipelineContext, topic: &str) -> bool {
-    let output = cx.output.as_ref();
-    output.is_some_and(|output| output.name == topic)
-        && cx.control_runs().is_none_or(|runs| runs.has_ids)
 }
 
 #[cfg(test)]
@@ -107,12 +128,12 @@ mod tests {
             (false, 0, 100, 0),
             (true, 1, 5_000, 10_000),
         ] {
-            let times = aim_times(Some(&ControlRuns {
-                has_ids,
+            let control_runs = ControlRuns {
                 early_commits,
                 commit_interval_ms: Some(interval_ms),
                 ..ControlRuns::default()
-            }));
+            };
+            let times = aim_times(Some(&control_runs), has_ids);
             assert_eq!(times.spares_commits, Duration::from_millis(spared_ms));
             assert!(times.holds_outputs > times.spares_commits);
         }

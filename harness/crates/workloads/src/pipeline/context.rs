@@ -5,7 +5,9 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::rc::Rc;
 use std::time::Duration;
 
-use plimsoll_checkers::history::pipeline::{ControlRuns, EndOffsets, GroupState, Offsets, Shape};
+use plimsoll_checkers::history::pipeline::{
+    ControlRuns, EndOffsets, GroupState, Join, Offsets, Shape,
+};
 use plimsoll_engine::session::NodeIndex;
 use plimsoll_engine::tasks::TaskContext;
 use plimsoll_kafka_client::messages::groups::CoordinatorKey;
@@ -13,9 +15,11 @@ use plimsoll_nemesis::schedule::script::Feed;
 use plimsoll_proxy::Position;
 use plimsoll_proxy::request_log::RequestEvent;
 
+use super::batches::Batches;
 use super::output::OutputReader;
 use super::topic::Topic;
 use super::topic_reader::read_output_topic;
+use super::writes::Writes;
 use super::{PipelineContext, PipelineWorkload};
 
 /// The latest observations.
@@ -31,7 +35,7 @@ pub(super) struct Observed {
     pub committed: Offsets,
     /// By partition of any topic, the offset after the last record that an instance has fetched.
     pub fetched: Offsets,
-    /// Where each acknowledged input is, by id, if crashes are aimed.
+    /// Where each acknowledged input of an application is, by id.
     pub positions: BTreeMap<i64, Position>,
     /// The end offsets of the input and the output.
     pub ends: EndOffsets,
@@ -41,6 +45,9 @@ pub(super) struct Observed {
     /// The extra input that the scenario has asked for.
     pub feeds: VecDeque<Feed>,
     pub backlog: Backlog,
+    pub batches: Batches,
+    /// What the subject has sent and committed so far.
+    pub writes: Writes,
     /// How far the log of each instance has been recorded.
     pub logs: BTreeMap<String, LogPosition>,
     /// The topics that belong to other users of the cluster.
@@ -156,6 +163,12 @@ impl PipelineContext {
         }
     }
 
+    /// Returns whether a backlog has yet to be sent.
+    pub(super) fn is_sending_backlog(&self) -> bool {
+        let observed = self.observed.borrow();
+        !observed.feeds.is_empty() || matches!(observed.backlog, Backlog::Sending)
+    }
+
     /// Returns the last observed end offsets of the input and the output.
     pub fn end_offsets(&self) -> EndOffsets {
         self.observed.borrow().ends.clone()
@@ -189,6 +202,12 @@ impl PipelineContext {
     /// Returns what the control runs of an application have shown so far.
     pub(super) fn control_runs(&self) -> Option<&ControlRuns> {
         self.config.control_runs.as_ref()
+    }
+
+    /// Returns which inputs share an id and a key.
+    pub(super) fn join(&self) -> Join {
+        self.control_runs()
+            .map_or(Join::default(), |control_runs| control_runs.join)
     }
 
     /// Returns whether this is a control run. The shape of the outputs is known only after the last one.

@@ -5,6 +5,7 @@
 //! it never joins the group.
 
 mod aim;
+mod batches;
 mod compacted;
 mod context;
 mod control_runs;
@@ -27,6 +28,7 @@ mod supervision;
 mod topic;
 mod topic_reader;
 mod visibility;
+mod writes;
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
@@ -148,6 +150,7 @@ impl PipelineWorkload {
         if self.config.kind == PipelineKind::App {
             supervision::spawn(cx);
             requests::spawn(cx);
+            batches::spawn(cx);
             control_runs::record(cx);
             other_topics::exclude_existing(cx).await?;
         } else if cx.requests.is_some() {
@@ -161,10 +164,17 @@ impl PipelineWorkload {
 
         let mut feeder = Feeder::spawn(cx);
         startup::await_subject(cx, &mut feeder).await?;
+        if cx.is_first_control_run() && cx.join().is_used() {
+            control_runs::require_join(cx, &mut feeder).await?;
+        }
         let first_id = feeder.end_probes();
         cx.tasks.record(Consuming { first_id }.to_op());
         if cx.is_first_control_run() {
-            control_runs::calibrate(cx, &mut feeder).await?;
+            // In a livelock, the output of a burst never stops growing.
+            tokio::select! {
+                calibrated = control_runs::calibrate(cx, &mut feeder) => calibrated?,
+                _ = batches::conclusion(cx) => {}
+            }
         }
         cx.tasks.ready();
         // Control runs must all have the same input, which is sent in bursts and not at a rate.

@@ -52,6 +52,11 @@ pub trait Subject: 'static {
         false
     }
 
+    /// Returns whether the final read also checks state that no request to a broker shows.
+    fn has_invariant(&self) -> bool {
+        false
+    }
+
     /// Returns whether it may write to topics besides its output, such as one for dead letters.
     fn may_write_other_topics(&self) -> bool {
         false
@@ -62,8 +67,9 @@ pub trait Subject: 'static {
         Vec::new()
     }
 
-    /// Returns an input record. Records with different ids must differ.
-    fn encode(&self, _id: i64, default: Record) -> Record {
+    /// Returns an input record. Records with different ids must differ. The subject is to see
+    /// `shared_id` in it, which is the same as `id` except in the later parts of a join.
+    fn encode(&self, _id: i64, _shared_id: i64, default: Record) -> Record {
         default
     }
 

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use plimsoll_checkers::Anomaly;
-use plimsoll_checkers::cause::CauseKind;
+use plimsoll_checkers::cause::{CauseKind, Practice};
 use plimsoll_checkers::history::pipeline::{ControlRuns, Shape, SideRole};
 use plimsoll_clusters::INSTANCE_LOG_DIR;
 use plimsoll_report::document::{Block, Cell, Fact, Item, Status};
@@ -70,7 +70,7 @@ impl Report<'_> {
             Block::Heading(Item::new(Status::Invalid, heading)),
             Block::Paragraph(describe(finding)),
         ];
-        let fix = example.kind.recommendation();
+        let fix = example.recommendation();
         let is_in_headline = fix.is_some_and(|fix| main_fix.starts_with(fix));
         let payload = example
             .life
@@ -134,13 +134,17 @@ impl Report<'_> {
 
     /// Says how to avoid the duplicates that at-least-once delivery permits.
     pub(super) fn duplicates_fix(&self) -> String {
-        let remedy = if self.options.output_choice().properties().is_in_cluster {
+        let practices = self.control_runs.map(|runs| runs.practices);
+        if practices.is_some_and(|practices| practices.contains(Practice::Transactions)) {
+            return "The application uses transactions, which should prevent duplicates. With --expect exactly-once, the audit fails on them and names their causes.".to_owned();
+        }
+        let recommendation = if self.options.output_choice().properties().is_in_cluster {
             "use transactions, or let the receiver skip the ids that it has seen, because inputs are processed again after a restart or a rebalance. enable.idempotence=true prevents only the copies that the producer's own retries add"
         } else {
             "store the id of each input with its effect, and skip the ids that are already there"
         };
         format!(
-            "None is needed if an output may appear twice. Otherwise, {remedy}. With --expect exactly-once, the audit fails on duplicates and names their causes."
+            "None is needed if an output may appear twice. Otherwise, {recommendation}. With --expect exactly-once, the audit fails on duplicates and names their causes."
         )
     }
 
@@ -167,6 +171,8 @@ impl Report<'_> {
 fn anomaly_phrase(anomaly: Anomaly) -> Option<&'static str> {
     match anomaly {
         Anomaly::CrashLoop => Some("put the application in a crash loop"),
+        Anomaly::Livelock => Some("made the application repeat one batch forever"),
+        Anomaly::MisplacedCommit => Some("showed a wrong committed offset"),
         Anomaly::StuckPartition | Anomaly::StalledInput => Some("made the application stall"),
         Anomaly::WrongOutput => Some("led to wrong outputs"),
         Anomaly::BrokenInvariant => Some("made --check-command fail"),
@@ -179,7 +185,8 @@ fn anomaly_phrase(anomaly: Anomaly) -> Option<&'static str> {
 fn related_causes(finding: &ApplicationBug) -> [Block; 2] {
     let item = |kind: &CauseKind| {
         let fix = if finding.needs_own_fix(*kind) {
-            format!("Fix: {}", kind.recommendation().unwrap_or_default())
+            let fix = kind.recommendation(finding.example.practices);
+            format!("Fix: {}", fix.unwrap_or_default())
         } else {
             "The fix is the same.".to_owned()
         };
@@ -195,6 +202,9 @@ fn related_causes(finding: &ApplicationBug) -> [Block; 2] {
 /// Says in which incidents, and to how many inputs, `finding` happened.
 pub(super) fn occurrence(finding: &ApplicationBug) -> String {
     let example = &finding.example;
+    if example.anomaly == Anomaly::MisplacedCommit {
+        return "It does not depend on a fault.".to_owned();
+    }
     let incidents = Vec::from_iter(
         finding
             .incidents
@@ -209,12 +219,20 @@ pub(super) fn occurrence(finding: &ApplicationBug) -> String {
         ),
     ];
     // A stall names only the first input of each partition.
-    let is_stall = matches!(example.kind, CauseKind::Stalled | CauseKind::CrashLoop);
+    let is_stall = matches!(
+        example.kind,
+        CauseKind::Stalled | CauseKind::CrashLoop | CauseKind::CrashAtStartup
+    ) || example.anomaly == Anomaly::Livelock;
     let inputs = text_if(
         finding.inputs > 0 && !is_stall,
         format!(" to {}", counted(finding.inputs, "input")),
     );
-    format!("It happened{inputs} {}.", join(occasions, ", and "))
+    let topics = Vec::from_iter(&example.topics);
+    let topics = text_if(
+        !topics.is_empty(),
+        format!(" It affected the outputs in {}.", and_list(&topics)),
+    );
+    format!("It happened{inputs} {}.{topics}", join(occasions, ", and "))
 }
 
 fn describe(finding: &ApplicationBug) -> String {
@@ -279,6 +297,7 @@ fn declarations(control_runs: &ControlRuns) -> Vec<String> {
             Key::DeadLetterTopics,
             &[SideRole::Unread, SideRole::DeadLetter],
         ),
+        list(Key::IgnoreTopics.name(), Vec::new()),
         list(
             Key::IgnoreFields.name(),
             control_runs

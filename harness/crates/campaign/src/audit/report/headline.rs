@@ -8,6 +8,7 @@ use plimsoll_report::{Effect, Outcome};
 use plimsoll_workloads::WorkloadChoice;
 
 use super::inputs::Report;
+use crate::audit::catalog::application::FULL_BACKLOG;
 use crate::audit::manifest::AuditManifest;
 use crate::audit::result::AuditResult;
 use crate::audit::setup;
@@ -85,8 +86,10 @@ impl Report<'_> {
     }
 
     fn no_loss(&self) -> String {
-        let summaries = Vec::from_iter(self.result.tested().map(|incident| &incident.summary));
-        if summaries.iter().any(|summary| summary.lost != Some(0)) {
+        let tested = self.result.tested();
+        let checked = tested.filter(|incident| incident.name != FULL_BACKLOG);
+        let summaries = Vec::from_iter(checked.map(|incident| &incident.summary));
+        if summaries.is_empty() || summaries.iter().any(|summary| summary.lost != Some(0)) {
             return text_if(self.effects().is_empty(), "No incident had a finding.");
         }
         let incidents = counted(summaries.len() as u64, "incident");
@@ -251,5 +254,15 @@ pub(in crate::audit) fn limits_of_pass(manifest: &AuditManifest, result: &AuditR
         counted(result.filtered_inputs, "input")
     );
     let filtered = text_if(result.filtered_inputs > 0, filtered);
-    join([minority, filtered], " ")
+    let mut runs = result.setup.iter();
+    let at_risk = text_if(
+        runs.any(|run| run.detail.records_at_risk.is_some()),
+        "Writes do not wait for the followers, so a leader that crashes can lose records.",
+    );
+    let untested = format!(
+        "Not tested: what the application writes to {}, which is ignored or does not follow from the inputs.",
+        and_list(&result.untested_topics)
+    );
+    let untested = text_if(!result.untested_topics.is_empty(), untested);
+    join([minority, filtered, at_risk, untested], " ")
 }
