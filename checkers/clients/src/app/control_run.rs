@@ -104,9 +104,8 @@ impl<'h> ControlRun<'h> {
 
     /// Returns whether some inputs ended in `topic` instead of the output, as dead letters do.
     pub fn diverts_to(&self, topic: &str) -> bool {
-        let expected = &self.facts.expected;
-        let mut ids = expected.diverted.get(topic).into_iter().flatten();
-        !expected.passed_topics.contains(topic) && ids.any(|id| self.facts.input(*id).is_some())
+        let is_input = |id| self.facts.input(id).is_some();
+        self.facts.expected.has_set_aside(topic, is_input)
     }
 
     /// Returns whether the application sends its outputs with `acks=0`.

@@ -225,6 +225,12 @@ impl Expected {
         ))
     }
 
+    /// Returns whether the topic `name` has inputs that have no output, and is no log of most inputs.
+    pub(super) fn has_set_aside(&self, name: &str, is_input: impl Fn(i64) -> bool) -> bool {
+        let mut ids = self.diverted.get(name).into_iter().flatten();
+        !self.passed_topics.contains(name) && ids.any(|id| is_input(*id))
+    }
+
     pub(super) fn is_diverted(&self, id: i64) -> bool {
         self.diverted.values().any(|ids| ids.contains(&id))
     }

@@ -114,8 +114,6 @@ fn learn_other_output(
         learned.diverted = learned.diverted.saturating_sub(count);
         learned.passed_topics.insert(topic.to_owned());
     }
-    learned.commits = learned.commits.max(other.commits);
-    learned.early_commits = learned.early_commits.max(other.early_commits);
     // Faults can send further inputs there, as to a topic for dead letters.
     other.filtered.clear();
     let losses = other.losses.drain(..);
@@ -294,11 +292,14 @@ pub fn describe_control_runs(control_runs: &ControlRuns) -> String {
     if !clauses.is_empty() {
         sentences.push(format!("An instance {}", and_list(&clauses)));
     }
-    if control_runs.early_commits > 0 {
+    let outputs = control_runs.other_outputs.values().chain([control_runs]);
+    if let Some(worst) = outputs.max_by_key(|output| output.early_commits)
+        && worst.early_commits > 0
+    {
         sentences.push(format!(
             "{} of {} commits passed an input whose output had not been acknowledged",
-            with_separators(control_runs.early_commits),
-            with_separators(control_runs.commits)
+            with_separators(worst.early_commits),
+            with_separators(worst.commits)
         ));
     }
     if !control_runs.ignored.is_empty() {

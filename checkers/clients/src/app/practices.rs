@@ -44,8 +44,10 @@ fn is_followed(practice: Practice, facts: &Facts<'_>, all: &[Request]) -> bool {
             sends(Api::TxnOffsetCommit) && !sends(Api::OffsetCommit)
         }
         Practice::DeadLetters => facts.expected.side_topics.iter().any(|(topic, role)| {
-            matches!(role, SideRole::Unread | SideRole::DeadLetter)
-                && !facts.expected.passed_topics.contains(topic)
+            // Heartbeats and metrics are unread too.
+            let is_input = |id| facts.input(id).is_some();
+            *role == SideRole::DeadLetter
+                || (*role == SideRole::Unread && facts.expected.has_set_aside(topic, is_input))
         }),
     }
 }

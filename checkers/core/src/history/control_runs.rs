@@ -136,8 +136,7 @@ pub struct ControlRuns {
     pub slowest_commit_ms: Option<u64>,
     /// The number of commits in both runs that passed an input, if their outputs were seen and have ids.
     pub commits: u64,
-    /// The number of those that passed an input whose output had not been acknowledged. Of several
-    /// output topics, the one with the most counts.
+    /// The number of those that passed an input whose output had not been acknowledged.
     pub early_commits: u64,
     /// The microseconds that one busy instance needs for an input. `None` without a request log.
     pub input_us: Option<u64>,
@@ -171,6 +170,11 @@ impl ControlRuns {
             || self.shape.is_compared_as_whole()
             || self.other_outputs.values().any(Self::needs_all_inputs);
         needs_all && self.inputs > 0
+    }
+
+    /// Returns whether a commit passed an input whose output, in any topic, had not been acknowledged.
+    pub fn has_early_commits(&self) -> bool {
+        self.early_commits > 0 || self.other_outputs.values().any(Self::has_early_commits)
     }
 
     /// Returns whether records may pass through other topics on their way to the output.

@@ -55,7 +55,7 @@ fn report_missed(facts: &Facts<'_>, early: &EarlyCommits, verdict: &mut Pipeline
     let control_runs = facts.control_runs();
     let seen = if early.count() > 0 {
         describe(early)
-    } else if control_runs.is_some_and(|runs| runs.early_commits > 0) {
+    } else if control_runs.is_some_and(|runs| runs.has_early_commits()) {
         "without faults, commits passed inputs whose outputs had not been acknowledged".to_owned()
     } else {
         return;

@@ -59,7 +59,7 @@ fn aim_times(control_runs: Option<&ControlRuns>, has_ids: bool) -> AimTimes {
             holds_outputs: SHORT_SEARCH,
             spares_commits: Duration::ZERO,
         }
-    } else if control_runs.is_some_and(|runs| runs.early_commits > 0) {
+    } else if control_runs.is_some_and(ControlRuns::has_early_commits) {
         AimTimes {
             holds_outputs: LONG_SEARCH.saturating_add(interval),
             spares_commits: LONG_SEARCH,
