@@ -17,7 +17,6 @@ const RESERVED_NAMES: &[&str] = &[
     "node-exit",
     "none",
     "observe",
-    "partition-event",
     "phase",
     "replica",
     "settled",
@@ -29,6 +28,7 @@ const RESERVED_NAMES: &[&str] = &[
     "topic-deleted",
     "topic-gone",
     "topics-followed",
+    "watch-event",
 ];
 
 static KINDS: LazyLock<Mutex<Vec<FaultKind>>> =

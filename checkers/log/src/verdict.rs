@@ -14,7 +14,7 @@ use crate::causes::Decisions;
 use crate::check_result::Findings;
 use crate::consistency::Consistency;
 use crate::measures::{Measures, lost_ms};
-use crate::watch::other_topics;
+use crate::watch::other_topics::{self, Impact};
 
 /// The verdict on a replicated log.
 pub type LogVerdict = Verdict<LogDetail>;
@@ -40,6 +40,9 @@ pub struct LogDetail {
     /// The other topics that a watch followed, and those that it could not see.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub other_topics: Option<TopicsFollowed>,
+    /// The findings in those topics, summed for each anomaly, topic and group. The worst are first.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub affected_topics: Vec<Impact>,
     /// The guarantees that the history was checked against.
     pub guarantees: Guarantees,
 }
@@ -54,12 +57,13 @@ pub fn evaluate(mut findings: Findings, guarantees: &Guarantees) -> LogVerdict {
     let checked = checked_anomalies(&decisions, guarantees, &findings);
     let mut not_tested = findings.not_tested;
     not_tested.extend(findings.not_tested_by_watch);
-    not_tested.extend(
-        findings
-            .other_topics
-            .iter()
-            .flat_map(|topics| topics.not_tested()),
-    );
+    let mut affected_topics = Vec::new();
+    if let Some(topics) = &mut findings.other_topics {
+        topics.amend(&mut not_tested);
+        if findings.harness_failure.is_none() {
+            affected_topics = std::mem::take(&mut topics.impacts);
+        }
+    }
     let mut verdict = Verdict::new(LogDetail {
         consistency: findings.consistency,
         lost_omitted: NonZeroUsize::new(
@@ -69,6 +73,7 @@ pub fn evaluate(mut findings: Findings, guarantees: &Guarantees) -> LogVerdict {
         loss_prevented_by: None,
         unmeasured: Vec::new(),
         other_topics: findings.other_topics.map(|topics| topics.followed),
+        affected_topics,
         guarantees: guarantees.clone(),
     });
     for (anomaly, definition) in checked {

@@ -1,19 +1,31 @@
-// Administers the cluster of secure_kafka.sh. The first argument is the bootstrap servers.
+// Administers the cluster of secure_kafka.sh. The first argument is the bootstrap servers. Several commands
+// can be joined with `then`, which saves starting a JVM for each.
 //
 //   allow USER:OPERATION:RESOURCE_TYPE:NAME...   NAME is a prefix, `*` or `kafka-cluster`
+//   deny USER:OPERATION:RESOURCE_TYPE:NAME...
 //   create TOPIC PARTITIONS REPLICATION_FACTOR [SETTING=VALUE...]
 //   alter TOPIC SETTING=VALUE...
 //   recreate TOPIC PARTITIONS REPLICATION_FACTOR deletes the topic, and creates another with its name
 //   delete TOPIC
-//   reassign TOPIC BROKER                        moves partition 0 to this broker alone, and waits
+//   reassign TOPIC BROKER...                     moves partition 0 to these brokers, and waits
+//   add-partitions TOPIC TOTAL
+//   delete-records TOPIC OFFSET                  removes the records of partition 0 before this offset
+//   fill TOPIC RECORDS [PARTITION]               writes records with different keys, by default to partition 0
+//   read GROUP TOPIC RECORDS                     joins the group, commits this many records, and leaves
+//   consume GROUP TOPIC [SETTING=VALUE...]       stays in the group, and commits, until the topic is deleted
+//   reset GROUP TOPIC OFFSET                     sets the offset of a stopped group in partition 0
+//   delete-group GROUP
 //   traffic TOPIC [RECORDS]                      writes records and commits them as the group TOPIC. Without a
 //                                                number, it also deletes them, until the topic is deleted
 //   elect-unclean TOPIC                          forces an election until every partition has a leader
 //   snapshot                                     prints all topics, end offsets, settings, groups and ACLs
 
+import java.time.Duration;
 import java.util.*;
 import java.util.concurrent.*;
 import org.apache.kafka.clients.admin.*;
+import org.apache.kafka.clients.consumer.ConsumerRecord;
+import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.clients.producer.*;
 import org.apache.kafka.common.ElectionType;
@@ -21,38 +33,53 @@ import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.acl.*;
 import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.resource.*;
+import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 
 public class SecureKafkaAdmin {
     public static void main(String[] args) throws Exception {
-        List<String> rest = Arrays.asList(args).subList(2, args.length);
         try (Admin admin = Admin.create(Map.of("bootstrap.servers", args[0]))) {
-            switch (args[1]) {
-                case "allow" -> allow(admin, rest);
-                case "create" -> create(admin, rest);
-                case "alter" -> alter(admin, rest);
-                case "recreate" -> {
-                    admin.deleteTopics(rest.subList(0, 1)).all().get();
-                    create(admin, rest);
-                }
-                case "delete" -> admin.deleteTopics(rest).all().get();
-                case "reassign" -> reassign(admin, new TopicPartition(rest.get(0), 0), Integer.parseInt(rest.get(1)));
-                case "traffic" -> traffic(admin, args[0], rest);
-                case "elect-unclean" -> electUnclean(admin, rest.get(0));
-                case "snapshot" -> snapshot(admin).forEach(System.out::println);
-                default -> throw new IllegalArgumentException("unknown command " + args[1]);
+            for (String command : String.join(" ", Arrays.asList(args).subList(1, args.length)).split(" then ")) {
+                List<String> words = Arrays.asList(command.split(" "));
+                run(admin, args[0], words.get(0), words.subList(1, words.size()));
             }
         }
     }
 
-    static void allow(Admin admin, List<String> rules) throws Exception {
+    static void run(Admin admin, String servers, String command, List<String> args) throws Exception {
+        switch (command) {
+            case "allow" -> addAcls(admin, args, AclPermissionType.ALLOW);
+            case "deny" -> addAcls(admin, args, AclPermissionType.DENY);
+            case "create" -> create(admin, args);
+            case "alter" -> alter(admin, args);
+            case "recreate" -> {
+                admin.deleteTopics(args.subList(0, 1)).all().get();
+                create(admin, args);
+            }
+            case "delete" -> admin.deleteTopics(args).all().get();
+            case "reassign" -> reassign(admin, new TopicPartition(args.get(0), 0), args.subList(1, args.size()));
+            case "add-partitions" -> admin.createPartitions(Map.of(args.get(0), NewPartitions.increaseTo(Integer.parseInt(args.get(1))))).all().get();
+            case "delete-records" -> admin.deleteRecords(Map.of(new TopicPartition(args.get(0), 0), RecordsToDelete.beforeOffset(Long.parseLong(args.get(1))))).all().get();
+            case "fill" -> fill(servers, args);
+            case "read" -> read(servers, args);
+            case "consume" -> consume(admin, servers, args);
+            case "reset" -> admin.alterConsumerGroupOffsets(args.get(0), Map.of(new TopicPartition(args.get(1), 0), new OffsetAndMetadata(Long.parseLong(args.get(2))))).all().get();
+            case "delete-group" -> admin.deleteConsumerGroups(args).all().get();
+            case "traffic" -> traffic(admin, servers, args);
+            case "elect-unclean" -> electUnclean(admin, args.get(0));
+            case "snapshot" -> snapshot(admin).forEach(System.out::println);
+            default -> throw new IllegalArgumentException("unknown command " + command);
+        }
+    }
+
+    static void addAcls(Admin admin, List<String> rules, AclPermissionType permission) throws Exception {
         List<AclBinding> acls = new ArrayList<>();
         for (String rule : rules) {
             String[] part = rule.split(":");
             boolean isLiteral = part[3].equals("*") || part[2].equals("CLUSTER");
             acls.add(new AclBinding(
                 new ResourcePattern(ResourceType.valueOf(part[2]), part[3], isLiteral ? PatternType.LITERAL : PatternType.PREFIXED),
-                new AccessControlEntry("User:" + part[0], "*", AclOperation.valueOf(part[1]), AclPermissionType.ALLOW)));
+                new AccessControlEntry("User:" + part[0], "*", AclOperation.valueOf(part[1]), permission)));
         }
         admin.createAcls(acls).all().get();
         while (!admin.describeAcls(AclBindingFilter.ANY).values().get().containsAll(acls)) Thread.sleep(50);
@@ -74,9 +101,54 @@ public class SecureKafkaAdmin {
         admin.incrementalAlterConfigs(Map.of(new ConfigResource(ConfigResource.Type.TOPIC, args.get(0)), changes)).all().get();
     }
 
-    static void reassign(Admin admin, TopicPartition partition, int broker) throws Exception {
-        admin.alterPartitionReassignments(Map.of(partition, Optional.of(new NewPartitionReassignment(List.of(broker))))).all().get();
+    static void reassign(Admin admin, TopicPartition partition, List<String> ids) throws Exception {
+        List<Integer> brokers = ids.stream().map(Integer::valueOf).toList();
+        admin.alterPartitionReassignments(Map.of(partition, Optional.of(new NewPartitionReassignment(brokers)))).all().get();
         while (!admin.listPartitionReassignments().reassignments().get().isEmpty()) Thread.sleep(100);
+    }
+
+    static void fill(String servers, List<String> args) throws Exception {
+        int partition = args.size() > 2 ? Integer.parseInt(args.get(2)) : 0;
+        // A new partition's leader may reject the first batch, and must not accept a later one before it.
+        Map<String, Object> settings = Map.of("bootstrap.servers", servers, "max.in.flight.requests.per.connection", 1);
+        try (Producer<String, String> producer = new KafkaProducer<>(settings, new StringSerializer(), new StringSerializer())) {
+            List<Future<RecordMetadata>> sends = new ArrayList<>();
+            for (int key = 0; key < Integer.parseInt(args.get(1)); key++) {
+                sends.add(producer.send(new ProducerRecord<>(args.get(0), partition, "key" + key, "value")));
+            }
+            for (Future<RecordMetadata> send : sends) send.get();
+        }
+    }
+
+    static KafkaConsumer<String, String> subscribe(String servers, String group, String topic, List<String> overrides) {
+        Map<String, Object> settings = new HashMap<>(Map.of("bootstrap.servers", servers, "group.id", group));
+        for (String setting : overrides) settings.put(setting.split("=")[0], setting.split("=")[1]);
+        var consumer = new KafkaConsumer<>(settings, new StringDeserializer(), new StringDeserializer());
+        consumer.subscribe(List.of(topic));
+        return consumer;
+    }
+
+    static void read(String servers, List<String> args) {
+        long end = Long.parseLong(args.get(2));
+        try (var consumer = subscribe(servers, args.get(0), args.get(1), List.of("auto.offset.reset=earliest", "enable.auto.commit=false"))) {
+            while (true) {
+                for (ConsumerRecord<String, String> record : consumer.poll(Duration.ofMillis(100))) {
+                    if (record.offset() + 1 < end) continue;
+                    consumer.commitSync(Map.of(new TopicPartition(record.topic(), 0), new OffsetAndMetadata(end, record.leaderEpoch(), "")));
+                    return;
+                }
+            }
+        }
+    }
+
+    static void consume(Admin admin, String servers, List<String> args) throws Exception {
+        try (var consumer = subscribe(servers, args.get(0), args.get(1), args.subList(2, args.size()))) {
+            // One broker may not know the topic just after its restart.
+            for (int misses = 0; misses < 3; Thread.sleep(200)) {
+                consumer.poll(Duration.ofMillis(300));
+                misses = admin.listTopics().names().get().contains(args.get(1)) ? 0 : misses + 1;
+            }
+        }
     }
 
     static void traffic(Admin admin, String servers, List<String> args) throws Exception {

@@ -6,6 +6,7 @@
 #   secure_kafka.sh DIR kill [N]                           SIGKILL one node or all
 #   secure_kafka.sh DIR up N | restart N                   start a node again, and wait until it serves
 #   secure_kafka.sh DIR wipe N                             give a stopped node an empty disk
+#   secure_kafka.sh DIR forget N                           remove the metadata log of a stopped node
 #   secure_kafka.sh DIR admin COMMAND...                   run SecureKafkaAdmin.java as a super user
 #
 # DIR/bootstrap has the SASL_SSL address of node 1. DIR/bootstrap-{mtls,expired,plaintext} have its
@@ -188,6 +189,7 @@ kill) signal KILL "${3:-}" ;;
 up) launch "$3" && await "$3" ;;
 restart) signal TERM "$3" && launch "$3" && await "$3" ;;
 wipe) rm -r "${dir:?}/$3/data" && format "$3" ;;
+forget) rm -r "${dir:?}/$3/data/__cluster_metadata-0" ;;
 admin) admin "${@:3}" ;;
 *) echo "unknown command $2; see the top of $0" >&2 && exit 64 ;;
 esac

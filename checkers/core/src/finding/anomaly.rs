@@ -135,8 +135,26 @@ pub enum Anomaly {
     LogTruncation,
     /// A partition elected a leader from outside the ISR.
     UncleanElection,
-    /// The committed offset of a group is no longer in the log.
+    /// The committed offset of a group is beyond the end of the log.
     OffsetOutOfLog,
+    /// A topic disappeared together with all others.
+    VanishedTopic,
+    /// Records were removed before a group had committed them.
+    UnreadRecords,
+    /// A deletion or a change of settings removed records that may still have been needed.
+    RemovedRecords,
+    /// A group without consumers was moved past records.
+    ForwardReset,
+    /// A group without consumers was moved back.
+    BackwardReset,
+    /// The committed offset of a group was deleted, or expired.
+    RemovedOffset,
+    /// Records were written to a new partition before a group was assigned it.
+    LateAssignment,
+    /// A partition could not take writes.
+    WriteOutage,
+    /// A topic was changed so that one restart stops its writes.
+    FragileTopic,
 
     // Mirrors.
     /// The primary was destroyed before the mirror had copied its last records.

@@ -41,15 +41,29 @@ pub enum Recommendation {
         cause: CauseKind,
     },
 
-    // A topic that a watch follows. Its settings are not known.
-    /// The only replica of a partition lost its data.
+    // A topic that a watch follows.
+    /// The only replica of a partition was down, or lost its data.
     AddReplicas,
+    /// A topic needs every replica in order to take writes.
+    KeepSpareReplica,
+    /// A partition had too many replicas down or behind at once.
+    WaitForReplicas,
     /// A replica outside the ISR became leader.
     AvoidUncleanElections,
     /// Records were removed before a group had committed them.
     KeepUnconsumedRecords,
     /// A group's offset is beyond a truncation.
     ResetGroupOffsets,
+    /// A group's offset was moved or removed.
+    RestoreGroupOffsets,
+    /// A group may have started a new partition at its end.
+    StartAtEarliest,
+    /// A topic was deleted with records that may have been needed.
+    CheckBeforeDeleting,
+    /// A topic was changed to keep less.
+    RestoreTopicSettings,
+    /// The controllers lost the cluster's metadata.
+    ProtectMetadata,
 
     // A mirror.
     /// The primary was destroyed with records that the mirror had not copied yet.
@@ -107,7 +121,13 @@ impl fmt::Display for Recommendation {
                 "Commit offsets only after their records have been processed, as with `--set commit=after`. A crash then repeats records instead of skipping them."
             }
             Self::AddReplicas => {
-                "Raise the replication factor of the topic, so that no disk has the only copy."
+                "Raise the replication factor of the topic, so that no broker has the only copy."
+            }
+            Self::KeepSpareReplica => {
+                "Give the topic more replicas than its min.insync.replicas, such as 3 replicas with a minimum of 2."
+            }
+            Self::WaitForReplicas => {
+                "Stop only one broker at a time, and only while every partition has all of its replicas in sync."
             }
             Self::AvoidUncleanElections => {
                 "Check that the topic has unclean.leader.election.enable=false, and that no operator forces an unclean election."
@@ -117,6 +137,21 @@ impl fmt::Display for Recommendation {
             }
             Self::ResetGroupOffsets => {
                 "Reset the group's offset to the one at which the log was truncated."
+            }
+            Self::RestoreGroupOffsets => {
+                "If this was not intended, stop the group's consumers and restore its earlier offsets with `kafka-consumer-groups.sh --reset-offsets`, while the log still has those records."
+            }
+            Self::StartAtEarliest => {
+                "Give the group's consumers auto.offset.reset=earliest before you add partitions. If they have `latest`, reset the group to the start of the new partitions."
+            }
+            Self::CheckBeforeDeleting => {
+                "Before you delete a topic, stop its producers, and check that every reader has reached its end. The deleted records must be sent again."
+            }
+            Self::RestoreTopicSettings => {
+                "If this was not intended, restore the topic's settings before more records are removed. Use kafka-configs.sh or IncrementalAlterConfigs, because AlterConfigs resets every setting that it does not name."
+            }
+            Self::ProtectMetadata => {
+                "Stop the brokers and copy their log directories, which may still have the records. Run at least three controllers on persistent disks, and never format a majority of them."
             }
             Self::AlertOnMirrorLag => {
                 "The primary acknowledges a record before the mirror has copied it. Alert on the mirror's lag. Only a cluster whose acks=all spans two sites avoids the loss."

@@ -12,6 +12,7 @@ use crate::anomalies::CHECKS;
 use crate::causes::{ComponentEvidence, LossEvidence};
 use crate::check_result::Findings;
 use crate::measures::Measures;
+use crate::watch::other_topics::apply_strict;
 
 /// The decisions on the findings of a run.
 #[derive(Default)]
@@ -43,8 +44,10 @@ impl Decisions {
         );
         if let Some(other_topics) = &mut all.other_topics {
             for found in std::mem::take(&mut other_topics.findings) {
+                let without_strict = found.permitted;
+                let found = apply_strict(found, guarantees);
                 if !decisions.has_harness_failed
-                    && decisions.count(&found, found.permitted, found.permitted)
+                    && decisions.count(&found, found.permitted, without_strict)
                 {
                     decisions.listed.push(found);
                 }

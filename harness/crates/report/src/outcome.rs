@@ -60,6 +60,10 @@ impl Effect {
             | Anomaly::SkippedRecord
             | Anomaly::ChangedTopicLoss
             | Anomaly::LogTruncation
+            | Anomaly::VanishedTopic
+            | Anomaly::UnreadRecords
+            | Anomaly::RemovedRecords
+            | Anomaly::ForwardReset
             | Anomaly::LostTail
             | Anomaly::MirrorHole
             | Anomaly::SourceGap
@@ -69,7 +73,9 @@ impl Effect {
             | Anomaly::PermittedLossOneNode
             | Anomaly::PermittedLossSeveralNodes
             | Anomaly::StrictLoss => Self::Loss,
+            Anomaly::WriteOutage => Self::Outage,
             Anomaly::Duplicate
+            | Anomaly::BackwardReset
             | Anomaly::ChangedTopicDuplicate
             | Anomaly::DuplicateOutput
             | Anomaly::Redelivery => Self::Duplicates,

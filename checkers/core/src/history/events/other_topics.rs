@@ -4,31 +4,36 @@
 //! therefore only counted, and each other one is recorded together with what it contradicts.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use serde::{Deserialize, Serialize};
+
+use super::topic::{SettingChange, TopicConfig};
 
 /// The most names that a [`NameList`] keeps.
 const NAMES_MAX: usize = 1000;
 
-/// A poll of one partition that needs an explanation.
+/// A poll of a topic, or of one of its partitions, that needs an explanation.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct PartitionEvent {
+pub struct WatchEvent {
     /// The time of the poll, in nanoseconds since the start of the run.
     pub seen_ns: u64,
     /// The topic's name.
     pub topic: String,
     /// The topic's id (KIP-516), if the brokers report one.
     pub topic_id: Option<String>,
-    /// The partition's index.
-    pub partition: i32,
+    /// The partition's index, unless the event is about the whole topic.
+    pub partition: Option<i32>,
+    /// The topic's settings when they were last read.
+    pub config: TopicConfig,
     /// What the poll showed.
-    pub change: PartitionChange,
+    pub change: WatchedChange,
 }
 
 /// What a poll showed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum PartitionChange {
+pub enum WatchedChange {
     /// The log no longer reaches an earlier high watermark.
     ShortLog(ShortLog),
     /// A replica became leader that was not known to be eligible.
@@ -38,15 +43,184 @@ pub enum PartitionChange {
         /// The first state after it.
         after: Leadership,
     },
-    /// A group's committed offset was in the log, and no longer is.
-    Commit {
+    /// The partition could not take writes. A later event with the same start replaces this one.
+    Outage(WriteOutage),
+    /// The log start offset rose for the first time since the topic was changed to keep less.
+    Expired {
+        /// The offsets that are no longer in the log.
+        offsets: Range<i64>,
+        /// The settings before the change.
+        earlier: TopicConfig,
+        /// Whether any group has an offset in the partition.
+        has_groups: bool,
+    },
+    /// A group's place in the partition changed in another way than by reading.
+    Group {
         /// The group's id.
         group: String,
-        /// The offset of the next record that the group would read.
-        offset: i64,
-        /// The end of the log that the offset is outside of.
-        bound: LogBound,
+        /// What happened.
+        change: OffsetChange,
     },
+    /// The topic has other settings, more partitions or fewer replicas.
+    Reconfigured {
+        /// The last recorded state.
+        before: TopicShape,
+        /// The new state.
+        after: TopicShape,
+    },
+    /// The brokers have confirmed that the topic with this id no longer exists.
+    Gone(GoneTopic),
+    /// The client may no longer describe the topic.
+    Hidden,
+    /// A topic that was gone or hidden is listed again, so it had not been deleted.
+    Returned,
+}
+
+/// A period in which every poll found that a partition could not take writes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct WriteOutage {
+    /// The end of the first such poll.
+    pub from_ns: u64,
+    /// The start of the last such poll, or `from_ns` if there was only one.
+    pub until_ns: u64,
+    /// Whether a later poll found that the partition could take writes.
+    pub is_over: bool,
+    /// The number of assigned replicas.
+    pub replicas: usize,
+    /// What prevented the writes.
+    pub obstacle: WriteObstacle,
+}
+
+/// Why a partition cannot take writes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum WriteObstacle {
+    /// It has no leader.
+    NoLeader,
+    /// Its leader, which has this id, does not respond.
+    SilentLeader(i32),
+    /// Its ISR is too small for `acks=all`.
+    SmallIsr {
+        /// The size of the ISR.
+        in_sync: usize,
+        /// `min.insync.replicas`.
+        minimum: usize,
+    },
+}
+
+/// What happened to a group's committed offset, which is that of the next record that it would read.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum OffsetChange {
+    /// The log start offset passed it.
+    Overtaken {
+        /// The offsets that were removed, and that the group had not committed.
+        offsets: Range<i64>,
+        /// Whether the group had consumers, which may have fetched some of the records.
+        is_active: bool,
+    },
+    /// It moved over these offsets while the group had no consumer.
+    MovedAhead(Range<i64>),
+    /// It moved back over these offsets while the group had no consumer.
+    MovedBack(Range<i64>),
+    /// It no longer exists. The range is from the last offset to the high watermark.
+    Removed(Range<i64>),
+    /// It was in the log, and is now above a high watermark that was read after it.
+    BeyondEnd {
+        /// The committed offset.
+        offset: i64,
+        /// The high watermark.
+        end: i64,
+    },
+    /// A new partition had this many records before any member of the group was assigned it.
+    AssignedLate(i64),
+}
+
+/// What a topic held when it was last polled.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct GoneTopic {
+    /// The number of offsets in its logs.
+    pub records: u64,
+    /// The groups that were behind, by id.
+    pub backlogs: BTreeMap<String, GroupBacklog>,
+    /// Whether any group had an offset in it.
+    pub has_groups: bool,
+    /// Whether it had been created during the watch.
+    pub is_new: bool,
+    /// Whether another topic now has its name.
+    pub is_recreated: bool,
+    /// Whether a broker returned from an outage without any of its topics, not even the watch's own.
+    pub has_vanished: bool,
+}
+
+/// The records that a group has not committed.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct GroupBacklog {
+    /// The number of their offsets.
+    pub records: u64,
+    /// Whether the group has consumers, which may have fetched some of them.
+    pub is_active: bool,
+}
+
+/// What an operator can change about a topic.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TopicShape {
+    /// The number of partitions.
+    pub partitions: usize,
+    /// The number of replicas of the partition that has the fewest.
+    pub replicas: usize,
+    /// The settings.
+    pub config: TopicConfig,
+}
+
+impl TopicShape {
+    /// Returns what differs in `after`.
+    pub fn changes(&self, after: &Self) -> Vec<SettingChange> {
+        let mut changes = self.config.changes(&after.config);
+        for (name, from, to) in [
+            ("partitions", self.partitions, after.partitions),
+            ("replication.factor", self.replicas, after.replicas),
+        ] {
+            if from != to {
+                let (from, to) = (from.to_string(), to.to_string());
+                changes.push(SettingChange { name, from, to });
+            }
+        }
+        changes
+    }
+
+    /// Says why one restart stops writes although every replica is in sync, if it does.
+    pub fn fragility(&self) -> Option<Fragility> {
+        Fragility::of(self.replicas, self.replicas, &self.config)
+    }
+}
+
+/// Why a partition cannot take writes while one broker restarts. The worst reason is first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Fragility {
+    /// It has one replica.
+    OneReplica,
+    /// It has no more replicas than `min.insync.replicas`.
+    NoSpareReplica,
+    /// It has enough replicas, but too few of them are in sync.
+    FewInSync,
+}
+
+impl Fragility {
+    /// Returns `None` if a partition with these numbers of replicas can do without any one of them.
+    pub fn of(replicas: usize, in_sync: usize, config: &TopicConfig) -> Option<Self> {
+        let minimum = usize::from(config.min_insync.unwrap_or(1));
+        if replicas <= 1 {
+            Some(Self::OneReplica)
+        } else if replicas <= minimum {
+            Some(Self::NoSpareReplica)
+        } else if in_sync <= minimum {
+            Some(Self::FewInSync)
+        } else {
+            None
+        }
+    }
 }
 
 /// A leader's response to OffsetForLeaderEpoch that contradicts earlier offsets (KIP-320). If
@@ -64,6 +238,8 @@ pub struct ShortLog {
     /// The last observed state of each epoch, from the earlier one to that of the response. Epochs
     /// between two polls are missing.
     pub epochs: Vec<Leadership>,
+    /// The committed offsets that are above `epoch_end`, by group id.
+    pub commits: BTreeMap<String, i64>,
 }
 
 /// The committed offsets of a partition in one leader epoch.
@@ -86,18 +262,6 @@ impl Watermark {
     pub fn is_missing_from(&self, last_epoch: i32, epoch_end: i64) -> bool {
         epoch_end < self.high_watermark || self.record_epoch > Some(last_epoch)
     }
-}
-
-/// A limit of the offsets that a group can resume from.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum LogBound {
-    /// The log start offset, which was read before the committed offset.
-    Start(i64),
-    /// The high watermark, which was read after the committed offset.
-    End(i64),
-    /// The offset at which the log was truncated. The log may have grown again since.
-    Truncation(i64),
 }
 
 /// The metadata of a partition in one leader epoch.
@@ -154,18 +318,28 @@ pub struct TopicsFollowed {
     pub unchecked: BTreeMap<UncheckedReason, NameList>,
     /// The topics that the client may not describe, or `None` if it cannot find out about them.
     pub hidden: Option<NameList>,
-    /// The topics that disappeared from the metadata. A topic may exist again with another id.
+    /// The topics whose settings could not be read.
+    pub unread_settings: NameList,
+    /// The topics that cannot take writes while one broker restarts.
+    pub fragile: BTreeMap<Fragility, NameList>,
+    /// The topics that were deleted. A topic may exist again with another id.
     pub deleted: NameList,
+    /// The topics whose settings, partitions or replication factor changed.
+    pub reconfigured: NameList,
     /// The groups that were listed, but whose offsets were never read.
     pub unread_groups: NameList,
     /// The groups with a committed offset that was outside the log when it was first read.
     pub stale_groups: NameList,
+    /// The groups without members whose offset moved ahead once, as a reset or a consumer could do.
+    pub moved_groups: NameList,
 }
 
 /// Why a partition's log could not be checked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum UncheckedReason {
+    /// The client lost the permission to describe its topic.
+    Hidden,
     /// It had no leader.
     NoLeader,
     /// Its leader did not report the offsets.

@@ -135,6 +135,33 @@ impl TopicConfig {
         both.filter(|change| change.from != change.to).collect()
     }
 
+    /// Returns whether the topic is known to be compacted.
+    pub fn is_compacted(&self) -> bool {
+        self.has_policy("compact")
+    }
+
+    /// Returns whether the topic is known to keep the last record of each key forever.
+    pub fn keeps_every_key(&self) -> bool {
+        self.is_compacted() && !self.has_policy("delete")
+    }
+
+    /// Returns whether retention can remove records that the `earlier` settings kept.
+    pub fn keeps_less_than(&self, earlier: &Self) -> bool {
+        let is_lower = |limit: Option<i64>, earlier: Option<i64>| match (limit, earlier) {
+            (Some(limit @ 0..), Some(earlier)) => earlier < 0 || limit < earlier,
+            _ => false,
+        };
+        self.has_policy("delete")
+            && (earlier.keeps_every_key()
+                || is_lower(self.retention_ms, earlier.retention_ms)
+                || is_lower(self.retention_bytes, earlier.retention_bytes))
+    }
+
+    fn has_policy(&self, name: &str) -> bool {
+        let policy = self.cleanup_policy.as_ref();
+        policy.is_some_and(|policy| policy.contains(name))
+    }
+
     fn values(&self) -> [Option<String>; 6] {
         [
             self.min_insync.map(|count| count.to_string()),

@@ -1,26 +1,73 @@
 //! Checks the topics that a watch follows without writing to them or reading their records.
 //!
-//! Every offset below a high watermark is committed, so its loss is a violation whatever the
-//! producers asked for. The polls prove some things and miss others: a finding states only what
-//! follows from them, and a partition that could not be checked at the end prevents a pass.
+//! Each event of the monitor is assessed by itself, so that a watch can print a finding at once, and
+//! its report says the same later. The polls prove some things and miss others: a finding states only
+//! what follows from them, and a partition that could not be checked at the end prevents a pass.
+//!
+//! What an operator or retention may do is permitted, but is still a finding if it costs records or
+//! writes. Only a loss that no setting accounts for is a violation.
 
+mod amount;
+mod availability;
+mod groups;
+mod impact;
+mod messages;
+mod removal;
 mod truncation;
 
-use plimsoll_checkers_core::cause::Component;
-use plimsoll_checkers_core::coverage::NotTested;
+use std::collections::BTreeSet;
+
+use plimsoll_checkers_core::cause::{Cause, Component};
+use plimsoll_checkers_core::coverage::{FaultCoverage, NotTested};
 use plimsoll_checkers_core::finding::{Anomaly, Decision, Finding, Permitted, Recommendation};
-use plimsoll_checkers_core::history::History;
+use plimsoll_checkers_core::guarantees::Guarantees;
 use plimsoll_checkers_core::history::events::{
-    Leadership, LogBound, NameList, PartitionChange, PartitionEvent, TopicsFollowed,
-    UncheckedReason,
+    NameList, TopicsFollowed, UncheckedReason, WatchEvent, WatchedChange,
 };
+use plimsoll_checkers_core::history::{History, Requirement};
 use plimsoll_checkers_core::statistics::{and_list, seconds};
 
-/// The name and definition of each anomaly.
-pub(crate) const ANOMALIES: [(Anomaly, &str); 3] = [
+pub use self::amount::{Accuracy, Amount};
+pub use self::impact::{Impact, summarize};
+pub use self::messages::{describe_change, describe_poll, restart_warnings};
+
+/// The name and definition of each anomaly, the worst first.
+pub(crate) const ANOMALIES: [(Anomaly, &str); 12] = [
+    (
+        Anomaly::VanishedTopic,
+        "a broker returned from an outage without any topic, and the others agree",
+    ),
     (
         Anomaly::LogTruncation,
         "the log of another topic was truncated below its earlier high watermark",
+    ),
+    (
+        Anomaly::UnreadRecords,
+        "records were removed before a group had committed them",
+    ),
+    (
+        Anomaly::RemovedRecords,
+        "a deletion or a change of settings removed compacted records, or records that no group read",
+    ),
+    (
+        Anomaly::ForwardReset,
+        "a group without consumers was moved past records",
+    ),
+    (
+        Anomaly::LateAssignment,
+        "records were written to a new partition before a group was assigned it",
+    ),
+    (
+        Anomaly::WriteOutage,
+        "a partition of another topic could not take writes",
+    ),
+    (
+        Anomaly::BackwardReset,
+        "a group without consumers was moved back",
+    ),
+    (
+        Anomaly::RemovedOffset,
+        "the committed offset of a group was deleted, or expired",
     ),
     (
         Anomaly::UncleanElection,
@@ -28,33 +75,75 @@ pub(crate) const ANOMALIES: [(Anomaly, &str); 3] = [
     ),
     (
         Anomaly::OffsetOutOfLog,
-        "the committed offset of a group is no longer in the log",
+        "the committed offset of a group is beyond the end of the log",
+    ),
+    (
+        Anomaly::FragileTopic,
+        "a topic was changed so that one restart stops its writes",
     ),
 ];
 
+/// The anomalies in which records are gone or were passed over.
+pub const LOSSES: [Anomaly; 5] = [
+    Anomaly::VanishedTopic,
+    Anomaly::LogTruncation,
+    Anomaly::UnreadRecords,
+    Anomaly::RemovedRecords,
+    Anomaly::ForwardReset,
+];
+
 const NAMES_SHOWN: usize = 5;
+
+/// Returns whether only this checker finds `anomaly`.
+pub fn is_watched(anomaly: Anomaly) -> bool {
+    severity(anomaly).is_some()
+}
+
+/// Returns the position of `anomaly` in [`ANOMALIES`].
+fn severity(anomaly: Anomaly) -> Option<usize> {
+    ANOMALIES.iter().position(|(other, _)| *other == anomaly)
+}
 
 /// The result of checking the other topics.
 #[derive(Debug, Clone)]
 pub(crate) struct OtherTopics {
     pub followed: TopicsFollowed,
     pub findings: Vec<Finding>,
+    pub impacts: Vec<Impact>,
+    /// The complaint that nothing happened to the probe topic, if the findings make it moot.
+    refuted: Option<NotTested>,
 }
 
 impl OtherTopics {
     /// Returns `None` if the run followed no other topics.
     pub(crate) fn check(history: &History) -> Option<Self> {
         let (_, followed) = history.observations::<TopicsFollowed>().next_back()?;
-        let events = history.observations::<PartitionEvent>();
-        let findings = events.filter_map(|(_, event)| evaluate_event(&event));
+        let events = current_events(history);
+        let assessed = assess_all(&events);
+        let goal = history.header().and_then(|header| header.fault_goal);
+        let awaits_change = goal.is_some_and(|goal| goal.requires == Requirement::Change);
+        let refuted = if awaits_change && !assessed.is_empty() {
+            FaultCoverage::default().missed_goal(history.header())
+        } else {
+            None
+        };
+        let findings = assessed.iter().map(|(event, found)| found.finding(event));
         Some(Self {
             followed,
             findings: findings.collect(),
+            impacts: impact::add_up(&assessed),
+            refuted,
         })
     }
 
+    /// Makes what the run did not test in its own topic into what the whole watch did not test.
+    pub(crate) fn amend(&self, not_tested: &mut Vec<NotTested>) {
+        not_tested.retain(|untested| Some(untested) != self.refuted.as_ref());
+        not_tested.extend(self.not_tested());
+    }
+
     /// Returns what the watch should have checked, and could not.
-    pub(crate) fn not_tested(&self) -> Vec<NotTested> {
+    fn not_tested(&self) -> Vec<NotTested> {
         let followed = &self.followed;
         if followed.is_initial {
             return vec![NotTested::new(
@@ -75,8 +164,38 @@ impl OtherTopics {
     }
 }
 
+/// Returns the events in order, without those that a later one replaces or takes back.
+fn current_events(history: &History) -> Vec<WatchEvent> {
+    let mut events = Vec::new();
+    let mut outages = BTreeSet::new();
+    let mut returned = BTreeSet::new();
+    for (_, event) in history.observations::<WatchEvent>().rev() {
+        let topic = (event.topic.clone(), event.topic_id.clone());
+        let is_current = match &event.change {
+            WatchedChange::Outage(outage) => {
+                outages.insert((topic, event.partition, outage.from_ns))
+            }
+            WatchedChange::Gone(_) => !returned.contains(&topic),
+            WatchedChange::Returned => {
+                returned.insert(topic);
+                true
+            }
+            _ => true,
+        };
+        if is_current {
+            events.push(event);
+        }
+    }
+    events.reverse();
+    events
+}
+
 fn untested(reason: UncheckedReason, topics: &NameList) -> NotTested {
     let (reason, recommendation) = match reason {
+        UncheckedReason::Hidden => (
+            "the Describe permission was withdrawn during the watch",
+            "Check that the new ACLs still admit your own clients, and grant Describe to this one",
+        ),
         UncheckedReason::NoLeader => (
             "a partition had no leader at the end",
             "Watch until every partition has one",
@@ -113,115 +232,107 @@ pub fn first_names(list: &NameList) -> String {
 struct Assessment {
     anomaly: Anomaly,
     offset: Option<i64>,
+    group: Option<String>,
+    amount: Amount,
     /// What happened, without the time and the final period.
     clause: String,
-    /// Why it happened or what follows from it, in complete sentences.
-    evidence: String,
     permitted: Permitted,
-    component: Component,
+    /// Its evidence says why it happened or what follows from it.
+    cause: Cause,
     recommendation: Option<Recommendation>,
 }
 
-/// Returns the finding that `event` proves, if any.
-pub fn evaluate_event(event: &PartitionEvent) -> Option<Finding> {
-    let key = format!("{}-{}", event.topic, event.partition);
-    let mut assessment = match &event.change {
-        PartitionChange::ShortLog(log) => truncation::assess(&key, log)?,
-        PartitionChange::Election { before, after } => election(&key, before, after)?,
-        PartitionChange::Commit {
-            group,
-            offset,
-            bound,
-        } => commit(&key, group, *offset, *bound)?,
-    };
-    if event.topic_id.is_none() && assessment.permitted == Permitted::No {
-        assessment.permitted = Permitted::Undecided;
-        assessment.component = Component::Unknown;
-        assessment.recommendation = None;
-        assessment.evidence =
-            "The brokers report no topic ids, so the topic may have been recreated.".to_owned();
-    }
-    let finding = Finding {
-        key,
-        offset: assessment.offset,
-        time_ns: event.seen_ns,
-        recommendation: assessment.recommendation,
-        message: format!("At {}, {}.", seconds(event.seen_ns), assessment.clause),
-        ..Finding::of(assessment.anomaly)
-    };
-    let cause = assessment.component.because(&assessment.evidence);
-    let decision = Decision::new(assessment.permitted, assessment.evidence);
-    Some(finding.with_cause(cause).decided(decision))
-}
-
-fn election(key: &str, before: &Leadership, after: &Leadership) -> Option<Assessment> {
-    let leader = after.leader?;
-    (before.was_eligible(after) == Some(false)).then(|| Assessment {
-        anomaly: Anomaly::UncleanElection,
-        offset: None,
-        clause: format!("n{leader} had become leader of {key} from outside the ISR"),
-        evidence: "An election from outside the ISR can lose records that were committed after the last poll.".to_owned(),
-        permitted: Permitted::Undecided,
-        component: Component::Unknown,
-        recommendation: Some(Recommendation::AvoidUncleanElections),
-    })
-}
-
-fn commit(key: &str, group: &str, offset: i64, bound: LogBound) -> Option<Assessment> {
-    let (place, evidence, permitted, component, recommendation) = match bound {
-        LogBound::Start(start) if offset < start => (
-            format!("the log starts at {start}"),
-            "Retention or DeleteRecords removed records that the group had not committed.",
-            Permitted::Yes,
-            Component::Configuration,
-            Some(Recommendation::KeepUnconsumedRecords),
-        ),
-        LogBound::End(end) if offset > end => (
-            format!("the log ends at {end}"),
-            "Either the log was truncated, or a client committed an offset that it had not read.",
-            Permitted::Undecided,
-            Component::Unknown,
-            None,
-        ),
-        LogBound::Truncation(end) if offset > end => (
-            format!("the log was truncated at {end}"),
-            "This follows from the truncation. Reset the group's offsets, or it can skip new records.",
-            Permitted::No,
-            Component::Unknown,
-            Some(Recommendation::ResetGroupOffsets),
-        ),
-        _ => return None,
-    };
-    Some(Assessment {
-        anomaly: Anomaly::OffsetOutOfLog,
-        offset: Some(offset),
-        clause: format!("group {group} had committed offset {offset} of {key}, but {place}"),
-        evidence: evidence.to_owned(),
-        permitted,
-        component,
-        recommendation,
-    })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_an_offset_whose_cause_is_known_has_a_recommendation() {
-        for (bound, expected) in [
-            (
-                LogBound::Start(9),
-                Some(Recommendation::KeepUnconsumedRecords),
-            ),
-            (
-                LogBound::Truncation(3),
-                Some(Recommendation::ResetGroupOffsets),
-            ),
-            (LogBound::End(3), None),
-        ] {
-            let assessment = commit("orders-0", "billing", 5, bound).unwrap();
-            assert_eq!(assessment.recommendation, expected);
+impl Assessment {
+    /// Returns something that Kafka is meant to do, given its settings and the operator's commands.
+    fn permitted(
+        anomaly: Anomaly,
+        clause: String,
+        evidence: impl Into<String>,
+        recommendation: Recommendation,
+    ) -> Self {
+        Self {
+            anomaly,
+            offset: None,
+            group: None,
+            amount: Amount::default(),
+            clause,
+            permitted: Permitted::Yes,
+            cause: Component::Configuration.because(evidence),
+            recommendation: Some(recommendation),
         }
     }
+
+    fn finding(&self, event: &WatchEvent) -> Finding {
+        let finding = Finding {
+            key: key(event),
+            offset: self.offset,
+            time_ns: event.seen_ns,
+            recommendation: self.recommendation,
+            message: timed(event, &self.clause),
+            cause: self.cause.clone(),
+            ..Finding::of(self.anomaly)
+        };
+        finding.decided(Decision::new(self.permitted, &self.cause.evidence))
+    }
+}
+
+/// Returns the name of the event's partition, or else of its topic.
+fn key(event: &WatchEvent) -> String {
+    match event.partition {
+        Some(partition) => format!("{}-{partition}", event.topic),
+        None => event.topic.clone(),
+    }
+}
+
+/// Makes a sentence of a `clause` about `event`.
+fn timed(event: &WatchEvent, clause: &str) -> String {
+    format!("At {}, {clause}.", seconds(event.seen_ns))
+}
+
+fn assess(event: &WatchEvent) -> Vec<Assessment> {
+    match &event.change {
+        WatchedChange::ShortLog(log) => truncation::assess(event, log),
+        WatchedChange::Election { before, after } => {
+            Vec::from_iter(truncation::election(event, before, after))
+        }
+        WatchedChange::Outage(outage) => vec![availability::outage(event, outage)],
+        WatchedChange::Reconfigured { before, after } => {
+            Vec::from_iter(availability::fragile(event, before, after))
+        }
+        WatchedChange::Expired {
+            offsets,
+            earlier,
+            has_groups,
+        } => Vec::from_iter(removal::expired(event, offsets, earlier, *has_groups)),
+        WatchedChange::Gone(topic) => removal::gone(event, topic),
+        WatchedChange::Group { group, change } => vec![groups::assess(event, group, change)],
+        WatchedChange::Hidden | WatchedChange::Returned => Vec::new(),
+    }
+}
+
+/// Assesses `events`. The worst anomalies are first, and equal ones stay in order.
+fn assess_all(events: &[WatchEvent]) -> Vec<(&WatchEvent, Assessment)> {
+    let mut assessed = Vec::new();
+    for event in events {
+        assessed.extend(assess(event).into_iter().map(|found| (event, found)));
+    }
+    assessed.sort_by_key(|(_, found)| severity(found.anomaly));
+    assessed
+}
+
+/// Returns the findings that `event` proves.
+pub fn evaluate_event(event: &WatchEvent, guarantees: &Guarantees) -> Vec<Finding> {
+    let findings = assess(event).into_iter().map(|found| found.finding(event));
+    findings
+        .map(|finding| apply_strict(finding, guarantees))
+        .collect()
+}
+
+/// With `--strict`, every loss is forbidden.
+pub(crate) fn apply_strict(finding: Finding, guarantees: &Guarantees) -> Finding {
+    if !guarantees.strict || !LOSSES.contains(&finding.anomaly) || finding.is_violation() {
+        return finding;
+    }
+    let forbidden = Decision::new(Permitted::No, "");
+    finding.decided(forbidden).due_to_strict_if(true)
 }

@@ -4,32 +4,80 @@
 //! records soon hide a truncation. The end of an earlier epoch has neither problem (KIP-320), and
 //! retention and compaction never lower it.
 
-use plimsoll_checkers_core::cause::Component;
+use plimsoll_checkers_core::cause::{Cause, CauseKind, Component};
 use plimsoll_checkers_core::finding::{Anomaly, Permitted, Recommendation};
-use plimsoll_checkers_core::history::events::ShortLog;
+use plimsoll_checkers_core::guarantees::{SaferSetting, SaferSettings};
+use plimsoll_checkers_core::history::events::{Leadership, ShortLog, WatchEvent};
 
-use super::Assessment;
+use super::{Accuracy, Amount, Assessment, key};
 
-pub(super) fn assess(key: &str, log: &ShortLog) -> Option<Assessment> {
+const UNCLEAN_IS_ENABLED: &str = "The topic has unclean.leader.election.enable=true.";
+
+/// Returns the truncation, followed by the groups whose offsets it left outside the log.
+pub(super) fn assess(event: &WatchEvent, log: &ShortLog) -> Vec<Assessment> {
     if !log.earlier.is_missing_from(log.last_epoch, log.epoch_end) {
+        return Vec::new();
+    }
+    let (key, end, committed) = (key(event), log.epoch_end, log.earlier.high_watermark);
+    let first = end.max(log.earlier.log_start.unwrap_or(end));
+    // More records may have been committed after the last poll.
+    let amount = Amount::of_offsets(&(first..committed), Accuracy::AtLeast, &event.config);
+    let (permitted, cause, recommendation) = decide(event, log);
+    let truncation = Assessment {
+        anomaly: Anomaly::LogTruncation,
+        offset: Some(end.min(committed.saturating_sub(1))),
+        group: None,
+        amount,
+        clause: format!("{key} was found truncated {}", extent(log, first, amount)),
+        permitted,
+        cause,
+        recommendation,
+    };
+    let groups = log.commits.iter().map(|(group, &offset)| Assessment {
+        anomaly: Anomaly::OffsetOutOfLog,
+        offset: Some(offset),
+        group: Some(group.clone()),
+        amount: Amount::default(),
+        clause: format!(
+            "group {group} had committed offset {offset} of {key}, but the log was truncated at {end}"
+        ),
+        permitted,
+        cause: Component::Unknown
+            .because("This follows from the truncation. Reset the group's offsets, or it can skip new records.")
+            .through(CauseKind::Consequence),
+        recommendation: Some(Recommendation::ResetGroupOffsets),
+    });
+    [truncation].into_iter().chain(groups).collect()
+}
+
+/// Returns the election between the two states, if it was unclean.
+pub(super) fn election(
+    event: &WatchEvent,
+    before: &Leadership,
+    after: &Leadership,
+) -> Option<Assessment> {
+    let leader = after.leader?;
+    if before.was_eligible(after) != Some(false) {
         return None;
     }
-    let (component, evidence, recommendation) = cause(log);
+    let risk = "An election from outside the ISR can lose records that were committed after the last poll.";
+    let (permitted, cause, recommendation) = decide_unclean(event, risk, Permitted::Undecided);
     Some(Assessment {
-        anomaly: Anomaly::LogTruncation,
-        offset: Some(
-            log.epoch_end
-                .min(log.earlier.high_watermark.saturating_sub(1)),
+        anomaly: Anomaly::UncleanElection,
+        offset: None,
+        group: None,
+        amount: Amount::default(),
+        clause: format!(
+            "n{leader} had become leader of {} from outside the ISR",
+            key(event)
         ),
-        clause: format!("{key} was found truncated {}", extent(log)),
-        evidence,
-        permitted: Permitted::No,
-        component,
+        permitted,
+        cause,
         recommendation,
     })
 }
 
-fn extent(log: &ShortLog) -> String {
+fn extent(log: &ShortLog, first: i64, amount: Amount) -> String {
     let (end, committed) = (log.epoch_end, log.earlier.high_watermark);
     let last = committed.saturating_sub(1);
     if end >= committed {
@@ -37,18 +85,24 @@ fn extent(log: &ShortLog) -> String {
             "to an older leader epoch: an unknown number of committed records up to offset {last} are lost"
         );
     }
-    let first = end.max(log.earlier.log_start.unwrap_or(end));
-    let loss = match committed.saturating_sub(first) {
-        ..=0 => "its records had already expired, but its offsets are used again".to_owned(),
-        1 => format!("the record at offset {first} is lost"),
-        count => format!("the records at {count} offsets are lost ({first} to {last})"),
-    };
-    format!("from {committed} to {end}: {loss}")
+    if amount.value == 0 {
+        return format!(
+            "from {committed} to {end}: its records had already expired, but its offsets are used again"
+        );
+    }
+    format!(
+        "from {committed} to {end}: it lost {} (offsets {first} to {last})",
+        amount.records()
+    )
 }
 
 /// A leader lacks committed records only if it never had them, its disk lost them, or it followed
 /// another leader that lacked them.
-fn cause(log: &ShortLog) -> (Component, String, Option<Recommendation>) {
+fn decide(event: &WatchEvent, log: &ShortLog) -> (Permitted, Cause, Option<Recommendation>) {
+    if event.topic_id.is_none() {
+        let text = "The brokers report no topic ids, so the topic may have been recreated.";
+        return (Permitted::Undecided, Component::Unknown.because(text), None);
+    }
     let leader = log.leader;
     let epochs = &log.epochs;
     let disk = match log.epoch_end {
@@ -57,11 +111,10 @@ fn cause(log: &ShortLog) -> (Component, String, Option<Recommendation>) {
     };
     if !epochs.is_empty() && epochs.iter().all(|epoch| epoch.replicas == [leader]) {
         let text = format!("n{leader}, the only replica, returned with {disk}.");
-        return (
-            Component::Configuration,
-            text,
-            Some(Recommendation::AddReplicas),
-        );
+        let cause = Component::Configuration
+            .because(text)
+            .through(CauseKind::DiskLoss);
+        return (Permitted::No, cause, Some(Recommendation::AddReplicas));
     }
     let pairs = || epochs.iter().zip(epochs.iter().skip(1));
     let was_in_sync = epochs
@@ -69,19 +122,58 @@ fn cause(log: &ShortLog) -> (Component, String, Option<Recommendation>) {
         .is_some_and(|epoch| epoch.isr.contains(&leader));
     let saw_no_other = pairs().all(|(_, next)| next.leader.is_none_or(|id| id == leader));
     let saw_all = pairs().all(|(one, next)| one.epoch.checked_add(1) == Some(next.epoch));
+    if was_in_sync && saw_no_other && saw_all {
+        let text = format!("n{leader} was in the ISR and returned with {disk}.");
+        let cause = Component::Unknown
+            .because(text)
+            .through(CauseKind::DiskLoss);
+        return (Permitted::No, cause, None);
+    }
     let unclean = pairs().find(|(one, next)| one.was_eligible(next) == Some(false));
-    let mut recommendation = None;
-    let text = if was_in_sync && saw_no_other && saw_all {
-        format!("n{leader} was in the ISR and returned with {disk}.")
-    } else if let Some(winner) = unclean.and_then(|(_, next)| next.leader) {
-        recommendation = Some(Recommendation::AvoidUncleanElections);
-        format!("n{winner} was elected from outside the ISR.")
-    } else if !was_in_sync && saw_no_other {
-        format!("n{leader} was last seen outside the ISR, and became leader without these records.")
+    if let Some(winner) = unclean.and_then(|(_, next)| next.leader) {
+        let text = format!("n{winner} was elected from outside the ISR.");
+        return decide_unclean(event, &text, Permitted::No);
+    }
+    if !was_in_sync && saw_no_other {
+        let text = format!(
+            "n{leader} was last seen outside the ISR, and became leader without these records."
+        );
+        return decide_unclean(event, &text, Permitted::No);
+    }
+    let text = format!(
+        "n{leader} leads without these records. The polls do not show whether a disk lost them or an election was unclean."
+    );
+    let permitted = if allows_unclean_elections(event) {
+        Permitted::Undecided
     } else {
-        format!(
-            "n{leader} leads without these records. The polls do not show whether a disk lost them or an election was unclean."
-        )
+        Permitted::No
     };
-    (Component::Unknown, text, recommendation)
+    (permitted, Component::Unknown.because(text), None)
+}
+
+/// As in the probe topic, the topic's own setting decides whether an unclean election is permitted.
+fn decide_unclean(
+    event: &WatchEvent,
+    evidence: &str,
+    otherwise: Permitted,
+) -> (Permitted, Cause, Option<Recommendation>) {
+    if !allows_unclean_elections(event) {
+        let cause = Component::Unknown
+            .because(evidence)
+            .through(CauseKind::UncleanElection);
+        return (
+            otherwise,
+            cause,
+            Some(Recommendation::AvoidUncleanElections),
+        );
+    }
+    let cause = Component::Configuration
+        .because(format!("{evidence} {UNCLEAN_IS_ENABLED}"))
+        .through(CauseKind::UncleanElection);
+    let settings = SaferSettings::from_iter([SaferSetting::CleanElections]);
+    (Permitted::Yes, cause, Some(settings.into()))
+}
+
+fn allows_unclean_elections(event: &WatchEvent) -> bool {
+    event.config.unclean_elections == Some(true)
 }

@@ -4,12 +4,11 @@
 mod commands;
 mod faults;
 
-use std::cmp::Reverse;
 use std::sync::mpsc::{Receiver, channel};
 
 use anyhow::{Context, bail};
-use plimsoll_checkers::history::events::PartitionEvent;
-use plimsoll_checkers::other_topics::evaluate_event;
+use plimsoll_checkers::history::events::WatchEvent;
+use plimsoll_checkers::other_topics::{describe_poll, restart_warnings};
 use plimsoll_engine::duration::Duration;
 use plimsoll_engine::exit::Exit;
 use plimsoll_engine::run_dir::RunDir;
@@ -49,8 +48,8 @@ pub const WATCH_OPTIONS: &[Key] = &[
     Key::StopOnViolation, Key::Out, Key::Format, Key::DefaultTimers,
 ];
 
-/// The most findings of one poll that are printed. A lost disk can have thousands of partitions.
-const WARNINGS_MAX: usize = 5;
+/// The most lines that one poll prints. A lost disk can have thousands of topics.
+const WARNINGS_MAX: usize = 10;
 
 struct Existing {
     live: LiveNodes,
@@ -201,8 +200,12 @@ impl Cluster for Existing {
         });
         prepared?;
         // The operator starts the maintenance at the announcement, so the first offsets are read before it.
-        let monitor = TopicMonitor::new(&self.remote, &effective.options.topic);
-        self.other_topics = Some(monitor.context("starting to follow the other topics")?);
+        let monitor = TopicMonitor::new(&self.remote, &effective.options.topic)
+            .context("starting to follow the other topics")?;
+        for warning in restart_warnings(&monitor.followed()) {
+            say!("plimsoll: {warning}");
+        }
+        self.other_topics = Some(monitor);
         announce(effective);
         Ok(())
     }
@@ -284,15 +287,14 @@ fn announce(effective: &Effective<'_>) {
     }
 }
 
-/// Prints the findings of a poll at once, worst first, so that the operator can stop the maintenance.
-fn warn(events: &[PartitionEvent]) {
-    let mut findings = Vec::from_iter(events.iter().filter_map(evaluate_event));
-    findings.sort_by_key(|found| Reverse(found.permitted));
-    for found in findings.iter().take(WARNINGS_MAX) {
-        say!("plimsoll: {} {}", found.message, found.cause.evidence);
+/// Prints what a poll has shown at once, so that the operator can stop the maintenance.
+fn warn(events: &[WatchEvent]) {
+    let lines = describe_poll(events);
+    for line in lines.iter().take(WARNINGS_MAX) {
+        say!("plimsoll: {line}");
     }
-    if let omitted @ 1.. = findings.len().saturating_sub(WARNINGS_MAX) {
-        let omitted = counted(omitted as u64, "more finding");
+    if let omitted @ 1.. = lines.len().saturating_sub(WARNINGS_MAX) {
+        let omitted = counted(omitted as u64, "more warning");
         say!("plimsoll: the same poll had {omitted}.");
     }
 }

@@ -1,8 +1,8 @@
 //! Checks a history as it is recorded, so that a run can stop at its first violation.
 
-use plimsoll_checkers::Permitted;
+use plimsoll_checkers::Finding;
 use plimsoll_checkers::guarantees::Guarantees;
-use plimsoll_checkers::history::events::PartitionEvent;
+use plimsoll_checkers::history::events::WatchEvent;
 use plimsoll_checkers::history::{Header, Observation, Op};
 use plimsoll_checkers::other_topics::evaluate_event;
 use plimsoll_checkers::stream::LogStream;
@@ -33,7 +33,7 @@ impl LiveChecker {
             return None;
         }
         let sentence = if stream.suspicions().len() == known {
-            violation_in_other_topic(op)?
+            violation_in_other_topic(op, &self.guarantees)?
         } else {
             let violation = stream.violation(&self.guarantees)?;
             format!("{} (op {})", violation.sentence, violation.op)
@@ -44,37 +44,55 @@ impl LiveChecker {
 }
 
 /// Such an event is its own proof, so the streaming checker raises no suspicion for it.
-fn violation_in_other_topic(op: &Op) -> Option<String> {
-    let found = evaluate_event(&PartitionEvent::from_op(op)?)?;
-    (found.permitted == Permitted::No)
-        .then(|| format!("{} in {} (op {})", found.anomaly, found.key, op.index))
+fn violation_in_other_topic(op: &Op, guarantees: &Guarantees) -> Option<String> {
+    let findings = evaluate_event(&WatchEvent::from_op(op)?, guarantees);
+    let found = findings.into_iter().find(Finding::is_violation)?;
+    Some(format!(
+        "{} in {} (op {})",
+        found.anomaly, found.key, op.index
+    ))
 }
 
 #[cfg(test)]
 mod tests {
-    use plimsoll_checkers::history::events::{LogBound, PartitionChange};
+    use plimsoll_checkers::history::events::{GoneTopic, OffsetChange, TopicConfig, WatchedChange};
 
     use super::*;
 
+    fn stop_at(change: WatchedChange, is_strict: bool) -> Option<String> {
+        let event = WatchEvent {
+            seen_ns: 0,
+            topic: "orders".to_owned(),
+            topic_id: Some("id".to_owned()),
+            partition: None,
+            config: TopicConfig::default(),
+            change,
+        };
+        let mut header = Header::custom("watch", 1);
+        header.guarantees.strict = is_strict;
+        LiveChecker::new(&header).observe(&event.to_op())
+    }
+
     #[test]
     fn only_a_violation_in_another_topic_stops_the_run() {
-        let stop_at = |bound| {
-            let event = PartitionEvent {
-                seen_ns: 0,
-                topic: "orders".to_owned(),
-                topic_id: Some("id".to_owned()),
-                partition: 0,
-                change: PartitionChange::Commit {
-                    group: "billing".to_owned(),
-                    offset: 200,
-                    bound,
-                },
-            };
-            LiveChecker::new(&Header::custom("watch", 1)).observe(&event.to_op())
+        let vanished = WatchedChange::Gone(GoneTopic {
+            has_vanished: true,
+            ..GoneTopic::default()
+        });
+        let violation = stop_at(vanished, false);
+        assert_eq!(violation.unwrap(), "vanished-topic in orders (op 0)");
+
+        let of_group = |change| WatchedChange::Group {
+            group: "billing".to_owned(),
+            change,
         };
-        let violation = stop_at(LogBound::Truncation(100));
-        assert_eq!(violation.unwrap(), "offset-out-of-log in orders-0 (op 0)");
-        assert_eq!(stop_at(LogBound::Start(300)), None, "it is permitted");
-        assert_eq!(stop_at(LogBound::End(100)), None, "it is undecided");
+        let skip = of_group(OffsetChange::MovedAhead(100..300));
+        assert_eq!(stop_at(skip.clone(), false), None, "it is permitted");
+        assert!(stop_at(skip, true).is_some(), "--strict forbids it");
+        let beyond = of_group(OffsetChange::BeyondEnd {
+            offset: 200,
+            end: 100,
+        });
+        assert_eq!(stop_at(beyond, true), None, "it is undecided");
     }
 }

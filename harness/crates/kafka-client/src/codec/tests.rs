@@ -21,7 +21,7 @@ use plimsoll_broker::record::compression::{Codec, compressed_batch};
 use plimsoll_broker::record::validation::recompressed;
 
 use super::*;
-use crate::messages::bulk::{BulkRequest, BulkResponse};
+use crate::messages::bulk::{BulkRequest, BulkResponse, CommittedOffset};
 use crate::messages::groups::{CoordinatorKey, GroupRequest, GroupResponse};
 use crate::messages::records::{LogEntry, Record};
 use crate::messages::{
@@ -677,9 +677,50 @@ fn decodes_the_commits_of_several_groups() {
             .with_error_code(code)
     });
     let message = OffsetFetchResponse::default().with_groups(groups.to_vec());
-    let offsets = [("a".to_owned(), [(0, 5)].into())].into();
+    let committed = CommittedOffset {
+        offset: 5,
+        has_leader_epoch: false,
+    };
+    let offsets = [("a".to_owned(), [(0, Some(committed))].into())].into();
     let expected = BulkResponse::Commits([("g".to_owned(), offsets)].into());
     let request = Request::Bulk(BulkRequest::Commits(Vec::new()));
+    in_every_version(&request, &message, |_, response| {
+        assert_eq!(response, Response::Bulk(expected.clone()))
+    });
+}
+
+#[test]
+fn a_group_is_known_to_be_empty_only_if_the_broker_reports_states() {
+    use kafka_protocol::messages::list_groups_response::*;
+    let request = Request::Bulk(BulkRequest::Groups);
+    for (version, state, is_empty) in [(3, "", false), (4, "Stable", false), (4, "Empty", true)] {
+        let group = ListedGroup::default()
+            .with_group_id(StrBytes::from_static_str("g").into())
+            .with_protocol_type(StrBytes::from_static_str("consumer"))
+            .with_group_state(StrBytes::from_static_str(state));
+        let message = ListGroupsResponse::default().with_groups(vec![group]);
+        let mut frame = framed(&message, version);
+        frame.insert(4, 0); // The header's tagged fields.
+        let response = decode(&request, version, "log", 7, &frame).unwrap();
+        let Response::Bulk(BulkResponse::Groups(Some(groups))) = response else {
+            panic!("{response:?}")
+        };
+        assert!(groups["g"].was_joined);
+        assert_eq!(groups["g"].is_empty, is_empty);
+    }
+}
+
+#[test]
+fn a_denied_topic_differs_from_an_unknown_one() {
+    use kafka_protocol::messages::metadata_response::*;
+    let topics = [("denied", 29), ("unknown", 3)].map(|(topic, code)| {
+        MetadataResponseTopic::default()
+            .with_name(Some(name(topic)))
+            .with_error_code(code)
+    });
+    let message = MetadataResponse::default().with_topics(topics.to_vec());
+    let request = Request::Bulk(BulkRequest::DeniedTopics(Vec::new()));
+    let expected = BulkResponse::DeniedTopics(["denied".to_owned()].into());
     in_every_version(&request, &message, |_, response| {
         assert_eq!(response, Response::Bulk(expected.clone()))
     });

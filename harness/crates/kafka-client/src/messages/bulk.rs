@@ -14,6 +14,27 @@ pub struct EpochQuery {
     pub earlier: i32,
 }
 
+/// A group's offset in one partition.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct CommittedOffset {
+    /// The offset of the next record to read, or -1 for no commit.
+    pub offset: i64,
+    /// Whether it has the leader epoch of a record (KIP-320), which only a reader of that record knows.
+    pub has_leader_epoch: bool,
+}
+
+/// A group's offsets. A partition has `None` after an error, such as a commit in an open transaction.
+pub type GroupOffsets = ByPartition<Option<CommittedOffset>>;
+
+/// A group according to ListGroups.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct ListedGroup {
+    /// Whether it is known to have no members. Brokers report that from Kafka 2.6 on (KIP-518).
+    pub is_empty: bool,
+    /// Whether it has ever had a member. Consumers that assign their own partitions never join.
+    pub was_joined: bool,
+}
+
 /// A request that transfers no records.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum BulkRequest {
@@ -26,6 +47,8 @@ pub enum BulkRequest {
     LogEnds(ByPartition<i32>),
     /// Fetches the end offsets of leader epochs (KIP-320).
     EpochEnds(ByPartition<EpochQuery>),
+    /// Lists the groups that the broker coordinates.
+    Groups,
     /// Fetches all committed offsets of these groups (KIP-709).
     Commits(Vec<String>),
     /// Fetches all committed offsets of one group, which older brokers support too.
@@ -34,6 +57,8 @@ pub enum BulkRequest {
     EligibleLeaders(Vec<String>),
     /// Lists the topics in the broker's log directories, whatever their ACLs.
     StoredTopics,
+    /// Finds out which of these topics the client may not describe. It creates none of them.
+    DeniedTopics(Vec<String>),
 }
 
 /// The response to a [`BulkRequest`]. It omits the partitions and groups that returned an error.
@@ -43,10 +68,14 @@ pub enum BulkResponse {
     Offsets(ByPartition<i64>),
     /// The last epoch in the log that is not after the requested one, and its end offset.
     EpochEnds(ByPartition<(i32, i64)>),
-    /// Committed offsets by group id, with -1 for no commit.
-    Commits(BTreeMap<String, ByPartition<i64>>),
+    /// The groups by id, or `None` after an error.
+    Groups(Option<BTreeMap<String, ListedGroup>>),
+    /// Committed offsets by group id.
+    Commits(BTreeMap<String, GroupOffsets>),
     /// The leader epoch and the ids of the eligible leader replicas.
     EligibleLeaders(ByPartition<(i32, Vec<i32>)>),
     /// Topic names, or `None` if the client may not describe the cluster.
     StoredTopics(Option<BTreeSet<String>>),
+    /// Topic names.
+    DeniedTopics(BTreeSet<String>),
 }

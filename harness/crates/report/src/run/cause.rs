@@ -1,6 +1,7 @@
 //! The `Cause` of a headline: how the main findings came about, and one example of them.
 
-use plimsoll_checkers::{Anomaly, CauseKind, Component, Finding, Recommendation};
+use plimsoll_checkers::other_topics::is_watched;
+use plimsoll_checkers::{CauseKind, Component, Finding, Recommendation};
 
 use super::context::Context;
 use super::findings;
@@ -40,9 +41,7 @@ pub(super) fn explain(finding: &Finding) -> String {
         return findings::reason_sentence(reason);
     }
     // The evidence of any other finding only says why its component was named.
-    if finding.cause.component == Component::Configuration
-        || finding.anomaly == Anomaly::LogTruncation
-    {
+    if finding.cause.component == Component::Configuration || is_watched(finding.anomaly) {
         return finding.cause.evidence.clone();
     }
     let kind = finding.cause.kind.known();

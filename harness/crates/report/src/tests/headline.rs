@@ -265,6 +265,62 @@ fn a_watch_says_that_its_result_is_about_the_probe_topic() {
     );
 }
 
+/// Returns a watch whose probe topic saw nothing, with these changes in other topics.
+fn watch_with(changes: &[(&str, Value)]) -> History {
+    let mut script = without_loss();
+    script.header["external"] = json!({});
+    script.header["fault_goal"] =
+        json!({"requires": "change", "detection_ms": 0, "suggested_time_limit_ms": 0});
+    for (topic, change) in changes {
+        let event = json!({"seen_ns": 0, "topic": topic, "topic_id": "id", "partition": 0,
+            "config": {}, "change": change});
+        script = script.nemesis(950, "watch-event", event);
+    }
+    let followed = json!({"topics": 2, "groups": 2});
+    script.nemesis(960, "topics-followed", followed).history()
+}
+
+#[test]
+fn a_watch_leads_with_every_topic_and_group_that_was_affected() {
+    let overtaken = |group: &str, end: i64| {
+        let change =
+            json!({"overtaken": {"offsets": {"start": 0, "end": end}, "is_active": false}});
+        json!({"group": {"group": group, "change": change}})
+    };
+    let outage = json!({"outage": {"from_ns": 0, "until_ns": 49_000_000_000_u64, "is_over": true,
+        "replicas": 1, "obstacle": "no-leader"}});
+    let history = watch_with(&[
+        ("views", outage),
+        ("views", overtaken("audit", 800)),
+        ("clicks", overtaken("billing", 1800)),
+    ]);
+    assert_eq!(
+        log_report(&history).headline(),
+        "Records that a group had not read were removed from clicks (1,800 records, group billing) \
+         and views (800 records, group audit). No writes were possible to views (at least 49.0 s). \
+         No acknowledged record was lost in the probe topic (2 acknowledged)."
+    );
+    assert_contains(
+        &opening(&history),
+        &["LOSS, PERMITTED", "Fix: Alert on the group's lag"],
+    );
+}
+
+#[test]
+fn a_watch_whose_topics_vanished_does_not_call_them_intact() {
+    let gone = json!({"gone": {"records": 300, "backlogs": {}, "has_groups": false, "is_new": false,
+        "is_recreated": false, "has_vanished": true}});
+    let text = opening(&watch_with(&[("orders", gone)]));
+    assert_contains(
+        &text,
+        &[
+            "LOSS, FORBIDDEN: Every topic is gone: orders (at least 300 records).",
+            "the controllers lost the cluster's metadata",
+        ],
+    );
+    assert!(!text.contains("the polls found no"), "{text}");
+}
+
 #[test]
 fn an_inconclusive_run_shows_every_reason_whole() {
     let history = without_loss().history();

@@ -1,11 +1,12 @@
 //! Encodes and decodes the requests about many topics or groups, with the modules of their APIs.
 
 use bytes::BytesMut;
+use kafka_protocol::messages::ListGroupsRequest;
 use kafka_protocol::protocol::Encodable;
 
 use super::{
-    Api, describe_log_dirs, describe_topic_partitions, list_offsets, offset_fetch,
-    offset_for_leader_epoch,
+    Api, describe_log_dirs, describe_topic_partitions, groups, list_offsets, metadata,
+    offset_fetch, offset_for_leader_epoch,
 };
 use crate::codec::DEBUGGING_REPLICA_ID;
 use crate::codec::reader::Malformed;
@@ -18,10 +19,12 @@ pub(crate) fn api(request: &BulkRequest) -> Api {
             Api::ListOffsets
         }
         BulkRequest::EpochEnds(_) => Api::OffsetForLeaderEpoch,
+        BulkRequest::Groups => Api::ListGroups,
         BulkRequest::Commits(_) => Api::BatchedOffsetFetch,
         BulkRequest::GroupCommits(_) => Api::OffsetFetch,
         BulkRequest::EligibleLeaders(_) => Api::DescribeTopicPartitions,
         BulkRequest::StoredTopics => Api::DescribeLogDirs,
+        BulkRequest::DeniedTopics(_) => Api::Metadata,
     }
 }
 
@@ -43,6 +46,7 @@ pub(crate) fn encode(
         BulkRequest::EpochEnds(queries) => {
             offset_for_leader_epoch::request(queries).encode(out, version)
         }
+        BulkRequest::Groups => ListGroupsRequest::default().encode(out, version),
         BulkRequest::Commits(groups) => offset_fetch::batched_request(groups).encode(out, version),
         BulkRequest::GroupCommits(group) => {
             offset_fetch::request(group, true, version).encode(out, version)
@@ -52,6 +56,9 @@ pub(crate) fn encode(
         }
         BulkRequest::StoredTopics => {
             describe_log_dirs::all_topics_request().encode(out, describe_log_dirs::CODEC_VERSION)
+        }
+        BulkRequest::DeniedTopics(topics) => {
+            metadata::topics_request(topics, version).encode(out, version)
         }
     }
 }
@@ -68,6 +75,7 @@ pub(crate) fn decode(
         BulkRequest::EpochEnds(_) => {
             BulkResponse::EpochEnds(offset_for_leader_epoch::response(&message(frame, version)?))
         }
+        BulkRequest::Groups => BulkResponse::Groups(groups::listed(&message(frame, version)?)),
         BulkRequest::Commits(_) => {
             BulkResponse::Commits(offset_fetch::batched_response(&message(frame, version)?))
         }
@@ -82,6 +90,9 @@ pub(crate) fn decode(
         BulkRequest::StoredTopics => {
             let response = message(frame, describe_log_dirs::CODEC_VERSION)?;
             BulkResponse::StoredTopics(describe_log_dirs::topic_names(&response))
+        }
+        BulkRequest::DeniedTopics(_) => {
+            BulkResponse::DeniedTopics(metadata::denied_topics(&message(frame, version)?))
         }
     })
 }

@@ -1,6 +1,8 @@
 //! ListGroups, FindCoordinator, OffsetFetch, OffsetCommit, DescribeGroups, ConsumerGroupDescribe and
 //! LeaveGroup.
 
+use std::collections::BTreeMap;
+
 use bytes::BytesMut;
 use kafka_protocol::messages::offset_fetch_request::OffsetFetchRequestTopic;
 use kafka_protocol::messages::{
@@ -11,15 +13,16 @@ use kafka_protocol::messages::{
 use kafka_protocol::protocol::{Encodable, StrBytes};
 use plimsoll_engine::session::key;
 
-use super::{Api, Versions, of_one_topic, offset_commit, offset_fetch, topic_name};
+use super::{Api, Versions, offset_commit, offset_fetch, topic_name};
 use crate::codec::reader::{Malformed, Reader};
 use crate::codec::response::message;
 use crate::messages::BrokerMetadata;
+use crate::messages::bulk::ListedGroup;
 use crate::messages::groups::{
     CoordinatorKey, GroupDescription, GroupRequest, GroupResponse, MemberDescription,
 };
 
-pub(crate) const LIST_VERSIONS: Versions = (1, 2);
+pub(crate) const LIST_VERSIONS: Versions = (1, 4);
 pub(crate) const FIND_VERSIONS: Versions = (1, 2);
 pub(crate) const CLASSIC_VERSIONS: Versions = (1, 4);
 pub(crate) const CONSUMER_VERSIONS: Versions = (0, 0);
@@ -97,7 +100,7 @@ pub(crate) fn decode(
         GroupRequest::FindCoordinator(_) => Ok(coordinator(&message(frame, version)?)),
         GroupRequest::Offsets { .. } => {
             Ok(match offset_fetch::response(&message(frame, version)?) {
-                Ok(offsets) => GroupResponse::Offsets(of_one_topic(offsets)),
+                Ok(offsets) => GroupResponse::Offsets(offset_fetch::of_one_topic(offsets)),
                 Err(code) => GroupResponse::Error(code),
             })
         }
@@ -131,6 +134,18 @@ fn groups(response: &ListGroupsResponse) -> GroupResponse {
         0 => GroupResponse::Groups(names.collect()),
         code => GroupResponse::Error(code),
     }
+}
+
+/// Returns the groups with their states, unless the response is an error.
+pub(crate) fn listed(response: &ListGroupsResponse) -> Option<BTreeMap<String, ListedGroup>> {
+    let groups = response.groups.iter().map(|group| {
+        let listed = ListedGroup {
+            is_empty: group.group_state.as_str() == "Empty",
+            was_joined: !group.protocol_type.as_str().is_empty(),
+        };
+        (group.group_id.to_string(), listed)
+    });
+    (response.error_code == 0).then(|| groups.collect())
 }
 
 fn evicted(response: &LeaveGroupResponse) -> GroupResponse {

@@ -1,10 +1,14 @@
 //! Metadata: the brokers and the partition leaders of one topic or of all.
 
+use std::collections::BTreeSet;
+
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use kafka_protocol::messages::metadata_request::{MetadataRequest, MetadataRequestTopic};
 use kafka_protocol::messages::metadata_response::{MetadataResponse, MetadataResponseTopic};
-use plimsoll_checkers::history::error_code::UNKNOWN_TOPIC_OR_PARTITION;
+use plimsoll_checkers::history::error_code::{
+    TOPIC_AUTHORIZATION_FAILED, UNKNOWN_TOPIC_OR_PARTITION,
+};
 
 use super::{Versions, broker_ids, topic_name};
 use crate::messages::{BrokerMetadata, ClusterMetadata, Metadata, PartitionMetadata, Response};
@@ -18,12 +22,19 @@ const WITH_TOPIC_IDS: i16 = 10;
 
 /// Requests `topic`, or all topics in versions where naming it could auto-create it.
 pub(crate) fn request(topic: &str, version: i16) -> MetadataRequest {
+    topics_request(&[topic], version)
+}
+
+/// Does the same for several `topics`.
+pub(crate) fn topics_request(topics: &[impl AsRef<str>], version: i16) -> MetadataRequest {
     if version < WITH_AUTO_CREATION_FLAG {
         return MetadataRequest::default().with_topics(None);
     }
-    let wanted = MetadataRequestTopic::default().with_name(Some(topic_name(topic)));
+    let wanted = topics
+        .iter()
+        .map(|topic| MetadataRequestTopic::default().with_name(Some(topic_name(topic.as_ref()))));
     MetadataRequest::default()
-        .with_topics(Some(vec![wanted]))
+        .with_topics(Some(wanted.collect()))
         .with_allow_auto_topic_creation(false)
 }
 
@@ -66,6 +77,12 @@ pub(crate) fn cluster_response(response: &MetadataResponse) -> Response {
         cluster.topics.insert(name.to_owned(), partitions(topic));
     }
     Response::Cluster(cluster)
+}
+
+pub(crate) fn denied_topics(response: &MetadataResponse) -> BTreeSet<String> {
+    let topics = response.topics.iter();
+    let denied = topics.filter(|topic| topic.error_code == TOPIC_AUTHORIZATION_FAILED);
+    denied.map(|topic| name(topic).to_owned()).collect()
 }
 
 fn non_empty(text: Option<&str>) -> Option<String> {

@@ -1,12 +1,18 @@
 //! What is known about one partition, and how a new poll compares with that.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use plimsoll_checkers::history::events::{
-    Leadership, LogBound, PartitionChange, ShortLog, UncheckedReason, Watermark,
+    GroupBacklog, Leadership, OffsetChange, ShortLog, TopicConfig, UncheckedReason, WatchedChange,
+    Watermark,
 };
 
+use super::Round;
+use super::groups::{Group, Groups};
+use super::outage::Availability;
 use super::poll::Reading;
+use super::progress::{Commit, Progress};
+use crate::messages::bulk::CommittedOffset;
 
 /// One partition of a topic with one id.
 #[derive(Debug, Default)]
@@ -16,46 +22,40 @@ pub(super) struct Partition {
     last_leader: Option<i32>,
     /// The highest committed offset that is known to be in the log.
     pub watermark: Option<Watermark>,
+    /// The same before this round. The brokers are polled at the same time, so only readings of
+    /// different rounds have a known order.
+    pub earlier_watermark: Option<Watermark>,
     /// The epoch in which a high watermark was last read.
     read_epoch: Option<i32>,
     /// The epoch at the start of the watch, if no offsets of that epoch have been read.
     unread_epoch: Option<i32>,
-    groups: BTreeMap<String, Progress>,
+    /// The log start offset before the topic was changed to keep less, until it rises.
+    pub kept_from: Option<i64>,
+    pub groups: BTreeMap<String, Progress>,
+    /// The groups that read the topic before it had this partition, and have no offset in it yet.
+    pub awaited_groups: BTreeMap<String, AwaitedGroup>,
+    availability: Availability,
     /// Whether the final check of the log is outstanding.
     pub is_due: bool,
     pub elections: u64,
     pub unconfirmed_elections: u64,
 }
 
-/// A committed offset, which is compared with an earlier log start offset and a later high
-/// watermark. In any other order, a busy group would seem to be outside the log.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Commit {
-    pub offset: i64,
-    /// The log start offset from before the commit was read.
-    pub log_start: Option<i64>,
-}
-
-/// One group's progress in a partition.
+/// A group that is expected to start reading a new partition.
 #[derive(Debug, Default)]
-struct Progress {
-    /// A commit that awaits the next high watermark.
-    unplaced: Option<Commit>,
-    /// The last offset, if it was in the log.
-    in_log: Option<i64>,
-    /// Whether the first offset was outside the log.
-    is_stale: Option<bool>,
-    /// Whether the group has been reported. A slow one can fall out of the log in every round.
-    is_reported: bool,
+pub(super) struct AwaitedGroup {
+    pub is_assigned: bool,
+    /// The high watermark when no member was last seen to have the partition.
+    unassigned_end: i64,
 }
 
 impl Partition {
-    fn newest(&self) -> Option<&Leadership> {
+    pub fn newest(&self) -> Option<&Leadership> {
         self.epochs.values().next_back()
     }
 
     /// Adds the metadata that `broker` has, which may be stale. Returns an unclean election.
-    pub fn observe(&mut self, broker: i32, state: Leadership) -> Option<PartitionChange> {
+    pub fn observe(&mut self, broker: i32, state: Leadership) -> Option<WatchedChange> {
         if let Some(known) = self.epochs.get_mut(&state.epoch) {
             // The ISR changes within an epoch, and only the leader's view cannot go back in time.
             if state.leader == Some(broker) || known.elr.is_none() && state.elr.is_some() {
@@ -71,7 +71,7 @@ impl Partition {
         change
     }
 
-    fn elect(&mut self, after: &Leadership) -> Option<PartitionChange> {
+    fn elect(&mut self, after: &Leadership) -> Option<WatchedChange> {
         let leader = after.leader?;
         // A leader that returns has the longest log, unless its disk lost data.
         if self.last_leader.replace(leader) == Some(leader) {
@@ -81,21 +81,14 @@ impl Partition {
         let was_eligible = before.was_eligible(after);
         self.elections += 1;
         self.unconfirmed_elections += u64::from(was_eligible.is_none());
-        (was_eligible == Some(false)).then(|| PartitionChange::Election {
+        (was_eligible == Some(false)).then(|| WatchedChange::Election {
             before,
             after: after.clone(),
         })
     }
 
-    /// Adds a commit, which must have been read before the offsets of any later [`Self::read`].
-    pub fn add_commit(&mut self, group: &str, commit: Commit) {
-        let progress = self.groups.entry(group.to_owned()).or_default();
-        // A deposed coordinator may also respond, with an older offset.
-        progress.unplaced = progress.unplaced.max(Some(commit));
-    }
-
     /// Adds the offsets that `leader` has reported, and returns what they contradict.
-    pub fn read(&mut self, leader: i32, reading: &Reading) -> Vec<PartitionChange> {
+    pub fn read(&mut self, leader: i32, reading: &Reading, round: Round) -> Vec<WatchedChange> {
         let mut changes = Vec::new();
         let Some(mut watermark) = self.verify(leader, reading, &mut changes) else {
             return changes;
@@ -116,7 +109,10 @@ impl Partition {
         if self.newest().is_some_and(|newest| newest.epoch == epoch) {
             self.is_due = false;
             if reading.high_watermark.is_some() {
-                changes.extend(self.place_commits(watermark));
+                for (group, progress) in &mut self.groups {
+                    let placed = progress.place(watermark, round.is_final).into_iter();
+                    changes.extend(placed.map(|change| of_group(group, change)));
+                }
             }
         }
         changes
@@ -128,7 +124,7 @@ impl Partition {
         &mut self,
         leader: i32,
         reading: &Reading,
-        changes: &mut Vec<PartitionChange>,
+        changes: &mut Vec<WatchedChange>,
     ) -> Option<Watermark> {
         let epoch = reading.target.epoch;
         let Some(earlier) = self.watermark else {
@@ -153,14 +149,14 @@ impl Partition {
         if earlier.is_missing_from(last_epoch, epoch_end) {
             let mut epochs = Vec::from_iter(self.epochs.values().cloned());
             epochs.retain(|state| (earlier.epoch..=epoch).contains(&state.epoch));
-            changes.push(PartitionChange::ShortLog(ShortLog {
+            changes.push(WatchedChange::ShortLog(ShortLog {
                 earlier,
                 leader,
                 epoch_end,
                 last_epoch,
                 epochs,
+                commits: self.truncate_commits(epoch_end),
             }));
-            changes.extend(self.truncate_commits(epoch_end));
             kept.high_watermark = epoch_end.min(earlier.high_watermark);
             kept.record_epoch = None;
         }
@@ -177,35 +173,121 @@ impl Partition {
         }
     }
 
-    fn truncate_commits(&mut self, end: i64) -> Vec<PartitionChange> {
-        let changes = self.groups.iter_mut().filter_map(|(group, progress)| {
-            Some(PartitionChange::Commit {
-                offset: progress.in_log.take_if(|offset| *offset > end)?,
-                group: group.clone(),
-                bound: LogBound::Truncation(end),
-            })
-        });
-        changes.collect()
-    }
-
-    fn place_commits(&mut self, log: Watermark) -> Vec<PartitionChange> {
-        let changes = self.groups.iter_mut().filter_map(|(group, progress)| {
-            let (offset, bound) = progress.place(log)?;
-            Some(PartitionChange::Commit {
-                group: group.clone(),
-                offset,
-                bound,
-            })
-        });
-        changes.collect()
-    }
-
-    /// Returns the groups whose first offset was outside the log.
-    pub fn stale_groups(&self) -> impl Iterator<Item = &String> {
-        let groups = self.groups.iter();
+    fn truncate_commits(&mut self, end: i64) -> BTreeMap<String, i64> {
+        let groups = self.groups.iter_mut();
         groups
-            .filter(|(_, progress)| progress.is_stale == Some(true))
-            .map(|(group, _)| group)
+            .filter_map(|(group, progress)| Some((group.clone(), progress.truncate(end)?)))
+            .collect()
+    }
+
+    /// Adds an offset that was read in this round, after the round's readings.
+    pub fn add_commit(
+        &mut self,
+        (name, group): (&str, &Group),
+        committed: CommittedOffset,
+        config: &TopicConfig,
+        round: Round,
+    ) -> Option<WatchedChange> {
+        let mut log_start = self.earlier_watermark.and_then(|log| log.log_start);
+        if config.keeps_every_key() {
+            // Compaction removes only records that later ones have replaced.
+            log_start = log_start.map(|start| start.min(committed.offset));
+        }
+        let commit = Commit {
+            offset: committed.offset,
+            has_leader_epoch: committed.has_leader_epoch,
+            round: round.number,
+            empty_since: group.empty_since,
+            was_joined: group.was_joined,
+            log_start,
+            log_end: self.earlier_watermark.map(|log| log.high_watermark),
+        };
+        let progress = self.groups.entry(name.to_owned()).or_default();
+        let overtaken = progress.add(commit, round.is_final);
+        // A lower offset shows that the group has started at the beginning.
+        let late = self.awaited_groups.remove(name).and_then(|awaited| {
+            let end = awaited.unassigned_end;
+            (1..=commit.offset)
+                .contains(&end)
+                .then_some(OffsetChange::AssignedLate(end))
+        });
+        overtaken.or(late).map(|change| of_group(name, change))
+    }
+
+    /// Notes the groups whose coordinator has responded without an offset for this partition.
+    pub fn note_missing_commits(&mut self, topic: &str, index: i32, groups: &Groups) {
+        for (name, progress) in &mut self.groups {
+            if groups.lacks_offset(name, topic, index) {
+                progress.is_missing = true;
+            }
+        }
+    }
+
+    /// Notes whether the `group`, whose members have these partitions, has this one, which is `key`.
+    pub fn note_assignment(&mut self, group: &str, assignment: &BTreeSet<String>, key: &str) {
+        let Some(awaited) = self.awaited_groups.get_mut(group) else {
+            return;
+        };
+        awaited.is_assigned |= assignment.contains(key);
+        if !awaited.is_assigned
+            && let Some(log) = self.watermark
+        {
+            awaited.unassigned_end = log.high_watermark;
+        }
+    }
+
+    /// Returns the start or the end of an outage. `responding` are the brokers of this round.
+    pub fn review_availability(
+        &mut self,
+        config: &TopicConfig,
+        responding: &BTreeSet<i32>,
+        round: Round,
+    ) -> Option<WatchedChange> {
+        let state = self.epochs.values().next_back()?;
+        self.availability.observe(state, config, responding, round)
+    }
+
+    /// Returns what was still open at the end of the watch.
+    pub fn finish(&mut self) -> Vec<WatchedChange> {
+        let mut changes = Vec::from_iter(self.availability.interrupt());
+        for (group, awaited) in std::mem::take(&mut self.awaited_groups) {
+            if awaited.unassigned_end > 0 {
+                let late = OffsetChange::AssignedLate(awaited.unassigned_end);
+                changes.push(of_group(&group, late));
+            }
+        }
+        changes
+    }
+
+    /// Returns the first rise of the log start offset since the topic had the `earlier` settings.
+    pub fn take_expired(&mut self, earlier: &TopicConfig) -> Option<WatchedChange> {
+        let start = self.watermark?.log_start?;
+        let kept_from = self.kept_from.take_if(|kept_from| *kept_from < start)?;
+        Some(WatchedChange::Expired {
+            offsets: kept_from..start,
+            earlier: earlier.clone(),
+            has_groups: self.has_groups(),
+        })
+    }
+
+    /// Returns whether any group has an offset that is, or was, in the log.
+    pub fn has_groups(&self) -> bool {
+        self.groups.values().any(Progress::is_followed)
+    }
+
+    /// Returns the number of offsets in the log, or 0 if that is not known.
+    pub fn records(&self) -> u64 {
+        let count = self
+            .watermark
+            .and_then(|log| u64::try_from(log.high_watermark - log.log_start?).ok());
+        count.unwrap_or(0)
+    }
+
+    /// Iterates over the groups that are behind.
+    pub fn backlogs(&self) -> impl Iterator<Item = (&String, GroupBacklog)> {
+        let watermark = self.watermark;
+        let groups = self.groups.iter();
+        groups.filter_map(move |(group, progress)| Some((group, progress.backlog(watermark?)?)))
     }
 
     /// Says why the log has not been checked, if it has not.
@@ -224,23 +306,9 @@ impl Partition {
     }
 }
 
-impl Progress {
-    /// Compares the last offset with `log`. Returns it if it has left the log.
-    fn place(&mut self, log: Watermark) -> Option<(i64, LogBound)> {
-        let Commit { offset, log_start } = self.unplaced.take()?;
-        let start = log_start.into_iter().chain(log.log_start).min()?;
-        let bound = if offset > log.high_watermark {
-            LogBound::End(log.high_watermark)
-        } else if offset < start {
-            LogBound::Start(log_start?)
-        } else {
-            self.in_log = Some(offset);
-            self.is_stale.get_or_insert(false);
-            return None;
-        };
-        self.is_stale.get_or_insert(true);
-        self.in_log.take()?;
-        let was_reported = std::mem::replace(&mut self.is_reported, true);
-        (!was_reported).then_some((offset, bound))
+fn of_group(group: &str, change: OffsetChange) -> WatchedChange {
+    WatchedChange::Group {
+        group: group.to_owned(),
+        change,
     }
 }

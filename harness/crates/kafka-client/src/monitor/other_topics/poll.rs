@@ -6,11 +6,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::messages::bulk::{BulkRequest, BulkResponse, ByPartition, EpochQuery};
+use plimsoll_checkers::history::events::TopicConfig;
+
+use crate::messages::bulk::{
+    BulkRequest, BulkResponse, ByPartition, EpochQuery, GroupOffsets, ListedGroup,
+};
 use crate::messages::groups::{GroupRequest, GroupResponse};
 use crate::messages::{ClusterMetadata, PartitionMetadata, Request, Response};
 
-/// The most groups per round on a broker that needs a request for each.
+/// The most groups per round, if each needs a request of its own.
 const UNBATCHED_GROUPS_MAX: usize = 3;
 
 /// A broker did not respond.
@@ -25,6 +29,8 @@ pub(crate) trait Broker {
 /// What to ask a broker in one round.
 #[derive(Debug, Default)]
 pub(crate) struct Plan {
+    /// The broker's id.
+    pub broker: i32,
     /// The number of the round, which selects the groups if they cannot be read at once.
     pub round: usize,
     /// Whether to look for topics that the metadata hides.
@@ -33,6 +39,14 @@ pub(crate) struct Plan {
     pub led: ByPartition<Target>,
     /// The partitions that had no leader, and of which it has the only replica.
     pub offline: ByPartition<Target>,
+    /// The topics whose settings are due.
+    pub settings: Vec<String>,
+    /// The topics that most brokers have stopped listing.
+    pub missing_topics: Vec<String>,
+    /// The groups whose offsets to read even if the broker does not list them.
+    pub known_groups: Vec<String>,
+    /// The groups whose assignment to read.
+    pub described_groups: Vec<String>,
 }
 
 /// A partition to read.
@@ -65,8 +79,14 @@ pub(crate) struct Poll {
     /// The leader epoch and ELR of the partitions without a leader, and of some others.
     pub elr: ByPartition<(i32, Vec<i32>)>,
     /// The groups that the broker coordinates, if it listed them.
-    pub groups: Option<Vec<String>>,
-    pub commits: BTreeMap<String, ByPartition<i64>>,
+    pub groups: Option<BTreeMap<String, ListedGroup>>,
+    pub commits: BTreeMap<String, GroupOffsets>,
+    /// The assigned partitions, such as `orders-0`, of the described groups that are stable.
+    pub assignments: BTreeMap<String, BTreeSet<String>>,
+    /// The settings of the topics that were asked for. `None` if the broker withheld them.
+    pub settings: BTreeMap<String, Option<TopicConfig>>,
+    /// Those of the missing topics that the client may not describe, if the broker was asked.
+    pub denied_topics: Option<BTreeSet<String>>,
 }
 
 /// Sends the requests of one round. Returns `None` if the broker sent no metadata.
@@ -90,10 +110,26 @@ pub(crate) async fn poll(broker: &mut impl Broker, plan: &Plan) -> Option<Poll> 
         _ => return None,
     };
     // The offsets are of use even if the remaining requests fail.
-    if read_elr(broker, &mut poll).await.is_ok() {
-        let _ = read_groups(broker, plan.round, &mut poll).await;
-    }
+    let _ = read_remainder(broker, plan, &mut poll).await;
     Some(poll)
+}
+
+async fn read_remainder(
+    broker: &mut impl Broker,
+    plan: &Plan,
+    poll: &mut Poll,
+) -> Result<(), Unreachable> {
+    read_elr(broker, poll).await?;
+    read_groups(broker, plan, poll).await?;
+    read_assignments(broker, plan, poll).await?;
+    read_settings(broker, plan, poll).await?;
+    if !plan.missing_topics.is_empty() {
+        let request = BulkRequest::DeniedTopics(plan.missing_topics.clone());
+        if let Some(BulkResponse::DeniedTopics(denied)) = bulk(broker, request).await? {
+            poll.denied_topics = Some(denied);
+        }
+    }
+    Ok(())
 }
 
 async fn read_partitions(
@@ -173,14 +209,15 @@ async fn read_elr(broker: &mut impl Broker, poll: &mut Poll) -> Result<(), Unrea
 
 async fn read_groups(
     broker: &mut impl Broker,
-    round: usize,
+    plan: &Plan,
     poll: &mut Poll,
 ) -> Result<(), Unreachable> {
-    let listed = broker.ask(Request::Group(GroupRequest::List)).await?;
-    let Some(Response::Group(GroupResponse::Groups(groups))) = listed else {
+    let Some(BulkResponse::Groups(Some(listed))) = bulk(broker, BulkRequest::Groups).await? else {
         return Ok(());
     };
-    let groups = poll.groups.insert(groups);
+    let groups = BTreeSet::from_iter(listed.keys().chain(&plan.known_groups).cloned());
+    let groups = Vec::from_iter(groups);
+    poll.groups = Some(listed);
     if groups.is_empty() {
         return Ok(());
     }
@@ -189,16 +226,95 @@ async fn read_groups(
         poll.commits = commits;
         return Ok(());
     }
-    groups.sort_unstable();
-    let first = round * UNBATCHED_GROUPS_MAX % groups.len();
-    groups.rotate_left(first);
-    for group in groups.iter().take(UNBATCHED_GROUPS_MAX) {
-        let response = bulk(broker, BulkRequest::GroupCommits(group.clone())).await?;
+    for group in take_turns(&groups, plan.round) {
+        let response = bulk(broker, BulkRequest::GroupCommits(group)).await?;
         if let Some(BulkResponse::Commits(commits)) = response {
             poll.commits.extend(commits);
         }
     }
     Ok(())
+}
+
+async fn read_assignments(
+    broker: &mut impl Broker,
+    plan: &Plan,
+    poll: &mut Poll,
+) -> Result<(), Unreachable> {
+    for group in take_turns(&plan.described_groups, plan.round) {
+        // The request for the protocol that the group does not use finds no members.
+        for request in [
+            GroupRequest::DescribeClassic(group.clone()),
+            GroupRequest::DescribeConsumer(group.clone()),
+        ] {
+            let response = broker.ask(Request::Group(request)).await?;
+            if let Some(Response::Group(GroupResponse::Described(description))) = response
+                && description.state == "Stable"
+            {
+                let members = description.members.into_iter();
+                let partitions = members.flat_map(|member| member.partitions);
+                poll.assignments.insert(group.clone(), partitions.collect());
+                break;
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Returns the few `groups` whose turn it is in this `round`.
+fn take_turns(groups: &[String], round: usize) -> Vec<String> {
+    let first = round * UNBATCHED_GROUPS_MAX % groups.len().max(1);
+    let rotated = groups[first..].iter().chain(&groups[..first]);
+    rotated.take(UNBATCHED_GROUPS_MAX).cloned().collect()
+}
+
+/// Reads the settings that are due, and those that decide whether an election was permitted.
+async fn read_settings(
+    broker: &mut impl Broker,
+    plan: &Plan,
+    poll: &mut Poll,
+) -> Result<(), Unreachable> {
+    let mut topics = BTreeSet::from_iter(plan.settings.iter().cloned());
+    topics.extend(after_suspect_elections(plan, poll));
+    if topics.is_empty() {
+        return Ok(());
+    }
+    let request = Request::TopicConfigs(topics.iter().cloned().collect());
+    let mut configs = match broker.ask(request).await? {
+        Some(Response::TopicConfigs(configs)) => configs,
+        _ => BTreeMap::new(),
+    };
+    for topic in topics {
+        let config = configs.remove(&topic);
+        poll.settings.insert(topic, config);
+    }
+    Ok(())
+}
+
+/// Returns the topics in which the broker has just become the only in-sync replica and the leader,
+/// or leads with a log that is too short.
+fn after_suspect_elections(plan: &Plan, poll: &Poll) -> Vec<String> {
+    let is_suspect = |topic: &str, partition: &PartitionMetadata| {
+        let index = partition.partition;
+        let led = plan.led.get(topic);
+        if !led.is_some_and(|led| led.contains_key(&index)) {
+            return partition.isr.len() == 1 && partition.replicas.len() > 1;
+        }
+        let readings = poll.readings.get(topic);
+        let reading = readings.and_then(|readings| readings.get(&index));
+        let ends = reading.and_then(|reading| reading.epoch_end.zip(reading.target.earlier));
+        ends.is_some_and(|((_, epoch_end), (high_watermark, _))| epoch_end < high_watermark)
+    };
+    let mut topics = Vec::new();
+    for (topic, partitions) in &poll.metadata.topics {
+        // Brokers that report no leader epochs never have a partition in the plan.
+        let mut led = partitions
+            .iter()
+            .filter(|partition| partition.leader == plan.broker && partition.leader_epoch > 0);
+        if led.any(|partition| is_suspect(topic, partition)) {
+            topics.push(topic.clone());
+        }
+    }
+    topics
 }
 
 async fn bulk(

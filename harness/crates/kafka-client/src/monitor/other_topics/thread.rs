@@ -7,20 +7,20 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-use plimsoll_checkers::history::events::PartitionEvent;
+use plimsoll_checkers::history::events::{TopicsFollowed, WatchEvent};
 use plimsoll_checkers::history::{Observation, Op};
 use plimsoll_engine::net::error::TransportError;
 use tokio::runtime::Runtime;
 use tokio::task::JoinSet;
 
-use super::poll::{Broker, Unreachable, poll};
+use super::poll::{Broker, Poll, Unreachable, poll};
 use super::tracker::Tracker;
 use crate::connection::{Connection, REMOTE_TIMEOUT};
 use crate::messages::{Request, Response};
 use crate::remote::{ALL_TOPICS_TIMEOUT, RemoteCluster};
 
-/// The pause between two rounds.
-const INTERVAL: Duration = Duration::from_secs(3);
+/// The pause between two rounds. It sets the load on the cluster, and the accuracy of each time.
+const INTERVAL: Duration = Duration::from_millis(3500);
 /// The pause before the final check is retried.
 const RETRY_INTERVAL: Duration = Duration::from_millis(500);
 
@@ -53,10 +53,17 @@ impl TopicMonitor {
             tracker: Tracker::new(own_topic),
         };
         // The first round only finds the leaders.
-        monitor.round(Instant::now());
-        monitor.round(Instant::now());
+        for _ in 0..2 {
+            let polls = monitor.poll_brokers();
+            monitor.tracker.add_round(0..0, &polls);
+        }
         monitor.tracker.end_baseline();
         Ok(monitor)
+    }
+
+    /// Returns what the monitor has found to follow.
+    pub fn followed(&self) -> TopicsFollowed {
+        self.tracker.followed()
     }
 
     /// Starts to poll. Times count from `start`. Each observation is sent to `history` at once, and
@@ -68,7 +75,7 @@ impl TopicMonitor {
         self,
         start: Instant,
         history: Sender<Op>,
-        notify: fn(&[PartitionEvent]),
+        notify: fn(&[WatchEvent]),
     ) -> io::Result<RunningTopicMonitor> {
         let (finish, finished) = channel();
         let builder = std::thread::Builder::new().name("topics".to_owned());
@@ -80,16 +87,21 @@ impl TopicMonitor {
         mut self,
         start: Instant,
         history: &Sender<Op>,
-        notify: fn(&[PartitionEvent]),
+        notify: fn(&[WatchEvent]),
         finished: &Receiver<()>,
     ) {
         // The receiver is gone only after the run has ended.
         let record = |op: Op| drop(history.send(op));
-        let round = |monitor: &mut Self| {
-            monitor.round(start);
-            let events = monitor.tracker.take_events();
+        let publish = |events: Vec<WatchEvent>| {
             events.iter().map(Observation::to_op).for_each(record);
             notify(&events);
+        };
+        let now_ns = || u64::try_from(start.elapsed().as_nanos()).unwrap_or(u64::MAX);
+        let round = |monitor: &mut Self| {
+            let start_ns = now_ns();
+            let polls = monitor.poll_brokers();
+            monitor.tracker.add_round(start_ns..now_ns(), &polls);
+            publish(monitor.tracker.take_events());
         };
         record(self.tracker.followed().to_op());
         loop {
@@ -107,11 +119,13 @@ impl TopicMonitor {
             std::thread::sleep(RETRY_INTERVAL);
             round(&mut self);
         }
+        self.tracker.finish();
+        publish(self.tracker.take_events());
         record(self.tracker.followed().to_op());
     }
 
     /// Polls all brokers at the same time.
-    fn round(&mut self, start: Instant) {
+    fn poll_brokers(&mut self) -> BTreeMap<i32, Poll> {
         let mut tasks = JoinSet::new();
         for (node, broker) in self.cluster.directory.brokers().into_iter().enumerate() {
             let known = self.connections.remove(&broker.id);
@@ -128,8 +142,7 @@ impl TopicMonitor {
             let poll = poll.filter(|poll| poll.metadata.id.as_deref() == self.cluster.id());
             polls.extend(poll.map(|poll| (id, poll)));
         }
-        let now_ns = u64::try_from(start.elapsed().as_nanos()).unwrap_or(u64::MAX);
-        self.tracker.add_round(now_ns, &polls);
+        polls
     }
 }
 

@@ -1,62 +1,41 @@
 //! Combines the polls of all brokers, and turns them into observations for the history.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 
 use plimsoll_checkers::history::events::{
-    Leadership, PartitionChange, PartitionEvent, TopicsFollowed,
+    Leadership, TopicConfig, TopicsFollowed, UncheckedReason, WatchEvent,
 };
 
-use super::partition::{Commit, Partition};
+use super::Round;
+use super::groups::Groups;
+use super::partition::Partition;
 use super::poll::{Plan, Poll, Target, select};
+use super::topic::{Presence, Topic};
+use super::view::{TopicKey, View};
 use crate::messages::PartitionMetadata;
 use crate::messages::bulk::ByPartition;
 
-/// A topic's name and id. Without ids, a recreated topic is recognized only if a poll misses it.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-struct TopicKey {
-    name: String,
-    id: Option<String>,
-}
-
-#[derive(Debug, Default)]
-struct Topic {
-    partitions: BTreeMap<i32, Partition>,
-    /// The brokers that have stopped listing it. Others may not have heard of its deletion yet.
-    dropped_by: BTreeSet<i32>,
-}
-
-/// One broker's last metadata.
-#[derive(Debug, Default)]
-struct View {
-    ids: BTreeMap<String, Option<String>>,
-    /// The epoch of each partition that the broker leads or alone stores, and whether it leads it.
-    owned: ByPartition<(i32, bool)>,
-}
-
-impl View {
-    fn key(&self, name: &str) -> Option<TopicKey> {
-        Some(TopicKey {
-            name: name.to_owned(),
-            id: self.ids.get(name)?.clone(),
-        })
-    }
-}
+/// Settings are read in every other round, for one topic per this many partitions that the broker
+/// leads. That adds at most a tenth to the bytes of the offsets and the metadata.
+const PARTITIONS_PER_SETTINGS: usize = 10;
+/// The number of topics whose settings a broker can always be asked for at once.
+const SETTINGS_MIN: usize = 50;
 
 /// The state of all topics but the run's own.
 #[derive(Debug, Default)]
 pub(crate) struct Tracker {
     own_topic: String,
-    rounds: usize,
-    /// The time of the last round, in nanoseconds since the start of the run.
-    now_ns: u64,
+    /// The last round.
+    round: Round,
+    has_baseline: bool,
     is_ending: bool,
     topics: BTreeMap<TopicKey, Topic>,
     views: BTreeMap<i32, View>,
-    /// Whether the offsets of each group have been read.
-    groups: Option<BTreeMap<String, bool>>,
+    groups: Groups,
     stored_topics: Option<BTreeSet<String>>,
     /// The events that have not been taken yet.
-    events: Vec<PartitionEvent>,
+    events: Vec<WatchEvent>,
 }
 
 impl Tracker {
@@ -69,122 +48,164 @@ impl Tracker {
 
     /// Returns what to ask the broker with this id in the next round.
     pub fn plan(&self, broker: i32) -> Plan {
-        let targets = |as_leader: bool| {
-            let view = self.views.get(&broker)?;
-            Some(select(&view.owned, |name, index, &(epoch, leads)| {
-                let partition = self.topics.get(&view.key(name)?)?.partitions.get(&index)?;
-                let earlier = partition
-                    .watermark
-                    .map(|watermark| (watermark.high_watermark, watermark.epoch));
-                (leads == as_leader).then_some(Target { epoch, earlier })
-            }))
-        };
+        let led = self.targets(broker, true).unwrap_or_default();
+        let led_count = led.values().map(BTreeMap::len).sum();
+        let topics = self.topics.iter();
+        let missing = topics.filter(|(_, topic)| topic.presence == Presence::Missing);
+        let missing = BTreeSet::from_iter(missing.map(|(key, _)| key.name.clone()));
         Plan {
-            round: self.rounds,
+            broker,
+            round: self.round.number,
             lists_stored_topics: self.is_ending,
-            led: targets(true).unwrap_or_default(),
-            offline: targets(false).unwrap_or_default(),
+            led,
+            offline: self.targets(broker, false).unwrap_or_default(),
+            settings: self.due_settings(broker, led_count),
+            missing_topics: Vec::from_iter(missing),
+            known_groups: self.groups.known_to(broker),
+            described_groups: self.unassigned_groups(broker),
         }
     }
 
-    /// Adds the polls of one round, by broker id.
-    pub fn add_round(&mut self, now_ns: u64, polls: &BTreeMap<i32, Poll>) {
-        self.rounds += 1;
-        self.now_ns = now_ns;
+    fn targets(&self, broker: i32, as_leader: bool) -> Option<ByPartition<Target>> {
+        let view = self.views.get(&broker)?;
+        Some(select(&view.owned, |name, index, &(epoch, leads)| {
+            let partition = self.topics.get(&view.key(name)?)?.partitions.get(&index)?;
+            let earlier = partition
+                .watermark
+                .map(|watermark| (watermark.high_watermark, watermark.epoch));
+            (leads == as_leader).then_some(Target { epoch, earlier })
+        }))
+    }
+
+    /// Returns the topics whose settings have never been read, and those whose turn it is.
+    fn due_settings(&self, broker: i32, led_count: usize) -> Vec<String> {
+        let mut topics = Vec::from_iter(
+            self.topics
+                .iter()
+                .filter(|(key, topic)| topic.is_followed(key))
+                .filter(|(_, topic)| topic.first_leader() == Some(broker)),
+        );
+        topics.sort_by_key(|(_, topic)| topic.config_round);
+        let mut count = topics.partition_point(|(_, topic)| topic.config_round.is_none());
+        if self.round.number % 2 == 1 {
+            count = count.max((led_count / PARTITIONS_PER_SETTINGS).max(SETTINGS_MIN));
+        }
+        topics.truncate(count);
+        topics.iter().map(|(key, _)| key.name.clone()).collect()
+    }
+
+    /// Returns the groups of `broker` that have not been assigned a new partition yet.
+    fn unassigned_groups(&self, broker: i32) -> Vec<String> {
+        let mut groups = BTreeSet::new();
+        for topic in self.topics.values() {
+            for partition in topic.partitions.values() {
+                let awaited = partition.awaited_groups.iter();
+                let unassigned = awaited.filter(|(_, awaited)| !awaited.is_assigned);
+                groups.extend(unassigned.map(|(group, _)| group.clone()));
+            }
+        }
+        groups.retain(|group| self.groups.coordinator_if_active(group) == Some(broker));
+        Vec::from_iter(groups)
+    }
+
+    /// Adds the polls of one round, by broker id. `span_ns` is from its start to its end.
+    pub fn add_round(&mut self, span_ns: Range<u64>, polls: &BTreeMap<i32, Poll>) {
+        self.round = Round {
+            number: self.round.number + 1,
+            start_ns: span_ns.start,
+            end_ns: span_ns.end,
+            is_final: self.is_ending,
+        };
+        for partition in self.partitions_mut() {
+            partition.earlier_watermark = partition.watermark;
+        }
         // All metadata comes first, so that a deposed leader is known as such.
         let mut earlier_views = Vec::new();
         for (broker, poll) in polls {
             earlier_views.push(self.add_metadata(*broker, poll));
-            self.add_names(poll);
         }
-        // The brokers are polled at the same time, so only different rounds have a known order.
-        let commits = self.commits(polls);
+        for (broker, view) in &mut self.views {
+            view.is_silent = !polls.contains_key(broker);
+        }
         for ((broker, poll), earlier) in polls.iter().zip(&earlier_views) {
             self.add_readings(*broker, poll, earlier);
         }
-        for (key, index, group, commit) in commits {
-            if let Some(partition) = partition_mut(&mut self.topics, &key, index) {
-                partition.add_commit(group, commit);
+        for (broker, poll) in polls {
+            self.add_settings(*broker, poll);
+            if let Some(stored) = &poll.stored_topics {
+                let names = self.stored_topics.get_or_insert_default();
+                names.extend(stored.iter().cloned());
             }
         }
+        self.groups.add_round(self.round.number, polls);
+        self.add_commits();
+        let responding = BTreeSet::from_iter(polls.keys().copied());
+        for (key, topic) in &mut self.topics {
+            topic.review_presence(key, &self.views, polls);
+            if topic.is_followed(key) {
+                topic.review(&key.name, &self.groups, &responding, self.round);
+            }
+        }
+        self.collect_events();
     }
 
     /// Replaces the view of `broker`, and returns the previous one.
     fn add_metadata(&mut self, broker: i32, poll: &Poll) -> View {
         let mut view = View::default();
-        let topics = poll.metadata.topics.iter();
-        for (name, partitions) in topics.filter(|(name, _)| **name != self.own_topic) {
+        for name in poll.metadata.topics.keys() {
             let key = TopicKey {
                 name: name.clone(),
                 id: poll.metadata.topic_ids.get(name).cloned(),
             };
-            let topic = self.topics.entry(key.clone()).or_default();
-            topic.dropped_by.remove(&broker);
-            let mut owned = BTreeMap::new();
-            for metadata in partitions {
-                let index = metadata.partition;
-                let elr = poll.elr.get(name).and_then(|elrs| elrs.get(&index));
-                let partition = topic.partitions.entry(index).or_default();
-                let change = partition.observe(broker, leadership(metadata, elr));
-                let events = change.map(|change| event(self.now_ns, &key, index, change));
-                self.events.extend(events);
-                let leads = metadata.leader == broker;
-                if (leads || metadata.replicas == [broker]) && metadata.leader_epoch >= 0 {
-                    owned.insert(index, (metadata.leader_epoch, leads));
-                }
+            if *name != self.own_topic {
+                let owned = self.add_partitions(broker, &key, poll);
+                view.owned.insert(name.clone(), owned);
             }
-            view.owned.insert(name.clone(), owned);
             view.ids.insert(key.name, key.id);
         }
         let earlier = self.views.remove(&broker).unwrap_or_default();
+        let has_lost_all = view.has_lost_all(&earlier, &self.own_topic);
         for (name, id) in &earlier.ids {
             if view.ids.get(name) != Some(id)
                 && let Some(key) = earlier.key(name)
                 && let Some(topic) = self.topics.get_mut(&key)
             {
-                topic.dropped_by.insert(broker);
-                if id.is_none() {
-                    topic.partitions.clear();
-                }
+                topic.dropped_by.insert(broker, has_lost_all);
             }
         }
         self.views.insert(broker, view);
         earlier
     }
 
-    fn add_names(&mut self, poll: &Poll) {
-        if let Some(stored) = &poll.stored_topics {
-            let names = self.stored_topics.get_or_insert_default();
-            names.extend(stored.iter().cloned());
+    /// Adds what `broker` lists of one topic. Returns the partitions that it can be asked about.
+    fn add_partitions(
+        &mut self,
+        broker: i32,
+        key: &TopicKey,
+        poll: &Poll,
+    ) -> BTreeMap<i32, (i32, bool)> {
+        let is_new = self.has_baseline;
+        let entry = self.topics.entry(key.clone());
+        let topic = entry.or_insert_with(|| Topic::new(is_new));
+        if topic.dropped_by.remove(&broker).is_some() && key.id.is_none() {
+            // It may be another topic with the same name.
+            topic.forget();
         }
-        if let Some(listed) = &poll.groups {
-            let groups = self.groups.get_or_insert_default();
-            for group in listed {
-                *groups.entry(group.clone()).or_default() |= poll.commits.contains_key(group);
+        let mut owned = BTreeMap::new();
+        for metadata in poll.metadata.topics.get(&key.name).into_iter().flatten() {
+            let index = metadata.partition;
+            let elr = poll.elr.get(&key.name).and_then(|elrs| elrs.get(&index));
+            let partition = topic.partitions.entry(index).or_default();
+            let change = partition.observe(broker, leadership(metadata, elr));
+            topic
+                .changes
+                .extend(change.map(|change| (Some(index), change)));
+            let leads = metadata.leader == broker;
+            if (leads || metadata.replicas == [broker]) && metadata.leader_epoch >= 0 {
+                owned.insert(index, (metadata.leader_epoch, leads));
             }
         }
-    }
-
-    /// Returns the committed offsets in `polls`, with the log start offsets that are known so far.
-    fn commits<'p>(&self, polls: &'p BTreeMap<i32, Poll>) -> Vec<(TopicKey, i32, &'p str, Commit)> {
-        let mut commits = Vec::new();
-        for (broker, poll) in polls {
-            let by_topic = poll.commits.iter().flat_map(|(group, topics)| {
-                (topics.iter()).map(move |(name, offsets)| (group.as_str(), name, offsets))
-            });
-            for (group, name, offsets) in by_topic {
-                let key = self.views.get(broker).and_then(|view| view.key(name));
-                let Some((key, topic)) = key.and_then(|key| self.topics.get_key_value(&key)) else {
-                    continue;
-                };
-                for (&index, &offset) in offsets.iter().filter(|(_, offset)| **offset >= 0) {
-                    let partition = topic.partitions.get(&index);
-                    let log_start = partition.and_then(|partition| partition.watermark?.log_start);
-                    commits.push((key.clone(), index, group, Commit { offset, log_start }));
-                }
-            }
-        }
-        commits
+        owned
     }
 
     /// Adds the readings whose topic id and leader epoch are the same in `earlier` and in `poll`.
@@ -199,22 +220,69 @@ impl Tracker {
             if earlier.ids.get(name) != Some(&key.id) {
                 continue;
             }
-            for (index, reading) in readings {
+            let Some(topic) = self.topics.get_mut(&key) else {
+                continue;
+            };
+            for (&index, reading) in readings {
                 if owned
-                    .get(index)
+                    .get(&index)
                     .is_some_and(|(epoch, _)| *epoch == reading.target.epoch)
-                    && let Some(partition) = partition_mut(&mut self.topics, &key, *index)
+                    && let Some(partition) = topic.partitions.get_mut(&index)
                 {
-                    let changes = partition.read(broker, reading).into_iter();
-                    let events = changes.map(|change| event(self.now_ns, &key, *index, change));
-                    self.events.extend(events);
+                    let changes = partition.read(broker, reading, self.round).into_iter();
+                    topic
+                        .changes
+                        .extend(changes.map(|change| (Some(index), change)));
                 }
+            }
+        }
+    }
+
+    fn add_settings(&mut self, broker: i32, poll: &Poll) {
+        for (name, config) in &poll.settings {
+            let key = self.views.get(&broker).and_then(|view| view.key(name));
+            let Some(topic) = key.and_then(|key| self.topics.get_mut(&key)) else {
+                continue;
+            };
+            topic.config_round = Some(self.round.number);
+            if let Some(config) = config {
+                topic.configure(config);
+            }
+        }
+    }
+
+    /// Gives each partition the offsets that this round has read.
+    fn add_commits(&mut self) {
+        for (group_name, group) in &self.groups.by_name {
+            let view = self.views.get(&group.coordinator);
+            for (name, offsets) in group.offsets.iter().flatten() {
+                let key = view.and_then(|view| view.key(name));
+                if let Some(topic) = key.and_then(|key| self.topics.get_mut(&key)) {
+                    topic.add_commits((group_name.as_str(), group), offsets, self.round);
+                }
+            }
+        }
+    }
+
+    /// Makes events of the topics' changes, which then get the newest settings.
+    fn collect_events(&mut self) {
+        for (key, topic) in &mut self.topics {
+            for (partition, change) in std::mem::take(&mut topic.changes) {
+                self.events.push(WatchEvent {
+                    seen_ns: self.round.end_ns,
+                    topic: key.name.clone(),
+                    topic_id: key.id.clone(),
+                    partition,
+                    config: topic.config.clone(),
+                    change,
+                });
             }
         }
     }
 
     /// Notes that the first offsets of every known partition should have been read by now.
     pub fn end_baseline(&mut self) {
+        self.has_baseline = true;
         self.partitions_mut().for_each(Partition::end_baseline);
     }
 
@@ -231,55 +299,84 @@ impl Tracker {
         }
     }
 
+    /// Makes events of what is still open after the last round, such as an outage.
+    pub fn finish(&mut self) {
+        self.topics.values_mut().for_each(Topic::finish);
+        self.collect_events();
+    }
+
     /// Returns the events since the last call.
-    pub fn take_events(&mut self) -> Vec<PartitionEvent> {
+    pub fn take_events(&mut self) -> Vec<WatchEvent> {
         std::mem::take(&mut self.events)
     }
 
     /// Summarizes all rounds so far.
     pub fn followed(&self) -> TopicsFollowed {
-        let mut followed = TopicsFollowed::default();
-        let mut stale_groups = BTreeSet::new();
-        for (TopicKey { name, .. }, topic) in &self.topics {
-            let partitions = || topic.partitions.values();
-            followed.partitions += topic.partitions.len() as u64;
-            for partition in partitions() {
-                followed.elections += partition.elections;
-                followed.unconfirmed_elections += partition.unconfirmed_elections;
-            }
-            if !topic.dropped_by.is_empty() {
-                followed.deleted.push(name);
-                continue;
-            }
-            stale_groups.extend(partitions().flat_map(Partition::stale_groups));
-            if let Some(reason) = partitions().filter_map(Partition::unchecked_reason).min() {
-                followed.unchecked.entry(reason).or_default().push(name);
-            }
-        }
         let listed = BTreeSet::from_iter(self.topics.keys().map(|key| &key.name));
         let is_hidden = |name: &&String| **name != self.own_topic && !listed.contains(name);
-        let groups = || self.groups.iter().flatten();
-        let read_groups = groups().filter(|(_, was_read)| **was_read).count() as u64;
-        let unread_groups = groups().filter(|(_, was_read)| !**was_read);
-        TopicsFollowed {
+        let mut followed = TopicsFollowed {
             is_initial: !self.is_ending,
             topics: (!self.views.is_empty()).then_some(self.topics.len() as u64),
-            groups: self.groups.is_some().then_some(read_groups),
+            groups: self.groups.read_count(),
             hidden: (self.stored_topics.as_ref())
                 .map(|topics| topics.iter().filter(is_hidden).collect()),
-            unread_groups: unread_groups.map(|(group, _)| group).collect(),
-            stale_groups: stale_groups.into_iter().collect(),
-            ..followed
+            unread_groups: self.groups.unread(),
+            ..TopicsFollowed::default()
+        };
+        let (mut stale_groups, mut moved_groups) = (BTreeSet::new(), BTreeSet::new());
+        for (key, topic) in &self.topics {
+            summarize(key, topic, &mut followed);
+            if !topic.is_followed(key) {
+                continue;
+            }
+            let partitions = topic.partitions.values();
+            for (group, progress) in partitions.flat_map(|partition| &partition.groups) {
+                if progress.is_stale() {
+                    stale_groups.insert(group);
+                }
+                if progress.has_unexplained_jump() {
+                    moved_groups.insert(group);
+                }
+            }
         }
+        followed.stale_groups = stale_groups.into_iter().collect();
+        followed.moved_groups = moved_groups.into_iter().collect();
+        followed
     }
 }
 
-fn partition_mut<'t>(
-    topics: &'t mut BTreeMap<TopicKey, Topic>,
-    key: &TopicKey,
-    index: i32,
-) -> Option<&'t mut Partition> {
-    topics.get_mut(key)?.partitions.get_mut(&index)
+/// Adds one topic to the counts and the lists of topics in `followed`.
+fn summarize(key: &TopicKey, topic: &Topic, followed: &mut TopicsFollowed) {
+    let name = &key.name;
+    followed.partitions += topic.partitions.len() as u64;
+    for partition in topic.partitions.values() {
+        followed.elections += partition.elections;
+        followed.unconfirmed_elections += partition.unconfirmed_elections;
+    }
+    if topic.was_reconfigured {
+        followed.reconfigured.push(name);
+    }
+    if topic.presence == Presence::Gone && !topic.has_vanished() {
+        followed.deleted.push(name);
+    }
+    let unchecked = match topic.presence {
+        Presence::Listed if topic.is_followed(key) => topic.unchecked_reason(),
+        Presence::Missing => Some(UncheckedReason::NoOffsets),
+        Presence::Hidden => Some(UncheckedReason::Hidden),
+        Presence::Listed | Presence::Gone => None,
+    };
+    if let Some(reason) = unchecked {
+        followed.unchecked.entry(reason).or_default().push(name);
+    }
+    if !topic.is_followed(key) {
+        return;
+    }
+    if let Some(fragility) = topic.fragility() {
+        followed.fragile.entry(fragility).or_default().push(name);
+    }
+    if topic.config_round.is_some() && topic.config == TopicConfig::default() {
+        followed.unread_settings.push(name);
+    }
 }
 
 /// Combines a partition's metadata with an ELR, if that is of the same epoch.
@@ -291,15 +388,5 @@ fn leadership(metadata: &PartitionMetadata, elr: Option<&(i32, Vec<i32>)>) -> Le
         replicas: metadata.replicas.clone(),
         isr: metadata.isr.clone(),
         elr: elr.map(|(_, ids)| ids.clone()),
-    }
-}
-
-fn event(seen_ns: u64, key: &TopicKey, partition: i32, change: PartitionChange) -> PartitionEvent {
-    PartitionEvent {
-        seen_ns,
-        topic: key.name.clone(),
-        topic_id: key.id.clone(),
-        partition,
-        change,
     }
 }

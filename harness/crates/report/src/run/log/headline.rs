@@ -2,6 +2,7 @@
 
 use plimsoll_checkers::guarantees::{Flush, Replication, Scope};
 use plimsoll_checkers::history::Requirement;
+use plimsoll_checkers::other_topics::is_watched;
 use plimsoll_checkers::{Anomaly, LogVerdict, Measures, Permitted, Validity, log_anomalies};
 
 use super::{changes, loss_cause, other_topics};
@@ -16,6 +17,7 @@ use crate::text::{and_list, join, text_if, was_or_were};
 /// A reader who has to approve a change could take "permitted" for "approved".
 const PERMITTED_LOSS: &str = "The producers had been told that the lost records were stored. \
     \"Permitted\" does not mean harmless. It means that the loss is a known risk, and not a bug.";
+const PROBE_NOT_CHECKED: &str = "The watch could not check whether the probe topic lost records.";
 
 pub(super) fn headline(context: &Context<'_>, verdict: &LogVerdict) -> Headline {
     let measures = &verdict.measures;
@@ -27,6 +29,7 @@ pub(super) fn headline(context: &Context<'_>, verdict: &LogVerdict) -> Headline 
     if loss_cause::is_the_result(context, verdict) {
         headline.cause = loss_cause::describe(context, verdict);
     }
+    other_topics::lead(&mut headline, context, verdict);
     // Without a loss, the narrative says what the run tested.
     let has_narrative = measures.lost.is_empty() && verdict.valid() != Validity::Unknown;
     let unread = counted(measures.removed.unread, "record");
@@ -75,11 +78,12 @@ fn without_conclusion(context: &Context<'_>, verdict: &LogVerdict) -> Headline {
 fn inconclusive_watch(context: &Context<'_>, verdict: &LogVerdict) -> String {
     let measures = &verdict.measures;
     if measures.acked == 0 || measures.final_read_incomplete {
-        return "The watch could not check whether the probe topic lost records.".to_owned();
+        return PROBE_NOT_CHECKED.to_owned();
     }
     let goal = context.meta.header.fault_goal;
     let awaits_change = goal.is_some_and(|goal| goal.requires == Requirement::Change);
-    let caveat = if awaits_change && measures.changes_under_load == 0 {
+    let is_uneventful = measures.changes_under_load == 0 && verdict.affected_topics.is_empty();
+    let caveat = if awaits_change && is_uneventful {
         "However, no failure or restart affected that topic."
     } else {
         "However, the watch could not check everything."
@@ -95,13 +99,26 @@ fn with_violation(context: &Context<'_>, verdict: &LogVerdict) -> Headline {
         );
         return loss(context, verdict, &comment);
     }
-    match other_topics::headline(verdict) {
-        Some(text) => Headline::new(context.outcome, text),
-        None => {
-            let sentences = [describe_anomaly(context, verdict), responsibility(context)];
-            forbidden(context, join(sentences, " "))
-        }
+    if main_anomaly(context).is_some_and(is_watched) {
+        return beside_other_topics(context, verdict);
     }
+    let sentences = [describe_anomaly(context, verdict), responsibility(context)];
+    forbidden(context, join(sentences, " "))
+}
+
+/// Says how the probe topic fared, in a watch whose violation is in another topic.
+fn beside_other_topics(context: &Context<'_>, verdict: &LogVerdict) -> Headline {
+    let measures = &verdict.measures;
+    let strict = text_if(context.fails_only_strict(), "--strict forbids every loss.");
+    if measures.lost_acked > 0 {
+        return loss(context, verdict, &strict);
+    }
+    let probe = if measures.final_read_incomplete {
+        PROBE_NOT_CHECKED.to_owned()
+    } else {
+        no_loss(context, verdict)
+    };
+    Headline::new(context.outcome, join([probe, strict], " "))
 }
 
 fn without_violation(context: &Context<'_>, verdict: &LogVerdict) -> Headline {
@@ -148,6 +165,10 @@ fn downtime_of_pass(context: &Context<'_>, verdict: &LogVerdict) -> String {
 
 /// Describes the main anomaly, with the number of records if that was measured.
 fn describe_anomaly(context: &Context<'_>, verdict: &LogVerdict) -> String {
+    // The sentences about the other topics say more.
+    if main_anomaly(context).is_some_and(is_watched) {
+        return String::new();
+    }
     let measures = &verdict.measures;
     let records = |number: u64, verb: &str| {
         let records = counted(number, "record");
@@ -171,7 +192,8 @@ fn loss(context: &Context<'_>, verdict: &LogVerdict, comment: &str) -> Headline 
     let span = span_ms(verdict).map(|ms| format!(" ({} of writes)", duration_ms(ms as f64)));
     let span = span.unwrap_or_default();
     let scope = scope(context);
-    let text = format!("{highlight} acknowledged records {verb} lost{scope}{span}. {comment}");
+    let lost = format!("{highlight} acknowledged records {verb} lost{scope}{span}.");
+    let text = join([lost.as_str(), comment], " ");
     Headline {
         highlight,
         ..Headline::new(context.outcome, text)

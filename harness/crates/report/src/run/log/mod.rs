@@ -28,11 +28,11 @@ pub(super) fn document(context: &Context<'_>, verdict: &LogVerdict) -> Document 
     document.summary = vec![terms(context, measures), metrics::outcome_bar(measures)];
     let figures = text_if(context.is_watch(), "Figures of the probe topic");
     document.sections = vec![
+        other_topics::section(context, verdict),
         Section::new(&figures, vec![Block::Metrics(metrics::metrics(verdict))]),
         context.timeline(acks_during_faults(measures)),
         lost::section(context, verdict),
         changes::section(context),
-        other_topics::section(verdict),
         recovery::faults(context, verdict),
         recovery::outages_by_side(context, measures),
         disks::section(context),

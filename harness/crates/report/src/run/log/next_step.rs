@@ -1,6 +1,7 @@
 //! Suggests the command to run next. The headline's fix has Kafka's settings, and this has our options.
 
 use plimsoll_checkers::guarantees::{SaferSetting, SaferSettings};
+use plimsoll_checkers::other_topics::is_watched;
 use plimsoll_checkers::{AnyVerdict, LogVerdict, Recommendation, log_anomalies};
 
 use crate::meta::is_external;
@@ -13,6 +14,14 @@ pub(in crate::run) fn next_step(context: &Context<'_>) -> Option<String> {
     let run = context.meta.run.as_deref()?;
     // The user's own producers and topics take settings, and not our options.
     if context.events.timeline.is_from_proxy {
+        return None;
+    }
+    // The options of a watch change only its probe topic.
+    let findings = context.main_findings();
+    if findings
+        .first()
+        .is_some_and(|found| is_watched(found.anomaly))
+    {
         return None;
     }
     match (context.verdict, fix::recommendation(context)) {

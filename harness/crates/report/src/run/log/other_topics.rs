@@ -1,30 +1,45 @@
 //! What a watch found in the topics that it does not write to, and which of them it could not see.
 
-use plimsoll_checkers::history::events::{NameList, TopicsFollowed, topic_of};
-use plimsoll_checkers::other_topics::first_names;
-use plimsoll_checkers::{Anomaly, Finding, LogVerdict, Permitted};
+use plimsoll_checkers::history::events::{NameList, TopicsFollowed, WatchEvent};
+use plimsoll_checkers::other_topics::{
+    describe_change, first_names, is_watched, restart_warnings, summarize,
+};
+use plimsoll_checkers::{Finding, LogVerdict};
 
-use crate::document::{Block, Section};
+use crate::document::{Block, Headline, Item, Section};
 use crate::numbers::{count, counted};
+use crate::outcome::Outcome;
+use crate::run::context::{Context, omission_note};
 use crate::text::{join, text_if};
 
-fn truncations(verdict: &LogVerdict) -> impl Iterator<Item = &Finding> {
+/// The most anomalies that open a headline. Its explanation has the others.
+const LEADING_MAX: usize = 3;
+const TERMINAL_ROWS_MAX: usize = 15;
+
+fn findings(verdict: &LogVerdict) -> impl Iterator<Item = &Finding> {
     let findings = verdict.findings.iter();
-    findings.filter(|finding| {
-        finding.anomaly == Anomaly::LogTruncation && finding.permitted == Permitted::No
-    })
+    findings.filter(|finding| is_watched(finding.anomaly))
 }
 
-/// Returns the headline of a run in which a log was truncated.
-pub(super) fn headline(verdict: &LogVerdict) -> Option<String> {
-    let topics = truncations(verdict).map(|found| topic_of(&found.key));
-    let topics = NameList::from_iter(std::collections::BTreeSet::from_iter(topics));
-    let noun = if topics.count == 1 { "topic" } else { "topics" };
-    let text = format!(
-        "The {noun} {} lost committed records.",
-        first_names(&topics)
-    );
-    (topics.count > 0).then_some(text)
+/// Puts what happened to the user's topics before a `headline` about the probe topic.
+pub(super) fn lead(headline: &mut Headline, context: &Context<'_>, verdict: &LogVerdict) {
+    let sentences = summarize(&verdict.affected_topics);
+    if sentences.is_empty() {
+        return;
+    }
+    let (leading, others) = sentences.split_at(sentences.len().min(LEADING_MAX));
+    headline.text = join(leading.iter().chain([&headline.text]), " ");
+    headline.explanation = join(others.iter().chain([&headline.explanation]), " ");
+    headline.highlight.clear();
+    // An inconclusive result has no findings of its own to take a fix from.
+    if context.outcome == Outcome::Inconclusive
+        && let Some(recommendation) = findings(verdict).find_map(|found| found.recommendation)
+    {
+        let mut untested = verdict.not_tested.iter();
+        let is_specific = untested.any(|untested| untested.recommendation.is_some());
+        let to_conclude = text_if(is_specific, &headline.fix);
+        headline.fix = join([recommendation.to_string(), to_conclude], " ");
+    }
 }
 
 /// Returns the sentences that qualify any headline. Empty if the run followed no other topics.
@@ -32,30 +47,38 @@ pub(super) fn summary(verdict: &LogVerdict) -> String {
     let Some(followed) = &verdict.other_topics else {
         return String::new();
     };
-    let result = match (truncations(verdict).next(), followed.topics) {
-        // Unless the probe topic lost records too, the headline's cause describes the truncation.
-        (Some(first), _) => text_if(
-            verdict.violations.contains(&Anomaly::LostWrite),
-            format!("{} {}", first.message, first.cause.evidence),
-        ),
-        (None, None) => String::new(),
-        (None, Some(0)) => "No other topic was visible.".to_owned(),
-        (None, Some(_)) if verdict.anomaly_counts.contains_key(&Anomaly::LogTruncation) => {
-            String::new()
-        }
-        (None, Some(topics)) => format!(
-            "In {}, no log was truncated below a high watermark that was polled. A loss above it, as with acks=1, cannot be seen.",
+    let is_clean = verdict.affected_topics.is_empty()
+        && verdict.harness_failure.is_none()
+        && followed.unchecked.is_empty()
+        && !followed.is_initial;
+    let result = match followed.topics {
+        Some(0) => "No other topic was visible.".to_owned(),
+        Some(topics) if is_clean => format!(
+            "In {}, the polls found no lost, unread or skipped records, and no outage beyond a failover. A loss above the high watermark, as with acks=1, cannot be seen.",
             counted(topics, "other topic")
         ),
+        _ => String::new(),
     };
     let hidden = followed.hidden.clone().unwrap_or_default();
-    let hidden = listed("Not checked, for lack of the Describe ACL", &hidden);
-    let deleted = listed("Deleted during the watch", &followed.deleted);
-    let groups = listed("Groups that could not be read", &followed.unread_groups);
-    join([result, hidden, groups, deleted], " ")
+    let lists = [
+        ("Deleted during the watch", &followed.deleted),
+        ("Changed during the watch", &followed.reconfigured),
+        (
+            "Groups that moved ahead without members, through a reset or a consumer that assigns its own partitions",
+            &followed.moved_groups,
+        ),
+        ("Not checked, for lack of the Describe ACL", &hidden),
+        (
+            "Checked without their settings, such as min.insync.replicas, for lack of the DescribeConfigs ACL",
+            &followed.unread_settings,
+        ),
+        ("Groups that could not be read", &followed.unread_groups),
+    ];
+    let lists = lists.map(|(label, names)| listed(label, names));
+    join([result].into_iter().chain(lists), " ")
 }
 
-pub(super) fn section(verdict: &LogVerdict) -> Section {
+pub(super) fn section(context: &Context<'_>, verdict: &LogVerdict) -> Section {
     let Some(followed) = &verdict.other_topics else {
         return Section::default();
     };
@@ -76,8 +99,27 @@ pub(super) fn section(verdict: &LogVerdict) -> Section {
             counted(followed.groups.unwrap_or(0), "group")
         )
     });
-    let text = join(scope.into_iter().chain(notes), " ");
-    Section::new("Other topics", vec![Block::Paragraph(text)])
+    let mut blocks = vec![Block::Paragraph(join(scope.into_iter().chain(notes), " "))];
+    blocks.extend(events(context, verdict));
+    blocks.push(Block::Paragraph(join(restart_warnings(followed), " ")));
+    Section::new("Your topics", blocks)
+}
+
+/// Lists the findings and the changes in the order in which they were seen.
+fn events(context: &Context<'_>, verdict: &LogVerdict) -> [Block; 2] {
+    let changes = context.history.observations::<WatchEvent>();
+    let changes = changes.filter_map(|(_, event)| Some((event.seen_ns, describe_change(&event)?)));
+    let found = findings(verdict).map(|found| (found.time_ns, found.message.clone()));
+    // The findings are in order of severity, so the limit leaves out the least important.
+    let mut events = Vec::from_iter(found.chain(changes));
+    let (total, limit) = (events.len(), context.max_rows(TERMINAL_ROWS_MAX));
+    events.truncate(limit);
+    events.sort_by_key(|(time_ns, _)| *time_ns);
+    let items = events.into_iter().map(|(_, text)| Item::from(text));
+    [
+        Block::List(items.collect()),
+        omission_note(total, limit, "event", "verdict.json and the history"),
+    ]
 }
 
 fn elections(followed: &TopicsFollowed) -> String {

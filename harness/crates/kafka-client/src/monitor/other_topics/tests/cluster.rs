@@ -3,12 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::task::{Context, Poll, Waker};
 
+use plimsoll_checkers::history::events::TopicConfig;
 use plimsoll_checkers::history::{History, Observation, Op};
+use plimsoll_checkers::other_topics::{describe_poll, restart_warnings};
 use plimsoll_checkers::{LogVerdict, check, evaluate, formats};
 
 use crate::codec::Api;
-use crate::messages::bulk::{BulkRequest, BulkResponse, ByPartition};
-use crate::messages::groups::{GroupRequest, GroupResponse};
+use crate::messages::bulk::{BulkRequest, BulkResponse, ByPartition, CommittedOffset, ListedGroup};
+use crate::messages::groups::{GroupDescription, GroupRequest, GroupResponse, MemberDescription};
 use crate::messages::{BrokerMetadata, ClusterMetadata, PartitionMetadata, Request, Response};
 use crate::monitor::other_topics::poll::{Broker, Unreachable, poll, select};
 use crate::monitor::other_topics::tracker::Tracker;
@@ -18,6 +20,9 @@ const VALID_RUN: &str = concat!(
     env!("CARGO_MANIFEST_DIR"),
     "/../../../checkers/tests/golden/divergent-replicas-valid.jsonl"
 );
+
+const ROUND_NS: u64 = 3_500_000_000;
+const COORDINATOR: i32 = 2;
 
 /// A partition, and the log of its leader.
 #[derive(Clone, Default)]
@@ -69,13 +74,41 @@ impl Log {
     }
 }
 
+/// A group, whose commits have no leader epoch unless a test says so.
+#[derive(Clone)]
+pub struct Group {
+    pub listed: ListedGroup,
+    pub offsets: ByPartition<i64>,
+    pub has_leader_epochs: bool,
+    /// Whether an open transaction keeps its offsets from being read.
+    pub is_unstable: bool,
+    pub assignment: Vec<String>,
+}
+
+impl Default for Group {
+    /// Returns a group with a member that has `orders-0`.
+    fn default() -> Self {
+        Self {
+            listed: ListedGroup {
+                is_empty: false,
+                was_joined: true,
+            },
+            offsets: ByPartition::new(),
+            has_leader_epochs: false,
+            is_unstable: false,
+            assignment: vec!["orders-0".to_owned()],
+        }
+    }
+}
+
 /// The cluster as one broker knows it.
 #[derive(Clone, Default)]
 pub struct Cluster {
     pub logs: ByPartition<Log>,
     pub ids: BTreeMap<String, String>,
+    pub configs: BTreeMap<String, TopicConfig>,
     /// The groups, which broker 2 coordinates.
-    pub groups: BTreeMap<String, ByPartition<i64>>,
+    pub groups: BTreeMap<String, Group>,
     /// The topics that the client may not describe.
     pub hidden: BTreeSet<String>,
     pub unsupported: Vec<Api>,
@@ -85,6 +118,22 @@ impl Cluster {
     pub fn create(&mut self, name: &str, id: &str, logs: impl IntoIterator<Item = Log>) {
         self.logs.insert(name.into(), (0..).zip(logs).collect());
         self.ids.insert(name.into(), id.into());
+        let config = TopicConfig {
+            min_insync: Some(1),
+            unclean_elections: Some(false),
+            cleanup_policy: Some("delete".to_owned()),
+            retention_ms: Some(60_000),
+            ..TopicConfig::default()
+        };
+        self.configs.insert(name.into(), config);
+    }
+
+    pub fn config(&mut self) -> &mut TopicConfig {
+        self.configs.get_mut("orders").unwrap()
+    }
+
+    pub fn group(&mut self, name: &str) -> &mut Group {
+        self.groups.entry(name.into()).or_default()
     }
 
     pub fn orders(&mut self) -> &mut Log {
@@ -92,8 +141,41 @@ impl Cluster {
     }
 
     pub fn commit(&mut self, group: &str, offset: i64) {
-        let offsets = [("orders".to_owned(), [(0, offset)].into())];
-        self.groups.insert(group.into(), offsets.into());
+        let offsets = self.group(group).offsets.entry("orders".to_owned());
+        offsets.or_default().insert(0, offset);
+    }
+
+    /// Only the coordinator responds. It has no offsets of unknown groups, or of invisible topics.
+    fn commits(&self, broker: i32, names: &[String]) -> BulkResponse {
+        let mut commits = BTreeMap::new();
+        if broker != COORDINATOR {
+            return BulkResponse::Commits(commits);
+        }
+        for name in names {
+            let group = self.groups.get(name).cloned().unwrap_or_default();
+            let offsets = select(&group.offsets, |topic, _, &offset| {
+                self.logs.get(topic)?;
+                let committed = CommittedOffset {
+                    offset,
+                    has_leader_epoch: group.has_leader_epochs,
+                };
+                Some((!group.is_unstable).then_some(committed))
+            });
+            commits.insert(name.clone(), offsets);
+        }
+        BulkResponse::Commits(commits)
+    }
+
+    fn describe(&self, group: &str) -> GroupResponse {
+        let member = MemberDescription {
+            partitions: self.groups[group].assignment.clone(),
+            ..MemberDescription::default()
+        };
+        GroupResponse::Described(GroupDescription {
+            state: "Stable".to_owned(),
+            epoch: None,
+            members: vec![member],
+        })
     }
 
     fn metadata(&self) -> ClusterMetadata {
@@ -118,12 +200,6 @@ impl Cluster {
             let log = self.logs.get(topic)?.get(&index)?;
             ((log.metadata.leader, log.metadata.leader_epoch) == (broker, epoch)).then_some(log)
         };
-        let commits = |names: &[String]| {
-            let groups = names
-                .iter()
-                .map(|name| (name.clone(), self.groups[name].clone()));
-            BulkResponse::Commits(groups.collect())
-        };
         BulkResponse::Offsets(match request {
             BulkRequest::LogStarts(epochs) => select(epochs, |topic, index, epoch| {
                 Some(led(topic, index, *epoch)?.start)
@@ -140,8 +216,16 @@ impl Cluster {
                     Some(led(topic, index, query.current)?.epoch_end(query.earlier))
                 }));
             }
-            BulkRequest::Commits(groups) => return commits(groups),
-            BulkRequest::GroupCommits(group) => return commits(std::slice::from_ref(group)),
+            BulkRequest::Groups => {
+                let groups = self.groups.iter().filter(|_| broker == COORDINATOR);
+                let listed = groups.map(|(name, group)| (name.clone(), group.listed));
+                return BulkResponse::Groups(Some(listed.collect()));
+            }
+            BulkRequest::Commits(groups) => return self.commits(broker, groups),
+            BulkRequest::GroupCommits(group) => {
+                return self.commits(broker, std::slice::from_ref(group));
+            }
+            BulkRequest::DeniedTopics(_) => return BulkResponse::DeniedTopics(self.hidden.clone()),
             BulkRequest::EligibleLeaders(_) => {
                 return BulkResponse::EligibleLeaders(select(&self.logs, |_, _, log| {
                     Some((log.metadata.leader_epoch, log.elr.clone()))
@@ -159,6 +243,8 @@ struct Connection<'a> {
     id: i32,
     cluster: &'a Cluster,
     requests: usize,
+    /// The number of topics whose settings were requested.
+    settings: usize,
 }
 
 impl Broker for Connection<'_> {
@@ -171,9 +257,15 @@ impl Broker for Connection<'_> {
         Ok(Some(match request {
             Request::Cluster { topics: true } => Response::Cluster(cluster.metadata()),
             Request::Bulk(request) => Response::Bulk(cluster.respond(self.id, &request)),
-            Request::Group(GroupRequest::List) => {
-                let groups = cluster.groups.keys().filter(|_| self.id == 2);
-                Response::Group(GroupResponse::Groups(groups.cloned().collect()))
+            Request::Group(GroupRequest::DescribeClassic(group)) => {
+                Response::Group(cluster.describe(&group))
+            }
+            Request::TopicConfigs(names) => {
+                self.settings += names.len();
+                let configs = names
+                    .iter()
+                    .filter_map(|name| Some((name.clone(), cluster.configs.get(name)?.clone())));
+                Response::TopicConfigs(configs.collect())
             }
             other => panic!("a watch must only read, but sent {other:?}"),
         }))
@@ -184,8 +276,14 @@ pub struct Watch {
     pub cluster: Cluster,
     /// The brokers that know an earlier state of the cluster.
     pub stale: BTreeMap<i32, Cluster>,
-    /// The most requests that one broker has received in one round.
-    pub requests_max: usize,
+    /// The brokers that do not respond.
+    pub down: BTreeSet<i32>,
+    /// For each round, the most requests that one broker has received.
+    pub requests: Vec<usize>,
+    /// For each round, the number of topics whose settings were requested.
+    pub settings: Vec<usize>,
+    /// What the watch has printed.
+    pub lines: Vec<String>,
     /// The observations that have been recorded.
     pub ops: Vec<Op>,
     tracker: Tracker,
@@ -197,34 +295,57 @@ impl Watch {
         let mut watch = Self {
             cluster,
             stale: BTreeMap::new(),
-            requests_max: 0,
+            down: BTreeSet::new(),
+            requests: Vec::new(),
+            settings: Vec::new(),
+            lines: Vec::new(),
             ops: Vec::new(),
             tracker: Tracker::new("own"),
             now_ns: 0,
         };
         watch.rounds(2);
         watch.tracker.end_baseline();
-        watch.ops.push(watch.tracker.followed().to_op());
+        let followed = watch.tracker.followed();
+        watch.lines.extend(restart_warnings(&followed));
+        watch.ops.push(followed.to_op());
         watch
     }
 
     pub fn rounds(&mut self, count: usize) {
         for _ in 0..count {
-            let polls = BTreeMap::from_iter((1..=3).map(|id| {
+            let mut polls = BTreeMap::new();
+            let (mut requests, mut settings) = (0, 0);
+            for id in (1..=3).filter(|id| !self.down.contains(id)) {
                 let mut connection = Connection {
                     id,
                     cluster: self.stale.get(&id).unwrap_or(&self.cluster),
                     requests: 0,
+                    settings: 0,
                 };
                 let poll = ready(poll(&mut connection, &self.tracker.plan(id)));
-                self.requests_max = self.requests_max.max(connection.requests);
-                (id, poll.unwrap())
-            }));
-            self.now_ns += 1_000_000_000;
-            self.tracker.add_round(self.now_ns, &polls);
-            let events = self.tracker.take_events();
-            self.ops.extend(events.iter().map(Observation::to_op));
+                polls.insert(id, poll.unwrap());
+                requests = connection.requests.max(requests);
+                settings += connection.settings;
+            }
+            self.requests.push(requests);
+            self.settings.push(settings);
+            self.now_ns += ROUND_NS;
+            self.tracker.add_round(self.now_ns..self.now_ns, &polls);
+            self.publish();
         }
+    }
+
+    fn publish(&mut self) {
+        let events = self.tracker.take_events();
+        self.lines.extend(describe_poll(&events));
+        self.ops.extend(events.iter().map(Observation::to_op));
+    }
+
+    /// Asserts that the watch has printed `text` by now.
+    #[track_caller]
+    pub fn assert_printed(&self, text: &str) {
+        let was_printed = self.lines.iter().any(|line| line.contains(text));
+        assert!(was_printed, "no {text:?} in {:#?}", self.lines);
     }
 
     /// Changes the first partition of `orders`, and polls until the change has been seen in full.
@@ -237,6 +358,8 @@ impl Watch {
     pub fn verdict(&mut self) -> LogVerdict {
         self.tracker.begin_final_check();
         self.rounds(2);
+        self.tracker.finish();
+        self.publish();
         self.ops.push(self.tracker.followed().to_op());
         self.verdict_so_far()
     }

@@ -1,8 +1,11 @@
 //! Runs the polls, the tracker and the checker against a model of a cluster.
 
 mod cluster;
+mod groups;
+mod topics;
 
 use plimsoll_checkers::history::events::TopicsFollowed;
+use plimsoll_checkers::other_topics::summarize;
 use plimsoll_checkers::{Anomaly, LogVerdict, Validity};
 
 use self::cluster::{Cluster, Log, Watch};
@@ -20,6 +23,20 @@ fn orders(replicas: &[i32]) -> Cluster {
 fn assert_no_alarm(mut watch: Watch) -> TopicsFollowed {
     let verdict = watch.verdict();
     assert_eq!(verdict.findings, []);
+    assert_eq!(verdict.valid(), Validity::Valid, "{:?}", verdict.reason());
+    verdict.detail.other_topics.unwrap()
+}
+
+/// Returns the sentences with which the headline opens.
+fn headline(verdict: &LogVerdict) -> String {
+    summarize(&verdict.affected_topics).join(" ")
+}
+
+#[track_caller]
+fn assert_only_outage(mut watch: Watch) -> TopicsFollowed {
+    let verdict = watch.verdict();
+    assert_eq!(verdict.findings.len(), 1, "{:?}", verdict.findings);
+    assert_eq!(verdict.permitted, [Anomaly::WriteOutage]);
     assert_eq!(verdict.valid(), Validity::Valid, "{:?}", verdict.reason());
     verdict.detail.other_topics.unwrap()
 }
@@ -53,7 +70,7 @@ fn the_wipe_of_the_only_replica_is_reported_with_its_cause_and_its_groups() {
     watch.step(|log| log.elect_with_log_end(1, &[1], 0));
     let verdict = assert_truncated(
         watch,
-        "orders-0 was found truncated from 300 to 0: the records at 300 offsets are lost (0 to 299). \
+        "orders-0 was found truncated from 300 to 0: it lost at least 300 records (offsets 0 to 299). \
          n1, the only replica, returned with an empty log",
     );
     assert_eq!(
@@ -95,7 +112,7 @@ fn a_truncation_is_found_although_the_log_grew_past_it_between_two_polls() {
         log.elect_with_log_end(1, &[1], 150);
         log.end = 1000;
     });
-    let verdict = assert_truncated(watch, "the records at 150 offsets are lost (150 to 299)");
+    let verdict = assert_truncated(watch, "at least 150 records (offsets 150 to 299)");
     assert!(finding(&verdict, Anomaly::OffsetOutOfLog).contains("truncated at 150"));
 }
 
@@ -197,34 +214,61 @@ fn an_election_from_outside_the_isr_is_reported_and_explains_a_truncation() {
 }
 
 #[test]
+fn an_unclean_election_is_permitted_if_the_topic_allows_it_at_that_time() {
+    let mut watch = Watch::start(orders(&[1, 2]));
+    watch.step(|log| log.metadata.isr = vec![1]);
+    watch.cluster.config().unclean_elections = Some(true);
+    // The polls miss the epoch without a leader.
+    watch.step(|log| {
+        log.elect(-1, &[]);
+        log.elect_with_log_end(2, &[2], 55);
+    });
+    watch.assert_printed("The topic has unclean.leader.election.enable=true.");
+    let verdict = watch.verdict();
+    assert_eq!(verdict.valid(), Validity::Valid, "{:?}", verdict.findings);
+    assert!(
+        headline(&verdict)
+            .starts_with("Committed records were lost in orders (at least 245 records).")
+    );
+    let fix = verdict.findings[0].recommendation.unwrap();
+    assert_eq!(fix.to_string(), "Set unclean.leader.election.enable=false.");
+}
+
+#[test]
 fn an_election_from_the_elr_is_clean_and_an_unread_elr_proves_nothing() {
     let mut cluster = orders(&[1, 2]);
-    let followed = assert_no_alarm(election_after_outage(cluster.clone(), &[], &[1, 2], 300));
+    let followed = assert_only_outage(election_after_outage(cluster.clone(), &[], &[1, 2], 300));
     assert_eq!((followed.elections, followed.unconfirmed_elections), (1, 0));
     cluster.unsupported.push(Api::DescribeTopicPartitions);
-    let followed = assert_no_alarm(election_after_outage(cluster, &[], &[1, 2], 300));
+    let followed = assert_only_outage(election_after_outage(cluster, &[], &[1, 2], 300));
     assert_eq!(followed.unconfirmed_elections, 1);
 }
 
 #[test]
-fn a_rolling_restart_under_traffic_raises_no_alarm() {
-    let mut watch = Watch::start(orders(&[1, 2, 3]));
+fn a_rolling_restart_and_a_reassignment_under_traffic_raise_no_alarm() {
+    let mut cluster = orders(&[1, 2, 3]);
+    cluster.config().min_insync = Some(2);
+    let mut watch = Watch::start(cluster);
     for (leader, isr) in [(2, [2, 3]), (3, [1, 3]), (1, [1, 2])] {
         watch.step(|log| log.elect(leader, &isr));
         let end = watch.cluster.orders().end + 100;
         watch.cluster.commit("billing", end);
         watch.step(|log| (log.end, log.metadata.isr) = (end, vec![1, 2, 3]));
     }
+    for replicas in [vec![1, 2, 3, 4], vec![1, 2, 4]] {
+        watch.step(|log| (log.metadata.isr, log.metadata.replicas) = (replicas.clone(), replicas));
+    }
+    assert_eq!(watch.lines, [""; 0]);
     let followed = assert_no_alarm(watch);
     assert_eq!((followed.elections, followed.unconfirmed_elections), (3, 0));
 }
 
 #[test]
-fn a_restart_of_the_only_replica_raises_no_alarm() {
+fn a_restart_of_the_only_replica_is_an_outage_and_no_loss() {
     let mut watch = Watch::start(orders(&[1]));
     watch.step(|log| log.elect(-1, &[]));
     watch.step(|log| log.elect(1, &[1]));
-    assert_no_alarm(watch);
+    assert_only_outage(watch);
 }
 
 #[test]
@@ -265,18 +309,6 @@ fn retention_compaction_and_delete_records_behind_the_group_raise_no_alarm() {
 }
 
 #[test]
-fn a_group_that_retention_overtakes_is_reported_once_and_permitted() {
-    let mut watch = Watch::start(orders(&[1]));
-    watch.step(|log| log.start = 250);
-    watch.cluster.commit("billing", 260);
-    watch.rounds(2);
-    watch.step(|log| log.start = 300);
-    let verdict = watch.verdict();
-    assert_eq!(verdict.valid(), Validity::Valid);
-    assert!(finding(&verdict, Anomaly::OffsetOutOfLog).contains("the log starts at 250"));
-}
-
-#[test]
 fn a_commit_beyond_the_log_end_makes_the_verdict_unknown() {
     let mut watch = Watch::start(orders(&[1]));
     watch.cluster.commit("billing", 301);
@@ -294,8 +326,10 @@ fn a_group_that_was_abandoned_before_the_watch_is_only_named() {
 }
 
 #[test]
-fn a_recreated_topic_raises_no_alarm_even_if_a_broker_still_lists_the_old_one() {
-    let mut watch = Watch::start(orders(&[1]));
+fn recreating_a_topic_that_was_read_raises_no_alarm_even_if_a_broker_still_lists_the_old_one() {
+    let mut cluster = orders(&[1]);
+    cluster.commit("billing", 300);
+    let mut watch = Watch::start(cluster);
     watch.stale.insert(3, watch.cluster.clone());
     watch
         .cluster
@@ -371,33 +405,50 @@ fn an_older_broker_is_asked_about_a_few_groups_in_each_round() {
     cluster.unsupported.push(Api::BatchedOffsetFetch);
     (0..10).for_each(|group| cluster.commit(&group.to_string(), 0));
     let watch = Watch::start(cluster);
-    assert_eq!(watch.requests_max, 5);
+    assert_eq!(watch.requests, [5, 5]);
     assert_eq!(assert_no_alarm(watch).groups, Some(11));
 }
 
 #[test]
-fn ten_thousand_partitions_cost_six_requests_per_round_and_add_nothing_to_the_history() {
+fn ten_thousand_partitions_cost_a_few_requests_per_round_and_add_nothing_to_the_history() {
     let mut cluster = orders(&[1, 2, 3]);
     for topic in (0..100).map(|number| number.to_string()) {
-        let logs = (0..100).map(|index| Log::new(&[index % 3 + 1, (index + 1) % 3 + 1], 10));
+        let leader = |index: i32| index % 3 + 1;
+        let first = cluster.logs.len() as i32;
+        let logs = (first..first + 100)
+            .map(|index| Log::new(&[leader(index), leader(index + 1), leader(index + 2)], 10));
         cluster.create(&topic, &topic, logs);
         cluster.commit(&topic, 0);
     }
     let mut watch = Watch::start(cluster);
-    assert_eq!(watch.requests_max, 5);
+    watch.rounds(2);
+    assert_eq!(watch.requests[2..], [5, 6]);
     for log in watch
         .cluster
         .logs
         .values_mut()
         .flat_map(|logs| logs.values_mut())
     {
-        let follower = log.metadata.replicas[1];
-        log.elect(follower, &[follower]);
+        let followers = log.metadata.replicas[1..].to_vec();
+        log.elect(followers[0], &followers);
         log.end += 10;
     }
     watch.rounds(2);
-    assert_eq!(watch.requests_max, 6);
+    assert_eq!(watch.requests[4..], [6, 7]);
     assert_eq!(watch.ops.len(), 1);
     let followed = assert_no_alarm(watch);
     assert_eq!((followed.partitions, followed.elections), (10_001, 10_001));
+}
+
+#[test]
+fn many_topics_take_turns_to_have_their_settings_read() {
+    let mut cluster = Cluster::default();
+    for topic in (0..1000).map(|number| number.to_string()) {
+        cluster.create(&topic, &topic, [Log::new(&[1, 2], 10)]);
+    }
+    let mut watch = Watch::start(cluster);
+    watch.cluster.configs.get_mut("999").unwrap().min_insync = Some(2);
+    watch.rounds(20);
+    assert_eq!(watch.settings[..6], [0, 1000, 0, 100, 0, 100]);
+    watch.assert_printed("999 had changed min.insync.replicas from 1 to 2");
 }

@@ -1,0 +1,105 @@
+//! Adds up the findings of each topic and group, so that a headline can name all of them.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use plimsoll_checkers_core::finding::Anomaly;
+use plimsoll_checkers_core::history::events::{NameList, WatchEvent};
+use serde::Serialize;
+
+use super::{Amount, Assessment, first_names, severity};
+
+/// All findings of one anomaly in one topic, and for one group if they concern a group.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct Impact {
+    /// What happened.
+    pub anomaly: Anomaly,
+    /// The topic's name.
+    pub topic: String,
+    /// The group's id.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub group: Option<String>,
+    /// The records in all partitions, or the downtime of the partition that had the most.
+    #[serde(skip_serializing_if = "has_no_figure")]
+    pub amount: Amount,
+}
+
+fn has_no_figure(amount: &Amount) -> bool {
+    amount.value == 0
+}
+
+/// Returns the impacts of the worst anomaly first, and among them the largest.
+pub(super) fn add_up(assessed: &[(&WatchEvent, Assessment)]) -> Vec<Impact> {
+    let mut amounts: BTreeMap<_, BTreeMap<Option<i32>, Amount>> = BTreeMap::new();
+    for (event, found) in assessed {
+        let subject = (found.anomaly, &event.topic, &found.group);
+        let partitions = amounts.entry(subject).or_default();
+        let amount = partitions.entry(event.partition).or_default();
+        *amount = amount.plus(found.amount);
+    }
+    let mut impacts = Vec::new();
+    for ((anomaly, topic, group), partitions) in amounts {
+        let each = partitions.into_values();
+        let amount = if anomaly == Anomaly::WriteOutage {
+            each.max_by_key(|amount| amount.value)
+        } else {
+            each.reduce(Amount::plus)
+        };
+        impacts.push(Impact {
+            anomaly,
+            topic: topic.clone(),
+            group: group.clone(),
+            amount: amount.unwrap_or_default(),
+        });
+    }
+    impacts.sort_by_key(|impact| (severity(impact.anomaly), Reverse(impact.amount.value)));
+    impacts
+}
+
+/// Returns a sentence for each anomaly of `impacts`, which must be in the order of a verdict.
+pub fn summarize(impacts: &[Impact]) -> Vec<String> {
+    let by_anomaly = impacts.chunk_by(|one, next| one.anomaly == next.anomaly);
+    let sentences = by_anomaly.map(|same| {
+        let subjects = NameList::from_iter(same.iter().map(Impact::describe));
+        format!("{} {}.", opening(same[0].anomaly), first_names(&subjects))
+    });
+    sentences.collect()
+}
+
+/// Returns the words that a list of topics completes to a sentence.
+fn opening(anomaly: Anomaly) -> &'static str {
+    match anomaly {
+        Anomaly::VanishedTopic => "Every topic is gone:",
+        Anomaly::LogTruncation => "Committed records were lost in",
+        Anomaly::UnreadRecords => "Records that a group had not read were removed from",
+        Anomaly::RemovedRecords => "Records were deleted from",
+        Anomaly::ForwardReset => "A group was moved past unread records of",
+        Anomaly::LateAssignment => "A group may have skipped the start of new partitions of",
+        Anomaly::WriteOutage => "No writes were possible to",
+        Anomaly::BackwardReset => "A group was moved back, and will repeat records of",
+        Anomaly::RemovedOffset => "A group lost its committed offsets in",
+        Anomaly::UncleanElection => "A leader was elected from outside the ISR in",
+        Anomaly::OffsetOutOfLog => "A group's offset was beyond the end of the log in",
+        Anomaly::FragileTopic => "One restart can now stop writes to",
+        _ => "There is a finding in",
+    }
+}
+
+impl Impact {
+    /// Formats it as in "orders (at least 2,700 records, group billing)".
+    fn describe(&self) -> String {
+        let mut details = Vec::new();
+        if !has_no_figure(&self.amount) {
+            details.push(match self.anomaly {
+                Anomaly::WriteOutage => self.amount.duration(),
+                Anomaly::RemovedOffset => format!("{} unread", self.amount.records()),
+                _ => self.amount.records(),
+            });
+        }
+        details.extend(self.group.as_ref().map(|group| format!("group {group}")));
+        if details.is_empty() {
+            return self.topic.clone();
+        }
+        format!("{} ({})", self.topic, details.join(", "))
+    }
+}

@@ -1,0 +1,251 @@
+//! Groups that miss records, and groups that only seem to.
+
+use plimsoll_checkers::{Anomaly, Validity};
+
+use super::cluster::{Cluster, Log, Watch};
+use super::{assert_no_alarm, finding, headline, orders};
+
+/// Returns a cluster whose topic has 5,000 records, of which the stopped group `billing` has read 100.
+fn stopped() -> Cluster {
+    let mut cluster = orders(&[1, 2]);
+    cluster.orders().end = 5000;
+    cluster.commit("billing", 100);
+    cluster.group("billing").listed.is_empty = true;
+    cluster
+}
+
+/// Writes 100 records in each round. `billing` commits them every so many rounds, and retention
+/// removes them whether or not it has.
+fn consume_under_short_retention(watch: &mut Watch, commit_interval: usize) {
+    for round in 1..4 * commit_interval {
+        let log = watch.cluster.orders();
+        (log.start, log.end) = (log.end, log.end + 100);
+        let end = log.end;
+        if round.is_multiple_of(commit_interval) {
+            watch.cluster.commit("billing", end);
+        }
+        watch.rounds(1);
+    }
+}
+
+#[test]
+fn every_group_that_retention_overtakes_is_named_with_all_that_it_missed() {
+    let mut cluster = stopped();
+    cluster.commit("audit", 1100);
+    cluster.group("audit").listed.is_empty = true;
+    let mut watch = Watch::start(cluster);
+    watch.step(|log| log.start = 1000);
+    watch.assert_printed("orders-0 had lost 900 records that group billing had not committed");
+    watch.step(|log| log.start = 1900);
+    let verdict = watch.verdict();
+    assert_eq!(verdict.valid(), Validity::Valid);
+    assert_eq!(
+        headline(&verdict),
+        "Records that a group had not read were removed from orders (1,800 records, group billing) \
+         and orders (800 records, group audit)."
+    );
+}
+
+/// Returns a watch in which `billing` reads 10 records in each round, and is at offset 130.
+fn slow_consumer() -> Watch {
+    let mut cluster = stopped();
+    cluster.group("billing").listed.is_empty = false;
+    let mut watch = Watch::start(cluster);
+    watch.rounds(1);
+    for offset in [110, 120, 130] {
+        watch.cluster.commit("billing", offset);
+        watch.rounds(1);
+    }
+    watch
+}
+
+#[test]
+fn a_slow_consumer_is_overtaken_even_if_it_moves_on_between_two_polls() {
+    for offset in [130, 5000] {
+        let mut watch = slow_consumer();
+        watch.cluster.commit("billing", offset);
+        watch.step(|log| log.start = 4000);
+        watch.assert_printed("had lost up to 3,870 records that group billing had not committed");
+    }
+}
+
+#[test]
+fn a_slow_consumer_that_purges_what_it_has_read_raises_no_alarm() {
+    let mut watch = slow_consumer();
+    for offset in [140, 170, 180] {
+        watch.cluster.commit("billing", offset);
+        watch.cluster.orders().start = offset;
+        watch.rounds(1);
+    }
+    assert_no_alarm(watch);
+}
+
+#[test]
+fn a_consumer_that_keeps_up_raises_no_alarm_however_rarely_it_commits() {
+    for commit_interval in [1, 2, 17] {
+        let mut cluster = orders(&[1, 2]);
+        cluster.commit("billing", 300);
+        let mut watch = Watch::start(cluster);
+        consume_under_short_retention(&mut watch, commit_interval);
+        assert_no_alarm(watch);
+    }
+}
+
+#[test]
+fn a_consumer_that_is_stuck_is_overtaken_after_a_minute_or_at_the_end() {
+    let mut watch = Watch::start(orders(&[1, 2]));
+    watch.step(|log| log.start = 250);
+    assert_eq!(watch.verdict().permitted, [Anomaly::UnreadRecords]);
+
+    let mut watch = Watch::start(orders(&[1, 2]));
+    watch.step(|log| log.start = 250);
+    watch.rounds(20);
+    watch.assert_printed("had lost up to 50 records");
+}
+
+#[test]
+fn transaction_markers_and_compaction_are_no_unread_records() {
+    let mut cluster = stopped();
+    cluster.commit("billing", 4999);
+    let mut watch = Watch::start(cluster);
+    watch.step(|log| log.start = 5000);
+    watch.cluster.logs.clear();
+    assert_no_alarm(watch);
+
+    let mut cluster = stopped();
+    cluster.config().cleanup_policy = Some("compact".to_owned());
+    let mut watch = Watch::start(cluster);
+    watch.step(|log| log.start = 1000);
+    assert_no_alarm(watch);
+}
+
+#[test]
+fn a_stopped_group_that_is_moved_ahead_skips_records() {
+    for was_joined in [true, false] {
+        let mut cluster = stopped();
+        cluster.group("billing").listed.was_joined = was_joined;
+        let mut watch = Watch::start(cluster);
+        watch.cluster.commit("billing", 5000);
+        watch.rounds(if was_joined { 2 } else { 5 });
+        watch.assert_printed("had been moved from offset 100 to 5000 of orders-0");
+        assert_eq!(
+            headline(&watch.verdict()),
+            "A group was moved past unread records of orders (4,900 records, group billing)."
+        );
+    }
+}
+
+#[test]
+fn a_stopped_group_that_is_moved_back_repeats_records() {
+    let mut watch = Watch::start(stopped());
+    watch.cluster.commit("billing", 0);
+    let text = finding(&watch.verdict(), Anomaly::BackwardReset);
+    assert!(text.contains("will read 100 records again"), "{text}");
+}
+
+#[test]
+fn a_member_that_commits_and_leaves_between_two_polls_was_not_moved() {
+    let mut watch = slow_consumer();
+    watch.cluster.commit("billing", 5000);
+    watch.cluster.group("billing").listed.is_empty = true;
+    assert_no_alarm(watch);
+
+    let mut watch = Watch::start(stopped());
+    watch.cluster.commit("billing", 5000);
+    watch.cluster.group("billing").has_leader_epochs = true;
+    assert_no_alarm(watch);
+}
+
+#[test]
+fn a_consumer_that_assigns_its_own_partitions_was_not_moved() {
+    let unjoined = || {
+        let mut cluster = stopped();
+        cluster.group("billing").listed.was_joined = false;
+        Watch::start(cluster)
+    };
+    let mut watch = unjoined();
+    for offset in [1000, 2000, 3000] {
+        watch.cluster.commit("billing", offset);
+        watch.rounds(2);
+    }
+    assert_eq!(assert_no_alarm(watch).moved_groups.count, 0);
+
+    // A single commit of new records could be either.
+    let mut watch = unjoined();
+    watch.step(|log| log.end = 6000);
+    watch.cluster.commit("billing", 6000);
+    watch.rounds(6);
+    assert_eq!(assert_no_alarm(watch).moved_groups.names, ["billing"]);
+}
+
+#[test]
+fn a_group_that_is_deleted_or_whose_offsets_expire_loses_its_place() {
+    let mut deleted = Watch::start(stopped());
+    deleted.cluster.groups.clear();
+    let mut expired = Watch::start(stopped());
+    expired.cluster.group("billing").offsets.clear();
+    for mut watch in [deleted, expired] {
+        assert_eq!(
+            headline(&watch.verdict()),
+            "A group lost its committed offsets in orders (4,900 records unread, group billing)."
+        );
+    }
+}
+
+#[test]
+fn offsets_that_cannot_be_read_for_a_while_were_not_removed() {
+    let mut watch = Watch::start(stopped());
+    watch.cluster.group("billing").is_unstable = true;
+    watch.rounds(3);
+    watch.cluster.group("billing").is_unstable = false;
+    watch.down.insert(2);
+    watch.rounds(3);
+    watch.down.clear();
+    assert_no_alarm(watch);
+}
+
+#[test]
+fn an_abandoned_group_raises_no_alarm_when_it_falls_further_behind_and_expires() {
+    let mut cluster = stopped();
+    cluster.orders().start = 1000;
+    let mut watch = Watch::start(cluster);
+    watch.step(|log| log.start = 2000);
+    watch.cluster.groups.clear();
+    assert_no_alarm(watch);
+}
+
+/// Adds a partition, which has `records` when `billing` is assigned it and then commits `offset`.
+fn add_partition(records: i64, offset: i64) -> Watch {
+    let mut watch = Watch::start(orders(&[1, 2]));
+    let logs = watch.cluster.logs.get_mut("orders").unwrap();
+    logs.insert(1, Log::new(&[1, 2], records));
+    watch.rounds(3);
+    let logs = watch.cluster.logs.get_mut("orders").unwrap();
+    logs.get_mut(&1).unwrap().end = 200;
+    let group = watch.cluster.group("billing");
+    group.assignment.push("orders-1".to_owned());
+    watch.rounds(1);
+    let offsets = &mut watch.cluster.group("billing").offsets;
+    offsets.get_mut("orders").unwrap().insert(1, offset);
+    watch.rounds(1);
+    watch
+}
+
+#[test]
+fn records_that_reach_a_new_partition_before_its_group_may_be_skipped() {
+    let mut watch = add_partition(175, 200);
+    watch.assert_printed("orders had changed partitions from 1 to 2");
+    watch.assert_printed("auto.offset.reset=latest");
+    let verdict = watch.verdict();
+    assert_eq!(verdict.valid(), Validity::Unknown);
+    assert_eq!(
+        headline(&verdict),
+        "A group may have skipped the start of new partitions of orders (at least 175 records, group billing)."
+    );
+}
+
+#[test]
+fn a_group_that_gets_a_new_partition_in_time_or_starts_at_its_beginning_skips_nothing() {
+    assert_no_alarm(add_partition(0, 200));
+    assert_no_alarm(add_partition(175, 50));
+}

@@ -1,0 +1,293 @@
+//! What is known about one topic as a whole: its settings, and whether it still exists.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use plimsoll_checkers::history::events::{
+    Fragility, GoneTopic, TopicConfig, TopicShape, UncheckedReason, WatchedChange, topic_of,
+};
+use plimsoll_engine::session::key;
+
+use super::Round;
+use super::groups::{Group, Groups};
+use super::partition::{AwaitedGroup, Partition};
+use super::poll::Poll;
+use super::view::{TopicKey, View};
+use crate::messages::bulk::CommittedOffset;
+
+/// Whether the brokers still list a topic.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) enum Presence {
+    #[default]
+    Listed,
+    /// Most of them do not, and have not been asked why yet.
+    Missing,
+    Hidden,
+    Gone,
+}
+
+/// A topic with one id.
+#[derive(Debug, Default)]
+pub(super) struct Topic {
+    pub partitions: BTreeMap<i32, Partition>,
+    /// The brokers that have stopped listing it, and whether each has lost all of its topics.
+    pub dropped_by: BTreeMap<i32, bool>,
+    pub presence: Presence,
+    /// Whether it was created during the watch.
+    is_new: bool,
+    /// The settings when they were last read.
+    pub config: TopicConfig,
+    /// The round in which they were last asked for.
+    pub config_round: Option<usize>,
+    /// The earlier settings, while the topic keeps less than it did with them.
+    earlier_config: Option<TopicConfig>,
+    /// What later rounds are compared with.
+    shape: Option<TopicShape>,
+    pub was_reconfigured: bool,
+    /// The changes of this round, each with its partition.
+    pub changes: Vec<(Option<i32>, WatchedChange)>,
+}
+
+impl Topic {
+    pub fn new(is_new: bool) -> Self {
+        Self {
+            is_new,
+            ..Self::default()
+        }
+    }
+
+    /// Forgets the partitions, so that later polls are not compared with them.
+    pub fn forget(&mut self) {
+        self.partitions.clear();
+        (self.shape, self.earlier_config, self.config_round) = (None, None, None);
+    }
+
+    /// Returns whether it is polled. Once its brokers report ids, it is followed under its id.
+    pub fn is_followed(&self, key: &TopicKey) -> bool {
+        self.presence == Presence::Listed && (key.id.is_some() || self.dropped_by.is_empty())
+    }
+
+    /// Returns the broker to ask for its settings. Brokers can have different defaults.
+    pub fn first_leader(&self) -> Option<i32> {
+        let mut partitions = self.partitions.values();
+        partitions.find_map(|partition| partition.newest()?.leader)
+    }
+
+    /// Adds settings that were read after this round's offsets.
+    pub fn configure(&mut self, config: &TopicConfig) {
+        let previous = std::mem::replace(&mut self.config, config.clone());
+        let earlier = self.earlier_config.take().unwrap_or(previous);
+        if config.keeps_less_than(&earlier) {
+            self.earlier_config = Some(earlier);
+            return;
+        }
+        for partition in self.partitions.values_mut() {
+            partition.kept_from = partition.watermark.and_then(|log| log.log_start);
+        }
+    }
+
+    /// Adds the offsets that a group has in its partitions.
+    pub fn add_commits(
+        &mut self,
+        group: (&str, &Group),
+        offsets: &BTreeMap<i32, Option<CommittedOffset>>,
+        round: Round,
+    ) {
+        for (&index, &committed) in offsets {
+            if let Some(committed) = committed.filter(|committed| committed.offset >= 0)
+                && let Some(partition) = self.partitions.get_mut(&index)
+                && let Some(change) = partition.add_commit(group, committed, &self.config, round)
+            {
+                self.changes.push((Some(index), change));
+            }
+        }
+    }
+
+    /// Finds what the state after this round shows. `responding` are the brokers that took part in it.
+    pub fn review(
+        &mut self,
+        name: &str,
+        groups: &Groups,
+        responding: &BTreeSet<i32>,
+        round: Round,
+    ) {
+        self.await_groups(groups);
+        self.review_shape();
+        for (&index, partition) in &mut self.partitions {
+            let mut changes = Vec::new();
+            changes.extend(partition.review_availability(&self.config, responding, round));
+            if let Some(earlier) = &self.earlier_config {
+                changes.extend(partition.take_expired(earlier));
+            }
+            if self.dropped_by.is_empty() {
+                partition.note_missing_commits(name, index, groups);
+            }
+            note_assignments(partition, name, index, groups);
+            let changes = changes.into_iter();
+            self.changes
+                .extend(changes.map(|change| (Some(index), change)));
+        }
+    }
+
+    /// Expects the active groups of the topic in the partitions that this round has added.
+    fn await_groups(&mut self, groups: &Groups) {
+        let known = self.shape.as_ref().map(|shape| shape.partitions);
+        let Some(known) = known.filter(|known| *known < self.partitions.len()) else {
+            return;
+        };
+        let partitions = self.partitions.values().take(known);
+        let mut readers =
+            BTreeSet::from_iter(partitions.flat_map(|partition| partition.groups.keys().cloned()));
+        readers.retain(|group| groups.coordinator_if_active(group).is_some());
+        for partition in self.partitions.values_mut().skip(known) {
+            for group in &readers {
+                if !partition.groups.contains_key(group) {
+                    let awaited = AwaitedGroup::default();
+                    partition.awaited_groups.insert(group.clone(), awaited);
+                }
+            }
+        }
+    }
+
+    fn review_shape(&mut self) {
+        let states = self.partitions.values().filter_map(Partition::newest);
+        let mut after = TopicShape {
+            partitions: self.partitions.len(),
+            replicas: states.map(|state| state.replicas.len()).min().unwrap_or(0),
+            config: self.config.clone(),
+        };
+        if let Some(before) = self.shape.take() {
+            let has_changed = before.partitions != after.partitions
+                || before.replicas > after.replicas
+                || !before.config.changes(&after.config).is_empty();
+            if has_changed {
+                self.was_reconfigured = true;
+                let after = after.clone();
+                self.changes
+                    .push((None, WatchedChange::Reconfigured { before, after }));
+            } else {
+                // A reassignment adds replicas before it removes others.
+                after.replicas = before.replicas;
+            }
+        }
+        self.shape = Some(after);
+    }
+
+    /// Decides whether the topic still exists, by the `views` of the brokers that sent `polls`. One
+    /// broker may be behind, or may not have loaded its metadata yet.
+    pub fn review_presence(
+        &mut self,
+        key: &TopicKey,
+        views: &BTreeMap<i32, View>,
+        polls: &BTreeMap<i32, Poll>,
+    ) {
+        if self.dropped_by.is_empty() && self.presence == Presence::Listed {
+            return;
+        }
+        let mut lacking = Vec::new();
+        for (broker, poll) in polls {
+            let view = views.get(broker);
+            if view.is_some_and(|view| view.lacks(&key.name, &key.id)) {
+                lacking.push(poll);
+            }
+        }
+        if 2 * lacking.len() < polls.len() {
+            self.list_again(key);
+        } else if 2 * lacking.len() > polls.len() {
+            match self.presence {
+                Presence::Listed => self.presence = Presence::Missing,
+                Presence::Missing => self.explain_absence(&key.name, &lacking),
+                Presence::Hidden | Presence::Gone => {}
+            }
+        }
+    }
+
+    fn list_again(&mut self, key: &TopicKey) {
+        let has_returned = match std::mem::take(&mut self.presence) {
+            Presence::Listed | Presence::Missing => false,
+            Presence::Hidden => true,
+            Presence::Gone => key.id.is_some(),
+        };
+        if has_returned {
+            self.changes.push((None, WatchedChange::Returned));
+        }
+    }
+
+    fn explain_absence(&mut self, name: &str, lacking: &[&Poll]) {
+        let denied = lacking
+            .iter()
+            .filter_map(|poll| poll.denied_topics.as_ref());
+        let Some(is_hidden) = denied.map(|topics| topics.contains(name)).max() else {
+            return;
+        };
+        let change = if is_hidden {
+            self.presence = Presence::Hidden;
+            WatchedChange::Hidden
+        } else {
+            self.presence = Presence::Gone;
+            let mut polls = lacking.iter();
+            let is_recreated = polls.any(|poll| poll.metadata.topics.contains_key(name));
+            WatchedChange::Gone(self.last_contents(is_recreated))
+        };
+        self.changes.push((None, change));
+        self.finish();
+    }
+
+    fn last_contents(&self, is_recreated: bool) -> GoneTopic {
+        let mut gone = GoneTopic {
+            is_new: self.is_new,
+            is_recreated,
+            has_vanished: self.has_vanished(),
+            ..GoneTopic::default()
+        };
+        for partition in self.partitions.values() {
+            gone.records += partition.records();
+            gone.has_groups |= partition.has_groups();
+            for (group, backlog) in partition.backlogs() {
+                let total = gone.backlogs.entry(group.clone()).or_default();
+                total.records += backlog.records;
+                total.is_active |= backlog.is_active;
+            }
+        }
+        gone
+    }
+
+    /// Returns whether a broker lost it together with all other topics.
+    pub fn has_vanished(&self) -> bool {
+        self.dropped_by.values().any(|has_lost_all| *has_lost_all)
+    }
+
+    /// Records what is still open in its partitions, because they will not be polled again.
+    pub fn finish(&mut self) {
+        for (&index, partition) in &mut self.partitions {
+            let changes = partition.finish().into_iter();
+            self.changes
+                .extend(changes.map(|change| (Some(index), change)));
+        }
+    }
+
+    /// Says why one restart can stop the writes of some partition, if it can.
+    pub fn fragility(&self) -> Option<Fragility> {
+        let states = self.partitions.values().filter_map(Partition::newest);
+        states
+            .filter_map(|state| Fragility::of(state.replicas.len(), state.isr.len(), &self.config))
+            .min()
+    }
+
+    /// Says why some partition's log has not been checked, if it has not.
+    pub fn unchecked_reason(&self) -> Option<UncheckedReason> {
+        let partitions = self.partitions.values();
+        partitions.filter_map(Partition::unchecked_reason).min()
+    }
+}
+
+fn note_assignments(partition: &mut Partition, topic: &str, index: i32, groups: &Groups) {
+    for name in Vec::from_iter(partition.awaited_groups.keys().cloned()) {
+        let group = groups.by_name.get(&name);
+        // A group can keep the offsets of a topic that it no longer reads.
+        if let Some(assignment) = group.and_then(|group| group.assignment.as_ref())
+            && assignment.iter().any(|owned| topic_of(owned) == topic)
+        {
+            partition.note_assignment(&name, assignment, &key(topic, index));
+        }
+    }
+}
