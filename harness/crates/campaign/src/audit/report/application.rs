@@ -134,13 +134,13 @@ impl Report<'_> {
 
     /// Says how to avoid the duplicates that at-least-once delivery permits.
     pub(super) fn duplicates_fix(&self) -> String {
-        let remedy = if self.options.output_choice().properties().is_in_cluster {
+        let recommendation = if self.options.output_choice().properties().is_in_cluster {
             "use transactions, or let the receiver skip the ids that it has seen, because inputs are processed again after a restart or a rebalance. enable.idempotence=true prevents only the copies that the producer's own retries add"
         } else {
             "store the id of each input with its effect, and skip the ids that are already there"
         };
         format!(
-            "None is needed if an output may appear twice. Otherwise, {remedy}. With --expect exactly-once, the audit fails on duplicates and names their causes."
+            "None is needed if an output may appear twice. Otherwise, {recommendation}. With --expect exactly-once, the audit fails on duplicates and names their causes."
         )
     }
 
@@ -214,7 +214,12 @@ pub(super) fn occurrence(finding: &ApplicationBug) -> String {
         finding.inputs > 0 && !is_stall,
         format!(" to {}", counted(finding.inputs, "input")),
     );
-    format!("It happened{inputs} {}.", join(occasions, ", and "))
+    let topics = Vec::from_iter(&example.topics);
+    let topics = text_if(
+        !topics.is_empty(),
+        format!(" It affected the outputs in {}.", and_list(&topics)),
+    );
+    format!("It happened{inputs} {}.{topics}", join(occasions, ", and "))
 }
 
 fn describe(finding: &ApplicationBug) -> String {
@@ -279,6 +284,7 @@ fn declarations(control_runs: &ControlRuns) -> Vec<String> {
             Key::DeadLetterTopics,
             &[SideRole::Unread, SideRole::DeadLetter],
         ),
+        list(Key::IgnoreTopics.name(), Vec::new()),
         list(
             Key::IgnoreFields.name(),
             control_runs

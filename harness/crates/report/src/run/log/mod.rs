@@ -1,5 +1,6 @@
 //! The report for a replicated log: what was lost, why, and how the cluster recovered.
 
+mod at_risk;
 mod changes;
 mod csv;
 mod disks;
@@ -29,7 +30,10 @@ pub(super) fn document(context: &Context<'_>, verdict: &LogVerdict) -> Document 
     let figures = text_if(context.is_watch(), "Figures of the probe topic");
     document.sections = vec![
         other_topics::section(context, verdict),
-        Section::new(&figures, vec![Block::Metrics(metrics::metrics(verdict))]),
+        Section::new(
+            &figures,
+            vec![Block::Metrics(metrics::metrics(context, verdict))],
+        ),
         context.timeline(acks_during_faults(measures)),
         lost::section(context, verdict),
         changes::section(context),
