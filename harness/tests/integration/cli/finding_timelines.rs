@@ -199,5 +199,6 @@ fn page_size_is_bounded_with_thousands_of_findings() {
     assert_eq!(code, 1);
     assert!(page.len() < 1_000_000, "{} bytes", page.len());
     assert!(page.matches("<figure class=\"witness-plot\"").count() <= 50);
-    assert_contains_all(&page, &["more without a figure", "See --format json"]);
+    let pointer = r#"See <span class="option">--format</span> json"#;
+    assert_contains_all(&page, &["more without a figure", pointer]);
 }
