@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use plimsoll_checkers::history::request_log::{Api, Request};
 use plimsoll_engine::mutex::lock;
@@ -15,11 +15,15 @@ use tokio::sync::{mpsc, oneshot};
 use crate::recorder::Recorder;
 use crate::request_log::{RequestEvent, RequestPart, Stage};
 
+/// The longest wait for the response to a commit that has overtaken an output.
+const COMMIT_TIMEOUT: Duration = Duration::from_secs(1);
+const COMMIT_POLL_INTERVAL: Duration = Duration::from_millis(1);
+
 /// For how long a `kill-client` fault on commits looks for a late output, once it is armed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct AimTimes {
-    /// For this long, each Produce request is held back briefly, so that a commit can overtake it.
-    pub holds_outputs: Duration,
+    /// For this long, each Produce request is checked before it is forwarded.
+    pub checks_outputs: Duration,
     /// For this long, commits pass. The first one after that is followed by the kill.
     pub spares_commits: Duration,
 }
@@ -88,11 +92,22 @@ impl CrashAim {
         }
     }
 
-    /// Returns one of `inputs` that would not be delivered again if the application crashed now.
-    pub fn first_committed(&self, inputs: Vec<Position>) -> Option<Position> {
+    /// Returns one of `inputs` that would not be delivered again if the application crashed now. If a commit
+    /// that passes one is in flight, it first waits for the response.
+    pub async fn first_committed(&self, inputs: Vec<Position>) -> Option<Position> {
+        let start = Instant::now();
+        while self.is_committing(&inputs) && start.elapsed() < COMMIT_TIMEOUT {
+            tokio::time::sleep(COMMIT_POLL_INTERVAL).await;
+        }
         let state = lock(&self.0);
         let mut inputs = inputs.into_iter();
         inputs.find(|input| state.commits.have_passed(input))
+    }
+
+    fn is_committing(&self, inputs: &[Position]) -> bool {
+        let commits = &lock(&self.0).commits;
+        !inputs.iter().any(|input| commits.have_passed(input))
+            && inputs.iter().any(|input| commits.are_passing(input))
     }
 }
 
@@ -150,6 +165,12 @@ impl Commits {
         }
     }
 
+    /// Returns whether a commit in flight would move the group past `input`.
+    fn are_passing(&self, input: &Position) -> bool {
+        let mut commits = self.in_flight.values().flatten();
+        commits.any(|commit| commit.partition == input.partition && commit.offset > input.offset)
+    }
+
     /// Returns whether the group is past `input`, and no commit in flight would move it back.
     fn have_passed(&self, input: &Position) -> bool {
         let moves_back = |commit: &Position| {
@@ -172,8 +193,6 @@ fn committed(request: &Request) -> Option<Position> {
 
 #[cfg(test)]
 mod tests {
-    use std::time::Instant;
-
     use plimsoll_checkers::history::request_log::Response;
 
     use super::*;

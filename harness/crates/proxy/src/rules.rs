@@ -190,6 +190,11 @@ impl Rule {
             && self.armed.elapsed() < time
     }
 
+    /// Returns how long it has been armed.
+    pub fn age(&self) -> Duration {
+        self.armed.elapsed()
+    }
+
     /// Starts to hold a request. Returns its trigger, unless only time releases it.
     pub fn hold(
         &mut self,

@@ -21,7 +21,7 @@ use super::rules::{Delay, Release, Route, Rule, Rules};
 
 /// How long to wait for the response to a released request. The broker may be unreachable.
 const DELIVERY_TIMEOUT: Duration = Duration::from_secs(5);
-/// How long a crash that is being aimed holds back each Produce request. A commit that does not wait for
+/// How long a crash that is being aimed holds back a Produce request. A commit that does not wait for
 /// the request has this long to overtake it.
 const OUTPUT_HOLD: Duration = Duration::from_millis(100);
 
@@ -32,6 +32,14 @@ pub(crate) struct Tap {
     pub leaders: LeaderHistory,
     pub recorder: Recorder,
     pub aim: CrashAim,
+}
+
+/// A kill that is looking for a late output.
+struct AimingRule {
+    id: u64,
+    first_hit: Arc<OnceLock<Route>>,
+    /// How long to hold back the current request.
+    hold: Duration,
 }
 
 /// The reason to reset the client's side of a connection.
@@ -73,27 +81,39 @@ impl Tap {
         if !request.is(Api::Produce) {
             return false;
         }
-        let Some((id, first_hit)) = self.aiming_rule() else {
+        let Some(AimingRule {
+            id,
+            first_hit,
+            hold,
+        }) = self.aiming_rule()
+        else {
             return false;
         };
-        let (inputs, ()) = tokio::join!(
-            self.aim.inputs(recording.parts()),
-            tokio::time::sleep(OUTPUT_HOLD)
-        );
-        if let Some(input) = self.aim.first_committed(inputs) {
+        let (inputs, ()) =
+            tokio::join!(self.aim.inputs(recording.parts()), tokio::time::sleep(hold));
+        if let Some(input) = self.aim.first_committed(inputs).await {
             self.hit_late_output(id, request, &input);
         }
         let victim = first_hit.get();
         victim.is_some_and(|route| route.client == self.route.client)
     }
 
-    /// Returns the id and the first hit of a rule that holds back outputs.
-    fn aiming_rule(&self) -> Option<(u64, Arc<OnceLock<Route>>)> {
-        let time = self.aim.times().holds_outputs;
+    fn aiming_rule(&self) -> Option<AimingRule> {
+        let time = self.aim.times().checks_outputs;
         let rules = self.rules.lock();
         let mut all = rules.iter();
         let (id, rule) = all.find(|(_, rule)| rule.is_aiming(&self.route, time))?;
-        Some((*id, Arc::clone(&rule.first_hit)))
+        // Slow sends provoke some races, and others need the application at full speed.
+        let is_slow_second = rule.age().as_secs().is_multiple_of(2);
+        Some(AimingRule {
+            id: *id,
+            first_hit: Arc::clone(&rule.first_hit),
+            hold: if is_slow_second {
+                OUTPUT_HOLD
+            } else {
+                Duration::ZERO
+            },
+        })
     }
 
     fn hit_late_output(&self, id: u64, request: &Request, input: &Position) {

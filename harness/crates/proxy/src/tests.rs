@@ -402,7 +402,7 @@ fn aimed_kill(
     });
     fixture.proxy.record(Scope::Application);
     let mut queries = fixture.proxy.aim_crashes(AimTimes {
-        holds_outputs: Duration::MAX,
+        checks_outputs: Duration::MAX,
         spares_commits,
     });
     (fixture, move || wait_for(|| queries.try_recv().ok()).reply)

@@ -69,7 +69,7 @@ fn report_missed(facts: &Facts<'_>, early: &EarlyCommits, verdict: &mut Pipeline
         verdict.counts.insert(MISSED_COUNT, 1);
         verdict.add_not_tested(NotTested::new(
             missing,
-            "Repeat the run, or commit an input only after its outputs are acknowledged",
+            "Commit an input only after its outputs are acknowledged. If the application has another way to recover them, repeat the run",
         ));
     } else if has_random_faults && facts.faults().any(is_crash) {
         verdict.add_not_tested(NotTested::new(

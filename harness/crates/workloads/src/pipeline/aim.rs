@@ -2,10 +2,11 @@
 //!
 //! The proxy sees both requests, but only the workload knows which input an output belongs to.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use plimsoll_checkers::history::events::topic_of;
 use plimsoll_checkers::history::pipeline::ControlRuns;
+use plimsoll_nemesis::schedule::script::Feed;
 use plimsoll_proxy::request_log::{Records, RequestPart};
 use plimsoll_proxy::{AimTimes, InputQueries, InputQuery, Position};
 
@@ -56,18 +57,18 @@ fn aim_times(control_runs: Option<&ControlRuns>, has_ids: bool) -> AimTimes {
     if !has_ids {
         // No output can be recognized as late, so the first commit is as good as any.
         AimTimes {
-            holds_outputs: SHORT_SEARCH,
+            checks_outputs: SHORT_SEARCH,
             spares_commits: Duration::ZERO,
         }
     } else if control_runs.is_some_and(ControlRuns::has_early_commits) {
         AimTimes {
-            holds_outputs: LONG_SEARCH.saturating_add(interval),
+            checks_outputs: LONG_SEARCH.saturating_add(interval),
             spares_commits: LONG_SEARCH,
         }
     } else {
         // A commit is spared only if the next one is due within the search.
         AimTimes {
-            holds_outputs: SHORT_SEARCH,
+            checks_outputs: SHORT_SEARCH,
             spares_commits: SHORT_SEARCH.saturating_sub(interval),
         }
     }
@@ -89,7 +90,20 @@ pub(super) fn note_inputs(cx: &PipelineContext, partition: &str, base_offset: i6
 pub(super) fn spawn(cx: &PipelineContext, mut queries: InputQueries) {
     let context = cx.clone();
     cx.tasks.spawn(async move {
+        let mut first_query: Option<Instant> = None;
+        let mut lacks_work = context
+            .control_runs()
+            .is_some_and(ControlRuns::has_early_commits);
         while let Some(InputQuery { parts, reply }) = queries.recv().await {
+            // A rare early commit takes about as much work to recur as a control run had.
+            if lacks_work && first_query.get_or_insert_with(Instant::now).elapsed() > SHORT_SEARCH {
+                lacks_work = false;
+                context
+                    .observed
+                    .borrow_mut()
+                    .feeds
+                    .push_back(Feed::DeepBacklog);
+            }
             let inputs = parts.iter().flat_map(|part| inputs_of(&context, part));
             // An error means that the connection has been closed.
             let _ = reply.send(inputs.collect());
@@ -135,7 +149,7 @@ mod tests {
             };
             let times = aim_times(Some(&control_runs), has_ids);
             assert_eq!(times.spares_commits, Duration::from_millis(spared_ms));
-            assert!(times.holds_outputs > times.spares_commits);
+            assert!(times.checks_outputs > times.spares_commits);
         }
     }
 }
