@@ -1,14 +1,14 @@
 //! Requests with and without early commits, and crashes that hit and miss them.
 
 use plimsoll_checkers_core::cause::CauseKind;
-use plimsoll_checkers_core::history::Observation;
 use plimsoll_checkers_core::history::pipeline::{ControlRuns, Output, Outputs, Shape};
+use plimsoll_checkers_core::history::{Observation, Op, OpType, Process};
 use plimsoll_checkers_core::verdict::{ModelVerdict, Validity};
 use serde_json::json;
 
 use super::{EARLY_COMMIT_COUNT, EARLY_CRASH_COUNT};
-use crate::MISSED_COUNT;
 use crate::test_run::TestRun;
+use crate::{MISSED_COUNT, SINK};
 
 const INPUTS: [i64; 3] = [1, 2, 3];
 
@@ -109,8 +109,15 @@ fn without_ids_a_commit_is_early_if_nothing_was_sent_and_no_input_is_filtered_ou
     }
 }
 
-fn causes(run: &mut TestRun, outputs: &[i64]) -> Vec<CauseKind> {
-    let verdict = run.finish(&INPUTS, outputs).check();
+fn check_sink(run: &mut TestRun, rows: &[i64]) -> ModelVerdict {
+    run.header.pipeline.as_mut().unwrap().output = None;
+    run.drain(true)
+        .read("input-0", &INPUTS)
+        .read(SINK, rows)
+        .check()
+}
+
+fn kinds(verdict: &ModelVerdict) -> Vec<CauseKind> {
     let causes = verdict.input_causes.iter();
     causes.map(|cause| cause.kind).collect()
 }
@@ -133,8 +140,8 @@ fn a_commit_that_waited_only_for_its_newest_input_is_out_of_order() {
         ),
     ] {
         let mut run = run("at-least-once", script);
-        let found = causes(run.play("kill; start"), &[1, 3]);
-        assert_eq!(found, [expected], "{script}");
+        let verdict = run.play("kill; start").finish(&INPUTS, &[1, 3]).check();
+        assert_eq!(kinds(&verdict), [expected], "{script}");
     }
 }
 
@@ -145,8 +152,30 @@ fn a_sink_shows_no_early_commits_but_its_rows_show_their_order() {
         (&[1], CauseKind::CommittedBeforeWork),
     ] {
         let mut run = run("at-least-once", "commit 3; kill; start");
-        run.header.pipeline.as_mut().unwrap().output = None;
-        assert_eq!(causes(&mut run, rows), [expected]);
-        assert_eq!(count(&run.check(), EARLY_COMMIT_COUNT), 0);
+        let verdict = check_sink(&mut run, rows);
+        assert_eq!(kinds(&verdict), [expected]);
+        assert_eq!(count(&verdict, EARLY_COMMIT_COUNT), 0);
+    }
+}
+
+#[test]
+fn a_worker_whose_call_hangs_until_the_crash_has_not_dropped_its_input() {
+    for (fault, expected) in [
+        ("dependency-hangs", CauseKind::CommittedOutOfOrder),
+        ("dependency-refuses", CauseKind::DroppedInDependencyFault),
+    ] {
+        let settings =
+            json!({"expect": "at-least-once", "ordered": false, "dependencies": ["db:5432"]});
+        let installed = json!({"id": 0, "phase": "installed", "targets": ["app-1"], "impaired": [["app-1", "db:5432"]]});
+        let mut run = TestRun::new("app", settings);
+        run.feed(&INPUTS).play("start; fetch 1 2");
+        run.push(Op::new(
+            Process::Nemesis,
+            OpType::Info,
+            fault,
+            installed.into(),
+        ));
+        run.play("commit 2; fetch 3; commit 3; kill; start");
+        assert_eq!(kinds(&check_sink(&mut run, &[2, 3])), [expected]);
     }
 }
