@@ -65,8 +65,11 @@ pub fn check(history: &History, timeline: &Timeline) -> Result<ModelVerdict, His
         input::check(&facts, &mut verdict);
         return Ok(verdict.finish());
     }
+    let full_backlog = app::full_backlog(history);
     if let Some(reason) = facts.incomplete_reason()
-        && !app::full_backlog(history).is_some_and(|backlog| backlog.is_survived)
+        && !full_backlog
+            .as_ref()
+            .is_some_and(|backlog| backlog.is_survived)
     {
         verdict.add_not_tested(reason);
     }
@@ -91,7 +94,10 @@ pub fn check(history: &History, timeline: &Timeline) -> Result<ModelVerdict, His
     }
     stability::check(&facts, &mut verdict);
     verdict.totals.unavailable_ms = downtime::producer_ms(&facts);
-    verdict.totals.reads_unavailable_ms = downtime::consumer_ms(&facts);
+    // The harness itself makes the inputs of a full backlog wait.
+    if full_backlog.is_none() {
+        verdict.totals.reads_unavailable_ms = downtime::consumer_ms(&facts);
+    }
     verdict.metric("max lag", lag::max(history), Unit::Count);
     recommendation::add(&mut verdict.findings, &facts.header.guarantees);
     Ok(verdict.finish())

@@ -13,4 +13,4 @@ while True:
         producer.produce("output", m.value(), m.key(), on_delivery=lambda error, _: error and os._exit(1))
     producer.flush()
     if batch:
-        consumer.commit(asynchronous=True)
+        consumer.commit(asynchronous=False)

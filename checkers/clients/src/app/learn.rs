@@ -155,6 +155,7 @@ fn learn_from_first(run: &ControlRun<'_>) -> Result<ControlRuns, HistoryError> {
         commit_interval_ms: intervals_ms.get(intervals_ms.len() / 4).copied(),
         slowest_commit_ms: intervals_ms.last().copied(),
         input_us: requests.and_then(|requests| speed::input_us(facts, requests)),
+        limits_batches: requests.is_some_and(|requests| speed::limits_batches(facts, requests)),
         practices: practices::observe(facts, requests),
         side_topics: facts.expected.side_topics.clone(),
         has_members: facts.has_members(),

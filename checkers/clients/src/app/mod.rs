@@ -50,6 +50,8 @@ use crate::{Facts, Observed, PipelineVerdict};
 
 /// The count that a verdict has if unreadable inputs were sent.
 pub const MALFORMED_COUNT: &str = "malformed_count";
+/// The count that a verdict has if the run had a full backlog, and so tested only progress.
+const BACKLOG_COUNT: &str = "backlog_count";
 /// The count that a verdict has if instances exited by themselves.
 pub const EXIT_COUNT: &str = "exit_count";
 
@@ -128,17 +130,18 @@ fn check_full_backlog(
     backlog: &FullBacklog,
     verdict: &mut PipelineVerdict,
 ) {
+    verdict.counts.insert(BACKLOG_COUNT, backlog.inputs);
     let inputs = with_separators(backlog.inputs);
     verdict.note("a run with a full backlog tests only progress, so its outputs were not checked");
     if backlog.is_survived {
         stall::declare_livelock(verdict);
         verdict.set_summary(format!(
-            "The application kept its partitions under a backlog of {inputs} inputs."
+            "The application kept its partitions with {inputs} inputs waiting in each."
         ));
         return;
     }
     verdict.add_not_tested(format!(
-        "the application committed nothing of a backlog of {inputs} inputs"
+        "the application committed nothing of a backlog of {inputs} inputs per partition"
     ));
     stall::check(facts, requests, logs, verdict);
     crash_loop::check_without_offset(facts, logs, verdict);

@@ -1,7 +1,21 @@
-//! Measures how fast an application works when it has a backlog.
+//! Measures how an application works through a backlog: how fast, and whether in batches of its own.
 
-use crate::requests::Requests;
+use crate::requests::{Request, Requests, fetched_ids};
 use crate::{Facts, Input};
+
+/// A poll that times out can also end a batch early, but only now and then.
+const SPLIT_FETCHES_MIN: usize = 3;
+
+/// Returns whether the application commits what it fetches in several steps. A larger fetch then does not
+/// give it a larger batch.
+pub(super) fn limits_batches(facts: &Facts<'_>, requests: &Requests) -> bool {
+    let commit = |id: i64| Some(requests.commit_past(facts.input(id)?)?.id);
+    let is_split = |fetch: &&Request| match fetched_ids(facts, fetch)[..] {
+        [first, .., last] => commit(first) != commit(last),
+        _ => false,
+    };
+    requests.all.iter().filter(is_split).count() >= SPLIT_FETCHES_MIN
+}
 
 /// Returns the microseconds that it needs for one input.
 ///
@@ -40,5 +54,22 @@ mod tests {
         let history = History::new(Some(run.header), run.ops).unwrap();
         let control_runs = learn_control_runs(&history, None).unwrap();
         assert_eq!(control_runs.input_us, Some(200_000));
+    }
+
+    #[test]
+    fn batches_are_limited_only_if_commits_fall_inside_the_fetches() {
+        let ids = [1, 2, 3, 4, 5, 6];
+        for (commits, expected) in [(&ids[..], true), (&[2, 4, 6][..], false)] {
+            let mut run = TestRun::new("app", json!({"expect": "at-least-once", "ordered": false}));
+            run.feed(&ids)
+                .play("start; fetch 1 2; fetch 3 4; fetch 5 6");
+            for offset in commits {
+                run.play(&format!("commit {offset}"));
+            }
+            run.finish(&ids, &ids);
+            let history = History::new(Some(run.header), run.ops).unwrap();
+            let control_runs = learn_control_runs(&history, None).unwrap();
+            assert_eq!(control_runs.limits_batches, expected);
+        }
     }
 }

@@ -140,6 +140,8 @@ pub struct ControlRuns {
     pub early_commits: u64,
     /// The microseconds that one busy instance needs for an input. `None` without a request log.
     pub input_us: Option<u64>,
+    /// Whether it commits what it fetches in several steps, as with `max.poll.records`.
+    pub limits_batches: bool,
     /// What its requests show it to do.
     pub practices: Practices,
     /// The CPU time of the runs, in percent of their duration.

@@ -55,6 +55,8 @@ pub(crate) fn coverage(
     let reason = match outcome {
         RunEnd::NotApplicable(_) => return Coverage::NotApplicable,
         RunEnd::Unsupported(reason) | RunEnd::Error(reason) => Some(reason.as_str()),
+        // It measures nothing that a limit could apply to.
+        RunEnd::Measured(run) if run.detail.backlog_count.is_some() => untested_incident(run),
         RunEnd::Measured(run) => untested_incident(run)
             .or_else(|| untested_downtime(run, limits))
             .or_else(|| untested_duplicates(run, limits))

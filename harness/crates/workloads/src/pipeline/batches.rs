@@ -86,13 +86,24 @@ fn exits(cx: &PipelineContext) -> u64 {
 
 /// Records a full backlog that begins at `starts`, and returns how many inputs each partition must get.
 /// `sample` is one of them.
-pub(super) fn begin_backlog(cx: &PipelineContext, starts: Offsets, sample: &Record) -> usize {
+pub(super) fn begin_backlog(cx: &PipelineContext, mut starts: Offsets, sample: &Record) -> usize {
+    let partitions = starts.len().max(1);
+    if cx.has_committed() {
+        // With `auto.offset.reset=latest`, the first commit in any other partition skips the backlog.
+        let committed = cx.committed();
+        starts.retain(|key, _| committed.get(key).is_some_and(|offset| *offset > 0));
+    }
     let input_us = cx.control_runs().and_then(|runs| runs.input_us);
+    let limits_batches = cx.control_runs().is_some_and(|runs| runs.limits_batches);
     let input_time = input_us.map(Duration::from_micros);
     let batches = &mut cx.observed.borrow_mut().batches;
     let limit = batches.expiries.batch_limit();
-    let size = backlog_size(sample, input_time, limit);
-    let work = input_time.map_or(limit, |time| time.mul_f64(size as f64));
+    let size = match input_time {
+        Some(time) if !limits_batches => backlog_size(sample, partitions, time, limit),
+        _ => POLL_RECORDS,
+    };
+    let total = (size * partitions) as f64;
+    let work = input_time.map_or(limit, |time| time.mul_f64(total));
     let observation = FullBacklog {
         inputs: size as u64,
         is_survived: false,
@@ -107,19 +118,21 @@ pub(super) fn begin_backlog(cx: &PipelineContext, starts: Offsets, sample: &Reco
     size
 }
 
-/// Returns the size of a full fetch, or of a smaller batch that already takes the application longer than
-/// the `limit` of its timeouts. It is never less than a full poll.
-fn backlog_size(sample: &Record, input_time: Option<Duration>, limit: Duration) -> usize {
-    let Some(input_time) = input_time else {
-        return POLL_RECORDS;
-    };
+/// Returns each partition's share of a full fetch, or the size of a smaller batch that already takes the
+/// application longer than the `limit` of its timeouts. It is never less than a full poll.
+fn backlog_size(
+    sample: &Record,
+    partitions: usize,
+    input_time: Duration,
+    limit: Duration,
+) -> usize {
     let headers = sample.headers.iter();
     let header_bytes: usize = headers.map(|(name, value)| name.len() + value.len()).sum();
     let content_bytes: usize = sample.key.iter().chain(&sample.value).map(Vec::len).sum();
     let fetch = FETCH_BYTES.div_ceil(RECORD_OVERHEAD_BYTES + header_bytes + content_bytes);
     let in_limit = limit.as_micros() / input_time.as_micros().max(1);
     let in_limit = usize::try_from(in_limit).unwrap_or(usize::MAX);
-    fetch.min(in_limit).max(POLL_RECORDS)
+    fetch.div_ceil(partitions).min(in_limit).max(POLL_RECORDS)
 }
 
 /// Returns whether the application has a full backlog, and may yet show how it copes with that.
@@ -165,13 +178,10 @@ mod tests {
             value: Some(vec![0; 128 - RECORD_OVERHEAD_BYTES]),
             ..Record::default()
         };
-        let size = |input_ms: Option<u64>| {
-            let input_time = input_ms.map(Duration::from_millis);
-            backlog_size(&sample, input_time, Duration::from_secs(75))
+        let size = |input_ms: u64| {
+            let input_time = Duration::from_millis(input_ms);
+            backlog_size(&sample, 2, input_time, Duration::from_secs(75))
         };
-        assert_eq!(
-            [None, Some(2_000), Some(100), Some(1), Some(0)].map(size),
-            [500, 500, 750, 8_192, 8_192]
-        );
+        assert_eq!([2_000, 100, 1, 0].map(size), [500, 750, 4_096, 4_096]);
     }
 }
