@@ -8,7 +8,7 @@ use plimsoll_checkers_core::guarantees::{Guarantees, Scope};
 use plimsoll_checkers_core::history::events::topic_of;
 use plimsoll_checkers_core::history::pipeline::{
     CommittedOffsets, Consuming, ControlRuns, Drain, EndOffsets, FEEDER, FINAL_READER, GroupState,
-    InputDescription, Join, PartitionRead, PipelineInfo,
+    InputDescription, Join, PartitionRead, PipelineInfo, Resent,
 };
 use plimsoll_checkers_core::history::request_log::Request;
 use plimsoll_checkers_core::history::{
@@ -165,7 +165,7 @@ impl<'h> Facts<'h> {
             drain,
         };
         if facts.join().is_used() {
-            facts.exempt_broken_joins();
+            facts.exempt_broken_joins()?;
         }
         facts.broker_loss = facts.find_broker_loss(&facts.header.guarantees);
         if facts.header.guarantees.strict && facts.broker_loss.is_none() {
@@ -176,23 +176,24 @@ impl<'h> Facts<'h> {
     }
 
     /// A join needs no output if a part of it was not stored, or only at a second attempt, because that
-    /// can be too late for its window. Of several attempts, [`Self::inputs`] keeps the last.
-    fn exempt_broken_joins(&mut self) {
-        let failed = self
-            .inputs
-            .iter()
-            .filter(|input| input.outcome != Outcome::Ok);
-        let mut broken = BTreeSet::from_iter(failed.map(|input| input.id));
-        self.inputs.reverse();
-        self.inputs.dedup_by_key(|input| input.id);
-        self.inputs.reverse();
+    /// can be too late for its window.
+    fn exempt_broken_joins(&mut self) -> Result<(), HistoryError> {
+        for resent in Observed::<Resent>::all(self.history)? {
+            for id in &resent.ids {
+                if let Some(index) = self.input_index(*id) {
+                    self.inputs[index].outcome = Outcome::Info;
+                }
+            }
+        }
+        let mut broken = BTreeSet::new();
         for (input, copies) in self.inputs.iter().zip(self.stored_copies()) {
-            if copies == 0 {
+            if copies == 0 || input.outcome != Outcome::Ok {
                 broken.insert(input.id);
             }
         }
         let delivered = self.output_log.ids().collect();
         self.expected.exempt_joins(&broken, &delivered);
+        Ok(())
     }
 
     /// Unwraps `settings`, the header field that is named after the workload.

@@ -1,10 +1,10 @@
 //! Applications with several outputs, with sums and with joins: a faulty one and a correct one of each.
 
 use plimsoll_checkers_core::cause::CauseKind;
-use plimsoll_checkers_core::history::History;
 use plimsoll_checkers_core::history::pipeline::{
-    ControlRuns, Diverted, Join, Observation, Output, Outputs, Shape, SideRole,
+    ControlRuns, Diverted, Join, Observation, Output, Outputs, Resent, Shape, SideRole,
 };
+use plimsoll_checkers_core::history::{History, OpType};
 use plimsoll_checkers_core::verdict::ModelVerdict;
 use plimsoll_checkers_core::verdict::Validity::{Invalid, Unknown, Valid};
 use serde_json::{Value as Json, json};
@@ -321,6 +321,23 @@ fn a_join_needs_one_output_unless_a_part_was_not_stored() {
     let run = start("at-least-once", &control_runs, &[]);
     let broken = finish(run, &[60], &joined_without(&[59])).check();
     assert_eq!(causes(&broken), []);
+}
+
+#[test]
+fn a_join_whose_part_was_sent_again_may_have_an_output_and_needs_none() {
+    let control_runs = learn_join();
+    for lost in [&[][..], &[59]] {
+        let mut run = start("exactly-once", &control_runs, &[59, 60]);
+        run.feed(&[59, 60]);
+        let [.., invocation, completion] = run.ops.as_mut_slice() else {
+            unreachable!();
+        };
+        completion.kind = OpType::Fail;
+        completion.value = invocation.value.clone();
+        run.push(Resent { ids: vec![59, 60] }.to_op());
+        let verdict = finish(run, &[], &joined_without(lost)).check();
+        assert_eq!(verdict.valid(), Valid, "{lost:?}");
+    }
 }
 
 #[test]

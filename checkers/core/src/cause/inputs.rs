@@ -75,6 +75,8 @@ pub enum Step {
     Accepted,
     /// The instance received the offsets in this range, whose end is exclusive.
     Fetched(i64, i64),
+    /// The instance received an input with which this one is to be joined.
+    FetchedPart,
     /// The instance sent an output of the input with this id to this partition.
     Sent(i64, String),
     /// The instance got this reply to its send.

@@ -203,6 +203,14 @@ impl Malformed {
     pub const VALUE: &[u8] = b"\xff{\"malformed";
 }
 
+/// These parts of joins were not stored, and are sent again. That attempt is not recorded as a `send`,
+/// because a history has each value only once.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Resent {
+    /// The ids of the inputs.
+    pub ids: Vec<i64>,
+}
+
 /// An application got a backlog that fills a poll. It is recorded when it is sent, and again if the
 /// application survives it. The run ends without waiting for the rest, so its outputs prove nothing.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -323,6 +331,7 @@ super::observation::observations! {
     PartitionRead = "partition-read",
     Eviction = "eviction",
     Malformed = "malformed",
+    Resent = "resent",
     FullBacklog = "full-backlog",
     Diverted = "diverted",
     Outputs = "outputs",

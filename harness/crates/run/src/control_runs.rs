@@ -170,8 +170,8 @@ fn run_first(
     let further_topics = u16::try_from(topics.saturating_sub(1))?;
     if further_topics > 0 {
         match run_with(Join { further_topics }) {
-            Err(error) if !interrupted.load(Ordering::Relaxed) => say!(
-                "plimsoll: giving each input an id of its own, because the application did not work as a join: {error:#}"
+            Err(_) if !interrupted.load(Ordering::Relaxed) => say!(
+                "plimsoll: the application does not seem to join its input topics, so each input gets an id of its own"
             ),
             result => return result,
         }

@@ -6,25 +6,11 @@ use plimsoll_checkers_core::cause::CauseKind;
 use plimsoll_checkers_core::history::Outcome;
 use plimsoll_checkers_core::history::request_log::Reply;
 
+use super::InputCause;
 use super::context::Context;
-use super::{InputCause, loss};
+use super::loss::{self, Holder};
 use crate::Input;
 use crate::requests::Request;
-
-/// The commit of an input, and the fetch with which the same process had received it.
-struct Consumption<'f> {
-    fetch: &'f Request,
-    commit: &'f Request,
-}
-
-fn consumption<'f>(context: &Context<'f>, input: &Input<'_>) -> Option<Consumption<'f>> {
-    let requests = context.requests;
-    let commit = requests.commit_past(input)?;
-    let mut fetches = requests.fetches(input.id).into_iter();
-    let fetch = fetches
-        .rfind(|fetch| fetch.process == commit.process && fetch.ended_ns <= commit.sent_ns)?;
-    Some(Consumption { fetch, commit })
-}
 
 /// An application that reads a topic besides its input may keep what it holds there, as in a changelog.
 fn may_restore_state(context: &Context<'_>) -> bool {
@@ -59,18 +45,20 @@ pub(super) fn in_join(context: &Context<'_>, input: &Input<'_>) -> CauseKind {
 /// Returns whether one part was committed, and another then went to a process that sent nothing: to
 /// another process, or to the same one after a rebalance.
 fn were_parts_separated(context: &Context<'_>, parts: &[&Input<'_>]) -> bool {
-    let requests = context.requests;
-    let mut consumed = Vec::from_iter(parts.iter().filter_map(|part| consumption(context, part)));
-    consumed.sort_by_key(|part| part.commit.sent_ns);
-    let ([first, .., last], Some(part)) = (consumed.as_slice(), parts.first()) else {
+    let holders = parts.iter().filter_map(|part| loss::holder(context, part));
+    let mut committed =
+        Vec::from_iter(holders.filter_map(|holder| Some((holder.commit_ns?, holder))));
+    committed.sort_by_key(|(commit_ns, _)| *commit_ns);
+    let [(commit_ns, first), .., (_, last)] = committed.as_slice() else {
         return false;
     };
-    let process = last.commit.process;
-    let between = first.commit.sent_ns..=last.fetch.ended_ns;
-    let has_rejoined = !between.is_empty() && requests.first_join(process, &between).is_some();
-    let sends = requests.sends(part.id);
-    let has_sent = sends.iter().any(|send| send.process == process);
-    (first.commit.process != process || has_rejoined) && !has_sent
+    let between = *commit_ns..=last.fetch.ended_ns;
+    let has_rejoined = !between.is_empty()
+        && context
+            .requests
+            .first_join(last.process, &between)
+            .is_some();
+    (first.process != last.process || has_rejoined) && last.sends.is_empty()
 }
 
 /// Returns why inputs were lost although no output names its input. `is_sum` says that the outputs are
@@ -88,15 +76,20 @@ pub(super) fn without_ids(context: &Context<'_>, is_sum: bool) -> Option<InputCa
     let mut has_unsent = false;
     let mut has_unacknowledged = false;
     for input in &context.facts.inputs {
-        let Some(Consumption { fetch, commit }) = consumption(context, input) else {
+        let Some(Holder {
+            fetch,
+            commit_ns: Some(commit_ns),
+            ..
+        }) = loss::holder(context, input)
+        else {
             continue;
         };
         let later = sends.after(fetch);
-        let before_commit = &later[..later.partition_point(|send| send.sent_ns < commit.sent_ns)];
+        let before_commit = &later[..later.partition_point(|send| send.sent_ns < commit_ns)];
         if !before_commit.is_empty() {
             let is_done = |send: &&Request| {
                 send.fields.acks == Some(0)
-                    || (send.is_acknowledged() && send.ended_ns <= commit.sent_ns)
+                    || (send.is_acknowledged() && send.ended_ns <= commit_ns)
             };
             has_unacknowledged |= !before_commit.iter().any(is_done);
         } else if later.iter().all(|send| send.outcome() == Outcome::Fail) {

@@ -169,7 +169,9 @@ impl LifeBuilder<'_> {
             let step = Step::PartWritten(part.partition.to_owned(), offset);
             self.add_without_instance(part.sent_ns, step);
         }
-        self.add_fetches(&context.requests.fetches(id));
+        for fetch in first_and_last(&context.requests.fetches(id)) {
+            self.add(fetch.ended_ns, fetch.process, Step::FetchedPart);
+        }
     }
 
     /// A consumer that seeks back fetches an input many times, so only the first and last are shown.

@@ -13,14 +13,14 @@ use crate::requests::Request;
 use crate::time::Period;
 
 /// The last process that was responsible for an input.
-struct Holder<'f> {
-    process: usize,
+pub(super) struct Holder<'f> {
+    pub process: usize,
     /// Its last fetch of the input.
-    fetch: &'f Request,
+    pub fetch: &'f Request,
     /// When it committed the input.
-    commit_ns: Option<u64>,
+    pub commit_ns: Option<u64>,
     /// Its attempts to send an output.
-    sends: Vec<&'f Request>,
+    pub sends: Vec<&'f Request>,
 }
 
 impl Holder<'_> {
@@ -136,7 +136,7 @@ fn is_passed_after_restart(context: &Context<'_>, input: &Input<'_>) -> bool {
 }
 
 /// Returns `None` if the process that gave `input` up has never fetched it.
-fn holder<'f>(context: &Context<'f>, input: &Input<'_>) -> Option<Holder<'f>> {
+pub(super) fn holder<'f>(context: &Context<'f>, input: &Input<'_>) -> Option<Holder<'f>> {
     let requests = context.requests;
     let commit = requests.commit_past(input);
     let mut fetches = requests.fetches(input.id).into_iter();

@@ -61,9 +61,10 @@ fn message(event: &LifeEvent, id: i64, actors: &[&str], row: usize) -> Markup {
     let note = (own - 1, own + 1);
     let all_actors = (2, lifeline(actors.len()) - 1);
     let (class, (from, to)) = match event.step {
-        Step::Fetched(..) | Step::Replied(Reply::Ok) | Step::EnteredGeneration(_) => {
-            ("arrow inward", arrow)
-        }
+        Step::Fetched(..)
+        | Step::FetchedPart
+        | Step::Replied(Reply::Ok)
+        | Step::EnteredGeneration(_) => ("arrow inward", arrow),
         Step::Replied(_) => ("arrow inward bad", arrow),
         Step::Sent(..)
         | Step::Committed(_)

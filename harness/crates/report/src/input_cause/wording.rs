@@ -13,6 +13,7 @@ pub(super) fn step(step: &Step, id: i64) -> String {
             format!("another part of its join was written to {partition} at offset {offset}")
         }
         Step::Accepted => "accepted".to_owned(),
+        Step::FetchedPart => "fetched the other part".to_owned(),
         Step::Fetched(first, end) => match end.saturating_sub(1) {
             last if last == *first => format!("fetched offset {first}"),
             last => format!("fetched offsets {first} to {last}"),

@@ -9,11 +9,13 @@ use std::ops::Range;
 use std::rc::Rc;
 use std::time::Duration;
 
+use plimsoll_checkers::history::pipeline::{Observation, Resent};
 use tokio::sync::mpsc::{Sender, UnboundedSender, unbounded_channel};
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::{Feeder, Ledger};
 use crate::pipeline::input::BACKOFF;
+use crate::pipeline::pacing::IDS_PER_ENTRY;
 use crate::pipeline::{PipelineContext, Record};
 
 /// Longer than a consumer takes for a poll and a commit, and shorter than the window of a usual join.
@@ -112,9 +114,13 @@ impl Feeder {
                 missing.remove(id);
             }
         }
-        for id in missing {
-            self.schedule(id, Duration::ZERO);
+        for ids in Vec::from_iter(missing.iter().copied()).chunks(IDS_PER_ENTRY) {
+            self.cx.tasks.record(Resent { ids: ids.to_vec() }.to_op());
         }
+        for id in &missing {
+            self.schedule(*id, Duration::ZERO);
+        }
+        self.ledger.borrow_mut().resent = missing;
         self.flush().await;
     }
 }

@@ -66,6 +66,8 @@ struct Ledger {
     delayed: usize,
     /// Whether those must wait even when they are due.
     withholds_later_parts: bool,
+    /// The parts that are sent a second time.
+    resent: BTreeSet<i64>,
     last_error: Option<String>,
 }
 

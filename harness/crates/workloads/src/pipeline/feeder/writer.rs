@@ -93,13 +93,21 @@ impl PartitionWriter {
         ids: &[i64],
         records: Vec<Record>,
     ) -> Outcome {
-        let invocation = self.topic.send_value(self.partition, ids, None);
-        let op = process.invoke_with("send", invocation, |op| {
-            if let Some(leader) = leader {
-                op.node = Some(self.cx.node_name(leader));
-                op.acks = Some(ACKS_ALL);
-            }
-        });
+        // A history has each value only once. No batch mixes resent inputs with new ones.
+        let is_new = ids
+            .iter()
+            .all(|id| !self.ledger.borrow().resent.contains(id));
+        let op = if is_new {
+            let invocation = self.topic.send_value(self.partition, ids, None);
+            Some(process.invoke_with("send", invocation, |op| {
+                if let Some(leader) = leader {
+                    op.node = Some(self.cx.node_name(leader));
+                    op.acks = Some(ACKS_ALL);
+                }
+            }))
+        } else {
+            None
+        };
         let batch = Batch {
             cx: &self.cx,
             topic: &self.topic,
@@ -110,9 +118,11 @@ impl PartitionWriter {
         match self.cx.input_writer.send(batch).await {
             Ok(offset) => {
                 let base_offset = offset.unwrap_or_else(|| self.assign_offsets(ids));
-                op.ok(self
-                    .topic
-                    .send_value(self.partition, ids, Some(base_offset)));
+                if let Some(op) = op {
+                    op.ok(self
+                        .topic
+                        .send_value(self.partition, ids, Some(base_offset)));
+                }
                 let end = base_offset.saturating_add_unsigned(ids.len() as u64);
                 let key = self.topic.key(self.partition);
                 aim::note_inputs(&self.cx, &key, base_offset, ids);
@@ -121,7 +131,9 @@ impl PartitionWriter {
             }
             Err(SendError { outcome, message }) => {
                 self.ledger.borrow_mut().last_error = Some(message.clone());
-                op.complete(outcome, |op| op.error = Some(message));
+                if let Some(op) = op {
+                    op.complete(outcome, |op| op.error = Some(message));
+                }
                 outcome
             }
         }
