@@ -34,6 +34,10 @@ pub fn learn_control_runs(
     learned.losses.extend(first.livelock()?);
     if let Some(second) = &second {
         learned.losses.extend(second.livelock()?);
+        // The start of the first run includes the test of whether the application joins.
+        if learned.join.is_used() {
+            learned.start_ms = second.start_ms()?;
+        }
         learn_other_topics(&first, second, &mut learned)?;
     }
     Ok(learned)

@@ -1,6 +1,7 @@
 //! Applications with several outputs, with sums and with joins: a faulty one and a correct one of each.
 
 use plimsoll_checkers_core::cause::CauseKind;
+use plimsoll_checkers_core::finding::Anomaly;
 use plimsoll_checkers_core::history::pipeline::{
     ControlRuns, Diverted, Join, Observation, Output, Outputs, Resent, Shape, SideRole,
 };
@@ -320,7 +321,8 @@ fn a_join_needs_one_output_unless_a_part_was_not_stored() {
     assert_eq!((lossy.valid(), lossy.totals.lost_acked), (Invalid, Some(1)));
     let run = start("at-least-once", &control_runs, &[]);
     let broken = finish(run, &[60], &joined_without(&[59])).check();
-    assert_eq!(causes(&broken), []);
+    // The broker is at fault, and the application is not.
+    assert_eq!(broken.violations, [Anomaly::LostWrite]);
 }
 
 #[test]
