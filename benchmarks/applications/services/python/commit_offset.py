@@ -4,7 +4,6 @@ Bug: it adds STEP to the offset of the last record instead of 1. With 0, each re
 With 2, it skips one.
 """
 import os
-import sys
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 from common import BUGGY, consumer_config, log, producer_config, stopping
 
@@ -15,7 +14,8 @@ consumer.subscribe(["input"])
 
 def on_delivery(error, _message):
     if error:
-        sys.exit(f"not committing: {error}")
+        log("send failed:", error)
+        os._exit(1)
 
 while not stopping.is_set():
     batch = [m for m in consumer.consume(100, timeout=0.2) if not m.error()]

@@ -3,9 +3,8 @@
 Bug: it refuses to start if its lock file exists, and a crash leaves that file behind.
 """
 import os
-import sys
 from confluent_kafka import Consumer, Producer
-from common import BUGGY, consumer_config, producer_config, stopping
+from common import BUGGY, consumer_config, log, producer_config, stopping
 
 if BUGGY:
     lock = f"{os.environ['STATE']}.{os.environ['PLIMSOLL_INSTANCE']}.lock"
@@ -17,7 +16,8 @@ consumer.subscribe(["input"])
 
 def on_delivery(error, _message):
     if error:
-        sys.exit(f"send failed: {error}")
+        log("send failed:", error)
+        os._exit(1)
 
 while not stopping.is_set():
     batch = [m for m in consumer.consume(100, timeout=0.2) if not m.error()]

@@ -2,10 +2,10 @@
 
 Bug: it commits the records that have just arrived, and not those of the previous batch.
 """
-import sys
+import os
 import time
 from confluent_kafka import Consumer, Producer
-from common import BUGGY, commit, consumer_config, producer_config, stopping
+from common import BUGGY, commit, consumer_config, log, producer_config, stopping
 
 consumer = Consumer(consumer_config(enable_auto_offset_store=False))
 producer = Producer(producer_config())
@@ -13,7 +13,8 @@ consumer.subscribe(["input"])
 
 def on_delivery(error, _message):
     if error:
-        sys.exit(f"not committing: {error}")
+        log("send failed:", error)
+        os._exit(1)
 
 def store(batch):
     assigned = {partition.partition for partition in consumer.assignment()}

@@ -75,6 +75,9 @@ pub(super) fn of(
     life.events.sort_by_key(|event| event.time_ns);
     if matches!(affected, Affected::CrashLoop(_)) {
         life.shorten_crash_loop();
+    } else if matches!(affected, Affected::CommitTooFar(_)) {
+        // That the commit precedes the input is all the evidence.
+        life.events.retain(|event| event.time_ns <= input.sent_ns);
     }
 
     let instance = last.map(|last| requests.sender(last).instance.as_str());
