@@ -4,7 +4,6 @@
 //! and so can end as soon as the checker has what it needs.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use plimsoll_checkers_core::history::pipeline::{GroupMember, GroupState, Offsets};
 use plimsoll_checkers_core::history::request_log::Request;
@@ -120,17 +119,17 @@ impl Expiries {
     }
 
     /// Returns the time after which a batch has outlasted every timeout of its consumer.
-    pub fn batch_limit(&self) -> Duration {
+    pub fn batch_limit_ns(&self) -> u64 {
         let longest_ms = self.timeouts_ms.map_or(LONGEST_DEFAULT_MS, |(_, ms)| ms);
         // A static member that stops polling is removed only after a further session timeout.
-        Duration::from_millis(longest_ms.into()) * 5 / 4
+        ms_to_ns(longest_ms.into()) * 5 / 4
     }
 
     /// Returns whether a member has kept its partitions for longer than that, without a commit.
     pub fn has_outlasted_timeouts(&self, now_ns: u64) -> bool {
         self.owners.values().any(|owner| {
-            let held = Duration::from_nanos(now_ns.saturating_sub(owner.since_ns));
-            !owner.may_be_dead && held >= self.batch_limit()
+            let held_ns = now_ns.saturating_sub(owner.since_ns);
+            !owner.may_be_dead && held_ns >= self.batch_limit_ns()
         })
     }
 }

@@ -97,7 +97,7 @@ pub(super) fn begin_backlog(cx: &PipelineContext, mut starts: Offsets, sample: &
     let limits_batches = cx.control_runs().is_some_and(|runs| runs.limits_batches);
     let input_time = input_us.map(Duration::from_micros);
     let batches = &mut cx.observed.borrow_mut().batches;
-    let limit = batches.expiries.batch_limit();
+    let limit = Duration::from_nanos(batches.expiries.batch_limit_ns());
     let size = match input_time {
         Some(time) if !limits_batches => backlog_size(sample, partitions, time, limit),
         _ => POLL_RECORDS,
