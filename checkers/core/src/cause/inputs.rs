@@ -81,6 +81,8 @@ pub enum Step {
     Sent(i64, String),
     /// The instance got this reply to its send.
     Replied(Reply),
+    /// The instance got no reply, because the proxy discarded its send.
+    Discarded,
     /// This many further attempts to send are left out.
     Retried(u64),
     /// The instance committed this offset.

@@ -202,7 +202,7 @@ impl LifeBuilder<'_> {
                         send.process,
                         Step::Sent(id, partition.clone()),
                     );
-                    self.add(send.ended_ns, send.process, Step::Replied(send.reply()));
+                    self.add(send.ended_ns, send.process, reply_step(send));
                 }
             }
         }
@@ -299,6 +299,14 @@ impl LifeBuilder<'_> {
             instance: None,
             step,
         });
+    }
+}
+
+/// Returns how `send` ended. A request that the proxy rejected has its error instead.
+fn reply_step(send: &Request) -> Step {
+    match send.reply() {
+        Reply::Missing if !send.is_forwarded => Step::Discarded,
+        reply => Step::Replied(reply),
     }
 }
 

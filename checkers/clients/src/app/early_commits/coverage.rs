@@ -52,10 +52,12 @@ fn describe(early: &EarlyCommits) -> String {
 /// Keeps a run from passing if its crashes should have hit an early commit. Another scenario is about
 /// something else, so an audit decides that from all of its runs.
 fn report_missed(facts: &Facts<'_>, early: &EarlyCommits, verdict: &mut PipelineVerdict) {
-    let control_runs = facts.control_runs();
+    let was_expected = facts
+        .control_runs()
+        .is_some_and(|runs| runs.has_early_commits());
     let seen = if early.count() > 0 {
         describe(early)
-    } else if control_runs.is_some_and(|runs| runs.has_early_commits()) {
+    } else if was_expected {
         "without faults, commits passed inputs whose outputs had not been acknowledged".to_owned()
     } else {
         return;
@@ -66,7 +68,10 @@ fn report_missed(facts: &Facts<'_>, early: &EarlyCommits, verdict: &mut Pipeline
         |fault: &FaultWindow| fault.description.stops_node() && facts.hits_instance(fault);
     let has_random_faults = facts.header.fault_goal.is_some();
     if facts.faults().any(is_aimed) {
-        verdict.counts.insert(MISSED_COUNT, 1);
+        // The count makes an audit repeat the run. If they were expected, the search was already long.
+        if !was_expected {
+            verdict.counts.insert(MISSED_COUNT, 1);
+        }
         verdict.add_not_tested(NotTested::new(
             missing,
             "Commit an input only after its outputs are acknowledged. If the application has another way to recover them, repeat the run",

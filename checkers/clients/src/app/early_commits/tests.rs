@@ -1,6 +1,6 @@
 //! Requests with and without early commits, and crashes that hit and miss them.
 
-use plimsoll_checkers_core::cause::CauseKind;
+use plimsoll_checkers_core::cause::{CauseKind, Step};
 use plimsoll_checkers_core::history::pipeline::{ControlRuns, Output, Outputs, Shape};
 use plimsoll_checkers_core::history::{Observation, Op, OpType, Process};
 use plimsoll_checkers_core::verdict::{ModelVerdict, Validity};
@@ -72,6 +72,37 @@ fn an_aimed_crash_passes_only_if_it_hit_an_early_commit_or_there_was_none() {
         assert_eq!(count(&verdict, EARLY_CRASH_COUNT), crashes, "{before}");
         assert_eq!(verdict.valid() == Validity::Valid, is_tested, "{before}");
         assert_eq!(count(&verdict, MISSED_COUNT) == 0, is_tested, "{before}");
+    }
+}
+
+#[test]
+fn a_long_search_that_missed_is_not_tested_and_not_repeated() {
+    let control_runs = ControlRuns {
+        shape: Shape::Each(1),
+        has_ids: true,
+        early_commits: 1,
+        ..ControlRuns::default()
+    };
+    let mut run = run("at-least-once", "send 1; commit 1; kill");
+    run.push(control_runs.to_op()).fault("kill-client", "app-1");
+    run.play("start; fetch 2 3; send 2 3");
+    let verdict = run.finish(&INPUTS, &INPUTS).check();
+    let mut not_tested = verdict.not_tested.iter();
+    assert!(not_tested.any(|entry| entry.missing.contains("no crash hit")));
+    assert_eq!(count(&verdict, MISSED_COUNT), 0);
+}
+
+#[test]
+fn the_life_of_an_input_says_if_the_proxy_discarded_its_output() {
+    for (send, is_discarded) in [("reset 2", true), ("cancel 2", false)] {
+        let mut run = run("at-least-once", "send 1 3; commit 3");
+        run.play(send).play("kill; start");
+        let verdict = run.finish(&INPUTS, &[1, 3]).check();
+        let mut events = verdict.input_causes[0].life.as_ref().unwrap().events.iter();
+        assert_eq!(
+            events.any(|event| event.step == Step::Discarded),
+            is_discarded
+        );
     }
 }
 

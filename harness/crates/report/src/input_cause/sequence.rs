@@ -75,7 +75,9 @@ fn message(event: &LifeEvent, id: i64, actors: &[&str], row: usize) -> Markup {
         | Step::Joined
         | Step::LastHeartbeat
         | Step::Left => ("arrow outward", arrow),
-        Step::DroppedOut | Step::Terminated | Step::Killed | Step::Exited(_) => ("note bad", note),
+        Step::Discarded | Step::DroppedOut | Step::Terminated | Step::Killed | Step::Exited(_) => {
+            ("note bad", note)
+        }
         Step::ExitedAgain(_) => ("note bad", all_actors),
         Step::PartWritten(..) => ("note", note),
         Step::Written(..) | Step::Accepted | Step::Retried(_) | Step::Started => ("note", note),

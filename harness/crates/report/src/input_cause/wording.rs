@@ -23,6 +23,7 @@ pub(super) fn step(step: &Step, id: i64) -> String {
         Step::Replied(Reply::Ok) => "got an acknowledgment".to_owned(),
         Step::Replied(Reply::Error { name, .. }) => format!("got the error {name}"),
         Step::Replied(Reply::Missing) => "got no response".to_owned(),
+        Step::Discarded => "got no response: plimsoll discarded the request".to_owned(),
         Step::Retried(count) => format!("made {}", counted(*count, "more attempt")),
         Step::Committed(offset) => format!("committed offset {offset}"),
         Step::TriedToCommit(offset) => format!("tried to commit offset {offset}"),
