@@ -12,14 +12,15 @@ use crate::sandbox::Sandbox;
 #[ignore = "requires confluent-kafka"]
 fn finds_a_commit_ahead_of_the_work_and_passes_the_fix() {
     let sandbox = Sandbox::new();
-    // The first audit records the control runs, and the second reuses them.
+    // The first audit records the control runs, and the second reuses them. In the other order, they
+    // would have early commits, which the fix could not pass without a crash at one.
     for (mode, options, code, status) in [
-        ("commit-first", "--out first", 1, "failed"),
+        ("commit-last", "--out first", 0, "survived"),
         (
-            "commit-last",
+            "commit-first",
             "--set control-runs=first/latest/control-runs/control-runs.json",
-            0,
-            "survived",
+            1,
+            "failed",
         ),
     ] {
         let line = format!(

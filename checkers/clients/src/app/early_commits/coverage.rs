@@ -33,7 +33,8 @@ pub(in crate::app) fn report(
     }
     if early.crashes() > 0 {
         verdict.counts.insert(EARLY_CRASH_COUNT, early.crashes());
-        if !has_violation && facts.incomplete_reason().is_none() {
+        // An inconclusive run may still lack the output, or have got it only from the drain's restart.
+        if !has_violation && verdict.not_tested.is_empty() {
             verdict.note("an instance crashed between the commit of an input and its output, and the application recovered that input");
         }
     } else if !has_violation {

@@ -43,6 +43,27 @@ fn a_commit_is_early_if_it_passes_an_input_without_an_acknowledged_output() {
 }
 
 #[test]
+fn an_input_whose_output_is_still_missing_is_not_called_recovered() {
+    for (outputs, is_recovered) in [(&INPUTS[..], true), (&[1], false)] {
+        // With such control runs, a missing output is no violation.
+        let control_runs = ControlRuns {
+            shape: Shape::Each(1),
+            has_ids: true,
+            may_be_cached: true,
+            ..ControlRuns::default()
+        };
+        let mut run = run("at-least-once", "send 1; commit 3; reset 2; kill; start");
+        let verdict = run
+            .push(control_runs.to_op())
+            .finish(&INPUTS, outputs)
+            .check();
+        assert_eq!(count(&verdict, EARLY_CRASH_COUNT), 1);
+        let has_note = verdict.notes.iter().any(|note| note.contains("recovered"));
+        assert_eq!(has_note, is_recovered, "{:?}", verdict.reason());
+    }
+}
+
+#[test]
 fn an_aimed_crash_passes_only_if_it_hit_an_early_commit_or_there_was_none() {
     for (before, after, crashes, is_tested) in [
         ("send 1; commit 1", "fetch 2 3; send 2 3", 0, true),
