@@ -233,6 +233,30 @@ fn duplicates_may_raise_a_sum_but_never_hide_a_lower_one() {
 }
 
 #[test]
+fn an_old_window_that_is_written_again_loses_nothing_although_it_has_an_older_id() {
+    // Each window has its count and its newest id.
+    let windows = |north: &[(i64, i64)]| {
+        let mut outputs = vec![output(None, "south", &json!({"orders": 30, "last": 60}))];
+        for (count, last) in north {
+            outputs.push(output(
+                None,
+                "north",
+                &json!({"orders": count, "last": last}),
+            ));
+        }
+        outputs
+    };
+    let control_runs = learn_outputs([
+        windows(&[(1, 1), (29, 59)]),
+        windows(&[(10, 19), (8, 35), (12, 59)]),
+    ]);
+    for (count, valid) in [(30, Valid), (20, Invalid)] {
+        let outputs = windows(&[(count, 59), (4, 7)]);
+        assert_eq!(run(&control_runs, "", &outputs).check().valid(), valid);
+    }
+}
+
+#[test]
 fn an_input_that_was_not_stored_is_not_missed_in_a_count() {
     let control_runs = learn_windows();
     for (north, valid) in [(29, Valid), (28, Invalid)] {

@@ -184,8 +184,11 @@ impl Runs<'_> {
         }
         let varying = self.varying_fields(|id| self.is_compared(id));
         let inputs = self.first.input_count().unsigned_abs();
-        let sums = sums::learn(self.outputs(), &varying, inputs);
+        let mut sums = sums::learn(self.outputs(), &varying, inputs);
         let in_last = self.varying_at_end_of_keys().unwrap_or(varying);
+        // A field such as the newest id in a window is no amount. An old window that is written again
+        // would lower it, although nothing is lost.
+        sums.retain(|sum| sum.identity != [Output::KEY] || sum.millionths_per_input.is_some());
         let is_new = sums.iter().any(|sum| in_last.contains(&sum.field));
         is_new.then_some(sums)
     }

@@ -1,20 +1,34 @@
 //! Measures how an application works through a backlog: how fast, and whether in batches of its own.
 
+use std::collections::BTreeSet;
+
 use crate::requests::{Request, Requests, fetched_ids};
 use crate::{Facts, Input};
 
 /// A poll that times out can also end a batch early, but only now and then.
-const SPLIT_FETCHES_MIN: usize = 3;
+const LIMITED_FETCHES_MIN: usize = 3;
 
 /// Returns whether the application commits what it fetches in several steps. A larger fetch then does not
 /// give it a larger batch.
 pub(super) fn limits_batches(facts: &Facts<'_>, requests: &Requests) -> bool {
-    let commit = |id: i64| Some(requests.commit_past(facts.input(id)?)?.id);
-    let is_split = |fetch: &&Request| match fetched_ids(facts, fetch)[..] {
-        [first, .., last] => commit(first) != commit(last),
-        _ => false,
-    };
-    requests.all.iter().filter(is_split).count() >= SPLIT_FETCHES_MIN
+    let is_limited = |fetch: &&Request| exceeds_batch(facts, requests, fetch) == Some(true);
+    requests.all.iter().filter(is_limited).count() >= LIMITED_FETCHES_MIN
+}
+
+/// Returns whether the next batch after `fetch` left out some of its inputs, if those were committed.
+fn exceeds_batch(facts: &Facts<'_>, requests: &Requests, fetch: &Request) -> Option<bool> {
+    let partition = fetch.fetched()?;
+    let ids = fetched_ids(facts, fetch);
+    let first = requests.commit_past(facts.input(*ids.first()?)?)?;
+    let last = requests.commit_past(facts.input(*ids.last()?)?)?;
+    let (_, later) = requests.split_at(fetch.ended_ns);
+    let earlier_commits: BTreeSet<i64> = later
+        .iter()
+        .take_while(|request| request.sent_ns < last.sent_ns)
+        .filter_map(|request| request.committed(partition))
+        .collect();
+    // One of those can end the batch that was in progress when the library fetched ahead.
+    Some(first.id != last.id || earlier_commits.len() > 1)
 }
 
 /// Returns the microseconds that it needs for one input.
@@ -57,12 +71,18 @@ mod tests {
     }
 
     #[test]
-    fn batches_are_limited_only_if_commits_fall_inside_the_fetches() {
+    fn batches_are_limited_only_if_they_leave_out_fetched_inputs() {
         let ids = [1, 2, 3, 4, 5, 6];
-        for (commits, expected) in [(&ids[..], true), (&[2, 4, 6][..], false)] {
+        let pairs = "fetch 1 2; fetch 3 4; fetch 5 6";
+        let singles = "fetch 1; fetch 2; fetch 3; fetch 4; fetch 5; fetch 6";
+        for (fetches, commits, expected) in [
+            (pairs, &ids[..], true),
+            (pairs, &[2, 4, 6][..], false),
+            (singles, &ids[..], true),
+            (singles, &[1, 6][..], false),
+        ] {
             let mut run = TestRun::new("app", json!({"expect": "at-least-once", "ordered": false}));
-            run.feed(&ids)
-                .play("start; fetch 1 2; fetch 3 4; fetch 5 6");
+            run.feed(&ids).play("start").play(fetches);
             for offset in commits {
                 run.play(&format!("commit {offset}"));
             }
