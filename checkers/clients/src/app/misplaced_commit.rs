@@ -3,7 +3,7 @@
 //! An application that commits too little repeats an input at each restart, and one that commits too much
 //! skips one. Neither needs a fault to show.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use plimsoll_checkers_core::cause::Component;
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
@@ -38,11 +38,16 @@ fn one_short(facts: &Facts<'_>) -> Option<(Affected, Finding)> {
     if drain.resting_commit != Some(RestingCommit::OneShort) {
         return None;
     }
+    // An application that holds its newest input until the next one comes is right not to commit it.
+    let delivered = BTreeSet::from_iter(facts.output_log.ids());
+    let is_held = |id: i64| {
+        facts.expected.may_have_ids() && facts.expected.count(id) > 0 && !delivered.contains(&id)
+    };
     let mut partitions = facts.input_log.partitions.iter();
     let (partition, last) = partitions.find_map(|(partition, records)| {
         let last = records.last()?;
         let committed = *drain.committed.get(*partition)?;
-        (committed <= last.offset).then_some((*partition, last))
+        (committed <= last.offset && !is_held(last.id)).then_some((*partition, last))
     })?;
     let message = format!(
         "The application processed {partition} up to its last input at offset {}, and never committed more than {}. The lag therefore stays at 1, and each restart or rebalance repeats that input. Nothing is lost by this.",
@@ -178,6 +183,15 @@ mod tests {
         let life = verdict.input_causes[0].life.as_ref().unwrap();
         assert_eq!(life.events[0].step, Step::Written("input-0".to_owned(), 3));
         assert_eq!(life.events.last().unwrap().step, Step::Committed(3));
+    }
+
+    #[test]
+    fn a_commit_may_stop_before_an_input_that_has_no_output_yet() {
+        let verdict = resting_at(3, RestingCommit::OneShort)
+            .read("output-0", &INPUTS[..3])
+            .check();
+        assert!(verdict.violations.is_empty(), "{:?}", verdict.violations);
+        assert_eq!(verdict.valid(), Validity::Unknown);
     }
 
     #[test]
