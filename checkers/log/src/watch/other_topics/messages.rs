@@ -78,8 +78,8 @@ pub fn describe_poll(events: &[WatchEvent]) -> Vec<String> {
     }
     let findings = lines.into_iter().map(|(line, others)| match others {
         0 => line,
-        1 => format!("{line} The same goes for 1 more partition."),
-        _ => format!("{line} The same goes for {others} more partitions."),
+        1 => format!("{line} 1 more partition is affected."),
+        _ => format!("{line} {others} more partitions are affected."),
     });
     let changes = events.iter().filter_map(describe_change);
     findings.chain(changes).collect()

@@ -15,6 +15,7 @@ mod messages;
 mod removal;
 mod truncation;
 
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use plimsoll_checkers_core::cause::{Cause, Component};
@@ -310,13 +311,13 @@ fn assess(event: &WatchEvent) -> Vec<Assessment> {
     }
 }
 
-/// Assesses `events`. The worst anomalies are first, and equal ones stay in order.
+/// Assesses `events`. The worst anomalies are first, and among them the largest.
 fn assess_all(events: &[WatchEvent]) -> Vec<(&WatchEvent, Assessment)> {
     let mut assessed = Vec::new();
     for event in events {
         assessed.extend(assess(event).into_iter().map(|found| (event, found)));
     }
-    assessed.sort_by_key(|(_, found)| severity(found.anomaly));
+    assessed.sort_by_key(|(_, found)| (severity(found.anomaly), Reverse(found.amount.value)));
     assessed
 }
 

@@ -49,7 +49,7 @@ pub const WATCH_OPTIONS: &[Key] = &[
 ];
 
 /// The most lines that one poll prints. A lost disk can have thousands of topics.
-const WARNINGS_MAX: usize = 10;
+const WARNINGS_MAX: usize = 20;
 
 struct Existing {
     live: LiveNodes,
