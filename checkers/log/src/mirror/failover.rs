@@ -116,7 +116,7 @@ fn explain_overshoot(facts: &Facts<'_>, key: &str, overshoot: u64) -> Option<Str
     let lead = lead.count() as u64;
     (overshoot <= lead).then(|| {
         format!(
-            " The group had processed {} of this partition that the mirror had not copied yet, and the mirror counted {} as if the backup had them (as in KAFKA-12468).",
+            " The mirror was {} behind the group, and counted {} of them as if it had copied them (as in KAFKA-12468).",
             records(lead),
             with_separators(overshoot)
         )
@@ -129,16 +129,15 @@ fn finding(facts: &Facts<'_>, moved: &Op, key: &str, offset: i64, count: u64) ->
         records(count)
     );
     let write = facts.writes.iter().find(|(_, write)| write.key == key);
-    let mut evidence = "The mirror translated this offset.".to_owned();
     if let Some((_, write)) = write.filter(|(_, write)| write.offset < offset) {
-        evidence.extend(explain_overshoot(facts, key, offset.abs_diff(write.offset)));
         message += &format!(
             " At the failover, the partition ended at offset {}. A consumer skips what is written up to its offset, or else applies auto.offset.reset.",
             write.offset
         );
+        message.extend(explain_overshoot(facts, key, offset.abs_diff(write.offset)));
     }
     Finding::from_events(Anomaly::SkippedRecord, message, [moved])
         .with_key(key)
-        .caused_by(Component::Application, evidence)
+        .caused_by(Component::Application, "The mirror translated this offset.")
         .with_recommendation(Recommendation::AvoidTranslatedOffsets)
 }

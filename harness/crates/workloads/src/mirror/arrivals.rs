@@ -23,7 +23,7 @@ pub(super) struct Arrivals {
     copied_ns: BTreeMap<i32, u64>,
     /// When a record last arrived for the first time.
     pub latest_ns: u64,
-    /// The longest time between two such arrivals.
+    /// The longest time between two such arrivals, unless a fault explains it.
     pub pause_ns_max: u64,
 }
 
@@ -81,10 +81,10 @@ impl Arrivals {
     }
 
     /// Records that the backup has `value`, and returns whether that is news.
-    pub fn arrive(&mut self, value: i64, now_ns: u64) -> bool {
+    pub fn arrive(&mut self, value: i64, now_ns: u64, has_fault: bool) -> bool {
         let is_new = self.arrived.insert(value);
         if is_new {
-            if self.arrived.len() > 1 {
+            if self.arrived.len() > 1 && !has_fault {
                 self.pause_ns_max = self.pause_ns_max.max(now_ns - self.latest_ns);
             }
             self.latest_ns = now_ns;

@@ -303,7 +303,7 @@ impl Backup {
     ) {
         let is_final = self.mode == Mode::FinalRead;
         records.retain(|(_, value)| {
-            let is_new = arrivals.arrive(*value, cx.now_ns);
+            let is_new = arrivals.arrive(*value, cx.now_ns, cx.stats.active_faults > 0);
             (is_new || is_final) && *value >= arrivals.first_value()
         });
         if !records.is_empty() {

@@ -166,6 +166,9 @@ impl Report<'_> {
         if catalog.has_backup_cluster && result == Outcome::Permitted(Effect::Loss) {
             return "lost records that the mirror had not copied yet";
         }
+        if catalog.has_backup_cluster && result.effect() == Some(Effect::Loss) {
+            return "skipped or lost records";
+        }
         match (result.effect(), catalog.tests_application) {
             (Some(Effect::Loss), true) => "lost inputs",
             (Some(Effect::Loss), false) => "lost acknowledged records",
