@@ -19,7 +19,7 @@ pub(super) fn fact(at_risk: RecordsAtRisk) -> Fact {
     let typical = at_risk
         .typical
         .map_or_else(|| NOT_MEASURED.to_owned(), mean);
-    let meaning = "only on one leader at a typical moment".to_owned();
+    let meaning = "records not yet replicated, on average".to_owned();
     Fact::new("at risk", typical).note(join([meaning, worst], "; "))
 }
 
