@@ -210,7 +210,8 @@ CASES = [
     *twins("window", "committed-before-flush"),
     *twins("join", "committed-before-join", lambda: [*ORDER_IDS, "--input", "orders,payments"]),
     ("faststream 0.6.2", EARLY_COMMIT, lambda: faststream("0.6.2")),
-    ("faststream 0.6.7", None, lambda: faststream("0.6.7")),
+    # It no longer auto-commits, but its asynchronous commit can include the next record.
+    ("faststream 0.6.7", EARLY_COMMIT, lambda: faststream("0.6.7")),
     ("spring sync", None, lambda: spring("sync")),
     ("spring fire", EARLY_COMMIT, lambda: spring("fire")),
     ("spring db", "dropped-in-dependency-fault", lambda: spring("db")),
