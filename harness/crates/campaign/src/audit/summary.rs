@@ -325,9 +325,7 @@ impl Summary {
             (Status::Failed, _) if self.has_only(FailureKind::Downtime) => "too much downtime",
             (Status::Failed, _) => "over the limit",
             (Status::Inconclusive, Outcome::Passed | Outcome::Permitted(_)) => "not fully tested",
-            (Status::Survived, Outcome::Permitted(Effect::Loss))
-                if self.has_gap() || self.has_slow_link() =>
-            {
+            (Status::Survived, Outcome::Permitted(Effect::Loss)) if self.loses_on_purpose() => {
                 "on purpose"
             }
             (Status::Survived, Outcome::Permitted(Effect::Loss | Effect::Outage)) => {
@@ -337,10 +335,10 @@ impl Summary {
         }
     }
 
-    /// Returns whether the harness slowed a mirror's link, so that it fell behind.
-    fn has_slow_link(&self) -> bool {
+    /// Returns whether the harness kept records from a mirror, by deleting them or by slowing its link.
+    pub(crate) fn loses_on_purpose(&self) -> bool {
         let mirror = self.mirror.as_ref();
-        mirror.is_some_and(|mirror| mirror.has_slow_link)
+        self.has_gap() || mirror.is_some_and(|mirror| mirror.has_slow_link)
     }
 
     /// Returns whether the harness deleted records before a mirror had copied them.

@@ -72,11 +72,21 @@ impl Report<'_> {
     fn why_loss_is_accepted(&self) -> &'static str {
         if self.options.expect == Delivery::AtMostOnce {
             "--expect at-most-once accepts any loss"
+        } else if self.is_every_loss_on_purpose() {
+            "the harness caused that loss, and no mirror could avoid it"
         } else if self.result.thresholds.max_lost == u64::MAX {
             "a mirror may lose records that it has not copied yet, unless --max-lost is set"
         } else {
             "the loss is within --max-lost"
         }
+    }
+
+    fn is_every_loss_on_purpose(&self) -> bool {
+        let incidents = self.result.incidents.iter();
+        let (on_purpose, others): (Vec<_>, Vec<_>) = incidents
+            .filter(|incident| incident.summary.lost > Some(0))
+            .partition(|incident| incident.summary.loses_on_purpose());
+        !on_purpose.is_empty() && others.is_empty()
     }
 }
 

@@ -614,5 +614,5 @@ fn a_gap_that_the_harness_caused_is_not_blamed_on_the_mirror() {
     assert_eq!(labels(&result), ["loss, permitted; on purpose"]);
     let explanation = headline(&manifest, &result).explanation;
     assert_contains(&explanation, "the harness deleted records on purpose");
-    assert_contains(&explanation, "exits with 0");
+    assert_contains(&explanation, "exits with 0, because the harness caused");
 }
