@@ -194,7 +194,9 @@ fn listing(caption: &str, text: &str) -> Markup {
     html! {
         p { (caption) }
         div.cmd role="group" aria-label=(caption) {
-            pre id={ "listing-" (id) } { (text) }
+            pre id={ "listing-" (id) } {
+                @if text.contains('\n') { (text) } @else { (command_line(text)) }
+            }
             button.js-only data-copy={ "#listing-" (id) } aria-live="polite" { "Copy" }
         }
     }
@@ -205,13 +207,17 @@ fn command(label: &str, text: &str) -> Markup {
     let id = BuildHasherDefault::<DefaultHasher>::new().hash_one((label, text));
     html! {
         div.cmd role="group" aria-label=(label) {
-            pre id={ "command-" (id) } {
-                // Each span keeps an option and its value on one line.
-                @for (index, part) in text.split(" --").enumerate() {
-                    @if index == 0 { span { (part) } } @else { " " span { "--" (part) } }
-                }
-            }
+            pre id={ "command-" (id) } { (command_line(text)) }
             button.js-only data-copy={ "#command-" (id) } aria-live="polite" { "Copy" }
+        }
+    }
+}
+
+/// Renders `text` in spans, each of which keeps an option and its value on one line.
+fn command_line(text: &str) -> Markup {
+    html! {
+        @for (index, part) in text.split(" --").enumerate() {
+            @if index == 0 { span { (part) } } @else { " " span { "--" (part) } }
         }
     }
 }

@@ -330,13 +330,17 @@ fn a_watch_leads_with_every_topic_and_group_that_was_affected() {
     assert_eq!(
         log_report(&history).headline(),
         "Records that a group had not read were removed from clicks (1,800 records, group billing) \
-         and views (800 records, group audit). No writes were possible to views (at least 49.0 s). \
-         No acknowledged record was lost in the probe topic (2 acknowledged). \
-         These settings can still lose records in a crash."
+         and views (800 records, group audit)."
     );
     assert_contains(
         &opening(&history),
-        &["LOSS, PERMITTED", "Fix: Alert on the group's lag"],
+        &[
+            "LOSS, PERMITTED",
+            "group audit). No writes were possible to views (at least 49.0 s). \
+             No acknowledged record was lost in the probe topic (2 acknowledged). \
+             These settings can still lose records in a crash.",
+            "Fix: Alert on the group's lag",
+        ],
     );
 }
 

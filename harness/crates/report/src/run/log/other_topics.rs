@@ -12,8 +12,6 @@ use crate::outcome::Outcome;
 use crate::run::context::{Context, omission_note};
 use crate::text::{join, text_if};
 
-/// The most anomalies that open a headline. Its explanation has the others.
-const LEADING_MAX: usize = 3;
 const TERMINAL_ROWS_MAX: usize = 15;
 
 fn findings(verdict: &LogVerdict) -> impl Iterator<Item = &Finding> {
@@ -21,15 +19,18 @@ fn findings(verdict: &LogVerdict) -> impl Iterator<Item = &Finding> {
     findings.filter(|finding| is_watched(finding.anomaly))
 }
 
-/// Puts what happened to the user's topics before a `headline` about the probe topic.
+/// Opens a `headline` about the probe topic with the worst that happened to the user's topics. The rest
+/// follows in its explanation, and so does the probe topic unless it lost records.
 pub(super) fn lead(headline: &mut Headline, context: &Context<'_>, verdict: &LogVerdict) {
     let sentences = summarize(&verdict.affected_topics);
-    if sentences.is_empty() {
+    let Some((worst, others)) = sentences.split_first() else {
         return;
+    };
+    let mut probe = std::mem::replace(&mut headline.text, worst.clone());
+    if verdict.measures.lost_acked > 0 {
+        headline.text = format!("{worst} {}", std::mem::take(&mut probe));
     }
-    let (leading, others) = sentences.split_at(sentences.len().min(LEADING_MAX));
-    headline.text = join(leading.iter().chain([&headline.text]), " ");
-    headline.explanation = join(others.iter().chain([&headline.explanation]), " ");
+    headline.explanation = join(others.iter().chain([&probe, &headline.explanation]), " ");
     headline.highlight.clear();
     // An inconclusive result has no findings of its own to take a fix from.
     if context.outcome == Outcome::Inconclusive
