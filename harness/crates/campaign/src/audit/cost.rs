@@ -7,7 +7,7 @@ use crate::driver::record::Measurements;
 /// The number of runs, both without and with a change, that a cost needs.
 pub(crate) const RUNS_MIN: usize = 3;
 /// Few runs can agree closely by chance, so the noise is at least this share of a value.
-const NOISE_SHARE_MIN: f64 = 0.2;
+pub(crate) const NOISE_SHARE_MIN: f64 = 0.2;
 /// Ranges that are this factor apart always differ. The noise of a p99 grows with its value, so their
 /// widths alone could not tell a range of 10 to 20 ms from 1 ms.
 const CLEAR_RATIO: f64 = 2.0;

@@ -14,7 +14,7 @@ use plimsoll_run::SpeedSample;
 use serde::Serialize;
 
 use super::manifest::CompareRecord;
-use crate::audit::cost::{exceeds_noise, range};
+use crate::audit::cost::{NOISE_SHARE_MIN, RUNS_MIN, exceeds_noise, range};
 use crate::driver::record::RunEnd;
 
 /// What a load run measures.
@@ -113,6 +113,13 @@ impl Pass {
             sample_count: sorted.len(),
         })
     }
+
+    /// Returns whether every sample is above all those of `other`, and the median clearly so. A busy
+    /// moment can do that to one pass, but hardly to both.
+    fn is_wholly_above(&self, other: &Self) -> bool {
+        let ([lowest, _], [_, their_highest]) = (self.range, other.range);
+        lowest > their_highest && self.median > other.median * (1.0 + NOISE_SHARE_MIN)
+    }
 }
 
 impl Figure {
@@ -145,9 +152,11 @@ impl Figure {
     }
 
     fn is_always_above(&self, other: &Self) -> bool {
+        let is_repeated = self.passes.len().min(other.passes.len()) > 1;
         self.passes.iter().zip(&other.passes).all(|(own, theirs)| {
             let samples = own.sample_count.min(theirs.sample_count);
             exceeds_noise(theirs.range, own.range, samples)
+                || is_repeated && samples >= RUNS_MIN && own.is_wholly_above(theirs)
         })
     }
 

@@ -716,6 +716,17 @@ fn two_speeds_differ_only_if_one_is_slower_in_both_passes() {
         "median latency 9.3 ms, throughput 1,290 records/s"
     );
 
+    // Measured there too. The ranges are wider than the gaps between them, but overlap in neither pass.
+    let acks_one = speed_of([
+        &[11.6, 9.6, 10.2, 10.8, 10.3],
+        &[11.7, 9.5, 11.1, 11.1, 10.8],
+    ]);
+    let first_pass = [14.3, 13.4, 16.9, 18.9, 18.0];
+    let acks_all = speed_of([&first_pass, &[15.5, 15.4, 16.6, 16.5, 18.6]]);
+    assert!(differ(&acks_one, &acks_all));
+    let overlapping = speed_of([&first_pass, &[15.5, 11.0, 16.6, 16.5, 18.6]]);
+    assert!(!differ(&acks_one, &overlapping));
+
     // Equal configurations, in the order first, second, second, first.
     let first = speed_of([&[40.0; 5], &[10.0; 5]]);
     let second = speed_of([&[25.0; 5], &[15.0; 5]]);
