@@ -31,8 +31,8 @@ mod txn;
 mod verdict;
 
 pub use app::{
-    EARLY_COMMIT_COUNT, EARLY_CRASH_COUNT, EXIT_COUNT, Expected, Expiries, MALFORMED_COUNT,
-    MISSED_COUNT, describe_control_runs, is_reproduced, learn_control_runs,
+    BACKLOG_COUNT, EARLY_COMMIT_COUNT, EARLY_CRASH_COUNT, EXIT_COUNT, Expected, Expiries,
+    MALFORMED_COUNT, MISSED_COUNT, describe_control_runs, is_reproduced, learn_control_runs,
 };
 
 pub use facts::SINK;

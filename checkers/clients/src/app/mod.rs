@@ -51,7 +51,7 @@ use crate::{Facts, Observed, PipelineVerdict};
 /// The count that a verdict has if unreadable inputs were sent.
 pub const MALFORMED_COUNT: &str = "malformed_count";
 /// The count that a verdict has if the run had a full backlog, and so tested only progress.
-const BACKLOG_COUNT: &str = "backlog_count";
+pub const BACKLOG_COUNT: &str = "backlog_count";
 /// The count that a verdict has if instances exited by themselves.
 pub const EXIT_COUNT: &str = "exit_count";
 

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use plimsoll_checkers::cause::{CauseKind, CauseSummary};
 use plimsoll_checkers::clients::{
-    EARLY_COMMIT_COUNT, EARLY_CRASH_COUNT, EXIT_COUNT, MALFORMED_COUNT, MISSED_COUNT,
+    BACKLOG_COUNT, EARLY_COMMIT_COUNT, EARLY_CRASH_COUNT, EXIT_COUNT, MALFORMED_COUNT, MISSED_COUNT,
 };
 use plimsoll_checkers::mirror::MirrorFigures;
 use plimsoll_checkers::models::Unit;
@@ -189,6 +189,7 @@ impl Measurements {
         let mut detail = verdict.detail;
         detail.suspected_bugs = suspected_bugs;
         detail.malformed_count = verdict.counts.get(MALFORMED_COUNT).copied();
+        detail.backlog_count = verdict.counts.get(BACKLOG_COUNT).copied();
         detail.missed_count = verdict.counts.get(MISSED_COUNT).copied();
         detail.early_commit_count = verdict.counts.get(EARLY_COMMIT_COUNT).copied();
         detail.early_crash_count = verdict.counts.get(EARLY_CRASH_COUNT).copied();
