@@ -127,19 +127,23 @@ pub(super) struct Requests {
 impl Requests {
     /// Returns `None` unless the history has every request, and the process that sent it.
     pub fn read(facts: &Facts<'_>) -> Result<Option<Self>, HistoryError> {
-        let events = Observed::<RequestLog>::all(facts.history)?;
-        let mut logged = Vec::from_iter(events.into_iter().flat_map(|event| event.value.requests));
-        if logged.iter().any(hides_progress) {
+        let Some(log) = facts.history.request_log() else {
+            return Ok(None);
+        };
+        if log.has_gaps {
+            // If a malformed event is the reason, this names its line.
+            Observed::<RequestLog>::all(facts.history)?;
+        }
+        if log.requests.iter().any(hides_progress) {
             return Ok(None);
         }
-        logged.retain(is_relevant);
-        logged.sort_by_key(|request| request.sent_ns);
         let processes = processes(facts.history);
         let mut all = Vec::new();
-        for logged in logged {
-            let Some(process) = find_sender(facts, &processes, &logged) else {
+        for logged in log.requests.iter().filter(|request| is_relevant(request)) {
+            let Some(process) = find_sender(facts, &processes, logged) else {
                 return Ok(None);
             };
+            let logged = logged.clone();
             all.push(Request { process, logged });
         }
         if all.is_empty() {

@@ -78,20 +78,21 @@ pub struct FaultRequests {
 impl FaultRequests {
     /// Returns the faults of a history that a proxy recorded, ordered by start time.
     pub fn measure(history: &History, timeline: &Timeline) -> Vec<Self> {
-        let log = RequestLog::read(history).unwrap_or(RequestLog {
+        let unrecorded = RequestLog {
             requests: Vec::new(),
             has_gaps: true,
-        });
+        };
+        let log = history.request_log().unwrap_or(&unrecorded);
         let written = written_topics(history, ..);
         let new =
             |window| Self::without_requests(history, timeline, window, &written, log.has_gaps);
         let mut faults = Vec::from_iter(timeline.faults.iter().map(new));
-        for (time_ns, request) in produce_requests(history, &log) {
+        for (time_ns, request) in produce_requests(history, log) {
             for fault in &mut faults {
                 fault.count(time_ns, &request);
             }
         }
-        for request in whole_requests(&log).map(|parts| &parts[0]) {
+        for request in whole_requests(log).map(|parts| &parts[0]) {
             let sent_ns = request.sent_ns;
             for fault in &mut faults {
                 if request.api == Api::Fetch && fault.window.contains(sent_ns) {

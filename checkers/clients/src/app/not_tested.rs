@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use plimsoll_checkers_core::guarantees::Delivery;
 use plimsoll_checkers_core::history::Outcome;
 use plimsoll_checkers_core::history::pipeline::Shape;
-use plimsoll_checkers_core::history::request_log::{Api, RequestLog};
+use plimsoll_checkers_core::history::request_log::Api;
 use plimsoll_checkers_core::timeline::{FAULT_MARGIN_NS, FaultWindow};
 
 use crate::requests::{Request, Requests, fetched_ids};
@@ -202,9 +202,9 @@ impl Work<'_> {
 
 /// Notes weak `acks`. Even an incomplete request log shows them.
 pub(super) fn report_acks(facts: &Facts<'_>, verdict: &mut PipelineVerdict) {
-    let events = facts.history.observations::<RequestLog>();
-    let requests = events.flat_map(|(_, event)| event.requests);
-    let all_acks = requests.filter_map(|request| facts.output_acks(&request));
+    let log = facts.history.request_log();
+    let requests = log.into_iter().flat_map(|log| &log.requests);
+    let all_acks = requests.filter_map(|request| facts.output_acks(request));
     if let Some(acks) = all_acks.filter_map(|acks| u16::try_from(acks).ok()).min() {
         verdict.output_acks = Some(acks);
         verdict.note(format!(

@@ -8,6 +8,8 @@
 
 use std::borrow::Cow;
 
+use self::request_log::RequestLog;
+
 pub mod calls;
 mod cleanup;
 mod control_runs;
@@ -67,6 +69,8 @@ pub struct History {
     header: Option<Header>,
     ops: Vec<Op>,
     partner: Vec<u32>,
+    /// Parsed once, because it can be most of a history and has several readers.
+    request_log: Option<RequestLog>,
     /// The source line of each operation. Empty if the history was not parsed from a file.
     lines: Vec<u32>,
     clamped: Vec<ClampedTime>,
@@ -116,6 +120,7 @@ impl History {
         let paired = validate::pair(header.as_ref(), &ops);
         let mut history = Self {
             header,
+            request_log: RequestLog::read(&ops),
             ops,
             partner: Vec::new(),
             lines,
@@ -150,6 +155,7 @@ impl History {
     /// Returns a copy with rewritten operations, which must keep their positions and pairing.
     pub fn with_ops(&self, ops: Vec<Op>) -> Self {
         Self {
+            request_log: RequestLog::read(&ops),
             ops,
             header: self.header.clone(),
             partner: self.partner.clone(),
@@ -165,9 +171,11 @@ impl History {
     pub fn subhistory(&self, positions: &[u32]) -> Self {
         let new_position = |at: u32| positions.binary_search(&at).map_or(NONE, |at| at as u32);
         let selected = positions.iter().map(|&at| at as usize);
+        let ops = Vec::from_iter(selected.clone().map(|at| self.ops[at].clone()));
         Self {
             header: self.header.clone(),
-            ops: selected.clone().map(|at| self.ops[at].clone()).collect(),
+            request_log: RequestLog::read(&ops),
+            ops,
             partner: selected
                 .clone()
                 .map(|at| new_position(self.partner[at]))
@@ -197,6 +205,12 @@ impl History {
     /// Returns the well-formed observations of one type with their events, in recorded order.
     pub fn observations<T: Observation>(&self) -> impl DoubleEndedIterator<Item = (&Op, T)> {
         self.ops.iter().filter_map(|op| Some((op, T::from_op(op)?)))
+    }
+
+    /// Returns the request log. `None` means that no requests were recorded, and not that none were sent.
+    /// A run with a request log has at least one event, unless it was cut short.
+    pub fn request_log(&self) -> Option<&RequestLog> {
+        self.request_log.as_ref()
     }
 
     /// Returns the event with which the run entered `phase`, if it did.

@@ -8,15 +8,15 @@ use std::ops::Range;
 
 use serde::{Deserialize, Serialize};
 
+use super::error_code;
 use super::events::topic_of;
 use super::observation::{Observation, observations};
-use super::op::Outcome;
-use super::{History, error_code};
+use super::op::{Op, Outcome};
 
 /// The requests of all clients of a run, or those of one event.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RequestLog {
-    /// [`Self::read`] puts them in the order in which they were sent.
+    /// The log of a whole history has them in the order in which they were sent.
     pub requests: Vec<Request>,
     /// Whether some were dropped or could not be decoded, so that an absence proves nothing.
     #[serde(default, skip_serializing_if = "is_default")]
@@ -28,12 +28,9 @@ observations! {
 }
 
 impl RequestLog {
-    /// Joins the events of `history`. A malformed event is a gap in the log.
-    ///
-    /// `None` means that no requests were recorded, and not that none were sent. A run with a request
-    /// log has at least one event, unless it was cut short.
-    pub fn read(history: &History) -> Option<Self> {
-        let mut events = history.ops().iter().filter(|op| Self::is(op)).peekable();
+    /// Joins the events among `ops`, if there are any. A malformed event is a gap in the log.
+    pub(super) fn read(ops: &[Op]) -> Option<Self> {
+        let mut events = ops.iter().filter(|op| Self::is(op)).peekable();
         events.peek()?;
         let mut log = Self::default();
         for op in events {
@@ -383,7 +380,7 @@ mod tests {
                 .to_string()
                 .contains("REQUEST_TIMED_OUT")
         );
-        let log = RequestLog::read(&History::new(None, ops.into()).unwrap()).unwrap();
+        let log = RequestLog::read(&ops).unwrap();
         assert_eq!(log.requests, [failed(10), failed(20)]);
         assert!(log.has_gaps);
     }

@@ -8,10 +8,9 @@ use crate::history::{FaultAction, History};
 
 /// Moves the start of each such fault to the first request that it hit. `windows` stay ordered by start.
 pub(super) fn backdate_request_faults(windows: &mut [FaultWindow], history: &History) {
-    if !windows.iter().any(changes_responses) {
+    let Some(RequestLog { requests, .. }) = history.request_log() else {
         return;
-    }
-    let requests = RequestLog::read(history).unwrap_or_default().requests;
+    };
     let is_explained = |time_ns: u64| {
         let mut faults = windows.iter().filter(|fault| changes_responses(fault));
         faults.any(|fault| fault.contains(time_ns))

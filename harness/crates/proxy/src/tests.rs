@@ -220,7 +220,8 @@ fn read(requests: LatestRequests) -> RequestLog {
     for (op, index) in ops.iter_mut().zip(0..) {
         op.index = index;
     }
-    RequestLog::read(&History::new(None, ops).unwrap()).unwrap()
+    let history = History::new(None, ops).unwrap();
+    history.request_log().unwrap().clone()
 }
 
 /// A proxy with one armed fault.

@@ -88,7 +88,7 @@ fn publish(
     deliver: Deliver<'_>,
 ) -> anyhow::Result<Exit> {
     if let Some(request_log) = library_requests(run, history, &verdict) {
-        verdict.refine(history, &request_log);
+        verdict.refine(history, request_log);
     }
     let mut report = RunReport::new(history, verdict, meta);
     report.write(run.record.dir.path())?;
@@ -125,13 +125,13 @@ fn publish(
 }
 
 /// Returns the requests of the client library, if they were recorded and the run did not pass.
-fn library_requests(run: Run<'_>, history: &History, verdict: &AnyVerdict) -> Option<RequestLog> {
+fn library_requests<'h>(run: Run<'_>, history: &'h History, verdict: &AnyVerdict) -> Option<&'h RequestLog> {
     let is_library =
         run.options.client.is_library() && !run.options.workload.properties().has_host_clients;
     if !is_library || verdict.valid() == Validity::Valid {
         return None;
     }
-    RequestLog::read(history)
+    history.request_log()
 }
 
 pub fn finished(
@@ -153,7 +153,7 @@ pub fn finished(
         system_version: run.cluster.system.version.clone(),
         upgrade_version: upgrade.map(|upgrade| upgrade.version.clone()),
         client: ClientFacts::new(run),
-        examples: report.verdict().explain(history, request_log.as_ref()),
+        examples: report.verdict().explain(history, request_log),
         facts: ClusterFacts::new(run),
         site_map: site_map(run, history, timeline),
         timeline: report.small_timeline(),
