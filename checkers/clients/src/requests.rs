@@ -2,6 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use plimsoll_checkers_core::history::error_code::{
+    INVALID_PRODUCER_EPOCH, INVALID_TXN_STATE, PRODUCER_FENCED,
+};
 use plimsoll_checkers_core::history::events::{InstanceExit, InstanceStart, Settled, topic_of};
 use plimsoll_checkers_core::history::request_log::{self, Api, RequestLog};
 use plimsoll_checkers_core::history::{History, HistoryError, Op, Outcome};
@@ -25,6 +28,9 @@ pub(super) const MEMBERSHIP: [Api; 5] = [
     Api::ConsumerGroupHeartbeat,
     Api::LeaveGroup,
 ];
+
+/// The errors with which a producer learns that the coordinator has aborted its transaction.
+const ALREADY_ABORTED: [i16; 3] = [INVALID_PRODUCER_EPOCH, INVALID_TXN_STATE, PRODUCER_FENCED];
 
 const SIGKILL: i32 = 9;
 
@@ -89,6 +95,25 @@ impl Request {
     pub fn received_generation(&self) -> Option<i32> {
         let generation = self.received.as_ref()?.fields.generation;
         generation.filter(|generation| *generation >= 0)
+    }
+
+    /// Returns whether the same producer sent `other`. Its epoch can change with every transaction (KIP-890).
+    pub fn has_producer_of(&self, other: &Self) -> bool {
+        let id = |request: &Self| request.fields.producer.map(|(id, _)| id);
+        self.process == other.process && id(self) == id(other)
+    }
+
+    /// Returns whether it may have ended a transaction, or found it aborted.
+    pub fn ends_transaction(&self) -> bool {
+        let error = self.response.as_ref().and_then(|response| response.error);
+        let is_too_late = error.is_some_and(|code| ALREADY_ABORTED.contains(&code));
+        self.api == Api::EndTxn && (self.outcome() != Outcome::Fail || is_too_late)
+    }
+
+    /// Returns whether it ended a transaction without committing it.
+    pub fn is_abort(&self) -> bool {
+        self.ends_transaction()
+            && (self.fields.is_commit == Some(false) || self.outcome() == Outcome::Fail)
     }
 }
 
@@ -196,8 +221,9 @@ impl Requests {
             let Some(offset) = request.committed(partition) else {
                 continue;
             };
-            let is_transactional = request.api == Api::TxnOffsetCommit;
-            if request.outcome() == Outcome::Fail || (is_transactional && self.is_aborted(index)) {
+            let is_aborted = request.api == Api::TxnOffsetCommit
+                && self.transaction_end(request).is_none_or(Request::is_abort);
+            if request.outcome() == Outcome::Fail || is_aborted {
                 continue;
             }
             let commits = self.commits.entry(partition.clone()).or_default();
@@ -211,13 +237,12 @@ impl Requests {
         }
     }
 
-    /// Returns whether the transaction of the request at `index` did not commit.
-    fn is_aborted(&self, index: usize) -> bool {
-        let process = self.all[index].process;
-        let end = self.all[index..].iter().find(|later| {
-            later.process == process && later.api == Api::EndTxn && later.outcome() != Outcome::Fail
-        });
-        end.is_none_or(|end| end.fields.is_commit == Some(false))
+    /// Returns the EndTxn request of the transaction of `request`. `None` if that was left to its timeout or
+    /// to a successor.
+    pub fn transaction_end(&self, request: &Request) -> Option<&Request> {
+        let (_, later) = self.split_at(request.sent_ns);
+        let mut later = later.iter();
+        later.find(|other| other.has_producer_of(request) && other.ends_transaction())
     }
 
     /// Returns the process that sent `request`.

@@ -3,7 +3,7 @@
 use plimsoll_checkers_core::coverage::{add_run_coverage, discard_findings_if_harness_failed};
 use plimsoll_checkers_core::finding::Anomaly;
 use plimsoll_checkers_core::guarantees::{PermittedAnomaly, Scope};
-use plimsoll_checkers_core::history::error_code::TOPIC_AUTHORIZATION_FAILED;
+use plimsoll_checkers_core::history::error_code::{INVALID_TXN_STATE, TOPIC_AUTHORIZATION_FAILED};
 use plimsoll_checkers_core::history::pipeline::{
     CommittedOffsets, Consuming, Drain, FEEDER, FINAL_READER, Observation, Offsets, PartitionRead,
 };
@@ -286,7 +286,7 @@ fn request(verb: &str, ids: Vec<i64>) -> Request {
     offsets.fields.offset = Some(first);
     offsets.fields.generation = Some(ids.get(1).map_or(-1, |number| *number as i32));
     let mut end = forwarded(Api::EndTxn, "input-0");
-    end.fields.is_commit = Some(verb == "commit-txn");
+    end.fields.is_commit = Some(verb != "abort-txn");
     let mut join = forwarded(Api::JoinGroup, "input-0");
     join.fields.session_timeout_ms = Some(1_500);
     join.fields.rebalance_timeout_ms = Some(2_000);
@@ -301,6 +301,10 @@ fn request(verb: &str, ids: Vec<i64>) -> Request {
     (records.fields.offset, records.fields.end_offset) = (Some(first - 1), Some(last));
     let rejection = Response {
         error: Some(TOPIC_AUTHORIZATION_FAILED),
+        ..Response::default()
+    };
+    let too_late = Response {
+        error: Some(INVALID_TXN_STATE),
         ..Response::default()
     };
     let unreadable = Request {
@@ -326,6 +330,7 @@ fn request(verb: &str, ids: Vec<i64>) -> Request {
         "commit-refused" => (commit, Some(&rejection), Some(&rejection)),
         "offsets" => (offsets, Some(&ok), Some(&ok)),
         "commit-txn" | "abort-txn" => (end, Some(&ok), Some(&ok)),
+        "commit-expired-txn" => (end, Some(&too_late), Some(&too_late)),
         "idempotent" => (idempotent, Some(&ok), Some(&ok)),
         "idempotent-unanswered" => (idempotent, Some(&ok), None),
         "lookup" => (lookup, Some(&ok), Some(&ok)),

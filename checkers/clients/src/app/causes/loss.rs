@@ -7,7 +7,6 @@ use plimsoll_checkers_core::cause::CauseKind;
 use plimsoll_checkers_core::history::request_log::{Api, Reply};
 
 use super::context::Context;
-use super::transaction::is_abort;
 use crate::Input;
 use crate::requests::Request;
 use crate::time::Period;
@@ -215,7 +214,7 @@ fn is_skipped_after_abort(context: &Context<'_>, holder: &Holder<'_>) -> bool {
     later
         .iter()
         .take_while(|request| request.sent_ns < commit_ns)
-        .any(|request| request.process == holder.process && is_abort(request))
+        .any(|request| request.process == holder.process && request.is_abort())
 }
 
 fn after_failed_send(

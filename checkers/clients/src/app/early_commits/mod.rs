@@ -122,11 +122,7 @@ fn effective_ns(requests: &Requests, commit: &Request) -> u64 {
     if commit.api != Api::TxnOffsetCommit {
         return commit.sent_ns;
     }
-    let producer_id = |request: &Request| request.fields.producer.map(|(id, _)| id);
-    let (_, later) = requests.split_at(commit.sent_ns);
-    let end = later
-        .iter()
-        .find(|end| end.api == Api::EndTxn && producer_id(end) == producer_id(commit));
+    let end = requests.transaction_end(commit);
     end.map_or(u64::MAX, |end| end.sent_ns)
 }
 
