@@ -37,7 +37,9 @@ pub struct Declared {
 pub(super) async fn exclude_existing(cx: &PipelineContext) -> Result<()> {
     let existing = list(cx).await?;
     for topic in &existing {
-        let is_unused = existing.len() <= EXISTING_MAX && size(topic).await == Some(0);
+        // A topic that was created a moment ago may have no leader yet.
+        let is_unused = existing.len() <= EXISTING_MAX
+            && retry(cx, async || size(topic).await).await == Some(0);
         if !is_unused {
             cx.observed
                 .borrow_mut()
@@ -88,8 +90,8 @@ pub(super) async fn read(cx: &PipelineContext) -> Result<OtherTopics> {
     Ok(others)
 }
 
-/// Counts the records in the other topics that are outputs, as far as their leaders respond.
-pub(super) async fn count_outputs(cx: &PipelineContext) -> u64 {
+/// Counts the records in the other topics that are outputs. Returns `None` if a leader does not respond.
+pub(super) async fn count_outputs(cx: &PipelineContext) -> Option<u64> {
     let outputs = cx.control_runs().into_iter();
     let names: BTreeSet<&String> = outputs
         .flat_map(|control_runs| &control_runs.other_outputs)
@@ -97,15 +99,15 @@ pub(super) async fn count_outputs(cx: &PipelineContext) -> u64 {
         .map(|(name, _)| name)
         .collect();
     if names.is_empty() {
-        return 0;
+        return Some(0);
     }
     let mut count = 0;
-    for topic in try_list(cx).await.unwrap_or_default() {
+    for topic in try_list(cx).await? {
         if names.contains(&topic.name) {
-            count += size(&topic).await.unwrap_or(0);
+            count += size(&topic).await?;
         }
     }
-    count
+    Some(count)
 }
 
 /// Returns whether an output grows only with the inputs. One that also gets heartbeats would never be quiet.

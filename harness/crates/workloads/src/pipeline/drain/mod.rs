@@ -22,7 +22,7 @@ use self::status::{DrainResult, QUIET_IF_MISSING, Status};
 use super::feeder::{Feeder, Missing};
 use super::group_observer::{is_rebalancing, owned};
 use super::pacing::{QUIET, SLOW_INTERVAL};
-use super::{PipelineContext, control_runs, requests, supervision};
+use super::{PipelineContext, control_runs, other_topics, requests, supervision};
 use crate::PipelineKind;
 
 /// Waits for the cluster and then for the subject, and records both results.
@@ -153,6 +153,8 @@ fn is_output_visible(cx: &PipelineContext) -> bool {
 struct Position {
     /// The number of outputs, if the subject writes any.
     outputs: Option<u64>,
+    /// The number of those in its other output topics, unless a leader did not respond.
+    other_outputs: Option<u64>,
     /// How far it has got in its input.
     consumed: Offsets,
     ends: EndOffsets,
@@ -162,9 +164,15 @@ impl Position {
     async fn observe(cx: &PipelineContext) -> Result<Self> {
         Ok(Self {
             outputs: cx.output_reader.count(cx).await?,
+            other_outputs: other_topics::count_outputs(cx).await,
             consumed: cx.position(),
             ends: cx.end_offsets(),
         })
+    }
+
+    /// Returns whether the subject was seen to stay at the `earlier` position.
+    fn is_still(&self, earlier: &Self) -> bool {
+        self == earlier && self.other_outputs.is_some()
     }
 }
 
@@ -217,7 +225,7 @@ impl Wait {
     }
 
     fn update(&mut self, cx: &PipelineContext, position: Position) {
-        if position != self.position {
+        if !position.is_still(&self.position) {
             self.position = position;
             self.last_change = Instant::now();
             self.output = OutputState::Unread;
@@ -304,6 +312,17 @@ fn lag(consumed: &Offsets, ends: &Offsets) -> i64 {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_subject_is_not_at_rest_while_an_output_cannot_be_counted() {
+        let position = |other_outputs| Position {
+            other_outputs,
+            ..Position::default()
+        };
+        assert!(position(Some(3)).is_still(&position(Some(3))));
+        assert!(!position(Some(4)).is_still(&position(Some(3))));
+        assert!(!position(None).is_still(&position(None)));
+    }
 
     #[test]
     fn a_commit_beyond_one_end_does_not_hide_lag_elsewhere() {

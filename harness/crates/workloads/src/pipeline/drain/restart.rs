@@ -4,6 +4,7 @@ use anyhow::Result;
 use plimsoll_checkers::history::pipeline::{GroupMember, Observation, Restart};
 use tokio::time::{Instant, sleep, timeout};
 
+use super::Position;
 use super::status::DrainResult;
 use crate::pipeline::feeder::{Feeder, Missing};
 use crate::pipeline::group_observer::{is_rebalancing, owned};
@@ -64,7 +65,7 @@ async fn shut_down(cx: &PipelineContext) -> bool {
     timeout(cx.settle_limit(), exited).await.is_ok()
 }
 
-/// Waits until the instances have started again, and the output has stopped growing.
+/// Waits until the instances have started again, and have stopped making progress.
 async fn await_rest(cx: &PipelineContext, old_incarnations: &[u64]) -> Result<()> {
     let old_members = cx.group_state().unwrap_or_default().members;
     let has_group = !old_members.is_empty()
@@ -79,15 +80,15 @@ async fn await_rest(cx: &PipelineContext, old_incarnations: &[u64]) -> Result<()
             + cx.startup_time()
                 .map_or(cx.settle_limit() / 6, |time| 2 * time)
     };
-    let mut count = None;
+    let mut position = Position::default();
     let mut last_change = Instant::now();
     while last_change.elapsed() < required_quiet {
         sleep(SLOW_INTERVAL).await;
-        let current = cx.output_reader.count(cx).await?;
+        let current = Position::observe(cx).await?;
         let is_back =
             have_restarted(cx, old_incarnations) && (!has_group || have_rejoined(cx, &old_members));
-        if current != count || !is_back {
-            count = current;
+        if !current.is_still(&position) || !is_back {
+            position = current;
             last_change = Instant::now();
         }
     }

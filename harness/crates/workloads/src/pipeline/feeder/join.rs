@@ -104,9 +104,12 @@ impl Feeder {
             return;
         }
         let ids = |record: &Record| Vec::from_iter(self.id_of(record));
-        let logs = self.cx.input_writer.read(&self.cx, &ids).await;
-        for log in logs.unwrap_or_default() {
-            // A part that was stored without an acknowledgment must not be stored twice.
+        // A part that was stored without an acknowledgment must not be stored twice, so only a complete
+        // read shows which are missing.
+        let Some(logs) = self.cx.input_writer.read(&self.cx, &ids).await else {
+            return;
+        };
+        for log in logs {
             if log.summary.error.is_some() {
                 return;
             }

@@ -9,8 +9,8 @@ use plimsoll_engine::session::Phase;
 use tokio::time::{Instant, sleep};
 
 use super::{OutputChoice, OutputProperties, PipelineOutput};
+use crate::pipeline::PipelineContext;
 use crate::pipeline::visibility::PartitionLog;
-use crate::pipeline::{PipelineContext, other_topics};
 
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 /// The number of lines that an empty output may have, such as column headings.
@@ -52,18 +52,8 @@ impl OutputReader {
         }
     }
 
-    /// Counts the results, if there is an output. The first call must precede all input. After the setup,
-    /// the records of the application's other output topics count too.
+    /// Counts the results, if there is an output. The first call must precede all input.
     pub async fn count(&self, cx: &PipelineContext) -> Result<Option<u64>> {
-        let own = self.count_own(cx).await?;
-        if matches!(cx.tasks.phase(), Phase::Setup) {
-            return Ok(own);
-        }
-        let other = other_topics::count_outputs(cx).await;
-        Ok(own.map(|own| own + other))
-    }
-
-    async fn count_own(&self, cx: &PipelineContext) -> Result<Option<u64>> {
         if self.properties.is_in_cluster {
             let has_topic = cx.output.is_some();
             return Ok(has_topic.then(|| cx.output_count()));
