@@ -136,6 +136,15 @@ impl Replication {
     pub fn is_isr(&self) -> bool {
         *self == Replication::Isr
     }
+
+    /// Returns whether a write with these `acks` succeeds only after followers have the record.
+    pub fn waits_for_followers(self, acks: Acks) -> bool {
+        match self {
+            Self::Isr => acks == Acks::All,
+            Self::PrimarySync | Self::Raft => acks != Acks::None,
+            Self::PrimaryAsync => false,
+        }
+    }
 }
 
 /// The topic, broker and producer settings of a run.
@@ -210,8 +219,7 @@ impl Settings {
 
     /// Returns whether a leader has followers, and a write succeeds before any of them has the record.
     pub fn acknowledges_before_replication(&self) -> bool {
-        let waits = self.effective_acks() == Acks::All && self.mode != Replication::PrimaryAsync;
-        self.replication_factor > 1 && !waits
+        self.replication_factor > 1 && !self.mode.waits_for_followers(self.acks)
     }
 
     /// Returns whether a replica that lacks committed records can become leader.

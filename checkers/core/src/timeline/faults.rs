@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::history::events::{FaultEvent, FaultPhase, Injection, Rejection};
+use crate::history::events::{FaultEvent, FaultPhase, FaultPlane, Injection, Rejection};
 use crate::history::{FaultDescription, FaultEffect, Op};
 
 /// The uncertainty of the start and end of a fault, in nanoseconds.
@@ -83,7 +83,7 @@ impl FaultWindow {
     /// Returns whether the fault blocked the traffic between replicas, and no other.
     pub fn blocks_replication(&self) -> bool {
         self.description.effect == FaultEffect::Partition
-            && self.injection.plane.as_deref() == Some("replication")
+            && self.injection.plane == Some(FaultPlane::Replication)
     }
 
     /// Returns whether the fault blocked or degraded a link between the two nodes.

@@ -1,7 +1,7 @@
 //! Extracts the faults in a history, with the times at which they ended.
 
 use plimsoll_checkers_core::history::History;
-use plimsoll_checkers_core::history::events::{NodeStart, Phase};
+use plimsoll_checkers_core::history::events::{FaultPlane, NodeStart, Phase};
 use plimsoll_checkers_core::timeline::{FaultWindow, Timeline};
 
 /// A fault that was injected and verified.
@@ -30,7 +30,7 @@ pub(super) fn read(history: &History, timeline: &Timeline) -> Vec<Fault> {
         let restart = starts
             .iter()
             .find(|(op, start)| window.contains(op.time) && window.has_target(&start.node));
-        let plane = &window.injection.plane;
+        let plane = window.injection.plane;
         let lasts_ms = window.injection.lasts_ms;
         let due_ns = lasts_ms.map(|ms| window.from_ns.saturating_add(ms.saturating_mul(1_000_000)));
         let heal_starts = due_ns.into_iter().chain(final_heal.map(|op| op.time));
@@ -41,7 +41,7 @@ pub(super) fn read(history: &History, timeline: &Timeline) -> Vec<Fault> {
         };
         Fault {
             lifted_ns,
-            is_partial: plane.as_ref().is_some_and(|plane| plane != "all"),
+            is_partial: plane.is_some_and(|plane| plane != FaultPlane::All),
             held_until_ns: lifted_ns.map(|to_ns| heal_starts.fold(to_ns, u64::min)),
             window,
         }

@@ -327,6 +327,7 @@ mod tests {
             (Acks::Leader, Replication::Raft, 3, false),
             (Acks::Leader, Replication::Isr, 1, false),
             (Acks::None, Replication::Isr, 3, true),
+            (Acks::None, Replication::Raft, 3, true),
             (Acks::All, Replication::PrimaryAsync, 3, true),
         ] {
             let settings = Settings {

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use plimsoll_checkers_core::history::events::{StepDone, StepOutcome};
+use plimsoll_checkers_core::history::events::{FaultPlane, StepDone, StepOutcome};
 use plimsoll_checkers_core::history::{DataLoss, Header, History, Operation};
 use plimsoll_checkers_core::timeline::{FAULT_MARGIN_NS, FaultWindow, Timeline};
 use serde::{Deserialize, Serialize};
@@ -126,7 +126,7 @@ fn target_site<'r>(
 fn isolates_targets(window: &FaultWindow, nodes: usize) -> bool {
     let cuts = &window.injection.cuts;
     let inside = window.targets.len();
-    window.injection.plane.as_deref() == Some("all")
+    window.injection.plane == Some(FaultPlane::All)
         && cuts.len() == 2 * inside * nodes.saturating_sub(inside)
         && (cuts.iter()).all(|(from, to)| window.has_target(from) != window.has_target(to))
 }

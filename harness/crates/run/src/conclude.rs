@@ -125,7 +125,11 @@ fn publish(
 }
 
 /// Returns the requests of the client library, if they were recorded and the run did not pass.
-fn library_requests<'h>(run: Run<'_>, history: &'h History, verdict: &AnyVerdict) -> Option<&'h RequestLog> {
+fn library_requests<'h>(
+    run: Run<'_>,
+    history: &'h History,
+    verdict: &AnyVerdict,
+) -> Option<&'h RequestLog> {
     let is_library =
         run.options.client.is_library() && !run.options.workload.properties().has_host_clients;
     if !is_library || verdict.valid() == Validity::Valid {

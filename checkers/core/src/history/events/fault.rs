@@ -92,6 +92,20 @@ pub enum RejectionError {
     Other(String),
 }
 
+/// The class of traffic that a network fault hits.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum FaultPlane {
+    /// All of the following.
+    All,
+    /// Traffic between replicas.
+    Replication,
+    /// Traffic to and from controllers.
+    Controller,
+    /// Traffic between clients and nodes.
+    Client,
+}
+
 /// How a fault was aimed, and what its verification found.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -102,8 +116,8 @@ pub struct Injection {
     pub strength: String,
     /// Describes the links or APIs that it applies to, if any.
     pub scope: String,
-    /// The class of traffic of a network fault, such as `all` or `replication`.
-    pub plane: Option<String>,
+    /// The class of traffic of a network fault.
+    pub plane: Option<FaultPlane>,
     /// The blocked links, as (source, destination).
     pub cuts: Vec<(String, String)>,
     /// The degraded links, as (source, destination).

@@ -6,8 +6,8 @@
 use plimsoll_checkers::{Coverage, Validity};
 use plimsoll_spec::options::Overrides;
 
-use super::catalog::BROKER_CRASH;
 use super::catalog::application::{self, Incident};
+use super::catalog::holds_replication;
 use super::placement::{UntestedSite, spared_sites};
 use super::setup::workload;
 use super::thresholds::Thresholds;
@@ -32,7 +32,7 @@ pub(crate) fn note_hidden_loss(setup: &Overrides, incident: &str, run: &mut Meas
         run.not_tested = Some(format!(
             "the application produces with acks={acks}, so it loses outputs if a leader fails while its followers lag; set acks=all"
         ));
-    } else if incident == BROKER_CRASH && has_missed_records_at_risk(run) {
+    } else if has_missed_records_at_risk(run) && holds_replication(incident, &setup.options()) {
         run.not_tested = Some(MISSED_RECORDS_AT_RISK.to_owned());
     } else if hides_lost_writes {
         run.not_tested =
@@ -43,7 +43,8 @@ pub(crate) fn note_hidden_loss(setup: &Overrides, incident: &str, run: &mut Meas
 
 /// A crash can miss them if the cluster has no network faults to hold back replication, or few writes.
 fn has_missed_records_at_risk(run: &Measurements) -> bool {
-    run.detail.records_at_risk.is_some() && run.totals.lost_acked == Some(0)
+    let lost = run.totals.lost_acked.or(run.detail.missing_unacknowledged);
+    run.detail.records_at_risk.is_some() && lost == Some(0)
 }
 
 /// Returns how a run counts toward the survival of its incident. `site` is one that it left untested.

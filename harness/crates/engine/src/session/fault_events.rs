@@ -1,7 +1,7 @@
 //! Describes what the nemesis did in the terms of the history.
 
 use plimsoll_checkers::history::events::{
-    FaultEvent, FaultPhase, Injection, Rejection, RejectionError,
+    FaultEvent, FaultPhase, FaultPlane, Injection, Rejection, RejectionError,
 };
 use plimsoll_checkers::{DataLoss, FaultAction, FaultDescription, FaultEffect};
 use plimsoll_nemesis::faults::{
@@ -38,7 +38,7 @@ pub(super) fn installed(
             role: fault.selector().role.to_string(),
             strength: strength(fault),
             scope: scope(fault),
-            plane: fault.plane().map(|plane| plane.name().to_owned()),
+            plane: fault.plane().map(fault_plane),
             cuts: verified.cuts,
             impaired: verified.impaired,
             proof: verified.proof,
@@ -46,6 +46,15 @@ pub(super) fn installed(
             was_working,
             bytes_lost: verified.bytes_lost,
         }),
+    }
+}
+
+fn fault_plane(plane: Plane) -> FaultPlane {
+    match plane {
+        Plane::All => FaultPlane::All,
+        Plane::Replication => FaultPlane::Replication,
+        Plane::Controller => FaultPlane::Controller,
+        Plane::Client => FaultPlane::Client,
     }
 }
 

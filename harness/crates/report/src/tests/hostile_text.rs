@@ -26,7 +26,7 @@ fn enrich(lines: &mut Vec<Value>) {
     header["fault_kinds"] = json!(["kill"]);
     let nemesis = |f: &str, value: Value| json!({"process": "nemesis", "type": "info", "f": f, "value": value});
     let fault = |phase: &str, id: u64| {
-        json!({"id": id, "phase": phase, "targets": ["n1"], "detail": "a detail", "plane": "a plane",
+        json!({"id": id, "phase": phase, "targets": ["n1"], "detail": "a detail", "plane": "client",
             "cuts": [["n1", "n2"]], "impaired": [["n1", "n3"]], "proof": "a proof", "reason": "a reason"})
     };
     let observed = json!({"node": "n1", "up": true, "took_ms": 5, "failed_dirs": ["a directory"],

@@ -107,6 +107,11 @@ pub(super) fn weight(incident: &str) -> Option<u32> {
     Some(*weight)
 }
 
+/// Returns whether `incident` holds back replication for a moment, so that its crash hits records at risk.
+pub(crate) fn holds_replication(incident: &str, options: &Options) -> bool {
+    scenario::find(Path::new(incident), options).is_ok_and(|scenario| scenario.holds_replication())
+}
+
 /// Returns the options of the test that runs `incident` against a cluster or an application on it.
 pub(super) fn for_incident(
     setup: &Overrides,

@@ -19,7 +19,7 @@ pub use self::cluster::incident_names;
 pub(crate) use self::cluster::{
     BETWEEN_SITES, BROKER_CRASH, CONTROLLER_LOSS, COORDINATOR_LOSS, FORCED_ELECTION,
     LAGGING_FOLLOWERS, LINK_CUT, POWER_OUTAGE, RACK_OUTAGE, RECREATED_CONTAINERS, SITE_DESTROYED,
-    SITE_INCIDENTS,
+    SITE_INCIDENTS, holds_replication,
 };
 
 /// What an audit does with one kind of subject.

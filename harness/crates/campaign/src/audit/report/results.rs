@@ -9,7 +9,7 @@ use plimsoll_spec::options::Key;
 
 use super::inputs::Report;
 use super::table::{Row, results_table};
-use crate::audit::catalog::BROKER_CRASH;
+use crate::audit::catalog::holds_replication;
 use crate::audit::result::IncidentResult;
 use crate::audit::summary::Status;
 use crate::audit::thresholds::{Failure, FailureKind};
@@ -97,9 +97,9 @@ impl Report<'_> {
         let mut names = Vec::new();
         let mut parts = Vec::new();
         for IncidentResult { name, summary, .. } in &self.result.incidents {
-            // A broker crash blocks replication too briefly to show in its downtime.
+            // A hold is too brief to show in the downtime.
             if let Some(ms) = summary.downtime_after_lag_ms
-                && name != BROKER_CRASH
+                && !holds_replication(name, self.options)
             {
                 names.push(name);
                 parts.push(format!("{} in {name}", outage_ms(ms)));
