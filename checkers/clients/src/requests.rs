@@ -215,10 +215,7 @@ impl Requests {
 
     fn index_commits(&mut self) {
         for (index, request) in self.all.iter().enumerate() {
-            let Some(partition) = &request.partition else {
-                continue;
-            };
-            let Some(offset) = request.committed(partition) else {
+            let Some((partition, offset)) = request.commit() else {
                 continue;
             };
             let is_aborted = request.api == Api::TxnOffsetCommit
@@ -226,7 +223,7 @@ impl Requests {
             if request.outcome() == Outcome::Fail || is_aborted {
                 continue;
             }
-            let commits = self.commits.entry(partition.clone()).or_default();
+            let commits = self.commits.entry(partition.to_owned()).or_default();
             let highest = commits
                 .last()
                 .map_or(offset, |last| last.highest.max(offset));

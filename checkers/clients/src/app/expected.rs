@@ -44,8 +44,9 @@ impl Expected {
         malformed: BTreeSet<i64>,
         delivered: &BTreeSet<i64>,
     ) -> Self {
+        let outputs = control_runs.iter().flat_map(|runs| &runs.outputs);
         let mut expected = Self {
-            counts: control_runs.as_ref().map(count_outputs).unwrap_or_default(),
+            counts: count_by_id(outputs.filter_map(|output| output.id)),
             control_runs,
             declared,
             malformed,
@@ -193,10 +194,7 @@ impl Expected {
 
     /// Returns the inputs that have all their outputs. `ids` has an entry for each output.
     pub fn completed(&self, ids: impl Iterator<Item = i64>) -> BTreeSet<i64> {
-        let mut counts = BTreeMap::new();
-        for id in ids {
-            *counts.entry(id).or_insert(0_u32) += 1;
-        }
+        let mut counts = count_by_id(ids);
         counts.retain(|id, outputs| self.deliveries(*id, *outputs) > 0);
         counts.into_keys().collect()
     }
@@ -257,10 +255,10 @@ fn by_topic(entries: impl IntoIterator<Item = Diverted>) -> BTreeMap<String, Oth
     topics
 }
 
-/// Returns the number of outputs of each input.
-fn count_outputs(control_runs: &ControlRuns) -> BTreeMap<i64, u32> {
+/// Returns the number of outputs of each input. `ids` has an entry for each output.
+fn count_by_id(ids: impl Iterator<Item = i64>) -> BTreeMap<i64, u32> {
     let mut counts = BTreeMap::new();
-    for id in control_runs.outputs.iter().filter_map(|output| output.id) {
+    for id in ids {
         *counts.entry(id).or_insert(0) += 1;
     }
     counts

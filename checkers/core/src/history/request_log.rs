@@ -266,14 +266,20 @@ impl Request {
         }
     }
 
-    /// Returns the offset that this request commits for `partition`, in a transaction or not.
-    pub fn committed(&self, partition: &str) -> Option<i64> {
+    /// Returns the partition and the offset, if this is a commit, in a transaction or not.
+    pub fn commit(&self) -> Option<(&str, i64)> {
         match self.api {
-            Api::OffsetCommit | Api::TxnOffsetCommit if self.is_about(partition) => {
-                self.fields.offset
+            Api::OffsetCommit | Api::TxnOffsetCommit => {
+                self.partition.as_deref().zip(self.fields.offset)
             }
             _ => None,
         }
+    }
+
+    /// Returns the offset that this request commits for `partition`.
+    pub fn committed(&self, partition: &str) -> Option<i64> {
+        let (own, offset) = self.commit()?;
+        (own == partition).then_some(offset)
     }
 
     /// Returns whether the broker responded without an error.

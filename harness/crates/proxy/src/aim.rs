@@ -184,11 +184,9 @@ impl Commits {
 
 /// Returns the offset in `request`, if it is a commit.
 fn committed(request: &Request) -> Option<Position> {
-    let partition = request.partition.as_deref()?;
-    Some(Position {
-        offset: request.committed(partition)?,
-        partition: partition.to_owned(),
-    })
+    let (partition, offset) = request.commit()?;
+    let partition = partition.to_owned();
+    Some(Position { partition, offset })
 }
 
 #[cfg(test)]

@@ -124,10 +124,7 @@ fn is_ignored_rejection(context: &Context<'_>, send: &Request) -> bool {
     else {
         return false;
     };
-    let is_commit = |request: &Request| {
-        let partition = request.partition.as_deref();
-        partition.is_some_and(|partition| request.committed(partition).is_some())
-    };
+    let is_commit = |request: &Request| request.commit().is_some();
     let (_, later) = context.requests.split_at(send.ended_ns);
     later
         .iter()

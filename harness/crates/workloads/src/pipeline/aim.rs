@@ -39,11 +39,7 @@ impl PipelineConfig {
     /// A number in any other record, such as a count, could be mistaken for the id of an old input.
     fn has_outputs_with_ids(&self, topic: &str) -> bool {
         let control_runs = self.control_runs.as_ref();
-        if self
-            .output
-            .as_ref()
-            .is_some_and(|output| output.name == topic)
-        {
+        if self.is_named_output(topic) {
             return control_runs.is_none_or(|runs| runs.has_ids);
         }
         let other = control_runs.and_then(|runs| runs.other_outputs.get(topic));

@@ -10,11 +10,10 @@ use plimsoll_engine::session::key;
 use super::feeder::Feeder;
 use super::pacing::IDS_PER_ENTRY;
 use super::visibility::PartitionLog;
-use super::{PipelineContext, Record, control_runs, other_topics};
+use super::{PipelineContext, control_runs, other_topics};
 
 pub(super) async fn run(cx: &PipelineContext, feeder: &Feeder) -> Result<()> {
-    let ids = |record: &Record| Vec::from_iter(feeder.id_of(record));
-    let stored = cx.input_writer.read(cx, &ids).await;
+    let stored = feeder.read_back().await;
     let input = stored.unwrap_or_else(|| feeder.accepted());
     // In the other order, a retry that succeeds between the two reads would look consumed and lost.
     let others = other_topics::read(cx).await?;

@@ -114,6 +114,11 @@ pub struct PipelineConfig {
 }
 
 impl PipelineConfig {
+    /// Returns whether `topic` is the output that the user named.
+    fn is_named_output(&self, topic: &str) -> bool {
+        self.output.iter().any(|output| output.name == topic)
+    }
+
     fn inputs(&self) -> impl Iterator<Item = &NewTopic> {
         std::iter::once(&self.input).chain(&self.further_inputs)
     }

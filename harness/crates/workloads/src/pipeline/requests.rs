@@ -57,14 +57,10 @@ fn note_attempt(cx: &PipelineContext, part: &RequestPart) {
     let Some(topic) = part.request.produced().map(topic_of) else {
         return;
     };
-    let is_named_output = cx
-        .output
-        .as_ref()
-        .is_some_and(|output| output.name == topic);
     let is_other_output = cx
         .control_runs()
         .is_some_and(|control_runs| control_runs.other_outputs.contains_key(topic));
-    if is_named_output || is_other_output {
+    if cx.config.is_named_output(topic) || is_other_output {
         let attempted = &mut cx.observed.borrow_mut().writes.attempted;
         attempted.extend(&part.request.fields.values);
     }
@@ -84,12 +80,8 @@ fn identify_records(cx: &PipelineContext, part: &mut RequestPart) {
 
 /// Returns the inputs that some batches for `topic` stand for, unless they cannot be read.
 pub(super) fn input_ids(cx: &PipelineContext, topic: &str, batches: &Bytes) -> Option<Vec<i64>> {
-    let is_output = cx
-        .output
-        .as_ref()
-        .is_some_and(|output| output.name == topic);
     let ids = |record: &Record| {
-        if is_output {
+        if cx.config.is_named_output(topic) {
             cx.subject.output_ids(record)
         } else {
             cx.subject.diverted_ids(record)

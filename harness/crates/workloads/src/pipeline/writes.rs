@@ -37,7 +37,7 @@ impl Writes {
                 }
                 // The offsets of a transaction count only once a poll has seen them.
                 (Api::OffsetCommit, Stage::Ended) if request.is_accepted() => {
-                    if let (Some(key), Some(offset)) = (&request.partition, request.fields.offset) {
+                    if let Some((key, offset)) = request.commit() {
                         self.note_commit(key, offset);
                     }
                 }

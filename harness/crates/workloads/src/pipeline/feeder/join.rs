@@ -14,9 +14,9 @@ use tokio::sync::mpsc::{Sender, UnboundedSender, unbounded_channel};
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::{Feeder, Ledger};
+use crate::pipeline::PipelineContext;
 use crate::pipeline::input::BACKOFF;
 use crate::pipeline::pacing::IDS_PER_ENTRY;
-use crate::pipeline::{PipelineContext, Record};
 
 /// Longer than a consumer takes for a poll and a commit, and shorter than the window of a usual join.
 const DELAY: Duration = Duration::from_secs(1);
@@ -103,10 +103,9 @@ impl Feeder {
         if missing.is_empty() {
             return;
         }
-        let ids = |record: &Record| Vec::from_iter(self.id_of(record));
         // A part that was stored without an acknowledgment must not be stored twice, so only a complete
         // read shows which are missing.
-        let Some(logs) = self.cx.input_writer.read(&self.cx, &ids).await else {
+        let Some(logs) = self.read_back().await else {
             return;
         };
         for log in logs {

@@ -156,9 +156,11 @@ impl Feeder {
         (0..self.cx.input.partitions).map(log).collect()
     }
 
-    /// Returns the id of a record that was read back from the input.
-    pub fn id_of(&self, record: &Record) -> Option<i64> {
-        self.ledger.borrow().ids.get(&fingerprint(record)).copied()
+    /// Reads the inputs back, if that is possible.
+    pub async fn read_back(&self) -> Option<Vec<PartitionLog>> {
+        let id = |record: &Record| self.ledger.borrow().ids.get(&fingerprint(record)).copied();
+        let ids = |record: &Record| Vec::from_iter(id(record));
+        self.cx.input_writer.read(&self.cx, &ids).await
     }
 
     /// Returns which acknowledged ids need an output and are not in `outputs`.
