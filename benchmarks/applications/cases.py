@@ -185,6 +185,9 @@ EARLY_COMMIT = "committed-before-work committed-before-ack committed-out-of-orde
 # The name, the causes that are true or None if the audit must pass, and the options.
 CASES = [
     *twins("delivery_errors", "ignored-delivery-error"),
+    *twins("pipelined", "overtaken-retry", lambda: ["--ordered"]),
+    *twins("partitioner", "partitioner-ignores-key", lambda: ["--ordered"]),
+    ("partitioner buggy, hash", "unstable-partitioner", lambda: [*python("partitioner", "buggy", environment="BUG=hash"), "--ordered"]),
     *twins("thread_pool", EARLY_COMMIT),
     *twins("swallowed_db_error", "dropped-in-dependency-fault", lambda: table("orders")),
     *twins("offset_reset", "skipped"),

@@ -15,6 +15,8 @@ pub(super) enum Affected {
     Duplicated(Vec<i64>),
     /// The output of the input `id` comes after that of the later input `by`.
     Overtaken { id: i64, by: i64 },
+    /// The output of the input `id` is in another partition than that of the earlier input `after`.
+    Moved { id: i64, after: i64 },
     /// Their outputs differ from those of the control runs.
     Wrong(Vec<i64>),
     /// Their outputs have a total that is too far ahead.
@@ -48,6 +50,7 @@ impl Affected {
             | Self::Stalled(ids)
             | Self::CommitTooFar(ids) => ids,
             Self::Overtaken { id, .. }
+            | Self::Moved { id, .. }
             | Self::CrashLoop(id)
             | Self::CommitOneShort(id)
             | Self::Livelock { id, .. } => std::slice::from_ref(id),

@@ -85,6 +85,9 @@ pub(crate) struct Input<'h> {
     pub op: &'h Op,
 }
 
+/// A partition of the input, and a record key in it. Only the inputs that share both have an order.
+pub(crate) type InputKey<'h> = (&'h str, Option<i64>);
+
 /// The `read_committed` contents of a topic at the end of the run.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct FinalRead<'h> {
@@ -327,6 +330,11 @@ impl<'h> Facts<'h> {
     pub fn key_of(&self, id: i64) -> Option<i64> {
         let number = self.join().key_number(id);
         self.info.keys.map(|keys| record_key(number, keys))
+    }
+
+    /// Returns the partition and the key of the input `id`, if there is such an input.
+    pub fn input_key(&self, id: i64) -> Option<InputKey<'h>> {
+        Some((self.input(id)?.partition, self.key_of(id)))
     }
 
     /// Returns the position of `id` in [`Self::inputs`].

@@ -35,8 +35,9 @@ pub use app::{
     MALFORMED_COUNT, MISSED_COUNT, describe_control_runs, is_reproduced, learn_control_runs,
 };
 
+pub use end_to_end::SPREAD_KEY_COUNT;
 pub use facts::SINK;
-pub(crate) use facts::{BLOCKED_COUNT, Facts, FinalRead, Input, StoredRecord};
+pub(crate) use facts::{BLOCKED_COUNT, Facts, FinalRead, Input, InputKey, StoredRecord};
 pub(crate) use fencing::FENCED_COUNT;
 pub use lag::lag_series;
 pub(crate) use observed::Observed;

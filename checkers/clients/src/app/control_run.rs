@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
-use plimsoll_checkers_core::cause::CauseSummary;
+use plimsoll_checkers_core::cause::{CauseSummary, Component};
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
 use plimsoll_checkers_core::history::events::{InstanceStart, topic_of};
 use plimsoll_checkers_core::history::pipeline::{
@@ -19,6 +19,7 @@ use super::difference::is_total;
 use super::early_commits::{EarlyCommits, Matching};
 use super::log::Logs;
 use crate::affected::Affected;
+use crate::end_to_end::check_order;
 use crate::requests::{Request, Requests};
 use crate::time::MILLISECOND_NS;
 use crate::{Facts, Observed, PipelineVerdict, pairs};
@@ -305,6 +306,24 @@ impl<'h> ControlRun<'h> {
         if super::stall::check_livelock(&self.facts, requests, &logs, &mut verdict) {
             add_causes(&self.facts, requests, &logs, &mut verdict);
         }
+        Ok(verdict.finish().detail.input_causes)
+    }
+
+    /// Returns the causes of the outputs that are out of order, if the user requires an order.
+    pub fn reordering(&self) -> Result<Vec<CauseSummary>, HistoryError> {
+        let facts = &self.facts;
+        if !facts.header.app.as_ref().is_some_and(|app| app.ordered) {
+            return Ok(Vec::new());
+        }
+        let mut verdict = PipelineVerdict::new(&facts.info.workload);
+        check_order(
+            facts,
+            &facts.output_log,
+            Component::Application,
+            &mut verdict,
+        );
+        let logs = Logs::read(facts.history)?;
+        add_causes(facts, self.requests.as_ref(), &logs, &mut verdict);
         Ok(verdict.finish().detail.input_causes)
     }
 

@@ -34,6 +34,10 @@ pub fn learn_control_runs(
     learned.losses.extend(first.livelock()?);
     if let Some(second) = &second {
         learned.losses.extend(second.livelock()?);
+        if matches!(learned.shape, Shape::Each(_) | Shape::Varying) {
+            learned.losses.extend(first.reordering()?);
+            learned.losses.extend(second.reordering()?);
+        }
         // The start of the first run includes the test of whether the application joins.
         if learned.join.is_used() {
             learned.start_ms = second.start_ms()?;

@@ -12,11 +12,14 @@ mod learn;
 mod log;
 mod misplaced_commit;
 mod not_tested;
+#[cfg(test)]
+mod order_tests;
 mod other_outputs;
 #[cfg(test)]
 mod output_tests;
 mod practices;
 mod restart;
+mod retries;
 mod shape;
 mod speed;
 mod stall;
@@ -79,6 +82,9 @@ pub(super) fn check(facts: &Facts<'_>, verdict: &mut PipelineVerdict) -> Result<
     misplaced_commit::check(facts, verdict);
     check_invariant(facts, verdict)?;
     report_expected(facts, verdict);
+    if !settings.ordered {
+        verdict.note("the order of the outputs was not checked, because --ordered is not set");
+    }
     not_tested::report(facts, requests.as_ref(), settings.expect, verdict);
     causes::add_causes(facts, requests.as_ref(), &logs, verdict);
     let mut early_commits = other_outputs.early_commits.clone();
@@ -110,6 +116,11 @@ fn check_output(
         _ => {
             end_to_end::check(facts, &facts.output_log, requests, expectation, verdict);
             contents::check_each(facts, expectation.delivery, verdict)?;
+            if let Some(requests) = requests
+                && expectation.ordered
+            {
+                retries::report(facts, requests, verdict);
+            }
         }
     }
     Ok(())

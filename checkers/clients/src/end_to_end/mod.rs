@@ -7,6 +7,7 @@
 mod commits;
 mod findings;
 mod order;
+mod split_key;
 mod tally;
 #[cfg(test)]
 mod tests;
@@ -20,6 +21,8 @@ use plimsoll_checkers_core::statistics::with_separators;
 use plimsoll_checkers_core::verdict::{Unit, measured};
 
 use self::findings::FindingWriter;
+pub use self::order::SPREAD_KEY_COUNT;
+pub(crate) use self::order::check as check_order;
 use self::tally::Tally;
 use super::affected::Affected;
 use super::requests::Requests;
@@ -83,7 +86,7 @@ pub(super) fn check(
     }
     check_unexpected(facts, output, verdict);
     let reordered = if expectation.ordered {
-        order::check(facts, output, expectation.subject, verdict)
+        check_order(facts, output, expectation.subject, verdict)
     } else {
         None
     };

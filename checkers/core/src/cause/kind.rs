@@ -279,6 +279,10 @@ pub enum CauseKind {
     OvertakenRetry,
     /// One instance made its first attempts to send the outputs in the wrong order.
     ProcessedOutOfOrder,
+    /// One process sent the outputs of a key to different partitions, with no fault in between.
+    PartitionerIgnoresKey,
+    /// The outputs of a key went to another partition only after a fault, or from another process.
+    UnstablePartitioner,
     /// A wrong output came from an instance that had taken over the partition, or got it again in a rebalance.
     WrongAfterTakeover,
     /// The input of a wrong output was held while a dependency had a fault.
@@ -398,6 +402,8 @@ impl CauseKind {
             ) => true,
             // A stale transaction can also move the committed offset back.
             (UnfencedTransaction | TransactionAcrossRebalance, Redelivered) => true,
+            // A key that can move at any time can also move during a fault.
+            (Self::PartitionerIgnoresKey, Self::UnstablePartitioner) => true,
             _ => self == other,
         }
     }

@@ -84,7 +84,7 @@ fn alternatives(kind: CauseKind) -> &'static [(Practice, &'static str)] {
         )],
         CauseKind::OvertakenRetry => &[(
             Practice::Idempotence,
-            "The producer is already idempotent, but that orders only the library's own retries. If the application sends a failed output again, hold back the later outputs of its key until then. Otherwise update the library or report the bug.",
+            "The producer is already idempotent, but that orders only the library's own retries. If the application sends a failed output again, hold back the later outputs of its key until then. If it exits instead, stop the producer at the first failure, as enable.gapless.guarantee=true does in librdkafka. Otherwise update the library or report the bug.",
         )],
         CauseKind::WrongAfterTakeover => &[(
             Practice::Transactions,
@@ -235,6 +235,14 @@ fn wording(kind: CauseKind) -> Option<Wording> {
         CauseKind::ProcessedOutOfOrder => Wording {
             title: "the inputs of one key are processed out of order",
             recommendation: "Give all inputs of a key to the same thread or task.",
+        },
+        CauseKind::PartitionerIgnoresKey => Wording {
+            title: "the producer ignores the key when it chooses a partition",
+            recommendation: "Choose the partition from a hash of the key. Remove any round-robin or random partitioner, and any partition that the code sets itself. In kafka-go, give the Writer a Balancer such as Murmur2Balancer, because its default is round-robin.",
+        },
+        CauseKind::UnstablePartitioner => Wording {
+            title: "a key moves to another partition after a restart, a rebalance or a failure",
+            recommendation: "Let the partition depend only on the key and the number of partitions. Use a hash that is the same in every process, such as murmur2, and do not avoid partitions that are unavailable.",
         },
         CauseKind::WrongAfterTakeover => Wording {
             title: "outputs are wrong after a restart or a rebalance",

@@ -229,6 +229,8 @@ pub enum Anomaly {
     UnexpectedOutput,
     /// Outputs are not in the order of their inputs.
     ReorderedOutput,
+    /// The outputs of one key are in several partitions.
+    SplitKey,
     /// An output differs from that of the control run.
     WrongOutput,
     /// Inputs got their outputs only after a restart.

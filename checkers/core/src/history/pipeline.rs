@@ -249,6 +249,15 @@ pub struct Outputs {
     pub records: Vec<Output>,
 }
 
+/// The keys of some outputs in one partition. They are recorded only if the order of the outputs is checked.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OutputKeys {
+    /// The partition.
+    pub partition: String,
+    /// The input id and the key of each output that has both. A long or binary key is replaced with its hash.
+    pub records: Vec<(i64, String)>,
+}
+
 /// The result of `--check-command`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Invariant {
@@ -335,6 +344,7 @@ super::observation::observations! {
     FullBacklog = "full-backlog",
     Diverted = "diverted",
     Outputs = "outputs",
+    OutputKeys = "output-keys",
     Invariant = "invariant",
     InstanceLog = "instance-log",
     Restart = "restart",

@@ -86,7 +86,8 @@ impl Effect {
             | Anomaly::NonmonotonicSend
             | Anomaly::IntNonmonotonicSend
             | Anomaly::ChangedTopicOrder
-            | Anomaly::ReorderedOutput => Self::Reordering,
+            | Anomaly::ReorderedOutput
+            | Anomaly::SplitKey => Self::Reordering,
             _ => Self::Anomaly,
         }
     }

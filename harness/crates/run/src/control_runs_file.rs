@@ -6,6 +6,7 @@ use std::path::Path;
 use anyhow::Context;
 use plimsoll_checkers::history::pipeline::{ControlRuns, OutputsPerInput, Shape};
 use plimsoll_engine::usage::UsageError;
+use plimsoll_report::Effect;
 use plimsoll_spec::options::Options;
 
 /// The value of the option that assumes one output per input.
@@ -30,6 +31,10 @@ pub fn read_control_runs(options: &Options) -> Result<Option<ControlRuns>, Usage
         }
         for field in items(options.ignore_fields.as_deref()) {
             ignore_field(field, &mut control_runs);
+        }
+        if !options.ordered {
+            let losses = &mut control_runs.losses;
+            losses.retain(|loss| Effect::of(loss.anomaly) != Effect::Reordering);
         }
         anyhow::Ok(control_runs)
     };

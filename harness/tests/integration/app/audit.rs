@@ -91,6 +91,25 @@ fn nightly_a_service_may_exit_when_a_send_fails_but_must_start_again() {
 }
 
 #[test]
+#[ignore = "requires confluent-kafka"]
+fn nightly_an_ordered_audit_finds_an_overtaken_retry_and_a_split_key() {
+    let python = require_python("confluent_kafka");
+    let services = fixture_path("../../benchmarks/applications/services/python");
+    let line = "audit --nodes 1 --replication-factor 1 --ordered --incident retried-output --set control-runs=none --format json";
+    for (service, variant, cause) in [
+        ("pipelined.py", "buggy", Some("overtaken-retry")),
+        ("pipelined.py", "correct", None),
+        ("partitioner.py", "buggy", Some("partitioner-ignores-key")),
+    ] {
+        let app = format!("{python:?} -B {:?} {variant}", services.join(service));
+        let code = i32::from(cause.is_some());
+        let audit = verdict(Sandbox::new().command(line).args(["--app", &app]), code);
+        let found = audit["findings"][0]["example"]["kind"].as_str();
+        assert_eq!(found, cause, "{audit}");
+    }
+}
+
+#[test]
 fn a_sink_must_be_emptied_between_the_runs() {
     let output = Sandbox::new().run("audit --app x --output-command x");
     assert_exit_code(&output, 64);

@@ -31,6 +31,8 @@ pub(super) struct Context<'f> {
     pub commits_after_sending: bool,
     /// Whether it lost inputs, and its early commits [were out of order](EarlyCommits::are_out_of_order).
     pub commits_out_of_order: bool,
+    /// Whether one process sent the outputs of a key to two partitions, with no fault in between.
+    pub moves_keys_without_fault: bool,
     /// By process and then by key, when it first received the newest input that it finished.
     newest_finished_ns: BTreeMap<usize, BTreeMap<i64, u64>>,
     /// By process, the sends that the cluster or a fault did not let succeed.
@@ -59,6 +61,9 @@ impl<'f> Context<'f> {
                 && is_each_commit_after_a_send(facts, requests),
             commits_out_of_order: !lost.is_empty()
                 && EarlyCommits::find(facts, requests).are_out_of_order(),
+            moves_keys_without_fault: violations
+                .iter()
+                .any(|violation| is_move_without_fault(facts, requests, &violation.affected)),
             lost,
             first_loss_ns,
             newest_finished_ns: BTreeMap::new(),
@@ -220,6 +225,24 @@ fn lost_ids(violations: &[InputViolation]) -> BTreeSet<i64> {
         }
     }
     lost
+}
+
+fn is_move_without_fault(facts: &Facts<'_>, requests: &Requests, affected: &Affected) -> bool {
+    let Affected::Moved { id, after } = *affected else {
+        return false;
+    };
+    let [earlier, later] = [after, id].map(|id| {
+        let mut sends = requests.sends(id).into_iter();
+        sends.find(|send| send.outcome() != Outcome::Fail)
+    });
+    let (Some(earlier), Some(later)) = (earlier, later) else {
+        return false;
+    };
+    // Writes to different partitions can leave in either order.
+    let from_ns = earlier.sent_ns.min(later.sent_ns);
+    let to_ns = earlier.sent_ns.max(later.sent_ns);
+    let mut faults = facts.timeline.faults.during(from_ns, to_ns);
+    earlier.process == later.process && faults.next().is_none()
 }
 
 /// Computes [`Context::first_loss_ns`].

@@ -39,8 +39,8 @@ pub(super) fn of(
     };
     life.add_fetches(&fetches);
     life.add_sends(id, &sends);
-    if let Affected::Overtaken { by, .. } = affected {
-        life.add_sends(*by, &requests.sends(*by));
+    if let Affected::Overtaken { by: other, .. } | Affected::Moved { after: other, .. } = affected {
+        life.add_sends(*other, &requests.sends(*other));
     }
     let commits = commits(context, input, &sends, commit);
     for request in &commits {

@@ -137,6 +137,9 @@ fn cause_kind(context: Option<&Context<'_>>, affected: &Affected, id: Option<i64
         Affected::Overtaken { by, .. } => {
             from_requests(&|context, input| output::reordering(context, input, *by))
         }
+        Affected::Moved { .. } => {
+            context.map_or(CauseKind::UnknownWithoutRequestLog, output::split_key)
+        }
         Affected::LostWithoutIds { .. } | Affected::Anonymous => {
             from_requests(&|_, _| CauseKind::UnknownWithoutIds)
         }

@@ -113,6 +113,15 @@ fn follows_broker_failure(context: &Context<'_>, send: &Request) -> bool {
     })
 }
 
+/// An output is in another partition than the earlier ones of its key.
+pub(super) fn split_key(context: &Context<'_>) -> CauseKind {
+    if context.moves_keys_without_fault {
+        CauseKind::PartitionerIgnoresKey
+    } else {
+        CauseKind::UnstablePartitioner
+    }
+}
+
 pub(super) fn wrong(context: &Context<'_>, input: &Input<'_>) -> CauseKind {
     // A loss makes every later total of its key wrong.
     let mut earlier = context.lost.range(..input.id).rev();

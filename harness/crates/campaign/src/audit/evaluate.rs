@@ -89,6 +89,7 @@ pub(crate) fn evaluate(
             .iter()
             .flat_map(|control_runs| control_runs.untested_topics.iter().cloned())
             .collect(),
+        has_spread_keys: measured().any(|run| run.detail.spread_key_count.is_some()),
         wall_ms: planned().map(|record| record.wall_ms).sum(),
         incident_ms: measured().map(|run| run.incident_ms).sum(),
         changed_timers: ChangedTimers::union(measured().map(|run| &run.facts.changed_timers)),

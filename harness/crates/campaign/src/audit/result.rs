@@ -57,6 +57,9 @@ pub(crate) struct AuditResult {
     /// The topics that an application writes, and that no incident checks.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub untested_topics: Vec<String>,
+    /// Whether the order of an input key could be checked only within each output partition.
+    #[serde(skip)]
+    pub has_spread_keys: bool,
     /// The first run that has a verdict, which describes the setup.
     #[serde(skip)]
     pub setup: Option<Measurements>,

@@ -189,6 +189,18 @@ fn an_application_without_commits_gets_a_crash_whatever_its_input_and_output() {
 }
 
 #[test]
+fn retries_get_an_incident_of_their_own_only_if_a_topic_must_keep_its_order() {
+    for (setup, applies) in [
+        ("app=x ordered", true),
+        ("app=x", false),
+        ("app=x ordered output-command=y", false),
+    ] {
+        let incidents = catalog::default_incidents(&overrides(setup).options());
+        assert_eq!(incidents.contains(&"retried-output"), applies, "{setup}");
+    }
+}
+
+#[test]
 fn an_incident_does_not_apply_if_the_control_runs_lack_what_it_acts_on() {
     let file = tempfile::NamedTempFile::new().unwrap();
     let setup = overrides(&format!("app=x control-runs={}", file.path().display()));

@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use plimsoll_checkers::cause::{CauseKind, CauseSummary};
 use plimsoll_checkers::clients::{
-    BACKLOG_COUNT, EARLY_COMMIT_COUNT, EARLY_CRASH_COUNT, EXIT_COUNT, MALFORMED_COUNT, MISSED_COUNT,
+    BACKLOG_COUNT, EARLY_COMMIT_COUNT, EARLY_CRASH_COUNT, EXIT_COUNT, MALFORMED_COUNT,
+    MISSED_COUNT, SPREAD_KEY_COUNT,
 };
 use plimsoll_checkers::mirror::MirrorFigures;
 use plimsoll_checkers::models::Unit;
@@ -143,6 +144,8 @@ pub(crate) struct WorkloadFigures {
     pub early_crash_count: Option<u64>,
     /// The number of times that an instance of an application exited by itself.
     pub exit_count: Option<u64>,
+    /// The number of input keys whose order could be checked only within each output partition.
+    pub spread_key_count: Option<u64>,
     #[serde(default)]
     pub input_causes: Vec<CauseSummary>,
     /// The `acks` of the application's outputs, if the proxy saw another value than `all`.
@@ -194,6 +197,7 @@ impl Measurements {
         detail.early_commit_count = verdict.counts.get(EARLY_COMMIT_COUNT).copied();
         detail.early_crash_count = verdict.counts.get(EARLY_CRASH_COUNT).copied();
         detail.exit_count = verdict.counts.get(EXIT_COUNT).copied();
+        detail.spread_key_count = verdict.counts.get(SPREAD_KEY_COUNT).copied();
         if let Some(steps) = steps {
             totals.latency_ms = steps.healthy_latency_ms;
             // The reports on sites give the recovery time, so a limit applies to that figure.

@@ -192,7 +192,7 @@ declare_options! {
         /// Delivery guarantee that the application must keep
         Expect expect: Delivery = "at-least-once"
             => "expect", Delivery::from_str, value("DELIVERY").one_of(Delivery::VARIANTS).common();
-        /// Also require the outputs of each key to be in input order
+        /// Also require the outputs of each key to be in one partition, and in input order
         Ordered ordered: bool = "false" => "ordered", boolean, switch();
         /// Value of each input record. A unique number replaces {id}, as in {"order":{id}}
         RecordTemplate record_template: RecordTemplate = "{id}"

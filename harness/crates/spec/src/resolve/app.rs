@@ -33,6 +33,7 @@ impl Options {
         };
         Declared {
             outputs_per_input: self.outputs_per_input.and_then(|outputs| outputs.count()),
+            ordered: self.ordered,
             retry_topics: names(&self.retry_topics),
             dead_letter_topics: names(&self.dead_letter_topics),
         }

@@ -110,6 +110,7 @@ pub const INCIDENTS: &[(&str, &str)] = &[
     incident!("idle-rejection"),
     incident!("slow-output"),
     incident!("flaky-output"),
+    incident!("retried-output"),
     incident!("long-output-outage"),
     incident!("pre-commit-crash"),
     incident!("rejected-output"),

@@ -3,12 +3,14 @@
 use std::collections::BTreeMap;
 
 use anyhow::{Result, bail};
-use plimsoll_checkers::history::pipeline::{FINAL_READER, Observation, PartitionRead};
+use plimsoll_checkers::history::pipeline::{
+    FINAL_READER, Observation, Output, OutputKeys, PartitionRead,
+};
 use plimsoll_checkers::history::{Outcome, ReadInfo, Value};
 use plimsoll_engine::session::key;
 
 use super::feeder::Feeder;
-use super::pacing::IDS_PER_ENTRY;
+use super::pacing::{IDS_PER_ENTRY, OUTPUTS_PER_ENTRY};
 use super::visibility::PartitionLog;
 use super::{PipelineContext, Record, control_runs, other_topics};
 
@@ -24,6 +26,11 @@ pub(super) async fn run(cx: &PipelineContext, feeder: &Feeder) -> Result<()> {
     }
     if !cx.output_reader.properties.holds_lines {
         require_ids(cx, &output)?;
+    }
+    if cx.config.declared.ordered {
+        for log in &output {
+            record_keys(cx, log);
+        }
     }
     control_runs::record_outputs(cx, None, output);
     record_other_outputs(cx, others.logs);
@@ -99,6 +106,22 @@ fn record(cx: &PipelineContext, log: &PartitionLog) {
         }
     }
     cx.tasks.record(summary.to_op());
+}
+
+/// Records the keys of the outputs in `log`. Some partitioners take an empty key for none, so it is left out.
+fn record_keys(cx: &PipelineContext, log: &PartitionLog) {
+    let id_and_key = |output: &Output| {
+        let key = output.fields.get(Output::KEY).filter(|key| !key.is_empty());
+        output.id.zip(key.cloned())
+    };
+    let records = Vec::from_iter(log.contents.iter().filter_map(id_and_key));
+    for chunk in records.chunks(OUTPUTS_PER_ENTRY) {
+        let entry = OutputKeys {
+            partition: log.summary.key.clone(),
+            records: chunk.to_vec(),
+        };
+        cx.tasks.record(entry.to_op());
+    }
 }
 
 /// Splits pairs of offset and id into polls. The ids of one record stay together, because a poll that

@@ -27,6 +27,8 @@ const EXISTING_MAX: usize = 50;
 pub struct Declared {
     /// The number of outputs that each input must have.
     pub outputs_per_input: Option<u32>,
+    /// Whether the outputs of each key must be in input order.
+    pub ordered: bool,
     /// The topics in which an input waits for another attempt, until a group commits it.
     pub retry_topics: BTreeSet<String>,
     /// The topics in which an input has ended, even if something consumes them.

@@ -32,6 +32,8 @@ enum Needs {
     OutputTopic,
     /// An output topic, and a producer that waits for responses.
     Responses,
+    /// The same, and outputs that must keep their order.
+    OrderedResponses,
     Dependency,
     /// The replication of what the application writes.
     Replicas,
@@ -48,7 +50,7 @@ const fn incident(name: &'static str, needs: Needs) -> Incident {
 }
 
 /// In execution order. The longest come early, so that they do not run alone at the end.
-pub(crate) const CATALOG: [Incident; 23] = [
+pub(crate) const CATALOG: [Incident; 24] = [
     incident("post-commit-crash", Needs::Commits),
     incident("post-output-crash", Needs::OwnProgress),
     incident("post-fetch-crash", Needs::OwnOffsets),
@@ -66,6 +68,7 @@ pub(crate) const CATALOG: [Incident; 23] = [
     incident("zombie", Needs::Members),
     incident("slow-output", Needs::OutputTopic),
     incident("flaky-output", Needs::OutputTopic),
+    incident("retried-output", Needs::OrderedResponses),
     incident("dependency-down", Needs::Dependency),
     incident("dependency-hangs", Needs::Dependency),
     incident("dependency-drops", Needs::Dependency),
@@ -104,6 +107,7 @@ impl Incident {
                 is_consumed
             }
             Needs::OwnProgress | Needs::OutputTopic | Needs::Responses => is_in_cluster,
+            Needs::OrderedResponses => is_in_cluster && options.ordered,
             Needs::Dependency => options.may_have_dependencies(),
         }
     }
@@ -156,8 +160,11 @@ impl Incident {
                 "the application is not in a consumer group"
             }
             Needs::State if !has_state => "the application keeps no state in a topic",
-            Needs::OutputTopic | Needs::Responses if !is_relevant => "the output is not a topic",
-            Needs::Responses if !awaits_responses => {
+            Needs::OrderedResponses if !options.ordered => "it requires --ordered",
+            Needs::OutputTopic | Needs::Responses | Needs::OrderedResponses if !is_relevant => {
+                "the output is not a topic"
+            }
+            Needs::Responses | Needs::OrderedResponses if !awaits_responses => {
                 "the application produces with acks=0, so no error can reach it"
             }
             Needs::Dependency if !is_relevant => "it requires --app-forward or --app-service",

@@ -268,9 +268,14 @@ impl Report<'_> {
             return String::new();
         };
         let delivery = self.options.expect.name();
-        let application = self
-            .application_name()
-            .map(|name| format!("The application is {name}, checked for {delivery} delivery."));
+        let order = if self.options.ordered {
+            " and for the order of each key"
+        } else {
+            ", and not for order"
+        };
+        let application = self.application_name().map(|name| {
+            format!("The application is {name}, checked for {delivery} delivery{order}.")
+        });
         join(
             [
                 run.tested_system.to_string(),

@@ -118,17 +118,17 @@ impl Report<'_> {
                 let lost: u64 = incidents.filter_map(|incident| incident.summary.lost).sum();
                 (lost > 0).then(|| format!("lost {}", counted(lost, "input")))
             }
-            Effect::Anomaly => {
+            effect @ (Effect::Anomaly | Effect::Reordering) => {
                 let findings = self.result.findings.iter();
                 let anomalies = findings.map(|finding| finding.example.anomaly);
                 let mut phrases = anomalies
-                    .filter(|anomaly| Effect::of(*anomaly) == Effect::Anomaly)
+                    .filter(|anomaly| Effect::of(*anomaly) == effect)
                     .map(anomaly_phrase);
                 let first = phrases.next()??;
                 let is_only_kind = phrases.all(|other| other == Some(first));
                 is_only_kind.then(|| first.to_owned())
             }
-            Effect::Outage | Effect::Duplicates | Effect::Reordering => None,
+            Effect::Outage | Effect::Duplicates => None,
         }
     }
 
@@ -174,6 +174,7 @@ fn anomaly_phrase(anomaly: Anomaly) -> Option<&'static str> {
         Anomaly::Livelock => Some("made the application repeat one batch forever"),
         Anomaly::MisplacedCommit => Some("showed a wrong committed offset"),
         Anomaly::StuckPartition | Anomaly::StalledInput => Some("made the application stall"),
+        Anomaly::SplitKey => Some("had the outputs of one key in several partitions"),
         Anomaly::WrongOutput => Some("led to wrong outputs"),
         Anomaly::BrokenInvariant => Some("made --check-command fail"),
         _ => None,
@@ -258,8 +259,10 @@ fn describe(finding: &ApplicationBug) -> String {
 
 fn declarations(control_runs: &ControlRuns) -> Vec<String> {
     let outputs = Key::OutputsPerInput.name();
+    let mut losses = control_runs.losses.iter();
+    let has_loss = losses.any(|loss| loss.anomaly == Anomaly::LostInput);
     let outputs = match control_runs.shape {
-        Shape::Each(1) if !control_runs.losses.is_empty() => {
+        Shape::Each(1) if has_loss => {
             format!("{outputs} = 1  # or \"latest\", if a cache may merge the outputs of a key")
         }
         Shape::Each(count) => format!("{outputs} = {count}"),

@@ -15,6 +15,7 @@ const EVICTION: &str = "plimsoll removes a crashed or frozen consumer from its g
 const ONLY_PROGRESS: &str = "full-backlog tests only that the application gets through a full batch, and does not check its outputs.";
 const NO_EARLY_COMMITS: &str = "The request log does not show the writes to your sink, so plimsoll cannot count the commits that come before them, or aim a crash at one. A crash shows such a commit only if it loses an input.";
 const NO_LONG_OUTAGE: &str = "Not tested: an outage so long that the producer gives up, which by default takes up to 300 s. To test that, run --incident long-output-outage, which takes six minutes.";
+const NO_ORDER: &str = "Not tested: the order of the outputs. If those of each key must stay in input order, add --ordered.";
 const NO_MALFORMED_INPUT: &str = "Not tested: an input that the application cannot parse. To test that, run --incident malformed-input.";
 
 impl Report<'_> {
@@ -36,6 +37,9 @@ impl Report<'_> {
         let mut tested = self.result.tested();
         if tested.any(|incident| incident.name == FULL_BACKLOG) {
             notes.push(ONLY_PROGRESS.to_owned());
+        }
+        if !self.options.ordered && self.options.input_choice().properties().keeps_order {
+            notes.push(NO_ORDER.to_owned());
         }
         let has_run = |name: &str| self.manifest.incidents.iter().any(|other| other == name);
         let has_output_topic = self.options.output_choice().properties().is_in_cluster;

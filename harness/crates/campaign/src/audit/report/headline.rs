@@ -267,5 +267,9 @@ pub(in crate::audit) fn limits_of_pass(manifest: &AuditManifest, result: &AuditR
         and_list(&result.untested_topics)
     );
     let untested = text_if(!result.untested_topics.is_empty(), untested);
-    join([minority, filtered, at_risk, untested], " ")
+    let spread = text_if(
+        result.has_spread_keys,
+        "The outputs of an input key go to several partitions, as they do with new keys or none, so their order was checked only within each. If consumers need the order of the input keys, give each output the key of its input.",
+    );
+    join([minority, filtered, at_risk, untested, spread], " ")
 }

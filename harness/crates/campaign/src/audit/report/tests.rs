@@ -487,6 +487,25 @@ fn the_headline_of_an_application_names_its_anomaly() {
 }
 
 #[test]
+fn a_pass_says_whether_and_how_far_the_order_was_checked() {
+    for (setup, spread, expected) in [
+        ("app=shop", None, "and not for order."),
+        ("app=shop", None, "Not tested: the order of the outputs."),
+        ("app=shop ordered", None, "and for the order of each key."),
+        ("app=shop ordered", Some(8), "checked only within each."),
+    ] {
+        let mut manifest = manifest(&["shutdown"]);
+        manifest.overrides = setup.parse().unwrap();
+        let result = audit(&manifest, |_| {
+            run(|run| run.detail.spread_key_count = spread)
+        });
+        let text = text(&manifest, &result);
+        assert_contains(&text, expected);
+        assert_eq!(text.contains("within each"), spread.is_some(), "{text}");
+    }
+}
+
+#[test]
 fn an_application_is_told_of_its_exits_and_of_the_incidents_that_did_not_run() {
     let mut manifest = manifest(&["shutdown", "zombie"]);
     manifest.overrides = "app=shop".parse().unwrap();

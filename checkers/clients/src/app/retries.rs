@@ -1,0 +1,83 @@
+//! Finds out whether the retries of a run could have shown that a producer reorders its outputs.
+//!
+//! A retry is overtaken only if its write is rejected while a later output of the same key is ready. A
+//! producer without idempotence that has both in flight keeps their order only by chance.
+
+use std::collections::BTreeSet;
+
+use plimsoll_checkers_core::finding::Anomaly;
+use plimsoll_checkers_core::history::request_log::Reply;
+
+use super::not_tested::MISSED_COUNT;
+use crate::requests::{Request, Requests};
+use crate::{Facts, InputKey, PipelineVerdict};
+
+/// Says if a fault rejected writes with a retriable error, and the order that was kept proves nothing.
+pub(super) fn report(facts: &Facts<'_>, requests: &Requests, verdict: &mut PipelineVerdict) {
+    let is_reordered = verdict
+        .anomaly_counts
+        .contains_key(&Anomaly::ReorderedOutput);
+    if is_reordered || !requests.all.iter().any(is_rejected) {
+        return;
+    }
+    let mut sends = Vec::from_iter(&requests.all);
+    sends.retain(|request| facts.output_acks(request).is_some());
+    if has_unprotected_order(facts, &sends) {
+        verdict.counts.insert(MISSED_COUNT, 1);
+        verdict.add_not_tested("the producer is not idempotent and had several writes of one key in flight, so it kept their order only because no error hit the earlier one alone; set enable.idempotence=true");
+    } else if !sends
+        .iter()
+        .any(|send| is_rejected(send) && has_later_input(facts, send))
+    {
+        verdict.counts.insert(MISSED_COUNT, 1);
+        verdict.note("no output was rejected while a later input of its key was waiting, so no retry could be overtaken");
+    }
+}
+
+/// Returns whether a fault kept this write from the broker, and told the client to try again.
+fn is_rejected(request: &Request) -> bool {
+    let is_retriable = match request.reply() {
+        Reply::Error { is_retriable, .. } => is_retriable,
+        Reply::Ok | Reply::Missing => false,
+    };
+    request.produced().is_some() && !request.is_forwarded && is_retriable
+}
+
+/// Returns whether one of `sends` could have overtaken an earlier one that was still in flight. A broker
+/// refuses that only if they have sequence numbers.
+fn has_unprotected_order(facts: &Facts<'_>, sends: &[&Request]) -> bool {
+    sends.iter().enumerate().any(|(index, send)| {
+        let later = sends[index + 1..].iter();
+        let mut in_flight = later.take_while(|next| next.sent_ns < send.ended_ns);
+        send.fields.producer.is_none() && in_flight.any(|next| continues_key(facts, send, next))
+    })
+}
+
+/// Returns whether `next` has further outputs of a key in `send`, and is not its retry.
+fn continues_key(facts: &Facts<'_>, send: &Request, next: &Request) -> bool {
+    if next.process != send.process || next.partition != send.partition {
+        return false;
+    }
+    let first = send.fields.values.first();
+    let is_retry = first.is_some_and(|id| next.fields.values.contains(id));
+    !is_retry && !keys(facts, send).is_disjoint(&keys(facts, next))
+}
+
+/// Returns whether a later input of a key in `send` had been written by the time that `send` ended.
+fn has_later_input(facts: &Facts<'_>, send: &Request) -> bool {
+    let keys = keys(facts, send);
+    let newest = send.fields.values.iter().copied().max().unwrap_or(0);
+    let mut later = facts.inputs.iter().filter(|input| input.id > newest);
+    later.any(|input| {
+        input.op.time < send.ended_ns
+            && facts.expected.count(input.id) > 0
+            && facts
+                .input_key(input.id)
+                .is_some_and(|key| keys.contains(&key))
+    })
+}
+
+fn keys<'h>(facts: &Facts<'h>, send: &Request) -> BTreeSet<InputKey<'h>> {
+    let ids = send.fields.values.iter();
+    ids.filter_map(|id| facts.input_key(*id)).collect()
+}
