@@ -182,10 +182,13 @@ def twins(name, causes, options=list, environment=""):
 SLOW_HANDLERS = "-Dwork.ms=4000 -Dslow.from=2"
 COOPERATIVE = "--spring.kafka.consumer.properties.partition.assignment.strategy=org.apache.kafka.clients.consumer.CooperativeStickyAssignor"
 EARLY_COMMIT = "committed-before-work committed-before-ack committed-out-of-order committed-at-shutdown"
+STALL = "stalled stalled-after-rebalance"
 # The name, the causes that are true or None if the audit must pass, and the options.
 CASES = [
     *twins("delivery_errors", "ignored-delivery-error"),
+    *twins("skipped_commit", "skipped-after-failed-send"),
     *twins("thread_pool", EARLY_COMMIT),
+    *twins("database_pool", EARLY_COMMIT, lambda: table("orders")),
     *twins("swallowed_db_error", "dropped-in-dependency-fault", lambda: table("orders")),
     *twins("offset_reset", "skipped"),
     *twins("commit_offset", "committed-one-short"),
@@ -198,8 +201,9 @@ CASES = [
     ("poison buggy, crashing", "crash-loop", lambda: poison("buggy", "ON_POISON=crash")),
     ("poison correct", None, lambda: poison("correct")),
     *twins("http_producer", "accepted-before-ack", lambda: ["--input", "http://localhost:8080/orders"]),
-    ("rebalance_listener 3.0.8", "stalled", lambda: python("rebalance_listener", package="kafka-python==3.0.8")),
+    ("rebalance_listener 3.0.8", STALL, lambda: python("rebalance_listener", package="kafka-python==3.0.8")),
     ("rebalance_listener 3.0.9", None, lambda: python("rebalance_listener")),
+    *twins("backpressure", "stalled-after-rebalance"),
     *twins("slow_batch", "poll-interval-exceeded"),
     ("fixed_address", None, lambda: python("fixed_address")),
     *twins("dual_write", "skipped-redelivery", outbox, "TABLE=outbox"),
@@ -218,7 +222,7 @@ CASES = [
     ("spring db,forever", None, lambda: spring("db,forever")),
     ("spring validate,dlt", None, lambda: spring("validate,dlt")),
     ("spring retry", None, lambda: spring("retry", "--shop.delay=120000")),
-    ("spring async 4.0.7", "stalled", lambda: spring("async", COOPERATIVE, SLOW_HANDLERS, "4.0.7")),
+    ("spring async 4.0.7", STALL, lambda: spring("async", COOPERATIVE, SLOW_HANDLERS, "4.0.7")),
     ("streams filter", None, lambda: streams("filter")),
     ("streams route", None, lambda: streams("route")),
     ("streams count-id exactly_once_v2", None, lambda: counts("count-id", "exactly_once_v2")),
@@ -239,7 +243,7 @@ CASES = [
     ("tool faust", "dropped-in-rebalance ignored-delivery-error", lambda: python("faust_copy", "worker -l info", package="faust-streaming==0.15.3 aiokafka==0.14.0")),
     ("tool collector default", f"{EARLY_COMMIT} dropped dropped-while-output-stalled ignored-delivery-error", lambda: collector("default")),
     ("tool collector no-queue 0.160.0", f"dropped-in-rebalance {EARLY_COMMIT} ignored-delivery-error", lambda: collector("no-queue", "0.160.0")),
-    ("tool collector safe", "stalled", lambda: collector("safe")),
+    ("tool collector safe", STALL, lambda: collector("safe")),
     ("tool javascript flow", "dropped-while-output-stalled", lambda: javascript("flow")),
     ("tool javascript", None, javascript),
     ("tool kafkajs off_by_one buggy", "committed-one-short", lambda: kafkajs("off_by_one", "buggy")),

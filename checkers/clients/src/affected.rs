@@ -23,6 +23,8 @@ pub(super) enum Affected {
     NewIdempotencyKey(Vec<i64>),
     /// They waited for an application that made no progress.
     Stalled(Vec<i64>),
+    /// The partition stood still at the input `id` for the period `calm`, in which nothing disturbed it.
+    Stuck { id: i64, calm: Period },
     /// The application exits at this input.
     CrashLoop(i64),
     /// The application keeps starting over at the input `id`. It last worked on it in `attempt`.
@@ -48,6 +50,7 @@ impl Affected {
             | Self::Stalled(ids)
             | Self::CommitTooFar(ids) => ids,
             Self::Overtaken { id, .. }
+            | Self::Stuck { id, .. }
             | Self::CrashLoop(id)
             | Self::CommitOneShort(id)
             | Self::Livelock { id, .. } => std::slice::from_ref(id),

@@ -65,9 +65,9 @@ pub fn check(history: &History, timeline: &Timeline) -> Result<ModelVerdict, His
         input::check(&facts, &mut verdict);
         return Ok(verdict.finish());
     }
-    let full_backlog = app::full_backlog(history);
+    let unawaited_backlog = app::unawaited_backlog(history);
     if let Some(reason) = facts.incomplete_reason()
-        && !full_backlog
+        && !unawaited_backlog
             .as_ref()
             .is_some_and(|backlog| backlog.is_survived)
     {
@@ -94,8 +94,8 @@ pub fn check(history: &History, timeline: &Timeline) -> Result<ModelVerdict, His
     }
     stability::check(&facts, &mut verdict);
     verdict.totals.unavailable_ms = downtime::producer_ms(&facts);
-    // The harness itself makes the inputs of a full backlog wait.
-    if full_backlog.is_none() {
+    // The inputs of such a backlog are still waiting when the harness ends the run.
+    if unawaited_backlog.is_none() {
         verdict.totals.reads_unavailable_ms = downtime::consumer_ms(&facts);
     }
     verdict.metric("max lag", lag::max(history), Unit::Count);

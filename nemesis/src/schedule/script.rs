@@ -38,9 +38,9 @@ impl NodeGroup {
 pub enum Feed {
     /// About a second of work, all at once.
     Backlog,
-    /// As much as the application processes in several seconds, all at once.
+    /// Enough to fill the queues of the application, but at most 20 seconds of work, all at once.
     DeepBacklog,
-    /// Enough to fill a poll or a fetch. The run then tests only progress, and ends at the first commit.
+    /// Enough to fill a poll or a fetch, however long the application needs for that.
     FullBacklog,
     /// From now on, one record at a time, with a commit between them.
     Trickle,
@@ -273,7 +273,8 @@ pub enum ApplicationState {
     BacklogWritten,
     /// An instance has fetched part of the last backlog.
     BacklogFetched,
-    /// It has become clear whether the application gets through a batch of the full backlog.
+    /// The run will wait for all of the full backlog, or it has become clear whether the application gets
+    /// through a batch of it.
     FirstBatch,
     /// The output has stopped growing.
     Idle,

@@ -16,7 +16,8 @@ use super::other_outputs::name_topic;
 use super::{practices, shape, speed, sums};
 use crate::time::ms_to_ns;
 
-/// Two runs can agree by chance on fewer records of another topic, such as on their heartbeats.
+/// Two runs can agree by chance on fewer records of another topic, such as on their heartbeats. This is half
+/// of the fewest inputs that a control run has. A topic with fewer records is reported as not tested.
 const OTHER_RECORDS_MIN: usize = 50;
 
 /// Returns what the control runs show. With only the `first`, the shape is still unknown.

@@ -50,7 +50,7 @@ use crate::{Facts, Observed, PipelineVerdict};
 
 /// The count that a verdict has if unreadable inputs were sent.
 pub const MALFORMED_COUNT: &str = "malformed_count";
-/// The count that a verdict has if the run had a full backlog, and so tested only progress.
+/// The count that a verdict has if the run did not wait for a full backlog, and so tested only progress.
 pub const BACKLOG_COUNT: &str = "backlog_count";
 /// The count that a verdict has if instances exited by themselves.
 pub const EXIT_COUNT: &str = "exit_count";
@@ -64,8 +64,8 @@ pub(super) fn check(facts: &Facts<'_>, verdict: &mut PipelineVerdict) -> Result<
     };
     let logs = Logs::read(facts.history)?;
     let requests = Requests::read(facts)?;
-    if let Some(backlog) = full_backlog(facts.history) {
-        check_full_backlog(facts, requests.as_ref(), &logs, &backlog, verdict);
+    if let Some(backlog) = unawaited_backlog(facts.history) {
+        check_progress(facts, requests.as_ref(), &logs, &backlog, verdict);
         return report_instances(facts, verdict);
     }
     check_output(facts, requests.as_ref(), &expectation, verdict)?;
@@ -115,15 +115,15 @@ fn check_output(
     Ok(())
 }
 
-/// Returns what became of the run's full backlog, if it had one.
-pub(super) fn full_backlog(history: &History) -> Option<FullBacklog> {
+/// Returns what became of the run's full backlog, if it had one and did not wait for all of it.
+pub(super) fn unawaited_backlog(history: &History) -> Option<FullBacklog> {
     let (_, backlog) = history.observations::<FullBacklog>().next_back()?;
-    Some(backlog)
+    (!backlog.is_awaited).then_some(backlog)
 }
 
 /// Checks only that the application makes progress. The run did not wait for the outputs of `backlog`,
 /// and the control runs may not show what they should be.
-fn check_full_backlog(
+fn check_progress(
     facts: &Facts<'_>,
     requests: Option<&Requests>,
     logs: &Logs<'_>,
@@ -132,8 +132,9 @@ fn check_full_backlog(
 ) {
     verdict.counts.insert(BACKLOG_COUNT, backlog.inputs);
     let inputs = with_separators(backlog.inputs);
-    verdict.note("a run with a full backlog tests only progress, so its outputs were not checked");
+    verdict.note("the run did not wait for all of its backlog, so its outputs were not checked");
     if backlog.is_survived {
+        // A partition that was still waiting for its turn would look stuck.
         stall::declare_livelock(verdict);
         verdict.set_summary(format!(
             "The application kept its partitions with {inputs} inputs waiting in each."

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use plimsoll_checkers_core::guarantees::Delivery;
 use plimsoll_checkers_core::history::Outcome;
-use plimsoll_checkers_core::history::pipeline::Shape;
+use plimsoll_checkers_core::history::pipeline::{FullBacklog, Shape};
 use plimsoll_checkers_core::history::request_log::{Api, RequestLog};
 use plimsoll_checkers_core::timeline::{FAULT_MARGIN_NS, FaultWindow};
 
@@ -37,6 +37,10 @@ pub(super) fn report(
 fn report_missed_work(facts: &Facts<'_>, requests: &Requests, verdict: &mut PipelineVerdict) {
     // A fault on a dependency is recorded only if it hit a request, which is work in flight.
     if !facts.is_consumed() || facts.faults().any(|fault| facts.hits_dependency(fault)) {
+        return;
+    }
+    // The kill before a full backlog only makes room for it. The backlog is the test.
+    if facts.history.observations::<FullBacklog>().next().is_some() {
         return;
     }
     let work = Work { facts, requests };

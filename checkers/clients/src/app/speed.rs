@@ -5,7 +5,12 @@ use std::collections::BTreeSet;
 use crate::requests::{Request, Requests, fetched_ids};
 use crate::{Facts, Input};
 
-/// A poll that times out can also end a batch early, but only now and then.
+/// A poll that times out can also end a batch early, but only now and then. Services with a limit on their
+/// polls were seen to have 4 to 48 such fetches in a control run.
+///
+/// This only sizes a full backlog, so it cannot cause a finding. A limit that is overlooked makes the backlog
+/// larger than it needs to be. One that is assumed wrongly leaves it at a default poll, and a livelock that
+/// needs more inputs does not show.
 const LIMITED_FETCHES_MIN: usize = 3;
 
 /// Returns whether the application commits what it fetches in several steps. A larger fetch then does not

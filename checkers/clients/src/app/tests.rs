@@ -563,6 +563,37 @@ fn a_partition_is_stuck_only_if_it_stands_still_for_long_while_another_drains() 
 }
 
 #[test]
+fn a_rebalance_is_blamed_for_a_stall_only_if_the_fetches_ended_with_it() {
+    for (script, expected) in [
+        (
+            "join 1; fetch 1 3; join 2",
+            CauseKind::StalledAfterRebalance,
+        ),
+        ("join 1; fetch 1; join 2; fetch 2 3", CauseKind::Stalled),
+        ("fetch 1 3; kill; start; join 2", CauseKind::Stalled),
+    ] {
+        let member = GroupMember {
+            id: "member".into(),
+            instance: Some("app-1".into()),
+            partitions: vec!["input-0".into()],
+        };
+        let stable = GroupState {
+            state: "Stable".into(),
+            members: vec![member],
+            ..Default::default()
+        };
+        let mut run = standstill(1, 1);
+        let commit = run.ops.last().unwrap().clone();
+        run.play("start").play(script).push(stable.to_op());
+        for _ in 0..400 {
+            run.push(commit.clone());
+        }
+        run.finish(&[1, 2, 3], &[1, 2, 3, 4]).read("input-1", &[4]);
+        assert_eq!(run.check().input_causes[0].kind, expected, "{script}");
+    }
+}
+
+#[test]
 fn a_partition_that_moves_on_without_a_fault_was_only_slow() {
     for (is_killed, offset, valid, violations) in [
         (false, 3, Valid, &[][..]),

@@ -235,6 +235,8 @@ pub enum CauseKind {
     CommittedOutsideTransaction,
     /// The input's output failed and was never sent again.
     IgnoredDeliveryError,
+    /// The input's output failed, its batch got no commit, and the commit of a later batch passed it.
+    SkippedAfterFailedSend,
     /// The input was fetched again after a restart or a failed send, and then no output was sent.
     SkippedRedelivery,
     /// An instance fetched the input, sent nothing for it, and kept running.
@@ -255,6 +257,8 @@ pub enum CauseKind {
     LostByCluster,
     /// The input was neither committed nor processed, although no fault was active.
     Stalled,
+    /// An instance went through a rebalance, and then never fetched a partition that it owned.
+    StalledAfterRebalance,
     /// The application kept exiting at one offset.
     CrashLoop,
     /// The application kept exiting before it had fetched any input.
@@ -391,6 +395,9 @@ impl CauseKind {
                 CommittedBeforeWork | CommittedBeforeAck | AcceptedBeforeAck,
                 IgnoredDeliveryError,
             ) => true,
+            // The requests do not always show that a commit was left out, or that a rebalance came first.
+            (Self::SkippedAfterFailedSend, IgnoredDeliveryError)
+            | (Self::StalledAfterRebalance, Self::Stalled) => true,
             // One that drops inputs in calm times also does so during a fault.
             (
                 Dropped,

@@ -141,8 +141,12 @@ fn wording(kind: CauseKind) -> Option<Wording> {
             recommendation: "After an abort, seek back to the committed offsets, or exit. An abort does not move the consumer back.",
         },
         CauseKind::IgnoredDeliveryError => Wording {
-            title: "a delivery error is ignored",
-            recommendation: "Check the result of every send; flush() also returns after a failure. Send a failed output again, or stop without committing its input.",
+            title: "the application goes on after a failed send, and never repeats it",
+            recommendation: "After a failed send, send the output again, seek back to its input, or exit without a commit. Leaving out one commit is not enough, because the next one covers that input too. Check the result of every send if you do not yet; flush() also returns after a failure.",
+        },
+        CauseKind::SkippedAfterFailedSend => Wording {
+            title: "a batch with a failed send is left uncommitted, but the next commit covers it",
+            recommendation: "After a failed send, seek back to the first input of the batch, send the output again, or exit. Leaving out a commit does not deliver an input again: the consumer has moved on, and a committed offset covers all earlier ones.",
         },
         CauseKind::SkippedRedelivery => Wording {
             title: "a redelivered input is skipped, although its output was never written",
@@ -183,6 +187,10 @@ fn wording(kind: CauseKind) -> Option<Wording> {
         CauseKind::Stalled => Wording {
             title: "the application stalls; the inputs wait and are not lost",
             recommendation: "Let the process exit when an error ends its work, or resume a paused partition. Give every call a timeout.",
+        },
+        CauseKind::StalledAfterRebalance => Wording {
+            title: "a partition is never fetched again after a rebalance; its inputs wait and are not lost",
+            recommendation: "If the application pauses partitions, resume them when they are revoked, or keep track of them until they are assigned again: some libraries keep a pause across a rebalance. Otherwise look in the log for an error during the rebalance, and let the process exit on it. If there is none, update the library or report the bug.",
         },
         CauseKind::CrashLoop => Wording {
             title: "one input crashes the application every time",

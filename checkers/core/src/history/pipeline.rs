@@ -211,14 +211,17 @@ pub struct Resent {
     pub ids: Vec<i64>,
 }
 
-/// An application got a backlog that fills a poll. It is recorded when it is sent, and again if the
-/// application survives it. The run ends without waiting for the rest, so its outputs prove nothing.
+/// An application got a backlog that fills a poll. It is recorded when it is sent. One that is not
+/// awaited is recorded again if the application survives it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FullBacklog {
     /// The number of inputs in each partition.
     pub inputs: u64,
-    /// Whether the application has committed part of it, or has worked on it for longer than its
-    /// timeouts and stayed in its group.
+    /// Whether the run waits for all of it. Otherwise it ends at the first batch, and its outputs prove
+    /// nothing.
+    pub is_awaited: bool,
+    /// Whether it is not awaited, and the application has committed part of it, or has worked on it for
+    /// longer than its timeouts and stayed in its group.
     pub is_survived: bool,
 }
 

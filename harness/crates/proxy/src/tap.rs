@@ -23,6 +23,10 @@ use super::rules::{Delay, Release, Route, Rule, Rules};
 const DELIVERY_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a crash that is being aimed holds back a Produce request. A commit that does not wait for
 /// the request has this long to overtake it.
+///
+/// The hold cannot last until that commit, which never comes in a correct application. It is many round
+/// trips long, and short enough for several tries in one search. If it is too short for an application, the
+/// crash misses, and the early commits in the request log are reported as not tested.
 const OUTPUT_HOLD: Duration = Duration::from_millis(100);
 
 #[derive(Clone)]

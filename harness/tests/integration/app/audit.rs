@@ -77,6 +77,20 @@ fn nightly_a_batch_that_outlasts_the_poll_interval_is_a_livelock() {
 
 #[test]
 #[ignore = "requires confluent-kafka"]
+fn nightly_a_pause_that_outlasts_a_rebalance_is_a_stall() {
+    let script = fixture_path("../../benchmarks/applications/services/python/backpressure.py");
+    let python = require_python("confluent_kafka");
+    let line = "audit --nodes 1 --replication-factor 1 --incident rebalance --format json";
+    for (variant, code) in [("buggy", 1), ("correct", 0)] {
+        let app = format!("{python:?} -B {script:?} {variant}");
+        let audit = verdict(Sandbox::new().command(line).args(["--app", &app]), code);
+        let cause = &audit["findings"][0]["example"]["kind"];
+        assert_eq!(cause == "stalled-after-rebalance", code == 1, "{audit}");
+    }
+}
+
+#[test]
+#[ignore = "requires confluent-kafka"]
 fn nightly_a_service_may_exit_when_a_send_fails_but_must_start_again() {
     let python = require_python("confluent_kafka");
     let script = fixture_path("../../benchmarks/applications/services/python/fail_fast.py");

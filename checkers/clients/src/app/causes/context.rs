@@ -7,6 +7,7 @@ use plimsoll_checkers_core::history::request_log::Api;
 use plimsoll_checkers_core::history::{FaultEffect, Outcome};
 use plimsoll_checkers_core::timeline::FaultWindow;
 
+use super::skipped_commit;
 use crate::affected::{Affected, InputViolation};
 use crate::app::early_commits::EarlyCommits;
 use crate::app::misplaced_commit;
@@ -31,6 +32,8 @@ pub(super) struct Context<'f> {
     pub commits_after_sending: bool,
     /// Whether it lost inputs, and its early commits [were out of order](EarlyCommits::are_out_of_order).
     pub commits_out_of_order: bool,
+    /// Whether it was seen to leave out the commit of a batch whose send had failed, and to go on.
+    pub skips_commit_after_failure: bool,
     /// By process and then by key, when it first received the newest input that it finished.
     newest_finished_ns: BTreeMap<usize, BTreeMap<i64, u64>>,
     /// By process, the sends that the cluster or a fault did not let succeed.
@@ -59,6 +62,7 @@ impl<'f> Context<'f> {
                 && is_each_commit_after_a_send(facts, requests),
             commits_out_of_order: !lost.is_empty()
                 && EarlyCommits::find(facts, requests).are_out_of_order(),
+            skips_commit_after_failure: skipped_commit::is_seen(facts, requests, &lost),
             lost,
             first_loss_ns,
             newest_finished_ns: BTreeMap::new(),

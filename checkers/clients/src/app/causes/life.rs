@@ -60,7 +60,13 @@ pub(super) fn of(
     if let Affected::Livelock { attempt, .. } = affected {
         end_ns = end_ns.max(*attempt.end());
     }
-    let is_stall = matches!(affected, Affected::Stalled(_) | Affected::CrashLoop(_));
+    if let Affected::Stuck { calm, .. } = affected {
+        end_ns = end_ns.max(*calm.start());
+    }
+    let is_stall = matches!(
+        affected,
+        Affected::Stalled(_) | Affected::Stuck { .. } | Affected::CrashLoop(_)
+    );
     let start_ns = match context.faults(0..=input.sent_ns).last() {
         // A stall can begin before the first input that it holds up.
         Some(fault) if is_stall => fault.from_ns,

@@ -1,4 +1,4 @@
-//! What a process did to stay in its group, and the rule for one that kept dropping out.
+//! What a process did to stay in its group, and the rules for one that kept dropping out or stopped fetching.
 
 use plimsoll_checkers_core::cause::{CauseKind, Step};
 
@@ -33,6 +33,40 @@ pub(super) fn livelock(context: &Context<'_>, input: &Input<'_>, attempt: &Perio
     } else {
         CauseKind::Unknown
     }
+}
+
+/// Returns whether the owner of the partition of input `id` had been fetching, went through a rebalance, and
+/// then did not fetch that partition until the end of `calm`.
+pub(super) fn stalls_after_rebalance(context: &Context<'_>, id: i64, calm: &Period) -> bool {
+    let end_ns = *calm.end();
+    let Some(input) = context.facts.input(id) else {
+        return false;
+    };
+    let Some(process) = owner(context, input.partition, end_ns) else {
+        return false;
+    };
+    let mut entered = generations(context, process).into_iter();
+    let Some((rebalanced_ns, _)) = entered.rfind(|(time_ns, _)| *time_ns <= end_ns) else {
+        return false;
+    };
+    let (earlier, later) = context.requests.split_at(rebalanced_ns);
+    let had_fetched = earlier
+        .iter()
+        .any(|request| request.process == process && request.fetched().is_some());
+    let has_resumed = later
+        .iter()
+        .take_while(|request| request.sent_ns <= end_ns)
+        .any(|request| request.process == process && request.fetched() == Some(input.partition));
+    had_fetched && !has_resumed
+}
+
+/// Returns the process that had `partition` just before `time_ns`.
+fn owner(context: &Context<'_>, partition: &str, time_ns: u64) -> Option<usize> {
+    let mut states = context.facts.group_states.iter();
+    let state = states.rfind(|state| state.op.time < time_ns)?;
+    let instance = state.holder(partition)?.instance.as_ref()?;
+    let mut processes = context.requests.processes.iter();
+    processes.rposition(|process| process.instance == *instance && process.start_ns < time_ns)
 }
 
 /// Returns the requests about its membership that `process` had made by `time_ns`. One that failed does

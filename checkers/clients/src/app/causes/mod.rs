@@ -9,6 +9,7 @@ mod life;
 mod loss;
 mod membership;
 mod output;
+mod skipped_commit;
 #[cfg(test)]
 mod tests;
 mod transaction;
@@ -126,9 +127,14 @@ fn cause_kind(context: Option<&Context<'_>>, affected: &Affected, id: Option<i64
         Affected::Lost(_) if context.is_some_and(|context| context.facts.join().is_used()) => {
             from_requests(&held::in_join)
         }
-        Affected::Lost(_) => from_requests(&|context, input| {
-            commit_order::refine(context, input, loss::cause_of(context, input))
-        }),
+        Affected::Lost(_) => {
+            from_requests(&|context, input| match loss::cause_of(context, input) {
+                CauseKind::IgnoredDeliveryError if context.skips_commit_after_failure => {
+                    CauseKind::SkippedAfterFailedSend
+                }
+                kind => commit_order::refine(context, input, kind),
+            })
+        }
         Affected::Duplicated(_) => from_requests(&output::duplicate),
         Affected::Wrong(_) => from_requests(&output::wrong),
         Affected::CountedTwice(_) => {
@@ -140,7 +146,13 @@ fn cause_kind(context: Option<&Context<'_>>, affected: &Affected, id: Option<i64
         Affected::LostWithoutIds { .. } | Affected::Anonymous => {
             from_requests(&|_, _| CauseKind::UnknownWithoutIds)
         }
-        Affected::Stalled(_) => CauseKind::Stalled,
+        Affected::Stuck { id, calm }
+            if context
+                .is_some_and(|context| membership::stalls_after_rebalance(context, *id, calm)) =>
+        {
+            CauseKind::StalledAfterRebalance
+        }
+        Affected::Stalled(_) | Affected::Stuck { .. } => CauseKind::Stalled,
         Affected::CrashLoop(_) if context.is_some_and(Context::crashes_before_fetching) => {
             CauseKind::CrashAtStartup
         }

@@ -81,6 +81,24 @@ fn each_way_to_lose_an_input_has_its_cause() {
 }
 
 #[test]
+fn a_failed_send_was_noticed_only_if_its_batch_alone_got_no_commit() {
+    let every_batch = "fetch 1; send 1; commit 1; fetch 2; send 2; commit 2";
+    let timer = "fetch 1; send 1; fetch 2; send 2; commit 2";
+    for (usual, after_failure, expected) in [
+        (every_batch, "", SkippedAfterFailedSend),
+        (every_batch, "commit 3", IgnoredDeliveryError),
+        (every_batch, "commit-refused 3", IgnoredDeliveryError),
+        (timer, "", IgnoredDeliveryError),
+    ] {
+        let mut run = run("at-least-once", usual);
+        run.play("fetch 3; reject 3").play(after_failure);
+        run.play("fetch 4; send 4; commit 4");
+        let found = causes(&mut run, &[1, 2, 4]);
+        assert_eq!(found, [expected], "{usual}, {after_failure}");
+    }
+}
+
+#[test]
 fn a_redelivery_is_not_blamed_if_new_inputs_were_dropped_with_it() {
     let script =
         "fetch 1 2; send 1; kill; start; fetch 2; fetch 3; join; commit 3; fetch 4; send 4";

@@ -103,8 +103,8 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::learn_control_runs;
     use crate::test_run::TestRun;
+    use crate::{BACKLOG_COUNT, MISSED_COUNT, learn_control_runs};
 
     const INPUTS: [i64; 4] = [1, 2, 3, 4];
 
@@ -191,6 +191,7 @@ mod tests {
             let mut run = run();
             let backlog = FullBacklog {
                 inputs: 3,
+                is_awaited: false,
                 is_survived,
             };
             run.push(backlog.to_op());
@@ -200,6 +201,26 @@ mod tests {
             let verdict = give_up(&mut run).check();
             assert_eq!(verdict.valid(), expected);
             assert_eq!(verdict.totals.lost_acked, None);
+        }
+    }
+
+    #[test]
+    fn a_full_backlog_that_is_awaited_is_checked_like_any_other_input() {
+        for (outputs, lost) in [(&INPUTS[..], 0), (&[1, 2, 4][..], 1)] {
+            let backlog = FullBacklog {
+                inputs: 3,
+                is_awaited: true,
+                is_survived: false,
+            };
+            let mut run = run();
+            run.play("fetch 1; send 1; commit 1; kill")
+                .push(backlog.to_op())
+                .play("start; fetch 2 4; send 2 3 4; commit 4");
+            let verdict = run.finish(&INPUTS, outputs).check();
+            assert_eq!(verdict.totals.lost_acked, Some(lost));
+            assert_eq!(verdict.valid() == Validity::Valid, lost == 0);
+            assert!(!verdict.counts.contains_key(MISSED_COUNT));
+            assert!(!verdict.counts.contains_key(BACKLOG_COUNT));
         }
     }
 }

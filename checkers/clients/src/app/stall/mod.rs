@@ -250,7 +250,10 @@ impl<'f, 'h> StallFinder<'f, 'h> {
         );
         let events = [waiting.op, plateau.first, plateau.last];
         Some(Stall {
-            affected: Affected::Stalled(vec![waiting.id]),
+            affected: Affected::Stuck {
+                id: waiting.id,
+                calm: calm.from_ns..=calm.to_ns,
+            },
             finding: Finding::from_events(Anomaly::StuckPartition, message, events)
                 .with_key(plateau.partition)
                 .caused_by(Component::Application, evidence),

@@ -114,6 +114,7 @@ fn incident_result(log: &mut RunLog<'_>, name: &str) -> IncidentResult {
         replay: record.and_then(|record| replay(manifest, record)),
         cause: run.map(|run| run.cause.clone()).unwrap_or_default(),
         has_exited: run.is_some_and(|run| run.detail.exit_count.is_some()),
+        tests_only_progress: run.is_some_and(|run| run.detail.backlog_count.is_some()),
     }
 }
 

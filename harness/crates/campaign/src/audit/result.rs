@@ -117,6 +117,9 @@ pub(crate) struct IncidentResult {
     /// Whether an application exited by itself in that run.
     #[serde(skip)]
     pub has_exited: bool,
+    /// Whether that run ended at the first batch of a backlog, and checked no outputs.
+    #[serde(skip)]
+    pub tests_only_progress: bool,
 }
 
 impl IncidentResult {

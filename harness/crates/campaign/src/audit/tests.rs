@@ -3,13 +3,14 @@
 use std::collections::BTreeMap;
 
 use plimsoll_checkers::cause::{CauseKind, CauseSummary};
+use plimsoll_checkers::clients::BACKLOG_COUNT;
 use plimsoll_checkers::history::pipeline::ControlRuns;
 use plimsoll_checkers::mirror::{Alarm, GapFigures, MirrorFigures};
-use plimsoll_checkers::{Anomaly, LostSite, Totals, Validity};
+use plimsoll_checkers::{Anomaly, LostSite, Totals, Validity, Verdict};
 use plimsoll_clusters::resolve;
 use plimsoll_engine::usage::{NotApplicable, Unsupported};
 use plimsoll_report::{Effect, Outcome};
-use plimsoll_run::ClusterFacts;
+use plimsoll_run::{ClusterFacts, Finished};
 use plimsoll_spec::options::{Key, Overrides};
 use plimsoll_spec::scenario::{INCIDENTS, MIRROR_INCIDENTS};
 
@@ -27,7 +28,7 @@ use super::summary::Status;
 use super::thresholds::Thresholds;
 use crate::driver::Header;
 use crate::driver::progress::{self, Pace};
-use crate::driver::record::{Measurements, RunEnd};
+use crate::driver::record::{Measurements, RunEnd, WorkloadFigures};
 
 fn overrides(line: &str) -> Overrides {
     line.parse().unwrap()
@@ -743,6 +744,54 @@ fn early_commits_prevent_a_pass_until_a_crash_of_any_incident_has_hit_one() {
         });
         assert_eq!(result.valid, valid, "{crashes:?}");
         assert_eq!(result.incidents[0].summary.status, Status::Survived);
+    }
+}
+
+/// Returns what the driver reads from a valid run with these `counts`, which measured no read downtime.
+fn read_from_verdict(counts: &[(&'static str, u64)]) -> RunEnd {
+    let mut verdict = Verdict::new(WorkloadFigures::default());
+    verdict.totals.faults = Some(1);
+    verdict.totals.unavailable_ms = Some(0);
+    for &(name, count) in counts {
+        verdict.counts.insert(name, count);
+    }
+    let finished = Finished {
+        verdict: serde_json::to_value(verdict).unwrap(),
+        outcome: Outcome::Passed,
+        headline: String::new(),
+        dir: Default::default(),
+        cause: String::new(),
+        tested_system: Default::default(),
+        system_version: String::new(),
+        upgrade_version: None,
+        client: None,
+        examples: Vec::new(),
+        facts: ClusterFacts::default(),
+        site_map: None,
+        timeline: Default::default(),
+        tests_application: true,
+        tests_producer: false,
+        settings: BTreeMap::new(),
+        services: BTreeMap::new(),
+        missing_features: Default::default(),
+        situations: Default::default(),
+        fault_kinds: BTreeMap::new(),
+        scenario: None,
+    };
+    RunEnd::Measured(Box::new(Measurements::new(finished).unwrap()))
+}
+
+#[test]
+fn a_limit_on_downtime_does_not_apply_to_a_run_that_tested_only_progress() {
+    let mut manifest = manifest(&["full-backlog"]);
+    manifest.overrides = overrides("app=shop");
+    manifest.thresholds.max_downtime_ms = Some(30_000);
+    for (counts, status) in [
+        (&[(BACKLOG_COUNT, 500)][..], Status::Survived),
+        (&[][..], Status::Inconclusive),
+    ] {
+        let result = audit(&manifest, |_| read_from_verdict(counts));
+        assert_eq!(result.incidents[0].summary.status, status);
     }
 }
 

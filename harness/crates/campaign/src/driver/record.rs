@@ -133,7 +133,7 @@ pub(crate) struct WorkloadFigures {
     pub metrics: Vec<Metric>,
     /// The number of unreadable inputs that were sent.
     pub malformed_count: Option<u64>,
-    /// The inputs per partition of a full backlog. Such a run tests only progress.
+    /// The inputs per partition of a full backlog that the run did not wait for. It then tests only progress.
     pub backlog_count: Option<u64>,
     /// The number of crashes, pauses and rebalances, if none of them met work in flight.
     pub missed_count: Option<u64>,

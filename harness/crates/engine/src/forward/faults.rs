@@ -20,6 +20,10 @@ use tokio::sync::watch;
 const FIRST_HIT_TIMEOUT: Duration = Duration::from_secs(15);
 /// After the first request hangs, those on other connections pass for this long. If all workers of a pool
 /// stopped at once, none could commit past the input of another.
+///
+/// The protocol is unknown, so nothing shows when a worker has finished an input. The time is enough for many
+/// requests, and ends before a client can time out and get past the fault on a new connection. It cannot
+/// cause a finding, but a pool whose workers need longer for an input may not show its early commits.
 const HANG_DELAY: Duration = Duration::from_millis(500);
 /// The responses that pass before each dropped one. Consecutive numbers reach every step of a short
 /// transaction, and leave room to reconnect.

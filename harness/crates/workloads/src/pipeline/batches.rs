@@ -1,7 +1,7 @@
-//! Follows whether an application gets through its batches, and sizes the backlog that tests this.
+//! Follows whether an application gets through its batches, and sizes the backlogs that test this.
 //!
-//! Two observations end a run before its input is processed. After a livelock, it never will be. After
-//! the first batch of a full backlog, the rest would show nothing new.
+//! Two observations end a run before its input is processed. After a livelock, it never will be. And if a
+//! full backlog is too large to wait for, its first batch shows all that the run is going to check.
 
 use std::time::Duration;
 
@@ -21,6 +21,12 @@ const FETCH_BYTES: usize = 1 << 20;
 const RECORD_OVERHEAD_BYTES: usize = 7;
 /// An application that exits this often under the backlog is left to the drain.
 const EXITS_MAX: u64 = 3;
+/// The most work in a deep backlog. A partition may have to wait for all of it, and one that waits for
+/// 30 s can be taken for stuck.
+const DEEP_WORK_MAX: Duration = Duration::from_secs(20);
+/// The most work in a full backlog that a run waits for. The incident then takes about as long as the
+/// longest other one. With more, the report says that the outputs were not checked.
+const AWAITED_WORK_MAX: Duration = Duration::from_secs(30);
 
 /// What is known about the batches of an application.
 #[derive(Default)]
@@ -32,6 +38,7 @@ pub(super) struct Batches {
     exits: u64,
     /// The size of the output topic.
     outputs: u64,
+    /// The full backlog, if the run does not wait for all of it.
     backlog: Option<SentBacklog>,
 }
 
@@ -85,37 +92,76 @@ fn exits(cx: &PipelineContext) -> u64 {
 }
 
 /// Records a full backlog that begins at `starts`, and returns how many inputs each partition must get.
-/// `sample` is one of them.
-pub(super) fn begin_backlog(cx: &PipelineContext, mut starts: Offsets, sample: &Record) -> usize {
+/// `sample` is one of them. Only the outputs of `inputs_left` inputs can be checked.
+pub(super) fn begin_backlog(
+    cx: &PipelineContext,
+    mut starts: Offsets,
+    sample: &Record,
+    inputs_left: usize,
+) -> usize {
     let partitions = starts.len().max(1);
     if cx.has_committed() {
         // With `auto.offset.reset=latest`, the first commit in any other partition skips the backlog.
         let committed = cx.committed();
         starts.retain(|key, _| committed.get(key).is_some_and(|offset| *offset > 0));
     }
-    let input_us = cx.control_runs().and_then(|runs| runs.input_us);
-    let limits_batches = cx.control_runs().is_some_and(|runs| runs.limits_batches);
-    let input_time = input_us.map(Duration::from_micros);
+    let takes_whole_fetches = cx
+        .control_runs()
+        .is_some_and(|runs| runs.input_us.is_some() && !runs.limits_batches);
+    let input_time = input_time(cx);
     let batches = &mut cx.observed.borrow_mut().batches;
     let limit = Duration::from_nanos(batches.expiries.batch_limit_ns());
-    let size = match input_time {
-        Some(time) if !limits_batches => backlog_size(sample, partitions, time, limit),
-        _ => POLL_RECORDS,
+    let size = if takes_whole_fetches {
+        backlog_size(sample, partitions, input_time, limit)
+    } else {
+        POLL_RECORDS
     };
-    let total = (size * partitions) as f64;
-    let work = input_time.map_or(limit, |time| time.mul_f64(total));
+    let total = size * partitions;
+    let work = input_time.mul_f64(total as f64);
+    // Without control runs, it is not even known that the application commits. The drain copes with that.
+    let is_awaited =
+        cx.control_runs().is_none() || (total <= inputs_left && work <= AWAITED_WORK_MAX);
     let observation = FullBacklog {
         inputs: size as u64,
+        is_awaited,
         is_survived: false,
     };
     cx.tasks.record(observation.to_op());
-    batches.backlog = Some(SentBacklog {
-        observation,
-        starts,
-        deadline: Instant::now() + 2 * work + limit + cx.settle_limit(),
-        exits_before: exits(cx),
-    });
+    if !is_awaited {
+        batches.backlog = Some(SentBacklog {
+            observation,
+            starts,
+            deadline: Instant::now() + 2 * work + limit + cx.settle_limit(),
+            exits_before: exits(cx),
+        });
+    }
     size
+}
+
+/// Returns how long the application needs for an input. If that was not measured, it is assumed to just
+/// keep up with the rate of the run.
+pub(super) fn input_time(cx: &PipelineContext) -> Duration {
+    match cx.control_runs().and_then(|runs| runs.input_us) {
+        Some(input_us) => Duration::from_micros(input_us),
+        None => Duration::from_secs_f64(1.0 / cx.tasks.settings().rate.max(1.0)),
+    }
+}
+
+/// Returns how many inputs the application gets through in `time`.
+fn inputs_in(time: Duration, input_time: Duration) -> usize {
+    let inputs = time.as_micros() / input_time.as_micros().max(1);
+    usize::try_from(inputs).unwrap_or(usize::MAX)
+}
+
+/// Returns the size of a deep backlog, which is meant to fill the queues of an application. Those are sized
+/// by its speed, as `several_seconds` of inputs are, or by the poll of each of its `partitions`.
+pub(super) fn deep_backlog_size(
+    several_seconds: usize,
+    partitions: usize,
+    input_time: Duration,
+) -> usize {
+    let wanted = several_seconds.max(POLL_RECORDS * partitions);
+    wanted.min(inputs_in(DEEP_WORK_MAX, input_time))
 }
 
 /// Returns each partition's share of a full fetch, or the size of a smaller batch that already takes the
@@ -130,12 +176,11 @@ fn backlog_size(
     let header_bytes: usize = headers.map(|(name, value)| name.len() + value.len()).sum();
     let content_bytes: usize = sample.key.iter().chain(&sample.value).map(Vec::len).sum();
     let fetch = FETCH_BYTES.div_ceil(RECORD_OVERHEAD_BYTES + header_bytes + content_bytes);
-    let in_limit = limit.as_micros() / input_time.as_micros().max(1);
-    let in_limit = usize::try_from(in_limit).unwrap_or(usize::MAX);
+    let in_limit = inputs_in(limit, input_time);
     fetch.div_ceil(partitions).min(in_limit).max(POLL_RECORDS)
 }
 
-/// Returns whether the application has a full backlog, and may yet show how it copes with that.
+/// Returns whether the run ends at the first batch of a full backlog, and that batch may yet come.
 pub(super) fn awaits_batch(cx: &PipelineContext) -> bool {
     let batches = &cx.observed.borrow().batches;
     batches.conclusion().is_none()
@@ -183,5 +228,19 @@ mod tests {
             backlog_size(&sample, 2, input_time, Duration::from_secs(75))
         };
         assert_eq!([2_000, 100, 1, 0].map(size), [500, 750, 4_096, 4_096]);
+    }
+
+    #[test]
+    fn a_deep_backlog_fills_the_poll_of_each_partition_unless_that_takes_too_long() {
+        for (several_seconds, input_ms, expected) in [
+            (6_300, 1, 6_300),
+            (1_500, 5, 2_000),
+            (700, 10, 2_000),
+            (300, 25, 800),
+            (100, 1_000, 20),
+        ] {
+            let input_time = Duration::from_millis(input_ms);
+            assert_eq!(deep_backlog_size(several_seconds, 4, input_time), expected);
+        }
     }
 }

@@ -7,8 +7,6 @@ use plimsoll_spec::options::{Key, Options, Overrides, Setting};
 
 /// The incident that outlasts the client libraries' delivery timeouts.
 pub(crate) const LONG_OUTAGE: &str = "long-output-outage";
-/// The incident that tests only progress, and checks no outputs.
-pub(crate) const FULL_BACKLOG: &str = "full-backlog";
 /// The incident that sends an unreadable input.
 pub(crate) const MALFORMED_INPUT: &str = "malformed-input";
 /// The incidents that run only if they are named. That one takes minutes, and the right response to a
@@ -54,7 +52,7 @@ pub(crate) const CATALOG: [Incident; 23] = [
     incident("post-fetch-crash", Needs::OwnOffsets),
     incident("stalled-output", Needs::OutputTopic),
     incident("output-outage", Needs::OutputTopic),
-    incident(FULL_BACKLOG, Needs::CommittingMembers),
+    incident("full-backlog", Needs::CommittingMembers),
     incident(LONG_OUTAGE, Needs::OutputTopic),
     incident("rejected-output", Needs::Responses),
     incident("idle-rejection", Needs::Responses),

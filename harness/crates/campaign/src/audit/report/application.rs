@@ -221,7 +221,10 @@ pub(super) fn occurrence(finding: &ApplicationBug) -> String {
     // A stall names only the first input of each partition.
     let is_stall = matches!(
         example.kind,
-        CauseKind::Stalled | CauseKind::CrashLoop | CauseKind::CrashAtStartup
+        CauseKind::Stalled
+            | CauseKind::StalledAfterRebalance
+            | CauseKind::CrashLoop
+            | CauseKind::CrashAtStartup
     ) || example.anomaly == Anomaly::Livelock;
     let inputs = text_if(
         finding.inputs > 0 && !is_stall,

@@ -7,12 +7,12 @@ use plimsoll_report::text::{and_list, text_if};
 use plimsoll_report::{Effect, Outcome};
 
 use super::inputs::Report;
-use crate::audit::catalog::application::{FULL_BACKLOG, LONG_OUTAGE, MALFORMED_INPUT};
+use crate::audit::catalog::application::{LONG_OUTAGE, MALFORMED_INPUT};
 use crate::audit::summary::Status;
 
 const LEGEND: &str = "Write downtime is the time in which plimsoll's own inputs were not accepted, so it says nothing about the outputs. Read downtime is the time in which the application stopped committing, apart from short pauses. One that commits inputs and loses them has none.";
 const EVICTION: &str = "plimsoll removes a crashed or frozen consumer from its group at once. In production, its partitions would also wait for session.timeout.ms, which is 45 s in most clients.";
-const ONLY_PROGRESS: &str = "full-backlog tests only that the application gets through a full batch, and does not check its outputs.";
+const ONLY_PROGRESS: &str = "tested only that the application gets through a full batch, and did not check its outputs. The whole backlog would have taken too long, or had more inputs than the control runs.";
 const NO_EARLY_COMMITS: &str = "The request log does not show the writes to your sink, so plimsoll cannot count the commits that come before them, or aim a crash at one. A crash shows such a commit only if it loses an input.";
 const NO_LONG_OUTAGE: &str = "Not tested: an outage so long that the producer gives up, which by default takes up to 300 s. To test that, run --incident long-output-outage, which takes six minutes.";
 const NO_MALFORMED_INPUT: &str = "Not tested: an input that the application cannot parse. To test that, run --incident malformed-input.";
@@ -33,9 +33,10 @@ impl Report<'_> {
         if self.control_runs.is_none_or(|runs| runs.has_members) {
             notes.push(EVICTION.to_owned());
         }
-        let mut tested = self.result.tested();
-        if tested.any(|incident| incident.name == FULL_BACKLOG) {
-            notes.push(ONLY_PROGRESS.to_owned());
+        for incident in self.result.tested() {
+            if incident.tests_only_progress {
+                notes.push(format!("{} {ONLY_PROGRESS}", incident.name));
+            }
         }
         let has_run = |name: &str| self.manifest.incidents.iter().any(|other| other == name);
         let has_output_topic = self.options.output_choice().properties().is_in_cluster;

@@ -8,7 +8,6 @@ use plimsoll_report::{Effect, Outcome};
 use plimsoll_workloads::WorkloadChoice;
 
 use super::inputs::Report;
-use crate::audit::catalog::application::FULL_BACKLOG;
 use crate::audit::manifest::AuditManifest;
 use crate::audit::result::AuditResult;
 use crate::audit::setup;
@@ -87,13 +86,17 @@ impl Report<'_> {
 
     fn no_loss(&self) -> String {
         let tested = self.result.tested();
-        let checked = tested.filter(|incident| incident.name != FULL_BACKLOG);
+        let checked = tested.filter(|incident| !incident.tests_only_progress);
         let summaries = Vec::from_iter(checked.map(|incident| &incident.summary));
         if summaries.is_empty() || summaries.iter().any(|summary| summary.lost != Some(0)) {
             return text_if(self.effects().is_empty(), "No incident had a finding.");
         }
-        let incidents = counted(summaries.len() as u64, "incident");
+        let (checked, tested) = (summaries.len(), self.result.tested().count());
+        let incidents = counted(tested as u64, "incident");
         match self.application_name() {
+            Some(name) if checked < tested => {
+                format!("{name} lost no input, which {checked} of {incidents} checked.")
+            }
             Some(name) => format!("{name} lost no input in the {incidents} tested."),
             None => format!("No acknowledged record was lost in the {incidents} tested."),
         }

@@ -573,6 +573,28 @@ fn an_inconclusive_audit_says_why_and_what_to_do() {
 }
 
 #[test]
+fn an_incident_that_checked_no_outputs_is_counted_apart_whatever_its_name() {
+    let mut manifest = manifest(&["full-backlog", "shutdown"]);
+    manifest.overrides = "app=shop".parse().unwrap();
+    for (is_awaited, expected) in [
+        (true, "shop lost no input in the 2 incidents tested."),
+        (false, "shop lost no input, which 1 of 2 incidents checked."),
+    ] {
+        let result = audit(&manifest, |key| {
+            run(|run| {
+                if key.incident == "full-backlog" && !is_awaited {
+                    run.detail.backlog_count = Some(500);
+                    run.totals.lost_acked = None;
+                }
+            })
+        });
+        assert_eq!(headline(&manifest, &result).text, expected);
+        let has_note = text(&manifest, &result).contains("did not check its outputs");
+        assert_eq!(has_note, !is_awaited);
+    }
+}
+
+#[test]
 fn a_correct_application_is_said_to_have_lost_nothing_before_its_duplicates_are_counted() {
     let mut manifest = manifest(&["pre-commit-crash", "shutdown"]);
     manifest.overrides = "app=shop".parse().unwrap();

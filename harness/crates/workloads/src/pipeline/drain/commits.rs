@@ -5,11 +5,12 @@
 //! that precedes those looks the same. The application therefore gets a batch of further inputs. Only one
 //! that is off by one stops just before the last input of that batch, and stays there.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use plimsoll_checkers::history::events::topic_of;
 use plimsoll_checkers::history::pipeline::{Offsets, RestingCommit};
+use plimsoll_proxy::Position;
 
 use super::status::QUIET_IF_MISSING;
 use crate::pipeline::PipelineContext;
@@ -68,6 +69,12 @@ impl CommitWatch {
         offsets
     }
 
+    /// Returns whether there are `ids`, and the application has declared all of them done.
+    pub fn have_passed(&self, cx: &PipelineContext, ids: &[i64]) -> bool {
+        let consumed = self.consumed(cx);
+        are_consumed(ids, &cx.observed.borrow().positions, &consumed)
+    }
+
     /// Returns whether the application has come to rest one short of the end, for an unknown reason.
     pub fn needs_batch(&self, cx: &PipelineContext, feeder: &Feeder, at_rest: Duration) -> bool {
         self.known.is_none()
@@ -112,6 +119,17 @@ fn highest_commits(cx: &PipelineContext) -> Offsets {
     cx.observed.borrow().writes.highest_commits.clone()
 }
 
+fn are_consumed(ids: &[i64], positions: &BTreeMap<i64, Position>, consumed: &Offsets) -> bool {
+    let is_consumed = |position: &Position| {
+        let offset = consumed.get(&position.partition);
+        offset.is_some_and(|offset| *offset > position.offset)
+    };
+    !ids.is_empty()
+        && ids
+            .iter()
+            .all(|id| positions.get(id).is_some_and(is_consumed))
+}
+
 /// Returns whether every partition of some topic is committed up to one before its end, and the other
 /// topics to their ends. Each topic can have its own handler.
 fn is_one_short(committed: &Offsets, ends: &Offsets) -> bool {
@@ -150,6 +168,28 @@ mod tests {
         ] {
             let found = is_one_short(&offsets(committed), &offsets([9, 5, 1]));
             assert_eq!(found, expected, "{committed:?}");
+        }
+    }
+
+    #[test]
+    fn missing_outputs_wait_for_no_commit_only_if_all_of_their_inputs_are_committed() {
+        let position = |offset| Position {
+            partition: "orders-0".to_owned(),
+            offset,
+        };
+        let positions = BTreeMap::from([(1, position(7)), (2, position(8))]);
+        let consumed = Offsets::from([("orders-0".to_owned(), 8)]);
+        for (ids, expected) in [
+            (&[1][..], true),
+            (&[1, 2][..], false),
+            (&[1, 3][..], false),
+            (&[][..], false),
+        ] {
+            assert_eq!(
+                are_consumed(ids, &positions, &consumed),
+                expected,
+                "{ids:?}"
+            );
         }
     }
 }

@@ -271,6 +271,8 @@ impl Wait {
             {
                 0
             }
+            // Every input that it has not committed has its output, so no commit can bring the missing ones.
+            OutputState::Incomplete(missing) if commits.have_passed(cx, &missing.ids) => 0,
             OutputState::Incomplete(_) | OutputState::Unread => {
                 lag(&commits.consumed(cx), &feeder.end_offsets())
             }

@@ -55,7 +55,7 @@ impl Status {
             return Some(DrainResult::Drained);
         }
         Some(DrainResult::NotDrained(format!(
-            "{} {} s after the cluster recovered",
+            "{} after a wait of {} s",
             self.obstacle(),
             self.waited.as_secs()
         )))

@@ -243,7 +243,7 @@ impl Feeder {
         let size = self.backlog_size();
         match feed {
             Feed::Backlog => self.feed_backlog(size).await,
-            Feed::DeepBacklog => self.feed_backlog(size * BACKLOGS_PER_CONTROL_RUN).await,
+            Feed::DeepBacklog => self.feed_backlog(self.deep_backlog_size()).await,
             Feed::FullBacklog => self.feed_full_backlog().await,
             Feed::Malformed => {
                 let id = self.next_id + i64::from(self.cx.input.partitions);
@@ -270,6 +270,17 @@ impl Feeder {
         size.max(4 * self.queues.len())
     }
 
+    fn deep_backlog_size(&self) -> usize {
+        let usual = self.backlog_size();
+        let size = batches::deep_backlog_size(
+            usual * BACKLOGS_PER_CONTROL_RUN,
+            self.queues.len(),
+            batches::input_time(&self.cx),
+        );
+        // The later steps of the scenario need inputs too.
+        size.min(self.inputs_left() / 2).max(usual)
+    }
+
     async fn feed_backlog(&mut self, size: usize) {
         let starts = self.end_offsets();
         self.feed_burst(size).await;
@@ -284,12 +295,13 @@ impl Feeder {
         };
     }
 
-    /// Feeds enough to fill a poll in each partition. Nobody checks the outputs of these inputs, so there
-    /// may be more of them than the control runs had.
+    /// Feeds enough to fill a poll in each partition. If that is more than the run may have, it is sent
+    /// anyway, and the outputs are not checked.
     async fn feed_full_backlog(&mut self) {
         let default = self.cx.config.format.record(self.next_id);
         let sample = self.cx.subject.encode(self.next_id, self.next_id, default);
-        let size = batches::begin_backlog(&self.cx, self.end_offsets(), &sample);
+        let size =
+            batches::begin_backlog(&self.cx, self.end_offsets(), &sample, self.inputs_left());
         for _ in 0..size * self.queues.len() / self.cx.join().size() {
             self.feed_when_accepted().await;
         }
@@ -360,9 +372,17 @@ impl Feeder {
 
     /// Returns whether the run may have only the inputs of the control runs, and has sent them all.
     pub fn is_exhausted(&self) -> bool {
-        self.cx.control_runs().is_some_and(|control_runs| {
-            control_runs.limits_inputs() && self.next_id > control_runs.inputs
-        })
+        self.inputs_left() == 0
+    }
+
+    /// Returns how many more inputs the run may have. Most runs have no limit.
+    fn inputs_left(&self) -> usize {
+        match self.cx.control_runs() {
+            Some(control_runs) if control_runs.limits_inputs() => {
+                usize::try_from(control_runs.inputs - self.next_id + 1).unwrap_or(0)
+            }
+            _ => usize::MAX,
+        }
     }
 
     /// Waits until all inputs so far have been sent.

@@ -1,0 +1,97 @@
+//! Tells an application that notices a failed send from one that does not.
+//!
+//! The first leaves out the commit of that batch, expects to get it again, and goes on with the next batch.
+//! This shows only in an application that otherwise commits every batch. A timer skips batches all the time.
+
+use std::collections::BTreeSet;
+
+use crate::requests::{Request, Requests};
+use crate::{Facts, Input};
+
+/// Returns whether the application left out the commit of a `lost` input whose send had failed.
+pub(super) fn is_seen(facts: &Facts<'_>, requests: &Requests, lost: &BTreeSet<i64>) -> bool {
+    let mut inputs = lost.iter().filter_map(|id| facts.input(*id));
+    inputs
+        .find_map(|input| late_commit(facts, requests, input))
+        .is_some_and(|late| commits_every_batch(facts, requests, late))
+}
+
+/// Returns the commit that passed `input`, if its send had failed and only a later batch brought that commit.
+fn late_commit<'r>(
+    facts: &Facts<'_>,
+    requests: &'r Requests,
+    input: &Input<'_>,
+) -> Option<&'r Request> {
+    let work = CommittedWork::of(requests, input)?;
+    let (_, later) = requests.split_at(work.send.sent_ns);
+    // An earlier commit that failed was not left out.
+    let first_attempt = later
+        .iter()
+        .find(|request| request.committed(input.partition) > input.offset)?;
+    let is_late = !work.send.is_acknowledged()
+        && first_attempt.id == work.commit.id
+        && work.includes_later_batch(facts, requests, input.partition);
+    is_late.then_some(work.commit)
+}
+
+/// Returns whether there are commits besides the `late` one, and each came before the next batch unless a
+/// send had failed.
+fn commits_every_batch(facts: &Facts<'_>, requests: &Requests, late: &Request) -> bool {
+    let all = requests.all.iter();
+    let failed = all.filter(|send| facts.output_acks(send).is_some() && !send.is_acknowledged());
+    let failures_ns = BTreeSet::from_iter(failed.map(|send| send.ended_ns));
+    let mut has_example = false;
+    for input in &facts.inputs {
+        let Some(work) = CommittedWork::of(requests, input) else {
+            continue;
+        };
+        let next_failure_ns = failures_ns.range(work.fetch.ended_ns..).next();
+        let has_failure = next_failure_ns.is_some_and(|time_ns| *time_ns <= work.commit.sent_ns);
+        if has_failure || work.commit.id == late.id {
+            continue;
+        }
+        if work.includes_later_batch(facts, requests, input.partition) {
+            return false;
+        }
+        has_example = true;
+    }
+    has_example
+}
+
+/// The commit that passed an input, and the last fetch and send with which its process had worked on it.
+struct CommittedWork<'r> {
+    fetch: &'r Request,
+    send: &'r Request,
+    commit: &'r Request,
+}
+
+impl<'r> CommittedWork<'r> {
+    fn of(requests: &'r Requests, input: &Input<'_>) -> Option<Self> {
+        let commit = requests.commit_past(input)?;
+        let precedes = |request: &&Request| {
+            request.process == commit.process && request.sent_ns < commit.sent_ns
+        };
+        Some(Self {
+            fetch: requests.fetches(input.id).into_iter().rfind(precedes)?,
+            send: requests.sends(input.id).into_iter().rfind(precedes)?,
+            commit,
+        })
+    }
+
+    /// Returns whether the commit also covers work on an input that was fetched only after the send.
+    fn includes_later_batch(
+        &self,
+        facts: &Facts<'_>,
+        requests: &Requests,
+        partition: &str,
+    ) -> bool {
+        let Some(end) = self.commit.committed(partition) else {
+            return false;
+        };
+        let newest = facts.input_log.records_from(partition, end - 1).first();
+        let input = newest.and_then(|record| facts.input(record.id));
+        input
+            .and_then(|input| CommittedWork::of(requests, input))
+            .is_some_and(|newest| newest.fetch.ended_ns > self.send.ended_ns)
+    }
+}
