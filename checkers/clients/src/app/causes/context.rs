@@ -7,6 +7,7 @@ use plimsoll_checkers_core::history::request_log::Api;
 use plimsoll_checkers_core::history::{FaultEffect, Outcome};
 use plimsoll_checkers_core::timeline::FaultWindow;
 
+use super::skipped_commit;
 use crate::affected::{Affected, InputViolation};
 use crate::app::early_commits::EarlyCommits;
 use crate::app::misplaced_commit;
@@ -33,6 +34,8 @@ pub(super) struct Context<'f> {
     pub commits_out_of_order: bool,
     /// Whether one process sent the outputs of a key to two partitions, with no fault in between.
     pub moves_keys_without_fault: bool,
+    /// Whether it was seen to leave out the commit of a batch whose send had failed, and to go on.
+    pub skips_commit_after_failure: bool,
     /// By process and then by key, when it first received the newest input that it finished.
     newest_finished_ns: BTreeMap<usize, BTreeMap<i64, u64>>,
     /// By process, the sends that the cluster or a fault did not let succeed.
@@ -64,6 +67,7 @@ impl<'f> Context<'f> {
             moves_keys_without_fault: violations
                 .iter()
                 .any(|violation| is_move_without_fault(facts, requests, &violation.affected)),
+            skips_commit_after_failure: skipped_commit::is_seen(facts, requests, &lost),
             lost,
             first_loss_ns,
             newest_finished_ns: BTreeMap::new(),
