@@ -88,6 +88,12 @@ impl ComponentEvidence {
         decision: &Decision,
         loss: Option<&LossCause>,
     ) -> Cause {
+        if decision.permitted == Permitted::No
+            && let Some(loss) = loss.filter(|loss| loss.is_disk_loss_without_fault())
+        {
+            let (cause, _) = loss.explain_disk_loss();
+            return cause;
+        }
         let mut cause = self.by_evidence(finding, guarantees, decision);
         if finding.anomaly == Anomaly::DivergentReplicas {
             cause.fill_in(match finding.values.len() {

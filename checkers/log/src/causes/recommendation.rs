@@ -31,6 +31,12 @@ impl<'g> Recommender<'g> {
         by_settings: Permitted,
         loss: Option<&LossCause>,
     ) -> Option<Recommendation> {
+        if by_settings == Permitted::No
+            && let Some(loss) = loss.filter(|loss| loss.is_disk_loss_without_fault())
+        {
+            let (_, recommendation) = loss.explain_disk_loss();
+            return recommendation;
+        }
         match finding.cause.component {
             Component::Configuration if by_settings == Permitted::Yes => self
                 .settings_against(finding, loss)

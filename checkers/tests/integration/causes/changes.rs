@@ -1,6 +1,6 @@
 //! What an operator can do to a cluster during a run, and the states that polling misses.
 
-use plimsoll_checkers::{CauseKind, Component, Validity};
+use plimsoll_checkers::{CauseKind, Component, Recommendation, Validity};
 use serde_json::{Value, json};
 
 use super::{ALL, Run, killed};
@@ -188,7 +188,7 @@ fn a_replica_that_returns_with_a_shorter_log_is_the_cause() {
     };
     // In a cluster that the harness started, nobody has touched the disk.
     for verdict in [
-        run().watched().assert(1, Unknown, DiskLoss),
+        run().watched().assert(1, Invalid, DiskLoss),
         run().assert(1, Invalid, CauseKind::Unknown),
     ] {
         let evidence = &verdict.measures.causes[0].evidence;
@@ -196,6 +196,31 @@ fn a_replica_that_returns_with_a_shorter_log_is_the_cause() {
     }
     let without_outage = only_replica().watched().leads(30, 1, 1, &[1]);
     without_outage.assert(1, Invalid, CauseKind::Unknown);
+}
+
+#[test]
+fn a_disk_loss_under_a_watch_is_forbidden_and_is_not_put_down_to_the_broker() {
+    let only_replica = (Component::Configuration, Some(Recommendation::AddReplicas));
+    for (replicas, expected) in [(1, only_replica), (3, (Component::Unknown, None))] {
+        let verdict = Run::new(json!({"replication_factor": replicas}), &[1])
+            .watched()
+            .has_record(11, 1, &[1])
+            .stops_responding(20, "n1")
+            .leads(30, 1, 1, &[1])
+            .assert(1, Invalid, DiskLoss);
+        let finding = &verdict.findings[0];
+        assert_eq!((finding.cause.component, finding.recommendation), expected);
+    }
+}
+
+#[test]
+fn a_disk_loss_under_a_watch_is_undecided_for_a_record_that_was_not_committed() {
+    Run::new(json!({"acks": 1}), ALL)
+        .watched()
+        .has_record(11, 0, ALL)
+        .stops_responding(20, "n1")
+        .leads(30, 1, 1, ALL)
+        .assert(1, Unknown, DiskLoss);
 }
 
 #[test]
@@ -266,6 +291,6 @@ fn a_wiped_log_that_outgrew_its_last_polled_end_is_a_disk_loss_only_for_the_last
             .stops_responding(20, "n1")
             .observe(30, 1, regrown)
     };
-    run(&[1]).assert(1, Unknown, DiskLoss);
+    run(&[1]).assert(1, Invalid, DiskLoss);
     run(ALL).assert(1, Invalid, CauseKind::Unknown);
 }

@@ -63,7 +63,7 @@ fn wipes_the_only_replica(kafka: &Kafka) {
     }
     // Kafka does not always elect a replica that has returned with another directory id.
     kafka.control(&format!("admin elect-unclean {}", topic(&run)));
-    finish(run, 2, &["disk-loss"]);
+    finish(run, 1, &["disk-loss"]);
 }
 
 fn weakens_the_topic_in_an_outage(kafka: &Kafka) {

@@ -62,16 +62,6 @@ impl Election<'_> {
                 self.has_no_intact_candidate(damage, eligible),
             ));
         }
-        if self.timeline.is_shared
-            && let Some(outage) = self.outage_with_data_loss(eligible)
-        {
-            // A broker that discards records when it starts would look the same.
-            let evidence = format!(
-                "{outage} It then led the partition. Its disk was replaced or lost data. {} had been in sync.",
-                self.names(eligible)
-            );
-            return Some(CauseKind::DiskLoss.because(Permitted::Undecided, evidence));
-        }
         // An unclean election makes its winner the only ISR member.
         let is_alone = self
             .term
@@ -79,17 +69,39 @@ impl Election<'_> {
             .first()
             .is_some_and(|isr| isr.members == [self.leader]);
         let may_be_unclean = is_alone && eligible.members.len() > 1 && !self.had_record(0);
-        (may_be_unclean && self.may_be_unclean()).then(|| {
+        if may_be_unclean && self.may_be_unclean() {
             let evidence = format!(
                 "{}. It may have left the ISR between two observations.",
                 self.summary()
             );
-            CauseKind::Unknown.because(Permitted::Undecided, evidence)
-        })
+            return Some(CauseKind::Unknown.because(Permitted::Undecided, evidence));
+        }
+        self.disk_loss_without_fault(eligible)
+    }
+
+    /// Only in a cluster that others administer can a disk lose data without an injected fault.
+    fn disk_loss_without_fault(&self, eligible: &Isr) -> Option<LossCause> {
+        if !self.timeline.is_shared {
+            return None;
+        }
+        let outage = self.outage_with_data_loss(eligible)?;
+        let evidence = format!(
+            "{outage} It then led the partition. Its disk was replaced or lost data. {} had been in sync.",
+            self.names(eligible)
+        );
+        let is_only_replica = self.is_only_replica(eligible);
+        Some(LossCause::disk_loss_without_fault(evidence, is_only_replica))
+    }
+
+    fn is_only_replica(&self, eligible: &Isr) -> bool {
+        self.settings.replication_factor == 1 && eligible.members == [self.leader]
     }
 
     /// Returns an undecided cause if a leader that nobody saw may have been entitled to lack the record.
     fn possible_skipped_leader(&self, eligible: &Isr, is_explained: bool) -> Option<LossCause> {
+        if is_explained && self.is_only_replica(eligible) {
+            return None;
+        }
         let last_led = self.before.iter().rposition(|term| term.leader.is_some())?;
         let terms = &self.before[last_led..];
         let mut pairs = terms.iter().zip(terms[1..].iter().chain([self.term]));

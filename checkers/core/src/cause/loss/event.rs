@@ -2,8 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::cause::CauseKind;
-use crate::finding::{Decision, Permitted};
+use crate::cause::{Cause, CauseKind, Component};
+use crate::finding::{Decision, Permitted, Recommendation};
 
 /// The observed event behind a loss. All records that one election lost share it.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -23,13 +23,39 @@ pub struct LossCause {
 }
 
 impl LossCause {
+    /// Returns the event in which an in-sync replica came back without committed records, although no
+    /// injected fault had touched its disk. This is the rule for every topic of a watch.
+    ///
+    /// Somebody may have replaced the disk, or the broker may have discarded the records. No setting
+    /// allows either, and the operator has to stop before the next broker does the same.
+    pub fn disk_loss_without_fault(evidence: String, is_only_replica: bool) -> Self {
+        Self {
+            had_one_replica: is_only_replica,
+            ..CauseKind::DiskLoss.because(Permitted::No, evidence)
+        }
+    }
+
+    /// Returns whether a disk lost the records, and no injected fault had touched it.
+    pub fn is_disk_loss_without_fault(&self) -> bool {
+        self.kind == CauseKind::DiskLoss && self.faults.is_empty()
+    }
+
+    /// Returns the cause and the fix of a [disk loss without a fault](Self::disk_loss_without_fault).
+    /// If there were other replicas, nothing shows whether a broker or an operator is responsible.
+    pub fn explain_disk_loss(&self) -> (Cause, Option<Recommendation>) {
+        let (component, recommendation) = if self.had_one_replica {
+            (Component::Configuration, Some(Recommendation::AddReplicas))
+        } else {
+            (Component::Unknown, None)
+        };
+        let cause = component.because(&self.evidence).through(self.kind);
+        (cause, recommendation)
+    }
+
     /// Returns whether the event may be an administrator's doing, which no setting prevents.
     pub fn may_be_administrative(&self) -> bool {
-        match self.kind {
-            CauseKind::LogStartMoved | CauseKind::TopicDeleted => true,
-            CauseKind::DiskLoss => self.faults.is_empty(),
-            _ => false,
-        }
+        matches!(self.kind, CauseKind::LogStartMoved | CauseKind::TopicDeleted)
+            || self.is_disk_loss_without_fault()
     }
 
     /// Returns the decision on a finding that only this event can permit.

@@ -544,6 +544,10 @@ impl Search<'_> {
                 Some(election.damaged(election.damage(election.leader)?, isr, Permitted::Yes))
             })
         };
+        // A record that was never known to be committed need not have survived a restart.
+        if let Some(cause) = best.as_mut().filter(|cause| cause.is_disk_loss_without_fault()) {
+            cause.permitted = Permitted::Undecided;
+        }
         change.or_else(own_damage).or(best)
     }
 

@@ -4,7 +4,7 @@
 //! records soon hide a truncation. The end of an earlier epoch has neither problem (KIP-320), and
 //! retention and compaction never lower it.
 
-use plimsoll_checkers_core::cause::{Cause, CauseKind, Component};
+use plimsoll_checkers_core::cause::{Cause, CauseKind, Component, LossCause};
 use plimsoll_checkers_core::finding::{Anomaly, Permitted, Recommendation};
 use plimsoll_checkers_core::guarantees::{SaferSetting, SaferSettings};
 use plimsoll_checkers_core::history::events::{Leadership, ShortLog, WatchEvent};
@@ -111,10 +111,7 @@ fn decide(event: &WatchEvent, log: &ShortLog) -> (Permitted, Cause, Option<Recom
     };
     if !epochs.is_empty() && epochs.iter().all(|epoch| epoch.replicas == [leader]) {
         let text = format!("n{leader}, the only replica, returned with {disk}.");
-        let cause = Component::Configuration
-            .because(text)
-            .through(CauseKind::DiskLoss);
-        return (Permitted::No, cause, Some(Recommendation::AddReplicas));
+        return decide_disk_loss(&LossCause::disk_loss_without_fault(text, true));
     }
     let pairs = || epochs.iter().zip(epochs.iter().skip(1));
     let was_in_sync = epochs
@@ -124,10 +121,7 @@ fn decide(event: &WatchEvent, log: &ShortLog) -> (Permitted, Cause, Option<Recom
     let saw_all = pairs().all(|(one, next)| one.epoch.checked_add(1) == Some(next.epoch));
     if was_in_sync && saw_no_other && saw_all {
         let text = format!("n{leader} was in the ISR and returned with {disk}.");
-        let cause = Component::Unknown
-            .because(text)
-            .through(CauseKind::DiskLoss);
-        return (Permitted::No, cause, None);
+        return decide_disk_loss(&LossCause::disk_loss_without_fault(text, false));
     }
     let unclean = pairs().find(|(one, next)| one.was_eligible(next) == Some(false));
     if let Some(winner) = unclean.and_then(|(_, next)| next.leader) {
@@ -149,6 +143,11 @@ fn decide(event: &WatchEvent, log: &ShortLog) -> (Permitted, Cause, Option<Recom
         Permitted::No
     };
     (permitted, Component::Unknown.because(text), None)
+}
+
+fn decide_disk_loss(loss: &LossCause) -> (Permitted, Cause, Option<Recommendation>) {
+    let (cause, recommendation) = loss.explain_disk_loss();
+    (loss.permitted, cause, recommendation)
 }
 
 /// As in the probe topic, the topic's own setting decides whether an unclean election is permitted.

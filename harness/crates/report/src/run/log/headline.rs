@@ -3,7 +3,7 @@
 use plimsoll_checkers::guarantees::{Flush, Replication, Scope};
 use plimsoll_checkers::history::Requirement;
 use plimsoll_checkers::other_topics::is_watched;
-use plimsoll_checkers::{Anomaly, LogVerdict, Measures, Permitted, Validity, log_anomalies};
+use plimsoll_checkers::{Anomaly, LogVerdict, LossCause, Measures, Permitted, Validity, log_anomalies};
 
 use super::{at_risk, changes, loss_cause, other_topics};
 use crate::document::Headline;
@@ -283,8 +283,11 @@ fn why_forbidden(context: &Context<'_>, verdict: &LogVerdict) -> String {
     } else {
         verdict.guarantees.without_strict()
     };
+    let mut causes = verdict.measures.causes.iter();
+    let has_lost_disk = causes.any(LossCause::is_disk_loss_without_fault);
     let reason = match (&guarantees.settings, guarantees.strict) {
         (Some(_), true) => "--strict forbids every loss.",
+        (_, false) if has_lost_disk => "A broker must keep its committed records when it restarts.",
         (None, true) => "With unknown settings, every loss is forbidden.",
         (None, false) => "The guarantees forbid this.",
         (Some(_), false) if guarantees.permits(Anomaly::LostWrite, Scope::Any).is_some() => {

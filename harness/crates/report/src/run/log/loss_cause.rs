@@ -74,8 +74,9 @@ fn against_settings(context: &Context<'_>, event: &LossCause) -> String {
     let findings = context.main_findings();
     let first = findings.into_iter().next();
     match first.filter(|finding| !finding.cause.kind.is_unknown() && !finding.is_permitted()) {
-        Some(finding) => cause::explain(finding),
-        None => event.kind.description().to_owned(),
+        // The event's evidence follows anyway.
+        Some(finding) if finding.cause.evidence != event.evidence => cause::explain(finding),
+        _ => event.kind.description().to_owned(),
     }
 }
 
