@@ -143,7 +143,7 @@ pub enum Anomaly {
     UnreadRecords,
     /// A deletion or a change of settings removed records that may still have been needed.
     RemovedRecords,
-    /// A group without consumers was moved past records.
+    /// A group was moved past records that it had not read.
     ForwardReset,
     /// A group without consumers was moved back.
     BackwardReset,

@@ -58,11 +58,11 @@ pub enum Recommendation {
     ResetGroupOffsets,
     /// A group's offset was moved or removed.
     RestoreGroupOffsets,
-    /// A group may have started a new partition at its end.
+    /// A group has started a new partition at its end, or may have.
     StartAtEarliest,
     /// A topic was deleted with records that may have been needed.
     CheckBeforeDeleting,
-    /// A topic was changed to keep less.
+    /// A topic was changed to keep less, or to be compacted.
     RestoreTopicSettings,
     /// The controllers lost the cluster's metadata.
     ProtectMetadata,

@@ -139,6 +139,7 @@ fn each_mistake_is_reported_when_it_happens(kafka: &Kafka) {
             "expiring-0 had lost 1,800 records that group late",
             "purged-0 had lost 800 records that group slow",
             "growing had changed partitions from 1 to 2",
+            "before group follower was assigned it",
             "an ACL no longer let the watch describe salaries",
         ],
     );

@@ -90,7 +90,10 @@ impl Election<'_> {
             self.names(eligible)
         );
         let is_only_replica = self.is_only_replica(eligible);
-        Some(LossCause::disk_loss_without_fault(evidence, is_only_replica))
+        Some(LossCause::disk_loss_without_fault(
+            evidence,
+            is_only_replica,
+        ))
     }
 
     fn is_only_replica(&self, eligible: &Isr) -> bool {

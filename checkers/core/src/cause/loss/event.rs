@@ -54,8 +54,10 @@ impl LossCause {
 
     /// Returns whether the event may be an administrator's doing, which no setting prevents.
     pub fn may_be_administrative(&self) -> bool {
-        matches!(self.kind, CauseKind::LogStartMoved | CauseKind::TopicDeleted)
-            || self.is_disk_loss_without_fault()
+        matches!(
+            self.kind,
+            CauseKind::LogStartMoved | CauseKind::TopicDeleted
+        ) || self.is_disk_loss_without_fault()
     }
 
     /// Returns the decision on a finding that only this event can permit.

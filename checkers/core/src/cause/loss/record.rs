@@ -545,7 +545,10 @@ impl Search<'_> {
             })
         };
         // A record that was never known to be committed need not have survived a restart.
-        if let Some(cause) = best.as_mut().filter(|cause| cause.is_disk_loss_without_fault()) {
+        if let Some(cause) = best
+            .as_mut()
+            .filter(|cause| cause.is_disk_loss_without_fault())
+        {
             cause.permitted = Permitted::Undecided;
         }
         change.or_else(own_damage).or(best)

@@ -116,11 +116,13 @@ pub enum OffsetChange {
     Overtaken {
         /// The offsets that were removed, and that the group had not committed.
         offsets: Range<i64>,
-        /// Whether the group had consumers, which may have fetched some of the records.
-        is_active: bool,
+        /// Whether its consumers can have read these records nevertheless.
+        consumers: ConsumerState,
     },
     /// It moved over these offsets while the group had no consumer.
     MovedAhead(Range<i64>),
+    /// It moved over these offsets as in a reset, but a consumer that no poll saw may have read them.
+    MayHaveMovedAhead(Range<i64>),
     /// It moved back over these offsets while the group had no consumer.
     MovedBack(Range<i64>),
     /// It no longer exists. The range is from the last offset to the high watermark.
@@ -132,8 +134,39 @@ pub enum OffsetChange {
         /// The high watermark.
         end: i64,
     },
-    /// A new partition had this many records before any member of the group was assigned it.
-    AssignedLate(i64),
+    /// The topic became compacted while the group had these records left to read.
+    Compactable(GroupBacklog),
+    /// The group has a new partition to read. A later event about the same partition replaces this one.
+    NewPartition(PartitionStart),
+}
+
+/// Where a group starts to read a partition that got records before any member was assigned it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum PartitionStart {
+    /// Nothing shows whether it reads those records.
+    Unknown {
+        /// Their number.
+        records: i64,
+    },
+    /// It has read the first of them.
+    Beginning,
+    /// It has started after these offsets.
+    After(Range<i64>),
+}
+
+/// What the polls show about the consumers of a group, and so about the records that it has not
+/// committed. Of the states of several partitions, the greatest is that of their topic.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum ConsumerState {
+    /// The group has none.
+    #[default]
+    Stopped,
+    /// They may be stuck, or may have read every record.
+    Unknown,
+    /// Their own commits show that they lag, although they may have fetched some of the records.
+    Behind,
 }
 
 /// What a topic held when it was last polled.
@@ -158,8 +191,8 @@ pub struct GoneTopic {
 pub struct GroupBacklog {
     /// The number of their offsets.
     pub records: u64,
-    /// Whether the group has consumers, which may have fetched some of them.
-    pub is_active: bool,
+    /// Whether its consumers can have read them nevertheless.
+    pub consumers: ConsumerState,
 }
 
 /// What an operator can change about a topic.
@@ -326,7 +359,7 @@ pub struct TopicsFollowed {
     pub deleted: NameList,
     /// The topics whose settings, partitions or replication factor changed.
     pub reconfigured: NameList,
-    /// The groups that were listed, but whose offsets were never read.
+    /// The groups whose offsets were never read, or could no longer be read at the end.
     pub unread_groups: NameList,
     /// The groups with a committed offset that was outside the log when it was first read.
     pub stale_groups: NameList,

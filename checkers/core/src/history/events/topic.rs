@@ -145,6 +145,11 @@ impl TopicConfig {
         self.is_compacted() && !self.has_policy("delete")
     }
 
+    /// Returns whether the topic is compacted, and is known not to have been with the `earlier` settings.
+    pub fn compacts_unlike(&self, earlier: &Self) -> bool {
+        self.is_compacted() && earlier.cleanup_policy.is_some() && !earlier.is_compacted()
+    }
+
     /// Returns whether retention can remove records that the `earlier` settings kept.
     pub fn keeps_less_than(&self, earlier: &Self) -> bool {
         let is_lower = |limit: Option<i64>, earlier: Option<i64>| match (limit, earlier) {

@@ -23,7 +23,11 @@ pub(super) fn outage(event: &WatchEvent, outage: &WriteOutage) -> Assessment {
             format!("{key} could take writes again, after an outage of {length} since {from}")
         }
     };
-    let (evidence, recommendation) = explain(outage);
+    let (mut evidence, recommendation) = explain(outage);
+    let is_unconfirmed = matches!(outage.obstacle, WriteObstacle::SilentLeader(_));
+    if is_unconfirmed {
+        evidence += " If only the watch's own connection failed, other clients were not affected.";
+    }
     let component = match recommendation {
         Some(Recommendation::AddReplicas | Recommendation::KeepSpareReplica) => {
             Component::Configuration
@@ -37,6 +41,7 @@ pub(super) fn outage(event: &WatchEvent, outage: &WriteOutage) -> Assessment {
         amount,
         clause,
         permitted: Permitted::Yes,
+        is_unconfirmed,
         cause: component.because(evidence),
         recommendation,
     }

@@ -4,40 +4,52 @@ use std::ops::Range;
 
 use plimsoll_checkers_core::cause::{CauseKind, Component};
 use plimsoll_checkers_core::finding::{Anomaly, Permitted, Recommendation};
-use plimsoll_checkers_core::history::events::{OffsetChange, WatchEvent};
+use plimsoll_checkers_core::history::events::{
+    ConsumerState, OffsetChange, PartitionStart, WatchEvent,
+};
 
 use super::{Accuracy, Amount, Assessment, key};
 
 const NO_MEMBERS: &str =
     "The group had no members, so a tool or another client outside the group set its offset.";
 
-pub(super) fn assess(event: &WatchEvent, group: &str, change: &OffsetChange) -> Assessment {
+pub(super) fn assess(event: &WatchEvent, group: &str, change: &OffsetChange) -> Option<Assessment> {
     let assessment = match change {
-        OffsetChange::Overtaken { offsets, is_active } => {
-            overtaken(event, group, offsets, *is_active)
+        OffsetChange::Overtaken { offsets, consumers } => {
+            overtaken(event, group, offsets, *consumers)
         }
         OffsetChange::MovedAhead(offsets) => moved_ahead(event, group, offsets),
+        OffsetChange::MayHaveMovedAhead(offsets) => may_have_moved_ahead(event, group, offsets),
         OffsetChange::MovedBack(offsets) => moved_back(event, group, offsets),
         OffsetChange::Removed(unread) => removed(event, group, unread),
         OffsetChange::BeyondEnd { offset, end } => beyond_end(event, group, *offset, *end),
-        OffsetChange::AssignedLate(records) => assigned_late(event, group, *records),
+        OffsetChange::Compactable(backlog) => compactable(event, group, backlog.records),
+        OffsetChange::NewPartition(start) => match start {
+            PartitionStart::Unknown { records } => assigned_late(event, group, *records),
+            PartitionStart::After(offsets) => started_after(event, group, offsets),
+            PartitionStart::Beginning => return None,
+        },
     };
-    Assessment {
+    Some(Assessment {
         group: Some(group.to_owned()),
         ..assessment
-    }
+    })
 }
 
-fn overtaken(event: &WatchEvent, group: &str, offsets: &Range<i64>, is_active: bool) -> Assessment {
-    let mut evidence = format!(
+fn overtaken(
+    event: &WatchEvent,
+    group: &str,
+    offsets: &Range<i64>,
+    consumers: ConsumerState,
+) -> Assessment {
+    let evidence = format!(
         "Retention or DeleteRecords moved the start of the log to {}, past the group's offset.",
         offsets.end
     );
-    let mut accuracy = Accuracy::Exact;
-    if is_active {
-        evidence += " Its consumers may have fetched some of these records before that.";
-        accuracy = Accuracy::AtMost;
-    }
+    let accuracy = match consumers {
+        ConsumerState::Stopped => Accuracy::Exact,
+        ConsumerState::Unknown | ConsumerState::Behind => Accuracy::AtMost,
+    };
     let amount = Amount::of_offsets(offsets, accuracy, &event.config);
     let clause = format!(
         "{} had lost {} that group {group} had not committed",
@@ -48,7 +60,21 @@ fn overtaken(event: &WatchEvent, group: &str, offsets: &Range<i64>, is_active: b
     let mut found = Assessment::permitted(Anomaly::UnreadRecords, clause, evidence, recommendation);
     found.cause.kind = CauseKind::LogStartMoved;
     (found.offset, found.amount) = (Some(offsets.start), amount);
-    found
+    found.given(consumers)
+}
+
+/// Compaction changes no offset, so the polls cannot see what it removes.
+fn compactable(event: &WatchEvent, group: &str, records: u64) -> Assessment {
+    let amount = Amount::of_records(records, Accuracy::AtMost, &event.config);
+    let clause = format!(
+        "{} had become compacted with {} that group {group} had not committed",
+        event.topic,
+        amount.records()
+    );
+    let evidence = "Compaction removes each of them that a later record with the same key has replaced. The group misses none if every key is unique.";
+    let recommendation = Recommendation::RestoreTopicSettings;
+    let found = Assessment::permitted(Anomaly::UnreadRecords, clause, evidence, recommendation);
+    Assessment { amount, ..found }.unconfirmed()
 }
 
 fn moved_ahead(event: &WatchEvent, group: &str, offsets: &Range<i64>) -> Assessment {
@@ -66,6 +92,24 @@ fn moved_ahead(event: &WatchEvent, group: &str, offsets: &Range<i64>) -> Assessm
         amount,
         ..Assessment::permitted(Anomaly::ForwardReset, clause, NO_MEMBERS, recommendation)
     }
+}
+
+fn may_have_moved_ahead(event: &WatchEvent, group: &str, offsets: &Range<i64>) -> Assessment {
+    let found = moved_ahead(event, group, offsets);
+    let clause = format!(
+        "group {group} had moved from offset {} to {} of {}, and may have skipped {}",
+        offsets.start,
+        offsets.end,
+        key(event),
+        found.amount.records()
+    );
+    let evidence = "Either a tool reset its offset, or a consumer that the polls did not see read these records. Check whether anybody has reset the group.";
+    let found = Assessment {
+        clause,
+        cause: Component::Unknown.because(evidence),
+        ..found
+    };
+    found.unconfirmed()
 }
 
 fn moved_back(event: &WatchEvent, group: &str, offsets: &Range<i64>) -> Assessment {
@@ -117,6 +161,7 @@ fn beyond_end(event: &WatchEvent, group: &str, offset: i64, end: i64) -> Assessm
             key(event)
         ),
         permitted: Permitted::Undecided,
+        is_unconfirmed: false,
         cause: Component::Unknown.because(evidence),
         recommendation: None,
     }
@@ -125,17 +170,36 @@ fn beyond_end(event: &WatchEvent, group: &str, offset: i64, end: i64) -> Assessm
 /// A group that starts at the end commits the same offsets as one that reads these records quickly.
 fn assigned_late(event: &WatchEvent, group: &str, records: i64) -> Assessment {
     let amount = Amount::of_offsets(&(0..records), Accuracy::AtLeast, &event.config);
+    let key = key(event);
     let clause = format!(
-        "the new partition {} had received {} before group {group} was assigned it",
-        key(event),
+        "the new partition {key} had received {} before group {group} was assigned it",
         amount.records()
     );
-    let evidence = "If the group's consumers have auto.offset.reset=latest, which is the default, they skip these records. The brokers do not know that setting.";
+    let evidence = format!(
+        "The group's consumers skip these records if they have auto.offset.reset=latest, which the brokers do not know. A Java consumer logs where it starts, as \"Resetting offset for partition {key}\"."
+    );
     let recommendation = Recommendation::StartAtEarliest;
-    Assessment {
+    let found = Assessment {
         offset: Some(0),
         amount,
-        permitted: Permitted::Undecided,
         ..Assessment::permitted(Anomaly::LateAssignment, clause, evidence, recommendation)
+    };
+    found.unconfirmed()
+}
+
+fn started_after(event: &WatchEvent, group: &str, offsets: &Range<i64>) -> Assessment {
+    let amount = Amount::of_offsets(offsets, Accuracy::Exact, &event.config);
+    let clause = format!(
+        "group {group} had started the new partition {} at offset {}, so it skips {}",
+        key(event),
+        offsets.end,
+        amount.records()
+    );
+    let evidence = "The group started at the end of the log, as it does with auto.offset.reset=latest. Its first commit there lacks the leader epoch that it commits after reading a record.";
+    let recommendation = Recommendation::StartAtEarliest;
+    Assessment {
+        offset: Some(offsets.start),
+        amount,
+        ..Assessment::permitted(Anomaly::ForwardReset, clause, evidence, recommendation)
     }
 }

@@ -22,6 +22,9 @@ pub struct Impact {
     /// The records in all partitions, or the downtime of the partition that had the most.
     #[serde(skip_serializing_if = "has_no_figure")]
     pub amount: Amount,
+    /// Whether it may have cost no records and no writes at all.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_unconfirmed: bool,
 }
 
 fn has_no_figure(amount: &Amount) -> bool {
@@ -32,13 +35,18 @@ fn has_no_figure(amount: &Amount) -> bool {
 pub(super) fn add_up(assessed: &[(&WatchEvent, Assessment)]) -> Vec<Impact> {
     let mut amounts: BTreeMap<_, BTreeMap<Option<i32>, Amount>> = BTreeMap::new();
     for (event, found) in assessed {
-        let subject = (found.anomaly, &event.topic, &found.group);
+        let subject = (
+            found.anomaly,
+            found.is_unconfirmed,
+            &event.topic,
+            &found.group,
+        );
         let partitions = amounts.entry(subject).or_default();
         let amount = partitions.entry(event.partition).or_default();
         *amount = amount.plus(found.amount);
     }
     let mut impacts = Vec::new();
-    for ((anomaly, topic, group), partitions) in amounts {
+    for ((anomaly, is_unconfirmed, topic, group), partitions) in amounts {
         let each = partitions.into_values();
         let amount = if anomaly == Anomaly::WriteOutage {
             each.max_by_key(|amount| amount.value)
@@ -50,20 +58,45 @@ pub(super) fn add_up(assessed: &[(&WatchEvent, Assessment)]) -> Vec<Impact> {
             topic: topic.clone(),
             group: group.clone(),
             amount: amount.unwrap_or_default(),
+            is_unconfirmed,
         });
     }
-    impacts.sort_by_key(|impact| (severity(impact.anomaly), Reverse(impact.amount.value)));
+    impacts.sort_by_key(|impact| (impact.rank(), Reverse(impact.amount.value)));
     impacts
 }
 
-/// Returns a sentence for each anomaly of `impacts`, which must be in the order of a verdict.
+/// Returns the text about each anomaly of `impacts`, which must be in the order of a verdict.
 pub fn summarize(impacts: &[Impact]) -> Vec<String> {
-    let by_anomaly = impacts.chunk_by(|one, next| one.anomaly == next.anomaly);
+    let by_anomaly = impacts.chunk_by(|one, next| one.rank() == next.rank());
     let sentences = by_anomaly.map(|same| {
         let subjects = NameList::from_iter(same.iter().map(Impact::describe));
-        format!("{} {}.", opening(same[0].anomaly), first_names(&subjects))
+        let (anomaly, subjects) = (same[0].anomaly, first_names(&subjects));
+        if same[0].is_unconfirmed {
+            unconfirmed(anomaly, &subjects)
+        } else {
+            format!("{} {subjects}.", opening(anomaly))
+        }
     });
     sentences.collect()
+}
+
+/// Says what may have happened to the `subjects`.
+fn unconfirmed(anomaly: Anomaly, subjects: &str) -> String {
+    match anomaly {
+        Anomaly::UnreadRecords => {
+            format!("Records may have been removed before a group read them in {subjects}.")
+        }
+        Anomaly::ForwardReset => {
+            format!("A group may have been moved past unread records of {subjects}.")
+        }
+        Anomaly::LateAssignment => format!(
+            "A group may have skipped the start of new partitions of {subjects}. Check its consumers' auto.offset.reset: they skip these records with latest, which is the default, and read them with earliest."
+        ),
+        Anomaly::WriteOutage => {
+            format!("No writes were possible from the watch's machine to {subjects}.")
+        }
+        _ => format!("There may be a finding in {subjects}."),
+    }
 }
 
 /// Returns the words that a list of topics completes to a sentence.
@@ -74,7 +107,6 @@ fn opening(anomaly: Anomaly) -> &'static str {
         Anomaly::UnreadRecords => "Records that a group had not read were removed from",
         Anomaly::RemovedRecords => "Records were deleted from",
         Anomaly::ForwardReset => "A group was moved past unread records of",
-        Anomaly::LateAssignment => "A group may have skipped the start of new partitions of",
         Anomaly::WriteOutage => "No writes were possible to",
         Anomaly::BackwardReset => "A group was moved back, and will repeat records of",
         Anomaly::RemovedOffset => "A group lost its committed offsets in",
@@ -86,6 +118,10 @@ fn opening(anomaly: Anomaly) -> &'static str {
 }
 
 impl Impact {
+    fn rank(&self) -> (Option<usize>, bool) {
+        (severity(self.anomaly), self.is_unconfirmed)
+    }
+
     /// Formats it as in "orders (at least 2,700 records, group billing)".
     fn describe(&self) -> String {
         let mut details = Vec::new();

@@ -4,12 +4,12 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use plimsoll_checkers_core::history::events::{
-    Fragility, TopicsFollowed, WatchEvent, WatchedChange,
+    Fragility, OffsetChange, PartitionStart, TopicsFollowed, WatchEvent, WatchedChange,
 };
 
 use super::availability::recommend;
 use super::removal::list_changes;
-use super::{assess_all, first_names, timed};
+use super::{assess_all, first_names, key, timed};
 
 /// Returns a warning for each reason why some topics cannot take writes while one broker restarts.
 pub fn restart_warnings(followed: &TopicsFollowed) -> Vec<String> {
@@ -28,7 +28,7 @@ pub fn restart_warnings(followed: &TopicsFollowed) -> Vec<String> {
     warnings.collect()
 }
 
-/// Describes what happened to a whole topic, whether or not that is a finding.
+/// Describes what happened to a whole topic, whether or not that is a finding, and what ends a warning.
 pub fn describe_change(event: &WatchEvent) -> Option<String> {
     let topic = &event.topic;
     let clause = match &event.change {
@@ -37,6 +37,10 @@ pub fn describe_change(event: &WatchEvent) -> Option<String> {
             let mut clause = format!("{topic} had changed {changes}");
             if after.config.keeps_less_than(&before.config) {
                 clause += ", so retention can remove records that it kept before";
+            } else if after.config.compacts_unlike(&before.config) {
+                clause += ", so it keeps only the last record of each key, and refuses records without one";
+            } else if after.partitions > before.partitions {
+                clause += ", so a key can now go to another partition than its earlier records";
             }
             clause
         }
@@ -50,6 +54,13 @@ pub fn describe_change(event: &WatchEvent) -> Option<String> {
             format!("an ACL no longer let the watch describe {topic}, so it is not checked")
         }
         WatchedChange::Returned => format!("{topic} was visible again, and had not been deleted"),
+        WatchedChange::Group {
+            group,
+            change: OffsetChange::NewPartition(PartitionStart::Beginning),
+        } => format!(
+            "group {group} had started the new partition {} at its beginning, so it skips nothing",
+            key(event)
+        ),
         _ => return None,
     };
     Some(timed(event, &clause))

@@ -5,7 +5,8 @@
 //! what follows from them, and a partition that could not be checked at the end prevents a pass.
 //!
 //! What an operator or retention may do is permitted, but is still a finding if it costs records or
-//! writes. Only a loss that no setting accounts for is a violation.
+//! writes. Only a loss that no setting accounts for is a violation. If a correct client can cause the
+//! same observations as a loss, the finding is undecided, and says that the loss may have happened.
 
 mod amount;
 mod availability;
@@ -23,7 +24,8 @@ use plimsoll_checkers_core::coverage::{FaultCoverage, NotTested};
 use plimsoll_checkers_core::finding::{Anomaly, Decision, Finding, Permitted, Recommendation};
 use plimsoll_checkers_core::guarantees::Guarantees;
 use plimsoll_checkers_core::history::events::{
-    NameList, TopicsFollowed, UncheckedReason, WatchEvent, WatchedChange,
+    ConsumerState, NameList, OffsetChange, TopicsFollowed, UncheckedReason, WatchEvent,
+    WatchedChange,
 };
 use plimsoll_checkers_core::history::{History, Requirement};
 use plimsoll_checkers_core::statistics::{and_list, seconds};
@@ -52,7 +54,7 @@ pub(crate) const ANOMALIES: [(Anomaly, &str); 12] = [
     ),
     (
         Anomaly::ForwardReset,
-        "a group without consumers was moved past records",
+        "a group was moved past records that it had not read",
     ),
     (
         Anomaly::LateAssignment,
@@ -169,6 +171,7 @@ impl OtherTopics {
 fn current_events(history: &History) -> Vec<WatchEvent> {
     let mut events = Vec::new();
     let mut outages = BTreeSet::new();
+    let mut starts = BTreeSet::new();
     let mut returned = BTreeSet::new();
     for (_, event) in history.observations::<WatchEvent>().rev() {
         let topic = (event.topic.clone(), event.topic_id.clone());
@@ -176,6 +179,10 @@ fn current_events(history: &History) -> Vec<WatchEvent> {
             WatchedChange::Outage(outage) => {
                 outages.insert((topic, event.partition, outage.from_ns))
             }
+            WatchedChange::Group {
+                group,
+                change: OffsetChange::NewPartition(_),
+            } => starts.insert((topic, event.partition, group.clone())),
             WatchedChange::Gone(_) => !returned.contains(&topic),
             WatchedChange::Returned => {
                 returned.insert(topic);
@@ -238,6 +245,8 @@ struct Assessment {
     /// What happened, without the time and the final period.
     clause: String,
     permitted: Permitted,
+    /// Whether it may have cost no records and no writes at all.
+    is_unconfirmed: bool,
     /// Its evidence says why it happened or what follows from it.
     cause: Cause,
     recommendation: Option<Recommendation>,
@@ -258,8 +267,33 @@ impl Assessment {
             amount: Amount::default(),
             clause,
             permitted: Permitted::Yes,
+            is_unconfirmed: false,
             cause: Component::Configuration.because(evidence),
             recommendation: Some(recommendation),
+        }
+    }
+
+    /// Makes it a loss that the polls can neither prove nor rule out.
+    fn unconfirmed(self) -> Self {
+        Self {
+            permitted: Permitted::Undecided,
+            is_unconfirmed: true,
+            ..self
+        }
+    }
+
+    /// Adds what the state of a group's `consumers` says about removed records that it had not committed.
+    fn given(mut self, consumers: ConsumerState) -> Self {
+        match consumers {
+            ConsumerState::Stopped => self,
+            ConsumerState::Behind => {
+                self.cause.evidence += " The group's consumers may have fetched some of them.";
+                self
+            }
+            ConsumerState::Unknown => {
+                self.cause.evidence += " The group's consumers may have read them before they committed. If they did not, their logs show an offset that was out of range, or an unknown topic.";
+                self.unconfirmed()
+            }
         }
     }
 
@@ -306,7 +340,9 @@ fn assess(event: &WatchEvent) -> Vec<Assessment> {
             has_groups,
         } => Vec::from_iter(removal::expired(event, offsets, earlier, *has_groups)),
         WatchedChange::Gone(topic) => removal::gone(event, topic),
-        WatchedChange::Group { group, change } => vec![groups::assess(event, group, change)],
+        WatchedChange::Group { group, change } => {
+            Vec::from_iter(groups::assess(event, group, change))
+        }
         WatchedChange::Hidden | WatchedChange::Returned => Vec::new(),
     }
 }
@@ -329,9 +365,14 @@ pub fn evaluate_event(event: &WatchEvent, guarantees: &Guarantees) -> Vec<Findin
         .collect()
 }
 
-/// With `--strict`, every loss is forbidden.
+/// With `--strict`, every loss is forbidden, but not one that may not have happened.
 pub(crate) fn apply_strict(finding: Finding, guarantees: &Guarantees) -> Finding {
-    if !guarantees.strict || !LOSSES.contains(&finding.anomaly) || finding.is_violation() {
+    let is_loss = match finding.permitted {
+        // Only the cause of a truncation can be undecided.
+        Permitted::Undecided => finding.anomaly == Anomaly::LogTruncation,
+        Permitted::Yes | Permitted::No => LOSSES.contains(&finding.anomaly),
+    };
+    if !guarantees.strict || !is_loss || finding.is_violation() {
         return finding;
     }
     let forbidden = Decision::new(Permitted::No, "");

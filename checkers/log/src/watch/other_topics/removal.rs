@@ -8,7 +8,7 @@ use std::ops::Range;
 use plimsoll_checkers_core::cause::{CauseKind, Component};
 use plimsoll_checkers_core::finding::{Anomaly, Permitted, Recommendation};
 use plimsoll_checkers_core::history::events::{
-    GoneTopic, GroupBacklog, SettingChange, TopicConfig, WatchEvent,
+    ConsumerState, GoneTopic, GroupBacklog, SettingChange, TopicConfig, WatchEvent,
 };
 use plimsoll_checkers_core::statistics::and_list;
 
@@ -48,6 +48,7 @@ fn vanished(event: &WatchEvent, amount: Amount) -> Assessment {
         amount,
         clause,
         permitted: Permitted::No,
+        is_unconfirmed: false,
         cause: Component::Unknown
             .because(evidence)
             .through(CauseKind::TopicVanished),
@@ -56,10 +57,9 @@ fn vanished(event: &WatchEvent, amount: Amount) -> Assessment {
 }
 
 fn unread(event: &WatchEvent, group: &str, backlog: GroupBacklog) -> Assessment {
-    let accuracy = if backlog.is_active {
-        Accuracy::About
-    } else {
-        Accuracy::AtLeast
+    let accuracy = match backlog.consumers {
+        ConsumerState::Stopped => Accuracy::AtLeast,
+        ConsumerState::Unknown | ConsumerState::Behind => Accuracy::About,
     };
     let amount = Amount::of_records(backlog.records, accuracy, &event.config);
     let clause = format!(
@@ -68,10 +68,11 @@ fn unread(event: &WatchEvent, group: &str, backlog: GroupBacklog) -> Assessment 
         amount.records()
     );
     let evidence = "Deleting a topic deletes its records, whether or not they have been read.";
-    Assessment {
+    let found = Assessment {
         group: Some(group.to_owned()),
         ..deleted(Anomaly::UnreadRecords, clause, evidence, amount)
-    }
+    };
+    found.given(backlog.consumers)
 }
 
 fn deleted(anomaly: Anomaly, clause: String, evidence: &str, amount: Amount) -> Assessment {

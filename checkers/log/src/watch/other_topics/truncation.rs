@@ -30,6 +30,7 @@ pub(super) fn assess(event: &WatchEvent, log: &ShortLog) -> Vec<Assessment> {
         amount,
         clause: format!("{key} was found truncated {}", extent(log, first, amount)),
         permitted,
+        is_unconfirmed: false,
         cause,
         recommendation,
     };
@@ -42,6 +43,7 @@ pub(super) fn assess(event: &WatchEvent, log: &ShortLog) -> Vec<Assessment> {
             "group {group} had committed offset {offset} of {key}, but the log was truncated at {end}"
         ),
         permitted,
+        is_unconfirmed: false,
         cause: Component::Unknown
             .because("This follows from the truncation. Reset the group's offsets, or it can skip new records.")
             .through(CauseKind::Consequence),
@@ -72,6 +74,7 @@ pub(super) fn election(
             key(event)
         ),
         permitted,
+        is_unconfirmed: false,
         cause,
         recommendation,
     })

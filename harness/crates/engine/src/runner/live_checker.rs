@@ -89,6 +89,8 @@ mod tests {
         let skip = of_group(OffsetChange::MovedAhead(100..300));
         assert_eq!(stop_at(skip.clone(), false), None, "it is permitted");
         assert!(stop_at(skip, true).is_some(), "--strict forbids it");
+        let possible = of_group(OffsetChange::MayHaveMovedAhead(100..300));
+        assert_eq!(stop_at(possible, true), None, "it may not have happened");
         let beyond = of_group(OffsetChange::BeyondEnd {
             offset: 200,
             end: 100,

@@ -317,7 +317,7 @@ fn watch_with(changes: &[(&str, Value)]) -> History {
 fn a_watch_leads_with_every_topic_and_group_that_was_affected() {
     let overtaken = |group: &str, end: i64| {
         let change =
-            json!({"overtaken": {"offsets": {"start": 0, "end": end}, "is_active": false}});
+            json!({"overtaken": {"offsets": {"start": 0, "end": end}, "consumers": "stopped"}});
         json!({"group": {"group": group, "change": change}})
     };
     let outage = json!({"outage": {"from_ns": 0, "until_ns": 49_000_000_000_u64, "is_over": true,

@@ -108,10 +108,13 @@ impl Groups {
         self.were_listed.then(|| read.count() as u64)
     }
 
-    /// Returns the groups whose offsets have never been read.
+    /// Returns the groups whose offsets have never been read, or that no coordinator reports any more.
     pub fn unread(&self) -> NameList {
         let groups = self.by_name.iter();
-        let unread = groups.filter(|(_, group)| group.has_offsets.is_none());
+        let unread = groups.filter(|(_, group)| match group.has_offsets {
+            None => true,
+            Some(had_offsets) => had_offsets && group.unlisted_rounds > 0,
+        });
         unread.map(|(name, _)| name).collect()
     }
 }

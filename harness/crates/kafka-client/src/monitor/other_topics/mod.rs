@@ -4,6 +4,7 @@
 //! leads. The tracker compares the responses with the earlier ones. Only `thread` performs I/O.
 
 mod groups;
+mod new_partition;
 mod outage;
 mod partition;
 mod poll;
@@ -26,4 +27,6 @@ struct Round {
     end_ns: u64,
     /// Whether it is part of the final check, whose rounds follow each other without a pause.
     is_final: bool,
+    /// Whether so much time has passed since the round before that a member can have come and gone.
+    is_late: bool,
 }

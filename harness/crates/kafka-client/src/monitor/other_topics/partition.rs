@@ -6,9 +6,11 @@ use plimsoll_checkers::history::events::{
     GroupBacklog, Leadership, OffsetChange, ShortLog, TopicConfig, UncheckedReason, WatchedChange,
     Watermark,
 };
+use plimsoll_engine::session::key;
 
 use super::Round;
 use super::groups::{Group, Groups};
+use super::new_partition::AwaitedGroup;
 use super::outage::Availability;
 use super::poll::Reading;
 use super::progress::{Commit, Progress};
@@ -39,14 +41,6 @@ pub(super) struct Partition {
     pub is_due: bool,
     pub elections: u64,
     pub unconfirmed_elections: u64,
-}
-
-/// A group that is expected to start reading a new partition.
-#[derive(Debug, Default)]
-pub(super) struct AwaitedGroup {
-    pub is_assigned: bool,
-    /// The high watermark when no member was last seen to have the partition.
-    unassigned_end: i64,
 }
 
 impl Partition {
@@ -189,29 +183,36 @@ impl Partition {
         round: Round,
     ) -> Option<WatchedChange> {
         let mut log_start = self.earlier_watermark.and_then(|log| log.log_start);
+        let mut newest_start = self.watermark.and_then(|log| log.log_start);
         if config.keeps_every_key() {
             // Compaction removes only records that later ones have replaced.
             log_start = log_start.map(|start| start.min(committed.offset));
+            newest_start = None;
         }
         let commit = Commit {
             offset: committed.offset,
             has_leader_epoch: committed.has_leader_epoch,
-            round: round.number,
+            round,
             empty_since: group.empty_since,
             was_joined: group.was_joined,
             log_start,
             log_end: self.earlier_watermark.map(|log| log.high_watermark),
         };
         let progress = self.groups.entry(name.to_owned()).or_default();
-        let overtaken = progress.add(commit, round.is_final);
-        // A lower offset shows that the group has started at the beginning.
-        let late = self.awaited_groups.remove(name).and_then(|awaited| {
-            let end = awaited.unassigned_end;
-            (1..=commit.offset)
-                .contains(&end)
-                .then_some(OffsetChange::AssignedLate(end))
-        });
-        overtaken.or(late).map(|change| of_group(name, change))
+        let change = progress.add(commit, newest_start)?;
+        Some(of_group(name, change))
+    }
+
+    /// Returns where an awaited `group` has started, given its first offset. See [`AwaitedGroup::start`].
+    pub fn start_group(
+        &mut self,
+        group: &str,
+        first: CommittedOffset,
+        commits_epochs: bool,
+    ) -> Option<WatchedChange> {
+        let awaited = self.awaited_groups.remove(group)?;
+        let start = awaited.start(first, self.watermark, commits_epochs)?;
+        Some(of_group(group, OffsetChange::NewPartition(start)))
     }
 
     /// Notes the groups whose coordinator has responded without an offset for this partition.
@@ -223,17 +224,24 @@ impl Partition {
         }
     }
 
-    /// Notes whether the `group`, whose members have these partitions, has this one, which is `key`.
-    pub fn note_assignment(&mut self, group: &str, assignment: &BTreeSet<String>, key: &str) {
-        let Some(awaited) = self.awaited_groups.get_mut(group) else {
-            return;
-        };
-        awaited.is_assigned |= assignment.contains(key);
-        if !awaited.is_assigned
-            && let Some(log) = self.watermark
-        {
-            awaited.unassigned_end = log.high_watermark;
+    /// Returns the awaited groups that have just been found to be late for this partition.
+    pub fn review_assignments(
+        &mut self,
+        topic: &str,
+        index: i32,
+        groups: &Groups,
+    ) -> Vec<WatchedChange> {
+        let end = |log: Option<Watermark>| log.map_or(0, |log| log.high_watermark);
+        let ends = (end(self.earlier_watermark), end(self.watermark));
+        let mut changes = Vec::new();
+        for (name, awaited) in &mut self.awaited_groups {
+            if let Some(group) = groups.by_name.get(name)
+                && let Some(start) = awaited.observe(group, &key(topic, index), ends)
+            {
+                changes.push(of_group(name, OffsetChange::NewPartition(start)));
+            }
         }
+        changes
     }
 
     /// Returns the start or the end of an outage. `responding` are the brokers of this round.
@@ -250,10 +258,9 @@ impl Partition {
     /// Returns what was still open at the end of the watch.
     pub fn finish(&mut self) -> Vec<WatchedChange> {
         let mut changes = Vec::from_iter(self.availability.interrupt());
-        for (group, awaited) in std::mem::take(&mut self.awaited_groups) {
-            if awaited.unassigned_end > 0 {
-                let late = OffsetChange::AssignedLate(awaited.unassigned_end);
-                changes.push(of_group(&group, late));
+        for (group, mut awaited) in std::mem::take(&mut self.awaited_groups) {
+            if let Some(start) = awaited.report() {
+                changes.push(of_group(&group, OffsetChange::NewPartition(start)));
             }
         }
         changes

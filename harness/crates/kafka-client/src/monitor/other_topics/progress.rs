@@ -3,10 +3,15 @@
 //! A commit shows only that the records below it were read or skipped, and says nothing about those
 //! above it. Two observations fill that in. A group without consumers reads nothing. And a group whose
 //! commits keep reaching the end of the log has read more than it has committed.
+//!
+//! Timing decides only when to report what these observations leave open. Such a change is reported as
+//! one that may have cost records, so a group's habits cannot turn it into a loss.
 
 use std::ops::Range;
 
-use plimsoll_checkers::history::events::{GroupBacklog, OffsetChange, Watermark};
+use plimsoll_checkers::history::events::{ConsumerState, GroupBacklog, OffsetChange, Watermark};
+
+use super::Round;
 
 /// The offsets that a group may leave uncommitted at the end of a log. A transaction marker takes one.
 const MARKERS: i64 = 1;
@@ -14,8 +19,6 @@ const MARKERS: i64 = 1;
 const SILENT_ROUNDS_MAX: usize = 20;
 /// For how many rounds to wait for a second commit. Consumers commit every 5 s by default.
 const SECOND_COMMIT_ROUNDS: usize = 3;
-/// A group that moves this many times further than ever before has not read the records in between.
-const LEAP_FACTOR: i64 = 10;
 
 /// A committed offset, which is compared with an earlier log start offset and a later high
 /// watermark. In any other order, a busy group would seem to be outside the log.
@@ -24,7 +27,7 @@ pub(super) struct Commit {
     pub offset: i64,
     pub has_leader_epoch: bool,
     /// The round in which it was read.
-    pub round: usize,
+    pub round: Round,
     /// The round since which the group has had no members.
     pub empty_since: Option<usize>,
     /// Whether the group has ever had a member.
@@ -51,6 +54,8 @@ pub(super) struct Progress {
     /// The end of the offsets that have been reported as removed.
     reported_end: i64,
     pace: Pace,
+    /// Whether records have been removed just after the group had read them, as Kafka Streams does.
+    is_purged: bool,
     /// Whether its consumers commit without joining the group, as those of Flink do.
     has_unjoined_consumers: bool,
     /// The only time that the offset moved ahead while the group had no members.
@@ -60,6 +65,10 @@ pub(super) struct Progress {
 /// How a group's commits have advanced.
 #[derive(Debug, Default)]
 struct Pace {
+    /// The number of polls that found a higher offset than the one before.
+    advances: usize,
+    /// Whether any of those offsets came without a leader epoch.
+    has_omitted_epoch: bool,
     /// Whether the last commit left records out that were older than the poll before it.
     is_behind: bool,
     /// The most offsets that the group has advanced between two polls.
@@ -73,7 +82,7 @@ struct Pace {
 #[derive(Debug)]
 struct Jump {
     offsets: Range<i64>,
-    round: usize,
+    round: Round,
     is_reported: bool,
 }
 
@@ -92,20 +101,49 @@ impl Progress {
         self.jump.as_ref().is_some_and(|jump| !jump.is_reported)
     }
 
-    /// Adds a commit. Returns the records after it that the log no longer has.
-    pub fn add(&mut self, commit: Commit, is_final: bool) -> Option<OffsetChange> {
+    /// Returns whether the group had a leader epoch whenever it advanced, or `None` if it never has.
+    pub fn commits_epochs(&self) -> Option<bool> {
+        (self.pace.advances > 0).then_some(!self.pace.has_omitted_epoch)
+    }
+
+    /// Adds a commit, and the log start offset of the same round. Returns the records that the log no
+    /// longer has, and that the group may not have read.
+    pub fn add(&mut self, commit: Commit, newest_start: Option<i64>) -> Option<OffsetChange> {
         (self.unplaced, self.is_missing) = (Some(commit), false);
         let last = self.last?;
-        let offsets = commit.offset.max(self.reported_end)..commit.log_start?;
-        if commit.offset < last.offset
-            || !has_records(&offsets, commit.log_end?)
-            || self.keeps_up(commit, is_final)
-        {
+        if commit.offset < last.offset {
             return None;
         }
+        let (offsets, consumers) = match self.removed_ahead_of(commit) {
+            Some(offsets) => (offsets, self.consumers(commit)),
+            None => (
+                self.leaped(last, commit, newest_start?)?,
+                ConsumerState::Unknown,
+            ),
+        };
         self.reported_end = offsets.end;
-        let is_active = self.is_active(commit);
-        Some(OffsetChange::Overtaken { offsets, is_active })
+        Some(OffsetChange::Overtaken { offsets, consumers })
+    }
+
+    /// Returns the offsets after `commit` that had been removed before it was read.
+    fn removed_ahead_of(&self, commit: Commit) -> Option<Range<i64>> {
+        let offsets = commit.offset.max(self.reported_end)..commit.log_start?;
+        let is_missed =
+            has_records(&offsets, commit.log_end?) && !self.keeps_up(commit, commit.round.is_final);
+        is_missed.then_some(offsets)
+    }
+
+    /// Returns the removed offsets that a late group has passed since the last poll, if they are more
+    /// than it has ever read in that time. Either it caught up just before they were removed, or their
+    /// removal made it skip them.
+    fn leaped(&mut self, last: Commit, commit: Commit, log_start: i64) -> Option<Range<i64>> {
+        let removed = last.offset.max(self.reported_end)..log_start;
+        if removed.is_empty() || commit.offset < log_start || !self.is_active(last) {
+            return None;
+        }
+        let is_unusual = self.pace.is_late() && removed.end - removed.start > self.pace.step_max;
+        self.is_purged |= !is_unusual;
+        (!self.is_purged).then_some(removed)
     }
 
     /// Compares the last commit with a `log` that was read after it.
@@ -158,32 +196,33 @@ impl Progress {
         self.first_end = commit.log_end.unwrap_or(log.high_watermark);
     }
 
-    /// Returns the records that a slow group leaped over, because they were removed between two polls.
+    /// Notes a move ahead. Returns one that may be a reset although the group can have had consumers.
     fn advance(&mut self, last: Commit, commit: Commit, log: Watermark) -> Option<OffsetChange> {
         let passed = last.offset.max(self.reported_end)..commit.offset;
-        let removed = passed.start..passed.end.min(log.log_start.unwrap_or(0));
-        let is_leap = self.pace.is_behind
-            && self.is_active(last)
-            && removed.end - removed.start > self.pace.step_max.saturating_mul(LEAP_FACTOR);
+        let passes_records = has_records(&passed, log.high_watermark);
+        // A tool has read no record, so it has no leader epoch to commit.
+        let is_unlike_consumers =
+            last.has_leader_epoch && !commit.has_leader_epoch && !self.pace.has_omitted_epoch;
         self.pace.advance(last, commit);
-        if had_no_members(last, commit) && !self.has_unjoined_consumers {
-            if commit.has_leader_epoch {
-                // A member may have joined and left between two polls.
-                self.has_unjoined_consumers = !commit.was_joined;
-            } else if self.jump.take().is_some() {
-                self.has_unjoined_consumers = true;
-            } else if has_records(&passed, log.high_watermark) {
-                self.jump = Some(Jump {
-                    offsets: passed,
-                    round: commit.round,
-                    is_reported: false,
-                });
-            }
+        if !had_no_members(last, commit) || self.has_unjoined_consumers {
+            // A reset can follow the last member, or precede the first, within one poll.
+            let was_empty = last.empty_since.is_some() || commit.empty_since.is_some();
+            let may_be_reset = passes_records && was_empty && is_unlike_consumers;
+            return may_be_reset.then_some(OffsetChange::MayHaveMovedAhead(passed));
         }
-        is_leap.then_some(OffsetChange::Overtaken {
-            offsets: removed,
-            is_active: true,
-        })
+        if commit.has_leader_epoch {
+            // A member may have joined and left between two polls.
+            self.has_unjoined_consumers = !commit.was_joined;
+        } else if self.jump.take().is_some() {
+            self.has_unjoined_consumers = true;
+        } else if passes_records {
+            self.jump = Some(Jump {
+                offsets: passed,
+                round: commit.round,
+                is_reported: false,
+            });
+        }
+        None
     }
 
     fn rewind(&mut self, last: Commit, commit: Commit, log: Watermark) -> Option<OffsetChange> {
@@ -195,14 +234,32 @@ impl Progress {
         is_reset.then_some(OffsetChange::MovedBack(commit.offset..last.offset))
     }
 
-    /// Returns the jump once it is known to be a reset. In a group that nobody has ever joined, a
+    /// Returns the jump once it looks like a reset. In a group that nobody has ever joined, a
     /// consumer would commit again, or would have reached records that were written during the watch.
     fn confirm_jump(&mut self, commit: Commit, is_final: bool) -> Option<OffsetChange> {
         let jump = self.jump.as_mut().filter(|jump| !jump.is_reported)?;
-        let has_stayed = is_final || commit.round >= jump.round + SECOND_COMMIT_ROUNDS;
+        let has_stayed =
+            is_final || commit.round.number >= jump.round.number + SECOND_COMMIT_ROUNDS;
         jump.is_reported = commit.was_joined || has_stayed && jump.offsets.end <= self.first_end;
-        jump.is_reported
-            .then(|| OffsetChange::MovedAhead(jump.offsets.clone()))
+        if !jump.is_reported {
+            return None;
+        }
+        let offsets = jump.offsets.clone();
+        if commit.was_joined && !jump.round.is_late {
+            Some(OffsetChange::MovedAhead(offsets))
+        } else {
+            Some(OffsetChange::MayHaveMovedAhead(offsets))
+        }
+    }
+
+    fn consumers(&self, commit: Commit) -> ConsumerState {
+        if !self.is_active(commit) {
+            ConsumerState::Stopped
+        } else if self.pace.is_behind {
+            ConsumerState::Behind
+        } else {
+            ConsumerState::Unknown
+        }
     }
 
     /// Returns whether the group has consumers, or may have.
@@ -217,11 +274,10 @@ impl Progress {
         if !self.is_active(commit) || pace.is_behind {
             return false;
         }
-        let is_on_time = pace.silent_rounds <= 2 * pace.silent_rounds_max + 1;
         if is_final {
-            return pace.step_max > 0 && is_on_time;
+            return pace.advances > 0 && pace.is_on_time();
         }
-        is_on_time || pace.silent_rounds <= SILENT_ROUNDS_MAX
+        pace.is_on_time() || pace.silent_rounds <= SILENT_ROUNDS_MAX
     }
 
     /// Notes that the log was truncated at `end`. Returns the group's offset if it is beyond that.
@@ -241,7 +297,7 @@ impl Progress {
         }
         Some(GroupBacklog {
             records: offsets.end.abs_diff(offsets.start),
-            is_active: self.is_active(commit),
+            consumers: self.consumers(commit),
         })
     }
 }
@@ -254,12 +310,26 @@ impl Pace {
         self.step_max = self.step_max.max(commit.offset - last.offset);
         self.silent_rounds_max = self.silent_rounds_max.max(self.silent_rounds);
         self.silent_rounds = 0;
+        self.advances += 1;
+        self.has_omitted_epoch |= !commit.has_leader_epoch;
+    }
+
+    /// Returns whether the group has been silent for at most about twice as long as ever before.
+    fn is_on_time(&self) -> bool {
+        self.silent_rounds <= 2 * self.silent_rounds_max + 1
+    }
+
+    /// Returns whether the group lags, or has paused. It takes two commits to know how often it commits.
+    fn is_late(&self) -> bool {
+        self.is_behind || self.advances >= 2 && !self.is_on_time()
     }
 }
 
 /// Returns whether every poll from one commit to the other showed the group without members.
 fn had_no_members(last: Commit, commit: Commit) -> bool {
-    commit.empty_since.is_some_and(|round| round <= last.round)
+    commit
+        .empty_since
+        .is_some_and(|round| round <= last.round.number)
 }
 
 /// Returns whether `offsets` are more than a transaction marker at the end of the log.

@@ -3,13 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use plimsoll_checkers::history::events::{
-    Fragility, GoneTopic, TopicConfig, TopicShape, UncheckedReason, WatchedChange, topic_of,
+    Fragility, GoneTopic, GroupBacklog, OffsetChange, TopicConfig, TopicShape, UncheckedReason,
+    WatchedChange,
 };
-use plimsoll_engine::session::key;
 
 use super::Round;
 use super::groups::{Group, Groups};
-use super::partition::{AwaitedGroup, Partition};
+use super::new_partition::AwaitedGroup;
+use super::partition::Partition;
 use super::poll::Poll;
 use super::view::{TopicKey, View};
 use crate::messages::bulk::CommittedOffset;
@@ -92,14 +93,26 @@ impl Topic {
         offsets: &BTreeMap<i32, Option<CommittedOffset>>,
         round: Round,
     ) {
+        let (name, _) = group;
+        let commits_epochs = self.commits_epochs(name);
         for (&index, &committed) in offsets {
             if let Some(committed) = committed.filter(|committed| committed.offset >= 0)
                 && let Some(partition) = self.partitions.get_mut(&index)
-                && let Some(change) = partition.add_commit(group, committed, &self.config, round)
             {
-                self.changes.push((Some(index), change));
+                let missed = partition.add_commit(group, committed, &self.config, round);
+                let start = partition.start_group(name, committed, commits_epochs);
+                for change in missed.into_iter().chain(start) {
+                    self.changes.push((Some(index), change));
+                }
             }
         }
+    }
+
+    /// Returns whether `group` has advanced during the watch, and always with a leader epoch.
+    fn commits_epochs(&self, group: &str) -> bool {
+        let partitions = self.partitions.values();
+        let each = partitions.filter_map(|partition| partition.groups.get(group)?.commits_epochs());
+        each.min() == Some(true)
     }
 
     /// Finds what the state after this round shows. `responding` are the brokers that took part in it.
@@ -121,14 +134,15 @@ impl Topic {
             if self.dropped_by.is_empty() {
                 partition.note_missing_commits(name, index, groups);
             }
-            note_assignments(partition, name, index, groups);
+            changes.extend(partition.review_assignments(name, index, groups));
             let changes = changes.into_iter();
             self.changes
                 .extend(changes.map(|change| (Some(index), change)));
         }
     }
 
-    /// Expects the active groups of the topic in the partitions that this round has added.
+    /// Expects the groups of the topic in the partitions that this round has added. A stopped one may
+    /// return during the watch.
     fn await_groups(&mut self, groups: &Groups) {
         let known = self.shape.as_ref().map(|shape| shape.partitions);
         let Some(known) = known.filter(|known| *known < self.partitions.len()) else {
@@ -137,7 +151,12 @@ impl Topic {
         let partitions = self.partitions.values().take(known);
         let mut readers =
             BTreeSet::from_iter(partitions.flat_map(|partition| partition.groups.keys().cloned()));
-        readers.retain(|group| groups.coordinator_if_active(group).is_some());
+        readers.retain(|name| {
+            groups
+                .by_name
+                .get(name)
+                .is_some_and(|group| group.was_joined)
+        });
         for partition in self.partitions.values_mut().skip(known) {
             for group in &readers {
                 if !partition.groups.contains_key(group) {
@@ -161,6 +180,9 @@ impl Topic {
                 || !before.config.changes(&after.config).is_empty();
             if has_changed {
                 self.was_reconfigured = true;
+                if after.config.compacts_unlike(&before.config) {
+                    self.note_compactable();
+                }
                 let after = after.clone();
                 self.changes
                     .push((None, WatchedChange::Reconfigured { before, after }));
@@ -170,6 +192,26 @@ impl Topic {
             }
         }
         self.shape = Some(after);
+    }
+
+    /// Notes the groups that are behind, now that the topic has become compacted.
+    fn note_compactable(&mut self) {
+        for (group, backlog) in self.backlogs() {
+            let change = OffsetChange::Compactable(backlog);
+            self.changes
+                .push((None, WatchedChange::Group { group, change }));
+        }
+    }
+
+    /// Returns what each group that is behind has not committed, in all partitions together.
+    fn backlogs(&self) -> BTreeMap<String, GroupBacklog> {
+        let mut totals: BTreeMap<String, GroupBacklog> = BTreeMap::new();
+        for (group, backlog) in self.partitions.values().flat_map(Partition::backlogs) {
+            let total = totals.entry(group.clone()).or_default();
+            total.records += backlog.records;
+            total.consumers = total.consumers.max(backlog.consumers);
+        }
+        totals
     }
 
     /// Decides whether the topic still exists, by the `views` of the brokers that sent `polls`. One
@@ -234,6 +276,7 @@ impl Topic {
 
     fn last_contents(&self, is_recreated: bool) -> GoneTopic {
         let mut gone = GoneTopic {
+            backlogs: self.backlogs(),
             is_new: self.is_new,
             is_recreated,
             has_vanished: self.has_vanished(),
@@ -242,11 +285,6 @@ impl Topic {
         for partition in self.partitions.values() {
             gone.records += partition.records();
             gone.has_groups |= partition.has_groups();
-            for (group, backlog) in partition.backlogs() {
-                let total = gone.backlogs.entry(group.clone()).or_default();
-                total.records += backlog.records;
-                total.is_active |= backlog.is_active;
-            }
         }
         gone
     }
@@ -277,17 +315,5 @@ impl Topic {
     pub fn unchecked_reason(&self) -> Option<UncheckedReason> {
         let partitions = self.partitions.values();
         partitions.filter_map(Partition::unchecked_reason).min()
-    }
-}
-
-fn note_assignments(partition: &mut Partition, topic: &str, index: i32, groups: &Groups) {
-    for name in Vec::from_iter(partition.awaited_groups.keys().cloned()) {
-        let group = groups.by_name.get(&name);
-        // A group can keep the offsets of a topic that it no longer reads.
-        if let Some(assignment) = group.and_then(|group| group.assignment.as_ref())
-            && assignment.iter().any(|owned| topic_of(owned) == topic)
-        {
-            partition.note_assignment(&name, assignment, &key(topic, index));
-        }
     }
 }

@@ -21,6 +21,8 @@ use crate::messages::bulk::ByPartition;
 const PARTITIONS_PER_SETTINGS: usize = 10;
 /// The number of topics whose settings a broker can always be asked for at once.
 const SETTINGS_MIN: usize = 50;
+/// Two rounds that take longer than this, from the start of one to the end of the other, were delayed.
+const LATE_ROUND_NS: u64 = 10_000_000_000;
 
 /// The state of all topics but the run's own.
 #[derive(Debug, Default)]
@@ -115,6 +117,7 @@ impl Tracker {
             start_ns: span_ns.start,
             end_ns: span_ns.end,
             is_final: self.is_ending,
+            is_late: span_ns.end.saturating_sub(self.round.start_ns) > LATE_ROUND_NS,
         };
         for partition in self.partitions_mut() {
             partition.earlier_watermark = partition.watermark;

@@ -3,7 +3,9 @@
 use plimsoll_checkers::guarantees::{Flush, Replication, Scope};
 use plimsoll_checkers::history::Requirement;
 use plimsoll_checkers::other_topics::is_watched;
-use plimsoll_checkers::{Anomaly, LogVerdict, LossCause, Measures, Permitted, Validity, log_anomalies};
+use plimsoll_checkers::{
+    Anomaly, LogVerdict, LossCause, Measures, Permitted, Validity, log_anomalies,
+};
 
 use super::{at_risk, changes, loss_cause, other_topics};
 use crate::document::Headline;

@@ -80,6 +80,8 @@ pub struct Group {
     pub listed: ListedGroup,
     pub offsets: ByPartition<i64>,
     pub has_leader_epochs: bool,
+    /// A partition whose commit has no leader epoch even then.
+    pub without_epoch: Option<i32>,
     /// Whether an open transaction keeps its offsets from being read.
     pub is_unstable: bool,
     pub assignment: Vec<String>,
@@ -95,6 +97,7 @@ impl Default for Group {
             },
             offsets: ByPartition::new(),
             has_leader_epochs: false,
+            without_epoch: None,
             is_unstable: false,
             assignment: vec!["orders-0".to_owned()],
         }
@@ -153,11 +156,11 @@ impl Cluster {
         }
         for name in names {
             let group = self.groups.get(name).cloned().unwrap_or_default();
-            let offsets = select(&group.offsets, |topic, _, &offset| {
+            let offsets = select(&group.offsets, |topic, index, &offset| {
                 self.logs.get(topic)?;
                 let committed = CommittedOffset {
                     offset,
-                    has_leader_epoch: group.has_leader_epochs,
+                    has_leader_epoch: group.has_leader_epochs && group.without_epoch != Some(index),
                 };
                 Some((!group.is_unstable).then_some(committed))
             });
@@ -333,6 +336,11 @@ impl Watch {
             self.tracker.add_round(self.now_ns..self.now_ns, &polls);
             self.publish();
         }
+    }
+
+    /// Lets the time of this many rounds pass without a poll.
+    pub fn delay(&mut self, rounds: u64) {
+        self.now_ns += rounds * ROUND_NS;
     }
 
     fn publish(&mut self) {

@@ -2,8 +2,8 @@
 
 use plimsoll_checkers::{Anomaly, Validity};
 
-use super::cluster::{Cluster, Log, Watch};
-use super::{assert_no_alarm, finding, headline, orders};
+use super::cluster::{Cluster, Watch};
+use super::{assert_no_alarm, assert_unconfirmed, finding, headline, orders};
 
 /// Returns a cluster whose topic has 5,000 records, of which the stopped group `billing` has read 100.
 fn stopped() -> Cluster {
@@ -60,24 +60,57 @@ fn slow_consumer() -> Watch {
 }
 
 #[test]
-fn a_slow_consumer_is_overtaken_even_if_it_moves_on_between_two_polls() {
-    for offset in [130, 5000] {
-        let mut watch = slow_consumer();
-        watch.cluster.commit("billing", offset);
-        watch.step(|log| log.start = 4000);
-        watch.assert_printed("had lost up to 3,870 records that group billing had not committed");
-    }
+fn a_slow_consumer_that_stays_behind_the_start_of_the_log_is_overtaken() {
+    let mut watch = slow_consumer();
+    watch.step(|log| log.start = 4000);
+    watch.assert_printed("had lost up to 3,870 records that group billing had not committed");
+    assert_eq!(watch.verdict().permitted, [Anomaly::UnreadRecords]);
 }
 
 #[test]
-fn a_slow_consumer_that_purges_what_it_has_read_raises_no_alarm() {
+fn a_slow_consumer_that_passes_removed_records_between_two_polls_may_have_read_them() {
     let mut watch = slow_consumer();
-    for offset in [140, 170, 180] {
+    watch.cluster.commit("billing", 5000);
+    watch.step(|log| log.start = 4000);
+    assert_eq!(
+        assert_unconfirmed(watch),
+        "Records may have been removed before a group read them in orders (up to 3,870 records, group billing)."
+    );
+}
+
+#[test]
+fn a_slow_consumer_that_purges_what_it_has_read_raises_no_alarm_when_it_catches_up() {
+    let mut watch = slow_consumer();
+    for offset in [140, 170, 180, 5000] {
         watch.cluster.commit("billing", offset);
         watch.cluster.orders().start = offset;
         watch.rounds(1);
     }
     assert_no_alarm(watch);
+}
+
+#[test]
+fn a_consumer_that_catches_up_after_a_pause_may_have_missed_only_what_was_removed() {
+    let pause = |log_start| {
+        let mut watch = Watch::start(orders(&[1, 2]));
+        for end in [310, 320, 330] {
+            watch.cluster.orders().end = end;
+            watch.cluster.commit("billing", end);
+            watch.rounds(1);
+        }
+        watch.cluster.orders().end = 5000;
+        watch.rounds(5);
+        watch.step(|log| log.start = log_start);
+        watch.cluster.commit("billing", 5000);
+        watch.rounds(1);
+        watch
+    };
+    assert_no_alarm(pause(330));
+    let text = assert_unconfirmed(pause(4330));
+    assert!(
+        text.contains("up to 4,000 records, group billing"),
+        "{text}"
+    );
 }
 
 #[test]
@@ -92,10 +125,11 @@ fn a_consumer_that_keeps_up_raises_no_alarm_however_rarely_it_commits() {
 }
 
 #[test]
-fn a_consumer_that_is_stuck_is_overtaken_after_a_minute_or_at_the_end() {
+fn a_silent_consumer_may_have_been_overtaken_after_a_minute_or_at_the_end() {
     let mut watch = Watch::start(orders(&[1, 2]));
     watch.step(|log| log.start = 250);
-    assert_eq!(watch.verdict().permitted, [Anomaly::UnreadRecords]);
+    let text = assert_unconfirmed(watch);
+    assert!(text.contains("up to 50 records, group billing"), "{text}");
 
     let mut watch = Watch::start(orders(&[1, 2]));
     watch.step(|log| log.start = 250);
@@ -121,16 +155,38 @@ fn transaction_markers_and_compaction_are_no_unread_records() {
 
 #[test]
 fn a_stopped_group_that_is_moved_ahead_skips_records() {
-    for was_joined in [true, false] {
-        let mut cluster = stopped();
-        cluster.group("billing").listed.was_joined = was_joined;
-        let mut watch = Watch::start(cluster);
+    let mut watch = Watch::start(stopped());
+    watch.cluster.commit("billing", 5000);
+    watch.rounds(2);
+    watch.assert_printed("had been moved from offset 100 to 5000 of orders-0");
+    assert_eq!(
+        headline(&watch.verdict()),
+        "A group was moved past unread records of orders (4,900 records, group billing)."
+    );
+}
+
+#[test]
+fn a_move_that_an_unseen_consumer_can_have_made_is_unconfirmed() {
+    let mut cluster = stopped();
+    cluster.group("billing").listed.was_joined = false;
+    let never_joined = Watch::start(cluster);
+
+    let mut after_slow_poll = Watch::start(stopped());
+    after_slow_poll.delay(5);
+
+    let mut cluster = stopped();
+    cluster.group("billing").has_leader_epochs = true;
+    let mut restarted_at_once = Watch::start(cluster);
+    let group = restarted_at_once.cluster.group("billing");
+    (group.has_leader_epochs, group.listed.is_empty) = (false, false);
+
+    for mut watch in [never_joined, after_slow_poll, restarted_at_once] {
         watch.cluster.commit("billing", 5000);
-        watch.rounds(if was_joined { 2 } else { 5 });
-        watch.assert_printed("had been moved from offset 100 to 5000 of orders-0");
+        watch.rounds(5);
+        watch.assert_printed("from offset 100 to 5000 of orders-0, and may have skipped 4,900");
         assert_eq!(
-            headline(&watch.verdict()),
-            "A group was moved past unread records of orders (4,900 records, group billing)."
+            assert_unconfirmed(watch),
+            "A group may have been moved past unread records of orders (4,900 records, group billing)."
         );
     }
 }
@@ -214,38 +270,29 @@ fn an_abandoned_group_raises_no_alarm_when_it_falls_further_behind_and_expires()
     assert_no_alarm(watch);
 }
 
-/// Adds a partition, which has `records` when `billing` is assigned it and then commits `offset`.
-fn add_partition(records: i64, offset: i64) -> Watch {
-    let mut watch = Watch::start(orders(&[1, 2]));
-    let logs = watch.cluster.logs.get_mut("orders").unwrap();
-    logs.insert(1, Log::new(&[1, 2], records));
-    watch.rounds(3);
-    let logs = watch.cluster.logs.get_mut("orders").unwrap();
-    logs.get_mut(&1).unwrap().end = 200;
-    let group = watch.cluster.group("billing");
-    group.assignment.push("orders-1".to_owned());
-    watch.rounds(1);
-    let offsets = &mut watch.cluster.group("billing").offsets;
-    offsets.get_mut("orders").unwrap().insert(1, offset);
-    watch.rounds(1);
-    watch
+#[test]
+fn a_group_that_its_coordinator_no_longer_reports_is_named() {
+    let mut watch = Watch::start(stopped());
+    watch.down.insert(2);
+    watch.rounds(2);
+    assert_eq!(assert_no_alarm(watch).unread_groups.names, ["billing"]);
 }
 
 #[test]
-fn records_that_reach_a_new_partition_before_its_group_may_be_skipped() {
-    let mut watch = add_partition(175, 200);
-    watch.assert_printed("orders had changed partitions from 1 to 2");
-    watch.assert_printed("auto.offset.reset=latest");
-    let verdict = watch.verdict();
-    assert_eq!(verdict.valid(), Validity::Unknown);
+fn a_topic_that_becomes_compacted_may_lose_the_backlog_of_a_group() {
+    let compact = |cluster| {
+        let mut watch = Watch::start(cluster);
+        watch.cluster.config().cleanup_policy = Some("compact".to_owned());
+        watch.rounds(2);
+        watch
+            .assert_printed("from delete to compact, so it keeps only the last record of each key");
+        watch
+    };
     assert_eq!(
-        headline(&verdict),
-        "A group may have skipped the start of new partitions of orders (at least 175 records, group billing)."
+        assert_unconfirmed(compact(stopped())),
+        "Records may have been removed before a group read them in orders (up to 4,900 records, group billing)."
     );
-}
-
-#[test]
-fn a_group_that_gets_a_new_partition_in_time_or_starts_at_its_beginning_skips_nothing() {
-    assert_no_alarm(add_partition(0, 200));
-    assert_no_alarm(add_partition(175, 50));
+    let mut cluster = stopped();
+    cluster.commit("billing", 5000);
+    assert_no_alarm(compact(cluster));
 }

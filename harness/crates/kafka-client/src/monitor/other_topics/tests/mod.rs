@@ -2,6 +2,7 @@
 
 mod cluster;
 mod groups;
+mod new_partitions;
 mod topics;
 
 use plimsoll_checkers::history::events::TopicsFollowed;
@@ -30,6 +31,15 @@ fn assert_no_alarm(mut watch: Watch) -> TopicsFollowed {
 /// Returns the sentences with which the headline opens.
 fn headline(verdict: &LogVerdict) -> String {
     summarize(&verdict.affected_topics).join(" ")
+}
+
+/// Asserts that the watch is inconclusive and reports no loss. Returns its headline.
+#[track_caller]
+fn assert_unconfirmed(mut watch: Watch) -> String {
+    let verdict = watch.verdict();
+    assert_eq!(verdict.valid(), Validity::Unknown, "{:?}", verdict.findings);
+    assert!(verdict.permitted.is_empty(), "{:?}", verdict.findings);
+    headline(&verdict)
 }
 
 #[track_caller]

@@ -1,0 +1,83 @@
+//! Whether a group reads the records that a new partition gets before any member is assigned it.
+//!
+//! That depends on `auto.offset.reset`, which no broker knows, so only the group's first commit can
+//! show it. A commit has the leader epoch of the last record that the consumer has read (KIP-320), and
+//! none if the consumer has only moved to its start. Once it has read a later record, its commits are
+//! the same wherever it started.
+
+use plimsoll_checkers::history::events::{PartitionStart, Watermark, topic_of};
+
+use super::groups::Group;
+use crate::messages::bulk::CommittedOffset;
+
+/// A group that is expected to start reading a new partition.
+#[derive(Debug, Default)]
+pub(super) struct AwaitedGroup {
+    pub is_assigned: bool,
+    /// Whether any member has had a partition of the topic. A group keeps the offsets of a topic that
+    /// it no longer reads.
+    reads_topic: bool,
+    /// The high watermark of the last round in which no member had the partition.
+    unassigned_end: i64,
+    /// That of the round before. The brokers are polled at the same time, so only this one is certain
+    /// to be from before the assignment.
+    certain_end: i64,
+    /// The number of records in the last event.
+    reported_records: i64,
+}
+
+impl AwaitedGroup {
+    /// Adds the state of the `group` in this round. The partition is called `key`, and had the high
+    /// watermarks `ends` in the last round and in this one. Returns the first warning.
+    pub fn observe(
+        &mut self,
+        group: &Group,
+        key: &str,
+        ends: (i64, i64),
+    ) -> Option<PartitionStart> {
+        let assigned = || group.assignment.iter().flatten();
+        let reads_topic = assigned().any(|owned| topic_of(owned) == topic_of(key));
+        self.reads_topic |= reads_topic;
+        self.is_assigned |= assigned().any(|owned| owned == key);
+        if !self.is_assigned && (reads_topic || group.empty_since.is_some()) {
+            (self.certain_end, self.unassigned_end) = ends;
+        }
+        if self.reported_records > 0 {
+            return None;
+        }
+        self.report()
+    }
+
+    /// Returns the records at risk, if the group reads the topic and they are more than last time.
+    pub fn report(&mut self) -> Option<PartitionStart> {
+        let records = self.unassigned_end;
+        if !self.reads_topic || records <= self.reported_records {
+            return None;
+        }
+        self.reported_records = records;
+        Some(PartitionStart::Unknown { records })
+    }
+
+    /// Returns what the group's `first` commit in this `log` shows. `commits_epochs` is whether its
+    /// consumers have been seen to commit a leader epoch whenever they had read a record.
+    pub fn start(
+        mut self,
+        first: CommittedOffset,
+        log: Option<Watermark>,
+        commits_epochs: bool,
+    ) -> Option<PartitionStart> {
+        let log_start = log.and_then(|log| log.log_start).unwrap_or(0);
+        let is_from_beginning = first.offset <= log_start
+            || first.offset < self.certain_end
+            || first.offset == self.certain_end && first.has_leader_epoch;
+        if is_from_beginning {
+            return (self.reported_records > 0).then_some(PartitionStart::Beginning);
+        }
+        let is_past_records = (1..=first.offset).contains(&self.unassigned_end);
+        if is_past_records && commits_epochs && !first.has_leader_epoch {
+            return Some(PartitionStart::After(log_start..first.offset));
+        }
+        self.reads_topic = true;
+        self.report()
+    }
+}
