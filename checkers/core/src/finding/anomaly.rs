@@ -173,7 +173,7 @@ pub enum Anomaly {
     LostInBackup,
     /// A copy lacks the key of its source record.
     ChangedKey,
-    /// Records with one key are in different partitions of the backup.
+    /// Records with one key are in different partitions of the backup, or of an application's output.
     SplitKey,
 
     // Consumer groups.
@@ -229,8 +229,6 @@ pub enum Anomaly {
     UnexpectedOutput,
     /// Outputs are not in the order of their inputs.
     ReorderedOutput,
-    /// The outputs of one key are in several partitions.
-    SplitKey,
     /// An output differs from that of the control run.
     WrongOutput,
     /// Inputs got their outputs only after a restart.
