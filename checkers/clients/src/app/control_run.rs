@@ -293,9 +293,7 @@ impl<'h> ControlRun<'h> {
             Affected::Lost(lost),
             Finding::new(Anomaly::LostInput, message, &[]),
         );
-        let logs = Logs::read(self.facts.history)?;
-        add_causes(&self.facts, self.requests.as_ref(), &logs, &mut verdict);
-        Ok(verdict.finish().detail.input_causes)
+        self.causes(verdict)
     }
 
     /// Returns the cause of a livelock in this run, if it had one.
@@ -303,10 +301,10 @@ impl<'h> ControlRun<'h> {
         let mut verdict = PipelineVerdict::new(&self.facts.info.workload);
         let logs = Logs::read(self.facts.history)?;
         let requests = self.requests.as_ref();
-        if super::stall::check_livelock(&self.facts, requests, &logs, &mut verdict) {
-            add_causes(&self.facts, requests, &logs, &mut verdict);
+        if !super::stall::check_livelock(&self.facts, requests, &logs, &mut verdict) {
+            return Ok(Vec::new());
         }
-        Ok(verdict.finish().detail.input_causes)
+        self.causes(verdict)
     }
 
     /// Returns the causes of the outputs that are out of order, if the user requires an order.
@@ -322,8 +320,15 @@ impl<'h> ControlRun<'h> {
             Component::Application,
             &mut verdict,
         );
+        self.causes(verdict)
+    }
+
+    /// Returns the causes of the violations in `verdict`.
+    fn causes(&self, mut verdict: PipelineVerdict) -> Result<Vec<CauseSummary>, HistoryError> {
+        let (facts, requests) = (&self.facts, self.requests.as_ref());
+        let early_commits = EarlyCommits::find(facts, requests);
         let logs = Logs::read(facts.history)?;
-        add_causes(facts, self.requests.as_ref(), &logs, &mut verdict);
+        add_causes(facts, requests, &early_commits, &logs, &mut verdict);
         Ok(verdict.finish().detail.input_causes)
     }
 

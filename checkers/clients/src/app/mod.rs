@@ -86,12 +86,10 @@ pub(super) fn check(facts: &Facts<'_>, verdict: &mut PipelineVerdict) -> Result<
         verdict.note("the order of the outputs was not checked, because --ordered is not set");
     }
     not_tested::report(facts, requests.as_ref(), settings.expect, verdict);
-    causes::add_causes(facts, requests.as_ref(), &logs, verdict);
-    let mut early_commits = other_outputs.early_commits.clone();
+    let mut early_commits = EarlyCommits::find(facts, requests.as_ref());
+    causes::add_causes(facts, requests.as_ref(), &early_commits, &logs, verdict);
+    early_commits.merge(&other_outputs.early_commits);
     other_outputs.add_to(facts, verdict);
-    if let Some(requests) = &requests {
-        early_commits.merge(EarlyCommits::find(facts, requests));
-    }
     early_commits::report(facts, &early_commits, settings.expect, verdict);
     report_instances(facts, verdict)?;
     report_dependencies(facts, &settings.dependencies, verdict);
@@ -157,7 +155,7 @@ fn check_progress(
     ));
     stall::check(facts, requests, logs, verdict);
     crash_loop::check_without_offset(facts, logs, verdict);
-    causes::add_causes(facts, requests, logs, verdict);
+    causes::add_causes(facts, requests, &EarlyCommits::default(), logs, verdict);
 }
 
 /// Says which inputs need no output, and what the control runs showed.

@@ -136,15 +136,20 @@ fn check_topic(
         ..*expectation
     };
     let requests = Requests::read(&facts)?;
-    if let Some(requests) = &requests {
-        early_commits.merge(EarlyCommits::find(&facts, requests));
-    }
+    let own_early_commits = EarlyCommits::find(&facts, requests.as_ref());
+    early_commits.merge(&own_early_commits);
     let mut verdict = PipelineVerdict::new(&facts.info.workload);
     check_output(&facts, requests.as_ref(), &expectation, &mut verdict)?;
     if expectation.delivery.permits_loss().is_none() {
         not_tested::report_acks(&facts, &mut verdict);
     }
-    causes::add_causes(&facts, requests.as_ref(), logs, &mut verdict);
+    causes::add_causes(
+        &facts,
+        requests.as_ref(),
+        &own_early_commits,
+        logs,
+        &mut verdict,
+    );
     Ok(Some(verdict.finish()))
 }
 

@@ -30,7 +30,7 @@ pub(super) struct Context<'f> {
     pub has_redelivery: bool,
     /// Whether the application was seen to commit inputs after sending their outputs, and never before.
     pub commits_after_sending: bool,
-    /// Whether it lost inputs, and its early commits [were out of order](EarlyCommits::are_out_of_order).
+    /// Whether its early commits [were out of order](EarlyCommits::are_out_of_order).
     pub commits_out_of_order: bool,
     /// Whether one process sent the outputs of a key to two partitions, with no fault in between.
     pub moves_keys_without_fault: bool,
@@ -49,6 +49,7 @@ impl<'f> Context<'f> {
         facts: &'f Facts<'f>,
         requests: &'f Requests,
         practices: Practices,
+        early_commits: &EarlyCommits,
         violations: &[InputViolation],
     ) -> Self {
         let lost = lost_ids(violations);
@@ -62,8 +63,7 @@ impl<'f> Context<'f> {
             has_redelivery: facts.inputs.iter().any(is_redelivered),
             commits_after_sending: first_loss_ns.is_empty()
                 && is_each_commit_after_a_send(facts, requests),
-            commits_out_of_order: !lost.is_empty()
-                && EarlyCommits::find(facts, requests).are_out_of_order(),
+            commits_out_of_order: early_commits.are_out_of_order(),
             moves_keys_without_fault: violations
                 .iter()
                 .any(|violation| is_move_without_fault(facts, requests, &violation.affected)),

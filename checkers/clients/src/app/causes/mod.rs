@@ -21,6 +21,7 @@ use plimsoll_checkers_core::cause::{CauseKind, CauseSummary};
 use plimsoll_checkers_core::finding::Recommendation;
 
 use self::context::Context;
+use super::early_commits::EarlyCommits;
 use super::log::Logs;
 use super::practices;
 use crate::affected::Affected;
@@ -39,12 +40,14 @@ struct InputCause {
 pub(super) fn add_causes(
     facts: &Facts<'_>,
     requests: Option<&Requests>,
+    early_commits: &EarlyCommits,
     logs: &Logs<'_>,
     verdict: &mut PipelineVerdict,
 ) {
     let violations = std::mem::take(&mut verdict.input_violations);
     let practices = practices::observe(facts, requests);
-    let context = requests.map(|requests| Context::new(facts, requests, practices, &violations));
+    let context = requests
+        .map(|requests| Context::new(facts, requests, practices, early_commits, &violations));
     let mut summaries: Vec<CauseSummary> = Vec::new();
     for violation in &violations {
         let causes = input_causes(context.as_ref(), &violation.affected);

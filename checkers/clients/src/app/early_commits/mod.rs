@@ -22,7 +22,7 @@ use crate::requests::{Request, Requests};
 use crate::{Facts, Input};
 
 /// The early commits of one run. A commit is known by the id of its request.
-#[derive(Clone, Debug, Default)]
+#[derive(Debug, Default)]
 pub(super) struct EarlyCommits {
     /// The commits that moved the group past an input.
     all: BTreeSet<u64>,
@@ -36,11 +36,11 @@ pub(super) struct EarlyCommits {
 }
 
 impl EarlyCommits {
-    /// Finds those for the output of `facts`. It has no commits at all if the requests cannot show when
-    /// an input was finished.
-    pub fn find(facts: &Facts<'_>, requests: &Requests) -> Self {
-        match Matching::of(facts) {
-            Some(matching) => Self::find_with(facts, requests, matching),
+    /// Finds those for the output of `facts`. It has no commits at all if no requests show when an input
+    /// was finished.
+    pub fn find(facts: &Facts<'_>, requests: Option<&Requests>) -> Self {
+        match requests.zip(Matching::of(facts)) {
+            Some((requests, matching)) => Self::find_with(facts, requests, matching),
             None => Self::default(),
         }
     }
@@ -74,13 +74,13 @@ impl EarlyCommits {
     }
 
     /// Adds those for another output of the same run.
-    pub fn merge(&mut self, other: Self) {
-        self.all.extend(other.all);
-        self.early.extend(other.early);
+    pub fn merge(&mut self, other: &Self) {
+        self.all.extend(&other.all);
+        self.early.extend(&other.early);
         self.has_unfinished_newest |= other.has_unfinished_newest;
-        self.crashed.extend(other.crashed);
+        self.crashed.extend(&other.crashed);
         self.crashed_after_handover
-            .extend(other.crashed_after_handover);
+            .extend(&other.crashed_after_handover);
     }
 
     /// Returns the number of commits that moved the group past an input.
