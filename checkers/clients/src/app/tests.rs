@@ -376,6 +376,19 @@ fn an_input_that_still_lacks_one_of_its_outputs_after_a_restart_is_lost_and_not_
 }
 
 #[test]
+fn an_input_that_lacks_one_of_its_outputs_has_one_finding() {
+    let doubled = [copies(), each(|id| Some(format!("{id} again")))].concat();
+    let control_runs = learn(&doubled, &doubled);
+    let mut records = without(&doubled, 13);
+    let partial = run("at-least-once", &control_runs, &records);
+    assert_verdict(&partial, Invalid, &[Anomaly::LostInput]);
+    // A copy of the other output makes up the number.
+    records.push(doubled[3].clone());
+    let repeated = run("at-least-once", &control_runs, &records);
+    assert_verdict(&repeated, Invalid, &[Anomaly::WrongOutput]);
+}
+
+#[test]
 fn a_filter_must_not_fail_open() {
     let filtered = each(|id| (id % 3 > 0).then(|| id.to_string()));
     let run = run("at-least-once", &learn(&filtered, &filtered), &copies());

@@ -17,8 +17,15 @@ pub(super) fn check(comparison: &Comparison<'_>, verdict: &mut PipelineVerdict) 
     if found.is_empty() {
         return;
     }
+    let facts = comparison.facts;
+    let completed = facts.expected.completed(facts.output_log.ids());
+    // An input that only has too few outputs is reported as lost.
+    let is_lost = |id: &i64, found: &Outputs<'_>| {
+        !completed.contains(id) && expected.get(id).is_some_and(|all| found.is_subset(all))
+    };
     let differences = found
         .iter()
+        .filter(|(id, found)| !is_lost(id, found))
         .filter_map(|(id, found)| difference(comparison, *id, expected.get(id), found))
         .collect();
     comparison.report(differences, "inputs have an output", verdict);

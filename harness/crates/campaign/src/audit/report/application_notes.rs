@@ -1,9 +1,11 @@
 //! What the table of an application's audit means, and what it does not show.
 
+use plimsoll_checkers::Anomaly;
+use plimsoll_checkers::history::pipeline::{ControlRuns, is_streams_topic};
 use plimsoll_clusters::INSTANCE_LOG_DIR;
 use plimsoll_report::document::Block;
 use plimsoll_report::numbers::counted;
-use plimsoll_report::text::{and_list, text_if};
+use plimsoll_report::text::{and_list, join, text_if};
 use plimsoll_report::{Effect, Outcome};
 
 use super::inputs::Report;
@@ -14,6 +16,8 @@ const LEGEND: &str = "Write downtime is the time in which plimsoll's own inputs 
 const EVICTION: &str = "plimsoll removes a crashed or frozen consumer from its group at once. In production, its partitions would also wait for session.timeout.ms, which is 45 s in most clients.";
 const ONLY_PROGRESS: &str = "tested only that the application gets through a full batch, and did not check its outputs. The whole backlog would have taken too long, or had more inputs than the control runs.";
 const NO_EARLY_COMMITS: &str = "The request log does not show the writes to your sink, so plimsoll cannot count the commits that come before them, or aim a crash at one. A crash shows such a commit only if it loses an input.";
+const LATE_OUTBOX: &str = "If the application keeps such inputs in an outbox and sends them again only after a delay, raise settle-limit. plimsoll waits for a missing output for a sixth of that time.";
+const ONE_REJECTION: &str = "An incident that rejects one write hits whichever output topic comes next, so the handling of such an error may be untested for the others.";
 const NO_LONG_OUTAGE: &str = "Not tested: an outage so long that the producer gives up, which by default takes up to 300 s. To test that, run --incident long-output-outage, which takes six minutes.";
 const NO_ORDER: &str = "Not tested: the order of the outputs. If those of each key must stay in input order, add --ordered.";
 const NO_MALFORMED_INPUT: &str = "Not tested: an input that the application cannot parse. To test that, run --incident malformed-input.";
@@ -74,7 +78,10 @@ impl Report<'_> {
                 "A crash hit such a moment in {crashes}, and the application recovered the input."
             )
         } else {
-            format!("A crash hit such a moment in {crashes}.")
+            let mut findings = self.result.findings.iter();
+            let has_loss = findings.any(|finding| finding.example.anomaly == Anomaly::LostInput);
+            let hit = format!("A crash hit such a moment in {crashes}.");
+            join([hit, text_if(has_loss, LATE_OUTBOX)], " ")
         };
         Some(format!(
             "In the incidents, {} passed an input whose output had not been acknowledged. {result}",
@@ -110,5 +117,50 @@ impl Report<'_> {
             "The application exited by itself in {}, and plimsoll restarted it. If that is not intended, read its logs in the directory \"{INSTANCE_LOG_DIR}\" beside the report of each run.",
             and_list(&names)
         ))
+    }
+}
+
+/// Says what a pass does not show about the topics of an application with these `control_runs`.
+pub(super) fn limits_of_topics(control_runs: &ControlRuns) -> String {
+    let mut sentences = Vec::new();
+    if !control_runs.silent_topics.is_empty() {
+        sentences.push(format!(
+            "Not tested: a join with {}, whose inputs had no output and shared no id with other inputs.",
+            and_list(&Vec::from_iter(&control_runs.silent_topics))
+        ));
+    }
+    let mut read_again = Vec::from_iter(&control_runs.intermediate_topics);
+    read_again.retain(|topic| !is_streams_topic(topic));
+    if !read_again.is_empty() {
+        sentences.push(format!(
+            "What the application writes to {} is read again, so a loss there shows only if an output depends on it.",
+            and_list(&read_again)
+        ));
+    }
+    if !control_runs.other_outputs.is_empty() {
+        sentences.push(ONE_REJECTION.to_owned());
+    }
+    sentences.join(" ")
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_pass_says_which_topics_it_checked_only_in_part() {
+        for (control_runs, expected) in [
+            (json!({}), ""),
+            (json!({"intermediate_topics": ["app-changelog"]}), ""),
+            (json!({"intermediate_topics": ["cache"]}), "cache is read"),
+            (json!({"silent_topics": ["payments"]}), "join with payments"),
+            (json!({"other_outputs": {"shipments": {}}}), ONE_REJECTION),
+        ] {
+            let limits = limits_of_topics(&serde_json::from_value(control_runs).unwrap());
+            assert!(limits.contains(expected), "{limits}");
+            assert_eq!(limits.is_empty(), expected.is_empty(), "{limits}");
+        }
     }
 }

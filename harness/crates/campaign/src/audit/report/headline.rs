@@ -7,6 +7,7 @@ use plimsoll_report::text::{and_list, join, text_if};
 use plimsoll_report::{Effect, Outcome};
 use plimsoll_workloads::WorkloadChoice;
 
+use super::application_notes::limits_of_topics;
 use super::inputs::Report;
 use crate::audit::manifest::AuditManifest;
 use crate::audit::result::AuditResult;
@@ -26,6 +27,7 @@ impl Report<'_> {
         explanation.extend([self.deliberate_gaps(), self.exit_reason(), self.left_out()]);
         if result.valid == Validity::Valid {
             explanation.push(limits_of_pass(self.manifest, result));
+            explanation.extend(self.control_runs.map(limits_of_topics));
         }
         Headline {
             explanation: join(explanation, " "),
