@@ -8,7 +8,7 @@ use plimsoll_checkers_core::guarantees::{Guarantees, Scope};
 use plimsoll_checkers_core::history::events::topic_of;
 use plimsoll_checkers_core::history::pipeline::{
     CommittedOffsets, Consuming, ControlRuns, Drain, EndOffsets, FEEDER, FINAL_READER, GroupState,
-    InputDescription, Join, PartitionRead, PipelineInfo, Resent,
+    InputDescription, Join, OutputKeys, PartitionRead, PipelineInfo, Resent,
 };
 use plimsoll_checkers_core::history::request_log::Request;
 use plimsoll_checkers_core::history::{
@@ -47,6 +47,8 @@ pub(crate) struct Facts<'h> {
     pub input_log: FinalRead<'h>,
     /// The final contents of the output topic or sink.
     pub output_log: FinalRead<'h>,
+    /// The keys of the output that the user named, if its order is checked.
+    pub output_keys: Vec<Observed<'h, OutputKeys>>,
     /// The observed committed offsets, in order of time.
     pub commits: Vec<Observed<'h, CommittedOffsets>>,
     /// The observed end offsets, in order of time.
@@ -160,6 +162,7 @@ impl<'h> Facts<'h> {
             inputs: inputs(history),
             input_log,
             output_log,
+            output_keys: Observed::all(history)?,
             commits: Observed::all(history)?,
             end_offsets: Observed::all(history)?,
             group_states: Observed::all(history)?,

@@ -5,7 +5,7 @@ use plimsoll_checkers_core::finding::Anomaly;
 use plimsoll_checkers_core::history::History;
 use plimsoll_checkers_core::history::error_code::NOT_LEADER_OR_FOLLOWER;
 use plimsoll_checkers_core::history::pipeline::{
-    ControlRuns, Observation, Output, OutputKeys, Outputs,
+    ControlRuns, Observation, Output, OutputKeys, Outputs, OutputsPerInput, Shape,
 };
 use plimsoll_checkers_core::history::request_log::{Request, RequestLog, Response};
 use plimsoll_checkers_core::verdict::ModelVerdict;
@@ -87,6 +87,42 @@ fn outputs_without_a_key_keep_their_order_in_each_partition_apart_from_a_replay(
     let swapped: [&[i64]; 2] = [&[3, 1, 2, 4], &[5, 6]];
     let verdict = finish(&mut run(""), NO_KEY, swapped);
     assert_eq!(verdict.violations, [Anomaly::ReorderedOutput]);
+}
+
+#[test]
+fn a_replay_does_not_hide_the_order_of_outputs_whose_new_key_stays_the_same() {
+    let verdict = finish(&mut run(""), NEW_KEY, [&[3, 1, 3, 2, 4], &[5, 6]]);
+    assert_eq!(verdict.violations, [Anomaly::ReorderedOutput]);
+}
+
+fn run_with_two_outputs() -> TestRun {
+    let mut run = run("");
+    run.header.app.as_mut().unwrap().outputs_per_input = Some(OutputsPerInput::Each(2));
+    run
+}
+
+#[test]
+fn each_of_several_outputs_is_compared_with_the_same_one_of_other_inputs() {
+    for (odd, valid) in [
+        (&[1, 1, 3, 3, 5, 5][..], Valid),
+        (&[1, 3, 5, 1, 3, 5], Valid),
+        (&[1, 3, 3, 5, 1, 3, 5], Valid),
+        (&[1, 3, 5, 5, 3, 1], Invalid),
+    ] {
+        let partitions: [&[i64]; 2] = [&[2, 2, 4, 4, 6, 6], odd];
+        let verdict = finish(&mut run_with_two_outputs(), SAME_KEY, partitions);
+        assert_eq!(verdict.valid(), valid, "{odd:?}");
+    }
+}
+
+#[test]
+fn an_input_with_outputs_in_two_partitions_is_compared_only_with_outputs_of_the_same_key() {
+    let partitions: [&[i64]; 2] = [&[3, 1, 2, 2, 4, 4], &[1, 3, 5, 5, 6, 6]];
+    for (keying, valid) in [(NEW_KEY, Valid), (SAME_KEY, Invalid)] {
+        let verdict = finish(&mut run_with_two_outputs(), keying, partitions);
+        let is_reordered = verdict.violations.contains(&Anomaly::ReorderedOutput);
+        assert_eq!((verdict.valid(), is_reordered), (valid, valid == Invalid));
+    }
 }
 
 #[test]
@@ -180,6 +216,21 @@ fn a_write_that_is_applied_while_an_earlier_one_is_rejected_overtakes_its_retry(
     assert_eq!(verdict.valid(), Invalid);
     assert_eq!(causes(&verdict), [CauseKind::OvertakenRetry]);
     assert!(!verdict.counts.contains_key(MISSED_COUNT));
+}
+
+#[test]
+fn a_retry_is_not_blamed_for_an_order_that_is_wrong_even_without_faults() {
+    let outputs = [3, 1, 2, 4, 5, 6];
+    let calm = check_sends(&[applied(&outputs, 1, 2)], &outputs);
+    assert_eq!(causes(&calm), [CauseKind::ProcessedOutOfOrder]);
+    let control_runs = ControlRuns {
+        shape: Shape::Each(1),
+        losses: calm.input_causes.clone(),
+        ..ControlRuns::default()
+    };
+    let mut run = run("reset 3 1; send 3 1 2 4 5 6");
+    run.push(control_runs.to_op()).finish(&INPUTS, &outputs);
+    assert_eq!(causes(&run.check()), [CauseKind::ProcessedOutOfOrder]);
 }
 
 #[test]

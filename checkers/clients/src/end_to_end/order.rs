@@ -1,17 +1,18 @@
 //! `reordered-output`: two inputs with the same key have their outputs in the opposite order.
 //!
-//! Only the first output of each input in a partition counts, because redelivery repeats earlier records.
-//! Outputs in different partitions have no order, and neither do the ids in one output.
+//! Of an input that was output again, only the first output counts, because redelivery repeats earlier
+//! records. Outputs in different partitions have no order, and neither do the ids in one output.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use plimsoll_checkers_core::cause::Component;
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
+use plimsoll_checkers_core::history::pipeline::Shape;
 
 use super::split_key;
 use super::tally::input_offsets;
 use crate::affected::Affected;
-use crate::{Facts, FinalRead, InputKey, PipelineVerdict, SINK, StoredRecord};
+use crate::{Facts, FinalRead, InputKey, PipelineVerdict, SINK, StoredRecord, pairs};
 
 /// The count that a verdict has if input keys have outputs in several partitions, and that is no finding.
 pub const SPREAD_KEY_COUNT: &str = "spread_key_count";
@@ -76,22 +77,28 @@ fn check_partitions<'h>(
     let mut compared = 0;
     let mut reordered = 0;
     for (&partition, records) in &output.partitions {
-        let mut seen = BTreeSet::new();
-        let mut latest_by_key = BTreeMap::new();
+        let mut by_input = outputs_by_input(facts, partition, records);
+        let mut latest = BTreeMap::new();
         for record in records {
             let id = record.id;
-            let (Some(index), Some(key)) = (facts.input_index(id), facts.input_key(id)) else {
+            let (Some(index), Some(key), Some(outputs)) = (
+                facts.input_index(id),
+                facts.input_key(id),
+                by_input.get_mut(&id),
+            ) else {
                 continue;
             };
             // The offset of an input that the broker lost may have been reused.
-            if !seen.insert(id) || stored[index] != 1 {
+            if stored[index] != 1 {
                 continue;
             }
-            // A replay can choose other partitions than the first attempt, so its order is another one.
-            if spread.contains(&key) && facts.expected.deliveries(id, copies[index]) > 1 {
+            let expected = expected_outputs(facts, id, copies[index]);
+            let Some(role) = outputs.next_role(copies[index], expected, spread.contains(&key))
+            else {
                 continue;
-            }
-            if let Some((previous_index, previous)) = latest_by_key.insert(key, (index, record))
+            };
+            let number = role.number;
+            if let Some((previous_index, previous)) = latest.insert((key, role), (index, record))
                 && previous.offset < record.offset
             {
                 compared += 1;
@@ -101,7 +108,8 @@ fn check_partitions<'h>(
                         id,
                         by: previous.id,
                     };
-                    verdict.add_with(affected, finding(partition, previous, record, subject));
+                    let finding = finding(partition, previous, record, number, subject);
+                    verdict.add_with(affected, finding);
                 }
             }
         }
@@ -109,10 +117,95 @@ fn check_partitions<'h>(
     (compared > 0).then_some(reordered)
 }
 
+/// Returns how many outputs one delivery of the input `id` has. It has `total` in this run.
+fn expected_outputs(facts: &Facts<'_>, id: i64, total: u32) -> u32 {
+    // A control run has yet to learn the number, and has no crash after which it could replay.
+    if facts.expected.shape() == Some(&Shape::Unknown) {
+        total
+    } else {
+        facts.expected.count(id).max(1)
+    }
+}
+
+/// Which of the outputs of its input a record is. Only records with the same role are compared, because
+/// an application may write one kind of output for a whole batch, and then another.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Role<'f> {
+    /// Its place among the input's outputs in the partition, starting at 1.
+    number: u32,
+    /// The number of those outputs, unless it is the first.
+    among: Option<u32>,
+    /// Their keys, if the input also has outputs in other partitions.
+    keys: Vec<&'f str>,
+}
+
+/// The outputs of one input in one partition.
+#[derive(Default)]
+struct InputOutputs<'f> {
+    count: u32,
+    /// The keys of those that have one.
+    keys: Vec<&'f str>,
+    /// How many have been given their role.
+    visited: u32,
+}
+
+impl<'f> InputOutputs<'f> {
+    /// Returns the role of the next output, unless that is uncertain. The input has `total` outputs in
+    /// all partitions and should have `expected`. `is_spread` says whether its key has several partitions.
+    fn next_role(&mut self, total: u32, expected: u32, is_spread: bool) -> Option<Role<'f>> {
+        self.visited += 1;
+        let is_first = self.visited == 1;
+        // A later output may be a copy of an earlier one, or take the place of one that was lost.
+        if !is_first && total != expected {
+            return None;
+        }
+        let is_divided = self.count < total;
+        let has_keys = self.keys.len() == self.count as usize;
+        if is_divided && !has_keys {
+            return None;
+        }
+        // Unless the key stays the same, a replay can choose other partitions than the first attempt.
+        let has_one_key = has_keys && pairs(&self.keys).all(|(key, next)| key == next);
+        if is_spread && total > expected && (is_divided || !has_one_key) {
+            return None;
+        }
+        Some(Role {
+            number: self.visited,
+            among: (!is_first).then_some(self.count),
+            keys: if is_divided {
+                self.keys.clone()
+            } else {
+                Vec::new()
+            },
+        })
+    }
+}
+
+fn outputs_by_input<'f>(
+    facts: &'f Facts<'_>,
+    partition: &str,
+    records: &[StoredRecord<'_>],
+) -> BTreeMap<i64, InputOutputs<'f>> {
+    let mut by_input: BTreeMap<i64, InputOutputs<'f>> = BTreeMap::new();
+    for record in records {
+        by_input.entry(record.id).or_default().count += 1;
+    }
+    for entry in &facts.output_keys {
+        if entry.partition == partition {
+            for (id, key) in &entry.records {
+                by_input.entry(*id).or_default().keys.push(key.as_str());
+            }
+        }
+    }
+    by_input
+}
+
+/// `number` is the place of both records among the outputs of their inputs.
 fn finding(
     partition: &str,
     early: &StoredRecord<'_>,
     late: &StoredRecord<'_>,
+    number: u32,
     subject: Component,
 ) -> Finding {
     let positions = match partition {
@@ -123,8 +216,12 @@ fn finding(
         ),
         _ => format!("at offsets {} and {}", late.offset, early.offset),
     };
+    let outputs = match number {
+        1 => "first outputs".to_owned(),
+        _ => format!("outputs number {number}"),
+    };
     let message = format!(
-        "Input {} precedes input {} of the same key, but their first outputs are {positions} of {partition}.",
+        "Input {} precedes input {} of the same key, but their {outputs} are {positions} of {partition}.",
         late.id, early.id
     );
     Finding::from_events(Anomaly::ReorderedOutput, message, [early.op, late.op])

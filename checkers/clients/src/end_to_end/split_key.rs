@@ -7,7 +7,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use plimsoll_checkers_core::cause::Component;
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
-use plimsoll_checkers_core::history::pipeline::OutputKeys;
 
 use crate::affected::Affected;
 use crate::{Facts, InputKey, PipelineVerdict};
@@ -62,11 +61,12 @@ pub(super) fn check(facts: &Facts<'_>, subject: Component, verdict: &mut Pipelin
 /// Groups the outputs by the key of their input and by their own.
 fn placements_by_keys<'h>(facts: &Facts<'h>) -> BTreeMap<(InputKey<'h>, String), Placements> {
     let mut by_keys: BTreeMap<_, Placements> = BTreeMap::new();
-    for (_, OutputKeys { partition, records }) in facts.history.observations::<OutputKeys>() {
-        for (id, key) in records {
-            if let Some(input_key) = facts.input_key(id) {
-                let placements = by_keys.entry((input_key, key)).or_default();
-                placements.entry(id).or_default().insert(partition.clone());
+    for entry in &facts.output_keys {
+        for (id, key) in &entry.records {
+            if let Some(input_key) = facts.input_key(*id) {
+                let placements = by_keys.entry((input_key, key.clone())).or_default();
+                let partitions = placements.entry(*id).or_default();
+                partitions.insert(entry.partition.clone());
             }
         }
     }

@@ -242,7 +242,7 @@ fn wording(kind: CauseKind) -> Option<Wording> {
         },
         CauseKind::ProcessedOutOfOrder => Wording {
             title: "the inputs of one key are processed out of order",
-            recommendation: "Give all inputs of a key to the same thread or task.",
+            recommendation: "Give all inputs of a key to the same thread or task, and send their outputs in the order of the inputs.",
         },
         CauseKind::PartitionerIgnoresKey => Wording {
             title: "the producer ignores the key when it chooses a partition",

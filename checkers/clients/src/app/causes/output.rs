@@ -75,9 +75,17 @@ pub(super) fn reordering(context: &Context<'_>, input: &Input<'_>, by: i64) -> C
     let Some(first) = own_sends.find(|send| send.process == overtaking.process) else {
         return CauseKind::Unknown;
     };
+    // Under a fault, most outputs have a failed send nearby, whatever has reordered them.
+    if reorders_without_faults(context) {
+        return CauseKind::ProcessedOutOfOrder;
+    }
     let was_retried = first.sent_ns <= overtaking.sent_ns && first.outcome() != Outcome::Ok;
+    // Of several outputs, the one that was overtaken need not be the first.
+    let has_retried_another = context.facts.expected.count(input.id) > 1
+        && own_sends.any(|send| send.process == first.process && send.outcome() != Outcome::Ok);
     // A client library can also hold back a batch that it never got to send.
     if was_retried
+        || has_retried_another
         || has_failed_before(context, input, first)
         || follows_broker_failure(context, first)
     {
@@ -85,6 +93,14 @@ pub(super) fn reordering(context: &Context<'_>, input: &Input<'_>, by: i64) -> C
     } else {
         CauseKind::ProcessedOutOfOrder
     }
+}
+
+/// Returns whether the control runs processed the inputs of a key out of order.
+fn reorders_without_faults(context: &Context<'_>) -> bool {
+    context.facts.control_runs().is_some_and(|control_runs| {
+        let mut causes = control_runs.losses.iter();
+        causes.any(|cause| cause.kind == CauseKind::ProcessedOutOfOrder)
+    })
 }
 
 /// Returns whether another send of the process failed while it held `input`, until `send`.

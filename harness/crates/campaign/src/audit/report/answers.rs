@@ -268,11 +268,7 @@ impl Report<'_> {
             return String::new();
         };
         let delivery = self.options.expect.name();
-        let order = if self.options.ordered {
-            " and for the order of each key"
-        } else {
-            ", and not for order"
-        };
+        let order = self.order_clause();
         let application = self.application_name().map(|name| {
             format!("The application is {name}, checked for {delivery} delivery{order}.")
         });

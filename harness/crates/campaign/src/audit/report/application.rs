@@ -132,6 +132,20 @@ impl Report<'_> {
         }
     }
 
+    /// Continues "checked for ... delivery" with whether, and where, the order was checked.
+    pub(super) fn order_clause(&self) -> String {
+        if !self.options.ordered {
+            return ", and not for order".to_owned();
+        }
+        let others = self.control_runs.iter();
+        let others = Vec::from_iter(others.flat_map(|runs| runs.other_outputs.keys()));
+        let except = text_if(
+            !others.is_empty(),
+            format!(", except in {}", and_list(&others)),
+        );
+        format!(" and for the order of each key{except}")
+    }
+
     /// Says how to avoid the duplicates that at-least-once delivery permits.
     pub(super) fn duplicates_fix(&self) -> String {
         let practices = self.control_runs.map(|runs| runs.practices);
