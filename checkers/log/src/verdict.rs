@@ -86,7 +86,10 @@ pub fn evaluate(mut findings: Findings, guarantees: &Guarantees) -> LogVerdict {
     if let Some(cause) = findings.harness_failure {
         verdict.add_harness_failure(cause);
     }
-    verdict.add_undecided();
+    match other_topics::open_question(&verdict.findings) {
+        Some(question) => verdict.add_not_tested(question),
+        None => verdict.add_undecided(),
+    }
     for untested in not_tested {
         verdict.add_not_tested(untested);
     }

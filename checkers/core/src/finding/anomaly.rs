@@ -145,7 +145,7 @@ pub enum Anomaly {
     RemovedRecords,
     /// A group was moved past records that it had not read.
     ForwardReset,
-    /// A group without consumers was moved back.
+    /// A group was moved back.
     BackwardReset,
     /// The committed offset of a group was deleted, or expired.
     RemovedOffset,
@@ -155,6 +155,10 @@ pub enum Anomaly {
     WriteOutage,
     /// A topic was changed so that one restart stops its writes.
     FragileTopic,
+    /// A topic stopped getting records when it was changed to accept less.
+    RefusedWrites,
+    /// A group with members stopped committing, although records were waiting.
+    StalledGroup,
 
     // Mirrors.
     /// The primary was destroyed before the mirror had copied its last records.

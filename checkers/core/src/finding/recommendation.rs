@@ -66,6 +66,10 @@ pub enum Recommendation {
     RestoreTopicSettings,
     /// The controllers lost the cluster's metadata.
     ProtectMetadata,
+    /// An open transaction holds back a group.
+    AbortTransaction,
+    /// A group has stopped committing for an unknown reason.
+    CheckConsumers,
 
     // A mirror.
     /// The primary was destroyed with records that the mirror had not copied yet.
@@ -152,10 +156,16 @@ impl fmt::Display for Recommendation {
                 "Before you delete a topic, stop its producers, and check that every reader has reached its end. The deleted records must be sent again."
             }
             Self::RestoreTopicSettings => {
-                "If this was not intended, restore the topic's settings before more records are removed. Use kafka-configs.sh or IncrementalAlterConfigs, because AlterConfigs resets every setting that it does not name."
+                "If this was not intended, restore the topic's settings before more records are removed or refused. Use kafka-configs.sh or IncrementalAlterConfigs, because AlterConfigs resets every setting that it does not name."
             }
             Self::ProtectMetadata => {
                 "Stop the brokers and copy their log directories, which may still have the records. Run at least three controllers on persistent disks, and never format a majority of them."
+            }
+            Self::AbortTransaction => {
+                "Restart the transaction's producer, which aborts it, or wait for its transaction.timeout.ms. `kafka-transactions.sh describe-producers` shows the producer."
+            }
+            Self::CheckConsumers => {
+                "Look at the logs of the group's consumers, and check whether a quota or an ACL has changed for them."
             }
             Self::AlertOnMirrorLag => {
                 "The primary acknowledges a record before the mirror has copied it. Alert on the mirror's lag. Only a cluster whose acks=all spans two sites avoids the loss."

@@ -73,7 +73,7 @@ impl Effect {
             | Anomaly::PermittedLossOneNode
             | Anomaly::PermittedLossSeveralNodes
             | Anomaly::StrictLoss => Self::Loss,
-            Anomaly::WriteOutage => Self::Outage,
+            Anomaly::WriteOutage | Anomaly::RefusedWrites | Anomaly::StalledGroup => Self::Outage,
             Anomaly::Duplicate
             | Anomaly::BackwardReset
             | Anomaly::ChangedTopicDuplicate

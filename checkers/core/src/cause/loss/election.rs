@@ -86,7 +86,7 @@ impl Election<'_> {
         }
         let outage = self.outage_with_data_loss(eligible)?;
         let evidence = format!(
-            "{outage} It then led the partition. Its disk was replaced or lost data. {} had been in sync.",
+            "{outage} It then led the partition. Its disk was replaced, or lost data, as in a power loss. {} had been in sync.",
             self.names(eligible)
         );
         let is_only_replica = self.is_only_replica(eligible);

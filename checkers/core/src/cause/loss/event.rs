@@ -26,8 +26,9 @@ impl LossCause {
     /// Returns the event in which an in-sync replica came back without committed records, although no
     /// injected fault had touched its disk. This is the rule for every topic of a watch.
     ///
-    /// Somebody may have replaced the disk, or the broker may have discarded the records. No setting
-    /// allows either, and the operator has to stop before the next broker does the same.
+    /// The disk may have been replaced, the machine may have lost power, or the broker may have discarded
+    /// the records. Only an observed fault permits a loss, and the operator has to stop before the next
+    /// broker does the same.
     pub fn disk_loss_without_fault(evidence: String, is_only_replica: bool) -> Self {
         Self {
             had_one_replica: is_only_replica,

@@ -54,6 +54,16 @@ pub enum WatchedChange {
         /// Whether any group has an offset in the partition.
         has_groups: bool,
     },
+    /// The topic became compacted, and no group has an offset in it.
+    Compacted {
+        /// The number of offsets in its logs.
+        records: u64,
+    },
+    /// The topic has got no records since it was changed to accept less, although it did before.
+    WritesStopped {
+        /// The settings before the change.
+        earlier: TopicConfig,
+    },
     /// A group's place in the partition changed in another way than by reading.
     Group {
         /// The group's id.
@@ -123,8 +133,15 @@ pub enum OffsetChange {
     MovedAhead(Range<i64>),
     /// It moved over these offsets as in a reset, but a consumer that no poll saw may have read them.
     MayHaveMovedAhead(Range<i64>),
-    /// It moved back over these offsets while the group had no consumer.
-    MovedBack(Range<i64>),
+    /// It moved back.
+    MovedBack(Rewind),
+    /// The last move over exactly these offsets has been reversed, before it had any effect.
+    Undone(Range<i64>),
+    /// It stands still although the group has members and records to read. A later event about the
+    /// same stall replaces this one.
+    Stalled(GroupStall),
+    /// The stall is over, because the group has committed again or has no members.
+    Resumed,
     /// It no longer exists. The range is from the last offset to the high watermark.
     Removed(Range<i64>),
     /// It was in the log, and is now above a high watermark that was read after it.
@@ -138,6 +155,28 @@ pub enum OffsetChange {
     Compactable(GroupBacklog),
     /// The group has a new partition to read. A later event about the same partition replaces this one.
     NewPartition(PartitionStart),
+}
+
+/// A move of a group's offset toward the start of the log.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Rewind {
+    /// From the new offset to the old one.
+    pub offsets: Range<i64>,
+    /// How many of them the group had read, and not skipped.
+    pub records: i64,
+    /// Whether the group had consumers, which may have moved on before the poll.
+    pub had_consumers: bool,
+}
+
+/// A period in which a group with members has committed nothing.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct GroupStall {
+    /// From its offset to the high watermark.
+    pub offsets: Range<i64>,
+    /// The time from the first poll of the period to the last.
+    pub duration_ns: u64,
+    /// The last stable offset, if the group has reached it and it is below the high watermark.
+    pub open_transaction: Option<i64>,
 }
 
 /// Where a group starts to read a partition that got records before any member was assigned it.
@@ -365,6 +404,10 @@ pub struct TopicsFollowed {
     pub stale_groups: NameList,
     /// The groups without members whose offset moved ahead once, as a reset or a consumer could do.
     pub moved_groups: NameList,
+    /// The groups that left records waiting at the end, but may only be stopped or commit rarely.
+    pub silent_groups: NameList,
+    /// The topics that got records steadily, and none toward the end.
+    pub silent_topics: NameList,
 }
 
 /// Why a partition's log could not be checked.

@@ -31,7 +31,8 @@ pub struct TopicState {
     pub config: TopicConfig,
 }
 
-/// The settings of a topic that decide whether a record may disappear. `None` means not reported.
+/// The settings of a topic that decide whether a record is accepted, and may disappear. `None` means
+/// not reported.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct TopicConfig {
@@ -47,6 +48,9 @@ pub struct TopicConfig {
     pub retention_ms: Option<i64>,
     /// `retention.bytes`. Negative means unlimited.
     pub retention_bytes: Option<i64>,
+    /// `max.message.bytes`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub max_message_bytes: Option<u64>,
 }
 
 /// One setting with two different values.
@@ -100,13 +104,14 @@ impl TopicState {
 
 impl TopicConfig {
     /// Kafka's names for the fields, in their order.
-    pub const NAMES: [&'static str; 6] = [
+    pub const NAMES: [&'static str; 7] = [
         "min.insync.replicas",
         "unclean.leader.election.enable",
         "flush.messages",
         "cleanup.policy",
         "retention.ms",
         "retention.bytes",
+        "max.message.bytes",
     ];
 
     /// Parses the values that `lookup` returns by name. A malformed one counts as not reported.
@@ -114,7 +119,7 @@ impl TopicConfig {
         fn parse<T: FromStr>(value: Option<&str>) -> Option<T> {
             value?.to_lowercase().parse().ok()
         }
-        let [min_insync, unclean, flush, policy, ms, bytes] = Self::NAMES.map(lookup);
+        let [min_insync, unclean, flush, policy, ms, bytes, size] = Self::NAMES.map(lookup);
         Self {
             min_insync: parse(min_insync),
             unclean_elections: parse(unclean),
@@ -122,6 +127,7 @@ impl TopicConfig {
             cleanup_policy: parse(policy),
             retention_ms: parse(ms),
             retention_bytes: parse(bytes),
+            max_message_bytes: parse(size),
         }
     }
 
@@ -150,6 +156,13 @@ impl TopicConfig {
         self.is_compacted() && earlier.cleanup_policy.is_some() && !earlier.is_compacted()
     }
 
+    /// Returns whether the topic refuses records that the `earlier` settings accepted: large ones, or
+    /// those without a key.
+    pub fn accepts_less_than(&self, earlier: &Self) -> bool {
+        let sizes = self.max_message_bytes.zip(earlier.max_message_bytes);
+        self.compacts_unlike(earlier) || sizes.is_some_and(|(size, earlier)| size < earlier)
+    }
+
     /// Returns whether retention can remove records that the `earlier` settings kept.
     pub fn keeps_less_than(&self, earlier: &Self) -> bool {
         let is_lower = |limit: Option<i64>, earlier: Option<i64>| match (limit, earlier) {
@@ -167,7 +180,7 @@ impl TopicConfig {
         policy.is_some_and(|policy| policy.contains(name))
     }
 
-    fn values(&self) -> [Option<String>; 6] {
+    fn values(&self) -> [Option<String>; 7] {
         [
             self.min_insync.map(|count| count.to_string()),
             self.unclean_elections
@@ -176,6 +189,7 @@ impl TopicConfig {
             self.cleanup_policy.clone(),
             self.retention_ms.map(|ms| ms.to_string()),
             self.retention_bytes.map(|bytes| bytes.to_string()),
+            self.max_message_bytes.map(|bytes| bytes.to_string()),
         ]
     }
 }

@@ -1,13 +1,16 @@
-//! What it means when a group's place in a partition changes in another way than by reading.
+//! What it means when a group's place in a partition changes in another way than by reading, or
+//! does not change at all.
 
 use std::ops::Range;
 
 use plimsoll_checkers_core::cause::{CauseKind, Component};
 use plimsoll_checkers_core::finding::{Anomaly, Permitted, Recommendation};
 use plimsoll_checkers_core::history::events::{
-    ConsumerState, OffsetChange, PartitionStart, WatchEvent,
+    ConsumerState, GroupStall, OffsetChange, PartitionStart, Rewind, WatchEvent,
 };
+use plimsoll_checkers_core::statistics::{seconds, with_separators};
 
+use super::removal::COMPACTION;
 use super::{Accuracy, Amount, Assessment, key};
 
 const NO_MEMBERS: &str =
@@ -20,7 +23,9 @@ pub(super) fn assess(event: &WatchEvent, group: &str, change: &OffsetChange) -> 
         }
         OffsetChange::MovedAhead(offsets) => moved_ahead(event, group, offsets),
         OffsetChange::MayHaveMovedAhead(offsets) => may_have_moved_ahead(event, group, offsets),
-        OffsetChange::MovedBack(offsets) => moved_back(event, group, offsets),
+        OffsetChange::MovedBack(rewind) => moved_back(event, group, rewind),
+        OffsetChange::Stalled(stall) => stalled(event, group, stall),
+        OffsetChange::Undone(_) | OffsetChange::Resumed => return None,
         OffsetChange::Removed(unread) => removed(event, group, unread),
         OffsetChange::BeyondEnd { offset, end } => beyond_end(event, group, *offset, *end),
         OffsetChange::Compactable(backlog) => compactable(event, group, backlog.records),
@@ -63,18 +68,15 @@ fn overtaken(
     found.given(consumers)
 }
 
-/// Compaction changes no offset, so the polls cannot see what it removes.
+/// The group's lag is no bound, because compaction also removes the records that are still to come.
 fn compactable(event: &WatchEvent, group: &str, records: u64) -> Assessment {
-    let amount = Amount::of_records(records, Accuracy::AtMost, &event.config);
     let clause = format!(
-        "{} had become compacted with {} that group {group} had not committed",
+        "{} had become compacted while group {group} had a lag of {}",
         event.topic,
-        amount.records()
+        with_separators(records)
     );
-    let evidence = "Compaction removes each of them that a later record with the same key has replaced. The group misses none if every key is unique.";
     let recommendation = Recommendation::RestoreTopicSettings;
-    let found = Assessment::permitted(Anomaly::UnreadRecords, clause, evidence, recommendation);
-    Assessment { amount, ..found }.unconfirmed()
+    Assessment::permitted(Anomaly::UnreadRecords, clause, COMPACTION, recommendation).unconfirmed()
 }
 
 fn moved_ahead(event: &WatchEvent, group: &str, offsets: &Range<i64>) -> Assessment {
@@ -112,23 +114,62 @@ fn may_have_moved_ahead(event: &WatchEvent, group: &str, offsets: &Range<i64>) -
     found.unconfirmed()
 }
 
-fn moved_back(event: &WatchEvent, group: &str, offsets: &Range<i64>) -> Assessment {
-    let amount = Amount::of_offsets(offsets, Accuracy::Exact, &event.config);
+fn moved_back(event: &WatchEvent, group: &str, rewind: &Rewind) -> Assessment {
+    let (accuracy, evidence) = if rewind.had_consumers {
+        (
+            Accuracy::AtLeast,
+            "The group has gone on from the lower offset, so it was reset and restarted between two polls, or a consumer has sought back.",
+        )
+    } else {
+        (
+            Accuracy::Exact,
+            "The group had no members, so a tool set its offset, or its coordinator lost commits.",
+        )
+    };
+    let amount = Amount::of_offsets(&(0..rewind.records), accuracy, &event.config);
     let clause = format!(
         "group {group} had been moved back from offset {} to {} of {}, so it will read {} again",
-        offsets.end,
-        offsets.start,
+        rewind.offsets.end,
+        rewind.offsets.start,
         key(event),
         amount.records()
     );
-    let evidence =
-        "The group had no members, so a tool set its offset, or its coordinator lost commits.";
     let recommendation = Recommendation::RestoreGroupOffsets;
     Assessment {
-        offset: Some(offsets.end),
+        offset: Some(rewind.offsets.end),
         amount,
         ..Assessment::permitted(Anomaly::BackwardReset, clause, evidence, recommendation)
     }
+}
+
+fn stalled(event: &WatchEvent, group: &str, stall: &GroupStall) -> Assessment {
+    let amount = Amount::of_offsets(&stall.offsets, Accuracy::Exact, &event.config);
+    let clause = format!(
+        "group {group} had committed nothing in {} for at least {}, with {} waiting",
+        key(event),
+        seconds(stall.duration_ns),
+        amount.records()
+    );
+    let (evidence, recommendation) = match stall.open_transaction {
+        Some(offset) => (
+            format!(
+                "A transaction has been open since offset {offset}, and a consumer with isolation.level=read_committed cannot read past it."
+            ),
+            Recommendation::AbortTransaction,
+        ),
+        None => (
+            "The group has members, and committed more often before. Its consumers are stuck or throttled, or they read without committing.".to_owned(),
+            Recommendation::CheckConsumers,
+        ),
+    };
+    let mut found = Assessment::permitted(Anomaly::StalledGroup, clause, evidence, recommendation);
+    (found.offset, found.amount) = (Some(stall.offsets.start), amount);
+    if stall.open_transaction.is_some() {
+        found.cause.component = Component::Application;
+        return found;
+    }
+    found.cause.component = Component::Unknown;
+    found.unconfirmed()
 }
 
 fn removed(event: &WatchEvent, group: &str, unread: &Range<i64>) -> Assessment {

@@ -86,6 +86,13 @@ fn unconfirmed(anomaly: Anomaly, subjects: &str) -> String {
         Anomaly::UnreadRecords => {
             format!("Records may have been removed before a group read them in {subjects}.")
         }
+        Anomaly::RemovedRecords => format!("Compaction may remove records from {subjects}."),
+        Anomaly::RefusedWrites => {
+            format!("A change of settings may have stopped the writes to {subjects}.")
+        }
+        Anomaly::StalledGroup => {
+            format!("A group has stopped committing, and may be stuck, in {subjects}.")
+        }
         Anomaly::ForwardReset => {
             format!("A group may have been moved past unread records of {subjects}.")
         }
@@ -108,6 +115,7 @@ fn opening(anomaly: Anomaly) -> &'static str {
         Anomaly::RemovedRecords => "Records were deleted from",
         Anomaly::ForwardReset => "A group was moved past unread records of",
         Anomaly::WriteOutage => "No writes were possible to",
+        Anomaly::StalledGroup => "An open transaction keeps a group from reading",
         Anomaly::BackwardReset => "A group was moved back, and will repeat records of",
         Anomaly::RemovedOffset => "A group lost its committed offsets in",
         Anomaly::UncleanElection => "A leader was elected from outside the ISR in",
@@ -129,6 +137,7 @@ impl Impact {
             details.push(match self.anomaly {
                 Anomaly::WriteOutage => self.amount.duration(),
                 Anomaly::RemovedOffset => format!("{} unread", self.amount.records()),
+                Anomaly::StalledGroup => format!("{} waiting", self.amount.records()),
                 _ => self.amount.records(),
             });
         }

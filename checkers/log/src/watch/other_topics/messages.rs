@@ -39,6 +39,8 @@ pub fn describe_change(event: &WatchEvent) -> Option<String> {
                 clause += ", so retention can remove records that it kept before";
             } else if after.config.compacts_unlike(&before.config) {
                 clause += ", so it keeps only the last record of each key, and refuses records without one";
+            } else if after.config.accepts_less_than(&before.config) {
+                clause += ", so it refuses larger records";
             } else if after.partitions > before.partitions {
                 clause += ", so a key can now go to another partition than its earlier records";
             }
@@ -54,16 +56,27 @@ pub fn describe_change(event: &WatchEvent) -> Option<String> {
             format!("an ACL no longer let the watch describe {topic}, so it is not checked")
         }
         WatchedChange::Returned => format!("{topic} was visible again, and had not been deleted"),
-        WatchedChange::Group {
-            group,
-            change: OffsetChange::NewPartition(PartitionStart::Beginning),
-        } => format!(
-            "group {group} had started the new partition {} at its beginning, so it skips nothing",
-            key(event)
-        ),
+        WatchedChange::Group { group, change } => all_clear(&key(event), group, change)?,
         _ => return None,
     };
     Some(timed(event, &clause))
+}
+
+/// Returns the clause that takes back a warning about `group` in the partition `key`, if `change` does.
+fn all_clear(key: &str, group: &str, change: &OffsetChange) -> Option<String> {
+    match change {
+        OffsetChange::NewPartition(PartitionStart::Beginning) => Some(format!(
+            "group {group} had started the new partition {key} at its beginning, so it skips nothing"
+        )),
+        OffsetChange::Undone(offsets) => Some(format!(
+            "the move of group {group} between the offsets {} and {} of {key} no longer applied, because the group had been moved again",
+            offsets.start, offsets.end
+        )),
+        OffsetChange::Resumed => Some(format!(
+            "group {group} had committed in {key} again, or no longer had members"
+        )),
+        _ => None,
+    }
 }
 
 /// Describes the `events` of one poll: the findings, worst first, and then the changes. Partitions of

@@ -10,6 +10,7 @@
 
 mod amount;
 mod availability;
+mod current;
 mod groups;
 mod impact;
 mod messages;
@@ -17,25 +18,24 @@ mod removal;
 mod truncation;
 
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
 
 use plimsoll_checkers_core::cause::{Cause, Component};
 use plimsoll_checkers_core::coverage::{FaultCoverage, NotTested};
 use plimsoll_checkers_core::finding::{Anomaly, Decision, Finding, Permitted, Recommendation};
 use plimsoll_checkers_core::guarantees::Guarantees;
 use plimsoll_checkers_core::history::events::{
-    ConsumerState, NameList, OffsetChange, TopicsFollowed, UncheckedReason, WatchEvent,
-    WatchedChange,
+    ConsumerState, NameList, TopicsFollowed, UncheckedReason, WatchEvent, WatchedChange,
 };
 use plimsoll_checkers_core::history::{History, Requirement};
 use plimsoll_checkers_core::statistics::{and_list, seconds};
 
 pub use self::amount::{Accuracy, Amount};
+use self::current::current_events;
 pub use self::impact::{Impact, summarize};
 pub use self::messages::{describe_change, describe_poll, restart_warnings};
 
 /// The name and definition of each anomaly, the worst first.
-pub(crate) const ANOMALIES: [(Anomaly, &str); 12] = [
+pub(crate) const ANOMALIES: [(Anomaly, &str); 14] = [
     (
         Anomaly::VanishedTopic,
         "a broker returned from an outage without any topic, and the others agree",
@@ -65,9 +65,14 @@ pub(crate) const ANOMALIES: [(Anomaly, &str); 12] = [
         "a partition of another topic could not take writes",
     ),
     (
-        Anomaly::BackwardReset,
-        "a group without consumers was moved back",
+        Anomaly::RefusedWrites,
+        "a topic stopped getting records when it was changed to accept less",
     ),
+    (
+        Anomaly::StalledGroup,
+        "a group with members stopped committing, although records were waiting",
+    ),
+    (Anomaly::BackwardReset, "a group was moved back"),
     (
         Anomaly::RemovedOffset,
         "the committed offset of a group was deleted, or expired",
@@ -100,6 +105,18 @@ const NAMES_SHOWN: usize = 5;
 /// Returns whether only this checker finds `anomaly`.
 pub fn is_watched(anomaly: Anomaly) -> bool {
     severity(anomaly).is_some()
+}
+
+/// Says what is not known about the first undecided finding, if all of those are of other topics. What
+/// they leave open is what happened, and not whether it is permitted.
+pub(crate) fn open_question(findings: &[Finding]) -> Option<String> {
+    let all = findings.iter();
+    let mut undecided = all.filter(|finding| finding.permitted == Permitted::Undecided);
+    if !undecided.clone().all(|finding| is_watched(finding.anomaly)) {
+        return None;
+    }
+    let evidence = &undecided.next()?.cause.evidence;
+    Some(evidence.trim_end_matches('.').to_owned())
 }
 
 /// Returns the position of `anomaly` in [`ANOMALIES`].
@@ -165,37 +182,6 @@ impl OtherTopics {
         let unchecked = unchecked.map(|(why, topics)| untested(*why, topics));
         unlisted.into_iter().chain(unchecked).collect()
     }
-}
-
-/// Returns the events in order, without those that a later one replaces or takes back.
-fn current_events(history: &History) -> Vec<WatchEvent> {
-    let mut events = Vec::new();
-    let mut outages = BTreeSet::new();
-    let mut starts = BTreeSet::new();
-    let mut returned = BTreeSet::new();
-    for (_, event) in history.observations::<WatchEvent>().rev() {
-        let topic = (event.topic.clone(), event.topic_id.clone());
-        let is_current = match &event.change {
-            WatchedChange::Outage(outage) => {
-                outages.insert((topic, event.partition, outage.from_ns))
-            }
-            WatchedChange::Group {
-                group,
-                change: OffsetChange::NewPartition(_),
-            } => starts.insert((topic, event.partition, group.clone())),
-            WatchedChange::Gone(_) => !returned.contains(&topic),
-            WatchedChange::Returned => {
-                returned.insert(topic);
-                true
-            }
-            _ => true,
-        };
-        if is_current {
-            events.push(event);
-        }
-    }
-    events.reverse();
-    events
 }
 
 fn untested(reason: UncheckedReason, topics: &NameList) -> NotTested {
@@ -291,7 +277,7 @@ impl Assessment {
                 self
             }
             ConsumerState::Unknown => {
-                self.cause.evidence += " The group's consumers may have read them before they committed. If they did not, their logs show an offset that was out of range, or an unknown topic.";
+                self.cause.evidence += " The group's consumers may have read the records without committing them. If they did not, their logs show an offset that was out of range, or an unknown topic.";
                 self.unconfirmed()
             }
         }
@@ -339,6 +325,8 @@ fn assess(event: &WatchEvent) -> Vec<Assessment> {
             earlier,
             has_groups,
         } => Vec::from_iter(removal::expired(event, offsets, earlier, *has_groups)),
+        WatchedChange::Compacted { records } => vec![removal::compacted(event, *records)],
+        WatchedChange::WritesStopped { earlier } => vec![availability::refused(event, earlier)],
         WatchedChange::Gone(topic) => removal::gone(event, topic),
         WatchedChange::Group { group, change } => {
             Vec::from_iter(groups::assess(event, group, change))

@@ -14,6 +14,8 @@ use plimsoll_checkers_core::statistics::and_list;
 
 use super::{Accuracy, Amount, Assessment, key};
 
+pub(super) const COMPACTION: &str = "The topic has become compacted, so a record is removed once a later one has the same key. The polls cannot see how many are. Nothing is lost if every key is unique.";
+
 pub(super) fn gone(event: &WatchEvent, topic: &GoneTopic) -> Vec<Assessment> {
     // More records may have been written after the last poll.
     let amount = Amount::of_records(topic.records, Accuracy::AtLeast, &event.config);
@@ -81,6 +83,18 @@ fn deleted(anomaly: Anomaly, clause: String, evidence: &str, amount: Amount) -> 
     found.cause.kind = CauseKind::TopicDeleted;
     found.amount = amount;
     found
+}
+
+/// Compaction changes no offset, so the polls cannot see what it removes.
+pub(super) fn compacted(event: &WatchEvent, records: u64) -> Assessment {
+    let amount = Amount::of_records(records, Accuracy::AtLeast, &TopicConfig::default());
+    let clause = format!(
+        "{} had become compacted with {}, and no group had an offset in it",
+        event.topic,
+        amount.records()
+    );
+    let recommendation = Recommendation::RestoreTopicSettings;
+    Assessment::permitted(Anomaly::RemovedRecords, clause, COMPACTION, recommendation).unconfirmed()
 }
 
 pub(super) fn expired(

@@ -110,7 +110,7 @@ fn decide(event: &WatchEvent, log: &ShortLog) -> (Permitted, Cause, Option<Recom
     let epochs = &log.epochs;
     let disk = match log.epoch_end {
         0 => "an empty log, so its disk lost the partition",
-        _ => "a shorter log, so its disk lost data",
+        _ => "a shorter log, so its disk lost data, as it can in a power loss",
     };
     if !epochs.is_empty() && epochs.iter().all(|epoch| epoch.replicas == [leader]) {
         let text = format!("n{leader}, the only replica, returned with {disk}.");

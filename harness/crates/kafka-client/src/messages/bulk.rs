@@ -41,6 +41,8 @@ pub enum BulkRequest {
     /// Fetches high watermarks from the leader of the given epochs. A new leader reports none until
     /// its own has caught up (KIP-207).
     HighWatermarks(ByPartition<i32>),
+    /// Fetches last stable offsets, at which the first open transaction begins (KIP-98).
+    StableOffsets(ByPartition<i32>),
     /// Fetches log start offsets from the leader of the given epochs.
     LogStarts(ByPartition<i32>),
     /// Fetches log end offsets in the given epochs from a replica, which need not be the leader.

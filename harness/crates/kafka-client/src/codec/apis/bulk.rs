@@ -12,12 +12,14 @@ use crate::codec::DEBUGGING_REPLICA_ID;
 use crate::codec::reader::Malformed;
 use crate::codec::response::message;
 use crate::messages::bulk::{BulkRequest, BulkResponse};
+use crate::messages::records::Isolation;
 
 pub(crate) fn api(request: &BulkRequest) -> Api {
     match request {
-        BulkRequest::HighWatermarks(_) | BulkRequest::LogStarts(_) | BulkRequest::LogEnds(_) => {
-            Api::ListOffsets
-        }
+        BulkRequest::HighWatermarks(_)
+        | BulkRequest::StableOffsets(_)
+        | BulkRequest::LogStarts(_)
+        | BulkRequest::LogEnds(_) => Api::ListOffsets,
         BulkRequest::EpochEnds(_) => Api::OffsetForLeaderEpoch,
         BulkRequest::Groups => Api::ListGroups,
         BulkRequest::Commits(_) => Api::BatchedOffsetFetch,
@@ -36,6 +38,11 @@ pub(crate) fn encode(
     match request {
         BulkRequest::HighWatermarks(epochs) => {
             list_offsets::fenced_request(epochs, list_offsets::LATEST).encode(out, version)
+        }
+        BulkRequest::StableOffsets(epochs) => {
+            list_offsets::fenced_request(epochs, list_offsets::LATEST)
+                .with_isolation_level(Isolation::ReadCommitted as i8)
+                .encode(out, version)
         }
         BulkRequest::LogStarts(epochs) => {
             list_offsets::fenced_request(epochs, list_offsets::EARLIEST).encode(out, version)
@@ -69,7 +76,10 @@ pub(crate) fn decode(
     version: i16,
 ) -> Result<BulkResponse, Malformed> {
     Ok(match request {
-        BulkRequest::HighWatermarks(_) | BulkRequest::LogStarts(_) | BulkRequest::LogEnds(_) => {
+        BulkRequest::HighWatermarks(_)
+        | BulkRequest::StableOffsets(_)
+        | BulkRequest::LogStarts(_)
+        | BulkRequest::LogEnds(_) => {
             BulkResponse::Offsets(list_offsets::by_partition(&message(frame, version)?))
         }
         BulkRequest::EpochEnds(_) => {

@@ -9,12 +9,16 @@ mod outage;
 mod partition;
 mod poll;
 mod progress;
+mod resets;
+mod rhythm;
+mod stall;
 #[cfg(test)]
 mod tests;
 mod thread;
 mod topic;
 mod tracker;
 mod view;
+mod writes;
 
 pub use thread::{RunningTopicMonitor, TopicMonitor};
 

@@ -67,16 +67,17 @@ impl AwaitedGroup {
         commits_epochs: bool,
     ) -> Option<PartitionStart> {
         let log_start = log.and_then(|log| log.log_start).unwrap_or(0);
-        let is_from_beginning = first.offset <= log_start
+        let is_early = first.offset == 0
             || first.offset < self.certain_end
             || first.offset == self.certain_end && first.has_leader_epoch;
-        if is_from_beginning {
+        if is_early && log_start == 0 {
             return (self.reported_records > 0).then_some(PartitionStart::Beginning);
         }
-        let is_past_records = (1..=first.offset).contains(&self.unassigned_end);
+        let is_past_records = (log_start + 1..=first.offset).contains(&self.unassigned_end);
         if is_past_records && commits_epochs && !first.has_leader_epoch {
             return Some(PartitionStart::After(log_start..first.offset));
         }
+        // Its commit shows that, even if no poll has seen its members.
         self.reads_topic = true;
         self.report()
     }

@@ -104,7 +104,8 @@ impl Partition {
             self.is_due = false;
             if reading.high_watermark.is_some() {
                 for (group, progress) in &mut self.groups {
-                    let placed = progress.place(watermark, round.is_final).into_iter();
+                    let placed = progress.place(watermark, reading.stable_offset, round.is_final);
+                    let placed = placed.into_iter();
                     changes.extend(placed.map(|change| of_group(group, change)));
                 }
             }
@@ -258,6 +259,9 @@ impl Partition {
     /// Returns what was still open at the end of the watch.
     pub fn finish(&mut self) -> Vec<WatchedChange> {
         let mut changes = Vec::from_iter(self.availability.interrupt());
+        for (group, progress) in &self.groups {
+            changes.extend(progress.stall.finish().map(|stall| of_group(group, stall)));
+        }
         for (group, mut awaited) in std::mem::take(&mut self.awaited_groups) {
             if let Some(start) = awaited.report() {
                 changes.push(of_group(&group, OffsetChange::NewPartition(start)));
@@ -280,6 +284,11 @@ impl Partition {
     /// Returns whether any group has an offset that is, or was, in the log.
     pub fn has_groups(&self) -> bool {
         self.groups.values().any(Progress::is_followed)
+    }
+
+    /// Returns whether the next round may find a group stalled.
+    pub fn has_stall(&self) -> bool {
+        self.groups.values().any(|progress| progress.stall.is_due())
     }
 
     /// Returns the number of offsets in the log, or 0 if that is not known.

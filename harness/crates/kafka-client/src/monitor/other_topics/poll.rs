@@ -56,6 +56,8 @@ pub(crate) struct Target {
     pub epoch: i32,
     /// The last known high watermark and its epoch.
     pub earlier: Option<(i64, i32)>,
+    /// Whether a group stands still in it, which an open transaction can explain.
+    pub has_stall: bool,
 }
 
 /// What a leader reported about one partition.
@@ -64,6 +66,8 @@ pub(crate) struct Reading {
     pub target: Target,
     pub log_start: Option<i64>,
     pub high_watermark: Option<i64>,
+    /// The last stable offset. It is read only if the target has a stall.
+    pub stable_offset: Option<i64>,
     /// The last epoch up to the target's earlier one, and its end offset. It is read only if the high
     /// watermark proves nothing.
     pub epoch_end: Option<(i32, i64)>,
@@ -142,6 +146,12 @@ async fn read_partitions(
     let epochs = select(led, |_, _, target| Some(target.epoch));
     let starts = offsets(broker, BulkRequest::LogStarts(epochs.clone())).await?;
     let watermarks = offsets(broker, BulkRequest::HighWatermarks(epochs)).await?;
+    // This comes second, so that it is below the high watermark only if a transaction is open.
+    let stalled = select(led, |_, _, target| target.has_stall.then_some(target.epoch));
+    let mut stable = ByPartition::new();
+    if !stalled.is_empty() {
+        stable = offsets(broker, BulkRequest::StableOffsets(stalled)).await?;
+    }
     let queries = select(led, |topic, index, target| {
         let (watermark, earlier) = target.earlier?;
         let has_kept_up = get(&watermarks, topic, index) >= Some(watermark);
@@ -161,6 +171,7 @@ async fn read_partitions(
             target: *target,
             log_start: get(&starts, topic, index),
             high_watermark: get(&watermarks, topic, index),
+            stable_offset: get(&stable, topic, index),
             epoch_end: ends
                 .get(topic)
                 .and_then(|by_partition| by_partition.get(&index))
@@ -186,6 +197,7 @@ async fn read_offline(
             target: *target,
             log_start: None,
             high_watermark: None,
+            stable_offset: None,
             epoch_end: Some((epoch, end)),
         })
     }))

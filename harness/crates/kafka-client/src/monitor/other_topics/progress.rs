@@ -12,6 +12,9 @@ use std::ops::Range;
 use plimsoll_checkers::history::events::{ConsumerState, GroupBacklog, OffsetChange, Watermark};
 
 use super::Round;
+use super::resets::Resets;
+use super::rhythm::Rhythm;
+use super::stall::Stall;
 
 /// The offsets that a group may leave uncommitted at the end of a log. A transaction marker takes one.
 const MARKERS: i64 = 1;
@@ -60,23 +63,21 @@ pub(super) struct Progress {
     has_unjoined_consumers: bool,
     /// The only time that the offset moved ahead while the group had no members.
     jump: Option<Jump>,
+    resets: Resets,
+    pub stall: Stall,
 }
 
 /// How a group's commits have advanced.
 #[derive(Debug, Default)]
 struct Pace {
-    /// The number of polls that found a higher offset than the one before.
-    advances: usize,
-    /// Whether any of those offsets came without a leader epoch.
+    /// Only the rounds in which it had records to read count as silent.
+    rhythm: Rhythm,
+    /// Whether it has advanced without a leader epoch.
     has_omitted_epoch: bool,
     /// Whether the last commit left records out that were older than the poll before it.
     is_behind: bool,
     /// The most offsets that the group has advanced between two polls.
     step_max: i64,
-    /// The rounds since the last commit in which it had records to read.
-    silent_rounds: usize,
-    /// The most such rounds before any commit.
-    silent_rounds_max: usize,
 }
 
 #[derive(Debug)]
@@ -103,7 +104,15 @@ impl Progress {
 
     /// Returns whether the group had a leader epoch whenever it advanced, or `None` if it never has.
     pub fn commits_epochs(&self) -> Option<bool> {
-        (self.pace.advances > 0).then_some(!self.pace.has_omitted_epoch)
+        let has_epoch = self.unplaced.is_none_or(|commit| commit.has_leader_epoch);
+        (self.pace.rhythm.advances > 0).then_some(has_epoch && !self.pace.has_omitted_epoch)
+    }
+
+    /// Returns whether the group has been active, and leaves records waiting without a known stall.
+    pub fn is_silent(&self) -> bool {
+        let rhythm = &self.pace.rhythm;
+        let has_members = self.last.is_some_and(|last| last.empty_since.is_none());
+        (has_members || rhythm.advances > 0) && rhythm.is_long_silent() && !self.stall.is_reported()
     }
 
     /// Adds a commit, and the log start offset of the same round. Returns the records that the log no
@@ -142,12 +151,18 @@ impl Progress {
             return None;
         }
         let is_unusual = self.pace.is_late() && removed.end - removed.start > self.pace.step_max;
-        self.is_purged |= !is_unusual;
-        (!self.is_purged).then_some(removed)
+        // Retention can also overtake a late group by a little, but it does not stop at a commit.
+        self.is_purged |= !self.pace.is_late() || !is_unusual && commit.offset == log_start;
+        (is_unusual && !self.is_purged).then_some(removed)
     }
 
-    /// Compares the last commit with a `log` that was read after it.
-    pub fn place(&mut self, log: Watermark, is_final: bool) -> Vec<OffsetChange> {
+    /// Compares the last commit with a `log` that was read after it, and with its last `stable` offset.
+    pub fn place(
+        &mut self,
+        log: Watermark,
+        stable: Option<i64>,
+        is_final: bool,
+    ) -> Vec<OffsetChange> {
         if self.is_missing {
             let last = std::mem::take(self).last;
             let removed = last.map(|last| OffsetChange::Removed(last.offset..log.high_watermark));
@@ -170,11 +185,14 @@ impl Progress {
         let mut changes = Vec::new();
         if offset > last.offset {
             changes.extend(self.advance(last, commit, log));
+            let is_by_tool = had_no_members(last, commit) && !commit.has_leader_epoch;
+            changes.extend(self.resets.go_ahead(last.offset..offset, is_by_tool));
         } else if offset < last.offset {
             changes.extend(self.rewind(last, commit, log));
         } else if offset + MARKERS < end && !is_final {
-            self.pace.silent_rounds += 1;
+            self.pace.rhythm.silent_rounds += 1;
         }
+        changes.extend(self.review_stall(last, commit, end, stable));
         changes.extend(self.confirm_jump(commit, is_final));
         if commit.empty_since.is_none() {
             // Whatever moves the offset after these members have left is judged anew.
@@ -193,12 +211,18 @@ impl Progress {
             return;
         }
         (self.last, self.is_stale) = (Some(commit), Some(false));
+        // After a truncation, the earlier moves were about other records.
+        self.resets = Resets::default();
         self.first_end = commit.log_end.unwrap_or(log.high_watermark);
     }
 
     /// Notes a move ahead. Returns one that may be a reset although the group can have had consumers.
     fn advance(&mut self, last: Commit, commit: Commit, log: Watermark) -> Option<OffsetChange> {
-        let passed = last.offset.max(self.reported_end)..commit.offset;
+        let first = last
+            .offset
+            .max(self.reported_end)
+            .max(self.resets.read_end());
+        let passed = first..commit.offset;
         let passes_records = has_records(&passed, log.high_watermark);
         // A tool has read no record, so it has no leader epoch to commit.
         let is_unlike_consumers =
@@ -208,14 +232,18 @@ impl Progress {
             // A reset can follow the last member, or precede the first, within one poll.
             let was_empty = last.empty_since.is_some() || commit.empty_since.is_some();
             let may_be_reset = passes_records && was_empty && is_unlike_consumers;
+            if may_be_reset {
+                self.resets.skipped = Some(passed.clone());
+            }
             return may_be_reset.then_some(OffsetChange::MayHaveMovedAhead(passed));
         }
         if commit.has_leader_epoch {
             // A member may have joined and left between two polls.
             self.has_unjoined_consumers = !commit.was_joined;
         } else if self.jump.take().is_some() {
-            self.has_unjoined_consumers = true;
+            (self.has_unjoined_consumers, self.resets.skipped) = (true, None);
         } else if passes_records {
+            self.resets.skipped = Some(passed.clone());
             self.jump = Some(Jump {
                 offsets: passed,
                 round: commit.round,
@@ -225,13 +253,35 @@ impl Progress {
         None
     }
 
-    fn rewind(&mut self, last: Commit, commit: Commit, log: Watermark) -> Option<OffsetChange> {
+    fn rewind(&mut self, last: Commit, commit: Commit, log: Watermark) -> Vec<OffsetChange> {
         // The group has already passed the records that are gone.
         self.reported_end = self.reported_end.max(log.log_start.unwrap_or(0));
         self.jump = None;
-        // Members that take over a partition can commit an older offset.
-        let is_reset = had_no_members(last, commit) && !self.has_unjoined_consumers;
-        is_reset.then_some(OffsetChange::MovedBack(commit.offset..last.offset))
+        let had_consumers = !had_no_members(last, commit) || self.has_unjoined_consumers;
+        self.resets
+            .go_back(commit.offset..last.offset, had_consumers)
+    }
+
+    /// Returns the start or the end of a stall, given the log's `end` and its last `stable` offset.
+    fn review_stall(
+        &mut self,
+        last: Commit,
+        commit: Commit,
+        end: i64,
+        stable: Option<i64>,
+    ) -> Option<OffsetChange> {
+        let offsets = commit.offset..end;
+        if commit.offset != last.offset
+            || commit.empty_since.is_some()
+            || !has_records(&offsets, end)
+        {
+            return self.stall.end();
+        }
+        let reached = commit.offset..end.min(commit.offset + MARKERS + 1);
+        let open_transaction = stable.filter(|stable| reached.contains(stable));
+        let is_unusual = self.pace.rhythm.is_broken();
+        self.stall
+            .extend(offsets, open_transaction, is_unusual, commit.round)
     }
 
     /// Returns the jump once it looks like a reset. In a group that nobody has ever joined, a
@@ -270,14 +320,14 @@ impl Progress {
     /// Returns whether the group has probably read the records that it has not committed yet. If
     /// there will be no later poll, it must have shown that by its commits.
     fn keeps_up(&self, commit: Commit, is_final: bool) -> bool {
-        let pace = &self.pace;
-        if !self.is_active(commit) || pace.is_behind {
+        let rhythm = &self.pace.rhythm;
+        if !self.is_active(commit) || self.pace.is_behind {
             return false;
         }
         if is_final {
-            return pace.advances > 0 && pace.is_on_time();
+            return rhythm.advances > 0 && rhythm.is_on_time();
         }
-        pace.is_on_time() || pace.silent_rounds <= SILENT_ROUNDS_MAX
+        rhythm.is_on_time() || rhythm.silent_rounds <= SILENT_ROUNDS_MAX
     }
 
     /// Notes that the log was truncated at `end`. Returns the group's offset if it is beyond that.
@@ -308,20 +358,13 @@ impl Pace {
         let known_end = last.log_end;
         self.is_behind = known_end.is_some_and(|end| commit.offset + MARKERS < end);
         self.step_max = self.step_max.max(commit.offset - last.offset);
-        self.silent_rounds_max = self.silent_rounds_max.max(self.silent_rounds);
-        self.silent_rounds = 0;
-        self.advances += 1;
+        self.rhythm.advance();
         self.has_omitted_epoch |= !commit.has_leader_epoch;
     }
 
-    /// Returns whether the group has been silent for at most about twice as long as ever before.
-    fn is_on_time(&self) -> bool {
-        self.silent_rounds <= 2 * self.silent_rounds_max + 1
-    }
-
-    /// Returns whether the group lags, or has paused. It takes two commits to know how often it commits.
+    /// Returns whether the group lags, or has paused.
     fn is_late(&self) -> bool {
-        self.is_behind || self.advances >= 2 && !self.is_on_time()
+        self.is_behind || self.rhythm.is_broken()
     }
 }
 

@@ -13,6 +13,7 @@ use super::new_partition::AwaitedGroup;
 use super::partition::Partition;
 use super::poll::Poll;
 use super::view::{TopicKey, View};
+use super::writes::Writes;
 use crate::messages::bulk::CommittedOffset;
 
 /// Whether the brokers still list a topic.
@@ -44,6 +45,7 @@ pub(super) struct Topic {
     /// What later rounds are compared with.
     shape: Option<TopicShape>,
     pub was_reconfigured: bool,
+    pub writes: Writes,
     /// The changes of this round, each with its partition.
     pub changes: Vec<(Option<i32>, WatchedChange)>,
 }
@@ -59,6 +61,7 @@ impl Topic {
     /// Forgets the partitions, so that later polls are not compared with them.
     pub fn forget(&mut self) {
         self.partitions.clear();
+        self.writes = Writes::default();
         (self.shape, self.earlier_config, self.config_round) = (None, None, None);
     }
 
@@ -93,17 +96,25 @@ impl Topic {
         offsets: &BTreeMap<i32, Option<CommittedOffset>>,
         round: Round,
     ) {
-        let (name, _) = group;
-        let commits_epochs = self.commits_epochs(name);
+        let mut commits = Vec::new();
         for (&index, &committed) in offsets {
             if let Some(committed) = committed.filter(|committed| committed.offset >= 0)
                 && let Some(partition) = self.partitions.get_mut(&index)
             {
                 let missed = partition.add_commit(group, committed, &self.config, round);
-                let start = partition.start_group(name, committed, commits_epochs);
-                for change in missed.into_iter().chain(start) {
-                    self.changes.push((Some(index), change));
-                }
+                self.changes
+                    .extend(missed.map(|change| (Some(index), change)));
+                commits.push((index, committed));
+            }
+        }
+        // This includes the commits of this round, which the rebalance for a new partition can cause.
+        let (name, _) = group;
+        let commits_epochs = self.commits_epochs(name);
+        for (index, committed) in commits {
+            if let Some(partition) = self.partitions.get_mut(&index)
+                && let Some(start) = partition.start_group(name, committed, commits_epochs)
+            {
+                self.changes.push((Some(index), start));
             }
         }
     }
@@ -124,7 +135,12 @@ impl Topic {
         round: Round,
     ) {
         self.await_groups(groups);
-        self.review_shape();
+        let partitions = self.partitions.values();
+        let ends = partitions.map(|partition| Some(partition.watermark?.high_watermark));
+        if let Some(end) = ends.sum::<Option<i64>>() {
+            self.writes.observe(end, round);
+        }
+        self.review_shape(round);
         for (&index, partition) in &mut self.partitions {
             let mut changes = Vec::new();
             changes.extend(partition.review_availability(&self.config, responding, round));
@@ -167,7 +183,7 @@ impl Topic {
         }
     }
 
-    fn review_shape(&mut self) {
+    fn review_shape(&mut self, round: Round) {
         let states = self.partitions.values().filter_map(Partition::newest);
         let mut after = TopicShape {
             partitions: self.partitions.len(),
@@ -183,6 +199,9 @@ impl Topic {
                 if after.config.compacts_unlike(&before.config) {
                     self.note_compactable();
                 }
+                if after.config.accepts_less_than(&before.config) {
+                    self.writes.restrict(&before.config, round);
+                }
                 let after = after.clone();
                 self.changes
                     .push((None, WatchedChange::Reconfigured { before, after }));
@@ -194,8 +213,13 @@ impl Topic {
         self.shape = Some(after);
     }
 
-    /// Notes the groups that are behind, now that the topic has become compacted.
+    /// Notes the records that may not have been read, now that the topic has become compacted.
     fn note_compactable(&mut self) {
+        let records: u64 = self.partitions.values().map(Partition::records).sum();
+        if records > 0 && !self.is_new && !self.partitions.values().any(Partition::has_groups) {
+            self.changes
+                .push((None, WatchedChange::Compacted { records }));
+        }
         for (group, backlog) in self.backlogs() {
             let change = OffsetChange::Compactable(backlog);
             self.changes
@@ -296,6 +320,10 @@ impl Topic {
 
     /// Records what is still open in its partitions, because they will not be polled again.
     pub fn finish(&mut self) {
+        if self.presence == Presence::Listed {
+            let stopped = self.writes.finish(&self.config);
+            self.changes.extend(stopped.map(|change| (None, change)));
+        }
         for (&index, partition) in &mut self.partitions {
             let changes = partition.finish().into_iter();
             self.changes

@@ -75,7 +75,11 @@ impl Tracker {
             let earlier = partition
                 .watermark
                 .map(|watermark| (watermark.high_watermark, watermark.epoch));
-            (leads == as_leader).then_some(Target { epoch, earlier })
+            (leads == as_leader).then_some(Target {
+                epoch,
+                earlier,
+                has_stall: partition.has_stall(),
+            })
         }))
     }
 
@@ -327,6 +331,7 @@ impl Tracker {
             ..TopicsFollowed::default()
         };
         let (mut stale_groups, mut moved_groups) = (BTreeSet::new(), BTreeSet::new());
+        let mut silent_groups = BTreeSet::new();
         for (key, topic) in &self.topics {
             summarize(key, topic, &mut followed);
             if !topic.is_followed(key) {
@@ -340,10 +345,14 @@ impl Tracker {
                 if progress.has_unexplained_jump() {
                     moved_groups.insert(group);
                 }
+                if progress.is_silent() {
+                    silent_groups.insert(group);
+                }
             }
         }
         followed.stale_groups = stale_groups.into_iter().collect();
         followed.moved_groups = moved_groups.into_iter().collect();
+        followed.silent_groups = silent_groups.into_iter().collect();
         followed
     }
 }
@@ -373,6 +382,9 @@ fn summarize(key: &TopicKey, topic: &Topic, followed: &mut TopicsFollowed) {
     }
     if !topic.is_followed(key) {
         return;
+    }
+    if topic.writes.have_stopped() && !name.starts_with("__") {
+        followed.silent_topics.push(name);
     }
     if let Some(fragility) = topic.fragility() {
         followed.fragile.entry(fragility).or_default().push(name);

@@ -55,7 +55,7 @@ pub(super) fn summary(verdict: &LogVerdict) -> String {
     let result = match followed.topics {
         Some(0) => "No other topic was visible.".to_owned(),
         Some(topics) if is_clean => format!(
-            "In {}, the polls found no lost, unread or skipped records, and no outage beyond a failover. A loss above the high watermark, as with acks=1, cannot be seen.",
+            "In {}, the polls found no lost or skipped records, and no outage beyond a failover. They cannot see a write that a leader refuses, or a loss above the high watermark, as with acks=1.",
             counted(topics, "other topic")
         ),
         _ => String::new(),
@@ -63,7 +63,15 @@ pub(super) fn summary(verdict: &LogVerdict) -> String {
     let hidden = followed.hidden.clone().unwrap_or_default();
     let lists = [
         ("Deleted during the watch", &followed.deleted),
-        ("Changed during the watch", &followed.reconfigured),
+        ("Topics whose settings changed", &followed.reconfigured),
+        (
+            "Topics that stopped getting records",
+            &followed.silent_topics,
+        ),
+        (
+            "Groups that have left records waiting for over 30 s",
+            &followed.silent_groups,
+        ),
         (
             "Groups that moved ahead without members, through a reset or a consumer that assigns its own partitions",
             &followed.moved_groups,
@@ -94,7 +102,7 @@ pub(super) fn section(context: &Context<'_>, verdict: &LogVerdict) -> Section {
     ];
     let scope = followed.topics.map(|topics| {
         format!(
-            "Followed {} with {}, and the offsets of {}.",
+            "Followed {} with {}, including any internal ones, and the offsets of {}.",
             counted(topics, "topic"),
             counted(followed.partitions, "partition"),
             counted(followed.groups.unwrap_or(0), "group")

@@ -33,6 +33,8 @@ pub struct Log {
     pub end: i64,
     /// A high watermark that is reported instead of `end`, or -1 for `OFFSET_NOT_AVAILABLE`.
     pub lagging_watermark: Option<i64>,
+    /// The first offset of a transaction that is open.
+    pub open_transaction: Option<i64>,
     /// The start offset of each epoch.
     pub epoch_starts: BTreeMap<i32, i64>,
 }
@@ -126,6 +128,7 @@ impl Cluster {
             unclean_elections: Some(false),
             cleanup_policy: Some("delete".to_owned()),
             retention_ms: Some(60_000),
+            max_message_bytes: Some(1_000_000),
             ..TopicConfig::default()
         };
         self.configs.insert(name.into(), config);
@@ -209,6 +212,9 @@ impl Cluster {
             }),
             BulkRequest::HighWatermarks(epochs) => select(epochs, |topic, index, epoch| {
                 led(topic, index, *epoch).map(|log| log.lagging_watermark.unwrap_or(log.end))
+            }),
+            BulkRequest::StableOffsets(epochs) => select(epochs, |topic, index, epoch| {
+                led(topic, index, *epoch).map(|log| log.open_transaction.unwrap_or(log.end))
             }),
             BulkRequest::LogEnds(epochs) => select(epochs, |topic, index, epoch| {
                 let log = self.logs.get(topic)?.get(&index)?;

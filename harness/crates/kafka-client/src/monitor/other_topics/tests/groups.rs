@@ -199,6 +199,73 @@ fn a_stopped_group_that_is_moved_back_repeats_records() {
     assert!(text.contains("will read 100 records again"), "{text}");
 }
 
+/// Returns a watch that has seen a tool give the stopped group each of these offsets in turn.
+fn reset_to(offsets: &[i64]) -> Watch {
+    let mut watch = Watch::start(stopped());
+    for offset in offsets {
+        watch.cluster.commit("billing", *offset);
+        watch.rounds(2);
+    }
+    watch
+}
+
+#[test]
+fn only_the_net_effect_of_several_resets_is_a_finding() {
+    for offsets in [&[5000, 100][..], &[0, 100], &[50, 0, 100]] {
+        let watch = reset_to(offsets);
+        watch.assert_printed("no longer applied");
+        assert_no_alarm(watch);
+    }
+    for (offsets, expected) in [
+        (
+            [5000, 300],
+            "A group was moved past unread records of orders (200 records",
+        ),
+        (
+            [0, 300],
+            "A group was moved past unread records of orders (200 records",
+        ),
+        (
+            [5000, 40],
+            "A group was moved back, and will repeat records of orders (60 records",
+        ),
+    ] {
+        let text = headline(&reset_to(&offsets).verdict());
+        assert_eq!(text, format!("{expected}, group billing)."));
+    }
+}
+
+#[test]
+fn a_reset_that_is_reversed_after_the_group_has_run_repeats_only_what_it_read() {
+    let mut watch = reset_to(&[4000]);
+    for (offset, is_empty) in [(4500, false), (4500, true), (100, true)] {
+        watch.cluster.group("billing").listed.is_empty = is_empty;
+        watch.cluster.commit("billing", offset);
+        watch.rounds(2);
+    }
+    assert_eq!(
+        headline(&watch.verdict()),
+        "A group was moved back, and will repeat records of orders (500 records, group billing)."
+    );
+}
+
+#[test]
+fn a_running_group_was_moved_back_only_if_it_goes_on_from_there() {
+    let commit = |offsets: [i64; 2]| {
+        let mut watch = slow_consumer();
+        for offset in offsets {
+            watch.cluster.commit("billing", offset);
+            watch.rounds(1);
+        }
+        watch
+    };
+    assert_no_alarm(commit([120, 140]));
+    assert_eq!(
+        headline(&commit([10, 20]).verdict()),
+        "A group was moved back, and will repeat records of orders (at least 120 records, group billing)."
+    );
+}
+
 #[test]
 fn a_member_that_commits_and_leaves_between_two_polls_was_not_moved() {
     let mut watch = slow_consumer();
@@ -290,9 +357,12 @@ fn a_topic_that_becomes_compacted_may_lose_the_backlog_of_a_group() {
     };
     assert_eq!(
         assert_unconfirmed(compact(stopped())),
-        "Records may have been removed before a group read them in orders (up to 4,900 records, group billing)."
+        "Records may have been removed before a group read them in orders (group billing)."
     );
     let mut cluster = stopped();
     cluster.commit("billing", 5000);
-    assert_no_alarm(compact(cluster));
+    assert_no_alarm(compact(cluster.clone()));
+    cluster.groups.clear();
+    let expected = "Compaction may remove records from orders.";
+    assert_eq!(assert_unconfirmed(compact(cluster)), expected);
 }

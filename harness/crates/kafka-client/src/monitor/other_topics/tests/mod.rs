@@ -3,6 +3,7 @@
 mod cluster;
 mod groups;
 mod new_partitions;
+mod stalls;
 mod topics;
 
 use plimsoll_checkers::history::events::TopicsFollowed;
