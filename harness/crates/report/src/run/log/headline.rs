@@ -273,7 +273,8 @@ fn no_loss(context: &Context<'_>, verdict: &LogVerdict) -> String {
 fn custom_violations(context: &Context<'_>) -> String {
     let built_in = log_anomalies();
     let anomalies = context.anomalies.iter();
-    let custom = anomalies.filter(|kind| kind.violations > 0 && !built_in.contains(&kind.anomaly));
+    let is_custom = |anomaly: Anomaly| !built_in.contains(&anomaly) && !is_watched(anomaly);
+    let custom = anomalies.filter(|kind| kind.violations > 0 && is_custom(kind.anomaly));
     let names = custom.map(|kind| format!("{} ({})", kind.anomaly, count(kind.violations)));
     let list = join(names, ", ");
     text_if(!list.is_empty(), format!("Also found: {list}."))
