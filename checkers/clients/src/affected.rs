@@ -26,7 +26,12 @@ pub(super) enum Affected {
     /// They waited for an application that made no progress.
     Stalled(Vec<i64>),
     /// The partition stood still at the input `id` for the period `calm`, in which nothing disturbed it.
-    Stuck { id: i64, calm: Period },
+    /// `owner` is the instance that had it, if that is known.
+    Stuck {
+        id: i64,
+        calm: Period,
+        owner: Option<String>,
+    },
     /// The application exits at this input.
     CrashLoop(i64),
     /// The application keeps starting over at the input `id`. It last worked on it in `attempt`.

@@ -563,6 +563,25 @@ fn a_partition_is_stuck_only_if_it_stands_still_for_long_while_another_drains() 
 }
 
 #[test]
+fn a_partition_is_not_stuck_while_its_owner_works_off_the_backlog_of_another() {
+    for (busy_seconds, valid, violations) in [
+        (5, Invalid, &[Anomaly::StuckPartition][..]),
+        (35, Valid, &[]),
+    ] {
+        let mut run = standstill(busy_seconds, 0);
+        let commit = CommittedOffsets {
+            offsets: Offsets::from([("input-0".into(), 1), ("input-1".into(), 1)]),
+            ..Default::default()
+        };
+        for _ in 0..10 * (40 - busy_seconds) {
+            run.push(commit.to_op());
+        }
+        run.fault("kill", "app-1").finish(&[1, 2, 3], &[1, 2, 3, 4]);
+        assert_verdict(run.read("input-1", &[4]), valid, violations);
+    }
+}
+
+#[test]
 fn a_rebalance_is_blamed_for_a_stall_only_if_the_fetches_ended_with_it() {
     for (script, expected) in [
         (

@@ -35,14 +35,22 @@ pub(super) fn livelock(context: &Context<'_>, input: &Input<'_>, attempt: &Perio
     }
 }
 
-/// Returns whether the owner of the partition of input `id` had been fetching, went through a rebalance, and
+/// Returns whether the `owner` of the partition of input `id` had been fetching, went through a rebalance, and
 /// then did not fetch that partition until the end of `calm`.
-pub(super) fn stalls_after_rebalance(context: &Context<'_>, id: i64, calm: &Period) -> bool {
+pub(super) fn stalls_after_rebalance(
+    context: &Context<'_>,
+    id: i64,
+    calm: &Period,
+    owner: &str,
+) -> bool {
     let end_ns = *calm.end();
     let Some(input) = context.facts.input(id) else {
         return false;
     };
-    let Some(process) = owner(context, input.partition, end_ns) else {
+    let mut processes = context.requests.processes.iter();
+    let Some(process) =
+        processes.rposition(|process| process.instance == owner && process.start_ns < end_ns)
+    else {
         return false;
     };
     let mut entered = generations(context, process).into_iter();
@@ -58,15 +66,6 @@ pub(super) fn stalls_after_rebalance(context: &Context<'_>, id: i64, calm: &Peri
         .take_while(|request| request.sent_ns <= end_ns)
         .any(|request| request.process == process && request.fetched() == Some(input.partition));
     had_fetched && !has_resumed
-}
-
-/// Returns the process that had `partition` just before `time_ns`.
-fn owner(context: &Context<'_>, partition: &str, time_ns: u64) -> Option<usize> {
-    let mut states = context.facts.group_states.iter();
-    let state = states.rfind(|state| state.op.time < time_ns)?;
-    let instance = state.holder(partition)?.instance.as_ref()?;
-    let mut processes = context.requests.processes.iter();
-    processes.rposition(|process| process.instance == *instance && process.start_ns < time_ns)
 }
 
 /// Returns the requests about its membership that `process` had made by `time_ns`. One that failed does

@@ -149,9 +149,13 @@ fn cause_kind(context: Option<&Context<'_>>, affected: &Affected, id: Option<i64
         Affected::LostWithoutIds { .. } | Affected::Anonymous => {
             from_requests(&|_, _| CauseKind::UnknownWithoutIds)
         }
-        Affected::Stuck { id, calm }
-            if context
-                .is_some_and(|context| membership::stalls_after_rebalance(context, *id, calm)) =>
+        Affected::Stuck {
+            id,
+            calm,
+            owner: Some(owner),
+        } if context.is_some_and(|context| {
+            membership::stalls_after_rebalance(context, *id, calm, owner)
+        }) =>
         {
             CauseKind::StalledAfterRebalance
         }

@@ -3,8 +3,8 @@
 //!
 //! A slow application is not stuck. Some of the backlog must have got no output in that time, and
 //! none of it may have got one. Other partitions must have been drained meanwhile, unless the
-//! control runs show that the application is faster than that. A partition that moves on by itself was
-//! only slow, and gets a note.
+//! control runs show that the application is faster than that. Its owner must not have been busy with
+//! the backlog of another partition. A partition that moves on by itself was only slow, and gets a note.
 
 mod expiries;
 mod livelock;
@@ -233,9 +233,8 @@ impl<'f, 'h> StallFinder<'f, 'h> {
     fn stuck_partition(&self, plateau: &Plateau<'_>, calm: Calm) -> Option<Stall> {
         let waiting = self.first_unprocessed(plateau, calm)?;
         let evidence = self.evidence_against_slowness(plateau, calm)?;
-        let owner = self
-            .owner(plateau, calm.to_ns)
-            .map(|owner| owner.instance.as_deref().unwrap_or(&owner.id));
+        let member = self.owner(plateau, calm.to_ns);
+        let owner = member.map(|owner| owner.instance.as_deref().unwrap_or(&owner.id));
         let ownership = match owner {
             Some(owner) => format!("its owner was {owner}"),
             None => "it had no owner".to_owned(),
@@ -253,6 +252,7 @@ impl<'f, 'h> StallFinder<'f, 'h> {
             affected: Affected::Stuck {
                 id: waiting.id,
                 calm: calm.from_ns..=calm.to_ns,
+                owner: member.and_then(|owner| owner.instance.clone()),
             },
             finding: Finding::from_events(Anomaly::StuckPartition, message, events)
                 .with_key(plateau.partition)
@@ -262,7 +262,9 @@ impl<'f, 'h> StallFinder<'f, 'h> {
 
     /// Says what shows that the application was not merely slow, if anything does.
     fn evidence_against_slowness(&self, plateau: &Plateau<'_>, calm: Calm) -> Option<&'static str> {
-        if self.has_drained_another(plateau, calm) {
+        if self.waits_for_its_turn(plateau, calm) {
+            None
+        } else if self.has_drained_another(plateau, calm) {
             Some("The group kept up with other partitions in that time.")
         } else if self.commit_interval_ns().is_some()
             && calm.to_ns - calm.from_ns >= STUCK_AFTER_TIMEOUT_NS
@@ -271,6 +273,26 @@ impl<'f, 'h> StallFinder<'f, 'h> {
         } else {
             None
         }
+    }
+
+    /// Returns whether the owner spent the second half of `calm` on inputs that another of its partitions
+    /// already had at the start. Many libraries work through a backlog one partition after another.
+    fn waits_for_its_turn(&self, plateau: &Plateau<'_>, calm: Calm) -> bool {
+        let committed = |partition: &str, time_ns: u64| {
+            let mut commits = self.facts.commits.iter();
+            let commit = commits.rfind(|commit| commit.op.time <= time_ns)?;
+            commit.offsets.get(partition).copied()
+        };
+        let owner = self.owner(plateau, calm.to_ns);
+        self.inputs.iter().any(|(&partition, inputs)| {
+            let is_own =
+                owner.is_none_or(|owner| owner.partitions.iter().any(|own| own == partition));
+            let halfway = committed(partition, calm.midpoint_ns());
+            let next = inputs.iter().find(|input| input.offset >= halfway);
+            let is_old = next
+                .is_some_and(|input| input.op.time <= calm.from_ns.saturating_add(IN_FLIGHT_NS));
+            is_own && is_old && committed(partition, calm.to_ns) > halfway
+        })
     }
 
     /// Returns an old input of the backlog that got no output during `calm`, unless others got one.

@@ -72,7 +72,10 @@ impl CommitWatch {
     /// Returns whether there are `ids`, and the application has declared all of them done.
     pub fn have_passed(&self, cx: &PipelineContext, ids: &[i64]) -> bool {
         let consumed = self.consumed(cx);
-        are_consumed(ids, &cx.observed.borrow().positions, &consumed)
+        // A join may commit a part that is still waiting for the others.
+        let join = cx.join();
+        let parts = Vec::from_iter(ids.iter().flat_map(|id| join.parts(*id)));
+        are_consumed(&parts, &cx.observed.borrow().positions, &consumed)
     }
 
     /// Returns whether the application has come to rest one short of the end, for an unknown reason.

@@ -12,7 +12,9 @@ mod status;
 
 use anyhow::Result;
 use plimsoll_checkers::history::events::Settled;
-use plimsoll_checkers::history::pipeline::{Drain, EndOffsets, GroupState, Observation, Offsets};
+use plimsoll_checkers::history::pipeline::{
+    ControlRuns, Drain, EndOffsets, GroupState, Observation, Offsets,
+};
 use plimsoll_engine::system::Instance;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -280,7 +282,13 @@ impl Wait {
                 0
             }
             // Every input that it has not committed has its output, so no commit can bring the missing ones.
-            OutputState::Incomplete(missing) if commits.have_passed(cx, &missing.ids) => 0,
+            // That does not hold for a further output, which must be complete if it is compared as a whole.
+            OutputState::Incomplete(missing)
+                if commits.have_passed(cx, &missing.ids)
+                    && !cx.control_runs().is_some_and(ControlRuns::needs_all_inputs) =>
+            {
+                0
+            }
             OutputState::Incomplete(_) | OutputState::Unread => {
                 lag(&commits.consumed(cx), &feeder.end_offsets())
             }
