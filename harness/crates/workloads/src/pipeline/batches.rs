@@ -1,7 +1,7 @@
 //! Follows whether an application gets through its batches, and sizes the backlogs that test this.
 //!
 //! Two observations end a run before its input is processed. After a livelock, it never will be. And if a
-//! full backlog is too large to wait for, its first batch shows all that the run is going to check.
+//! full backlog is too large to wait for, its first full batch shows all that the run is going to check.
 
 use std::time::Duration;
 
@@ -44,11 +44,44 @@ pub(super) struct Batches {
 
 struct SentBacklog {
     observation: FullBacklog,
-    /// Its first offset in each partition.
-    starts: Offsets,
+    commits: BacklogCommits,
     /// When a livelock would have shown, if the application works at its usual speed.
     deadline: Instant,
     exits_before: u64,
+}
+
+/// Counts the commits of a full backlog, until one has covered a full batch.
+struct BacklogCommits {
+    /// The first offset of the backlog in each partition.
+    starts: Offsets,
+    /// Its inputs in each partition.
+    size: i64,
+    /// How many of them are committed, in all partitions together.
+    committed: i64,
+    /// The number of commits that are still needed.
+    needed: u8,
+}
+
+impl BacklogCommits {
+    /// Takes in the committed `offsets`, and returns whether they show a full batch.
+    fn observe(&mut self, offsets: &Offsets) -> bool {
+        let mut committed = 0;
+        let mut has_rest = false;
+        for (key, start) in &self.starts {
+            let done: i64 = offsets.get(key).map_or(0, |offset| offset - start);
+            committed += done.clamp(0, self.size);
+            has_rest |= done < self.size;
+        }
+        if committed > self.committed {
+            self.committed = committed;
+            self.needed = if has_rest {
+                self.needed.saturating_sub(1)
+            } else {
+                0
+            };
+        }
+        self.needed == 0
+    }
 }
 
 pub(super) fn spawn(cx: &PipelineContext) {
@@ -75,12 +108,10 @@ fn observe(cx: &PipelineContext) {
     let is_safe = is_working && batches.expiries.has_outlasted_timeouts(now_ns);
     if let Some(backlog) = &mut batches.backlog
         && !backlog.observation.is_survived
+        && (is_safe || backlog.commits.observe(&committed))
     {
-        let mut starts = backlog.starts.iter();
-        if is_safe || starts.any(|(key, start)| committed.get(key) > Some(start)) {
-            backlog.observation.is_survived = true;
-            cx.tasks.record(backlog.observation.to_op());
-        }
+        backlog.observation.is_survived = true;
+        cx.tasks.record(backlog.observation.to_op());
     }
 }
 
@@ -130,7 +161,13 @@ pub(super) fn begin_backlog(
     if !is_awaited {
         batches.backlog = Some(SentBacklog {
             observation,
-            starts,
+            commits: BacklogCommits {
+                starts,
+                size: i64::try_from(size).unwrap_or(i64::MAX),
+                committed: 0,
+                // The first batch may have only the first response. The others arrive while it is processed.
+                needed: if takes_whole_fetches { 2 } else { 1 },
+            },
             deadline: Instant::now() + 2 * work + limit + cx.settle_limit(),
             exits_before: exits(cx),
         });
@@ -241,6 +278,27 @@ mod tests {
         ] {
             let input_time = Duration::from_millis(input_ms);
             assert_eq!(deep_backlog_size(several_seconds, 4, input_time), expected);
+        }
+    }
+
+    #[test]
+    fn a_first_batch_of_whole_fetches_is_full_only_if_it_leaves_nothing() {
+        let offsets = |a, b| Offsets::from([("in-0".to_owned(), a), ("in-1".to_owned(), b)]);
+        for (needed, polls, expected) in [
+            (1, [(10, 9), (10, 10)], false),
+            (1, [(10, 10), (11, 10)], true),
+            (2, [(510, 10), (520, 10)], false),
+            (2, [(510, 10), (510, 200)], true),
+            (2, [(10, 10), (510, 510)], true),
+        ] {
+            let mut commits = BacklogCommits {
+                starts: offsets(10, 10),
+                size: 500,
+                committed: 0,
+                needed,
+            };
+            let results = polls.map(|(a, b)| commits.observe(&offsets(a, b)));
+            assert_eq!(results, [false, expected], "{polls:?}");
         }
     }
 }

@@ -1,5 +1,6 @@
 //! What the table of an application's audit means, and what it does not show.
 
+use plimsoll_checkers::cause::CauseKind;
 use plimsoll_clusters::INSTANCE_LOG_DIR;
 use plimsoll_report::document::Block;
 use plimsoll_report::numbers::counted;
@@ -13,6 +14,7 @@ use crate::audit::summary::Status;
 const LEGEND: &str = "Write downtime is the time in which plimsoll's own inputs were not accepted, so it says nothing about the outputs. Read downtime is the time in which the application stopped committing, apart from short pauses. One that commits inputs and loses them has none.";
 const EVICTION: &str = "plimsoll removes a crashed or frozen consumer from its group at once. In production, its partitions would also wait for session.timeout.ms, which is 45 s in most clients.";
 const ONLY_PROGRESS: &str = "tested only that the application gets through a full batch, and did not check its outputs. The whole backlog would have taken too long, or had more inputs than the control runs.";
+const LATE_OUTBOX: &str = "plimsoll cannot see an outbox. If the application has saved the missing inputs and sends them late, as after a lease has expired, they are not lost. To wait for them, set `settle-limit` to six times that delay.";
 const NO_EARLY_COMMITS: &str = "The request log does not show the writes to your sink, so plimsoll cannot count the commits that come before them, or aim a crash at one. A crash shows such a commit only if it loses an input.";
 const NO_LONG_OUTAGE: &str = "Not tested: an outage so long that the producer gives up, which by default takes up to 300 s. To test that, run --incident long-output-outage, which takes six minutes.";
 const NO_ORDER: &str = "Not tested: the order of the outputs. If those of each key must stay in input order, add --ordered.";
@@ -31,6 +33,15 @@ impl Report<'_> {
         let mut notes = Vec::from_iter(self.exits());
         notes.extend(self.permitted_duplicates());
         notes.extend(self.early_commits());
+        let mut findings = self.result.findings.iter();
+        if findings.any(|finding| {
+            finding
+                .example
+                .kind
+                .explains(CauseKind::CommittedBeforeWork)
+        }) {
+            notes.push(LATE_OUTBOX.to_owned());
+        }
         if self.control_runs.is_none_or(|runs| runs.has_members) {
             notes.push(EVICTION.to_owned());
         }

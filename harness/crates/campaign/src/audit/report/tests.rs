@@ -468,6 +468,7 @@ fn a_cause_with_the_same_fix_is_no_further_bug_and_duplicates_beside_a_loss_are_
     assert!(!fix.contains("further causes"), "{fix}");
     let text = text(&manifest, &result);
     assert_contains(&text, "The fix is the same.");
+    assert_contains(&text, "cannot see an outbox");
     assert_contains(&text, "permits the duplicates in flaky-output.");
 }
 
