@@ -1,6 +1,6 @@
 //! What the table of an application's audit means, and what it does not show.
 
-use plimsoll_checkers::Anomaly;
+use plimsoll_checkers::cause::CauseKind;
 use plimsoll_checkers::history::pipeline::{ControlRuns, is_streams_topic};
 use plimsoll_clusters::INSTANCE_LOG_DIR;
 use plimsoll_report::document::Block;
@@ -15,8 +15,8 @@ use crate::audit::summary::Status;
 const LEGEND: &str = "Write downtime is the time in which plimsoll's own inputs were not accepted, so it says nothing about the outputs. Read downtime is the time in which the application stopped committing, apart from short pauses. One that commits inputs and loses them has none.";
 const EVICTION: &str = "plimsoll removes a crashed or frozen consumer from its group at once. In production, its partitions would also wait for session.timeout.ms, which is 45 s in most clients.";
 const ONLY_PROGRESS: &str = "tested only that the application gets through a full batch, and did not check its outputs. The whole backlog would have taken too long, or had more inputs than the control runs.";
+const LATE_OUTBOX: &str = "plimsoll cannot see an outbox. If the application has saved the missing inputs and sends them late, as after a lease has expired, they are not lost. To wait for them, set `settle-limit` to six times that delay.";
 const NO_EARLY_COMMITS: &str = "The request log does not show the writes to your sink, so plimsoll cannot count the commits that come before them, or aim a crash at one. A crash shows such a commit only if it loses an input.";
-const LATE_OUTBOX: &str = "If the application keeps such inputs in an outbox and sends them again only after a delay, raise settle-limit. plimsoll waits for a missing output for a sixth of that time.";
 const ONE_REJECTION: &str = "An incident that rejects one write hits whichever output topic comes next, so the handling of such an error may be untested for the others.";
 const NO_LONG_OUTAGE: &str = "Not tested: an outage so long that the producer gives up, which by default takes up to 300 s. To test that, run --incident long-output-outage, which takes six minutes.";
 const NO_ORDER: &str = "Not tested: the order of the outputs. If those of each key must stay in input order, add --ordered.";
@@ -35,6 +35,11 @@ impl Report<'_> {
         let mut notes = Vec::from_iter(self.exits());
         notes.extend(self.permitted_duplicates());
         notes.extend(self.early_commits());
+        let findings = self.result.findings.iter();
+        let mut causes = findings.map(|finding| finding.example.kind);
+        if causes.any(|cause| cause.explains(CauseKind::CommittedBeforeWork)) {
+            notes.push(LATE_OUTBOX.to_owned());
+        }
         if self.control_runs.is_none_or(|runs| runs.has_members) {
             notes.push(EVICTION.to_owned());
         }
@@ -78,10 +83,7 @@ impl Report<'_> {
                 "A crash hit such a moment in {crashes}, and the application recovered the input."
             )
         } else {
-            let mut findings = self.result.findings.iter();
-            let has_loss = findings.any(|finding| finding.example.anomaly == Anomaly::LostInput);
-            let hit = format!("A crash hit such a moment in {crashes}.");
-            join([hit, text_if(has_loss, LATE_OUTBOX)], " ")
+            format!("A crash hit such a moment in {crashes}.")
         };
         Some(format!(
             "In the incidents, {} passed an input whose output had not been acknowledged. {result}",
