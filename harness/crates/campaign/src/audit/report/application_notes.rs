@@ -5,7 +5,7 @@ use plimsoll_checkers::history::pipeline::{ControlRuns, is_streams_topic};
 use plimsoll_clusters::INSTANCE_LOG_DIR;
 use plimsoll_report::document::Block;
 use plimsoll_report::numbers::counted;
-use plimsoll_report::text::{and_list, join, text_if};
+use plimsoll_report::text::{and_list, text_if};
 use plimsoll_report::{Effect, Outcome};
 
 use super::inputs::Report;
