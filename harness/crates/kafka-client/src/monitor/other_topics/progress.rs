@@ -278,8 +278,13 @@ impl Progress {
             return self.stall.end();
         }
         let reached = commit.offset..end.min(commit.offset + MARKERS + 1);
-        let open_transaction = stable.filter(|stable| reached.contains(stable));
-        let is_unusual = self.pace.rhythm.is_broken();
+        let rhythm = &self.pace.rhythm;
+        // Some producers keep every transaction open for a minute, as those of Flink and Kafka Connect do.
+        let open_transaction =
+            stable.filter(|stable| reached.contains(stable) && !rhythm.is_on_time());
+        // A few offsets at the end of a quiet log can all be markers or aborted records.
+        let has_work = self.stall.has_grown(end) || end - commit.offset > self.pace.step_max;
+        let is_unusual = rhythm.is_broken() && has_work;
         self.stall
             .extend(offsets, open_transaction, is_unusual, commit.round)
     }

@@ -13,6 +13,8 @@ pub(super) struct Stall {
     rounds: usize,
     /// The end of its first round.
     since_ns: u64,
+    /// The high watermark in that round.
+    first_end: i64,
     /// Its newest state, once it has been reported.
     reported: Option<GroupStall>,
 }
@@ -21,6 +23,11 @@ impl Stall {
     /// Returns whether it is about to be long enough to count.
     pub fn is_due(&self) -> bool {
         self.rounds + 1 >= LONG_SILENCE_ROUNDS
+    }
+
+    /// Returns whether a log that ends at `end` has been written to since the standstill began.
+    pub fn has_grown(&self, end: i64) -> bool {
+        self.rounds > 0 && end > self.first_end
     }
 
     pub fn is_reported(&self) -> bool {
@@ -37,7 +44,7 @@ impl Stall {
         round: Round,
     ) -> Option<OffsetChange> {
         if self.rounds == 0 {
-            self.since_ns = round.end_ns;
+            (self.since_ns, self.first_end) = (round.end_ns, offsets.end);
         }
         self.rounds += usize::from(!round.is_final);
         if self.rounds < LONG_SILENCE_ROUNDS || open_transaction.is_none() && !is_unusual {

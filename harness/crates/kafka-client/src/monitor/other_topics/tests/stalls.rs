@@ -58,6 +58,29 @@ fn an_open_transaction_explains_a_stall() {
 }
 
 #[test]
+fn a_transaction_that_is_no_longer_than_an_earlier_one_is_no_stall() {
+    let mut watch = Watch::start(orders(&[1, 2]));
+    watch.cluster.orders().open_transaction = Some(200);
+    write(&mut watch, 12, false);
+    watch.cluster.orders().open_transaction = Some(430);
+    write(&mut watch, 1, true);
+    write(&mut watch, 12, false);
+    assert_no_alarm(watch);
+}
+
+#[test]
+fn a_few_offsets_at_the_end_of_a_quiet_log_are_no_stall() {
+    let leave = |offsets: i64| {
+        let mut watch = steady();
+        watch.cluster.orders().end += offsets;
+        watch.rounds(12);
+        watch
+    };
+    assert_no_alarm(leave(3));
+    assert!(assert_unconfirmed(leave(500)).contains("may be stuck"));
+}
+
+#[test]
 fn a_group_that_is_stopped_or_may_commit_rarely_is_only_named() {
     let mut stopped = steady();
     stopped.cluster.group("billing").listed.is_empty = true;
