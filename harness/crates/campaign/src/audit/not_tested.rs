@@ -43,8 +43,7 @@ pub(crate) fn note_hidden_loss(setup: &Overrides, incident: &str, run: &mut Meas
 
 /// A crash can miss them if the cluster has no network faults to hold back replication, or few writes.
 fn has_missed_records_at_risk(run: &Measurements) -> bool {
-    let lost = run.totals.lost_acked.or(run.detail.missing_unacknowledged);
-    run.detail.records_at_risk.is_some() && lost == Some(0)
+    run.detail.records_at_risk.is_some() && run.totals.lost_acked == Some(0)
 }
 
 /// Returns how a run counts toward the survival of its incident. `site` is one that it left untested.

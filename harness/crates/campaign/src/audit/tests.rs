@@ -849,23 +849,6 @@ fn a_crash_that_missed_the_records_at_risk_is_not_survived() {
 }
 
 #[test]
-fn a_crash_that_missed_the_records_of_acks_0_is_not_survived() {
-    for (missing, valid) in [(0, Validity::Unknown), (3, Validity::Invalid)] {
-        let mut manifest = manifest(&["broker-crash"]);
-        manifest.reruns = false;
-        let result = audit(&manifest, |key| {
-            run(|run| {
-                run.totals.lost_acked = None;
-                run.detail.missing_unacknowledged = Some(missing);
-                run.detail.records_at_risk = Some(plimsoll_checkers::RecordsAtRisk::default());
-                note_hidden_loss(&manifest.overrides, &key.incident, run);
-            })
-        });
-        assert_eq!(result.valid, valid, "{missing} missing");
-    }
-}
-
-#[test]
 fn a_pass_of_a_key_value_store_says_that_it_had_no_minority_side() {
     for (options, expected) in [("system=kafka", false), ("workload=set", true)] {
         let mut manifest = manifest(&["long-pause"]);
