@@ -17,6 +17,7 @@ use crate::anomalies::{changing_topics, client_crash};
 use crate::facts::Facts;
 use crate::facts::copies::{self, Copies, StoredCopy};
 use crate::facts::records::Send;
+use crate::watch::other_topics::explain_disk_loss;
 
 /// Anomalies that some Kafka configuration permits.
 const CONFIGURABLE: [Anomaly; 4] = [
@@ -91,7 +92,7 @@ impl ComponentEvidence {
         if decision.permitted == Permitted::No
             && let Some(loss) = loss.filter(|loss| loss.is_disk_loss_without_fault())
         {
-            let (cause, _) = loss.explain_disk_loss();
+            let (cause, _) = explain_disk_loss(loss);
             return cause;
         }
         let mut cause = self.by_evidence(finding, guarantees, decision);

@@ -7,6 +7,8 @@ use plimsoll_checkers_core::cause::{CauseKind, Component, LossCause};
 use plimsoll_checkers_core::finding::{Anomaly, Finding, Permitted, Recommendation};
 use plimsoll_checkers_core::guarantees::{Guarantees, SaferSettings, Scope};
 
+use crate::watch::other_topics::explain_disk_loss;
+
 /// Chooses recommendations under one set of guarantees.
 pub(super) struct Recommender<'g> {
     /// What the settings guarantee without `--strict`.
@@ -34,7 +36,7 @@ impl<'g> Recommender<'g> {
         if by_settings == Permitted::No
             && let Some(loss) = loss.filter(|loss| loss.is_disk_loss_without_fault())
         {
-            let (_, recommendation) = loss.explain_disk_loss();
+            let (_, recommendation) = explain_disk_loss(loss);
             return recommendation;
         }
         match finding.cause.component {

@@ -2,8 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::cause::{Cause, CauseKind, Component};
-use crate::finding::{Decision, Permitted, Recommendation};
+use crate::cause::CauseKind;
+use crate::finding::{Decision, Permitted};
 
 /// The observed event behind a loss. All records that one election lost share it.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -39,18 +39,6 @@ impl LossCause {
     /// Returns whether a disk lost the records, and no injected fault had touched it.
     pub fn is_disk_loss_without_fault(&self) -> bool {
         self.kind == CauseKind::DiskLoss && self.faults.is_empty()
-    }
-
-    /// Returns the cause and the fix of a [disk loss without a fault](Self::disk_loss_without_fault).
-    /// If there were other replicas, nothing shows whether a broker or an operator is responsible.
-    pub fn explain_disk_loss(&self) -> (Cause, Option<Recommendation>) {
-        let (component, recommendation) = if self.had_one_replica {
-            (Component::Configuration, Some(Recommendation::AddReplicas))
-        } else {
-            (Component::Unknown, None)
-        };
-        let cause = component.because(&self.evidence).through(self.kind);
-        (cause, recommendation)
     }
 
     /// Returns whether the event may be an administrator's doing, which no setting prevents.

@@ -33,6 +33,7 @@ pub use self::amount::{Accuracy, Amount};
 use self::current::current_events;
 pub use self::impact::{Impact, summarize};
 pub use self::messages::{describe_change, describe_poll, restart_warnings};
+pub(crate) use self::truncation::explain_disk_loss;
 
 /// The name and definition of each anomaly, the worst first.
 pub(crate) const ANOMALIES: [(Anomaly, &str); 14] = [

@@ -149,8 +149,21 @@ fn decide(event: &WatchEvent, log: &ShortLog) -> (Permitted, Cause, Option<Recom
 }
 
 fn decide_disk_loss(loss: &LossCause) -> (Permitted, Cause, Option<Recommendation>) {
-    let (cause, recommendation) = loss.explain_disk_loss();
+    let (cause, recommendation) = explain_disk_loss(loss);
     (loss.permitted, cause, recommendation)
+}
+
+/// Returns the cause and the fix of a [disk loss without a fault](LossCause::disk_loss_without_fault), in
+/// the probe or in another topic. If there were other replicas, nothing shows whether a broker or an
+/// operator is responsible.
+pub(crate) fn explain_disk_loss(loss: &LossCause) -> (Cause, Option<Recommendation>) {
+    let (component, recommendation) = if loss.had_one_replica {
+        (Component::Configuration, Some(Recommendation::AddReplicas))
+    } else {
+        (Component::Unknown, None)
+    };
+    let cause = component.because(&loss.evidence).through(loss.kind);
+    (cause, recommendation)
 }
 
 /// As in the probe topic, the topic's own setting decides whether an unclean election is permitted.
