@@ -66,14 +66,19 @@ fn maintenance_raises_no_alarm(kafka: &Kafka) {
         run.wait_for_isr(3, 3);
         run.wait_for_acks(100);
     }
-    admin(kafka, &["reassign moving 2 3", "delete busy"]);
-    assert!(traffic.wait().unwrap().success());
+    admin(kafka, &["reassign moving 2 3"]);
+    run.wait_for_acks(100);
+    // Its group has read all of it. Deleting `busy` would be a loss, because that topic is compacted.
+    admin(kafka, &["delete moving"]);
+    run.wait_for_acks(100);
     let verdict = finish(run, 0, &["PASSED"]);
+    admin(kafka, &["delete busy"]);
+    assert!(traffic.wait().unwrap().success());
     let followed = &verdict["other_topics"];
     assert_eq!(verdict["anomaly_counts"], json!({}));
     assert!(followed["elections"].as_u64() > Some(3), "{followed}");
     assert_eq!(followed["groups"], 2, "{followed}");
-    assert_eq!(followed["deleted"]["names"][0], "busy");
+    assert_eq!(followed["deleted"]["names"][0], "moving");
 }
 
 fn a_wipe_is_reported_with_its_cause(kafka: &Kafka) {
