@@ -32,7 +32,13 @@ public class SimpleMirror {
                 "enable.auto.commit", commitsEarly,
                 "auto.commit.interval.ms", 30_000);
         var consumer = new KafkaConsumer<>(primary, new ByteArrayDeserializer(), new ByteArrayDeserializer());
-        var producer = new KafkaProducer<>(BACKUP, new ByteArraySerializer(), new ByteArraySerializer());
+        var backup = new HashMap<>(BACKUP);
+        if (commitsEarly) {
+            // By default, a producer forgets its metadata when every broker is down (KIP-899). Its next send
+            // then blocks, so the loop would not get to the poll that commits.
+            backup.put("metadata.recovery.strategy", "none");
+        }
+        var producer = new KafkaProducer<>(backup, new ByteArraySerializer(), new ByteArraySerializer());
         consumer.assign(createTopics(consumer));
         var committed = new HashMap<>(consumer.committed(consumer.assignment()));
         if (args[0].equals("lag-only")) {
