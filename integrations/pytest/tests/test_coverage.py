@@ -31,6 +31,19 @@ def delete_topic(kafka, topic):
     admin.delete_topics([topic])[topic].result()
 
 
+def first_offset(kafka, topic):
+    consumer = Consumer({"bootstrap.servers": kafka.bootstrap_servers, "group.id": "reader", "auto.offset.reset": "earliest"})
+    consumer.assign([TopicPartition(topic, 0, 0)])
+    offset = consumer.poll(60).offset()
+    consumer.close()
+    return offset
+
+
+def wait_for_replication(kafka, topic):
+    """Waits until the followers have the first record. A consumer cannot read it earlier."""
+    assert first_offset(kafka, topic) == 0
+
+
 def test_missing_acks0_records_fail_even_if_another_record_was_acknowledged(kafka):
     send(kafka, "input", [b"seed"])
     leader = kafka.leader("orders", 0)
@@ -56,6 +69,7 @@ def test_a_blocked_event_loop_does_not_pass_in_silence(kafka):
         leader = kafka.leader("orders", 0)
         async with AIOKafkaProducer(bootstrap_servers=kafka.bootstrap_servers) as producer:
             await producer.send_and_wait("orders", b"tea")
+            wait_for_replication(kafka, "orders")
             with kafka.isolate(leader):
                 await producer.send("orders", b"milk")
                 kafka.wait_for_failover(leader)
@@ -176,14 +190,6 @@ def test_a_retry_with_a_new_timestamp_is_a_duplicate(kafka):
     assert (report.acknowledged, report.duplicated) == (1, 1)
 
 
-def first_offset(kafka, topic):
-    consumer = Consumer({"bootstrap.servers": kafka.bootstrap_servers, "group.id": "reader", "auto.offset.reset": "earliest"})
-    consumer.assign([TopicPartition(topic, 0, 0)])
-    offset = consumer.poll(60).offset()
-    consumer.close()
-    return offset
-
-
 def test_compaction_is_not_an_error(kafka):
     kafka.create_topic("prices", config={"cleanup.policy": "compact", "segment.ms": 100})
     service, deadline = new_producer(kafka), time.monotonic() + 120
@@ -191,13 +197,17 @@ def test_compaction_is_not_an_error(kafka):
     while first_offset(kafka, "prices") == 0:
         assert time.monotonic() < deadline
         send(kafka, "prices", [b"2"], service, key="tea")
-    assert "by compaction" in kafka.assert_no_loss().summary
+    # Each replica compacts by itself, and a record counts as removed only once none of them has it.
+    while "by compaction" not in kafka.assert_no_loss().summary:
+        assert time.monotonic() < deadline
+        send(kafka, "prices", [b"2"], service, key="tea")
 
 
 def test_compaction_does_not_hide_a_loss(kafka):
     kafka.create_topic("prices", config={"cleanup.policy": "compact", "segment.ms": 100})
     leader, service = kafka.leader("prices"), new_producer(kafka, acks=1)
     send(kafka, "prices", [b"1"], service, key="tea")
+    wait_for_replication(kafka, "prices")
     with kafka.isolate(leader):
         send(kafka, "prices", [b"2"], service, key="milk")
         kafka.wait_for_failover(leader)
