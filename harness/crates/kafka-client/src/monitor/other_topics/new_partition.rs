@@ -66,19 +66,50 @@ impl AwaitedGroup {
         log: Option<Watermark>,
         commits_epochs: bool,
     ) -> Option<PartitionStart> {
-        let log_start = log.and_then(|log| log.log_start).unwrap_or(0);
+        let log_start = log.and_then(|log| log.log_start);
         let is_early = first.offset == 0
             || first.offset < self.certain_end
             || first.offset == self.certain_end && first.has_leader_epoch;
-        if is_early && log_start == 0 {
+        let has_whole_log = log_start.map_or(first.offset == 0, |start| start == 0);
+        if is_early && has_whole_log {
             return (self.reported_records > 0).then_some(PartitionStart::Beginning);
         }
-        let is_past_records = (log_start + 1..=first.offset).contains(&self.unassigned_end);
-        if is_past_records && commits_epochs && !first.has_leader_epoch {
+        if let Some(log_start) = log_start
+            && (log_start + 1..=first.offset).contains(&self.unassigned_end)
+            && commits_epochs
+            && !first.has_leader_epoch
+        {
             return Some(PartitionStart::After(log_start..first.offset));
         }
         // Its commit shows that, even if no poll has seen its members.
         self.reads_topic = true;
         self.report()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn records_are_skipped_only_if_the_start_of_the_log_was_read() {
+        let unknown = PartitionStart::Unknown { records: 20 };
+        for (log_start, expected) in [(Some(0), PartitionStart::After(0..20)), (None, unknown)] {
+            let group = AwaitedGroup {
+                unassigned_end: 20,
+                ..AwaitedGroup::default()
+            };
+            let first = CommittedOffset {
+                offset: 20,
+                has_leader_epoch: false,
+            };
+            let log = Watermark {
+                epoch: 0,
+                log_start,
+                high_watermark: 20,
+                record_epoch: None,
+            };
+            assert_eq!(group.start(first, Some(log), true), Some(expected));
+        }
     }
 }
