@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use plimsoll_checkers_core::history::Outcome;
+use plimsoll_checkers_core::history::pipeline::{DeepBacklog, Offsets};
 use plimsoll_checkers_core::measures::{MIN_OUTAGE_NS, TopicOutages};
 use plimsoll_checkers_core::statistics::quantile;
 
@@ -77,10 +78,12 @@ fn send_events(facts: &Facts<'_>) -> Vec<SendEvent> {
 pub(super) fn consumer_ms(facts: &Facts<'_>) -> Option<u64> {
     let period_ns = steady_input_period(facts)?;
     let sends = sends_by_partition(facts);
+    let work_ns = backlog_work(facts);
     let worst_ns = advances_by_partition(facts)
         .iter()
         .filter_map(|(partition, commits)| {
-            stalled_ns(commits, sends.get(partition).map(Vec::as_slice), &period_ns)
+            let sends = sends.get(partition).map(Vec::as_slice);
+            stalled_ns(commits, sends, &period_ns, &work_ns)
         })
         .max()?;
     Some(worst_ns / MILLISECOND_NS)
@@ -97,6 +100,40 @@ fn steady_input_period(facts: &Facts<'_>) -> Option<Range<u64>> {
         _ => last_event_ns,
     };
     Some(start_ns..end_ns)
+}
+
+/// Returns the periods in which the application worked on a deep backlog, in the order of their starts.
+///
+/// The harness causes that work, so a partition that only waits for its turn is not down. Each period ends
+/// with a commit, and is as long as the application usually needs for the inputs that the commit covers.
+fn backlog_work(facts: &Facts<'_>) -> Vec<Range<u64>> {
+    let observations = facts.history.observations::<DeepBacklog>();
+    let backlogs = Vec::from_iter(observations.map(|(_, backlog)| backlog));
+    // If its speed is not known, the commits alone show when it worked.
+    let input_us = facts.control_runs().and_then(|runs| runs.input_us);
+    let input_ns = input_us.unwrap_or(0).saturating_mul(1_000);
+    let mut done_before = 0;
+    let mut periods_ns = Vec::new();
+    for commit in &facts.commits {
+        let done_in = |backlog| committed_inputs(backlog, &commit.offsets);
+        let done: u64 = backlogs.iter().map(done_in).sum();
+        if done > done_before {
+            let work_ns = input_ns.saturating_mul(done - done_before);
+            periods_ns.push(commit.op.time.saturating_sub(work_ns)..commit.op.time);
+            done_before = done;
+        }
+    }
+    periods_ns.sort_by_key(|period| period.start);
+    periods_ns
+}
+
+/// Counts the inputs of `backlog` that are below the `committed` offsets.
+fn committed_inputs(backlog: &DeepBacklog, committed: &Offsets) -> u64 {
+    let in_partition = |(partition, start): (&String, &i64)| {
+        let end = committed.get(partition)?.min(backlog.ends.get(partition)?);
+        u64::try_from(end.saturating_sub(*start)).ok()
+    };
+    backlog.starts.iter().filter_map(in_partition).sum()
 }
 
 /// Returns the observations in which the committed offset was higher than in the previous one.
@@ -143,11 +180,13 @@ fn sends_by_partition<'h>(facts: &Facts<'h>) -> BTreeMap<&'h str, Vec<Progress>>
 /// Sums the waits for a commit within `period_ns` that are over twice the usual interval.
 ///
 /// A wait starts when the first uncommitted record is sent. If the `sends` are unknown, it starts at
-/// the previous commit. Returns `None` if there are too few commits to know what is usual.
+/// the previous commit. Each period of `work_ns` interrupts it. Returns `None` if there are too few
+/// commits to know what is usual.
 fn stalled_ns(
     commits: &[Progress],
     sends: Option<&[Progress]>,
     period_ns: &Range<u64>,
+    work_ns: &[Range<u64>],
 ) -> Option<u64> {
     let limit_ns = usual_interval_ns(commits)?
         .saturating_mul(2)
@@ -161,12 +200,27 @@ fn stalled_ns(
     for (previous, end_ns) in previous_commits.zip(ends_ns) {
         let sent_ns = sends.map_or(0, |sends| first_sent_ns(sends, previous.offset));
         let start_ns = previous.time_ns.max(sent_ns).max(period_ns.start);
-        let wait_ns = end_ns.min(period_ns.end).saturating_sub(start_ns);
-        if wait_ns > limit_ns {
-            total_ns += wait_ns;
+        for idle_ns in idle_durations(start_ns..end_ns.min(period_ns.end), work_ns) {
+            if idle_ns > limit_ns {
+                total_ns += idle_ns;
+            }
         }
     }
     Some(total_ns)
+}
+
+/// Returns the nanoseconds of each part of `wait_ns` that is outside the periods of `work_ns`.
+fn idle_durations(wait_ns: Range<u64>, work_ns: &[Range<u64>]) -> Vec<u64> {
+    let mut durations_ns = Vec::new();
+    let mut idle_since_ns = wait_ns.start;
+    for work in work_ns.iter().take_while(|work| work.start < wait_ns.end) {
+        if work.start > idle_since_ns {
+            durations_ns.push(work.start - idle_since_ns);
+        }
+        idle_since_ns = idle_since_ns.max(work.end);
+    }
+    durations_ns.push(wait_ns.end.saturating_sub(idle_since_ns));
+    durations_ns
 }
 
 fn usual_interval_ns(commits: &[Progress]) -> Option<u64> {
@@ -189,7 +243,12 @@ fn first_sent_ns(sends: &[Progress], offset: i64) -> u64 {
 
 #[cfg(test)]
 mod tests {
+    use plimsoll_checkers_core::history::History;
+    use plimsoll_checkers_core::history::pipeline::{CommittedOffsets, Observation};
+    use serde_json::json;
+
     use super::*;
+    use crate::test_run::TestRun;
 
     const S: u64 = 1_000_000_000;
 
@@ -202,7 +261,50 @@ mod tests {
             }))
         };
         let sends = sends_s.map(|time_s| number(0, time_s));
-        stalled_ns(&number(1, commits_s), sends.as_deref(), &(0..end_s * S)).map(|ns| ns / S)
+        let commits = number(1, commits_s);
+        stalled_ns(&commits, sends.as_deref(), &(0..end_s * S), &[]).map(|ns| ns / S)
+    }
+
+    /// Returns the downtime of a run in which input-0 waits for 3 s, while the application commits
+    /// `inputs_per_step` inputs of input-1 every 100 ms. That partition has a deep backlog of `backlog` inputs.
+    fn downtime_beside_ms(backlog: i64, inputs_per_step: i64) -> Option<u64> {
+        let offsets = |first, second| {
+            Offsets::from([
+                ("input-0".to_owned(), first),
+                ("input-1".to_owned(), second),
+            ])
+        };
+        let commit = |offsets| CommittedOffsets {
+            offsets,
+            ..Default::default()
+        };
+        let mut run = TestRun::new("app", json!({"expect": "at-least-once", "ordered": false}));
+        run.feed(&[1, 2, 3, 4]).commit(1).commit(2);
+        let (starts, ends) = (offsets(4, 0), offsets(4, backlog));
+        run.push(DeepBacklog { starts, ends }.to_op()).commit(3);
+        for step in 1..30 {
+            run.push(commit(offsets(3, step * inputs_per_step)).to_op());
+        }
+        run.push(commit(offsets(4, 30 * inputs_per_step)).to_op());
+        let history = History::new(Some(run.header), run.ops).unwrap();
+        consumer_ms(&Facts::new(&history).unwrap())
+    }
+
+    #[test]
+    fn waiting_for_the_deep_backlog_of_another_partition_is_not_downtime() {
+        assert_eq!(downtime_beside_ms(300, 10), Some(0));
+    }
+
+    #[test]
+    fn a_wait_is_downtime_unless_the_application_works_on_a_deep_backlog() {
+        assert_eq!(downtime_beside_ms(300, 0), Some(3000));
+        assert_eq!(downtime_beside_ms(100, 10), Some(2000));
+        assert_eq!(downtime_beside_ms(0, 10), Some(3000));
+    }
+
+    #[test]
+    fn the_work_on_a_large_batch_is_left_out_of_a_wait() {
+        assert_eq!(idle_durations(10..30, &[5..12, 15..25, 20..22]), [3, 5]);
     }
 
     #[test]

@@ -211,6 +211,15 @@ pub struct Resent {
     pub ids: Vec<i64>,
 }
 
+/// An application got a backlog that keeps it busy for several seconds.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DeepBacklog {
+    /// The end of each partition before the backlog.
+    pub starts: Offsets,
+    /// The end of each partition after it.
+    pub ends: Offsets,
+}
+
 /// An application got a backlog that fills a poll. It is recorded when it is sent. One that is not
 /// awaited is recorded again if the application survives it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -344,6 +353,7 @@ super::observation::observations! {
     Eviction = "eviction",
     Malformed = "malformed",
     Resent = "resent",
+    DeepBacklog = "deep-backlog",
     FullBacklog = "full-backlog",
     Diverted = "diverted",
     Outputs = "outputs",

@@ -9,7 +9,9 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use plimsoll_checkers::clients::Probes;
-use plimsoll_checkers::history::pipeline::{Malformed, Observation, Offsets, PartitionRead};
+use plimsoll_checkers::history::pipeline::{
+    DeepBacklog, Malformed, Observation, Offsets, PartitionRead,
+};
 use plimsoll_checkers::history::record_key;
 use plimsoll_nemesis::schedule::script::Feed;
 use rand::SeedableRng;
@@ -245,7 +247,7 @@ impl Feeder {
         let size = self.backlog_size();
         match feed {
             Feed::Backlog => self.feed_backlog(size).await,
-            Feed::DeepBacklog => self.feed_backlog(self.deep_backlog_size()).await,
+            Feed::DeepBacklog => self.feed_deep_backlog().await,
             Feed::FullBacklog => self.feed_full_backlog().await,
             Feed::Malformed => {
                 let id = self.next_id + i64::from(self.cx.input.partitions);
@@ -295,6 +297,13 @@ impl Feeder {
         } else {
             Backlog::Done
         };
+    }
+
+    async fn feed_deep_backlog(&mut self) {
+        let starts = self.end_offsets();
+        self.feed_backlog(self.deep_backlog_size()).await;
+        let ends = self.end_offsets();
+        self.cx.tasks.record(DeepBacklog { starts, ends }.to_op());
     }
 
     /// Feeds enough to fill a poll in each partition. If that is more than the run may have, it is sent
