@@ -272,11 +272,32 @@ impl Requests {
         self.select(self.sends.get(&id))
     }
 
-    /// Returns the `acks` of each such attempt that the application took for a success.
+    /// Returns when the application learned that a broker had stored `send`.
+    ///
+    /// A broker accepts the batches of an idempotent producer only in sequence (KIP-98), so the
+    /// acknowledgment of a later batch also covers this one. librdkafka then does not repeat it.
+    pub fn acknowledged_ns(&self, send: &Request) -> Option<u64> {
+        if send.is_acknowledged() {
+            return Some(send.ended_ns);
+        }
+        if send.fields.producer.is_none() || send.outcome() == Outcome::Fail {
+            return None;
+        }
+        let (_, later) = self.split_at(send.sent_ns);
+        let covering = later.iter().find(|next| {
+            next.produced() == send.produced()
+                && next.fields.producer == send.fields.producer
+                && next.fields.sequence > send.fields.sequence
+                && next.is_acknowledged()
+        })?;
+        Some(covering.ended_ns)
+    }
+
+    /// Returns the `acks` of each attempt to write an output of `id` that the application took for a success.
     pub fn trusted_acks(&self, id: i64) -> Vec<i16> {
         self.sends(id)
             .into_iter()
-            .filter(|send| send.fields.acks == Some(0) || send.is_acknowledged())
+            .filter(|send| send.fields.acks == Some(0) || self.acknowledged_ns(send).is_some())
             .filter_map(|send| send.fields.acks)
             .collect()
     }

@@ -143,10 +143,31 @@ impl TestRun {
         self
     }
 
+    /// Records one request for several partitions. Each has the number that `verb` takes in a script.
+    pub fn request_for(&mut self, verb: &str, partitions: &[(&str, i64)]) -> &mut Self {
+        let entries = partitions.iter().map(|&(partition, number)| Request {
+            partition: Some(partition.to_owned()),
+            ..request(verb, vec![number])
+        });
+        self.log(entries.collect())
+    }
+
+    /// Records that `app-1` sends a request with these entries now.
+    fn log(&mut self, mut requests: Vec<Request>) -> &mut Self {
+        let id = self.ops.len() as u64;
+        for entry in &mut requests {
+            entry.id = id;
+            entry.client = "app-1".to_owned();
+            entry.sent_ns = id * STEP_NS;
+            entry.ended_ns = entry.sent_ns + 1;
+        }
+        let has_gaps = requests.iter().any(|entry| entry.is_unreadable);
+        self.push(RequestLog { has_gaps, requests }.to_op())
+    }
+
     fn step(&mut self, verb: &str, ids: Vec<i64>) {
         let event =
             |name: &str, value: Json| Op::new(Process::Nemesis, OpType::Info, name, value.into());
-        let id = self.ops.len();
         match verb {
             "start" => {
                 _ = self.push(event(
@@ -181,21 +202,7 @@ impl TestRun {
                 let value = json!({"id": 0, "phase": phase, "targets": ["app-1"], "impaired": [["app-1", "db:5432"]]});
                 self.push(event("dependency-refuses", value));
             }
-            _ => {
-                let sent_ns = id as u64 * STEP_NS;
-                let request = Request {
-                    id: id as u64,
-                    client: "app-1".to_owned(),
-                    sent_ns,
-                    ended_ns: sent_ns + 1,
-                    ..request(verb, ids)
-                };
-                let log = RequestLog {
-                    has_gaps: request.is_unreadable,
-                    requests: vec![request],
-                };
-                self.push(log.to_op());
-            }
+            _ => _ = self.log(vec![request(verb, ids)]),
         }
     }
 
@@ -296,6 +303,7 @@ fn request(verb: &str, ids: Vec<i64>) -> Request {
     lookup.fields.timestamp = Some(first);
     let mut idempotent = send(-1);
     idempotent.fields.producer = Some((1, 0));
+    idempotent.fields.sequence = Some(first as i32);
     let ok = Response::default();
     let mut records = Response::default();
     (records.fields.offset, records.fields.end_offset) = (Some(first - 1), Some(last));

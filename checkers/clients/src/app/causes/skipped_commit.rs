@@ -30,7 +30,7 @@ fn late_commit<'r>(
         .find(|request| request.committed(input.partition) > input.offset)?;
     let is_late = !work.send.is_acknowledged()
         && first_attempt.id == work.commit.id
-        && work.includes_later_batch(facts, requests, input.partition);
+        && work.includes_later_batch(facts, requests);
     is_late.then_some(work.commit)
 }
 
@@ -50,7 +50,7 @@ fn commits_every_batch(facts: &Facts<'_>, requests: &Requests, late: &Request) -
         if has_failure || work.commit.id == late.id {
             continue;
         }
-        if work.includes_later_batch(facts, requests, input.partition) {
+        if work.includes_later_batch(facts, requests) {
             return false;
         }
         has_example = true;
@@ -78,20 +78,22 @@ impl<'r> CommittedWork<'r> {
         })
     }
 
-    /// Returns whether the commit also covers work on an input that was fetched only after the send.
-    fn includes_later_batch(
-        &self,
-        facts: &Facts<'_>,
-        requests: &Requests,
-        partition: &str,
-    ) -> bool {
-        let Some(end) = self.commit.committed(partition) else {
-            return false;
-        };
-        let newest = facts.input_log.records_from(partition, end - 1).first();
-        let input = newest.and_then(|record| facts.input(record.id));
-        input
-            .and_then(|input| CommittedWork::of(requests, input))
-            .is_some_and(|newest| newest.fetch.ended_ns > self.send.ended_ns)
+    /// Returns whether the commit also covers work on an input that was fetched only after the send. That
+    /// input can be in any partition, because the next batch may have nothing from this one.
+    fn includes_later_batch(&self, facts: &Facts<'_>, requests: &Requests) -> bool {
+        // The log has one entry for each partition of a request.
+        let (_, later) = requests.split_at(self.commit.sent_ns);
+        let mut offsets = later
+            .iter()
+            .take_while(|entry| entry.sent_ns == self.commit.sent_ns)
+            .filter(|entry| entry.id == self.commit.id)
+            .filter_map(|entry| entry.commit());
+        offsets.any(|(partition, end)| {
+            let newest = facts.input_log.records_from(partition, end - 1).first();
+            let input = newest.and_then(|record| facts.input(record.id));
+            input
+                .and_then(|input| CommittedWork::of(requests, input))
+                .is_some_and(|newest| newest.fetch.ended_ns > self.send.ended_ns)
+        })
     }
 }

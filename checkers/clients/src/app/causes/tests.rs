@@ -2,10 +2,10 @@
 
 use plimsoll_checkers_core::cause::CauseKind::{self, *};
 use plimsoll_checkers_core::cause::Step;
-use plimsoll_checkers_core::history::Observation;
 use plimsoll_checkers_core::history::pipeline::{
     Consuming, Diverted, Drain, InstanceLog, Malformed, Offsets, Restart, SideRole,
 };
+use plimsoll_checkers_core::history::{Observation, SendMop, Value};
 use plimsoll_checkers_core::verdict::Validity;
 use serde_json::json;
 
@@ -96,6 +96,26 @@ fn a_failed_send_was_noticed_only_if_its_batch_alone_got_no_commit() {
         let found = causes(&mut run, &[1, 2, 4]);
         assert_eq!(found, [expected], "{usual}, {after_failure}");
     }
+}
+
+#[test]
+fn the_batch_that_brings_a_skipped_commit_may_be_of_another_partition() {
+    let send = |offset| {
+        let record = SendMop {
+            key: "input-1".to_owned(),
+            offset,
+            value: 5,
+        };
+        Value::Send([record].into_iter().collect())
+    };
+    let mut run = run("at-least-once", "fetch 1 2 3; send 1 2 3; commit 3");
+    run.play("fetch 4; reject 4")
+        .ok("feeder", "send", send(None), send(Some(0)))
+        .request_for("fetch", &[("input-1", 1)])
+        .play("send 5")
+        .request_for("commit", &[("input-0", 4), ("input-1", 1)])
+        .read("input-1", &[5]);
+    assert_eq!(causes(&mut run, &[1, 2, 3, 5]), [SkippedAfterFailedSend]);
 }
 
 #[test]

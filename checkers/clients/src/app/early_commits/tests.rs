@@ -33,6 +33,9 @@ fn a_commit_is_early_if_it_passes_an_input_without_an_acknowledged_output() {
         ("commit 1; send 1; commit 2; send 2 3; commit 3", 2),
         ("send 1 3; commit 3; send 2; commit 2", 1),
         ("send 1 2; send-unanswered 3; commit 3; send 3", 1),
+        ("send 1; send-unanswered 2; send 3; commit 3", 1),
+        ("send 1; idempotent-unanswered 2; idempotent 3; commit 3", 0),
+        ("send 1; idempotent 2; idempotent-unanswered 3; commit 3", 1),
         ("offsets 3; send 1 2 3; commit-txn", 0),
         ("send 1; offsets 3; commit-txn; send 2 3", 1),
         (
