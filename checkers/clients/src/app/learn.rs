@@ -32,12 +32,12 @@ pub fn learn_control_runs(
     let second = second.map(|history| ControlRun::new(history, None));
     let mut second = second.transpose()?;
     let mut learned = learn_output(&mut first, second.as_mut())?;
-    learned.losses.extend(first.livelock()?);
+    learned.input_causes.extend(first.livelock()?);
     if let Some(second) = &second {
-        learned.losses.extend(second.livelock()?);
+        learned.input_causes.extend(second.livelock()?);
         if matches!(learned.shape, Shape::Each(_) | Shape::Varying) {
-            learned.losses.extend(first.reordering()?);
-            learned.losses.extend(second.reordering()?);
+            learned.input_causes.extend(first.reordering()?);
+            learned.input_causes.extend(second.reordering()?);
         }
         // The start of the first run includes the test of whether the application joins.
         if learned.join.is_used() {
@@ -125,10 +125,10 @@ fn learn_other_output(
     }
     // Faults can send further inputs there, as to a topic for dead letters.
     other.filtered.clear();
-    let losses = other.losses.drain(..);
+    let causes = other.input_causes.drain(..);
     learned
-        .losses
-        .extend(losses.map(|loss| name_topic(loss, topic)));
+        .input_causes
+        .extend(causes.map(|cause| name_topic(cause, topic)));
     learned.other_outputs.insert(topic.to_owned(), other);
     Ok(())
 }
@@ -201,10 +201,10 @@ fn learn_missing_outputs(
     learned: &mut ControlRuns,
 ) -> Result<(), HistoryError> {
     let needed = first.needed_outputs(second);
-    learned.losses = first.losses(second, &needed)?;
-    learned.losses.extend(second.losses(first, &needed)?);
+    learned.input_causes = first.losses(second, &needed)?;
+    learned.input_causes.extend(second.losses(first, &needed)?);
     // An application that loses inputs at random can lose the same one twice.
-    if learned.shape == Shape::Varying && learned.losses.is_empty() {
+    if learned.shape == Shape::Varying && learned.input_causes.is_empty() {
         let filtered = needed.iter().filter(|(_, count)| **count == 0);
         learned.filtered = filtered.map(|(id, _)| *id).collect();
         learned.silent_topics = first.silent_topics(&needed);
@@ -283,8 +283,8 @@ pub fn describe_control_runs(control_runs: &ControlRuns) -> String {
         sentences.push("Each id is sent to every input topic, as for a join".to_owned());
     }
     sentences.extend(describe_other_topics(control_runs));
-    let mut losses = control_runs.losses.iter();
-    if losses.any(|loss| loss.anomaly == Anomaly::LostInput) {
+    let mut causes = control_runs.input_causes.iter();
+    if causes.any(|cause| cause.anomaly == Anomaly::LostInput) {
         sentences.push("Some inputs were lost even then".to_owned());
     }
     if !control_runs.silent_topics.is_empty() {

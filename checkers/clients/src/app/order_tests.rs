@@ -162,7 +162,10 @@ fn the_control_runs_report_a_split_key_only_if_order_is_required() {
         finish(&mut run, SAME_KEY, [&[1, 2, 5, 6], &[3, 4]]);
         let history = History::new(Some(run.header), run.ops).unwrap();
         let learned = learn_control_runs(&history, Some(&history)).unwrap();
-        assert_eq!(learned.losses.first().map(|cause| cause.anomaly), expected);
+        assert_eq!(
+            learned.input_causes.first().map(|cause| cause.anomaly),
+            expected
+        );
     }
 }
 
@@ -225,7 +228,7 @@ fn a_retry_is_not_blamed_for_an_order_that_is_wrong_even_without_faults() {
     assert_eq!(causes(&calm), [CauseKind::ProcessedOutOfOrder]);
     let control_runs = ControlRuns {
         shape: Shape::Each(1),
-        losses: calm.input_causes.clone(),
+        input_causes: calm.input_causes.clone(),
         ..ControlRuns::default()
     };
     let mut run = run("reset 3 1; send 3 1 2 4 5 6");

@@ -451,7 +451,7 @@ fn a_filter_may_follow_a_side_topic_whose_other_inputs_have_outputs() {
         run.push(lane.to_op());
         let history = History::new(Some(run.header), run.ops).unwrap();
         let control_runs = learn_control_runs(&history, Some(&history)).unwrap();
-        assert_eq!(!control_runs.losses.is_empty(), is_lost);
+        assert_eq!(!control_runs.input_causes.is_empty(), is_lost);
     }
 }
 
@@ -776,10 +776,10 @@ fn a_crash_misses_if_a_filter_drops_every_input_that_was_at_stake() {
 fn inputs_that_only_one_run_without_faults_lost_are_a_finding_and_keep_the_check_on() {
     let control_runs = learn(&without(&copies(), 2), &without(&copies(), 6));
     assert_eq!(
-        (&control_runs.shape, control_runs.losses.len()),
+        (&control_runs.shape, control_runs.input_causes.len()),
         (&Shape::Each(1), 2)
     );
-    assert!(control_runs.ignored.is_empty() && learn(&copies(), &copies()).losses.is_empty());
+    assert!(control_runs.ignored.is_empty() && learn(&copies(), &copies()).input_causes.is_empty());
     assert_verdict(&run("at-least-once", &control_runs, &copies()), Valid, &[]);
     let lossy = run("at-least-once", &control_runs, &without(&copies(), 2));
     assert_verdict(&lossy, Invalid, &[Anomaly::LostInput]);
@@ -796,7 +796,7 @@ fn a_declared_number_of_outputs_turns_a_filter_into_a_loss() {
         run.header.app.as_mut().unwrap().outputs_per_input = declared;
         let history = History::new(Some(run.header), run.ops).unwrap();
         let control_runs = learn_control_runs(&history, Some(&history)).unwrap();
-        assert_eq!(control_runs.losses.len(), losses);
+        assert_eq!(control_runs.input_causes.len(), losses);
     }
 }
 
@@ -804,7 +804,7 @@ fn a_declared_number_of_outputs_turns_a_filter_into_a_loss() {
 fn an_input_that_both_lossy_runs_lack_may_have_an_output() {
     let lossy = without(&copies(), 2);
     let control_runs = learn(&lossy, &without(&lossy, 4));
-    assert!(!control_runs.losses.is_empty());
+    assert!(!control_runs.input_causes.is_empty());
     assert_verdict(&run("at-least-once", &control_runs, &copies()), Valid, &[]);
 }
 
@@ -819,10 +819,10 @@ fn a_cache_that_merges_few_outputs_loses_none_if_it_is_declared() {
         });
         learn_control_runs(&first, Some(&second)).unwrap()
     };
-    assert!(!learn(None).losses.is_empty());
+    assert!(!learn(None).input_causes.is_empty());
     let control_runs = learn(Some(OutputsPerInput::Latest));
     assert_eq!(
-        (&control_runs.shape, control_runs.losses.len()),
+        (&control_runs.shape, control_runs.input_causes.len()),
         (&Shape::Latest, 0)
     );
     let run = |index| run("at-least-once", &control_runs, &without(&copies(), index));
@@ -870,7 +870,7 @@ fn a_few_outputs_that_depend_on_timing_are_no_loss_without_faults() {
         matches!(control_runs.shape, Shape::Unreliable(_)),
         "{control_runs:?}"
     );
-    assert!(control_runs.losses.is_empty());
+    assert!(control_runs.input_causes.is_empty());
 }
 
 #[test]

@@ -122,8 +122,8 @@ pub struct ControlRuns {
     pub intermediate_topics: BTreeSet<String>,
     /// The other topics whose records do not follow from the inputs, or that the user ignores.
     pub untested_topics: BTreeSet<String>,
-    /// The inputs that were lost or reordered, or that it never got past, even without faults.
-    pub losses: Vec<CauseSummary>,
+    /// Why inputs were lost or reordered, or why it never got past them, even without faults.
+    pub input_causes: Vec<CauseSummary>,
     /// The number of inputs in other topics that may stand in for an output.
     pub diverted: u64,
     /// The milliseconds from an instance's start until it processed a record.

@@ -33,8 +33,8 @@ pub fn read_control_runs(options: &Options) -> Result<Option<ControlRuns>, Usage
             ignore_field(field, &mut control_runs);
         }
         if !options.ordered {
-            let losses = &mut control_runs.losses;
-            losses.retain(|loss| Effect::of(loss.anomaly) != Effect::Reordering);
+            let causes = &mut control_runs.input_causes;
+            causes.retain(|cause| Effect::of(cause.anomaly) != Effect::Reordering);
         }
         anyhow::Ok(control_runs)
     };
@@ -60,8 +60,8 @@ fn ignore_topic(topic: &str, control_runs: &mut ControlRuns) {
     if control_runs.other_outputs.remove(topic).is_some() {
         control_runs.untested_topics.insert(topic.to_owned());
         control_runs
-            .losses
-            .retain(|loss| !loss.topics.contains(topic));
+            .input_causes
+            .retain(|cause| !cause.topics.contains(topic));
     }
 }
 

@@ -98,7 +98,7 @@ pub(super) fn reordering(context: &Context<'_>, input: &Input<'_>, by: i64) -> C
 /// Returns whether the control runs processed the inputs of a key out of order.
 fn reorders_without_faults(context: &Context<'_>) -> bool {
     context.facts.control_runs().is_some_and(|control_runs| {
-        let mut causes = control_runs.losses.iter();
+        let mut causes = control_runs.input_causes.iter();
         causes.any(|cause| cause.kind == CauseKind::ProcessedOutOfOrder)
     })
 }

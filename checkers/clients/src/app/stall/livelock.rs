@@ -167,7 +167,7 @@ mod tests {
 
             let history = History::new(Some(run.header), run.ops).unwrap();
             let control_runs = learn_control_runs(&history, None).unwrap();
-            assert_eq!(control_runs.losses[0].kind, expected);
+            assert_eq!(control_runs.input_causes[0].kind, expected);
         }
     }
 

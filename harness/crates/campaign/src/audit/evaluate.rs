@@ -63,8 +63,9 @@ pub(crate) fn evaluate(
         first_round
     };
 
-    let losses = control_runs.map_or(&[][..], |control_runs| &control_runs.losses);
-    let has_failure = !losses.is_empty() || incidents.iter().any(|incident| incident.fails_audit);
+    let without_faults = control_runs.map_or(&[][..], |control_runs| &control_runs.input_causes);
+    let has_failure =
+        !without_faults.is_empty() || incidents.iter().any(|incident| incident.fails_audit);
     let parts = incidents
         .iter()
         .map(|incident| manifest.coverage(&incident.summary));
@@ -74,7 +75,10 @@ pub(crate) fn evaluate(
         is_complete: missing.is_empty(),
         missing,
         thresholds: manifest.thresholds,
-        findings: findings::group(losses, unchanged_runs(&incidents, records).into_iter()),
+        findings: findings::group(
+            without_faults,
+            unchanged_runs(&incidents, records).into_iter(),
+        ),
         early_commits,
         rerun_with_bug: rerun_with_bug(&incidents, records).cloned(),
         incidents,

@@ -982,7 +982,7 @@ fn a_finding_counts_the_runs_of_its_incident_that_failed_in_another_way() {
 #[test]
 fn a_loss_without_faults_fails_an_audit_whose_incidents_were_all_survived() {
     let manifest = manifest(&["shutdown"]);
-    for (losses, valid) in [
+    for (input_causes, valid) in [
         (vec![with_cause(CauseKind::Dropped, 5)], Validity::Invalid),
         (Vec::new(), Validity::Valid),
     ] {
@@ -997,13 +997,13 @@ fn a_loss_without_faults_fails_an_audit_whose_incidents_were_all_survived() {
             outcome: losing(0),
         };
         let control_runs = ControlRuns {
-            losses,
+            input_causes,
             ..ControlRuns::default()
         };
         let result = evaluate(&manifest, Some(&control_runs), &[record]);
         assert_eq!(
             (result.valid, result.findings.len()),
-            (valid, control_runs.losses.len())
+            (valid, control_runs.input_causes.len())
         );
         assert_eq!(
             result.outcome() == Outcome::Forbidden(Effect::Loss),

@@ -276,8 +276,8 @@ fn describe(finding: &ApplicationBug) -> String {
 
 fn declarations(control_runs: &ControlRuns) -> Vec<String> {
     let outputs = Key::OutputsPerInput.name();
-    let mut losses = control_runs.losses.iter();
-    let has_loss = losses.any(|loss| loss.anomaly == Anomaly::LostInput);
+    let mut causes = control_runs.input_causes.iter();
+    let has_loss = causes.any(|cause| cause.anomaly == Anomaly::LostInput);
     let outputs = match control_runs.shape {
         Shape::Each(1) if has_loss => {
             format!("{outputs} = 1  # or \"latest\", if a cache may merge the outputs of a key")
