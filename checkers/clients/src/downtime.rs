@@ -244,7 +244,7 @@ fn first_sent_ns(sends: &[Progress], offset: i64) -> u64 {
 #[cfg(test)]
 mod tests {
     use plimsoll_checkers_core::history::History;
-    use plimsoll_checkers_core::history::pipeline::{CommittedOffsets, Observation};
+    use plimsoll_checkers_core::history::pipeline::{CommittedOffsets, ControlRuns, Observation};
     use serde_json::json;
 
     use super::*;
@@ -268,6 +268,11 @@ mod tests {
     /// Returns the downtime of a run in which input-0 waits for 3 s, while the application commits
     /// `inputs_per_step` inputs of input-1 every 100 ms. That partition has a deep backlog of `backlog` inputs.
     fn downtime_beside_ms(backlog: i64, inputs_per_step: i64) -> Option<u64> {
+        let history = history_with_backlog(backlog, inputs_per_step, None);
+        consumer_ms(&Facts::new(&history).unwrap())
+    }
+
+    fn history_with_backlog(backlog: i64, inputs_per_step: i64, input_us: Option<u64>) -> History {
         let offsets = |first, second| {
             Offsets::from([
                 ("input-0".to_owned(), first),
@@ -279,6 +284,11 @@ mod tests {
             ..Default::default()
         };
         let mut run = TestRun::new("app", json!({"expect": "at-least-once", "ordered": false}));
+        let control_runs = ControlRuns {
+            input_us,
+            ..Default::default()
+        };
+        run.push(control_runs.to_op());
         run.feed(&[1, 2, 3, 4]).commit(1).commit(2);
         let (starts, ends) = (offsets(4, 0), offsets(4, backlog));
         run.push(DeepBacklog { starts, ends }.to_op()).commit(3);
@@ -286,8 +296,18 @@ mod tests {
             run.push(commit(offsets(3, step * inputs_per_step)).to_op());
         }
         run.push(commit(offsets(4, 30 * inputs_per_step)).to_op());
-        let history = History::new(Some(run.header), run.ops).unwrap();
-        consumer_ms(&Facts::new(&history).unwrap())
+        History::new(Some(run.header), run.ops).unwrap()
+    }
+
+    #[test]
+    fn the_work_before_a_commit_lasts_as_long_as_its_inputs_usually_take() {
+        let history = history_with_backlog(25, 10, Some(4_000));
+        let periods_ns = backlog_work(&Facts::new(&history).unwrap());
+        let length_ms = |period: &Range<u64>| (period.end - period.start) / MILLISECOND_NS;
+        assert_eq!(
+            Vec::from_iter(periods_ns.iter().map(length_ms)),
+            [40, 40, 20]
+        );
     }
 
     #[test]

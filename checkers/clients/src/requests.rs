@@ -78,9 +78,17 @@ impl Process {
 pub(super) struct Request {
     pub process: usize,
     pub logged: request_log::Request,
+    /// When the application learned that it had succeeded, from its own response or from that of a later batch.
+    pub acknowledged_ns: Option<u64>,
 }
 
 impl Request {
+    /// Returns whether the application learned that it had succeeded. Unlike the method of the logged
+    /// request, this counts the acknowledgment of a later batch. See [`Requests::cover_earlier_batches`].
+    pub fn is_acknowledged(&self) -> bool {
+        self.acknowledged_ns.is_some()
+    }
+
     /// Returns whether it was in flight at some time in `period`.
     pub fn overlaps(&self, period: &Period) -> bool {
         self.sent_ns <= *period.end() && *period.start() <= self.ended_ns
@@ -168,8 +176,11 @@ impl Requests {
             let Some(process) = find_sender(facts, &processes, logged) else {
                 return Ok(None);
             };
-            let logged = logged.clone();
-            all.push(Request { process, logged });
+            all.push(Request {
+                process,
+                logged: logged.clone(),
+                acknowledged_ns: logged.is_acknowledged().then_some(logged.ended_ns),
+            });
         }
         if all.is_empty() {
             return Ok(None);
@@ -179,12 +190,37 @@ impl Requests {
             all,
             ..Self::default()
         };
+        requests.cover_earlier_batches();
         requests.index_fetches(facts);
         requests.index_sends(facts);
         requests.index_commits();
         // A consumer with another address bypasses the proxy.
         let is_complete = !facts.is_consumed() || !requests.fetches.is_empty();
         Ok(is_complete.then_some(requests))
+    }
+
+    /// Marks each batch without a response as acknowledged once a later batch of its producer was.
+    ///
+    /// A broker accepts the batches of an idempotent producer only in sequence (KIP-98), so the
+    /// acknowledgment of a later batch also covers the earlier ones. librdkafka then does not repeat them.
+    fn cover_earlier_batches(&mut self) {
+        // By partition and producer, the sequence and time of each later acknowledgment. The earliest is last.
+        let mut acknowledgments: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        for request in self.all.iter_mut().rev() {
+            let send = &request.logged;
+            let (Some(partition), Some(producer)) = (send.produced(), send.fields.producer) else {
+                continue;
+            };
+            let later = acknowledgments.entry((partition, producer)).or_default();
+            if send.is_acknowledged() {
+                later.push((send.fields.sequence, send.ended_ns));
+            } else if send.outcome() != Outcome::Fail {
+                let covering = later
+                    .iter()
+                    .rfind(|(sequence, _)| *sequence > send.fields.sequence);
+                request.acknowledged_ns = covering.map(|(_, time_ns)| *time_ns);
+            }
+        }
     }
 
     fn index_fetches(&mut self, facts: &Facts<'_>) {
@@ -272,32 +308,11 @@ impl Requests {
         self.select(self.sends.get(&id))
     }
 
-    /// Returns when the application learned that a broker had stored `send`.
-    ///
-    /// A broker accepts the batches of an idempotent producer only in sequence (KIP-98), so the
-    /// acknowledgment of a later batch also covers this one. librdkafka then does not repeat it.
-    pub fn acknowledged_ns(&self, send: &Request) -> Option<u64> {
-        if send.is_acknowledged() {
-            return Some(send.ended_ns);
-        }
-        if send.fields.producer.is_none() || send.outcome() == Outcome::Fail {
-            return None;
-        }
-        let (_, later) = self.split_at(send.sent_ns);
-        let covering = later.iter().find(|next| {
-            next.produced() == send.produced()
-                && next.fields.producer == send.fields.producer
-                && next.fields.sequence > send.fields.sequence
-                && next.is_acknowledged()
-        })?;
-        Some(covering.ended_ns)
-    }
-
     /// Returns the `acks` of each attempt to write an output of `id` that the application took for a success.
     pub fn trusted_acks(&self, id: i64) -> Vec<i16> {
         self.sends(id)
             .into_iter()
-            .filter(|send| send.fields.acks == Some(0) || self.acknowledged_ns(send).is_some())
+            .filter(|send| send.fields.acks == Some(0) || send.is_acknowledged())
             .filter_map(|send| send.fields.acks)
             .collect()
     }

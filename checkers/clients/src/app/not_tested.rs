@@ -195,7 +195,7 @@ impl Work<'_> {
     /// Returns whether `input` was committed, and its output acknowledged, before `time_ns`. Without commits,
     /// the application's own record of its progress is invisible.
     fn is_done(&self, input: &Input<'_>, time_ns: u64) -> bool {
-        let is_before = |request: &Request| request.is_acknowledged() && request.ended_ns < time_ns;
+        let is_before = |request: &Request| request.acknowledged_ns.is_some_and(|ns| ns < time_ns);
         let is_committed = self.requests.commit_past(input).is_some_and(is_before);
         let has_visible_output =
             self.facts.info.output.is_some() && self.facts.expected.may_have_ids();

@@ -103,7 +103,7 @@ impl<'f> Context<'f> {
         let is_canceled = send.received.is_none()
             && send.outcome() == Outcome::Info
             && faults.all(|fault| fault.description.effect == FaultEffect::Other);
-        self.requests.acknowledged_ns(send).is_none() && !is_canceled
+        !send.is_acknowledged() && !is_canceled
     }
 
     /// Notes that the input `id` has an output. It counts only if a single process ever fetched it.

@@ -89,7 +89,9 @@ pub(super) fn without_ids(context: &Context<'_>, is_sum: bool) -> Option<InputCa
         if !before_commit.is_empty() {
             let is_done = |send: &&Request| {
                 send.fields.acks == Some(0)
-                    || (send.is_acknowledged() && send.ended_ns <= commit_ns)
+                    || send
+                        .acknowledged_ns
+                        .is_some_and(|time_ns| time_ns <= commit_ns)
             };
             has_unacknowledged |= !before_commit.iter().any(is_done);
         } else if later.iter().all(|send| send.outcome() == Outcome::Fail) {

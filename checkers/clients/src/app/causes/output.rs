@@ -28,7 +28,8 @@ pub(super) fn duplicate(context: &Context<'_>, input: &Input<'_>) -> CauseKind {
             .iter()
             .find_map(|send| stale_transaction(context, &fetches, send))
             .unwrap_or(CauseKind::Redelivered)
-    } else if pairs(&sends).any(|(first, _)| !first.is_acknowledged()) {
+    } else if pairs(&sends).any(|(first, _)| !first.logged.is_acknowledged()) {
+        // The repetition came before any later batch could cover the first attempt.
         CauseKind::RetriedWithoutIdempotence
     } else if sends.is_empty() && was_held_in_dependency_fault(context, input) {
         CauseKind::RepeatedCall
@@ -120,8 +121,9 @@ fn follows_broker_failure(context: &Context<'_>, send: &Request) -> bool {
     let previous = all.rfind(|other| {
         other.process == send.process
             && other.produced() == send.produced()
-            && other.is_acknowledged()
-            && other.ended_ns < send.sent_ns
+            && other
+                .acknowledged_ns
+                .is_some_and(|time_ns| time_ns < send.sent_ns)
     });
     previous.is_some_and(|previous| {
         let mut faults = context.faults(previous.ended_ns..=send.sent_ns);

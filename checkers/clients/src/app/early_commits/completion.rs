@@ -81,10 +81,8 @@ impl Completion {
             Some(_) => 0,
         };
         Some(Self {
-            forwarded_ns: complete_ns(requests, &sends, required, forwarded_ns)?,
-            acknowledged_ns: complete_ns(requests, &sends, required, |send| {
-                acknowledged_ns(requests, send)
-            })?,
+            forwarded_ns: complete_ns(&sends, required, forwarded_ns)?,
+            acknowledged_ns: complete_ns(&sends, required, acknowledged_ns)?,
         })
     }
 
@@ -102,7 +100,6 @@ impl Completion {
 /// Returns when `required` of the `sends` had their `time_ns`, and also one in each topic that got an output.
 /// Further copies may be duplicates. It is `None` if there is nothing to wait for.
 fn complete_ns(
-    requests: &Requests,
     sends: &[&Request],
     required: usize,
     time_ns: impl Fn(&Request) -> Option<u64> + Copy,
@@ -115,7 +112,7 @@ fn complete_ns(
     let acknowledged = sends
         .iter()
         .copied()
-        .filter(|send| acknowledged_ns(requests, send).is_some());
+        .filter(|send| acknowledged_ns(send).is_some());
     let topics: BTreeSet<Option<&str>> = acknowledged.map(topic).collect();
     let first_times_ns = topics.into_iter().filter_map(|name| {
         let own = sends.iter().copied().filter(|send| topic(send) == name);
@@ -132,9 +129,9 @@ fn forwarded_ns(send: &Request) -> Option<u64> {
     (send.outcome() != Outcome::Fail).then_some(send.sent_ns)
 }
 
-fn acknowledged_ns(requests: &Requests, send: &Request) -> Option<u64> {
+fn acknowledged_ns(send: &Request) -> Option<u64> {
     if send.fields.acks == Some(0) {
         return forwarded_ns(send);
     }
-    requests.acknowledged_ns(send)
+    send.acknowledged_ns
 }
