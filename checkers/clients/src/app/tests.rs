@@ -576,6 +576,14 @@ fn a_partition_is_stuck_only_if_it_stands_still_for_long_while_another_drains() 
 }
 
 #[test]
+fn a_stall_that_never_ends_is_not_said_to_end_with_the_next_fault() {
+    let mut run = standstill(40, 1);
+    run.fault("kill", "app-1").finish(&[1, 2, 3], &[1, 2, 3, 4]);
+    let message = &run.read("input-1", &[4]).check().findings[0].message;
+    assert!(message.contains("until the end of the run"), "{message}");
+}
+
+#[test]
 fn a_partition_is_not_stuck_while_its_owner_works_off_the_backlog_of_another() {
     for (busy_seconds, valid, violations) in [
         (5, Invalid, &[Anomaly::StuckPartition][..]),

@@ -236,11 +236,12 @@ impl<'f, 'h> StallFinder<'f, 'h> {
         let member = self.owner(plateau, calm.to_ns);
         let owner = member.map(|owner| owner.instance.as_deref().unwrap_or(&owner.id));
         let ownership = match owner {
-            Some(owner) => format!("its owner was {owner}"),
-            None => "it had no owner".to_owned(),
+            Some(owner) => format!("nothing disturbed its owner, {owner}"),
+            None => "it had no owner, although nothing disturbed the group".to_owned(),
         };
+        let end = plateau.moved_ns.map_or("the end of the run".to_owned(), seconds);
         let message = format!(
-            "{} was stuck at offset {} from {} to {}, with no fault active; {ownership}.{}",
+            "{} was stuck at offset {} until {end}. From {} to {}, {ownership}.{}",
             plateau.partition,
             waiting.offset?,
             seconds(calm.from_ns),

@@ -2,7 +2,7 @@
 
 use plimsoll_report::Outcome;
 use plimsoll_report::document::{self, Block, Fact, Item};
-use plimsoll_report::numbers::outage_ms;
+use plimsoll_report::numbers::{counted, outage_ms};
 use plimsoll_report::text::{and_list, join, text_if};
 use plimsoll_run::setting_label;
 use plimsoll_spec::options::Key;
@@ -214,7 +214,10 @@ impl Report<'_> {
             let command = incident.replay.clone().unwrap_or_default();
             Block::Listing(format!("{} ({})", incident.name, incident.label()), command)
         };
-        let note = format!("audit.html has the commands for {omitted} more.");
+        let note = format!(
+            "audit.html has the commands for {}.",
+            counted(omitted as u64, "more incident")
+        );
         let note = Block::Note(text_if(omitted > 0, note));
         incidents.into_iter().map(block).chain([note]).collect()
     }
