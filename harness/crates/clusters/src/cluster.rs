@@ -14,6 +14,7 @@ use plimsoll_spec::RunSpec;
 
 use crate::effective::Effective;
 use crate::info::ClusterInfo;
+use crate::loan::BrokerLoan;
 use crate::system::ResolvedSystem;
 
 /// Nodes to test, however they came to exist.
@@ -102,6 +103,8 @@ pub struct OpenRequest<'a> {
     pub system: ResolvedSystem,
     /// Whether further tests follow on the same nodes.
     pub is_reused: bool,
+    /// The broker to use instead of starting one.
+    pub loan: Option<&'a BrokerLoan>,
     /// Runs the same tests in a new process inside a lab.
     pub relaunch: &'a dyn Fn() -> anyhow::Result<Exit>,
 }

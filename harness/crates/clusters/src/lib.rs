@@ -18,6 +18,7 @@ pub mod evidence;
 mod existing;
 mod info;
 mod live;
+mod loan;
 mod missing_features;
 mod preflight;
 mod processes;
@@ -35,7 +36,9 @@ pub use containers::{has_compose_mirror, refuse_running_project, with_mirror};
 pub use effective::{Effective, random_seed};
 pub use existing::{GUARD_COMMAND, WATCH_OPTIONS, guard_heals, heal};
 pub use info::{Backup, ClusterInfo, INSTANCE_LOG_DIR};
+pub use loan::BrokerLoan;
 pub use missing_features::MissingFeatureFiles;
+pub use processes::WarmBroker;
 
 pub use select::{capabilities, open, resolve};
 pub use simulator::{Observer, Simulator};

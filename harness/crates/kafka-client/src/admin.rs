@@ -1,5 +1,5 @@
-//! A blocking admin client for the time before the workload starts. It waits for the brokers, reads
-//! their configuration and creates the topic.
+//! A blocking admin client for the time before and after a workload. It waits for the brokers, reads
+//! their configuration, and creates and deletes topics.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -228,6 +228,26 @@ impl<'a> Admin<'a> {
                     self.back_off(node, "create the topic", &reason)?
                 }
             }
+        }
+        Ok(())
+    }
+
+    /// Asks the first broker to delete each topic whose name `is_obsolete`. A topic that the broker
+    /// refuses to delete stays.
+    ///
+    /// # Errors
+    /// If the run is interrupted, a node exits, or the broker does not list its topics.
+    pub fn delete_topics(
+        &mut self,
+        is_obsolete: impl Fn(&str) -> bool,
+    ) -> Result<(), AdminError> {
+        let listed = self.call_optional(0, &Request::Cluster { topics: true })?;
+        let Some(Response::Cluster(cluster)) = listed else {
+            return Err(self.failure(0, "the broker does not list its topics".to_owned()));
+        };
+        for name in cluster.topics.keys().filter(|name| is_obsolete(name)) {
+            self.select_topic(name);
+            self.call_optional(0, &Request::DeleteTopic)?;
         }
         Ok(())
     }

@@ -153,6 +153,7 @@ fn execute(
         spec,
         system,
         is_reused,
+        loan: job.loan.as_ref(),
         relaunch,
     })? {
         Opened::Cluster(cluster) => cluster,

@@ -5,7 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
-use plimsoll_clusters::random_seed;
+use plimsoll_clusters::{BrokerLoan, random_seed};
 use plimsoll_spec::{Invocation, RunSpec};
 use serde::{Deserialize, Serialize};
 
@@ -26,6 +26,8 @@ pub struct Job {
     /// A shell script that runs after each workload, with the bootstrap servers and the topic as its
     /// arguments. The job is refused unless its cluster is disposable.
     pub follow_up: Option<String>,
+    /// The broker that the job's only test uses instead of starting one.
+    pub loan: Option<BrokerLoan>,
     /// The file that receives one [`RunResult`](crate::RunResult) per line.
     pub(crate) results: Option<PathBuf>,
 }
@@ -38,6 +40,7 @@ impl Job {
             invocation: Invocation::current(),
             replay: None,
             follow_up: None,
+            loan: None,
             results: None,
         }
     }

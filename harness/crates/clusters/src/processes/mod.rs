@@ -2,6 +2,8 @@
 
 mod lab;
 mod machines;
+mod settings;
+mod warm;
 
 use std::fs;
 use std::path::PathBuf;
@@ -15,20 +17,22 @@ use plimsoll_engine::system::{Instances, MachineSetup, NodeSet, System};
 use plimsoll_engine::usage::caused_by;
 use plimsoll_nemesis::faults::{FaultKind, Need, Plane};
 use plimsoll_nemesis::lab::{Lab, LabError, Stage, stage};
-use plimsoll_spec::options::KAFKA_OTHER_TIMERS;
 use plimsoll_spec::options::{Isolation, Key, Options, Setting};
 use plimsoll_spec::{Capabilities, RunSpec};
 use plimsoll_systems::{ClusterSettings, SystemChoice};
 
+use self::settings::cluster_settings;
+pub use self::warm::WarmBroker;
 use crate::cluster::{Cluster, Execution, OpenRequest, Opened};
 use crate::effective::{Effective, disk_config};
 use crate::evidence;
 use crate::info::{ClusterInfo, INSTANCE_LOG_DIR};
 use crate::live::LiveNodes;
+use crate::loan::BrokerLoan;
 use crate::missing_features::MissingFeatureFiles;
 
-/// Without a selector, a leader serves every consumer itself, whatever its `client.rack`.
-const RACK_AWARE_SELECTOR: &str = "org.apache.kafka.common.replica.RackAwareReplicaSelector";
+/// What reports call the network of nodes outside the lab.
+const LOOPBACK: &str = "host loopback";
 
 /// Fields are dropped in this order, so the lab outlives everything inside it.
 struct Processes {
@@ -38,6 +42,8 @@ struct Processes {
     is_reused: bool,
     /// The nodes' files, if they outlive the first test, whose directory is sealed when it ends.
     shared_dir: Option<PathBuf>,
+    /// Present if the nodes belong to a [`WarmBroker`].
+    loan: Option<BrokerLoan>,
     info: ClusterInfo,
     lab: Option<Lab>,
 }
@@ -85,8 +91,11 @@ pub fn open(mut request: OpenRequest<'_>) -> anyhow::Result<Opened> {
             (layout.in_lab(lab)?, lab.fabric().name())
         }
         None => {
-            let layout = layout.on_loopback(&request.system.description.ports)?;
-            (layout, "host loopback")
+            let layout = match request.loan {
+                Some(loan) => loan.locate(layout),
+                None => layout.on_loopback(&request.system.description.ports)?,
+            };
+            (layout, LOOPBACK)
         }
     };
     Ok(Opened::Cluster(Box::new(Processes {
@@ -95,6 +104,7 @@ pub fn open(mut request: OpenRequest<'_>) -> anyhow::Result<Opened> {
         system: None,
         is_reused: request.is_reused,
         shared_dir: None,
+        loan: request.loan.cloned(),
         info: ClusterInfo::new(request.system, layout, network, capabilities),
         lab,
     })))
@@ -139,15 +149,26 @@ impl Processes {
         self.forwarding = options.app_forward.listen_in(&namespaces)?;
         info.dependencies = options.app_forward.destinations().cloned().collect();
         self.shared_dir = self.is_reused.then(|| dir.path().with_extension("cluster"));
-        let nodes_dir = self.shared_dir.clone().unwrap_or_else(|| dir.nodes());
+        let nodes_dir = match &self.loan {
+            Some(loan) => loan.dir.clone(),
+            None => self.shared_dir.clone().unwrap_or_else(|| dir.nodes()),
+        };
         let absolute = std::path::absolute(&nodes_dir)?;
         info.layout = info.layout.clone().in_dir(&absolute);
         info.missing_features = MissingFeatureFiles::new(&info.layout);
-        let settings = cluster_settings(effective, info);
+        let settings = ClusterSettings {
+            elr: effective.elr,
+            seed: effective.seed,
+            version: info.system.version.clone(),
+            ..cluster_settings(options, info.is_built_in_broker())
+        };
         let system = self
             .system
             .insert(info.system.instantiate(&info.layout, &settings, absolute));
         info.title = system.describe();
+        if self.loan.is_some() {
+            return Ok(NodeSet::default().with_instances(info.instances.clone()));
+        }
         let machines = MachineSetup {
             disk: disk_config(effective.spec, &info.capabilities, effective.seed),
             has_clock: effective.faults().any(FaultKind::affects_clock),
@@ -172,6 +193,13 @@ impl Processes {
 impl Cluster for Processes {
     fn info(&self) -> &ClusterInfo {
         &self.info
+    }
+
+    fn adapt(&self, effective: &mut Effective<'_>) -> anyhow::Result<()> {
+        if let Some(loan) = &self.loan {
+            effective.options.topic.insert_str(0, &loan.prefix());
+        }
+        Ok(())
     }
 
     fn start(&mut self, effective: &mut Effective<'_>, dir: &RunDir) -> anyhow::Result<()> {
@@ -205,6 +233,10 @@ impl Cluster for Processes {
     }
 
     fn save_evidence(&mut self, effective: &Effective<'_>, dir: &RunDir) -> anyhow::Result<()> {
+        if let Some(loan) = &self.loan {
+            // The broker's disk changes all the time, and a single replica has nothing to compare.
+            return loan.copy_log(&self.info.layout, dir);
+        }
         if self.is_reused {
             self.copy_logs(dir)?;
         } else {
@@ -231,46 +263,5 @@ impl Cluster for Processes {
             let _ = fs::remove_dir_all(dir);
         }
         Ok(())
-    }
-}
-
-/// Returns the settings that the nodes are started with.
-fn cluster_settings(effective: &Effective<'_>, info: &ClusterInfo) -> ClusterSettings {
-    let options = &effective.options;
-    // A later line replaces an earlier one, so these replace the description's and yield to the user's.
-    let mut defaults = String::new();
-    if options.keeps_kafka_timers() {
-        for (name, ms) in KAFKA_OTHER_TIMERS {
-            defaults += &format!("{name}={ms}\n");
-        }
-    }
-    let takes_kafka_names = options.system.properties.kafka.is_some() || info.is_built_in_broker();
-    if options.workload.properties().has_user_clients && takes_kafka_names {
-        // Applications rely on Kafka's default for topics such as those of dead letters.
-        let replicas = options.replication_factor;
-        defaults +=
-            &format!("auto.create.topics.enable=true\ndefault.replication.factor={replicas}\n");
-        if options.workload.properties().clients_choose_topics {
-            // `up` has no topic of its own for the option to describe.
-            defaults += &format!("num.partitions={}\n", options.partitions);
-        }
-    }
-    if options.client_config.rack().is_some() && options.system.properties.kafka.is_some() {
-        defaults += &format!("replica.selector.class={RACK_AWARE_SELECTOR}\n");
-    }
-    ClusterSettings {
-        replica_lag_time_max_ms: options.replica_lag_time_max.ms,
-        replica_lag_max_messages: options.replica_lag_max_messages,
-        session_timeout_ms: options.session_timeout.ms,
-        flush: options.flush.name().to_owned(),
-        flush_messages: options.flush.interval().to_owned(),
-        unclean_elections: options.unclean_elections,
-        min_insync: options.min_insync(),
-        replication_factor: options.replication_factor,
-        broker_config: defaults + &options.broker_config.lines(),
-        elr: effective.elr,
-        bug: options.bug.clone(),
-        seed: effective.seed,
-        version: info.system.version.clone(),
     }
 }

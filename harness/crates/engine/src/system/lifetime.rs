@@ -25,7 +25,9 @@ const GUARD_SCRIPT: &str = r#"
 trap '' HUP INT TERM
 read -r _
 for _ in 1 2 3; do
-  for file in $(grep -lsF "$1" /proc/[0-9]*/environ); do
+  files=$(grep -lsF "$1" /proc/[0-9]*/environ)
+  [ -n "$files" ] || break
+  for file in $files; do
     pid=${file#/proc/}
     kill -s KILL "${pid%/*}"
   done

@@ -1,0 +1,216 @@
+//! Decides how many runs the machine carries at once.
+//!
+//! The cost of a run depends on the system, the library and what else the machine does, so it is not
+//! predicted. The soak counts the threads that are ready to run, and adapts to that.
+
+use std::time::Duration;
+
+/// How often the limits are adapted. It is about as long as a tiny run, so a change has shown by then.
+pub(crate) const PERIOD: Duration = Duration::from_secs(2);
+/// With more runnable threads for each core, a further run adds only delay.
+const SATURATED: f64 = 3.0;
+/// With more, requests are so late that timers expire although no fault is in force.
+const OVERLOADED: f64 = 6.0;
+/// The periods in a row after which the number of clusters changes. Starting a cluster takes fewer.
+const PATIENCE: u32 = 15;
+
+/// The two kinds of work in a soak, which have separate limits.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Lane {
+    /// Runs that have a cluster to themselves.
+    Cluster,
+    /// Tiny runs, which share a broker.
+    Tiny,
+}
+
+/// The jobs of one lane.
+#[derive(Clone, Copy, Debug)]
+struct Slots {
+    running: usize,
+    limit: usize,
+    min: usize,
+    max: usize,
+}
+
+impl Slots {
+    fn new(min: usize, limit: usize, max: usize) -> Self {
+        Self {
+            running: 0,
+            limit: limit.min(max),
+            min: min.min(max),
+            max,
+        }
+    }
+
+    fn is_full(&self) -> bool {
+        self.running >= self.limit
+    }
+
+    /// The step grows with the limit, so that a large machine gets to its limit as soon as a small one.
+    fn step(&self) -> usize {
+        self.limit.div_ceil(6)
+    }
+
+    fn grow(&mut self) {
+        self.limit = (self.limit + self.step()).min(self.max);
+    }
+
+    fn shrink(&mut self) {
+        self.limit = (self.limit - self.step()).max(self.min);
+    }
+}
+
+/// The limits of a soak, and how much of them is in use.
+#[derive(Debug)]
+pub(crate) struct Capacity {
+    clusters: Slots,
+    tiny: Slots,
+    is_overloaded: bool,
+    /// The periods in a row in which `is_overloaded` has had its value.
+    streak: u32,
+}
+
+impl Capacity {
+    /// Starts with all `clusters`, and a quarter of the `tiny` runs.
+    pub(crate) fn new(clusters: usize, tiny: usize) -> Self {
+        Self {
+            clusters: Slots::new(1, clusters, clusters.max(1)),
+            // One of them is left for the search while another shrinks a finding.
+            tiny: Slots::new(2, (tiny / 4).max(2), tiny),
+            is_overloaded: false,
+            streak: 0,
+        }
+    }
+
+    fn slots(&mut self, lane: Lane) -> &mut Slots {
+        match lane {
+            Lane::Cluster => &mut self.clusters,
+            Lane::Tiny => &mut self.tiny,
+        }
+    }
+
+    /// Returns the most jobs that can ever run at once.
+    pub(crate) fn jobs_max(&self) -> usize {
+        self.clusters.max + self.tiny.max
+    }
+
+    pub(crate) fn has_room(&mut self, lane: Lane) -> bool {
+        !self.slots(lane).is_full()
+    }
+
+    pub(crate) fn is_idle(&self) -> bool {
+        self.clusters.running + self.tiny.running == 0
+    }
+
+    pub(crate) fn start(&mut self, lane: Lane) {
+        self.slots(lane).running += 1;
+    }
+
+    pub(crate) fn end(&mut self, lane: Lane) {
+        self.slots(lane).running -= 1;
+    }
+
+    /// Adapts the limits to a period's mean `load`, in runnable threads for each core. Returns a sentence if the
+    /// user should know of it.
+    pub(crate) fn adapt(&mut self, load: f64) -> Option<String> {
+        if load > SATURATED {
+            self.tiny.shrink();
+        } else if self.tiny.is_full() {
+            self.tiny.grow();
+        }
+        let is_overloaded = load > OVERLOADED;
+        if is_overloaded != self.is_overloaded {
+            (self.is_overloaded, self.streak) = (is_overloaded, 0);
+        }
+        self.streak += 1;
+        if !self.streak.is_multiple_of(PATIENCE) {
+            return None;
+        }
+        let before = self.clusters.limit;
+        if is_overloaded {
+            self.clusters.shrink();
+        } else if self.streak >= 4 * PATIENCE {
+            // Growing is slower, because the smaller limit may be why the overload has ended.
+            self.clusters.grow();
+        }
+        self.describe(before, load)
+    }
+
+    fn describe(&self, limit_before: usize, load: f64) -> Option<String> {
+        let (limit, max) = (self.clusters.limit, self.clusters.max);
+        let overload = format!("the machine is overloaded, with {load:.0} threads competing for each core");
+        if limit < limit_before {
+            Some(format!("{overload}; running {limit} of {max} jobs"))
+        } else if limit > limit_before {
+            Some(format!("the overload has ended; running {limit} of {max} jobs"))
+        } else if self.is_overloaded && self.streak == PATIENCE {
+            Some(format!("{overload}, although the soak runs as little as it can"))
+        } else {
+            None
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Starts as many jobs as there is room for, and returns the numbers of clusters and of tiny runs.
+    fn room(capacity: &mut Capacity) -> [usize; 2] {
+        [Lane::Cluster, Lane::Tiny].map(|lane| {
+            capacity.slots(lane).running = 0;
+            while capacity.has_room(lane) {
+                capacity.start(lane);
+            }
+            capacity.slots(lane).running
+        })
+    }
+
+    /// Keeps the lanes full for `periods` with this `load`, and returns the messages.
+    fn pass(capacity: &mut Capacity, periods: u32, load: f64) -> Vec<String> {
+        let period = |_| {
+            room(capacity);
+            capacity.adapt(load)
+        };
+        (0..periods).filter_map(period).collect()
+    }
+
+    #[test]
+    fn tiny_runs_fill_an_idle_machine_and_yield_on_a_saturated_one() {
+        let mut capacity = Capacity::new(2, 48);
+        assert_eq!(room(&mut capacity), [2, 12]);
+        assert!(pass(&mut capacity, 100, 1.0).is_empty());
+        assert_eq!(room(&mut capacity), [2, 48]);
+        assert!(pass(&mut capacity, 100, 4.0).is_empty());
+        assert_eq!(room(&mut capacity), [2, 2]);
+    }
+
+    #[test]
+    fn a_lasting_overload_reduces_the_clusters_until_it_is_long_over() {
+        let mut capacity = Capacity::new(2, 0);
+        assert_eq!(
+            pass(&mut capacity, 100, 9.0),
+            ["the machine is overloaded, with 9 threads competing for each core; running 1 of 2 jobs"]
+        );
+        assert!(pass(&mut capacity, PATIENCE, 1.0).is_empty());
+        assert_eq!(room(&mut capacity), [1, 0]);
+        assert_eq!(pass(&mut capacity, 100, 1.0).len(), 1);
+        assert_eq!(room(&mut capacity), [2, 0]);
+    }
+
+    #[test]
+    fn the_start_of_a_cluster_is_no_overload() {
+        let mut capacity = Capacity::new(2, 0);
+        for _ in 0..10 {
+            assert!(pass(&mut capacity, PATIENCE - 1, 9.0).is_empty());
+            assert!(pass(&mut capacity, 1, 2.0).is_empty());
+        }
+    }
+
+    #[test]
+    fn an_overload_that_the_soak_cannot_reduce_is_mentioned_once() {
+        let messages = pass(&mut Capacity::new(1, 8), 100, 9.0);
+        assert_eq!(messages.len(), 1);
+        assert!(messages[0].ends_with("as little as it can"), "{messages:?}");
+    }
+}
