@@ -10,7 +10,7 @@ use plimsoll_engine::session::{ClientPlan, Driver, Session, SessionSettings, Sta
 use plimsoll_engine::system::{Layout, NodeSet};
 use plimsoll_kafka_client::KafkaClient;
 use plimsoll_kafka_client::messages::{NewTopic, RecordFormat};
-use plimsoll_kafka_client::monitor::kafka_monitor;
+use plimsoll_kafka_client::monitor::{Focus, kafka_monitor};
 use plimsoll_nemesis::inject::CompositeNemesis;
 use plimsoll_nemesis::schedule::Script;
 use plimsoll_workloads::log::{LogConfig, LogWorkload, SendMode, SendPolicy};
@@ -45,7 +45,7 @@ impl BenchSession<'_> {
             nodes: &NodeSet::default(),
             nemesis: Box::<CompositeNemesis>::default(),
             monitor: if self.wait_for_replicas {
-                kafka_monitor(client.clone(), None, false)
+                kafka_monitor(client.clone(), None, Focus::Topic)
             } else {
                 Box::new(|_| {})
             },

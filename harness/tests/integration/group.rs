@@ -215,3 +215,49 @@ fn nightly_finds_an_unstable_group() {
     let violations = verdict("Rejoins", options, 1)["violations"].clone();
     assert_eq!(violations, json!(["rebalance-storm", "spurious-eviction"]));
 }
+
+/// Starts the members into a fault on their first requests, and closes them into another.
+fn run_start_and_close(class: &str) -> Output {
+    let scenario = r#"
+        title = "The first and the last request fail"
+        steps = [
+          { inject = "reset-connection", api = "ApiVersions", target = "app-1", background = true },
+          { burst = 600 },
+          { clients = "start" },
+          { wait = "consumed" },
+          { inject = "drop-response", api = "LeaveGroup", background = true, optional = true },
+          { clients = "close" },
+        ]
+        [test]
+        workload = "group"
+        churn = "none"
+        isolation = "none"
+        nodes = 1
+        replication-factor = 1
+        partitions = 2
+    "#;
+    let sandbox = Sandbox::new();
+    std::fs::write(sandbox.path().join("steps.toml"), scenario).unwrap();
+    let python = require_python("confluent_kafka");
+    let script = fixture_path("scripts/faulty_client.py");
+    let client = format!("exec:{} {} {class}", python.display(), script.display());
+    let mut command = sandbox.command("scenario steps.toml --format json --client");
+    command.arg(client).output().unwrap()
+}
+
+#[test]
+#[ignore = "requires confluent-kafka"]
+fn faults_hit_the_start_and_the_close_of_members() {
+    let output = run_start_and_close("Correct");
+    assert_exit_code(&output, 0);
+    assert_eq!(stdout_json(&output)["faults"], 2);
+}
+
+#[test]
+#[ignore = "requires confluent-kafka"]
+fn nightly_a_member_that_never_closes_is_blocked() {
+    let output = run_start_and_close("NeverCloses");
+    assert_exit_code(&output, 2);
+    let verdict = stdout_json(&output).to_string();
+    assert!(verdict.contains("library in one close"), "{verdict}");
+}

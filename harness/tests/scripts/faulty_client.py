@@ -141,6 +141,11 @@ class Rejoins(Correct):
         return super().poll(request)
 
 
+class NeverCloses(Correct):
+    def close(self, _):
+        time.sleep(3600)
+
+
 class LacksGroups(Correct):
     def ready(self):
         return {**super().ready(), "supports": []}

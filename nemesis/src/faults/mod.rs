@@ -38,7 +38,7 @@ pub use strength::Percent;
 pub use table::{FaultKind, OperationKind, RequestAction};
 pub use target_selector::{TargetRole, TargetSelector};
 pub use trigger::{Trigger, TriggerEvent};
-pub use view::{ClusterView, PartitionView, instance_name};
+pub use view::{ClusterView, PartitionView, instance_name, is_instance_name};
 
 /// The duration of a fault that a later step heals. It is exact in JSON and outlasts any run.
 pub const UNTIL_HEALED_MS: u64 = 1 << 40;

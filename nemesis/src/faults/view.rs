@@ -153,6 +153,12 @@ pub fn instance_name(number: usize) -> String {
     format!("app-{number}")
 }
 
+/// Returns whether `name` is the [name of an instance](instance_name).
+pub fn is_instance_name(name: &str) -> bool {
+    let number = name.rsplit('-').next().and_then(|text| text.parse().ok());
+    number.is_some_and(|number| instance_name(number) == name)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

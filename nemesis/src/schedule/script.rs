@@ -48,6 +48,26 @@ pub enum Feed {
     Malformed,
 }
 
+/// What the clients under test do: the producers of the log workload, or the members of a group.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum ClientsAction {
+    /// They are created. In a scenario with this step, they do not exist before it.
+    Start,
+    /// They close as their library documents, while the faults stay in force.
+    Close,
+}
+
+/// Formats the action as the object of "wait for".
+impl fmt::Display for ClientsAction {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Start => "the clients to start",
+            Self::Close => "the clients to close",
+        })
+    }
+}
+
 /// What an operator does to two clusters with a mirror.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -141,6 +161,10 @@ pub enum Action {
     Feed(Feed),
     /// Acts on two clusters with a mirror. The step is complete when the workload has done so.
     Mirror(MirrorAction),
+    /// Starts or closes the clients under test.
+    Clients(ClientsAction),
+    /// Hands this many records to the producer, or writes them to the input topic, all at once.
+    Burst(u32),
 }
 
 impl Action {
@@ -409,6 +433,12 @@ pub fn flatten(steps: &[Step]) -> Vec<&Step> {
 pub fn is_timed(steps: &[Step]) -> bool {
     let has_time = |step: &Step| matches!(step.action, Action::At(_));
     steps.is_empty() || steps.iter().any(has_time)
+}
+
+/// Returns whether the clients under test exist only from a [`ClientsAction::Start`] step on.
+pub fn starts_clients(steps: &[Step]) -> bool {
+    let is_start = |step: &Step| step.action == Action::Clients(ClientsAction::Start);
+    steps.iter().any(is_start)
 }
 
 /// Turns actions into steps that are numbered from 1.

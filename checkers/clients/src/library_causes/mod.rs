@@ -32,7 +32,6 @@ use serde::{Deserialize, Serialize};
 use self::inference::Inference;
 use self::produce::Records;
 use self::transactions::Transactions;
-use crate::events::{at, member};
 use crate::{BLOCKED_COUNT, FENCED_COUNT, Facts};
 
 pub use self::calls::CitedCall;
@@ -221,20 +220,7 @@ fn blocked_call(history: &History, analysis: Option<&Analysis<'_>>) -> Option<Ex
     let call = Facts::new(history).ok()?.blocked_call()?;
     let inference = analysis.and_then(|analysis| analysis.transactions.blocked(call));
     let inference = inference.unwrap_or_default();
-    let violation = Finding {
-        ops: vec![call.index],
-        time_ns: call.time,
-        message: format!(
-            "{} began a {} at {}, and its client library never returned.",
-            member(call),
-            call.f,
-            at(call)
-        ),
-        cause: Component::Unknown
-            .because("The library may be stuck, or a broker may keep it waiting.")
-            .through(inference.kind),
-        ..Finding::of(Anomaly::BlockedClient)
-    };
+    let violation = stall::blocked(call, inference.kind);
     Some(cite(violation, history, analysis, inference.requests))
 }
 

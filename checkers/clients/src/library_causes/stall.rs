@@ -7,13 +7,13 @@ use plimsoll_checkers_core::finding::{Anomaly, Finding};
 use plimsoll_checkers_core::history::events::{
     InstanceExit, InstanceStart, ProducerFailed, ScenarioIncomplete, Stall, StepDone,
 };
-use plimsoll_checkers_core::history::member::CONNECT;
+use plimsoll_checkers_core::history::member::{CLOSE, CONNECT};
 use plimsoll_checkers_core::history::pipeline::CommittedOffsets;
 use plimsoll_checkers_core::history::request_log::RequestLog;
 use plimsoll_checkers_core::history::txn::{EMPTY_TXN, TXN, is_planned_abort};
-use plimsoll_checkers_core::history::{History, Observation, Op, OpType, error_code};
+use plimsoll_checkers_core::history::{History, Observation, Op, OpType, Outcome, error_code};
 
-use crate::events::{POLL, patience_ns, polled_count, polled_records};
+use crate::events::{POLL, at, member, patience_ns, polled_count, polled_records};
 use crate::time::ms_to_ns;
 
 /// The errors after which an idempotent or transactional producer may give up.
@@ -159,9 +159,31 @@ fn transactions_of<'a>(history: &'a History, key: &str, end: &Op) -> Vec<&'a Op>
     txns
 }
 
-/// Returns the wait for writes that ended the scenario despite full ISRs, if one did.
+/// Describes the `call` that a client library never returned from.
+pub(super) fn blocked(call: &Op, kind: Option<CauseKind>) -> Finding {
+    Finding {
+        ops: vec![call.index],
+        time_ns: call.time,
+        message: format!(
+            "{} began a {} at {}, and its client library never returned.",
+            member(call),
+            call.f,
+            at(call)
+        ),
+        cause: Component::Unknown
+            .because("The library may be stuck, or a broker may keep it waiting.")
+            .through(kind),
+        ..Finding::of(Anomaly::BlockedClient)
+    }
+}
+
+/// Returns the producer's close, or the wait for writes despite full ISRs, that the scenario gave up on.
 pub(super) fn find_producer(history: &History) -> Option<Finding> {
     let (end, reason) = ended_by(history, Stall::Producer)?;
+    let mut calls = history.operations();
+    if let Some(close) = calls.find(|call| call.f() == CLOSE && call.outcome() == Outcome::Info) {
+        return Some(blocked(close.invocation, Some(CauseKind::InClose)));
+    }
     let message = format!("The scenario gave up on the producer: {reason}.");
     let finding = Finding::from_events(Anomaly::StalledProducer, message, [end]);
     Some(finding.caused_by(

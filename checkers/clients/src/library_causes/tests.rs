@@ -872,6 +872,21 @@ fn the_error_of_another_producer_does_not_justify_a_fatal_error() {
 }
 
 #[test]
+fn a_producer_is_blocked_only_if_its_close_did_not_return() {
+    for (result, expected) in [
+        (OpType::Info, Anomaly::BlockedClient),
+        (OpType::Ok, Anomaly::StalledProducer),
+    ] {
+        let mut run = Run::default();
+        run.event(OpType::Invoke, "close", Value::None);
+        run.event(result, "close", Value::None);
+        assert!(stall::find_producer(&run.history()).is_none());
+        let found = stall::find_producer(&run.time_out(Stall::Producer).history());
+        assert_eq!(found.unwrap().anomaly, expected);
+    }
+}
+
+#[test]
 fn a_wait_for_consumers_is_no_stall_of_the_producer() {
     for (stalled, expected) in [
         (Stall::Producer, Some(Anomaly::StalledProducer)),

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use plimsoll_engine::runner::real::Monitor;
 use plimsoll_engine::system::{Instances, Layout};
 use plimsoll_kafka_client::messages::BrokerMetadata;
-use plimsoll_kafka_client::monitor::{kafka_monitor, remote_monitor};
+use plimsoll_kafka_client::monitor::{Focus, kafka_monitor, remote_monitor};
 use plimsoll_kafka_client::{KafkaClient, KnownNodes, RemoteCluster, Security, broker_name};
 use plimsoll_proxy::{HostProxy, Proxy};
 use plimsoll_spec::Capabilities;
@@ -134,9 +134,16 @@ impl ClusterInfo {
     }
 
     /// Returns a monitor of `topic` and its replicas, if the nodes speak the Kafka protocol.
-    pub fn monitor(&self, topic: &str) -> Option<Monitor> {
+    /// If the run `is_steady`, it cannot change the cluster, and the polls are rare.
+    pub fn monitor(&self, topic: &str, is_steady: bool) -> Option<Monitor> {
         let description = &self.system.description;
-        let has_all_topics = self.host_proxy.is_some();
+        let focus = if self.host_proxy.is_some() {
+            Focus::AllTopics
+        } else if is_steady {
+            Focus::SteadyTopic
+        } else {
+            Focus::Topic
+        };
         self.speaks_kafka().then(|| {
             if let Some(remote) = &self.remote {
                 return remote_monitor(remote, topic);
@@ -147,7 +154,7 @@ impl ClusterInfo {
                 }
                 _ => None,
             };
-            kafka_monitor(self.kafka_client(topic), admin_addrs, has_all_topics)
+            kafka_monitor(self.kafka_client(topic), admin_addrs, focus)
         })
     }
 

@@ -16,6 +16,7 @@ use plimsoll_nemesis::faults::FaultKind;
 use plimsoll_nemesis::inject::{CompositeNemesis, Nemesis};
 use plimsoll_nemesis::lab::{Lab, UNPINNED_NETNS, pinned_netns};
 use plimsoll_proxy::{HostProxy, PortMirrors, Proxy, Scope};
+use plimsoll_spec::options::Isolation;
 
 use crate::cluster::Execution;
 use crate::effective::Effective;
@@ -84,7 +85,8 @@ impl LiveNodes {
                 .splice(..0, info.host_proxy.as_ref().map(HostProxy::nemesis));
         } else if effective.faults().any(FaultKind::affects_requests)
             || effective.options.needs_request_log()
-            || lab.is_some() && explains_library(info, effective)
+            || (lab.is_some() || effective.options.isolation == Isolation::None)
+                && explains_library(info, effective)
         {
             let nodes = info.layout.names();
             let namespaces = lab.into_iter().flat_map(Lab::namespaces);

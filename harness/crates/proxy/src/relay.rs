@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 use std::io;
-use std::sync::Mutex;
+use std::sync::{Mutex, OnceLock};
 use std::time::Instant;
 
 use bytes::Bytes;
@@ -64,9 +64,17 @@ pub(super) async fn relay(
 /// The two directions of one connection.
 pub(super) struct Connection<'a> {
     endpoints: &'a Endpoints,
-    tap: Option<&'a Tap>,
-    recorder: Option<ConnectionRecorder>,
+    /// The tap of the port that accepted it.
+    port_tap: Option<&'a Tap>,
+    /// Set by the first request, which can say who the client is.
+    client: OnceLock<Client>,
     pending: Mutex<VecDeque<Pending>>,
+}
+
+/// Applies the faults of one client to a connection, and records its requests under its name.
+struct Client {
+    tap: Tap,
+    recorder: Option<ConnectionRecorder>,
 }
 
 struct Pending {
@@ -81,8 +89,8 @@ impl<'a> Connection<'a> {
     pub fn new(endpoints: &'a Endpoints, tap: Option<&'a Tap>) -> Self {
         Self {
             endpoints,
-            tap,
-            recorder: tap.and_then(|tap| tap.recorder.connect(&tap.route)),
+            port_tap: tap,
+            client: OnceLock::new(),
             pending: Mutex::default(),
         }
     }
@@ -96,7 +104,8 @@ impl<'a> Connection<'a> {
         loop {
             let frame = from.read().await?;
             let mut request = Request::parse(&frame)?;
-            let mut recording = match &self.recorder {
+            self.identify_client(&frame);
+            let mut recording = match self.recorder() {
                 Some(recorder) => recorder.record(&request, &frame)?,
                 None => None,
             };
@@ -113,6 +122,16 @@ impl<'a> Connection<'a> {
             }
             let frame = self.admit(request, frame, recording);
             write_frame(&mut to, &frame).await?;
+        }
+    }
+
+    fn identify_client(&self, frame: &[u8]) {
+        if let Some(port_tap) = self.port_tap {
+            self.client.get_or_init(|| {
+                let tap = port_tap.for_connection(frame);
+                let recorder = tap.recorder.connect(&tap.route);
+                Client { tap, recorder }
+            });
         }
     }
 
@@ -199,11 +218,11 @@ impl<'a> Connection<'a> {
     }
 
     fn learn_metadata(&self, request: &Request, frame: &Bytes) {
-        if let Some(tap) = self.tap
+        if let Some(tap) = self.port_tap
             && request.is(Api::Metadata)
             && let Some(metadata) = decode::<MetadataResponse>(frame, request.version)
         {
-            if let Some(recorder) = &self.recorder {
+            if let Some(recorder) = self.recorder() {
                 recorder.learn(&metadata);
             }
             tap.leaders.observe(metadata);
@@ -211,7 +230,12 @@ impl<'a> Connection<'a> {
     }
 
     fn active_tap(&self) -> Option<&Tap> {
-        self.tap.filter(|tap| !tap.rules.lock().is_empty())
+        let tap = &self.client.get()?.tap;
+        (!tap.rules.lock().is_empty()).then_some(tap)
+    }
+
+    fn recorder(&self) -> Option<&ConnectionRecorder> {
+        self.client.get()?.recorder.as_ref()
     }
 
     fn remember(&self, request: Pending) {

@@ -9,6 +9,9 @@ use kafka_protocol::protocol::{self, Decodable, Encodable, HeaderVersion};
 use plimsoll_broker::kafka::Untrusted;
 use plimsoll_nemesis::faults::Api;
 
+/// The size of the API key, the version and the correlation id.
+const HEADER_START_BYTES: usize = 8;
+
 #[derive(Clone, Copy)]
 pub(crate) struct Request {
     pub api_key: i16,
@@ -32,6 +35,13 @@ impl Request {
             acks: None,
             committed: None,
         })
+    }
+
+    /// Reads the `client.id`, which follows the start of the header. It may be null.
+    pub fn client_id(frame: &[u8]) -> Option<&str> {
+        let mut rest = frame.get(HEADER_START_BYTES..)?;
+        let length = usize::try_from(rest.try_get_i16().ok()?).ok()?;
+        str::from_utf8(rest.get(..length)?).ok()
     }
 
     pub fn inspect_body(&mut self, frame: &Bytes) {

@@ -12,8 +12,8 @@ use tokio::sync::{oneshot, watch};
 
 use super::request::Request;
 
-/// The name shared by all clients that run outside the lab's network namespaces. They have no
-/// address of their own, so the proxy cannot identify them.
+/// The name shared by the clients that run outside the lab's network namespaces. They have no address
+/// of their own, so the proxy identifies only those whose `client.id` is the name of an instance.
 pub(crate) const LOCAL_CLIENTS: &str = "local";
 /// The most hits of one fault that the history describes.
 const EVIDENCE_MAX: usize = 100;

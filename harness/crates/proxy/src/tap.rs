@@ -5,7 +5,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use bytes::Bytes;
-use plimsoll_nemesis::faults::{Api, ErrorCode, RequestAction, RequestFault};
+use plimsoll_nemesis::faults::{Api, ErrorCode, RequestAction, RequestFault, is_instance_name};
 use plimsoll_nemesis::schedule::UNTIL_HEALED_MS;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::oneshot;
@@ -17,7 +17,7 @@ use super::recorder::{Recorder, Recording};
 use super::rejection::{RejectedWrite, reject_read};
 use super::request::Request;
 use super::response::{Outcome, with_error};
-use super::rules::{Delay, Release, Route, Rule, Rules};
+use super::rules::{Delay, LOCAL_CLIENTS, Release, Route, Rule, Rules};
 
 /// How long to wait for the response to a released request. The broker may be unreachable.
 const DELIVERY_TIMEOUT: Duration = Duration::from_secs(5);
@@ -55,6 +55,17 @@ pub(crate) enum Interruption {
 }
 
 impl Tap {
+    /// Returns the tap of the connection whose first request is `frame`.
+    pub fn for_connection(&self, frame: &[u8]) -> Self {
+        let mut tap = self.clone();
+        if self.route.client == LOCAL_CLIENTS
+            && let Some(name) = Request::client_id(frame).filter(|id| is_instance_name(id))
+        {
+            name.clone_into(&mut tap.route.client);
+        }
+        tap
+    }
+
     /// Returns `None` if the request is to be forwarded.
     pub async fn on_request(
         &self,

@@ -23,7 +23,7 @@ use plimsoll_checkers::history::{History, Outcome};
 use plimsoll_kafka_client::codec::encode_batch;
 use plimsoll_kafka_client::messages::{RecordFormat, Sequence};
 use plimsoll_nemesis::faults::{
-    Api, ClusterView, ErrorCode, Fault, RequestAction, RequestFault, TargetSelector,
+    Api, ClusterView, ErrorCode, Fault, RequestAction, RequestFault, TargetRole, TargetSelector,
 };
 use plimsoll_nemesis::inject::{HealReport, Injection, Rejection, Targets};
 use plimsoll_nemesis::schedule::PlannedFault;
@@ -277,10 +277,15 @@ impl Fixture {
         self.proxy.layout().nodes[0].socket(self.proxy.port())
     }
 
-    /// The proxy also probes the broker, so a request of an unknown API marks the client's connection.
     fn connect(&self) -> Link {
+        self.connect_as("")
+    }
+
+    /// The proxy also probes the broker, so a request of an unknown API marks the client's connection.
+    fn connect_as(&self, client_id: &str) -> Link {
         let client = Peer(TcpStream::connect(self.addr()).unwrap());
-        client.send(&[&Bytes::from_static(&[0, 250, 0, 0, 127, 0, 0, 0, 0, 0])]);
+        let header = [0, 250, 0, 0, 127, 0, 0, 0, 0, client_id.len() as u8];
+        client.send(&[&[&header, client_id.as_bytes()].concat().into()]);
         let mut accepted = Vec::new();
         let index = wait_for(|| {
             accepted.extend(self.broker.accept().map(|accepted| Peer(accepted.0)));
@@ -863,4 +868,32 @@ fn healing_releases_a_request_that_was_never_retried() {
         "{evidence}"
     );
     broker.join().unwrap();
+}
+
+#[test]
+fn without_the_lab_a_client_id_identifies_an_instance() {
+    let fixture = Fixture::unarmed(RequestAction::DropResponse, |fault| {
+        fault.apis = vec![Api::Produce];
+        fault.selector.role = TargetRole::Node("app-2".to_owned());
+    });
+    let view = ClusterView {
+        instances: vec!["app-1".to_owned(), "app-2".to_owned()],
+        ..ClusterView::default()
+    };
+    let mut nemesis = fixture.proxy.nemesis();
+    nemesis
+        .start(&fixture.planned, &view, &mut Targets::new())
+        .unwrap();
+    fixture.proxy.record(LIBRARY);
+    let mut events = fixture.proxy.request_events();
+    for (client_id, name, is_hit) in [
+        ("app-1", "app-1", false),
+        ("app-2x", "local", false),
+        ("app-2", "app-2", true),
+    ] {
+        let link = fixture.connect_as(client_id);
+        let response = link.call(&produce_to_partition(1), &produced(1, 0));
+        assert_eq!(response.is_none(), is_hit, "{client_id}");
+        assert_eq!(next_ended(&mut events)[0].client, name);
+    }
 }

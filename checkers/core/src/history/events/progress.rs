@@ -96,7 +96,7 @@ pub enum StepOutcome {
     },
     /// It waited for a condition.
     Waited {
-        /// The nemesis's `Condition`. Null for a `mirror` step.
+        /// The nemesis's `Condition`. Null for a `mirror`, `clients` or `burst` step.
         #[serde(default)]
         condition: Json,
         /// Describes the condition.

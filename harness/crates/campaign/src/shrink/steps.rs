@@ -25,6 +25,7 @@ pub fn reduce_steps(steps: Vec<Step>, reproduces: &mut Test<'_>) -> anyhow::Resu
     reduction.remove_each_step(starts_fault)?;
     reduction.remove_each_step(|step| !starts_fault(step))?;
     reduction.reduce_concurrent_steps()?;
+    reduction.reduce_bursts()?;
     Ok(reduction.steps)
 }
 
@@ -104,6 +105,20 @@ impl Reduction<'_, '_> {
         for removed in (0..self.steps.len()).rev() {
             if self.steps.get(removed).is_some_and(is_selected) {
                 self.try_candidate(retain(&self.steps, |index| index != removed))?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Divides each burst by ten for as long as that is possible.
+    fn reduce_bursts(&mut self) -> anyhow::Result<()> {
+        for index in 0..self.steps.len() {
+            while let Action::Burst(count @ 10..) = self.steps[index].action {
+                let mut candidate = self.steps.clone();
+                candidate[index].action = Action::Burst(count / 10);
+                if !self.try_candidate(candidate)? {
+                    break;
+                }
             }
         }
         Ok(())
@@ -331,6 +346,18 @@ mod tests {
         assert_eq!(cut_after(&all, 2), select(&[0, 1, 2, 4, 5, 6]));
         assert_eq!(cut_after(&all, 8), all);
         assert_eq!(without_faults(&all), select(&[1, 5, 6, 8]));
+    }
+
+    #[test]
+    fn a_burst_shrinks_to_the_size_that_is_needed_and_an_idle_close_is_removed() {
+        let all = steps("{clients='start'}, {burst=5000}, {clients='close'}");
+        let start = all[0].clone();
+        let reduced = reduce_steps(all, &mut |steps| {
+            let is_large = |step: &Step| matches!(step.action, Action::Burst(20..));
+            Ok(steps.contains(&start) && steps.iter().any(is_large))
+        });
+        let actions = Vec::from_iter(reduced.unwrap().into_iter().map(|step| step.action));
+        assert_eq!(actions, [start.action, Action::Burst(50)]);
     }
 
     #[test]

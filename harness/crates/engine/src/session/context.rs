@@ -4,13 +4,15 @@ use std::marker::PhantomData;
 
 use plimsoll_checkers::history::events::{Phase, PhaseStart};
 use plimsoll_checkers::history::{Observation, Op};
+use plimsoll_nemesis::schedule::script::ClientsAction;
 
+use super::client_control::ClientControl;
 use super::cluster::ObservedCluster;
 use super::config::SessionSettings;
 use super::messages::{ClientId, Command, StepResult};
 use super::node::NodeIndex;
 use super::stats::Stats;
-use super::timers::Timers;
+use super::timers::{TimerKind, Timers};
 
 /// A workload's view of the run. `R` is its request type.
 pub struct Context<R> {
@@ -65,6 +67,25 @@ impl<R: Send + 'static> Context<R> {
             request: Box::new(request),
             timeout_ms,
         });
+    }
+
+    /// Asks the transport to start or close its client library. The result arrives as that of `client`.
+    pub fn control_library(&mut self, client: ClientId, action: ClientsAction) {
+        self.commands.push(Command::Send {
+            client,
+            node: 0,
+            request: Box::new(action),
+            timeout_ms: 0,
+        });
+    }
+
+    /// Reports what the workload has done for a step, which then continues at once.
+    pub fn confirm(&mut self, update: impl FnOnce(&mut ClientControl)) {
+        let before = self.cluster.control;
+        update(&mut self.cluster.control);
+        if self.cluster.control != before {
+            self.timers.set(TimerKind::Fault, self.now_ns);
+        }
     }
 
     /// Appends an entry to the history.

@@ -3,9 +3,11 @@
 use plimsoll_checkers::Checker;
 use plimsoll_checkers::history::events::{HarnessFailed, NodeStart, Phase, Stopped};
 use plimsoll_checkers::history::{Header, Observation};
-use plimsoll_nemesis::schedule::Script;
+use plimsoll_nemesis::schedule::script::starts_clients;
+use plimsoll_nemesis::schedule::{Script, StepSource};
 
 use super::active_faults::FaultContext;
+use super::client_control::ClientStage;
 use super::config::{SessionSettings, UNTIL_STOPPED_MS};
 use super::context::Context;
 use super::driver::Driver;
@@ -36,9 +38,13 @@ pub struct Session<W: Workload> {
 impl<W: Workload> Session<W> {
     /// Creates a session, which starts at its first event.
     pub fn new(workload: W, settings: SessionSettings, script: Script) -> Self {
+        let mut cx = Context::new(settings);
+        if matches!(&script.source, StepSource::Listed(steps) if starts_clients(steps)) {
+            cx.cluster.control.stage = ClientStage::Absent;
+        }
         Self {
             workload,
-            cx: Context::new(settings),
+            cx,
             faults: Faults::new(script),
             topics: TopicTracker::default(),
             setup_deadline_ns: None,

@@ -5,6 +5,7 @@
 
 mod active_faults;
 mod application;
+mod client_control;
 mod cluster;
 mod condition;
 mod config;
@@ -27,6 +28,7 @@ mod topics;
 mod workload;
 mod workload_steps;
 
+pub use client_control::{ClientControl, ClientStage};
 pub use cluster::{AgreedState, Agreement, ObservedCluster, PartitionState};
 pub use config::{SessionSettings, UNTIL_STOPPED_MS, key};
 pub use context::Context;

@@ -110,6 +110,7 @@ impl Workload for Bridge {
 
     fn advance(&mut self, cx: &mut Cx) {
         self.shared.start_clock(cx.now_ns);
+        self.shared.publish_control(cx.cluster.control);
         self.shared.enter(cx.phase());
         self.shared.is_idle.set(cx.cluster.is_idle);
         self.shared.has_faults.set(cx.stats.active_faults > 0);

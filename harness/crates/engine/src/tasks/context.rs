@@ -12,7 +12,8 @@ use super::LocalFuture;
 use crate::exit::error_chain;
 use crate::runner::real::{ClientNetwork, Message, Messages, spawn_supervised};
 use crate::session::{
-    Context, Event, ObservedCluster, Phase, SessionSettings, StepFailed, StepResult,
+    ClientControl, ClientStage, Context, Event, ObservedCluster, Phase, SessionSettings,
+    StepFailed, StepResult,
 };
 
 pub(super) type Cx = Context<()>;
@@ -30,6 +31,7 @@ pub(super) struct Shared {
     settings: SessionSettings,
     /// `None` until the session's first event.
     phase: watch::Sender<Option<Phase>>,
+    control: watch::Sender<ClientControl>,
     /// An instant and its time in the history.
     clock: OnceCell<(Instant, u64)>,
     next_process: Cell<u64>,
@@ -43,6 +45,7 @@ impl Shared {
         Self {
             settings,
             phase: watch::Sender::new(None),
+            control: watch::Sender::default(),
             clock: OnceCell::new(),
             next_process: Cell::new(0),
             is_idle: Cell::new(false),
@@ -53,6 +56,11 @@ impl Shared {
 
     pub fn start_clock(&self, now_ns: u64) {
         self.clock.get_or_init(|| (Instant::now(), now_ns));
+    }
+
+    pub fn publish_control(&self, control: ClientControl) {
+        self.control
+            .send_if_modified(|current| std::mem::replace(current, control) != control);
     }
 
     pub fn enter(&self, phase: Phase) {
@@ -121,6 +129,23 @@ impl TaskContext {
         let mut phases = self.shared.phase.subscribe();
         // This cannot fail, because `self` owns the sender.
         let _ = phases.wait_for(|current| *current >= Some(phase)).await;
+    }
+
+    /// Returns what the scenario's steps have asked of the clients under test.
+    pub fn control(&self) -> ClientControl {
+        *self.shared.control.borrow()
+    }
+
+    /// Waits until the clients under test are in `stage` or a later one.
+    pub async fn clients_reached(&self, stage: ClientStage) {
+        let mut controls = self.shared.control.subscribe();
+        // This cannot fail, because `self` owns the sender.
+        let _ = controls.wait_for(|control| control.stage >= stage).await;
+    }
+
+    /// Reports what the workload has done for a step, which then continues.
+    pub fn confirm(&self, update: impl FnOnce(&mut ClientControl) + Send + 'static) {
+        self.apply(|cx| cx.confirm(update));
     }
 
     /// Appends an entry to the history. Entries appear in the order of the calls.

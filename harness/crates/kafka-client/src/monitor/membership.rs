@@ -11,6 +11,7 @@ use plimsoll_checkers::history::events::MemberChange;
 use plimsoll_engine::runner::real::{Message, Messages, watch};
 use plimsoll_engine::session::{Event, MemberEvent, NodeIndex, NodeInfo};
 
+use super::focus::Focus;
 use super::replicas::ReplicaProbe;
 use super::topics::TopicProbe;
 use crate::connection::ConnectionContext;
@@ -64,9 +65,9 @@ impl Membership {
         let node = self.listed.len();
         self.listed.push(is_listed);
         tokio::spawn(keep_resolving(self.cluster.clone(), node));
-        let topics = TopicProbe::new(Arc::clone(&self.context), node, false);
+        let topics = TopicProbe::new(Arc::clone(&self.context), node, Focus::Topic);
         tokio::spawn(watch(node, topics, self.messages.clone()));
-        let replicas = ReplicaProbe::new(Arc::clone(&self.context), node, id, false);
+        let replicas = ReplicaProbe::new(Arc::clone(&self.context), node, id, Focus::Topic);
         tokio::spawn(watch(node, replicas, self.messages.clone()));
     }
 

@@ -5,6 +5,7 @@
 //! the topics that the run does not write to.
 
 mod admin_api;
+mod focus;
 mod membership;
 mod other_topics;
 mod replicas;
@@ -16,29 +17,30 @@ use std::sync::Arc;
 use plimsoll_engine::runner::real::{Monitor, watch};
 
 use self::admin_api::AdminApiProbe;
+pub use self::focus::Focus;
 pub use self::other_topics::{RunningTopicMonitor, TopicMonitor};
 use self::replicas::ReplicaProbe;
 use self::topics::TopicProbe;
 use crate::client::KafkaClient;
 use crate::remote::RemoteCluster;
 
-/// Returns a monitor of the brokers of `client`, for its topic or for all topics.
+/// Returns a monitor of the brokers of `client`.
 ///
 /// The built-in broker reports its replicas in more detail through its admin API. `admin_addrs` has
 /// the address of that API on each node, in node order. Without it, the Kafka protocol is used.
 pub fn kafka_monitor(
     client: KafkaClient,
     admin_addrs: Option<Vec<SocketAddr>>,
-    has_all_topics: bool,
+    focus: Focus,
 ) -> Monitor {
     Box::new(move |messages| {
         let context = || Arc::clone(&client.shared);
         let brokers = client.nodes.iter().filter(|node| node.is_broker);
         for (node, broker) in brokers.enumerate() {
-            let topics = TopicProbe::new(context(), node, has_all_topics);
+            let topics = TopicProbe::new(context(), node, focus);
             tokio::spawn(watch(node, topics, messages.clone()));
             if admin_addrs.is_none() {
-                let replicas = ReplicaProbe::new(context(), node, broker.id, has_all_topics);
+                let replicas = ReplicaProbe::new(context(), node, broker.id, focus);
                 tokio::spawn(watch(node, replicas, messages.clone()));
             }
         }

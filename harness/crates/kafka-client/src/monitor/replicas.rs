@@ -12,6 +12,7 @@ use plimsoll_engine::net::error::TransportError;
 use plimsoll_engine::runner::real::{Probe, Probed};
 use plimsoll_engine::session::{NodeIndex, NodeReport, ReplicaReport};
 
+use super::focus::Focus;
 use crate::codec::Api;
 use crate::connection::{Connection, ConnectionContext, REMOTE_TIMEOUT};
 use crate::messages::{LogDirs, PartitionMetadata, Request, Response};
@@ -37,6 +38,14 @@ const REMOTE: Pace = Pace {
     slow_interval: Duration::from_secs(30),
 };
 
+/// The pace of [`Focus::SteadyTopic`]. A busy broker must not look like one that is down.
+const STEADY: Pace = Pace {
+    interval: Duration::from_secs(1),
+    ..REMOTE
+};
+/// Its interval until the broker leads the topic, which the run is waiting for.
+const STEADY_SETUP_INTERVAL: Duration = Duration::from_millis(25);
+
 /// Polls the replicas of one broker.
 pub(super) struct ReplicaProbe {
     shared: Arc<ConnectionContext>,
@@ -53,8 +62,9 @@ pub(super) struct ReplicaProbe {
     /// The partitions that the broker hosted at the last poll.
     known: Vec<i32>,
     dirs: LogDirs,
-    /// Whether it also reports the leaders and ISRs of other topics.
-    has_all_topics: bool,
+    focus: Focus,
+    /// Whether the broker led all its partitions at the last poll, and had some.
+    is_leading: bool,
     /// An error that ends the run: a harness failure, or an incompatible broker.
     fatal: Option<TransportError>,
 }
@@ -74,6 +84,9 @@ impl Probe for ReplicaProbe {
 
     async fn poll(&mut self) -> anyhow::Result<Probed> {
         let report = self.report().await;
+        let replicas = report.as_ref().map_or(&[][..], |report| &report.partitions);
+        self.is_leading =
+            !replicas.is_empty() && replicas.iter().all(|replica| replica.leader == self.id);
         match self.fatal.take() {
             Some(error) => Err(error.into()),
             None => Ok(Probed::Replicas(report)),
@@ -81,7 +94,11 @@ impl Probe for ReplicaProbe {
     }
 
     fn interval(&self) -> Duration {
-        self.pace.interval
+        if self.focus == Focus::SteadyTopic && !self.is_leading {
+            STEADY_SETUP_INTERVAL
+        } else {
+            self.pace.interval
+        }
     }
 }
 
@@ -90,11 +107,15 @@ impl ReplicaProbe {
         shared: Arc<ConnectionContext>,
         node: NodeIndex,
         id: i32,
-        has_all_topics: bool,
+        focus: Focus,
     ) -> ReplicaProbe {
         let connect = || Connection::new(Arc::clone(&shared), node);
         ReplicaProbe {
-            pace: shared.nodes.directory().map_or(LOCAL, |_| REMOTE),
+            pace: match shared.nodes.directory() {
+                Some(_) => REMOTE,
+                None if focus == Focus::SteadyTopic => STEADY,
+                None => LOCAL,
+            },
             node,
             id,
             connection: connect(),
@@ -104,7 +125,8 @@ impl ReplicaProbe {
             last_slow_poll: None,
             known: Vec::new(),
             dirs: LogDirs::default(),
-            has_all_topics,
+            focus,
+            is_leading: false,
             fatal: None,
             shared,
         }
@@ -122,7 +144,7 @@ impl ReplicaProbe {
             ..self.replica(&self.shared.topic, partition)
         };
         let mut partitions = Vec::from_iter(hosted.iter().map(report));
-        if self.has_all_topics {
+        if self.focus == Focus::AllTopics {
             partitions.extend(self.other_replicas().await?);
         }
         self.known = hosted.iter().map(|partition| partition.partition).collect();

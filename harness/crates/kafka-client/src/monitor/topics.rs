@@ -13,10 +13,12 @@ use plimsoll_engine::net::error::TransportError;
 use plimsoll_engine::runner::real::{Probe, Probed};
 use plimsoll_engine::session::{NodeIndex, TopicReport};
 
+use super::focus::Focus;
 use crate::connection::{Connection, ConnectionContext, REMOTE_TIMEOUT};
 use crate::messages::{Request, Response};
 
 const INTERVAL: Duration = Duration::from_millis(500);
+const STEADY_INTERVAL: Duration = Duration::from_secs(5);
 /// An existing cluster has other users.
 const REMOTE_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -24,7 +26,7 @@ const REMOTE_INTERVAL: Duration = Duration::from_secs(1);
 pub(super) struct TopicProbe {
     shared: Arc<ConnectionContext>,
     connection: Connection,
-    has_all_topics: bool,
+    focus: Focus,
     /// The last reported settings. They stand in while the broker withholds those of a topic.
     configs: BTreeMap<String, TopicConfig>,
 }
@@ -37,17 +39,18 @@ impl Probe for TopicProbe {
     fn interval(&self) -> Duration {
         match self.shared.nodes.directory() {
             Some(_) => REMOTE_INTERVAL,
+            None if self.focus == Focus::SteadyTopic => STEADY_INTERVAL,
             None => INTERVAL,
         }
     }
 }
 
 impl TopicProbe {
-    pub fn new(shared: Arc<ConnectionContext>, node: NodeIndex, has_all_topics: bool) -> Self {
+    pub fn new(shared: Arc<ConnectionContext>, node: NodeIndex, focus: Focus) -> Self {
         Self {
             connection: Connection::new(Arc::clone(&shared), node),
             shared,
-            has_all_topics,
+            focus,
             configs: BTreeMap::new(),
         }
     }
@@ -71,7 +74,7 @@ impl TopicProbe {
 
     /// Returns the topics without their settings. A broker that lists no brokers has no metadata yet.
     async fn topics(&mut self) -> Option<TopicReport> {
-        let request = if self.has_all_topics {
+        let request = if self.focus == Focus::AllTopics {
             Request::Cluster { topics: true }
         } else {
             Request::Metadata

@@ -341,6 +341,8 @@ impl Server {
             Action::Operate { .. }
             | Action::Feed(_)
             | Action::Mirror(_)
+            | Action::Clients(_)
+            | Action::Burst(_)
             | Action::Idle(_)
             | Action::ForEachDependency(_)
             | Action::Wait(Wait {

@@ -24,15 +24,18 @@ where
     let client = Arc::new(client);
     let nodes = &run.cluster.layout.nodes;
     let topic = &run.options.topic;
-    let monitor = run.cluster.monitor(topic).unwrap_or_else(|| {
-        let brokers = nodes.iter().filter(|node| node.is_broker).cloned();
-        role_monitor(
-            Arc::clone(&client),
-            brokers.collect(),
-            run.cluster.client_port(),
-            topic.clone(),
-        )
-    });
+    let monitor = run
+        .cluster
+        .monitor(topic, is_steady(run))
+        .unwrap_or_else(|| {
+            let brokers = nodes.iter().filter(|node| node.is_broker).cloned();
+            role_monitor(
+                Arc::clone(&client),
+                brokers.collect(),
+                run.cluster.client_port(),
+                topic.clone(),
+            )
+        });
     BoundWorkload {
         session: Box::new(Session::new(workload, session_settings(run), script(run))),
         transport: Box::new(ClientPool::new(client, nodes.clone())),
@@ -48,13 +51,23 @@ pub fn bind_async(
     settings: SessionSettings,
 ) -> BoundWorkload {
     let (session, transport) = tasks::bind(workload, settings, script(run));
-    let monitor = run.cluster.monitor(&run.options.topic);
+    let monitor = run.cluster.monitor(&run.options.topic, is_steady(run));
     BoundWorkload {
         session,
         transport,
         monitor: monitor.unwrap_or_else(|| Box::new(|_| {})),
         codec: None,
     }
+}
+
+/// Returns whether the run tests only a client library, on a sole broker that none of its steps disturbs.
+pub fn is_steady(run: Run<'_>) -> bool {
+    let has_sole_broker = run.cluster.layout.nodes.len() == 1;
+    let faults = run.effective.faults();
+    has_sole_broker
+        && run.options.client.is_library()
+        && run.spec.ends_with_last_step()
+        && !faults.any(|kind| !kind.affects_requests())
 }
 
 /// Returns the settings that every workload shares.

@@ -7,6 +7,7 @@ use plimsoll_clusters::{Effective, ResolvedSystem};
 use plimsoll_engine::session::{ClientId, ClientPlan, Role, Side};
 use plimsoll_engine::usage::{caused_by, unsupported};
 use plimsoll_nemesis::lab::pinned_netns;
+use plimsoll_nemesis::schedule::script::starts_clients;
 use plimsoll_spec::RunSpec;
 use plimsoll_spec::options::{
     Acks, Key, MAX_IN_FLIGHT, Options, producer_config, report_limit, security_settings,
@@ -179,10 +180,17 @@ pub fn library_plan(run: Run<'_>, clients: &[ClientPlan]) -> Option<LibraryPlan>
         cancel_after_ms: options.client_config.cancel_after_ms(),
         secrets,
         one_attempt: run.effective.retries() == 0,
+        starts_on_demand: starts_on_demand(run),
         logs: run.record.dir.path().join(PRODUCER_LOG_DIR),
         clients: producers.map(|(client, _)| client).collect(),
         pinned: pinned_producers(run, clients),
     })
+}
+
+/// Returns whether the clients under test exist only from a step of the scenario on.
+pub fn starts_on_demand(run: Run<'_>) -> bool {
+    let scenario = run.effective.scenario.as_ref();
+    scenario.is_some_and(|scenario| starts_clients(&scenario.steps))
 }
 
 /// Returns the process of each client that is pinned by its port instead of a network namespace.

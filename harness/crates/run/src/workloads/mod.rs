@@ -48,7 +48,10 @@ fn kafka_log(run: Run<'_>, codec: KafkaCodec) -> BoundWorkload {
     let clients = clients(run);
     let client = run.cluster.kafka_client(topic);
     let mut transport = LogTransport::new(client.clone(), library::library_plan(run, &clients));
-    if let Some(proxy) = &run.cluster.proxy {
+    // Our own consumers would take the faults that are meant for the library's first requests.
+    if let Some(proxy) = &run.cluster.proxy
+        && !library::starts_on_demand(run)
+    {
         let proxied = KafkaClient::new(proxy.layout(), proxy.port(), topic);
         transport = transport.with_workers(proxied, (0..clients.len()).collect());
     }

@@ -11,7 +11,7 @@ use plimsoll_workloads::member::{MemberConfig, Supervisor};
 use plimsoll_workloads::pipeline::{PipelineConfig, PipelineWorkload, Subject};
 use plimsoll_workloads::txn::{TxnConfig, TxnSubject};
 
-use super::binding::{bind_async, session_settings};
+use super::binding::{bind_async, is_steady, session_settings};
 use super::library::{group_config, library_plan};
 use crate::context::Run;
 use crate::control_runs_file::final_control_runs;
@@ -34,6 +34,7 @@ pub fn workload(run: Run<'_>, kind: PipelineKind) -> anyhow::Result<BoundWorkloa
         control_runs: final_control_runs(run.options)?,
         declared: run.options.declared(),
         warms_up: run.options.warm_up,
+        is_steady: is_steady(run),
     };
     settings.setup_limit_ms += settings.settle_limit_ms + SETUP_MARGIN_MS;
     let subject: Rc<dyn Subject> = match kind {

@@ -8,7 +8,7 @@ use plimsoll_engine::usage::{not_applicable, unsupported};
 use plimsoll_nemesis::faults::{
     ClusterView, FaultKind, Need, OperationKind, Plane, TargetRole, instance_name,
 };
-use plimsoll_nemesis::schedule::script::{Action, Step, flatten};
+use plimsoll_nemesis::schedule::script::{Action, ClientsAction, Step, flatten};
 use plimsoll_systems::PREVIOUS_VERSION;
 
 use crate::options::{Key, Options, Setting};
@@ -50,6 +50,12 @@ pub(super) fn conflict(spec: &RunSpec) -> Option<String> {
     if spec.scenario().is_some_and(Scenario::needs_mirror) && !options.workload.is_mirror() {
         return Some("the scenario's steps require --workload mirror".to_owned());
     }
+    if let Some(problem) = spec
+        .scenario()
+        .and_then(|scenario| control_conflict(options, scenario))
+    {
+        return Some(problem.to_owned());
+    }
     if let Some(name) = faults.find(FaultKind::affects_dependency)
         && !options.may_have_dependencies()
     {
@@ -89,6 +95,23 @@ pub(super) fn conflict(spec: &RunSpec) -> Option<String> {
         return None;
     };
     Some(problem.to_owned())
+}
+
+/// Returns a message if the steps that control the clients do not fit the workload.
+fn control_conflict(options: &Options, scenario: &Scenario) -> Option<&'static str> {
+    if !scenario.controls_clients() {
+        return None;
+    }
+    let is_close = |step: &Step| step.action == Action::Clients(ClientsAction::Close);
+    if !options.workload.properties().runs_consumer && !options.workload.is_log() {
+        Some("`clients` and `burst` steps require --workload log, group or txn")
+    } else if !options.client.is_library() {
+        Some("`clients` and `burst` steps require a client library; add --client NAME")
+    } else if options.changes_topics() && scenario.steps.iter().any(is_close) {
+        Some("churn=topics needs its producer until the run ends; remove `clients = \"close\"`")
+    } else {
+        None
+    }
 }
 
 fn needs_instances(options: &Options, faults: &PlannedFaults) -> Option<String> {

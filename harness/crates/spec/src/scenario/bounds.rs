@@ -84,6 +84,8 @@ pub fn selectors(action: &Action) -> Vec<TargetSelector> {
         | Action::Idle(_)
         | Action::Feed(_)
         | Action::Mirror(_)
+        | Action::Clients(_)
+        | Action::Burst(_)
         | Action::ForEach(..)
         | Action::ForEachDependency(_) => Vec::new(),
     }
@@ -110,7 +112,9 @@ fn name_partitions(steps: &mut [Step], topic: &str) {
             | Action::Sleep(_)
             | Action::Idle(_)
             | Action::Feed(_)
-            | Action::Mirror(_) => {}
+            | Action::Mirror(_)
+            | Action::Clients(_)
+            | Action::Burst(_) => {}
         }
     }
 }

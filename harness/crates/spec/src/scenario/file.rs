@@ -144,6 +144,12 @@ impl Scenario {
         })
     }
 
+    /// Returns whether a step starts or closes the clients under test, or gives them a burst of records.
+    pub(crate) fn controls_clients(&self) -> bool {
+        let steps = flatten(&self.steps);
+        (steps.iter()).any(|step| matches!(step.action, Action::Clients(_) | Action::Burst(_)))
+    }
+
     /// Returns whether the steps have a loop over racks, or choose one.
     pub(crate) fn visits_racks(&self) -> bool {
         flatten(&self.steps).iter().any(|step| match &step.action {

@@ -1,11 +1,12 @@
 //! Parses the `steps` of a scenario file. A key that a step does not use is an error.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::num::NonZeroU32;
 
 use plimsoll_nemesis::faults::{FaultKind, Operation, OperationKind, TargetRole, TargetSelector};
 use plimsoll_nemesis::schedule::FOREVER_MS;
 use plimsoll_nemesis::schedule::script::{
-    Action, Condition, MirrorState, NodeGroup, Span, Step, Wait,
+    Action, ClientsAction, Condition, MirrorState, NodeGroup, Span, Step, Wait,
 };
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Deserializer};
@@ -16,7 +17,7 @@ use super::fault::{fault, partition, target, time};
 use crate::options::config_names::unknown_name;
 use crate::options::fault_names;
 
-pub(super) const ACTIONS: [&str; 15] = [
+pub(super) const ACTIONS: [&str; 17] = [
     "inject",
     "heal",
     "wait",
@@ -32,6 +33,8 @@ pub(super) const ACTIONS: [&str; 15] = [
     "meanwhile",
     "feed",
     "mirror",
+    "clients",
+    "burst",
 ];
 const CONDITIONS: &str = "serving, isr-full, isr-shrinks, isr-splits, in-isr, out-of-isr, catching-up, \
                           leader-changes, leader, not-leader, acknowledged, acknowledged-by, writes, side-writes, flushed, consumed, operations, \
@@ -55,6 +58,7 @@ pub fn parse_steps(tables: Vec<Table>) -> Result<Vec<Step>, StepError> {
 #[derive(Clone, Default)]
 pub struct StepParser {
     fault_names: BTreeSet<String>,
+    last_clients_action: Option<ClientsAction>,
 }
 
 impl StepParser {
@@ -135,6 +139,13 @@ impl StepParser {
             Action::Feed(feed)
         } else if let Some(action) = fields.take("mirror")? {
             Action::Mirror(action)
+        } else if let Some(action) = fields.take("clients")? {
+            self.clients(action, number)?
+        } else if let Some(count) = fields.take::<NonZeroU32>("burst")? {
+            if self.last_clients_action == Some(ClientsAction::Close) {
+                return Err(StepError::invalid("the clients have been closed"));
+            }
+            Action::Burst(count.get())
         } else {
             return Err(StepError::Invalid(format!(
                 "expected one of {}",
@@ -193,6 +204,22 @@ impl StepParser {
             lasts,
             is_optional,
         })
+    }
+
+    fn clients(&mut self, action: ClientsAction, number: &str) -> Result<Action, StepError> {
+        if number.contains('.') {
+            return Err(StepError::invalid(
+                "`clients` cannot be inside another step",
+            ));
+        }
+        match (self.last_clients_action.replace(action), action) {
+            (None, _) | (Some(ClientsAction::Start), ClientsAction::Close) => {
+                Ok(Action::Clients(action))
+            }
+            (Some(_), _) => Err(StepError::invalid(
+                "the clients start at most once, and then close at most once",
+            )),
+        }
     }
 
     fn heal(&self, name: String) -> Result<Action, StepError> {
@@ -407,10 +434,26 @@ mod tests {
             ),
             ("operation='reassign', replicas=['rack']", "single node"),
             ("for-each-broker=[{kill='n1'}]", "2.1: expected one of"),
+            ("clients='stop'", "`start` or `close`"),
+            ("meanwhile=[{clients='close'}]", "inside another step"),
+            ("burst=0", "nonzero"),
         ] {
             let text = format!("title='t'\nsteps=[{{sleep=1}}, {{{step}}}]");
             let error = Scenario::parse("mine", &text).expect_err(step).to_string();
             assert!(error.contains("step 2") && error.contains(hint), "{error}");
+        }
+    }
+
+    #[test]
+    fn the_clients_start_once_and_then_close_once() {
+        for (first, second, is_valid) in [
+            ("start", "close", true),
+            ("start", "start", false),
+            ("close", "start", false),
+            ("close", "close", false),
+        ] {
+            let text = format!("title='t'\nsteps=[{{clients='{first}'}}, {{clients='{second}'}}]");
+            assert_eq!(Scenario::parse("mine", &text).is_ok(), is_valid, "{text}");
         }
     }
 }

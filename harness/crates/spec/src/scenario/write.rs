@@ -106,6 +106,8 @@ pub fn step_table(step: &Step) -> Table {
         Action::Meanwhile(body) => empty.with("meanwhile", tables(body)),
         Action::Feed(feed) => empty.with("feed", feed),
         Action::Mirror(action) => empty.with("mirror", action),
+        Action::Clients(action) => empty.with("clients", action),
+        Action::Burst(count) => empty.with("burst", count),
     };
     fields.0
 }
@@ -252,6 +254,7 @@ mod tests {
             {inject = 'reject-request', api = 'Fetch', partitions = [0, 2], background = true}, \
             {inject = 'kill', how = 'term', target = 'leader', salt = 7}, \
             {inject = 'kill', lasts = 'forever'}, {at = 3}, \
+            {clients = 'start'}, {burst = 5000}, {clients = 'close'}, \
             {inject = 'drop-response', count = 3}, {wait = 'catching-up', target = 'A'}]";
         for (name, text) in BUILT_IN
             .iter()

@@ -15,7 +15,7 @@ use super::async_commits::AsyncCommits;
 use super::positions::Positions;
 use super::{Churn, GroupConfig};
 use crate::clients::library::{AdapterError, ConsumedRecord, ErrorKind, PartitionOffset};
-use crate::member::{Member, complete, polled};
+use crate::member::{Member, complete};
 
 pub(super) const POLL_TIMEOUT: Duration = Duration::from_millis(200);
 const ERROR_BACKOFF: Duration = Duration::from_millis(100);
@@ -52,10 +52,10 @@ impl<'a> Consumer<'a> {
         }
     }
 
-    /// Consumes until the member decides to leave or its client becomes unusable.
+    /// Consumes until the member decides to leave, must close, or its client becomes unusable.
     pub async fn run(mut self) -> Result<()> {
         self.member.subscribe().await?;
-        loop {
+        while !self.member.must_close() {
             let has_records = !self.poll(POLL_TIMEOUT, None).await?.is_empty();
             let action = if has_records { self.due_action() } else { None };
             if action == Some(Action::Stall) {
@@ -71,9 +71,10 @@ impl<'a> Consumer<'a> {
                 self.commit().await?;
             }
             if action == Some(Action::Leave) {
-                return Ok(());
+                break;
             }
         }
+        Ok(())
     }
 
     /// Polls once. With a `batch` size, the adapter uses the library's call for many records.
@@ -83,9 +84,7 @@ impl<'a> Consumer<'a> {
         batch: Option<u32>,
     ) -> Result<Vec<ConsumedRecord>> {
         let member = &mut *self.member;
-        let op = member.ops.invoke("poll", Value::Poll(None));
-        let result = member.adapter.poll_batch(timeout, batch).await;
-        complete(op, &result, |records| Value::Poll(Some(polled(records))));
+        let result = member.poll(timeout, batch).await;
         // A fatal error also fails the next poll.
         if !self.async_commits.collect(&mut member.adapter) {
             self.positions.commit_failed();

@@ -13,18 +13,17 @@ use anyhow::Result;
 use plimsoll_checkers::history::Header;
 use plimsoll_engine::system::Launch;
 use plimsoll_engine::tasks::LocalFuture;
-use tokio::time::{Instant, sleep};
+use tokio::time::timeout;
 
 pub use self::calls::{CallsSubject, TopicRights};
 pub use self::config::{Churn, GroupConfig, SHORT_ASSIGNMENT_LIMIT_MS};
 use self::consumer::Consumer;
 use crate::clients::library::{AdapterError, Feature, Hello};
 use crate::member::{Member, MemberLoop, Supervisor};
-use crate::pipeline::{PipelineContext, Subject};
+use crate::pipeline::{PipelineContext, Subject, until};
 
 /// Lets members complete a poll after the assignment limit, which shows that they are alive.
 const ASSIGNMENT_MARGIN: Duration = Duration::from_secs(2);
-const ASSIGNMENT_CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
 /// A consumer group whose members the harness drives through a client library.
 pub struct GroupSubject {
@@ -51,15 +50,17 @@ impl Subject for GroupSubject {
         true
     }
 
+    fn is_idle(&self) -> bool {
+        self.supervisor.is_idle()
+    }
+
     /// Waits until every partition has an owner, or should have one.
     fn after_drain<'a>(&'a self, cx: &'a PipelineContext) -> LocalFuture<'a, Result<()>> {
         let limit = Duration::from_millis(self.config.recorded().assignment_limit_ms);
-        let deadline = Instant::now() + limit + ASSIGNMENT_MARGIN;
         let partitions = cx.config.input.partitions.unsigned_abs() as usize;
         Box::pin(async move {
-            while self.supervisor.owned().len() < partitions && Instant::now() < deadline {
-                sleep(ASSIGNMENT_CHECK_INTERVAL).await;
-            }
+            let is_assigned = || self.supervisor.owned().len() >= partitions;
+            let _ = timeout(limit + ASSIGNMENT_MARGIN, until(is_assigned)).await;
             Ok(())
         })
     }

@@ -121,10 +121,21 @@ impl LogGenerator {
         })
     }
 
-    fn send(&mut self, free: &[ClientId]) -> Next {
+    /// Takes the next value, and returns it with its random stream.
+    fn take_value(&mut self) -> (i64, ChaCha8Rng) {
         let value = self.next_value;
         self.next_value += 1;
-        let mut rng = self.rng_for(Stream::Send, value.unsigned_abs());
+        (value, self.rng_for(Stream::Send, value.unsigned_abs()))
+    }
+
+    /// Returns the partition and the value of a record that is sent in addition to the rate.
+    pub fn record(&mut self) -> (i32, i64) {
+        let (value, mut rng) = self.take_value();
+        (self.partition(&mut rng), value)
+    }
+
+    fn send(&mut self, free: &[ClientId]) -> Next {
+        let (value, mut rng) = self.take_value();
         let partition = self.partition(&mut rng);
         let client = self.client(free, &mut rng);
         let action = Action::Send { partition, value };

@@ -5,6 +5,7 @@ mod abandon;
 mod barrier;
 mod companion;
 mod config;
+mod control;
 mod embedded;
 mod external;
 mod final_phases;
@@ -29,11 +30,12 @@ use std::collections::BTreeMap;
 
 pub use companion::Companion;
 pub use config::{LogConfig, SendMode, SendPolicy};
+pub(crate) use control::CONTROL_CLIENT;
 use plimsoll_checkers::history::Header;
 use plimsoll_checkers::history::events::FollowerReads;
 use plimsoll_checkers::{Checker, LogChecker};
 use plimsoll_engine::session::{
-    self, ClientId, NodeIndex, Phase, Role, SessionSettings, Side, TimerKind, key,
+    self, ClientId, ClientStage, NodeIndex, Phase, Role, SessionSettings, Side, TimerKind, key,
 };
 use plimsoll_engine::{ClientError, Workload};
 pub use polls::READ_TIMEOUT_MS;
@@ -42,6 +44,7 @@ use rand::rngs::ChaCha8Rng;
 
 use plimsoll_kafka_client::messages::{Request, Response};
 
+use self::control::Control;
 use self::embedded::Embedding;
 use self::final_phases::FinalPhases;
 use self::generator::{Action, Context, LogGenerator, LogSettings, Next};
@@ -66,6 +69,7 @@ pub struct LogWorkload {
     generator: Option<LogGenerator>,
     jitter: ChaCha8Rng,
     setup: setup::Setup,
+    control: Control,
     final_phases: FinalPhases,
     /// By partition, the last offset whose batch header a consumer has recorded.
     batches_recorded: BTreeMap<i32, i64>,
@@ -117,6 +121,7 @@ impl Workload for LogWorkload {
                 self.create_topic(cx);
                 (0..self.sides.len()).for_each(|side| self.refresh(side, cx));
             }
+            Phase::WarmUp if cx.cluster.control.stage == ClientStage::Absent => {}
             Phase::WarmUp => self.start_clients(cx),
             Phase::Heal => self.stop_clients(cx),
             Phase::Settle => {
@@ -136,6 +141,8 @@ impl Workload for LogWorkload {
             self.metadata_reply(client - workers, result, cx);
         } else if client == self.setup_client() {
             self.setup_reply(result, cx);
+        } else if client >= CONTROL_CLIENT {
+            self.control_reply(client, result, cx);
         } else {
             self.final_phase_reply(client, result, cx);
         }
@@ -168,7 +175,11 @@ impl Workload for LogWorkload {
                 self.abandon_overdue_sends(cx)
             }
             Phase::Settle | Phase::FinalRead => self.advance_final_phases(cx),
-            _ => self.generate(cx),
+            Phase::WarmUp | Phase::Faults => {
+                self.follow_steps(cx);
+                self.generate(cx);
+            }
+            _ => {}
         }
     }
 
@@ -184,7 +195,7 @@ impl Workload for LogWorkload {
     }
 
     fn is_idle(&self) -> bool {
-        self.companion.is_none() && self.workers.iter().all(Worker::is_idle)
+        self.companion.is_none() && !self.has_open_ops()
     }
 
     fn abandon(&mut self, reason: &str, cx: &mut Cx) {
@@ -214,6 +225,7 @@ impl LogWorkload {
             generator: None,
             jitter: ChaCha8Rng::seed_from_u64(settings.seed ^ STREAM_JITTER),
             setup: setup::Setup::default(),
+            control: Control::default(),
             final_phases: FinalPhases::default(),
             batches_recorded: BTreeMap::new(),
             follower_reads: FollowerReads::default(),
@@ -255,7 +267,7 @@ impl LogWorkload {
     }
 
     fn generate(&mut self, cx: &mut Cx) {
-        if !cx.phase().runs_clients() || cx.cluster.is_idle || self.is_paused() {
+        if cx.cluster.is_idle || self.is_paused() {
             return;
         }
         while let Some(generator) = &mut self.generator {
@@ -326,5 +338,7 @@ impl LogWorkload {
             }
         }
         self.start_settle_limit(cx);
+        // The session advances one phase per event, and idle clients cause none.
+        cx.timers.set(TimerKind::Generate, cx.now_ns);
     }
 }

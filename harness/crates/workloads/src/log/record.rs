@@ -1,5 +1,6 @@
 //! Builds history entries for sends and polls. The journal assigns their index and time.
 
+use plimsoll_checkers::history::member::CLOSE;
 use plimsoll_checkers::history::{Op, OpType, Process, ReadInfo, SendMop, Value};
 pub use plimsoll_engine::session::record::kind_of;
 
@@ -24,6 +25,13 @@ fn op(actor: Actor, kind: OpType, f: &str, value: Value) -> Op {
 pub fn send(actor: Actor, kind: OpType, f: &str, record: SendMop, acks: i16) -> Op {
     let mut op = op(actor, kind, f, Value::Send(vec![record]));
     op.acks = Some(acks);
+    op
+}
+
+/// Builds the invocation or completion of a producer's close.
+pub fn close(actor: Actor, kind: OpType, error: Option<&str>) -> Op {
+    let mut op = op(actor, kind, CLOSE, Value::None);
+    op.error = error.map(str::to_owned);
     op
 }
 

@@ -29,6 +29,18 @@ pub(super) struct AttemptResult {
     pub retry: bool,
 }
 
+impl AttemptResult {
+    /// Returns the result of a send whose response will never arrive.
+    pub fn unknown(reason: &str) -> Self {
+        Self {
+            outcome: Outcome::Info,
+            offset: None,
+            error: Some(reason.to_owned()),
+            retry: false,
+        }
+    }
+}
+
 impl LogWorkload {
     pub(super) fn start_send(&mut self, worker: usize, partition: i32, value: i64, cx: &mut Cx) {
         let sequence = self.workers[worker]
@@ -36,17 +48,17 @@ impl LogWorkload {
             .as_ref()
             .map(|i| i.sequence(partition));
         let op = SendOp {
-            partition,
-            value,
             sequence,
-            attempts: Vec::new(),
-            node: None,
-            sent_ns: cx.now_ns,
+            ..SendOp::new(partition, value, cx.now_ns)
         };
-        let line = self.send_line(worker, &op, OpType::Invoke, None, cx);
-        cx.record(line);
-        cx.cluster.open_sends += 1;
+        self.record_send(self.actor(worker, None, cx), &op, cx);
         self.attempt(worker, op, cx);
+    }
+
+    /// Records the invocation of a send.
+    pub(super) fn record_send(&self, actor: record::Actor, op: &SendOp, cx: &mut Cx) {
+        cx.record(self.send_line(actor, op, OpType::Invoke, None));
+        cx.cluster.open_sends += 1;
     }
 
     /// Sends one attempt to the leader in the client's metadata.
@@ -78,7 +90,7 @@ impl LogWorkload {
         cx.send(worker, 0, Request::Produce(produce), 0);
     }
 
-    fn produce(&self, op: &SendOp) -> Produce {
+    pub(super) fn produce(&self, op: &SendOp) -> Produce {
         let policy = self.config.send;
         Produce {
             partition: op.partition,
@@ -129,8 +141,24 @@ impl LogWorkload {
         result: AttemptResult,
         cx: &mut Cx,
     ) {
+        let outcome = self.record_result(self.actor(worker, op.node, cx), op, result, cx);
+        if outcome == Outcome::Ok {
+            let side = self.workers[worker].plan.side;
+            cx.cluster.acknowledged_to(side, op.partition, cx.now_ns);
+        }
+        self.after_send(worker, op.partition, outcome, cx);
+    }
+
+    /// Records the completion of a send whose last attempt had this `result`, and returns its outcome.
+    pub(super) fn record_result(
+        &mut self,
+        actor: record::Actor,
+        op: &SendOp,
+        result: AttemptResult,
+        cx: &mut Cx,
+    ) -> Outcome {
         let outcome = op.outcome(result.outcome);
-        let mut line = self.send_line(worker, op, record::kind_of(outcome), result.offset, cx);
+        let mut line = self.send_line(actor, op, record::kind_of(outcome), result.offset);
         line.error = result.error;
         line.attempts = match self.config.send.mode {
             // An empty list means that the number of attempts is unknown.
@@ -142,14 +170,13 @@ impl LogWorkload {
         cx.stats.count_send(outcome);
         cx.cluster.open_sends = cx.cluster.open_sends.saturating_sub(1);
         if outcome == Outcome::Ok {
-            let side = self.workers[worker].plan.side;
-            cx.cluster.acknowledged_to(side, op.partition, cx.now_ns);
+            cx.cluster.acknowledged(op.partition, cx.now_ns);
             cx.cluster.acknowledged_send(op.partition, op.sent_ns);
             if let Some(embedding) = &mut self.embedding {
                 embedding.acknowledged.push((op.partition, op.value));
             }
         }
-        self.after_send(worker, op.partition, outcome, cx);
+        outcome
     }
 
     fn after_send(&mut self, worker: usize, partition: i32, outcome: Outcome, cx: &mut Cx) {
@@ -217,14 +244,13 @@ impl LogWorkload {
 
     fn send_line(
         &self,
-        worker: usize,
+        actor: record::Actor,
         op: &SendOp,
         kind: OpType,
         offset: Option<i64>,
-        cx: &Cx,
     ) -> Op {
         let (key, value) = (self.key(op.partition), op.value);
-        let (actor, acks) = (self.actor(worker, op.node, cx), self.config.send.acks);
+        let acks = self.config.send.acks;
         record::send(actor, kind, "send", SendMop { key, offset, value }, acks)
     }
 
@@ -238,7 +264,7 @@ impl LogWorkload {
     }
 }
 
-fn classify(result: Reply, acks: i16) -> AttemptResult {
+pub(super) fn classify(result: Reply, acks: i16) -> AttemptResult {
     let with = |outcome, offset, error, retry| AttemptResult {
         outcome,
         offset,

@@ -1,7 +1,7 @@
 //! Detects when the cluster has settled after the faults are healed.
 //!
 //! The cluster has settled when all brokers report the same leaders and epochs, with full ISRs, for
-//! one second.
+//! one second. A sole broker that was never restarted has nobody to disagree with, so it need not wait.
 
 use plimsoll_checkers::history::Observation;
 use plimsoll_checkers::history::events::Settled;
@@ -25,6 +25,10 @@ impl LogWorkload {
             self.final_phases.stable = None;
             return;
         };
+        if cx.settings.brokers().count() == 1 && cx.cluster.incarnation(0) == 1 {
+            self.final_phases.stable = Some((cx.now_ns, agreement));
+            return self.settled(cx);
+        }
         match &self.final_phases.stable {
             Some((since, before)) if *before == agreement => {
                 if oldest >= since + STABLE_NS {

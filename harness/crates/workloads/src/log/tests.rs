@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use plimsoll_checkers::Anomaly;
 use plimsoll_checkers::history::error_code::{OFFSET_OUT_OF_RANGE, OUT_OF_ORDER_SEQUENCE_NUMBER};
+use plimsoll_checkers::history::events::{ScenarioIncomplete, Stall};
 use plimsoll_checkers::history::{History, Observation, Op, OpType, Process, Value};
 use plimsoll_engine::session::{
     Command, Driver, Event, FaultStep, NodeInfo, NodeReport, Placement, ReplicaReport, Session,
@@ -13,7 +14,7 @@ use plimsoll_kafka_client::messages::{
     Fetched, Metadata, NewTopic, PartitionMetadata, RecordFormat, Request,
 };
 use plimsoll_nemesis::faults::{Fault, Kill, KillMode, TargetRole, TargetSelector};
-use plimsoll_nemesis::schedule::script::{Action, Condition, Span, Wait, numbered};
+use plimsoll_nemesis::schedule::script::{Action, ClientsAction, Condition, Span, Wait, numbered};
 use plimsoll_nemesis::schedule::{Script, StepSource};
 
 use super::*;
@@ -40,6 +41,8 @@ struct FakeCluster {
     preferred_replica: Option<i32>,
     /// The error code with which followers respond to a consumer that the leader has sent there.
     follower_error: Option<i16>,
+    /// How long the client library takes to close, in milliseconds. Sends take 1 ms.
+    close_ms: u64,
 }
 
 impl FakeCluster {
@@ -56,6 +59,7 @@ impl FakeCluster {
             sequences: vec![],
             preferred_replica: None,
             follower_error: None,
+            close_ms: 5,
         }
     }
 
@@ -311,6 +315,13 @@ fn drive_until(
         session.step(now, event, &mut out);
         for command in out.drain(..) {
             match command {
+                Command::Send {
+                    client, request, ..
+                } if request.is::<ClientsAction>() => {
+                    let is_close = request.downcast_ref() == Some(&ClientsAction::Close);
+                    let at = now + if is_close { fake.close_ms * MS } else { MS };
+                    put(&mut queue, at, Event::reply(client, Ok(Response::Written)));
+                }
                 Command::Send {
                     client,
                     node,
@@ -787,5 +798,63 @@ fn a_scenario_records_that_writes_did_not_resume_without_any_fault() {
         assert!(drive_until(200_000 * MS, &mut session, &mut fake, &mut ops));
         let is_unrecovered = |op: &Op| op.value.to_json()["stall"].is_string();
         assert_eq!(ops.iter().any(is_unrecovered), expected);
+    }
+}
+
+/// Starts a library after 100 ms, gives it a burst of 300 records, and closes it at once.
+fn run_controlled_library(close_ms: u64) -> Vec<Op> {
+    let steps = numbered([
+        Action::Sleep(Span::Millis(100)),
+        Action::Clients(ClientsAction::Start),
+        Action::Burst(300),
+        Action::Clients(ClientsAction::Close),
+    ]);
+    let mut config = config(0, false);
+    config.send.mode = SendMode::Library { may_resend: false };
+    let settings = SessionSettings {
+        time_limit_ms: 30_000,
+        ..settings()
+    };
+    let workload = LogWorkload::new(config, &settings);
+    let script = Script::new(StepSource::Listed(steps.collect()));
+    let mut fake = FakeCluster {
+        close_ms,
+        ..FakeCluster::healthy()
+    };
+    let mut ops = Vec::new();
+    drive(
+        &mut Session::new(workload, settings, script),
+        &mut fake,
+        &mut ops,
+    );
+    ops
+}
+
+fn stall(ops: &[Op]) -> Option<Stall> {
+    ops.iter().find_map(ScenarioIncomplete::from_op)?.stall
+}
+
+#[test]
+fn a_library_sends_only_between_its_start_and_its_close_and_gets_a_burst_at_once() {
+    let ops = run_controlled_library(5);
+    let first = ops.iter().find(|op| op.f == "send").unwrap();
+    assert!(first.time >= 100 * MS);
+    let close = ops.iter().position(|op| op.f == "close").unwrap();
+    let (before, after) = ops.split_at(close);
+    assert!(sends(before, OpType::Invoke) >= sends(before, OpType::Ok) + 300);
+    assert_eq!(sends(after, OpType::Invoke), 0);
+    assert_eq!(sends(&ops, OpType::Ok), sends(&ops, OpType::Invoke));
+    assert_eq!(stall(&ops), None);
+    History::new(None, ops).expect("the journal validates");
+}
+
+#[test]
+fn a_close_that_leaves_sends_open_or_never_returns_is_a_stall_of_the_producer() {
+    for (close_ms, result) in [(0, OpType::Ok), (3_600_000, OpType::Info)] {
+        let ops = run_controlled_library(close_ms);
+        let close = ops.iter().rfind(|op| op.f == "close").unwrap();
+        assert_eq!((close.kind, stall(&ops)), (result, Some(Stall::Producer)));
+        assert!(ops.iter().any(|op| op.f == "barrier"));
+        History::new(None, ops).expect("the journal validates");
     }
 }

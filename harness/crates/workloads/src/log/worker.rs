@@ -24,6 +24,18 @@ pub struct SendOp {
 }
 
 impl SendOp {
+    /// Returns a send without a sequence number that has had no attempt.
+    pub fn new(partition: i32, value: i64, now_ns: u64) -> Self {
+        Self {
+            partition,
+            value,
+            sequence: None,
+            attempts: Vec::new(),
+            node: None,
+            sent_ns: now_ns,
+        }
+    }
+
     /// Returns the outcome of the operation, given that of its last attempt.
     pub fn outcome(&self, last: Outcome) -> Outcome {
         let any_indeterminate = self.attempts.iter().any(|a| a.outcome == Outcome::Info);

@@ -16,6 +16,8 @@ pub(super) struct Assignment {
     /// The number of the event that assigned each partition.
     pub partitions: BTreeMap<TopicPartition, u64>,
     pub events: u64,
+    /// Whether the member's last poll returned records, and it has not begun another.
+    pub holds_records: bool,
     /// Events arrive during other operations, so they need their own process.
     ops: ClientProcess,
 }
@@ -25,6 +27,7 @@ impl Assignment {
         Self {
             partitions: BTreeMap::new(),
             events: 0,
+            holds_records: false,
             ops,
         }
     }

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use plimsoll_checkers::history::member::CLOSE;
 use plimsoll_checkers::history::{Records, Value};
-use plimsoll_engine::session::key;
+use plimsoll_engine::session::{ClientStage, key};
 use plimsoll_engine::system::Instance;
 use plimsoll_engine::tasks::{ClientProcess, OpenOp};
 use plimsoll_kafka_client::messages::TopicPartition;
@@ -35,12 +35,17 @@ pub(crate) trait MemberLoop: 'static {
     /// `client.id` and the user's settings to each client that has any.
     fn hello(&self, instance: &str) -> Hello;
 
-    /// Drives one incarnation. `Ok` closes the client, and an error kills it. Either way the
-    /// instance restarts, unless the error is a refusal or a protocol violation.
+    /// Drives one incarnation, until it [must close](Member::must_close) at the latest. `Ok` closes the client,
+    /// and an error kills it. Either way the instance restarts, unless the error is a refusal or a protocol
+    /// violation.
     async fn run(&self, member: &mut Member) -> Result<(), AdapterError>;
 
-    /// Closes the client after [`Self::run`]. By default, it gives up on one that does not respond.
+    /// Closes the client after [`Self::run`]. By default, it gives up on one that does not respond,
+    /// unless the close is what the scenario tests.
     async fn close(&self, member: &mut Member) -> Result<(), AdapterError> {
+        if member.must_close() {
+            return member.close().await;
+        }
         timeout(CLOSE_LIMIT, member.close()).await.unwrap_or(Ok(()))
     }
 }
@@ -55,9 +60,32 @@ pub(crate) struct Member {
     /// Determined by the seed, the instance and the incarnation.
     pub rng: ChaCha8Rng,
     assignment: Rc<RefCell<Assignment>>,
+    /// Whether it was started after the scenario closed the clients, to process the rest of the input.
+    is_successor: bool,
 }
 
 impl Member {
+    /// Returns whether the scenario has asked the member to close its client.
+    pub fn must_close(&self) -> bool {
+        !self.is_successor && self.cx.tasks.control().stage >= ClientStage::Closing
+    }
+
+    /// Polls once, and records that. With a `batch` size, the adapter uses the library's call for many
+    /// records.
+    pub async fn poll(
+        &mut self,
+        timeout: Duration,
+        batch: Option<u32>,
+    ) -> Result<Vec<ConsumedRecord>, AdapterError> {
+        self.assignment.borrow_mut().holds_records = false;
+        let op = self.ops.invoke("poll", Value::Poll(None));
+        let result = self.adapter.poll_batch(timeout, batch).await;
+        complete(op, &result, |records| Value::Poll(Some(polled(records))));
+        let has_records = result.as_ref().is_ok_and(|records| !records.is_empty());
+        self.assignment.borrow_mut().holds_records = has_records;
+        result
+    }
+
     /// Subscribes to the input topic.
     pub async fn subscribe(&mut self) -> Result<(), AdapterError> {
         self.adapter.subscribe(&[&self.cx.config.input.name]).await

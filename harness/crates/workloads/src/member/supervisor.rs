@@ -1,6 +1,6 @@
 //! Connects to each incarnation of each instance, runs the member loop, and ends the process.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::process::Command;
 use std::rc::Rc;
@@ -9,9 +9,10 @@ use std::time::Duration;
 use anyhow::{Context, Result, anyhow};
 use plimsoll_checkers::history::Value;
 use plimsoll_checkers::history::member::{CONNECT, Connected, DISCONNECT};
-use plimsoll_engine::session::Phase;
+use plimsoll_engine::session::{ClientStage, Phase};
 use plimsoll_engine::system::{Launch, Pipes};
 use plimsoll_kafka_client::messages::TopicPartition;
+use plimsoll_nemesis::schedule::script::ClientsAction;
 use rand::SeedableRng;
 use rand::rngs::ChaCha8Rng;
 use serde_json::json;
@@ -20,7 +21,7 @@ use tokio::sync::Mutex;
 
 use super::{Assignment, Incarnation, Member, MemberLoop};
 use crate::clients::library::{Adapter, AdapterError, ErrorKind, Feature, Hello, PROTOCOL};
-use crate::pipeline::PipelineContext;
+use crate::pipeline::{PipelineContext, until};
 
 /// How long a process may outlive its client or its stdout.
 const EXIT_LIMIT: Duration = Duration::from_secs(5);
@@ -45,6 +46,10 @@ pub struct Supervisor {
     config: Rc<MemberConfig>,
     /// The assignments of the connected members, by instance number.
     assignments: Rc<RefCell<BTreeMap<usize, Rc<RefCell<Assignment>>>>>,
+    /// The numbers of the instances that have created a client at least once.
+    started: Rc<RefCell<BTreeSet<usize>>>,
+    /// The number of members that a `close` step must wait for.
+    unclosed: Rc<Cell<usize>>,
 }
 
 impl Supervisor {
@@ -53,6 +58,8 @@ impl Supervisor {
         Self {
             config: Rc::new(config),
             assignments: Rc::default(),
+            started: Rc::default(),
+            unclosed: Rc::default(),
         }
     }
 
@@ -81,7 +88,30 @@ impl Supervisor {
             }
             Ok(())
         });
+        cx.tasks.spawn(self.clone().confirm_steps(cx.clone()));
         launch
+    }
+
+    /// Tells the scenario when the members have started, and when they have closed.
+    async fn confirm_steps(self, cx: PipelineContext) -> Result<()> {
+        let tasks = &cx.tasks;
+        let regular = cx.instances.iter().filter(|instance| !instance.is_spare());
+        let count = regular.count();
+        tasks.clients_reached(ClientStage::Starting).await;
+        until(|| self.started.borrow().len() >= count).await;
+        tasks.confirm(|control| control.complete(ClientsAction::Start));
+        tasks.clients_reached(ClientStage::Closing).await;
+        until(|| self.unclosed.get() == 0).await;
+        tasks.confirm(|control| control.complete(ClientsAction::Close));
+        Ok(())
+    }
+
+    /// Returns whether every member is done with the records that it has received.
+    pub(crate) fn is_idle(&self) -> bool {
+        let assignments = self.assignments.borrow();
+        !assignments
+            .values()
+            .any(|assignment| assignment.borrow().holds_records)
     }
 
     /// Returns the partitions that any member considers its own.
@@ -93,12 +123,35 @@ impl Supervisor {
             .collect()
     }
 
+    /// Holds back the handshake, which creates the client, for as long as the scenario wants no clients.
+    /// The drain needs members in any case.
     async fn supervise(
         &self,
         cx: &PipelineContext,
         member_loop: &impl MemberLoop,
         pipes: Pipes,
     ) -> Result<()> {
+        tokio::select! {
+            () = cx.tasks.clients_reached(ClientStage::Starting) => {}
+            () = cx.tasks.reached(Phase::Settle) => {}
+        }
+        if cx.tasks.control().stage >= ClientStage::Closing {
+            cx.tasks.reached(Phase::Settle).await;
+            return self.connect_and_run(cx, member_loop, pipes).await;
+        }
+        self.unclosed.update(|count| count + 1);
+        let result = self.connect_and_run(cx, member_loop, pipes).await;
+        self.unclosed.update(|count| count - 1);
+        result
+    }
+
+    async fn connect_and_run(
+        &self,
+        cx: &PipelineContext,
+        member_loop: &impl MemberLoop,
+        pipes: Pipes,
+    ) -> Result<()> {
+        let is_successor = cx.tasks.control().stage >= ClientStage::Closing;
         let incarnation = Incarnation {
             instance: pipes.instance,
             number: pipes.incarnation,
@@ -113,8 +166,7 @@ impl Supervisor {
         let adapter = match Adapter::connect(stdin, stdout, &hello, on_rebalance).await {
             Ok(adapter) => adapter,
             Err(mut error) => {
-                // The same settings worked during setup, so a fault has disturbed this start.
-                if error.kind == ErrorKind::Unsupported && cx.tasks.phase() > Phase::Setup {
+                if error.kind == ErrorKind::Unsupported && self.may_disturb_start(cx) {
                     error.kind = ErrorKind::Fatal;
                 }
                 return end(&incarnation, Err(error)).await;
@@ -123,8 +175,10 @@ impl Supervisor {
         let mut features = member_loop.features();
         features.extend(cx.config.format.variation.map(|_| Feature::Headers));
         adapter.ready().require(&features)?;
+        let number = incarnation.instance.number();
+        self.started.borrow_mut().insert(number);
         let mut rng = ChaCha8Rng::seed_from_u64(cx.tasks.settings().seed);
-        rng.set_stream((incarnation.instance.number() as u64) << 32 | incarnation.number);
+        rng.set_stream((number as u64) << 32 | incarnation.number);
         let mut member = Member {
             adapter,
             ops: cx.tasks.process(name),
@@ -132,10 +186,23 @@ impl Supervisor {
             incarnation,
             rng,
             assignment,
+            is_successor,
         };
         let result = self.run(member_loop, &mut member, &hello).await;
+        if result.is_ok() && member.must_close() {
+            // The successor need not wait for the backoff that follows an unexpected exit.
+            member.incarnation.instance.kill(Duration::ZERO);
+            return Ok(());
+        }
         // Stdin stays open until here, because closing it makes the adapter commit and leave.
         end(&member.incarnation, result).await
+    }
+
+    /// Returns whether a fault can explain that a library refuses its settings. Either they have worked
+    /// before, or a later attempt without faults will show.
+    fn may_disturb_start(&self, cx: &PipelineContext) -> bool {
+        let has_worked = !self.started.borrow().is_empty();
+        cx.tasks.phase() > Phase::Setup && (has_worked || cx.tasks.has_faults())
     }
 
     async fn run(

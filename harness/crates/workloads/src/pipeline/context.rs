@@ -31,6 +31,8 @@ pub(super) struct Observed {
     pub listed_groups: BTreeMap<String, bool>,
     /// The state and the members of the subject's group.
     pub state: Option<GroupState>,
+    /// Whether the session has been told of the group.
+    pub is_reported: bool,
     /// Its committed offsets in the input.
     pub committed: Offsets,
     /// By partition of any topic, the offset after the last record that an instance has fetched.

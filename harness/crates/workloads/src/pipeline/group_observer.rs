@@ -117,6 +117,7 @@ async fn observe_members(cx: &PipelineContext, node: NodeIndex, group: &str) {
     cx.tasks
         .with_cluster(move |cluster| cluster.observe_group(report, now_ns))
         .await;
+    cx.observed.borrow_mut().is_reported = true;
 }
 
 /// Returns the broker that `--fault-target coordinator` hits. The coordinators of the group and of the
@@ -155,10 +156,15 @@ async fn fetch_offsets(
 
 /// Returns the state of a group, whichever protocol it uses.
 async fn describe(cx: &PipelineContext, node: NodeIndex, group: &str) -> Option<GroupState> {
-    for request in [
+    let mut requests = [
         GroupRequest::DescribeClassic,
         GroupRequest::DescribeConsumer,
-    ] {
+    ];
+    // Only a KIP-848 group has an epoch.
+    if cx.group_state().is_some_and(|state| state.epoch.is_some()) {
+        requests.reverse();
+    }
+    for request in requests {
         // DescribeGroups reports a KIP-848 group as dead.
         if let GroupResponse::Described(found) =
             cx.input.group_call(node, request(group.to_owned())).await?

@@ -56,6 +56,7 @@ pub use self::other_topics::Declared;
 use self::output::OutputReader;
 pub use self::output::{OutputChoice, OutputProperties};
 pub use self::pacing::REQUEST_TIMEOUT;
+pub(crate) use self::pacing::until;
 pub use self::subject::Subject;
 use self::topic::Topic;
 use crate::{PipelineKind, WorkloadChoice};
@@ -111,6 +112,8 @@ pub struct PipelineConfig {
     pub declared: Declared,
     /// Whether the faults wait for the subject's first output, and not only for its group.
     pub warms_up: bool,
+    /// Whether the run cannot change any leader or coordinator, so that each is looked up only once.
+    pub is_steady: bool,
 }
 
 impl PipelineConfig {

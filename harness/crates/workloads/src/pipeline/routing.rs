@@ -27,13 +27,22 @@ pub(super) fn spawn(cx: &PipelineContext) {
         for topic in cx.topics().map(Rc::clone) {
             let mut recorded = EndOffsets::default();
             cx.repeat(SLOW_INTERVAL, async move |cx| {
-                topic.refresh_metadata(node).await;
-                poll_ends(cx, &topic, node, &mut recorded).await;
+                if !cx.config.is_steady || !topic.has_leaders() {
+                    topic.refresh_metadata(node).await;
+                }
+                let ends = poll_ends(cx, &topic, node).await;
+                if !ends.hw.is_empty() && ends != recorded {
+                    cx.tasks.record(ends.to_op());
+                    recorded = ends;
+                }
             });
         }
         let votes = Rc::clone(&votes);
         cx.repeat(COORDINATOR_INTERVAL, async move |cx| {
             for key in coordinator_keys(cx) {
+                if cx.config.is_steady && cx.observed.borrow().coordinators.contains_key(&key) {
+                    continue;
+                }
                 let vote = find_coordinator(cx, node, &key).await;
                 let mut votes = votes.borrow_mut();
                 let votes_on_key = votes.entry(key.clone()).or_default();
@@ -44,18 +53,25 @@ pub(super) fn spawn(cx: &PipelineContext) {
     }
 }
 
-/// Polls the end offsets of the partitions that `node` leads, and records them if they have changed.
-async fn poll_ends(
-    cx: &PipelineContext,
-    topic: &Topic,
-    node: NodeIndex,
-    recorded: &mut EndOffsets,
-) {
+/// Polls the end offsets of all topics now, instead of waiting for their next turn.
+pub(super) async fn refresh_ends(cx: &PipelineContext) {
+    for topic in cx.topics() {
+        if !topic.has_leaders() {
+            topic.refresh_all_metadata().await;
+        }
+        for node in cx.brokers() {
+            poll_ends(cx, topic, node).await;
+        }
+    }
+}
+
+/// Polls the end offsets of the partitions that `node` leads.
+async fn poll_ends(cx: &PipelineContext, topic: &Topic, node: NodeIndex) -> EndOffsets {
     let led: Vec<i32> = (0..topic.partitions)
         .filter(|partition| topic.leader(*partition) == Some(node))
         .collect();
     if led.is_empty() {
-        return;
+        return EndOffsets::default();
     }
     let ends = EndOffsets {
         hw: topic.ends(node, &led, Isolation::ReadUncommitted).await,
@@ -64,10 +80,7 @@ async fn poll_ends(
     let latest = &mut cx.observed.borrow_mut().ends;
     latest.hw.extend(ends.hw.clone());
     latest.lso.extend(ends.lso.clone());
-    if !ends.hw.is_empty() && ends != *recorded {
-        cx.tasks.record(ends.to_op());
-        *recorded = ends;
-    }
+    ends
 }
 
 /// Returns the subject's group, if it is known, and its transactional ids.
@@ -92,6 +105,13 @@ pub(super) async fn find_coordinator(
     match cx.input.group_call(node, request).await? {
         GroupResponse::Coordinator(broker) => cx.input.node_index(broker.id),
         _ => None,
+    }
+}
+
+/// Adopts the coordinator that one broker names, unless one is known.
+pub(super) fn adopt_first_coordinator(cx: &PipelineContext, key: CoordinatorKey, node: NodeIndex) {
+    if !cx.observed.borrow().coordinators.contains_key(&key) {
+        update_coordinator(cx, key, &Votes::from([(0, Some(node))]));
     }
 }
 

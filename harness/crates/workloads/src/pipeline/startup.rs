@@ -4,12 +4,13 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use anyhow::{Result, bail};
+use plimsoll_engine::session::ClientStage;
 use plimsoll_kafka_client::messages::groups::CoordinatorKey;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::feeder::Feeder;
 use super::group_observer::{is_rebalancing, owned};
-use super::pacing::POLL_INTERVAL;
+use super::pacing::{POLL_INTERVAL, QUICK_INTERVAL, until};
 use super::topic::Topic;
 use super::{PipelineContext, final_read, other_topics, routing};
 use crate::PipelineKind;
@@ -38,7 +39,7 @@ pub(super) async fn await_cluster(cx: &PipelineContext) -> Result<()> {
                 limit.as_secs()
             );
         }
-        sleep(POLL_INTERVAL).await;
+        sleep(QUICK_INTERVAL).await;
     }
     if let Some((key, _)) = cx.end_offsets().hw.iter().find(|(_, end)| **end > 0) {
         bail!(
@@ -52,8 +53,9 @@ pub(super) async fn await_cluster(cx: &PipelineContext) -> Result<()> {
 async fn cluster_obstacle(cx: &PipelineContext) -> Option<String> {
     // The first lookup makes Kafka create the internal topic.
     let any_group = CoordinatorKey::Group("plimsoll".to_owned());
-    for key in routing::coordinator_keys(cx).into_iter().chain([any_group]) {
-        if routing::find_coordinator(cx, 0, &key).await.is_none() {
+    let own_keys = routing::coordinator_keys(cx);
+    for key in own_keys.iter().chain([&any_group]) {
+        let Some(node) = routing::find_coordinator(cx, 0, key).await else {
             let (kind, prefix) = match key {
                 CoordinatorKey::Group(_) => ("group", "offsets.topic"),
                 CoordinatorKey::Transaction(_) => ("transaction", "transaction.state.log"),
@@ -61,8 +63,12 @@ async fn cluster_obstacle(cx: &PipelineContext) -> Option<String> {
             return Some(format!(
                 "it has no {kind} coordinator; check that {prefix}.replication.factor does not exceed the number of brokers"
             ));
+        };
+        if own_keys.contains(key) {
+            routing::adopt_first_coordinator(cx, key.clone(), node);
         }
     }
+    routing::refresh_ends(cx).await;
     let ends = cx.end_offsets().hw;
     let mut keys = cx.topics().flat_map(|topic| topic.keys());
     if let Some(key) = keys.find(|key| !ends.contains_key(key)) {
@@ -73,8 +79,13 @@ async fn cluster_obstacle(cx: &PipelineContext) -> Option<String> {
         .await
 }
 
-/// Feeds probes until the subject processes them and all its instances have joined.
+/// Feeds probes until the subject processes them and all its instances have joined, unless a step starts it.
 pub(super) async fn await_subject(cx: &PipelineContext, feeder: &mut Feeder) -> Result<()> {
+    if cx.tasks.control().stage == ClientStage::Absent {
+        // A step that waits for consumers must know that it is waiting for the commits of a group.
+        until(|| cx.observed.borrow().is_reported).await;
+        return Ok(());
+    }
     await_members(cx).await?;
     await_consumption(cx, feeder).await?;
     let consuming_since = Instant::now();
@@ -130,8 +141,17 @@ async fn probe(cx: &PipelineContext, feeder: &mut Feeder) -> Result<()> {
             );
         }
     }
-    sleep(PROBE_INTERVAL).await;
+    let _ = timeout(PROBE_INTERVAL, until(|| are_members_working(cx))).await;
     require_running(cx)
+}
+
+/// Returns whether the members that the harness drives have all joined, and need no further probe.
+fn are_members_working(cx: &PipelineContext) -> bool {
+    let has_output = cx.output.is_none() || cx.output_count() > 0;
+    cx.config.kind != PipelineKind::App
+        && cx.has_committed()
+        && has_output
+        && join_grace(cx).is_zero()
 }
 
 /// Holds back the input of a control run until all instances have joined. A rebalance would lose state

@@ -47,6 +47,12 @@ pub trait Subject: 'static {
         false
     }
 
+    /// Returns whether it is known to be done with every record that it has received. Otherwise only a
+    /// quiet period shows that.
+    fn is_idle(&self) -> bool {
+        false
+    }
+
     /// Returns whether it may still hold outputs in a buffer after it has committed their inputs.
     fn may_hold_outputs(&self) -> bool {
         false

@@ -206,6 +206,11 @@ impl Topic {
         self.node_index(newest.leader)
     }
 
+    /// Returns whether the leader of every partition is known.
+    pub fn has_leaders(&self) -> bool {
+        (0..self.partitions).all(|partition| self.leader(partition).is_some())
+    }
+
     pub fn node_index(&self, id: i32) -> Option<NodeIndex> {
         self.tasks
             .settings()

@@ -9,6 +9,7 @@ use plimsoll_engine::runner::real::{
 use plimsoll_engine::session::{ClientId, NodeIndex, Payload};
 use plimsoll_kafka_client::KafkaClient;
 use plimsoll_kafka_client::messages::Request;
+use plimsoll_nemesis::schedule::script::ClientsAction;
 
 use super::changing_topics::ChangingTopics;
 use super::producers::{LibraryPlan, Producers};
@@ -23,6 +24,8 @@ pub struct LogTransport {
     workers: Vec<(ClientPool<KafkaClient>, Vec<ClientId>)>,
     library: Option<LibraryPlan>,
     producers: Producers,
+    /// The runner's inputs, once the run has begun.
+    messages: Option<Messages>,
     changing_topics: Option<(ChangingTopics, KafkaClient)>,
 }
 
@@ -35,6 +38,7 @@ impl LogTransport {
             workers: Vec::new(),
             library,
             producers: Producers::default(),
+            messages: None,
             changing_topics: None,
         }
     }
@@ -64,6 +68,7 @@ impl Transport for LogTransport {
         messages: &'a Messages,
     ) -> LocalFuture<'a, Result<(), String>> {
         Box::pin(async move {
+            self.messages = Some(messages.clone());
             let changing_topics = self.changing_topics.take();
             if let Some(library) = &self.library {
                 let started = Producers::start(library, network, messages).await;
@@ -81,6 +86,11 @@ impl Transport for LogTransport {
     }
 
     fn send(&mut self, client: ClientId, node: NodeIndex, request: Payload, timeout: Duration) {
+        if let Some(action) = request.downcast_ref::<ClientsAction>()
+            && let Some(messages) = &self.messages
+        {
+            return self.producers.control(client, *action, messages.clone());
+        }
         match request.downcast_ref() {
             Some(Request::Produce(produce)) if self.producers.serves(client) => {
                 self.producers.send(client, produce.clone())

@@ -19,7 +19,7 @@ use plimsoll_checkers::history::Header;
 use plimsoll_checkers::history::txn::{READ_COMMITTED, READ_UNCOMMITTED};
 use plimsoll_engine::system::Launch;
 use plimsoll_engine::tasks::LocalFuture;
-use tokio::time::{Instant, sleep};
+use tokio::time::timeout;
 
 pub use self::config::{AfterAbort, TxnConfig, TxnFaults};
 use self::ending::Endings;
@@ -27,7 +27,7 @@ use self::reader::Reader;
 use self::table::Table;
 use crate::clients::library::{Adapter, AdapterError, ErrorKind, Feature, Hello, PROTOCOL};
 use crate::member::{Member, MemberLoop, Supervisor};
-use crate::pipeline::{PipelineContext, Subject};
+use crate::pipeline::{PipelineContext, Subject, until};
 use crate::transport::{LibraryChild, LibraryPlan};
 
 const POLL_TIMEOUT: Duration = Duration::from_millis(500);
@@ -46,6 +46,8 @@ pub struct TxnSubject {
     serial: Cell<u32>,
     /// How many transactional ids each instance has given up.
     retired_ids: RefCell<BTreeMap<String, u32>>,
+    /// Whether the wait for the members has ended.
+    has_drained: Cell<bool>,
 }
 
 impl TxnSubject {
@@ -60,6 +62,7 @@ impl TxnSubject {
             table: OnceCell::new(),
             serial: Cell::new(0),
             retired_ids: RefCell::default(),
+            has_drained: Cell::new(false),
         }
     }
 
@@ -132,8 +135,13 @@ impl Subject for TxnSubject {
         vec![self.transactional_id("app-1")]
     }
 
+    fn is_idle(&self) -> bool {
+        self.supervisor.is_idle()
+    }
+
     /// Waits until open transactions have ended or count as hanging, and then for the readers.
     fn after_drain<'a>(&'a self, cx: &'a PipelineContext) -> LocalFuture<'a, Result<()>> {
+        self.has_drained.set(true);
         Box::pin(async move {
             wait_until(self.config.recorded().hanging_limit_ms(), || {
                 !cx.has_open_transactions()
@@ -180,8 +188,5 @@ fn fails_the_run(error: &AdapterError) -> bool {
 }
 
 async fn wait_until(limit_ms: u64, is_done: impl Fn() -> bool) {
-    let deadline = Instant::now() + Duration::from_millis(limit_ms);
-    while !is_done() && Instant::now() < deadline {
-        sleep(POLL_INTERVAL).await;
-    }
+    let _ = timeout(Duration::from_millis(limit_ms), until(is_done)).await;
 }

@@ -16,7 +16,7 @@ use super::{
     AfterAbort, POLL_INTERVAL, POLL_TIMEOUT, TxnFaults, TxnSubject, fails_the_run, output,
 };
 use crate::clients::library::{AdapterError, ConsumedRecord, ErrorKind, Hello};
-use crate::member::{Member, complete, polled};
+use crate::member::{Member, complete};
 
 /// The coordinator looks for expired transactions only periodically.
 const EXPIRY_MARGIN: Duration = Duration::from_millis(1500);
@@ -25,21 +25,28 @@ const FENCE_LIMIT: Duration = Duration::from_secs(30);
 
 type Result<T> = std::result::Result<T, AdapterError>;
 
-/// Processes the input until the client must be restarted.
+/// Processes the input until the client must be closed or restarted.
 pub(super) async fn run(subject: &TxnSubject, member: &mut Member) -> Result<()> {
     // This ends the previous incarnation's transaction, so it precedes the fetch of the offsets.
     while let Err(error) = member.adapter.init_transactions().await {
         if error.kind != ErrorKind::Retriable {
             return Err(error);
         }
+        if member.must_close() {
+            return Ok(());
+        }
         sleep(POLL_INTERVAL).await;
     }
     member.subscribe().await?;
     let instance = member.incarnation.instance.name().to_owned();
     let mut transactions = member.cx.tasks.process(&instance);
-    loop {
+    while !member.must_close() {
         sleep(POLL_INTERVAL).await;
         let inputs = poll(member).await?;
+        // The final read would miss a transaction that began now.
+        if subject.has_drained.get() {
+            continue;
+        }
         if inputs.is_empty() || process(subject, member, &mut transactions, &inputs).await? {
             continue;
         }
@@ -53,17 +60,15 @@ pub(super) async fn run(subject: &TxnSubject, member: &mut Member) -> Result<()>
                     .borrow_mut()
                     .entry(instance)
                     .or_default() += 1;
-                return Ok(());
+                break;
             }
         }
     }
+    Ok(())
 }
 
 async fn poll(member: &mut Member) -> Result<Vec<ConsumedRecord>> {
-    let op = member.ops.invoke("poll", Value::Poll(None));
-    let result = member.adapter.poll(POLL_TIMEOUT).await;
-    complete(op, &result, |records| Value::Poll(Some(polled(records))));
-    match result {
+    match member.poll(POLL_TIMEOUT, None).await {
         Err(error) if error.kind == ErrorKind::Other => Ok(Vec::new()),
         result => result.inspect(|_| member.cx.tasks.count_read()),
     }

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::clients::ClientProgress;
 use super::node_state::NodeState;
 use super::numbering::Numbering;
+use crate::session::client_control::ClientControl;
 use crate::session::group::{ApplicationOrders, ApplicationReport, GroupReport, GroupTracker};
 use crate::session::membership::MemberEvent;
 use crate::session::node::{NodeIndex, NodeInfo};
@@ -22,6 +23,8 @@ pub struct ObservedCluster {
     pub backup: Vec<String>,
     /// Whether a step has asked the workload to send no records.
     pub is_idle: bool,
+    /// What steps have asked of the clients under test.
+    pub control: ClientControl,
     /// The number of sends that have no result yet, if the workload counts them.
     pub open_sends: u64,
     /// Whether the scenario ended before its first fault, because the system made no progress.
@@ -39,6 +42,7 @@ impl ObservedCluster {
             group: GroupTracker::default(),
             backup: Vec::new(),
             is_idle: false,
+            control: ClientControl::default(),
             open_sends: 0,
             has_stalled_early: false,
         }

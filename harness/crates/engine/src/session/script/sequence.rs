@@ -9,7 +9,9 @@ use std::fmt::Display;
 use plimsoll_checkers::history::events::{FaultPlan, StepOutcome};
 use plimsoll_nemesis::faults::{Fault, FaultKind, Operation, OperationKind, TargetSelector};
 use plimsoll_nemesis::schedule::GeneratedSteps;
-use plimsoll_nemesis::schedule::script::{Action, Condition, Feed, NodeGroup, Span, Step, Wait};
+use plimsoll_nemesis::schedule::script::{
+    Action, ClientsAction, Condition, Feed, NodeGroup, Span, Step, Wait,
+};
 use serde_json::json;
 
 use super::context::{Progress, StepContext, StepFailure};
@@ -24,6 +26,9 @@ use crate::session::MS;
 pub(super) const LEADER_OBSERVATION_MS_MAX: u64 = 5_000;
 /// How long the workload may take for one of its own steps.
 const WORKLOAD_STEP_MS_MAX: u64 = 180_000;
+/// How long a step waits for the clients to close. A fault can rightly hold them until it is healed, so
+/// the scenario then goes on, and the workload waits for the rest.
+pub(super) const CLOSE_MS_MAX: u64 = 10_000;
 /// How long a caller's heal waits for the first hit of a request fault. Clients send in the background.
 const HIT_GRACE_MS: u64 = 5_000;
 
@@ -144,6 +149,8 @@ impl Sequence {
             Action::Meanwhile(body) => Ok(unread_outcome(json!({ "meanwhile": body.len() }))),
             Action::Feed(feed) => Ok(order_feed(*feed, context)),
             Action::Mirror(goal) => self.await_workload(&step.action, goal, context),
+            Action::Clients(action) => self.control_clients(*action, context),
+            Action::Burst(count) => self.burst(*count, context),
         }
     }
 
@@ -367,22 +374,71 @@ impl Sequence {
         if is_new {
             workload.begin(action);
         }
-        let Some(obstacle) = workload.obstacle() else {
-            return Ok(Progress::Done(StepOutcome::Waited {
-                condition: serde_json::Value::Null,
-                waited_for: goal.to_string(),
-                waited_ms,
-                timed_out: None,
-            }));
-        };
-        if waited_ms > WORKLOAD_STEP_MS_MAX {
-            let seconds = waited_ms / 1000;
-            return Err(StepFailure::new(format!(
-                "timed out after {seconds} s: {obstacle}"
-            )));
-        }
-        Ok(context.check_again())
+        let obstacle = workload.obstacle().map(str::to_owned);
+        await_goal(goal, obstacle.as_deref(), waited_ms, context)
     }
+
+    fn control_clients(
+        &mut self,
+        action: ClientsAction,
+        context: &mut StepContext<'_>,
+    ) -> Result<Progress, StepFailure> {
+        let waited_ms = self.elapsed_ms(context);
+        let control = &mut context.cluster.control;
+        control.order(action);
+        let obstacle = control
+            .is_pending(action)
+            .then_some("a client has not responded");
+        if action == ClientsAction::Close && waited_ms >= CLOSE_MS_MAX {
+            return Ok(waited(&action, waited_ms, obstacle));
+        }
+        await_goal(&action, obstacle, waited_ms, context)
+    }
+
+    fn burst(
+        &mut self,
+        count: u32,
+        context: &mut StepContext<'_>,
+    ) -> Result<Progress, StepFailure> {
+        if self.current.since_ns.is_none() {
+            context.cluster.control.burst_ordered += u64::from(count);
+        }
+        let waited_ms = self.elapsed_ms(context);
+        let control = context.cluster.control;
+        let is_pending = control.burst_taken < control.burst_ordered;
+        let obstacle = is_pending.then_some("the burst has not been sent");
+        let goal = format!("a burst of {count} records");
+        await_goal(&goal, obstacle, waited_ms, context)
+    }
+}
+
+/// Waits for as long as an `obstacle` keeps the workload from the `goal` of a step.
+fn await_goal(
+    goal: &dyn Display,
+    obstacle: Option<&str>,
+    waited_ms: u64,
+    context: &StepContext<'_>,
+) -> Result<Progress, StepFailure> {
+    let Some(obstacle) = obstacle else {
+        return Ok(waited(goal, waited_ms, None));
+    };
+    if waited_ms > WORKLOAD_STEP_MS_MAX {
+        let seconds = waited_ms / 1000;
+        return Err(StepFailure::new(format!(
+            "timed out after {seconds} s: {obstacle}"
+        )));
+    }
+    Ok(context.check_again())
+}
+
+/// Completes a step that has waited for the workload, which may have left an `obstacle`.
+fn waited(goal: &dyn Display, waited_ms: u64, obstacle: Option<&str>) -> Progress {
+    Progress::Done(StepOutcome::Waited {
+        condition: serde_json::Value::Null,
+        waited_for: goal.to_string(),
+        waited_ms,
+        timed_out: obstacle.map(str::to_owned),
+    })
 }
 
 fn is_needless_election(operation: &Operation, context: &StepContext<'_>) -> bool {

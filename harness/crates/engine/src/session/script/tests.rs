@@ -5,17 +5,19 @@ use plimsoll_checkers::history::events::{ScenarioIncomplete, Stall};
 use plimsoll_nemesis::faults::{
     Fault, Pause, RequestAction, RequestFault, TargetRole, TargetSelector,
 };
-use plimsoll_nemesis::schedule::script::{Action, Condition, Span, Step, Wait, numbered};
+use plimsoll_nemesis::schedule::script::{
+    Action, ClientsAction, Condition, Span, Step, Wait, numbered,
+};
 use plimsoll_nemesis::schedule::{Script, StepSource};
 
 use super::ScriptRunner;
 use super::context::{Progress, StepContext, StepSettings};
-use super::sequence::Sequence;
+use super::sequence::{CLOSE_MS_MAX, Sequence};
 use super::timeouts::TIMEOUT_MARGIN_MS;
 use crate::session::active_faults::{ActiveFaults, FaultContext, FaultState};
 use crate::session::group::GroupReport;
 use crate::session::messages::{Command, NodeReport, ReplicaReport};
-use crate::session::{MS, NodeInfo, ObservedCluster, Side, Stats};
+use crate::session::{ClientStage, MS, NodeInfo, ObservedCluster, Side, Stats};
 
 #[derive(Debug, PartialEq)]
 enum State {
@@ -387,4 +389,32 @@ fn only_the_next_fault_on_the_application_hits_the_committer() {
         names.aim(&mut selector);
         assert_eq!(selector.role, expected);
     }
+}
+
+#[test]
+fn the_steps_that_control_the_clients_wait_for_the_workload() {
+    let mut cluster = ObservedCluster::new("t", 1, Vec::new());
+    cluster.control.stage = ClientStage::Absent;
+    let mut stepper = Stepper::default();
+    for action in [ClientsAction::Start, ClientsAction::Close] {
+        let step = Action::Clients(action);
+        assert_eq!(stepper.run(&step, &mut cluster, 0), State::Waiting);
+        cluster.control.complete(action);
+        assert_eq!(stepper.run(&step, &mut cluster, 0), State::Done);
+    }
+    let burst = Action::Burst(50);
+    for _ in 0..2 {
+        assert_eq!(stepper.run(&burst, &mut cluster, 0), State::Waiting);
+    }
+    cluster.control.burst_taken = 50;
+    assert_eq!(stepper.run(&burst, &mut cluster, 0), State::Done);
+}
+
+#[test]
+fn a_close_that_a_fault_holds_up_does_not_end_the_scenario() {
+    let mut cluster = ObservedCluster::new("t", 1, Vec::new());
+    let (mut stepper, close) = (Stepper::default(), Action::Clients(ClientsAction::Close));
+    let states = [0, CLOSE_MS_MAX].map(|ms| stepper.run(&close, &mut cluster, ms * MS));
+    assert_eq!(states, [State::Waiting, State::Done]);
+    assert_eq!(cluster.control.stage, ClientStage::Closing);
 }

@@ -288,7 +288,7 @@ class Adapter:
             self.finish_batch()
             self.consumer.close()
         if self.producer is not None:
-            self.producer.flush(1)
+            self.producer.flush()
 
     def handle(self, request):
         op = request.get("op", "send")

@@ -143,6 +143,8 @@ func (a *adapter) handle(r request) (ok object, err error) {
 		err = a.end(kgo.TryAbort)
 	case "close":
 		a.markBatch()
+		// Closing alone would fail the buffered records.
+		err = a.client.Flush(background)
 		a.client.CloseAllowingRebalance()
 	default:
 		err = unsupported(r.Op)

@@ -7,6 +7,7 @@ import (
 	"io"
 	"log"
 	"os"
+	"sync"
 
 	"github.com/IBM/sarama"
 )
@@ -23,6 +24,8 @@ type adapter struct {
 	*config
 	producer sarama.AsyncProducer
 	member   *member
+	// Ends when the producer has closed and every record has been reported.
+	reporting sync.WaitGroup
 }
 
 func newAdapter(h hello) *adapter {
@@ -73,6 +76,11 @@ func (a *adapter) handle(r request) (ok object, err error) {
 		if a.member != nil {
 			err = a.member.close()
 		}
+		// Close would take the errors that reportDeliveries needs.
+		if a.producer != nil {
+			a.producer.AsyncClose()
+			a.reporting.Wait()
+		}
 	default:
 		err = unsupported(r.Op)
 	}
@@ -87,6 +95,7 @@ func (a *adapter) connect() error {
 	producer, err := sarama.NewAsyncProducer(a.brokers, a.Config)
 	if err == nil {
 		a.producer = producer
+		a.reporting.Add(1)
 		go a.reportDeliveries()
 	}
 	return err
@@ -111,11 +120,21 @@ func (a *adapter) send(r request) error {
 }
 
 func (a *adapter) reportDeliveries() {
-	for {
+	defer a.reporting.Done()
+	successes, failures := a.producer.Successes(), a.producer.Errors()
+	for successes != nil || failures != nil {
 		select {
-		case message := <-a.producer.Successes():
+		case message, isOpen := <-successes:
+			if !isOpen {
+				successes = nil
+				continue
+			}
 			message.Metadata.(request).respond(object{"offset": message.Offset}, nil)
-		case failed := <-a.producer.Errors():
+		case failed, isOpen := <-failures:
+			if !isOpen {
+				failures = nil
+				continue
+			}
 			// The library's own control messages can fail too.
 			if r, isOurs := failed.Msg.Metadata.(request); isOurs {
 				r.respond(nil, failed.Err)

@@ -294,7 +294,7 @@ public final class Adapter implements ConsumerRebalanceListener {
             consumer.close();
         }
         if (producer != null) {
-            producer.close(Duration.ofSeconds(1));
+            producer.close();
         }
     }
 

@@ -151,6 +151,10 @@ class Producer {
     await (commit ? this.transaction.commit() : this.transaction.abort())
     this.transaction = undefined
   }
+
+  close() {
+    return this.producer.disconnect()
+  }
 }
 
 /**
@@ -308,7 +312,10 @@ function handshake({ topic, config, consumer = {} }) {
     send_offsets: ({ offsets }) => producer.sendOffsets(member.groupId, offsets),
     commit_transaction: () => producer.end(true),
     abort_transaction: () => producer.end(false),
-    close: () => member?.close(),
+    close: async () => {
+      await member?.close()
+      await producer?.close()
+    },
   }
 }
 
@@ -335,8 +342,15 @@ async function execute(handlers, { id, op = 'send', ...request }) {
 
 function serve(input, handlers) {
   let previous = Promise.resolve()
+  const sends = new Set()
   const enqueue = request => {
+    // The library has no flush, so an application awaits its sends before it disconnects.
+    if (request.op === 'close') previous = Promise.all([previous, ...sends])
     const done = previous.then(() => execute(handlers, request))
+    if (!request.op) {
+      sends.add(done)
+      done.then(() => sends.delete(done))
+    }
     // Later requests do not wait for a send, and none follows a close.
     if (request.op) previous = request.op === 'close' ? new Promise(() => {}) : done
   }

@@ -123,6 +123,10 @@ impl Subject for CallsSubject {
         true
     }
 
+    fn is_idle(&self) -> bool {
+        self.supervisor.is_idle()
+    }
+
     /// Waits until the programs have ended and every partition has delivered a record since then.
     fn before_drain<'a>(&'a self, cx: &'a PipelineContext) -> LocalFuture<'a, ()> {
         let limit = Duration::from_millis(self.recorded().assignment_limit_ms) + STALL_MARGIN;

@@ -70,10 +70,10 @@ impl<'a> Runner<'a> {
         }
     }
 
-    /// Runs until a program closes the client, or the client becomes unusable.
+    /// Runs until a program or the scenario closes the client, or the client becomes unusable.
     pub async fn run(mut self) -> Result<()> {
         let all = topics::names(self.subject, &self.consumer.member.cx);
-        loop {
+        while !self.consumer.member.must_close() {
             // Scenarios and the drain wait for commits in the input.
             let lacks_input = all
                 .first()
@@ -98,6 +98,7 @@ impl<'a> Runner<'a> {
                 self.await_deliveries().await?;
             }
         }
+        Ok(())
     }
 
     fn can_resubscribe(&self) -> bool {
@@ -109,7 +110,8 @@ impl<'a> Runner<'a> {
     }
 
     fn is_calling(&self) -> bool {
-        self.consumer.member.cx.tasks.phase() == Phase::Faults
+        let member = &self.consumer.member;
+        member.cx.tasks.phase() == Phase::Faults && !member.must_close()
     }
 
     fn rng(&mut self) -> &mut ChaCha8Rng {
@@ -132,7 +134,7 @@ impl<'a> Runner<'a> {
     /// Resumes the member's partitions, and consumes until each has delivered a record.
     async fn await_deliveries(&mut self) -> Result<()> {
         let mut since = Instant::now();
-        loop {
+        while !self.consumer.member.must_close() {
             let paused = Vec::from_iter(
                 self.owned()
                     .into_iter()
@@ -160,6 +162,7 @@ impl<'a> Runner<'a> {
             }
             sleep(POLL_INTERVAL).await;
         }
+        Ok(())
     }
 
     fn has_lost_patience(&self, since: Instant) -> bool {

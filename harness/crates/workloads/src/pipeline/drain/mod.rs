@@ -3,18 +3,22 @@
 //! The subject must have consumed every input: it has committed them, or fetched them if it keeps its
 //! offsets elsewhere. That alone is not enough, because a subject that commits early may still hold
 //! records. Its output must also stay quiet, and for much longer if some of it is missing. Only if
-//! the request log shows that the subject has finished does the wait end at once.
+//! the request log shows that the subject has finished, or the harness drives it and knows that it is
+//! idle, does the wait end at once.
 
 mod commits;
 mod crashes;
 mod restart;
 mod status;
 
+use std::time::Duration;
+
 use anyhow::Result;
 use plimsoll_checkers::history::events::Settled;
 use plimsoll_checkers::history::pipeline::{
     ControlRuns, Drain, EndOffsets, GroupState, Observation, Offsets,
 };
+use plimsoll_engine::session::ClientStage;
 use plimsoll_engine::system::Instance;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -23,9 +27,13 @@ use self::crashes::CrashWatch;
 use self::status::{DrainResult, QUIET_IF_MISSING, Status};
 use super::feeder::{Feeder, Missing};
 use super::group_observer::{is_rebalancing, owned};
-use super::pacing::{QUIET, SLOW_INTERVAL};
-use super::{PipelineContext, control_runs, other_topics, requests, supervision};
+use super::pacing::{QUICK_INTERVAL, QUIET, SLOW_INTERVAL, until};
+use super::{PipelineContext, control_runs, other_topics, requests, routing, supervision};
 use crate::PipelineKind;
+
+/// How long the clients get to finish their close after the faults. The checker calls a call blocked
+/// after 30 s.
+const CLOSE_LIMIT: Duration = Duration::from_secs(35);
 
 /// Waits for the cluster and then for the subject, and records both results.
 pub(super) async fn run(cx: &PipelineContext, feeder: &mut Feeder) -> Result<()> {
@@ -33,14 +41,16 @@ pub(super) async fn run(cx: &PipelineContext, feeder: &mut Feeder) -> Result<()>
     let settled = timeout(cx.settle_limit(), settle(cx, feeder)).await.is_ok();
     cx.tasks.record(Settled::new(settled).to_op());
     let mut commits = CommitWatch::new(cx);
-    let result = if settled {
+    let result = if !settled {
+        DrainResult::NotDrained("the cluster did not recover".to_owned())
+    } else if !await_close(cx).await {
+        DrainResult::NotDrained("a client did not close".to_owned())
+    } else {
         tokio::select! {
             biased;
             reason = super::batches::conclusion(cx) => DrainResult::NotDrained(reason),
             result = await_subject(cx, feeder, &mut commits) => result?,
         }
-    } else {
-        DrainResult::NotDrained("the cluster did not recover".to_owned())
     };
     if cx.config.kind == PipelineKind::App {
         cx.instances.iter().for_each(Instance::save_log);
@@ -64,16 +74,35 @@ pub(super) async fn run(cx: &PipelineContext, feeder: &mut Feeder) -> Result<()>
 
 /// Waits until every replica is in sync, and then sends the last inputs.
 async fn settle(cx: &PipelineContext, feeder: &mut Feeder) {
-    loop {
+    let mut is_in_sync = cx.config.is_steady;
+    while !is_in_sync {
         sleep(SLOW_INTERVAL).await;
         let lagging = cx.tasks.with_cluster(|cluster| cluster.first_not_in_sync());
-        if lagging.await.is_none() {
-            break;
-        }
+        is_in_sync = lagging.await.is_none();
     }
     feeder.feed_rest().await;
     // Many consumers repeat a failed commit only when they receive another record.
     feeder.feed_each_partition().await;
+}
+
+/// Waits for a close that has outlasted its step, and returns whether none is left.
+async fn await_close(cx: &PipelineContext) -> bool {
+    let closed = cx.tasks.clients_reached(ClientStage::Closed);
+    cx.tasks.control().stage != ClientStage::Closing || timeout(CLOSE_LIMIT, closed).await.is_ok()
+}
+
+/// Waits until the subject is known to be idle, with every input committed and every transaction ended.
+async fn await_idle_subject(cx: &PipelineContext, feeder: &Feeder) {
+    let is_done = || cx.subject.is_idle() && lag(&cx.committed(), &feeder.end_offsets()) == 0;
+    loop {
+        until(is_done).await;
+        // The last transaction may be newer than the last poll of the end offsets.
+        routing::refresh_ends(cx).await;
+        if is_done() && !cx.has_open_transactions() {
+            return;
+        }
+        sleep(QUICK_INTERVAL).await;
+    }
 }
 
 async fn await_subject(
@@ -90,7 +119,10 @@ async fn await_subject(
         .iter()
         .any(|(name, _)| name == "retention.ms");
     loop {
-        sleep(SLOW_INTERVAL).await;
+        let idle = timeout(SLOW_INTERVAL, await_idle_subject(cx, feeder));
+        if idle.await.is_ok() {
+            return Ok(DrainResult::Drained);
+        }
         let position = Position::observe(cx).await?;
         if position.consumed != wait.position.consumed {
             crashes = CrashWatch::new(cx);

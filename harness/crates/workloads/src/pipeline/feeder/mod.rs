@@ -13,6 +13,7 @@ use plimsoll_checkers::history::pipeline::{
     DeepBacklog, Malformed, Observation, Offsets, PartitionRead,
 };
 use plimsoll_checkers::history::record_key;
+use plimsoll_engine::session::ClientStage;
 use plimsoll_nemesis::schedule::script::Feed;
 use rand::SeedableRng;
 use rand::rngs::ChaCha8Rng;
@@ -22,8 +23,7 @@ use tokio::time::{sleep, timeout};
 use self::join::{LaterPart, spawn_delay};
 use self::writer::{PartitionWriter, fingerprint};
 use super::context::Backlog;
-use super::input::BACKOFF;
-use super::pacing::{QUIET, REQUEST_TIMEOUT};
+use super::pacing::{QUIET, REQUEST_TIMEOUT, until};
 use super::topic::Topic;
 use super::visibility::PartitionLog;
 use super::{PipelineContext, Record, batches};
@@ -86,6 +86,8 @@ pub(super) struct Feeder {
     next_id: i64,
     /// The lowest id that is not a probe.
     first_id: i64,
+    /// The number of records that it has fed for `burst` steps.
+    burst_fed: u64,
 }
 
 impl Feeder {
@@ -113,6 +115,7 @@ impl Feeder {
             ledger,
             next_id: 1,
             first_id: 1,
+            burst_fed: 0,
         }
     }
 
@@ -220,8 +223,10 @@ impl Feeder {
         let rate = tasks.settings().rate / self.cx.join().size() as f64;
         loop {
             let now_ns = tasks.now_ns();
+            let awaits_start =
+                tasks.control().stage == ClientStage::Absent && tasks.phase().runs_clients();
             while due_ns <= now_ns {
-                if !tasks.is_idle() {
+                if !tasks.is_idle() && !awaits_start {
                     self.feed_next();
                 }
                 let earliest_ns = now_ns.saturating_sub(CATCH_UP_NS);
@@ -230,9 +235,25 @@ impl Feeder {
             while let Some(feed) = self.take_requested_feed() {
                 self.feed_as_requested(feed).await;
             }
+            self.feed_ordered_bursts().await;
             let pause_ns = (due_ns - now_ns).min(FEED_POLL_NS);
             sleep(Duration::from_nanos(pause_ns)).await;
         }
+    }
+
+    /// Feeds the records that `burst` steps have asked for, and confirms them once they are written.
+    async fn feed_ordered_bursts(&mut self) {
+        let ordered = self.cx.tasks.control().burst_ordered;
+        if self.burst_fed == ordered {
+            return;
+        }
+        while self.burst_fed < ordered {
+            self.feed_when_accepted().await;
+            self.burst_fed += 1;
+        }
+        self.await_queued().await;
+        let tasks = &self.cx.tasks;
+        tasks.confirm(move |control| control.burst_taken = ordered);
     }
 
     /// Takes the next extra input that the scenario has asked for.
@@ -404,9 +425,7 @@ impl Feeder {
 
     /// Waits until no input is queued or in flight. The later parts of joins may still be to come.
     async fn await_queued(&self) {
-        while self.ledger.borrow().pending > 0 {
-            sleep(BACKOFF).await;
-        }
+        until(|| self.ledger.borrow().pending == 0).await;
     }
 
     /// Feeds records until every partition has acknowledged a new one, unless no key leads to it.

@@ -16,18 +16,22 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::Result;
-use plimsoll_engine::runner::real::{ClientNetwork, Messages};
-use plimsoll_engine::session::ClientId;
+use plimsoll_engine::ClientError;
+use plimsoll_engine::runner::real::{ClientNetwork, Message, Messages};
+use plimsoll_engine::session::{ClientId, Event};
+use plimsoll_nemesis::schedule::script::ClientsAction;
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
+use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, timeout};
 
 pub(crate) use self::child::LibraryChild;
 pub(super) use self::open::Order;
-use plimsoll_kafka_client::messages::{Produce, RecordFormat};
+use plimsoll_kafka_client::messages::{Produce, RecordFormat, Response};
 
 use self::process::Process;
 use crate::clients::library::Hello;
+use crate::log::CONTROL_CLIENT;
 
 /// The startup limit. Several JVMs may be starting at once.
 const READY_TIMEOUT: Duration = Duration::from_secs(60);
@@ -50,6 +54,8 @@ pub struct LibraryPlan {
     pub secrets: Vec<String>,
     /// Whether the library never retries a send.
     pub one_attempt: bool,
+    /// Whether a step starts the library. Its process is started earlier, and waits for the handshake.
+    pub starts_on_demand: bool,
     /// The directory for each process's stderr.
     pub logs: PathBuf,
     /// The clients whose records the library sends.
@@ -88,11 +94,13 @@ pub(super) type Queue = UnboundedSender<Order>;
 pub(super) struct Producers {
     /// The queue of each client's process.
     queues: BTreeMap<ClientId, Queue>,
+    /// The queue of each process.
+    processes: Vec<Queue>,
     tasks: Vec<JoinHandle<()>>,
 }
 
 impl Producers {
-    /// Starts the processes and waits until all are ready.
+    /// Starts the processes and waits until all are ready, unless they start on demand.
     pub async fn start(
         plan: &LibraryPlan,
         network: &ClientNetwork,
@@ -118,16 +126,30 @@ impl Producers {
         }
         let deadline = Instant::now() + READY_TIMEOUT;
         for (mut process, receiver) in started {
-            process.handshake(deadline).await?;
-            let task = tokio::spawn(process.serve(receiver, messages.clone()));
+            let task = if plan.starts_on_demand {
+                tokio::spawn(process.serve_on_demand(receiver, messages.clone()))
+            } else {
+                process.handshake(deadline).await?;
+                tokio::spawn(process.serve(None, receiver, messages.clone()))
+            };
             producers.tasks.push(task);
         }
+        producers.processes.extend(queue_by_name.into_values());
         Ok(producers)
     }
 
     /// Returns whether the library sends the records of `client`.
     pub fn serves(&self, client: ClientId) -> bool {
-        self.queues.contains_key(&client)
+        self.queue(client).is_some()
+    }
+
+    /// The first client's process also sends the bursts.
+    fn queue(&self, client: ClientId) -> Option<&Queue> {
+        if client > CONTROL_CLIENT {
+            self.queues.values().next()
+        } else {
+            self.queues.get(&client)
+        }
     }
 
     /// Returns the queue of the first client's process.
@@ -136,15 +158,32 @@ impl Producers {
     }
 
     pub fn send(&self, client: ClientId, produce: Produce) {
-        if let Some(queue) = self.queues.get(&client) {
+        if let Some(queue) = self.queue(client) {
             // If the process has exited, its task has already reported the failure.
             let _ = queue.send(Order::Client(client, produce));
         }
     }
 
+    /// Starts or closes the library in every process. Once all have done so, `client` gets the result.
+    pub fn control(&self, client: ClientId, action: ClientsAction, messages: Messages) {
+        let results = Vec::from_iter(self.processes.iter().map(|queue| {
+            let (reply, result) = oneshot::channel();
+            let _ = queue.send(Order::Control(action, reply));
+            result
+        }));
+        tokio::spawn(async move {
+            let gone = |_| Err(ClientError::Indeterminate("the producer is gone".into()));
+            let mut combined = Ok(Response::Written);
+            for result in results {
+                combined = combined.and(result.await.unwrap_or_else(gone));
+            }
+            let _ = messages.send(Message::Event(Event::reply(client, combined)));
+        });
+    }
+
     /// Closes each process's stdin and waits briefly for it to exit.
     pub async fn stop(self) {
-        drop(self.queues);
+        drop((self.queues, self.processes));
         for task in self.tasks {
             let _ = timeout(EXIT_TIMEOUT, task).await;
         }

@@ -8,6 +8,8 @@ use plimsoll_engine::ClientError;
 use plimsoll_engine::session::{ClientId, Event};
 use plimsoll_engine::system::excerpt;
 use plimsoll_kafka_client::messages::{Produce, Response};
+use plimsoll_nemesis::schedule::script::ClientsAction;
+use serde::Serialize;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
@@ -15,12 +17,22 @@ use crate::clients::library::{NewRecord, ProducerMessage, SendLine, parse_line};
 
 type Reply = oneshot::Sender<Result<Response, ClientError>>;
 
-/// A record for a producer process.
+/// A request for a producer process.
 pub(in crate::transport) enum Order {
     /// The session gets the delivery report.
     Client(ClientId, Produce),
     /// The caller gets it, and decides how long to wait. The channel closes if the producer is gone.
     Direct(NewRecord, Reply),
+    /// The caller learns when the library has started or closed.
+    Control(ClientsAction, Reply),
+}
+
+/// A line for a producer process.
+#[derive(Debug, Serialize)]
+#[serde(untagged)]
+pub(super) enum RequestLine {
+    Send(SendLine),
+    Call { id: u64, op: &'static str },
 }
 
 /// Sends that await a delivery report, by ID.
@@ -32,6 +44,7 @@ pub(super) struct OpenSends {
     cancel_after_ms: Option<u64>,
     /// The reported error after which the producer cannot send.
     pub fatal_error: Option<String>,
+    close_id: Option<u64>,
 }
 
 impl OpenSends {
@@ -42,7 +55,8 @@ impl OpenSends {
         }
     }
 
-    pub fn add(&mut self, order: Order) -> SendLine {
+    /// Returns the line that carries out `order`, if it needs one.
+    pub fn add(&mut self, order: Order) -> Option<RequestLine> {
         self.last_id += 1;
         let id = self.last_id;
         let mut record = match order {
@@ -54,9 +68,25 @@ impl OpenSends {
                 self.direct.insert(id, reply);
                 record
             }
+            // Orders are taken only after the handshake, in which the library is created.
+            Order::Control(ClientsAction::Start, reply) => {
+                let _ = reply.send(Ok(Response::Written));
+                return None;
+            }
+            Order::Control(ClientsAction::Close, reply) => {
+                self.direct.insert(id, reply);
+                self.close_id = Some(id);
+                return Some(RequestLine::Call { id, op: "close" });
+            }
         };
         record.cancel_after_ms = self.cancel_after_ms;
-        SendLine { id, record }
+        Some(RequestLine::Send(SendLine { id, record }))
+    }
+
+    /// Returns whether the process has responded to a close, after which it exits.
+    pub fn is_closed(&self) -> bool {
+        self.close_id
+            .is_some_and(|id| !self.direct.contains_key(&id))
     }
 
     /// Converts a delivery report into a session event, or passes it on. Any other line is a protocol error.
@@ -131,8 +161,9 @@ mod tests {
     #[test]
     fn routes_each_report_to_its_client_once() {
         let mut open = OpenSends::default();
-        assert_eq!(open.add(send(4, 17)).id, 1);
-        assert_eq!(open.add(send(9, 18)).id, 2);
+        for (order, id) in [(send(4, 17), 1), (send(9, 18), 2)] {
+            assert!(matches!(open.add(order), Some(RequestLine::Send(line)) if line.id == id));
+        }
         let line = r#"{"id":2,"ok":{"offset":5}}"#;
         let message = open.on_line(line, false);
         assert!(matches!(message, Ok(Some(Event::Reply { client: 9, .. }))));
@@ -164,6 +195,19 @@ mod tests {
             assert!(matches!(open.on_line(&line, false), Ok(Some(_))));
             assert_eq!(open.fatal_error.as_deref(), expected);
         }
+    }
+
+    #[test]
+    fn the_producer_is_closed_once_it_has_responded_to_the_close() {
+        let mut open = OpenSends::default();
+        let (reply, mut result) = oneshot::channel();
+        let line = open.add(Order::Control(ClientsAction::Close, reply));
+        let text = serde_json::to_string(&line).unwrap();
+        assert_eq!(text, r#"{"id":1,"op":"close"}"#);
+        assert!(!open.is_closed());
+        open.on_line(r#"{"id":1,"ok":{}}"#, false).unwrap();
+        assert!(open.is_closed());
+        assert!(matches!(result.try_recv(), Ok(Ok(_))));
     }
 
     #[test]

@@ -15,10 +15,10 @@ use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 use tokio::time::{Instant, timeout, timeout_at};
 
 use super::child::LibraryChild;
-use super::open::{OpenSends, Order};
+use super::open::{OpenSends, Order, RequestLine};
 use super::stack_trace::is_library_crash;
-use super::{EXIT_TIMEOUT, LibraryPlan};
-use crate::clients::library::{Lines, ProducerMessage, SendLine, parse_line};
+use super::{EXIT_TIMEOUT, LibraryPlan, READY_TIMEOUT};
+use crate::clients::library::{Lines, ProducerMessage, parse_line};
 
 const CHECK_EVERY: Duration = Duration::from_millis(500);
 /// The maximum number of queued records per write to stdin.
@@ -72,10 +72,23 @@ impl Process {
         }
     }
 
-    /// Forwards records and delivery reports until the queue closes or the process fails.
-    pub async fn serve(mut self, mut queue: SendQueue, messages: Messages) {
+    /// Like [`Self::serve`], but the handshake, which creates the library's client, awaits the first order.
+    pub async fn serve_on_demand(mut self, mut queue: SendQueue, messages: Messages) {
+        let Some(first) = queue.recv().await else {
+            return;
+        };
+        match self.handshake(Instant::now() + READY_TIMEOUT).await {
+            Ok(()) => self.serve(Some(first), queue, messages).await,
+            Err(error) => drop(messages.send(Message::Failed(error.to_string()))),
+        }
+    }
+
+    /// Forwards the `first` order, those in the queue and their results, until the queue or the library
+    /// closes, or the process fails.
+    pub async fn serve(mut self, first: Option<Order>, mut queue: SendQueue, messages: Messages) {
         let mut open = OpenSends::new(self.plan.cancel_after_ms);
-        let ended = self.exchange(&mut queue, &mut open, &messages).await;
+        let first = first.and_then(|order| open.add(order));
+        let ended = self.exchange(first, &mut queue, &mut open, &messages).await;
         if let Err(what) = ended {
             match self.crash() {
                 Some(crash) => stop_run(crash, queue, open, &messages).await,
@@ -90,11 +103,18 @@ impl Process {
 
     async fn exchange(
         &mut self,
+        first: Option<RequestLine>,
         queue: &mut SendQueue,
         open: &mut OpenSends,
         messages: &Messages,
     ) -> Result<()> {
-        let (records, waiting) = unbounded_channel();
+        let (lines, waiting) = unbounded_channel();
+        let write = |line: Option<RequestLine>| {
+            if let Some(line) = line {
+                let _ = lines.send(line);
+            }
+        };
+        write(first);
         // Write concurrently with reading: a process that is blocked on stdout stops reading stdin.
         let writing = write_all(&mut self.stdin, waiting);
         tokio::pin!(writing);
@@ -105,9 +125,7 @@ impl Process {
             tokio::select! {
                 () = &mut writing, if stdin_open => stdin_open = false,
                 send = queue.recv() => match send {
-                    Some(order) => {
-                        let _ = records.send(open.add(order));
-                    }
+                    Some(order) => write(open.add(order)),
                     None => return Ok(()),
                 },
                 line = self.lines.next() => match line? {
@@ -115,7 +133,7 @@ impl Process {
                         if let Some(reply) = open.on_line(&line, self.plan.one_attempt)? {
                             let _ = messages.send(Message::Event(reply));
                         }
-                        if open.fatal_error.is_some() {
+                        if open.fatal_error.is_some() || open.is_closed() {
                             return Ok(());
                         }
                     }
@@ -235,7 +253,7 @@ async fn exit_description(child: &mut Child) -> String {
 }
 
 /// Writes queued records to the process until the queue or its stdin closes.
-async fn write_all(stdin: &mut ChildStdin, mut waiting: UnboundedReceiver<SendLine>) {
+async fn write_all(stdin: &mut ChildStdin, mut waiting: UnboundedReceiver<RequestLine>) {
     let (mut batch, mut bytes) = (Vec::new(), Vec::new());
     while waiting.recv_many(&mut batch, BATCH).await > 0 {
         bytes.clear();

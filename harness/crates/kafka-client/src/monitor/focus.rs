@@ -1,0 +1,13 @@
+//! What a monitor follows, and therefore how much it asks of the brokers.
+
+/// The subject of a monitor's polls.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Focus {
+    /// The run's topic.
+    Topic,
+    /// The same, on a sole broker that the run does not disturb. Once the topic has its leader, it is
+    /// polled rarely, because many such runs can share the broker.
+    SteadyTopic,
+    /// All topics.
+    AllTopics,
+}
