@@ -45,6 +45,10 @@ pub struct ScenarioMeasures {
     pub active_ms: u64,
     /// When each step outside a loop ended, by its number: in nanoseconds, and as the index of its event.
     pub step_ends: BTreeMap<usize, (u64, u64)>,
+    /// Whether the fault of each step outside a loop took effect, by the step's number. A request fault does
+    /// when it meets a request.
+    #[serde(default)]
+    pub took_effect: BTreeMap<usize, bool>,
 }
 
 impl ScenarioMeasures {
@@ -68,6 +72,7 @@ impl ScenarioMeasures {
                 .observations::<StepDone>()
                 .filter_map(|(op, done)| Some((done.step.parse().ok()?, (op.time, op.index))))
                 .collect(),
+            took_effect: took_effect(history, faults),
             stall: scenario_stall(history).map(|(_, stall)| stall),
         }
     }
@@ -85,6 +90,18 @@ impl ScenarioMeasures {
         let (number, _) = steps.find(|(_, (_, end))| *end >= index)?;
         number.checked_sub(1)
     }
+}
+
+fn took_effect(history: &History, faults: &[FaultWindow]) -> BTreeMap<usize, bool> {
+    let result = |(_, done): (_, StepDone)| {
+        let StepOutcome::Injected { inject } = done.outcome else {
+            return None;
+        };
+        let is_installed = faults.iter().any(|fault| fault.id == inject.id);
+        Some((done.step.parse().ok()?, is_installed))
+    };
+    let steps = history.observations::<StepDone>();
+    steps.filter_map(result).collect()
 }
 
 fn downtime_after_lag_ms(faults: &[FaultWindow], verdict: &AnyVerdict) -> Option<u64> {

@@ -9,6 +9,7 @@
 
 mod batch;
 mod client_log;
+mod combination;
 mod conclusion;
 mod coverage;
 mod evidence;
@@ -123,8 +124,9 @@ fn open(options: &SoakOptions) -> anyhow::Result<SoakDir> {
     let mut manifest = SoakManifest::new(options, test.seed.unwrap_or_else(random_seed));
     manifest.to_suite()?.check()?;
     if manifest.source == Source::Generated {
-        manifest.profiles = generate::profile_names(&manifest.options)?;
-        manifest.unsupported_profiles = generate::unsupported_profiles(&manifest.options)?;
+        let mut generator = generate::Generator::new(&manifest.options, options.shard)?;
+        manifest.profiles = generator.profile_names();
+        manifest.unsupported_profiles = generator.unsupported_profiles();
     }
     if let Some(file) = &options.known {
         manifest.known = findings::read_known(file)?;
@@ -152,7 +154,7 @@ fn print_banner(dir: &SoakDir, suite: &Suite, ledger: &ledger::Ledger) {
     }
     if manifest.source == Source::Generated && generate::may_start_kafka(&manifest.options) {
         say!(
-            "soak: some runs download and start Apache Kafka, which needs Java and Maven; with --system builtin, only the runs that repeat a finding do"
+            "soak: most runs use Apache Kafka, which is downloaded and needs Java and Maven; with --system builtin, only the runs that repeat a finding do"
         );
     }
     let canaries = match suite.canaries.len() {

@@ -1,6 +1,6 @@
 //! A generated scenario, in the parts from which the search has built it.
 
-use plimsoll_nemesis::schedule::script::Step;
+use plimsoll_nemesis::schedule::script::{Step, starts_clients};
 use plimsoll_spec::options::Overrides;
 use plimsoll_spec::scenario::{Scenario, parse_steps, step_table};
 use serde::de::Error;
@@ -43,6 +43,12 @@ pub(crate) struct Plan {
 impl Plan {
     pub(crate) fn steps(&self) -> impl Iterator<Item = &Step> {
         self.parts.iter().flat_map(|part| &part.steps)
+    }
+
+    /// Returns whether the run needs only one broker that never fails, which it can share with others. Only
+    /// such a plan starts its clients itself.
+    pub(crate) fn is_tiny(&self) -> bool {
+        self.parts.iter().any(|part| starts_clients(&part.steps))
     }
 
     /// Returns the scenario file.

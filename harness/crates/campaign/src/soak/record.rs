@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use plimsoll_checkers::history::member::RebalanceProtocol;
 use plimsoll_checkers::{Anomaly, NotTested, StoredVerdict, Totals, Validity};
 use plimsoll_report::text::{join, text_if};
 use plimsoll_report::{ChangedTimers, Outcome};
@@ -9,6 +10,7 @@ use plimsoll_run::Situation;
 use plimsoll_run::simulated::RunSummary;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+use super::combination::RequestFaults;
 use super::evidence::{Evidence, Triage};
 use super::losses::LossSummary;
 use super::plan::Plan;
@@ -121,6 +123,9 @@ pub(crate) struct Record {
     /// Whether each requested kind of random fault was injected.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub fault_kinds: BTreeMap<String, bool>,
+    /// Which request faults of its scenario met a request.
+    #[serde(default, skip_serializing_if = "RequestFaults::is_empty")]
+    pub request_faults: RequestFaults,
     /// The write downtime of the worst partition, as in the verdict.
     pub writes_unavailable_ms: Option<u64>,
     #[serde(default, skip_serializing_if = "ChangedTimers::is_empty")]
@@ -144,6 +149,9 @@ pub(crate) struct Record {
     pub replay: String,
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub workload: String,
+    /// The rebalance protocol, if the workload is a group.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rebalance: Option<RebalanceProtocol>,
     /// The name and version of the system. Empty if the run has no verdict.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub system: String,

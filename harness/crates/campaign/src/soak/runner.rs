@@ -13,8 +13,10 @@ use plimsoll_report::{ChangedTimers, Outcome};
 use plimsoll_run::{Finished, ScenarioMeasures};
 use plimsoll_spec::Invocation;
 use plimsoll_spec::options::{Key, Overrides, Setting};
+use plimsoll_workloads::PipelineKind;
 use serde::Deserialize;
 
+use super::combination::RequestFaults;
 use super::evidence::Evidence;
 use super::findings::{SignatureInputs, already_tested};
 use super::losses::LossSummary;
@@ -121,7 +123,8 @@ fn add_results(
     overrides: &Overrides,
 ) {
     // Resolving adds the options of the scenario.
-    let options = match resolve(overrides) {
+    let spec = resolve(overrides);
+    let options = match &spec {
         Ok(spec) => spec.options().clone(),
         Err(_) => overrides.options(),
     };
@@ -131,6 +134,9 @@ fn add_results(
     record.system = run.tested_system.name();
     record.library = run.client.as_ref().map(|client| client.title.clone());
     record.workload = options.workload.name().to_owned();
+    if options.workload.pipeline() == Some(PipelineKind::Group) {
+        record.rebalance = Some(options.rebalance);
+    }
     record.changed_timers = ChangedTimers::union([&run.facts.changed_timers]);
     record.situations.clone_from(&run.situations);
     record.fault_kinds.clone_from(&run.fault_kinds);
@@ -138,6 +144,9 @@ fn add_results(
         // Virtual time is no share of the run's real time.
         if !capabilities(&overrides.options()).has_virtual_time {
             record.scenario_ms = Some(scenario.active_ms);
+        }
+        if let Some(file) = spec.as_ref().ok().and_then(|spec| spec.scenario()) {
+            record.request_faults = RequestFaults::new(&file.steps, &scenario.took_effect);
         }
         if scenario.is_wipe_fatal {
             record.culprits.push(FaultKind::Wipe.name().to_owned());

@@ -6,8 +6,7 @@ use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use plimsoll_run::{
-    APP_RATE_MAX, consumer_features, needs_control_runs, pace, read_control_runs,
-    record_control_runs,
+    APP_RATE_MAX, needs_control_runs, pace, read_control_runs, record_control_runs,
 };
 use plimsoll_spec::options::{Key, Overrides, Setting};
 
@@ -22,6 +21,8 @@ use super::run_order::RunOrder;
 /// Triage gets one part in this many of the soak's time. A run spends about 75% of its time in its
 /// scenario, so this leaves 70% for the scenarios of the search.
 const TRIAGE_SHARE: u64 = 16;
+/// One run in this many is long, if the subject also has tiny runs.
+const LONG_EVERY: u64 = 20;
 const SHRINK_MAX: Duration = Duration::from_secs(900);
 /// A simulation is hundreds of times faster. After the last run, no search competes for the time, so a
 /// violation is exempt. Its shrunk scenario and hit rate then do not depend on the machine's speed.
@@ -65,12 +66,11 @@ impl<'a> Search<'a> {
     pub(crate) fn new(dir: &'a SoakDir, given: &'a Overrides) -> anyhow::Result<Self> {
         std::fs::create_dir_all(dir.path().join(super::retention::SCENARIOS))?;
         let generator = Generator::new(given, dir.manifest.header.shard)?;
-        let library = generator.library_options().and_then(consumer_features);
         Ok(Self {
             dir,
             given,
             order: RunOrder::new(dir.manifest.seed, std::iter::empty()),
-            generator: generator.for_library(library),
+            generator,
             running_stages: BTreeSet::new(),
             runs_on_kafka: BTreeSet::new(),
         })
@@ -79,12 +79,18 @@ impl<'a> Search<'a> {
     /// Returns the job for `run`, unless the system has refused every profile.
     pub(crate) fn job(&mut self, run: u64, ledger: &mut Ledger) -> Option<Job<'a>> {
         let mut rng = self.order.scenario_rng(run, ledger.refused);
-        let plan = if self.has_room_for_kafka() {
-            self.generator.plan(&ledger.search_state, &mut rng)?
+        let is_long_due = self.generator.has_long_plans() && (run + 1).is_multiple_of(LONG_EVERY);
+        let plan = if self.generator.has_tiny_plans()
+            && !is_long_due
+            && let Some(plan) = self.generator.tiny_plan(&ledger.search_state, &mut rng)
+        {
+            plan
+        } else if self.has_room_for_kafka() {
+            self.generator.long_plan(&ledger.search_state, &mut rng)?
         } else {
             self.generator.light_plan(&ledger.search_state, &mut rng)?
         };
-        if plan.settings.contains(Key::System) {
+        if plan.settings.contains(Key::System) && !plan.is_tiny() {
             self.runs_on_kafka.insert(run);
         }
         let labels = plan.parts.iter().map(|part| part.label.clone());

@@ -256,9 +256,7 @@ impl<'a> SoakStrategy<'a> {
         }
         if !self.ledger.findings.is_first(record) {
             record.evidence = None;
-            let is_new = record.status.is_conclusive()
-                && self.ledger.search_state.is_new(&record.situations);
-            if !is_new {
+            if !self.ledger.search_state.extends_corpus(record) {
                 record.plan = None;
             }
         }

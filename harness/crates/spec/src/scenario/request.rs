@@ -78,6 +78,9 @@ fn apis(value: &Value) -> Result<Vec<Api>, StepError> {
 }
 
 pub(super) fn apis_value(apis: &[Api]) -> Value {
+    if apis == Api::ALL {
+        return Api::ALL_NAME.into();
+    }
     Vec::from_iter(apis.iter().map(Api::to_string)).into()
 }
 

@@ -6,8 +6,8 @@
 use plimsoll_clusters::capabilities;
 use plimsoll_nemesis::faults::GrudgeShape::{IsolateEach, IsolateOne, OneWay, OneWayDeaf};
 use plimsoll_nemesis::faults::{
-    Api, Fault, FaultKind, Impairment, ImpairmentFault, Kill, KillMode, Partition, Plane,
-    RequestFault, TargetRole, TargetSelector,
+    Fault, FaultKind, Impairment, ImpairmentFault, Kill, KillMode, Partition, Plane, RequestFault,
+    TargetRole, TargetSelector,
 };
 use plimsoll_nemesis::schedule::script::Span::{Millis, PercentOfLag, PercentOfSession};
 use plimsoll_nemesis::schedule::script::{Action, ApplicationState, Condition, Span, Step, Wait};
@@ -57,19 +57,6 @@ pub(crate) struct Injected {
     kind: Failure,
 }
 
-/// Returns whether `action` injects an error after which a client may duplicate a batch that it has sent before.
-fn needs_calm(action: &Action) -> bool {
-    let Action::Inject {
-        fault: Fault::Request(fault),
-        ..
-    } = action
-    else {
-        return false;
-    };
-    let fatal = Api::Produce.errors().fatal;
-    fault.error.is_some_and(|error| fatal.contains(&error))
-}
-
 pub(crate) struct Builder<'a> {
     pub stage: &'a Stage,
     pub state: &'a SearchState,
@@ -106,7 +93,15 @@ impl<'a> Builder<'a> {
         part
     }
 
-    /// Returns `part` with a short fault at a random point, unless its steps must be undisturbed.
+    /// Returns the steps so far as a whole scenario, with `label` in place of their own.
+    pub(crate) fn into_part(self, label: &str) -> ScenarioPart {
+        ScenarioPart {
+            label: label.to_owned(),
+            ..self.part
+        }
+    }
+
+    /// Returns `part` with a short fault at a random point.
     pub(crate) fn mutate(&mut self, part: &ScenarioPart) -> ScenarioPart {
         self.await_health();
         self.part.steps.extend_from_slice(&part.steps);
@@ -117,7 +112,6 @@ impl<'a> Builder<'a> {
         let last = actions().rposition(|action| matches!(action, Action::Heal(_)));
         if let (Some(first), Some(last)) = (first, last)
             && first < last
-            && !actions().any(needs_calm)
         {
             let target = self.any_replica();
             let kind = self.ordinary_kind();

@@ -1,16 +1,16 @@
 //! The templates of steps in which requests, group members and their dependencies fail.
 
+use std::num::NonZeroU32;
+
 use plimsoll_nemesis::faults::Api::{
-    AddOffsetsToTxn, EndTxn, Fetch, Heartbeat, ListOffsets, OffsetCommit, OffsetForLeaderEpoch,
-    Produce, SyncGroup, TxnOffsetCommit,
+    AddOffsetsToTxn, EndTxn, Fetch, Heartbeat, JoinGroup, ListOffsets, OffsetCommit,
+    OffsetForLeaderEpoch, Produce, SyncGroup, TxnOffsetCommit,
 };
 use plimsoll_nemesis::faults::RequestAction::{
-    BlackHole, DelayResponse, DropResponse, ErrorResponse, HoldRequest, RejectRequest,
-    ResetConnection,
+    BlackHole, DropResponse, ErrorResponse, HoldRequest, RejectRequest, ResetConnection,
 };
 use plimsoll_nemesis::faults::{
-    Api, ErrorCode, Fault, FaultGroup, FaultKind, Percent, RequestAction, RequestFault, TargetRole,
-    TargetSelector,
+    Api, ErrorCode, Fault, FaultGroup, FaultKind, Percent, RequestFault, TargetRole, TargetSelector,
 };
 use plimsoll_nemesis::schedule::script::Span::Millis;
 use plimsoll_nemesis::schedule::script::{Action, ApplicationState, Condition, Feed, Span};
@@ -18,7 +18,8 @@ use plimsoll_workloads::group::{Churn, SHORT_ASSIGNMENT_LIMIT_MS};
 
 use super::builder::Builder;
 use super::failure::{A, Failure, Target};
-use super::requests::{self, Occasion, Roles, has_requests};
+use super::requests::{self, Roles, has_requests, in_background, once, repeated};
+use crate::soak::combination::ClientPhase;
 
 /// Long enough for a partition to count as stuck. With default timers, that would take over 12 minutes.
 const PARTIAL_OUTAGE: Span = Millis(SHORT_ASSIGNMENT_LIMIT_MS + 4000);
@@ -56,26 +57,12 @@ fn choose_write(b: &mut Builder<'_>) -> Api {
     api
 }
 
-/// Returns a fault that hits the next request of `api`.
-fn once(action: RequestAction, api: Api) -> RequestFault {
-    RequestFault {
-        apis: vec![api],
-        timeout_ms: 6000,
-        ..RequestFault::once(action, TargetSelector::default())
-    }
-}
-
-/// Returns a fault that hits the requests of `api` until it is healed.
-fn repeated(action: RequestAction, api: Api) -> RequestFault {
-    RequestFault {
-        count: None,
-        ..once(action, api)
-    }
-}
-
 /// Returns a time by which a send that keeps failing has expired, and others after it.
 fn expiry(b: &Builder<'_>) -> Span {
-    let timeout_ms = b.stage.options.client_config.delivery_timeout_ms();
+    let config = &b.stage.options.client_config;
+    let timeout_ms = config
+        .cancel_after_ms()
+        .unwrap_or(config.delivery_timeout_ms());
     Millis(timeout_ms.min(30_000) + 3000)
 }
 
@@ -105,7 +92,7 @@ pub(crate) fn lost_response(b: &mut Builder<'_>) {
         (1, "always", (None, expiry(b))),
     ]);
     fault.chance = chance;
-    requests::overlap(b, Occasion::Failover);
+    requests::overlap(b, ClientPhase::Recovery);
     b.intercept(fault, None, None);
     if b.replicas().len() > 1 && b.chance(0.3) {
         b.fail(A);
@@ -130,9 +117,9 @@ pub(crate) fn late_request(b: &mut Builder<'_>) {
     } else {
         fault.release_after = Some(round(b, api).into());
     }
-    requests::overlap(b, Occasion::Failover);
+    requests::overlap(b, ClientPhase::Recovery);
     b.intercept(fault, None, None);
-    b.sleep(Millis(8000));
+    b.sleep(Millis(4000));
 }
 
 /// Returns the request that ends a unit of work that includes `api`, and the one that begins the next.
@@ -165,59 +152,52 @@ pub(crate) fn abandoned_request(b: &mut Builder<'_>) {
     b.intercept(repeated(ResetConnection, begin), name.clone(), None);
     b.sleep(expiry(b));
     b.step(Action::Heal(name));
-    b.sleep(Millis(5000));
+    b.sleep(Millis(3000));
 }
 
-/// Brokers return errors instead of applying requests, and the client's reaction fails too.
-pub(crate) fn rejected_requests(b: &mut Builder<'_>) {
+/// A request fails, and so do a few of those with which the client reacts.
+pub(crate) fn overlapping_faults(b: &mut Builder<'_>) {
     if !has_requests(b) {
         return member_fails(b);
     }
-    let api = requests::choose_api(b, Occasion::Traffic);
-    b.label(&format!("rejected {api}"));
-    requests::reject(b, api);
-    // Only some versions of a client and a broker can meet the first error.
-    let other = requests::choose_api(b, Occasion::Traffic);
-    requests::reject(b, other);
-    requests::disturb(b, Occasion::Failover);
-    let lasts = b.pick(&[Millis(2500), Millis(2500), Millis(7000)]);
-    b.sleep(lasts);
-}
-
-/// A batch gets an error that a plain retry cannot fix, so the producer must split it, fail it or bump
-/// its epoch (KIP-360).
-///
-/// The proxy spares a library's retries, which a correct client would duplicate. Nothing else fails
-/// meanwhile, because it does not recognize those of other clients.
-pub(crate) fn refused_batch(b: &mut Builder<'_>) {
-    if !has_requests(b) {
-        return member_fails(b);
-    }
-    let options = &b.stage.options;
-    let has_transactions = Roles::of(options).has_transactions;
-
-    let mut errors = vec![ErrorCode::MessageTooLarge];
-    if has_transactions {
-        // These may end a producer for good, and only a transactional one is then replaced.
-        errors.extend([
-            ErrorCode::OutOfOrderSequenceNumber,
-            ErrorCode::InvalidProducerEpoch,
-        ]);
-    } else if options.idempotent && options.client.is_library() {
-        errors.push(ErrorCode::UnknownProducerId);
-    }
-    let error = b.pick(&errors);
-    b.label(&format!("refused {error}"));
-    for _ in 0..2 {
-        let fault = RequestFault {
-            error: Some(error),
-            ..once(RejectRequest, Produce)
+    let api = requests::choose_steady_api(b);
+    b.label(&format!("overlapping {api}"));
+    let (mut retries, mut lookups) = (Vec::new(), Vec::new());
+    for _ in 0..b.pick(&[1, 1, 2, 3]) {
+        let fault = if b.chance(0.4) {
+            requests::choose_fault(b, api)
+        } else {
+            requests::choose_in_phase(b, ClientPhase::Recovery)
         };
-        b.intercept(fault, None, None);
-        b.sleep(Millis(2000));
-        b.step(Action::Heal(None));
-        b.fill(50);
+        let drawn = in_background(requests::with_parameters(b, fault));
+        if requests::is_steady(fault.api) {
+            retries.push(drawn);
+        } else {
+            lookups.push(drawn);
+        }
     }
+    // A lookup can follow the failure within milliseconds, so its fault must be armed before.
+    for fault in lookups {
+        b.intercept(fault, None, None);
+    }
+    if b.chance(0.3) {
+        requests::slow_down(b, vec![api]);
+        b.sleep(Millis(200));
+    }
+    let first = requests::choose_fault(b, api);
+    let mut first = requests::with_parameters(b, first);
+    if requests::can_repeat(&first) && b.chance(0.25) {
+        first.count = None;
+        first.chance = b.pick(&[None, Some(Percent::whole(30))]);
+    }
+    b.intercept(first, None, None);
+    // Otherwise the next faults would start with it.
+    b.sleep(Millis(1));
+    for fault in retries {
+        b.intercept(fault, None, None);
+    }
+    let lasts = b.pick(&[Millis(500), Millis(1000), Millis(2500)]);
+    b.sleep(lasts);
 }
 
 /// Brokers know of a leader epoch that the metadata does not show yet (KIP-320).
@@ -230,7 +210,12 @@ pub(crate) fn fenced_epoch(b: &mut Builder<'_>) {
     b.label("fenced");
     let (target, _) = choose_restart(b);
     for api in [Fetch, ListOffsets, OffsetForLeaderEpoch] {
-        requests::fence(b, api);
+        let fault = RequestFault {
+            error: Some(ErrorCode::FencedLeaderEpoch),
+            count: NonZeroU32::new(b.pick(&[1, 3, 10])),
+            ..once(RejectRequest, api)
+        };
+        b.intercept(in_background(fault), None, None);
     }
     restart(b, target);
     b.step(Action::Heal(None));
@@ -243,12 +228,19 @@ pub(crate) fn disturbed_recovery(b: &mut Builder<'_>) {
         return member_fails(b);
     }
     b.label("recovery");
-    let (target, occasion) = choose_restart(b);
+    let (target, phase) = choose_restart(b);
     // Which of these a client sends depends on its library.
     for _ in 0..3 {
-        requests::disturb(b, occasion);
+        requests::disturb(b, phase);
     }
-    requests::slow_recovery(b, occasion);
+    let options = &b.stage.options;
+    if options.workload.properties().runs_consumer && b.chance(0.6) {
+        let apis = match phase {
+            ClientPhase::Start => vec![requests::in_protocol(options, JoinGroup)],
+            _ => vec![ListOffsets, OffsetForLeaderEpoch],
+        };
+        requests::slow_down(b, apis);
+    }
     restart(b, target);
 }
 
@@ -289,35 +281,11 @@ pub(crate) fn disconnection(b: &mut Builder<'_>) {
     b.sleep(lasts);
 }
 
-/// The application stops sending just after a request has failed, with more records behind its slow retry.
-///
-/// Steady traffic hides a library that forgets a waiting record, because the next record wakes it.
-pub(crate) fn last_sends(b: &mut Builder<'_>) {
-    b.label("last sends");
-    let slow = RequestFault {
-        delay_ms: Some(600),
-        ..repeated(DelayResponse, Produce)
-    };
-    let rejection = RequestFault {
-        error: Some(ErrorCode::NotLeaderOrFollower),
-        ..once(RejectRequest, Produce)
-    };
-    for failure in [once(ResetConnection, Produce), rejection] {
-        // They heal by themselves, because the workload would resume for a step that healed them.
-        for fault in [slow.clone(), failure] {
-            b.intercept(fault, None, Some(Millis(2000)));
-        }
-        b.sleep(Millis(50));
-        b.require(Condition::Flushed);
-        b.step(Action::Heal(None));
-        b.fill(10);
-    }
-}
-
-fn choose_restart(b: &mut Builder<'_>) -> (Target, Occasion) {
+/// Returns what restarts, and the phase into which that puts the clients.
+fn choose_restart(b: &mut Builder<'_>) -> (Target, ClientPhase) {
     let causes = [
-        (1, "of a leader", (A, Occasion::Failover)),
-        (2, "of a member", (Target::App, Occasion::Restart)),
+        (1, "of a leader", (A, ClientPhase::Recovery)),
+        (2, "of a member", (Target::App, ClientPhase::Start)),
     ];
     let has_members = b.stage.options.workload.properties().has_instance_faults;
     b.choose(&causes[..1 + usize::from(has_members)])
@@ -341,12 +309,6 @@ fn restart(b: &mut Builder<'_>, target: Target) {
         );
     }
     b.sleep(Millis(2500));
-}
-
-/// Members leave and rejoin by themselves, without a fault that could permit a redelivery.
-pub(crate) fn calm(b: &mut Builder<'_>) {
-    b.label("calm");
-    b.sleep(Millis(25_000));
 }
 
 fn backlog(b: &mut Builder<'_>) {
@@ -373,7 +335,7 @@ pub(crate) fn member_fails(b: &mut Builder<'_>) {
         return super::nodes::failovers(b);
     }
     b.label("member");
-    requests::overlap(b, Occasion::Restart);
+    requests::overlap(b, ClientPhase::Start);
     backlog(b);
     let rescale = Failure::Of(FaultKind::Rescale);
     let kind = b.pick(&[

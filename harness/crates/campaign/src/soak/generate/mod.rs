@@ -1,6 +1,8 @@
 //! Generates a scenario for each run of a soak.
 //!
-//! A run has a [profile](profile): a workload, a random subset of fault kinds, and settings. Its scenario
+//! A run is either [tiny], with only a client library and request faults, or long.
+//!
+//! A long run has a [profile](profile): a workload, a random subset of fault kinds, and settings. Its scenario
 //! has a few parts. Each is built from a template of steps that makes something fail, and lets the system
 //! recover. The parts share the cluster, because Kafka takes as long to start as a part lasts.
 //!
@@ -19,12 +21,14 @@ mod search_state;
 mod subject;
 #[cfg(test)]
 mod tests;
+mod tiny;
 mod variations;
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use plimsoll_spec::options::{Options, Overrides};
+use plimsoll_run::consumer_features;
+use plimsoll_spec::options::Overrides;
 use plimsoll_workloads::clients::library::Ready;
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
@@ -35,6 +39,7 @@ use self::profile::{Candidate, DATA_TYPES, ON_KAFKA, PROFILES, Profile, setting_
 pub(crate) use self::search_state::{CORPUS_FILE, SearchState, StoredCorpus};
 use self::subject::Subject;
 pub(crate) use self::subject::varies_guarantees;
+use self::tiny::TinyGenerator;
 use super::plan::{Plan, ScenarioPart};
 use crate::driver::Shard;
 
@@ -45,21 +50,6 @@ const MUTATED_SHARE: f64 = 0.25;
 /// The first runs of a profile are never mutations, because most of its templates are still untried.
 const FRESH_RUNS: u64 = 3;
 
-/// Returns the names of the profiles that apply to the system that the `given` options select.
-pub(crate) fn profile_names(given: &Overrides) -> anyhow::Result<Vec<String>> {
-    let profiles = Subject::new(given)?.candidates();
-    Ok(profiles
-        .iter()
-        .map(|candidate| candidate.profile.name.to_owned())
-        .collect())
-}
-
-/// Returns the names of the profiles that the system, the client or the `given` options rule out, each with
-/// a clause that gives the reason.
-pub(crate) fn unsupported_profiles(given: &Overrides) -> anyhow::Result<BTreeMap<String, String>> {
-    Ok(Subject::new(given)?.unsupported_profiles())
-}
-
 /// Returns whether some runs move to Apache Kafka, although the `given` options do not name it.
 pub(crate) fn may_start_kafka(given: &Overrides) -> bool {
     Subject::new(given)
@@ -68,58 +58,91 @@ pub(crate) fn may_start_kafka(given: &Overrides) -> bool {
 
 /// Returns the error because of which the profile with this name is no longer tried, if it is not.
 pub(crate) fn profile_refusal<'e>(name: &str, state: &'e SearchState) -> Option<&'e str> {
-    PROFILES
-        .iter()
-        .find(|profile| profile.name == name)?
-        .refusal(state)
+    match PROFILES.iter().find(|profile| profile.name == name) {
+        Some(profile) => profile.refusal(state),
+        None => tiny::refusal(name, state),
+    }
 }
 
 /// Generates scenarios for one system.
 pub(crate) struct Generator {
     subject: Subject,
+    tiny: TinyGenerator,
+    /// The profiles of long runs.
     profiles: Vec<Candidate>,
     /// The profiles that this shard runs first, so that short shards together try them all.
     own_profiles: Vec<&'static str>,
 }
 
 impl Generator {
-    /// Finds out what the system that the `given` options select supports.
+    /// Finds out what the system and the library that the `given` options select support. It may install
+    /// the library.
     pub(crate) fn new(given: &Overrides, shard: Shard) -> anyhow::Result<Self> {
-        let mut subject = Subject::new(given)?;
-        let profiles = subject.candidates();
-        let own = (0..).map_while(|nth| profiles.get(usize::try_from(shard.run(nth)).ok()?));
-        let own_profiles = own.map(|candidate| candidate.profile.name).collect();
-        Ok(Self {
-            subject,
-            profiles,
-            own_profiles,
-        })
-    }
-
-    /// Returns the resolved options if the user named a library. Any other client can change from run to run.
-    pub(crate) fn library_options(&self) -> Option<&Options> {
-        let subject = &self.subject;
-        subject.names_client().then_some(&subject.options)
+        let subject = Subject::new(given)?;
+        // Any other client can change from run to run.
+        let library = if subject.names_client() {
+            consumer_features(&subject.options)
+        } else {
+            None
+        };
+        Ok(Self::for_library(subject, library, shard))
     }
 
     /// Leaves out the settings that need a feature which `library` lacks.
-    pub(crate) fn for_library(mut self, library: Option<Ready>) -> Self {
-        self.subject.library = library;
-        self
+    fn for_library(mut subject: Subject, library: Option<Ready>, shard: Shard) -> Self {
+        subject.library = library;
+        let profiles = subject.candidates();
+        let own = (0..).map_while(|nth| profiles.get(usize::try_from(shard.run(nth)).ok()?));
+        let own_profiles = own.map(|candidate| candidate.profile.name).collect();
+        Self {
+            tiny: TinyGenerator::new(&mut subject),
+            subject,
+            profiles,
+            own_profiles,
+        }
     }
 
-    /// Returns whether every profile that the system accepts has had a run.
+    /// Returns the names of the profiles that apply to the subject.
+    pub(crate) fn profile_names(&self) -> Vec<String> {
+        let long = self.profiles.iter().map(|candidate| candidate.profile.name);
+        let names = self.tiny.profile_names().chain(long);
+        names.map(str::to_owned).collect()
+    }
+
+    /// Returns the names of the profiles that the system, the client or the user's options rule out, each
+    /// with a clause that gives the reason.
+    pub(crate) fn unsupported_profiles(&mut self) -> BTreeMap<String, String> {
+        let mut profiles = self.subject.unsupported_profiles();
+        profiles.extend(self.tiny.unsupported.clone());
+        profiles
+    }
+
+    pub(crate) fn has_tiny_plans(&self) -> bool {
+        self.tiny.profile_names().next().is_some()
+    }
+
+    pub(crate) fn has_long_plans(&self) -> bool {
+        !self.profiles.is_empty()
+    }
+
+    /// Returns the next tiny scenario, unless the subject has none or has refused them all. Its faults count
+    /// as tried at once, so that a parallel run gets others.
+    pub(crate) fn tiny_plan(&mut self, state: &SearchState, rng: &mut ChaCha8Rng) -> Option<Plan> {
+        self.tiny.plan(&mut self.subject, state, rng)
+    }
+
+    /// Returns whether every long profile that the system accepts has had a run.
     pub(crate) fn has_tried_all(&self, state: &SearchState) -> bool {
         let mut profiles = self.profiles.iter().map(|candidate| candidate.profile);
         profiles.all(|profile| state.runs(profile.name) > 0 || profile.refusal(state).is_some())
     }
 
-    /// Like [`Self::plan`], but a library stays on the built-in broker unless every other profile was refused.
+    /// Like [`Self::long_plan`], but a library stays on the built-in broker unless every other profile was refused.
     pub(crate) fn light_plan(&mut self, state: &SearchState, rng: &mut ChaCha8Rng) -> Option<Plan> {
         self.subject.may_move_to_kafka = false;
-        let plan = self.plan(state, rng);
+        let plan = self.long_plan(state, rng);
         self.subject.may_move_to_kafka = true;
-        plan.or_else(|| self.plan(state, rng))
+        plan.or_else(|| self.long_plan(state, rng))
     }
 
     /// Returns the profile that is furthest behind its share, so that each comes once before any comes twice.
@@ -156,8 +179,8 @@ impl Generator {
             .map(|candidate| candidate.profile)
     }
 
-    /// Returns the next scenario, unless the system has refused every profile.
-    pub(crate) fn plan(&mut self, state: &SearchState, rng: &mut ChaCha8Rng) -> Option<Plan> {
+    /// Returns the next long scenario, unless the system has refused every profile.
+    pub(crate) fn long_plan(&mut self, state: &SearchState, rng: &mut ChaCha8Rng) -> Option<Plan> {
         let profile = self.profile(state, rng)?;
         let is_mutation = state.runs(profile.name) >= FRESH_RUNS && rng.random_bool(MUTATED_SHARE);
         let parent = state.parent(profile.name, rng);
@@ -194,11 +217,6 @@ impl Generator {
                 plan.parts.push(part);
                 count = count.max(plan.parts.len() + 1);
             }
-        }
-        // This takes only seconds, so every run of a library's producer ends with it.
-        let mut builder = Builder::new(&stage, state, rng);
-        if variations::sends_with_library(&stage.options) && requests::has_requests(&builder) {
-            plan.parts.push(builder.build(clients::last_sends, false));
         }
         Some(plan)
     }

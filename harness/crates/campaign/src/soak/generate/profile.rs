@@ -1,4 +1,5 @@
-//! The profiles of generated runs. Each names a workload, and the settings, faults and templates that fit it.
+//! The profiles of long runs, in which nodes or instances fail. Each names a workload, and the settings, faults
+//! and templates that fit it.
 //!
 //! A setting either widens a race window, such as a tiny fetch size, or is a configuration that people
 //! run, such as `acks=1`. The checkers derive the guarantees from the settings.
@@ -20,7 +21,7 @@ const SHORT_RUNS: u64 = 2;
 
 /// Alternatives, each a list of `NAME=VALUE` pairs. Those that do not apply to a system are skipped.
 /// The first run of a profile has the first one.
-type Choices = &'static [&'static str];
+pub(crate) type Choices = &'static [&'static str];
 
 /// A family of generated scenarios and settings.
 pub(crate) struct Profile {
@@ -72,21 +73,14 @@ const SEGMENTS: Choices = &["", "topic-config=segment.ms=1000"];
 const FETCHES: Choices = &["", "broker-config=replica.fetch.max.bytes=1"];
 /// With a dedicated controller, elections continue while most brokers are down.
 const CONTROLLERS: Choices = &["", "controllers=1"];
-/// One broker is enough for most bugs between a client and its coordinator, and starts sooner.
-const ONE_BROKER: Choices = &[
-    "nodes=1 replication-factor=1",
-    "nodes=1 replication-factor=1",
-    "nodes=1 replication-factor=1",
-    "",
-];
+/// One broker is enough if only members fail, and starts sooner.
+const ONE_BROKER: Choices = &["nodes=1 replication-factor=1", ""];
 const REPLICAS: Choices = &[
     "",
     "controllers=1",
     "nodes=5 replication-factor=4",
     "controllers=1 min-insync=1",
 ];
-/// Besides the group's leader and a newcomer, a rebalance then has an owner that can fall behind.
-const THREE_MEMBERS: Choices = &["app-instances=3 partitions=6"];
 const LAG_TIME: Choices = &["", "", "replica-lag-time-max=6s"];
 const RETRIES: Choices = &["", "", "idempotent=true retries=20"];
 
@@ -188,32 +182,26 @@ const TRANSACTIONS: Profile = Profile {
     ],
     own_kinds: Vec::new,
     templates: &[
-        clients::late_request,
-        clients::late_request,
-        clients::late_request,
+        clients::member_fails,
+        clients::disturbed_recovery,
         clients::late_request,
         clients::lost_response,
-        clients::member_fails,
-        clients::rejected_requests,
-        clients::refused_batch,
-        clients::disturbed_recovery,
-        clients::disconnection,
         coordinators::handovers,
         nodes::outage,
     ],
     opening: None,
     part_counts: PartCounts {
-        quick_start: 5,
-        slow_start: 6,
-        slow_start_later: 12,
+        quick_start: 3,
+        slow_start: 3,
+        slow_start_later: 6,
     },
     weights: Weights {
-        for_system: 3,
-        for_client: 4,
+        for_system: 2,
+        for_client: 2,
     },
 };
 
-pub(crate) static PROFILES: [Profile; 16] = [
+pub(crate) static PROFILES: [Profile; 13] = [
     NODE_FAULTS,
     // Logs diverge the most here, so it tests truncation harder than any other profile.
     Profile {
@@ -316,42 +304,26 @@ pub(crate) static PROFILES: [Profile; 16] = [
         settings: &[
             &["partitions=1", "partitions=1", "partitions=3"],
             &["client-placement=everywhere"],
-            ONE_BROKER,
             // With one send at a time, batches have the same size. With many, they expire at different times.
             &["concurrency=2 rate=50", "concurrency=400 rate=40"],
             &[
                 "acks=all idempotent=true",
                 "acks=all idempotent=true",
-                "acks=all idempotent=true",
-                "acks=all idempotent=true",
                 "acks=all retries=5",
             ],
-            &[
-                "",
-                "client-config=delivery.timeout.ms=4000",
-                "client-config=cancel.after.ms=1000",
-                "client-config=cancel.after.ms=1000",
-            ],
+            &["", "client-config=delivery.timeout.ms=4000"],
         ],
         own_kinds: || vec![FaultKind::Request(RequestAction::DropResponse)],
-        // A lost response has more variants than all the others together.
         templates: &[
-            clients::lost_response,
-            clients::lost_response,
-            clients::lost_response,
-            clients::lost_response,
-            clients::lost_response,
+            clients::disturbed_recovery,
+            clients::disturbed_recovery,
             clients::lost_response,
             clients::late_request,
-            clients::abandoned_request,
-            clients::rejected_requests,
-            clients::refused_batch,
-            clients::disturbed_recovery,
-            clients::disconnection,
+            clients::overlapping_faults,
         ],
         weights: Weights {
             for_system: 1,
-            for_client: 5,
+            for_client: 2,
         },
         ..TRANSACTIONS
     },
@@ -361,111 +333,29 @@ pub(crate) static PROFILES: [Profile; 16] = [
         settings: &[
             RATE,
             ONE_BROKER,
+            &["", "app-instances=3 partitions=6"],
             &["commit=auto", "commit=auto", "commit=after", "commit=async"],
             &[
                 "",
-                "",
                 "rebalance=cooperative",
-                "rebalance=cooperative app-instances=3 partitions=6",
                 "rebalance=consumer",
                 "system=kafka rebalance=consumer",
                 "static-membership=true",
             ],
-            &["churn=leave", "churn=leave", "churn=all"],
+            // Without churn, no restart or rebalance ends the stall of a member.
+            &["churn=none", "churn=leave", "churn=all", "churn=calls"],
             &["fault-interval=3s"],
         ],
         templates: &[
             clients::member_fails,
-            clients::lost_response,
-            clients::late_request,
-            clients::rejected_requests,
             clients::disturbed_recovery,
             clients::disturbed_recovery,
-            clients::fenced_epoch,
-            coordinators::handovers,
-        ],
-        // A fault permits a redelivery for a long time afterward.
-        opening: Some(clients::calm),
-        part_counts: PartCounts {
-            quick_start: 3,
-            slow_start: 3,
-            slow_start_later: 6,
-        },
-        weights: Weights {
-            for_system: 1,
-            for_client: 3,
-        },
-        ..TRANSACTIONS
-    },
-    // In the other profiles of a group, a restart or a rebalance soon ends any stall of a member.
-    Profile {
-        name: "steady group",
-        workload: "group",
-        requires: "churn=none",
-        settings: &[
-            RATE,
-            ONE_BROKER,
-            THREE_MEMBERS,
-            &["commit=auto", "commit=auto", "commit=after"],
-            // The other profiles begin with the oldest protocol, and this one with the library's newest.
-            &[
-                "system=kafka rebalance=consumer",
-                "rebalance=consumer",
-                "rebalance=cooperative",
-                "",
-            ],
-        ],
-        own_kinds: || vec![FaultKind::Request(RequestAction::DropResponse)],
-        templates: &[
-            clients::disconnection,
-            clients::disconnection,
-            clients::disturbed_recovery,
-            clients::disturbed_recovery,
-            nodes::outage,
-        ],
-        opening: Some(clients::partial_outage),
-        part_counts: PartCounts {
-            quick_start: 4,
-            slow_start: 4,
-            slow_start_later: 6,
-        },
-        weights: Weights {
-            for_system: 0,
-            for_client: 1,
-        },
-    },
-    Profile {
-        name: "calls",
-        workload: "group",
-        // The run's seed chooses the calls, the consumer settings and the changes of topics.
-        requires: "churn=calls",
-        settings: &[
-            RATE,
-            ONE_BROKER,
-            // The built-in broker cannot add partitions, and lacks KIP-848.
-            &[ON_KAFKA, ON_KAFKA, ""],
-            &["commit=after", "commit=async", "commit=auto"],
-            &["", "rebalance=cooperative", "rebalance=consumer"],
-        ],
-        templates: &[
-            clients::calm,
-            clients::member_fails,
-            clients::lost_response,
-            clients::rejected_requests,
-            clients::rejected_requests,
-            clients::disturbed_recovery,
-            clients::disturbed_recovery,
-            clients::late_request,
             clients::fenced_epoch,
             clients::partial_outage,
+            clients::overlapping_faults,
+            coordinators::handovers,
             nodes::outage,
         ],
-        opening: Some(clients::calm),
-        part_counts: PartCounts {
-            quick_start: 3,
-            slow_start: 3,
-            slow_start_later: 6,
-        },
         weights: Weights {
             for_system: 2,
             for_client: 4,
@@ -473,38 +363,6 @@ pub(crate) static PROFILES: [Profile; 16] = [
         ..TRANSACTIONS
     },
     TRANSACTIONS,
-    Profile {
-        name: "expiring sends",
-        // Sends expire before their transaction does.
-        requires: "client-config=delivery.timeout.ms=5000,transaction.timeout.ms=15000",
-        settings: &[
-            RATE,
-            ONE_BROKER,
-            &["app-instances=1"],
-            &["txn-faults=none"],
-            &[
-                "after-abort=restart",
-                "after-abort=restart",
-                "after-abort=rewind",
-            ],
-        ],
-        templates: &[
-            clients::abandoned_request,
-            clients::abandoned_request,
-            clients::lost_response,
-        ],
-        opening: Some(clients::abandoned_request),
-        part_counts: PartCounts {
-            quick_start: 2,
-            slow_start: 2,
-            slow_start_later: 4,
-        },
-        weights: Weights {
-            for_system: 2,
-            for_client: 1,
-        },
-        ..TRANSACTIONS
-    },
     Profile {
         name: "compaction",
         requires: "compaction=true",

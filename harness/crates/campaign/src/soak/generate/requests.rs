@@ -1,35 +1,23 @@
-//! Draws faults for any request that the clients of a run send.
-//!
-//! They are armed in the background, so one that hits nothing costs no time.
+//! Knows which requests the clients of a run send, and draws faults for them.
 
 use std::num::NonZeroU32;
 
 use plimsoll_checkers::history::member::RebalanceProtocol;
 use plimsoll_nemesis::faults::RequestAction::{
-    self, DelayResponse, DropResponse, HoldRequest, RejectRequest, ResetConnection, StaleMetadata,
+    self, DelayResponse, DropResponse, ErrorResponse, RejectRequest, StaleMetadata,
 };
 use plimsoll_nemesis::faults::{Api, ErrorCode, Percent, RequestFault, TargetSelector};
 use plimsoll_spec::options::Options;
 
 use super::builder::Builder;
+use crate::soak::combination::{ApiFault, ClientPhase};
 
 /// The share of ordinary parts that also have a fault on another API.
 const OVERLAP_SHARE: f64 = 0.4;
-/// The share of the restarts from which consumers recover slowly.
-const SLOW_SHARE: f64 = 0.6;
 /// Longer than any part, whose heal ends the wait.
-const TIMEOUT_MS: u64 = 600_000;
-
-/// What makes a client send a request.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Occasion {
-    /// It is working.
-    Traffic,
-    /// It has lost a connection, a leader or its coordinator.
-    Failover,
-    /// It starts or stops, or another member of its group does.
-    Restart,
-}
+const BACKGROUND_TIMEOUT_MS: u64 = 600_000;
+/// Longer than the default interval of heartbeats and of automatic commits.
+const FIRST_HIT_TIMEOUT_MS: u64 = 6000;
 
 /// What the clients of a run do.
 #[derive(Clone, Copy)]
@@ -67,173 +55,197 @@ pub(crate) fn in_protocol(options: &Options, api: Api) -> Api {
     }
 }
 
-/// Chooses an API that the run's clients use on `occasion`.
-#[rustfmt::skip]
-pub(crate) fn choose_api(b: &mut Builder<'_>, occasion: Occasion) -> Api {
+/// Returns the phases in which a client sends `api`.
+fn phases(api: Api) -> &'static [ClientPhase] {
     use Api::*;
-    let Roles { produces, consumes, has_transactions } = Roles::of(&b.stage.options);
-    // Repeats are weights. An idempotent producer asks for a new id or epoch after some errors.
-    let groups: [(bool, &[Api]); 3] = match occasion {
-        Occasion::Traffic => [
-            (produces, &[Produce, Produce, Produce]),
-            (consumes, &[Fetch, Fetch, Heartbeat, if has_transactions { TxnOffsetCommit } else { OffsetCommit }]),
-            (has_transactions, &[AddPartitionsToTxn, AddOffsetsToTxn, EndTxn, EndTxn]),
-        ],
-        Occasion::Failover => [
-            (true, &[Metadata, Metadata, Metadata, ApiVersions]),
-            (consumes, &[OffsetForLeaderEpoch, OffsetForLeaderEpoch, Fetch, FindCoordinator, FindCoordinator]),
-            (produces, &[InitProducerId]),
-        ],
-        Occasion::Restart => [
-            (true, &[Metadata, ApiVersions]),
-            (consumes, &[
-                OffsetFetch, OffsetFetch, OffsetFetch, ListOffsets, ListOffsets, OffsetForLeaderEpoch,
-                FindCoordinator, JoinGroup, SyncGroup, LeaveGroup,
-            ]),
-            (produces, &[InitProducerId, InitProducerId, InitProducerId]),
-        ],
-    };
-    let used = groups.into_iter().filter(|(is_used, _)| *is_used);
-    let apis = Vec::from_iter(used.flat_map(|(_, apis)| apis).copied());
-    let api = b.pick(&apis);
-    in_protocol(&b.stage.options, api)
+    use ClientPhase::{Close, Recovery, Start, Work};
+    match api {
+        Produce | Fetch | OffsetCommit | ConsumerGroupHeartbeat | EndTxn => &ClientPhase::ALL,
+        Metadata | Heartbeat | AddPartitionsToTxn | AddOffsetsToTxn | TxnOffsetCommit => {
+            &[Start, Work, Recovery]
+        }
+        ApiVersions | FindCoordinator | JoinGroup | SyncGroup | OffsetFetch | ListOffsets
+        | InitProducerId => &[Start, Recovery],
+        OffsetForLeaderEpoch => &[Recovery],
+        LeaveGroup => &[Close],
+    }
 }
 
-/// Chooses something that can happen to a request of `api`.
-fn choose_action(b: &mut Builder<'_>, api: Api) -> RequestAction {
-    // A dropped response counts as a request that was applied without the client's knowledge.
-    let loss = if api.is_read() {
-        ResetConnection
-    } else {
-        DropResponse
-    };
-    let mut actions = vec![DelayResponse, DelayResponse, loss, ResetConnection];
-    if !api.errors().recoverable.is_empty() {
-        actions.extend([RejectRequest; 4]);
-    }
-    // A read that arrives late changes nothing.
-    if !api.is_read() {
-        actions.push(HoldRequest);
-    }
-    if api == Api::Metadata {
-        actions.extend([StaleMetadata; 3]);
-    }
-    b.pick(&actions)
+/// Returns whether a client at work sends `api` all the time.
+pub(crate) fn is_steady(api: Api) -> bool {
+    api != Api::Metadata && phases(api).contains(&ClientPhase::Work)
 }
 
-fn until_healed(action: RequestAction, apis: Vec<Api>) -> RequestFault {
+/// Returns the APIs that the clients of a run with `options` send in `phase`.
+pub(crate) fn apis(options: &Options, phase: ClientPhase) -> Vec<Api> {
+    use Api::*;
+    let roles = Roles::of(options);
+    let is_sent = |api: &Api| match api {
+        Metadata | ApiVersions => true,
+        Produce | InitProducerId => roles.produces,
+        Fetch | ListOffsets | OffsetForLeaderEpoch | OffsetFetch | FindCoordinator => {
+            roles.consumes
+        }
+        JoinGroup | SyncGroup | Heartbeat | LeaveGroup => {
+            roles.consumes && options.rebalance != RebalanceProtocol::Consumer
+        }
+        ConsumerGroupHeartbeat => {
+            roles.consumes && options.rebalance == RebalanceProtocol::Consumer
+        }
+        OffsetCommit => roles.consumes && !roles.has_transactions,
+        AddPartitionsToTxn | AddOffsetsToTxn | EndTxn | TxnOffsetCommit => roles.has_transactions,
+    };
+    let apis = Api::ALL.into_iter().filter(is_sent);
+    apis.filter(|api| phases(*api).contains(&phase)).collect()
+}
+
+/// Returns the faults of `api` that suit the clients and the cluster of a run with `options`.
+pub(crate) fn faults(options: &Options, api: Api) -> Vec<ApiFault> {
+    use ErrorCode::*;
+    let has_transactions = Roles::of(options).has_transactions;
+    let is_classic = options.rebalance != RebalanceProtocol::Consumer;
+    let suits = |fault: &ApiFault| match fault.error {
+        // These may end a producer for good, and only a transactional one is then replaced.
+        Some(OutOfOrderSequenceNumber | InvalidProducerEpoch) => has_transactions,
+        // A transactional producer may start over at sequence 0, which the broker would take for a retry.
+        Some(UnknownProducerId) => !has_transactions,
+        Some(IllegalGeneration) => is_classic,
+        Some(StaleMemberEpoch) => !is_classic,
+        // Any other producer has no coordinator.
+        Some(error) if api == Api::InitProducerId => {
+            has_transactions || error == CoordinatorLoadInProgress
+        }
+        Some(_) => true,
+        None => fault.action != StaleMetadata || options.replication_factor > 1,
+    };
+    ApiFault::all(api).into_iter().filter(suits).collect()
+}
+
+/// Chooses a fault of `api` after which a client must work again.
+pub(crate) fn choose_fault(b: &mut Builder<'_>, api: Api) -> ApiFault {
+    let mut faults = faults(&b.stage.options, api);
+    faults.retain(|fault| !fault.is_fatal());
+    b.pick(&faults)
+}
+
+/// Chooses such a fault for any API that the clients send in `phase`.
+pub(crate) fn choose_in_phase(b: &mut Builder<'_>, phase: ClientPhase) -> ApiFault {
+    let api = b.pick(&apis(&b.stage.options, phase));
+    choose_fault(b, api)
+}
+
+/// Chooses an API that the clients send all the time.
+pub(crate) fn choose_steady_api(b: &mut Builder<'_>) -> Api {
+    let mut apis = apis(&b.stage.options, ClientPhase::Work);
+    apis.retain(|api| is_steady(*api));
+    b.pick(&apis)
+}
+
+/// Returns a fault that hits the next request of `api`. Its step waits for that.
+pub(crate) fn once(action: RequestAction, api: Api) -> RequestFault {
     RequestFault {
-        apis,
-        count: None,
-        timeout_ms: TIMEOUT_MS,
-        in_background: true,
+        apis: vec![api],
+        timeout_ms: FIRST_HIT_TIMEOUT_MS,
         ..RequestFault::once(action, TargetSelector::default())
     }
 }
 
-/// Returns a fault on the next `count` requests of `api`, or on all of them if that is 0.
-fn draw(b: &mut Builder<'_>, action: RequestAction, api: Api, count: u32) -> RequestFault {
-    let apis = if action == StaleMetadata {
-        Vec::new()
-    } else {
-        vec![api]
+/// Returns a fault that hits the requests of `api` until it is healed. Its step waits for the first.
+pub(crate) fn repeated(action: RequestAction, api: Api) -> RequestFault {
+    RequestFault {
+        count: None,
+        ..once(action, api)
+    }
+}
+
+/// Returns `fault` with a step that does not wait, so that it costs no time if it hits nothing.
+pub(crate) fn in_background(fault: RequestFault) -> RequestFault {
+    RequestFault {
+        timeout_ms: BACKGROUND_TIMEOUT_MS,
+        in_background: true,
+        ..fault
+    }
+}
+
+/// Chooses how many requests `fault` hits, for how long, and on which partitions.
+pub(crate) fn with_parameters(b: &mut Builder<'_>, fault: ApiFault) -> RequestFault {
+    let ApiFault { api, action, error } = fault;
+    let mut drawn = RequestFault {
+        error,
+        ..once(action, api)
     };
-    let mut fault = RequestFault {
-        count: NonZeroU32::new(count),
-        ..until_healed(action, apis)
-    };
-    if action == DelayResponse {
+    match action {
         // The longer ones outlast a producer's request timeout, and a member's session.
-        fault.delay_ms = Some(b.pick(&[300, 2000, 7000]));
-    } else if action == RejectRequest {
-        let error = b.pick(api.errors().recoverable);
-        fault.error = Some(error);
-        if error == ErrorCode::UnknownMemberId {
-            // Each hit evicts a member.
-            fault.count = Some(NonZeroU32::MIN);
-        } else if error.is_per_partition(api) && b.chance(0.5) {
-            let all = Vec::from_iter((0..).take(b.stage.options.partitions as usize));
-            let first = b.pick(&all);
-            fault.partitions = Vec::from_iter(
-                all.into_iter()
-                    .filter(|partition| *partition == first || b.chance(0.3)),
-            );
+        DelayResponse => drawn.delay_ms = Some(b.pick(&[100, 100, 600, 600, 2000, 2000, 7000])),
+        DropResponse | ErrorResponse => drawn.delay_ms = b.pick(&[None, None, None, Some(600)]),
+        RejectRequest if error.is_some_and(|error| error.is_per_partition(api)) => {
+            drawn.partitions = choose_partitions(b);
         }
+        StaleMetadata => drawn.apis.clear(),
+        _ => {}
     }
-    if fault.count.is_none() {
-        fault.chance = b.pick(&[None, Some(Percent::whole(30))]);
+    if can_repeat(&drawn) && !fault.is_fatal() {
+        drawn.count = NonZeroU32::new(b.pick(&[1, 1, 1, 2, 3, 5]));
     }
-    fault
+    drawn
 }
 
-/// Rejects some or all requests of `api`.
-pub(crate) fn reject(b: &mut Builder<'_>, api: Api) {
-    let count = b.pick(&[1, 3, 0, 0]);
-    let fault = draw(b, RejectRequest, api, count);
-    b.intercept(fault, None, None);
+/// Returns whether a client gets through several hits of `fault` within seconds.
+pub(crate) fn can_repeat(fault: &RequestFault) -> bool {
+    let evicts_member = fault.error == Some(ErrorCode::UnknownMemberId);
+    !evicts_member && fault.delay_ms.is_none_or(|delay_ms| delay_ms < 1000)
 }
 
-/// Returns `FENCED_LEADER_EPOCH` for the next requests of `api`. A newer epoch must follow.
-pub(crate) fn fence(b: &mut Builder<'_>, api: Api) {
-    let fault = RequestFault {
-        error: Some(ErrorCode::FencedLeaderEpoch),
-        count: NonZeroU32::new(b.pick(&[1, 3, 10])),
-        ..until_healed(RejectRequest, vec![api])
-    };
-    b.intercept(fault, None, None);
+/// Returns some partitions in half of the cases, and otherwise none, which stands for the whole request.
+fn choose_partitions(b: &mut Builder<'_>) -> Vec<i32> {
+    let mut partitions = all_partitions(&b.stage.options);
+    if partitions.len() < 2 || b.chance(0.5) {
+        return Vec::new();
+    }
+    let certain = b.pick(&partitions);
+    partitions.retain(|partition| *partition == certain || b.chance(0.3));
+    partitions
 }
 
-/// Arms any fault on a few of the requests of `occasion`.
-pub(crate) fn disturb(b: &mut Builder<'_>, occasion: Occasion) {
-    let api = choose_api(b, occasion);
-    let action = choose_action(b, api);
-    let count = b.pick(&[1, 1, 2, 5]);
-    let fault = draw(b, action, api, count);
-    b.intercept(fault, None, None);
+fn all_partitions(options: &Options) -> Vec<i32> {
+    (0..i32::from(options.partitions)).collect()
+}
+
+/// Arms any fault on a few of the requests of `phase`.
+pub(crate) fn disturb(b: &mut Builder<'_>, phase: ClientPhase) {
+    let fault = choose_in_phase(b, phase);
+    let fault = with_parameters(b, fault);
+    b.intercept(in_background(fault), None, None);
 }
 
 /// Sometimes disturbs the requests with which clients react to the part.
 ///
 /// The label stays the same, so that the search still tries each template as often.
-pub(crate) fn overlap(b: &mut Builder<'_>, occasion: Occasion) {
+pub(crate) fn overlap(b: &mut Builder<'_>, phase: ClientPhase) {
     // The cause of an application's finding is the one fault that explains it.
     let is_own_client = !b.stage.options.workload.properties().has_user_clients;
     if is_own_client && has_requests(b) && b.chance(OVERLAP_SHARE) {
-        disturb(b, occasion);
+        disturb(b, phase);
     }
 }
 
-/// Sometimes slows down the requests with which consumers recover from `occasion`.
+/// Delays the responses of `apis` until the heal, either all of them or only some.
 ///
-/// A slow lookup is still pending when the application next seeks or aborts. If only some members get a
-/// late response during a rebalance, the others go on to the next generation without them.
-pub(crate) fn slow_recovery(b: &mut Builder<'_>, occasion: Occasion) {
-    let options = &b.stage.options;
-    if !options.workload.properties().runs_consumer || !b.chance(SLOW_SHARE) {
-        return;
-    }
-    let (apis, chance, delay_ms) = match occasion {
-        Occasion::Restart => (
-            vec![in_protocol(options, Api::JoinGroup)],
-            Some(Percent::whole(40)),
-            b.pick(&[300, 1200]),
-        ),
-        Occasion::Traffic | Occasion::Failover => {
-            let lookups = vec![Api::ListOffsets, Api::OffsetForLeaderEpoch];
-            (lookups, None, 2000)
-        }
-    };
+/// Later requests then overlap with a slow one, and so do the calls of the application. If only some members
+/// get a late response during a rebalance, the others go on to the next generation without them.
+pub(crate) fn slow_down(b: &mut Builder<'_>, apis: Vec<Api>) {
     let fault = RequestFault {
-        chance,
-        delay_ms: Some(delay_ms),
-        ..until_healed(DelayResponse, apis)
+        apis,
+        chance: b.pick(&[None, None, Some(Percent::whole(40))]),
+        delay_ms: Some(b.pick(&[100, 600, 600, 2000])),
+        ..repeated(DelayResponse, Api::Produce)
     };
-    b.intercept(fault, None, None);
+    b.intercept(in_background(fault), None, None);
 }
 
 /// Makes Metadata name no leader for all partitions but one, unless there is only one.
 pub(crate) fn hide_leaders(b: &mut Builder<'_>) {
-    let mut partitions = Vec::from_iter((0..).take(b.stage.options.partitions as usize));
+    let mut partitions = all_partitions(&b.stage.options);
     if partitions.len() > 1 {
         let healthy = b.pick(&partitions);
         partitions.retain(|partition| *partition != healthy);
@@ -241,7 +253,7 @@ pub(crate) fn hide_leaders(b: &mut Builder<'_>) {
     let fault = RequestFault {
         error: Some(ErrorCode::LeaderNotAvailable),
         partitions,
-        ..until_healed(RejectRequest, vec![Api::Metadata])
+        ..repeated(RejectRequest, Api::Metadata)
     };
-    b.intercept(fault, None, None);
+    b.intercept(in_background(fault), None, None);
 }

@@ -13,6 +13,7 @@ use rand::seq::IndexedRandom;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
+use crate::soak::combination::{ApiFault, Combination};
 use crate::soak::plan::{FIRST, Plan};
 use crate::soak::record::{Record, RunStatus};
 
@@ -57,6 +58,10 @@ pub(crate) struct SearchState {
     durations: BTreeMap<String, TimeSpent>,
     /// The runs by profile, and then by part label, setting or fault kind.
     tries: BTreeMap<String, BTreeMap<String, u64>>,
+    /// The combinations that met a request in a conclusive run, by profile.
+    met: BTreeMap<String, BTreeSet<Combination>>,
+    /// Their faults, in any profile and phase.
+    met_faults: BTreeSet<ApiFault>,
     /// The features that a run with a verdict had.
     proven: BTreeSet<String>,
     /// The other features that a refused or failed run had.
@@ -135,7 +140,22 @@ impl SearchState {
         needs.filter_map(|need| Some((need.as_str(), self.refusal(need)?)))
     }
 
-    pub(crate) fn is_new(&self, situations: &BTreeSet<Situation>) -> bool {
+    pub(crate) fn has_met(&self, profile: &str, combination: Combination) -> bool {
+        let met = self.met.get(profile);
+        met.is_some_and(|met| met.contains(&combination))
+    }
+
+    pub(crate) fn has_met_anywhere(&self, fault: ApiFault) -> bool {
+        self.met_faults.contains(&fault)
+    }
+
+    /// Returns whether the plan of `record` belongs in the corpus. A tiny one is never mutated.
+    pub(crate) fn extends_corpus(&self, record: &Record) -> bool {
+        let is_long = record.plan.as_ref().is_some_and(|plan| !plan.is_tiny());
+        is_long && record.status.is_conclusive() && self.is_new(&record.situations)
+    }
+
+    fn is_new(&self, situations: &BTreeSet<Situation>) -> bool {
         pairs(situations).any(|pair| !self.pairs.contains_key(&pair))
     }
 
@@ -194,8 +214,15 @@ impl SearchState {
         for kind in &record.culprits {
             self.add_blame(kind, BLAME_MAX, record);
         }
+        if record.status.is_conclusive() {
+            let met = &record.request_faults.met;
+            let of_profile = self.met.entry(record.configuration.clone()).or_default();
+            of_profile.extend(met);
+            self.met_faults
+                .extend(met.iter().map(|combination| combination.fault));
+        }
         if let Some(plan) = &record.plan
-            && record.status != RunStatus::Unknown
+            && self.extends_corpus(record)
         {
             self.admit(Entry {
                 situations: record.situations.clone(),

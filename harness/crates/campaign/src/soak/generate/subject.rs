@@ -11,13 +11,14 @@ use plimsoll_spec::options::{Key, Options, Overrides, Setting};
 use plimsoll_systems::client_library::Library;
 use plimsoll_systems::{Description, check_version};
 use plimsoll_workloads::clients::library::Ready;
+use plimsoll_workloads::group::Churn;
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::SliceRandom;
 
 use super::builder::{Kinds, Stage};
 use super::failure::Failure;
-use super::profile::{self, Candidate, PROFILES, Profile};
+use super::profile::{self, Candidate, PROFILES, Profile, Weights};
 use super::search_state::SearchState;
 
 const SHAPE: &[Key] = &[
@@ -50,6 +51,8 @@ const RELATED: [(&[Key], &[Key]); 6] = [
 ];
 /// A compose file decides these, also where a topic could override them.
 const DISCOVERED: [&[Key]; 3] = [SHAPE, TIMERS, &[Key::UncleanElections, Key::Flush]];
+/// The oldest Java client that its adapter was tested with.
+const JAVA_VERSION_MIN: (u32, u32) = (3, 2);
 /// The probability that a run has each of its profile's kinds.
 const KIND_SHARE: f64 = 0.6;
 
@@ -140,6 +143,16 @@ impl Subject {
             Setting::Nodes(count) => *count < 5 || !(self.is_slow_to_start() || moves_to_kafka),
             Setting::ClientConfig(_) if setting.text().contains("cancel") => {
                 self.options.client.bundled() == Some(Library::FranzGo)
+            }
+            // Brokers have had this codec since KIP-110.
+            Setting::ClientConfig(_) if setting.text().contains("zstd") => {
+                kafka_is_at_least(&self.options, (2, 1))
+            }
+            // The built-in broker would end an idempotent producer's run on a recreated topic, because it is
+            // stricter about sequence numbers.
+            Setting::Churn(Churn::Topics) => {
+                let is_bundled = !self.names_client() || self.options.client.bundled().is_some();
+                is_bundled && (self.is_apache_kafka() || moves_to_kafka)
             }
             Setting::Churn(churn) if churn.makes_calls() => self
                 .options
@@ -256,16 +269,85 @@ impl Subject {
         .or_else(|| self.vary(&none, &format!("workload={name} {}", profile::ON_KAFKA)))
     }
 
+    /// Returns the one of `weights` that is for this kind of subject.
+    pub(crate) fn share(&self, weights: &Weights) -> u32 {
+        if self.options.workload.properties().has_user_clients || self.names_client() {
+            weights.for_client
+        } else {
+            weights.for_system
+        }
+    }
+
     /// Returns the share of `profile`, unless it says nothing about this kind of subject.
     fn weight(&self, profile: &Profile) -> Option<u32> {
-        let is_about_client =
-            self.options.workload.properties().has_user_clients || self.names_client();
-        let weight = if is_about_client {
-            profile.weights.for_client
-        } else {
-            profile.weights.for_system
-        };
-        (weight > 0).then_some(weight)
+        Some(self.share(&profile.weights)).filter(|weight| *weight > 0)
+    }
+
+    /// Returns whether tiny runs of `workload` concern the subject. They need a library, and a broker that
+    /// plimsoll starts as a process. Apache Kafka is tested with the Java client of its own version.
+    pub(crate) fn has_tiny_runs(&self, workload: &str) -> bool {
+        let cluster = capabilities(&self.options);
+        let starts_processes =
+            !cluster.has_virtual_time && !cluster.is_discovered && !cluster.is_shared;
+        let has_java = self.is_apache_kafka()
+            && !self.given.contains(Key::Client)
+            && kafka_is_at_least(&self.options, JAVA_VERSION_MIN);
+        let has_workload = !self.has_fixed_workload() || workload == self.options.workload.name();
+        starts_processes
+            && (self.names_client() || has_java)
+            && has_workload
+            && !self.given.iter().any(Setting::is_custom)
+    }
+
+    /// Returns the settings of every tiny run of `workload` that `requires` these, or else a clause that
+    /// says why there can be none.
+    pub(crate) fn tiny_base(
+        &mut self,
+        workload: &str,
+        requires: &[&str],
+    ) -> Result<Overrides, String> {
+        let mut text = format!("workload={workload}");
+        for (key, default) in [
+            (Key::System, profile::ON_KAFKA),
+            (Key::Client, profile::DEFAULT_CLIENT),
+        ] {
+            if !self.given.contains(key) {
+                text = format!("{text} {default}");
+            }
+        }
+        let mut base = self.without_given(&text);
+        if !self.accepts(&base) {
+            return Err(self.why_not_workload(workload));
+        }
+        for text in requires {
+            let required = self.without_given(text);
+            base = base.with_all(&required);
+            if !self.accepts(&base) {
+                return Err(self.why_not_settings(&required));
+            }
+        }
+        Ok(base)
+    }
+
+    /// Parses the `NAME=VALUE` pairs in `text`, apart from those that the user has given too.
+    fn without_given(&self, text: &str) -> Overrides {
+        let settings: Overrides = text.parse().unwrap_or_default();
+        let is_new = |setting: &&Setting| self.given.get(setting.key()) != Some(*setting);
+        settings.iter().filter(is_new).cloned().collect()
+    }
+
+    /// Returns what the steps of a tiny run with `settings` can use. Its options are not resolved, which
+    /// would take longer than generating the run.
+    pub(crate) fn tiny_stage(&self, settings: &Overrides) -> Stage {
+        Stage {
+            options: settings.clone().with_all(&self.given).options(),
+            is_discovered: false,
+            has_leaders: true,
+            has_dependencies: false,
+            has_request_faults: true,
+            can_partition: false,
+            kinds: Kinds::default(),
+        }
     }
 
     /// Returns the profiles that the options allow.
@@ -300,20 +382,7 @@ impl Subject {
         };
         let requires = profile.requires;
         if !requires.is_empty() && self.vary(&settings, requires).is_none() {
-            let required: Overrides = requires.parse().unwrap_or_default();
-            let keys = Vec::from_iter(required.iter().map(Setting::key));
-            return if let Some(given) = keys.iter().find_map(|key| self.fixed_by(*key)) {
-                let names = Vec::from_iter(keys.iter().map(|key| key.name()));
-                format!(
-                    "it must choose {} itself, which a soak does not do if your options include {}",
-                    and_list(&names),
-                    given.name()
-                )
-            } else if keys.iter().any(|key| self.is_fixed_by_cluster(*key)) {
-                format!("the soak does not change a Compose cluster to {requires}")
-            } else {
-                format!("the system or the client does not support {requires}")
-            };
+            return self.why_not_settings(&requires.parse().unwrap_or_default());
         }
         let kinds = (profile.own_kinds)();
         let names = Vec::from_iter(kinds.iter().map(|kind| kind.name()));
@@ -327,6 +396,27 @@ impl Subject {
             "{subject} does not support the {faults} {}",
             and_list(&names)
         )
+    }
+
+    /// Returns a clause that says why a profile cannot have the `required` settings.
+    fn why_not_settings(&self, required: &Overrides) -> String {
+        let keys = Vec::from_iter(required.iter().map(Setting::key));
+        if let Some(given) = keys.iter().find_map(|key| self.fixed_by(*key)) {
+            let fixed = keys
+                .iter()
+                .filter(|key| self.fixed_by(**key) == Some(given));
+            return format!(
+                "it must choose {} itself, which a soak does not do if your options include {}",
+                and_list(&Vec::from_iter(fixed.map(|key| key.name()))),
+                given.name()
+            );
+        }
+        let requires = required.parts().join(" ");
+        if keys.iter().any(|key| self.is_fixed_by_cluster(*key)) {
+            format!("the soak does not change a Compose cluster to {requires}")
+        } else {
+            format!("the system or the client does not support {requires}")
+        }
     }
 
     fn why_not_workload(&self, workload: &str) -> String {

@@ -3,8 +3,7 @@
 use std::collections::BTreeSet;
 
 use plimsoll_clusters::resolve;
-use plimsoll_nemesis::faults::{Api, ErrorCode, Fault, RequestAction};
-use plimsoll_nemesis::schedule::script::Action;
+use plimsoll_nemesis::faults::{ErrorCode, RequestAction};
 use plimsoll_run::Situation;
 use plimsoll_spec::options::{Key, Setting};
 use rand::SeedableRng;
@@ -12,16 +11,14 @@ use rand::SeedableRng;
 use super::builder::{Kinds, StepTemplate};
 use super::failure::{A, Failure};
 use super::*;
+use crate::soak::combination::request_fault;
 use crate::soak::record::{Record, RunStatus};
 
-/// The errors that a correct client survives only in some parts.
-const STATE_ERRORS: [ErrorCode; 5] = [
-    ErrorCode::FencedLeaderEpoch,
-    ErrorCode::MessageTooLarge,
-    ErrorCode::UnknownProducerId,
-    ErrorCode::OutOfOrderSequenceNumber,
-    ErrorCode::InvalidProducerEpoch,
-];
+/// Returns a generator that has not asked its library what it supports.
+fn generator(given: &str, library: Option<Ready>, shard: Shard) -> Generator {
+    let subject = Subject::new(&given.parse().unwrap()).unwrap();
+    Generator::for_library(subject, library, shard)
+}
 
 fn plans(given: &str, state: &SearchState) -> Vec<Plan> {
     shard_plans(given, state, Shard::WHOLE)
@@ -37,10 +34,10 @@ fn many_plans(given: &str) -> Vec<Plan> {
 }
 
 fn draw_plans(given: &str, state: &SearchState, shard: Shard, count: usize) -> Vec<Plan> {
-    let mut generator = Generator::new(&given.parse().unwrap(), shard).unwrap();
+    let mut generator = generator(given, None, shard);
     let (mut state, mut rng) = (state.clone(), ChaCha8Rng::seed_from_u64(1));
     let plan = |_| {
-        let plan = generator.plan(&state, &mut rng).expect(given);
+        let plan = generator.long_plan(&state, &mut rng).expect(given);
         state.count_run(&plan.profile, []);
         plan
     };
@@ -76,17 +73,14 @@ fn every_scenario_is_valid_for_its_system() {
             "system=builtin",
             "blackout,disk,fsync,gray failure,power,producer,replication,unclean elections",
         ),
-        (
-            "client=franz-go",
-            "calls,expiring sends,group,producer,replication,steady group,transactions",
-        ),
+        ("client=franz-go", "group,producer,replication,transactions"),
         (
             "client=franz-go system=builtin",
-            "calls,group,producer,replication,steady group",
+            "group,producer,replication",
         ),
         (
             "system=kafka",
-            "blackout,calls,compaction,disk,expiring sends,fsync,gray failure,group,maintenance,power,producer,replication,transactions,unclean elections",
+            "blackout,compaction,disk,fsync,gray failure,group,maintenance,power,producer,replication,transactions,unclean elections",
         ),
         (
             "system=kafka workload=txn client=sarama",
@@ -94,7 +88,7 @@ fn every_scenario_is_valid_for_its_system() {
         ),
         (
             "system=compose:a.yml",
-            "blackout,calls,compaction,disk,expiring sends,gray failure,group,power,producer,replication,transactions",
+            "blackout,compaction,disk,gray failure,group,power,producer,replication,transactions",
         ),
         (
             "system=nats",
@@ -125,6 +119,7 @@ fn every_scenario_is_valid_for_its_system() {
             .unwrap()
             .with(Setting::Scenario(file.path().into()));
         for plan in plans {
+            assert!(!plan.is_tiny());
             std::fs::write(&file, plan.to_toml()).unwrap();
             resolve(&options)
                 .unwrap_or_else(|error| panic!("{given}: {error}\n{}", plan.to_toml()));
@@ -133,87 +128,31 @@ fn every_scenario_is_valid_for_its_system() {
 }
 
 #[test]
-fn request_faults_reach_every_api_and_leave_clients_able_to_recover() {
-    let plans = [
-        "workload=txn",
-        "workload=group",
-        "workload=group rebalance=consumer",
-    ]
-    .map(|options| {
-        plans(
-            &format!("system=kafka client=java {options}"),
-            &SearchState::default(),
-        )
-    });
-    let mut missing = Vec::from(Api::ALL);
-    for step in plans.iter().flatten().flat_map(Plan::steps) {
-        if let Action::Inject {
-            fault: Fault::Request(fault),
-            ..
-        } = &step.action
-        {
+fn request_faults_leave_clients_able_to_recover() {
+    let (mut is_fenced, mut is_stale) = (false, false);
+    let plans = many_plans("system=kafka client=java");
+    for part in plans.iter().flat_map(|plan| &plan.parts) {
+        for fault in part.steps.iter().filter_map(request_fault) {
             fault.validate().unwrap();
-            missing
-                .retain(|missing_api| fault.apis == Api::ALL || !fault.apis.contains(missing_api));
-            let is_fatal = |api: &Api| {
-                let error = fault
-                    .error_for(*api)
-                    .filter(|error| !STATE_ERRORS.contains(error));
-                error.is_some_and(|error| api.errors().fatal.contains(&error))
-            };
-            assert!(!fault.apis.iter().any(is_fatal), "{fault:?}");
-            let is_read = fault.apis.iter().any(|api| api.is_read());
-            assert!(!is_read || fault.action != RequestAction::DropResponse);
+            is_stale |= fault.action == RequestAction::StaleMetadata;
+            if fault.error == Some(ErrorCode::FencedLeaderEpoch) {
+                // It gives every partition the newer epoch that a client may wait for.
+                assert!(part.label.ends_with("outage"), "{}", part.label);
+                is_fenced = true;
+                continue;
+            }
+            for api in &fault.apis {
+                let fatal = api.errors().fatal;
+                assert!(
+                    fault
+                        .error_for(*api)
+                        .is_none_or(|error| !fatal.contains(&error))
+                );
+                assert!(!api.is_read() || fault.action != RequestAction::DropResponse);
+            }
         }
     }
-    assert_eq!(missing, []);
-}
-
-/// Returns the error of each fault that `part` injects, if it has one.
-fn injected_errors(part: &ScenarioPart) -> Vec<Option<ErrorCode>> {
-    let errors = part.steps.iter().filter_map(|step| match &step.action {
-        Action::Inject {
-            fault: Fault::Request(fault),
-            ..
-        } => Some(fault.error),
-        Action::Inject { .. } => Some(None),
-        _ => None,
-    });
-    errors.collect()
-}
-
-#[test]
-fn a_refused_batch_is_the_only_fault_and_a_fenced_epoch_precedes_an_outage() {
-    let (given, state) = ("system=kafka client=java", SearchState::default());
-    let mut subject = Subject::new(&given.parse().unwrap()).unwrap();
-    let stage = subject
-        .stage(&Overrides::default(), Kinds::default())
-        .unwrap();
-    let (mut missing, mut rng) = (Vec::from(STATE_ERRORS), ChaCha8Rng::seed_from_u64(1));
-    for part in many_plans(given).iter().flat_map(|plan| &plan.parts) {
-        let errors = injected_errors(part);
-        let mut named = errors.iter().flatten().copied();
-        let Some(error) = named.find(|error| STATE_ERRORS.contains(error)) else {
-            continue;
-        };
-        missing.retain(|other| *other != error);
-        if error == ErrorCode::FencedLeaderEpoch {
-            assert!(part.label.ends_with("outage"), "{}", part.label);
-        } else {
-            let mutated = Builder::new(&stage, &state, &mut rng).mutate(part);
-            assert_eq!(injected_errors(&mutated), [Some(error); 2]);
-        }
-    }
-    assert_eq!(missing, []);
-}
-
-#[test]
-fn a_transactional_producer_is_never_told_that_it_is_unknown() {
-    let plans = many_plans("system=kafka client=java workload=txn");
-    let parts = plans.iter().flat_map(|plan| &plan.parts);
-    let errors = Vec::from_iter(parts.flat_map(injected_errors).flatten());
-    assert!(errors.contains(&ErrorCode::OutOfOrderSequenceNumber));
-    assert!(!errors.contains(&ErrorCode::UnknownProducerId));
+    assert!(is_fenced && is_stale);
 }
 
 #[test]
@@ -279,11 +218,10 @@ fn a_profile_starts_with_the_usual_settings_and_then_varies_them() {
 #[test]
 fn the_runs_of_a_library_draw_every_variation_with_the_steps_that_it_needs() {
     let (mut state, mut all) = (SearchState::default(), Vec::new());
-    let given = "client=franz-go".parse().unwrap();
-    let mut generator = Generator::new(&given, Shard::WHOLE).unwrap();
+    let mut generator = generator("client=franz-go", None, Shard::WHOLE);
     let mut rng = ChaCha8Rng::seed_from_u64(1);
     for _ in 0..150 {
-        let plan = generator.plan(&state, &mut rng).unwrap();
+        let plan = generator.long_plan(&state, &mut rng).unwrap();
         state.count_run(&plan.profile, plan.needs());
         let text = plan.to_toml();
         let expires = text.contains("expiration.ms") || text.contains("offsets.retention");
@@ -295,60 +233,10 @@ fn the_runs_of_a_library_draw_every_variation_with_the_steps_that_it_needs() {
         );
         all.push(text);
     }
-    let drawn = "max.in.flight up-to- compression.type= linger.ms fetch. \"topics\" \"empty\" client.rack retention.ms expiration.ms";
+    let drawn = "max.in.flight up-to- compression.type= client.rack retention.ms expiration.ms";
     for word in drawn.split(' ') {
         let count = all.iter().filter(|text| text.contains(word)).count();
         assert!((1..100).contains(&count), "{word}: {count}");
-    }
-}
-
-#[test]
-fn a_steady_group_begins_with_the_newest_protocol_of_its_library() {
-    for (supports, expected) in [
-        (&["group"][..], None),
-        (&["group", "cooperative"], Some("cooperative")),
-        (
-            &["group", "cooperative", "consumer_protocol"],
-            Some("consumer"),
-        ),
-    ] {
-        let library = Ready {
-            supports: supports.iter().map(ToString::to_string).collect(),
-            ..Ready::default()
-        };
-        let given = "client=java".parse().unwrap();
-        let mut generator = Generator::new(&given, Shard::WHOLE).unwrap();
-        generator = generator.for_library(Some(library));
-        let profile = PROFILES
-            .iter()
-            .find(|profile| profile.name == "steady group")
-            .unwrap();
-        let mut rng = ChaCha8Rng::seed_from_u64(1);
-        let settings = generator.settings(profile, &SearchState::default(), &mut rng);
-        let protocol = settings.get(Key::Rebalance).map(Setting::text);
-        assert_eq!(protocol.as_deref(), expected);
-    }
-}
-
-#[test]
-fn only_the_producer_of_a_library_must_finish_its_last_sends() {
-    for (given, expected) in [
-        ("client=sarama workload=log", true),
-        ("system=builtin", false),
-    ] {
-        for plan in plans(given, &SearchState::default()) {
-            assert_eq!(plan.to_toml().contains("flushed"), expected, "{given}");
-        }
-    }
-}
-
-#[test]
-fn both_guarantees_of_order_are_tested_under_a_backlog() {
-    let mut plans = many_plans("client=sarama workload=log");
-    plans.retain(|plan| plan.settings.options().rate > 500.0);
-    for guarantee in ["idempotent=true", "max.in.flight"] {
-        let mut needs = plans.iter().flat_map(Plan::needs);
-        assert!(needs.any(|need| need.contains(guarantee)), "{guarantee}");
     }
 }
 
@@ -390,18 +278,6 @@ fn no_run_starts_on_an_older_kafka_than_the_user_named() {
     let given = format!("system=kafka:{}", plimsoll_systems::DEFAULT_VERSION);
     let mut parts = many_plans(&given).into_iter().flat_map(|plan| plan.parts);
     assert!(parts.all(|part| part.label != "upgrade"));
-}
-
-#[test]
-fn only_an_adapter_that_resets_by_itself_runs_without_a_reset_policy() {
-    for (given, expected) in [("client=java", true), ("client=franz-go", false)] {
-        let mut needs = many_plans(given).into_iter().flat_map(|plan| plan.needs());
-        assert_eq!(
-            needs.any(|need| need.contains("reset=none")),
-            expected,
-            "{given}"
-        );
-    }
 }
 
 #[test]
@@ -546,13 +422,12 @@ fn a_feature_that_the_library_lacks_is_never_drawn() {
             supports: supports.map(String::from).into(),
             ..Ready::default()
         };
-        let given = "client=franz-go workload=group".parse().unwrap();
-        let generator = Generator::new(&given, Shard::WHOLE).unwrap();
-        let mut generator = generator.for_library(Some(library));
+        let given = "client=franz-go workload=group";
+        let mut generator = generator(given, Some(library), Shard::WHOLE);
         let (mut state, mut rng) = (SearchState::default(), ChaCha8Rng::seed_from_u64(1));
         let mut drawn = BTreeSet::new();
         for _ in 0..80 {
-            let plan = generator.plan(&state, &mut rng).unwrap();
+            let plan = generator.long_plan(&state, &mut rng).unwrap();
             state.count_run(&plan.profile, plan.needs());
             drawn.extend(plan.settings.parts());
         }
@@ -705,9 +580,9 @@ fn a_profile_is_unsupported_only_if_it_concerns_the_subject_and_cannot_run() {
         ("client=franz-go", false),
         ("client=sarama workload=log", false),
     ] {
-        let profiles = unsupported_profiles(&given.parse().unwrap()).unwrap();
+        let profiles = generator(given, None, Shard::WHOLE).unsupported_profiles();
         let has = |name: &str| profiles.contains_key(name);
-        assert_eq!(has("calls"), lacks_calls, "{given}: {profiles:?}");
+        assert_eq!(has("tiny calls"), lacks_calls, "{given}: {profiles:?}");
         assert!(!has("application") && !has("disk"), "{given}: {profiles:?}");
     }
 }
@@ -725,25 +600,29 @@ fn an_unsupported_profile_has_its_own_reason() {
             "does not support the fault reassign",
         ),
         ("", "group", "--client"),
-        ("client=sarama", "calls", "does not support churn=calls"),
+        (
+            "client=sarama",
+            "tiny calls",
+            "does not support churn=calls",
+        ),
+        ("client=sarama nodes=3", "tiny producer", "include nodes"),
     ] {
-        let profiles = unsupported_profiles(&given.parse().unwrap()).unwrap();
+        let profiles = generator(given, None, Shard::WHOLE).unsupported_profiles();
         assert!(profiles[profile].contains(reason), "{given}: {profiles:?}");
     }
 }
 
 #[test]
 fn a_light_plan_never_starts_kafka_and_the_next_plan_may() {
-    let mut generator = Generator::new(&"client=sarama".parse().unwrap(), Shard::WHOLE).unwrap();
+    let mut generator = generator("client=sarama", None, Shard::WHOLE);
     let (mut state, mut rng) = (SearchState::default(), ChaCha8Rng::seed_from_u64(1));
     for _ in 0..40 {
         let plan = generator.light_plan(&state, &mut rng).unwrap();
         state.count_run(&plan.profile, []);
-        assert!(!plan.needs().iter().any(|need| need == "churn=topics"));
         assert!(!plan.settings.contains(Key::System), "{}", plan.profile);
     }
     // Transactions are now furthest behind their share.
-    let plan = generator.plan(&state, &mut rng).unwrap();
+    let plan = generator.long_plan(&state, &mut rng).unwrap();
     assert!(plan.settings.contains(Key::System), "{}", plan.profile);
 }
 

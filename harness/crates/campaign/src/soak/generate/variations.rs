@@ -1,5 +1,5 @@
-//! The variations that the runs of every profile can have: the settings that create a
-//! guarantee, the shapes of records, changing topics, expiry and so on.
+//! The variations that the long runs of every profile can have: the settings that create a
+//! guarantee, the shapes of records, expiry and so on.
 //!
 //! Each is drawn for only a share of the runs, so that most runs have a few and every combination can
 //! occur. They leave the profile's parts alone, and so cost a search almost no time.
@@ -10,7 +10,6 @@ use plimsoll_spec::options::{Acks, Key, Options, Overrides};
 use plimsoll_systems::client_library::{ClientChoice, Library};
 use plimsoll_systems::{DEFAULT_VERSION, check_version};
 use plimsoll_workloads::group::Churn;
-use plimsoll_workloads::txn::TxnFaults;
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom;
@@ -67,7 +66,7 @@ const BACKGROUND: Variation = Variation {
     ..ANY
 };
 
-static VARIATIONS: [Variation; 19] = [
+static VARIATIONS: [Variation; 11] = [
     // Older brokers. The Java client has the version of its brokers unless it names one.
     Variation {
         share: 0.06,
@@ -92,12 +91,6 @@ static VARIATIONS: [Variation; 19] = [
         ],
         ..ANY
     },
-    // A backlog for any other producer with few open sends, so that batches queue up and requests overlap.
-    Variation {
-        applies: |options| sends_with_library(options) && options.concurrency <= 24,
-        choices: &["concurrency=64 rate=600"],
-        ..ANY
-    },
     // Records of every shape.
     Variation {
         applies: |options| options.record_size.is_none(),
@@ -117,19 +110,6 @@ static VARIATIONS: [Variation; 19] = [
         choices: &["record-size=up-to-96KiB"],
         ..ANY
     },
-    // Batches that are split or refused, at the broker's limit or the library's. The raw consumers
-    // could not read a backlog of them.
-    Variation {
-        applies: |options| {
-            options.record_size.is_none() && sends_with_library(options) && options.rate <= 500.0
-        },
-        choices: &[
-            "record-size=up-to-24KiB topic-config=max.message.bytes=20000",
-            "record-size=up-to-24KiB client-config=max.request.size=20000",
-            "record-size=up-to-24KiB client-config=message.max.bytes=20000",
-        ],
-        ..ANY
-    },
     // Codecs. Brokers have had all of them since zstd (KIP-110).
     Variation {
         applies: |options| kafka_is_at_least(options, (2, 1)),
@@ -139,62 +119,6 @@ static VARIATIONS: [Variation; 19] = [
             "client-config=compression.type=lz4",
             "client-config=compression.type=zstd",
             "client-config=compression.type=snappy topic-config=compression.type=gzip",
-        ],
-        ..ANY
-    },
-    // Batching.
-    Variation {
-        applies: |options| options.workload.properties().runs_producer,
-        choices: &[
-            "client-config=linger.ms=5",
-            "client-config=linger.ms=50",
-            "client-config=batch.size=200",
-            "client-config=batch.num.messages=2",
-        ],
-        ..ANY
-    },
-    // Buffers that fill up during a fault.
-    Variation {
-        share: 0.15,
-        applies: |options| sends_with_library(options) && options.concurrency > 2,
-        choices: &[
-            "client-config=buffer.memory=32768,max.block.ms=10",
-            "client-config=queue.buffering.max.messages=3",
-        ],
-        ..ANY
-    },
-    // Small fetches. With large records, a member could not keep up.
-    Variation {
-        applies: |options| {
-            consumes(options) && options.record_size.is_none_or(|size| size.bytes <= 2048)
-        },
-        choices: &[
-            "client-config=max.partition.fetch.bytes=2000",
-            "client-config=max.poll.records=40",
-            "client-config=fetch.min.bytes=4096,fetch.max.wait.ms=200",
-        ],
-        ..ANY
-    },
-    // Resets by the application. The run's seed chooses between the other policies.
-    Variation {
-        applies: |options| options.churn.makes_calls(),
-        choices: &["client-config=auto.offset.reset=none"],
-        ..ANY
-    },
-    // Transactions without records or offsets.
-    Variation {
-        applies: |options| is_txn(options) && options.txn_faults == TxnFaults::Abort,
-        choices: &["txn-faults=empty"],
-        ..ANY
-    },
-    // Changing topics. A client learns of a new partition only when its metadata expires.
-    Variation {
-        applies: |options| sends_with_library(options) && options.client.bundled().is_some(),
-        prefers_kafka: true,
-        choices: &[
-            "churn=topics",
-            "churn=topics client-config=metadata.max.age.ms=2000",
-            "churn=topics client-config=topic.metadata.refresh.interval.ms=2000",
         ],
         ..ANY
     },
@@ -302,7 +226,7 @@ static BACKGROUND_WORK: [Variation; 4] = [
     },
 ];
 
-pub(crate) fn sends_with_library(options: &Options) -> bool {
+fn sends_with_library(options: &Options) -> bool {
     options.workload.properties().only_produces() && options.client.is_library()
 }
 
@@ -350,8 +274,7 @@ pub(crate) fn draw(
         &[]
     };
     let all = VARIATIONS.iter().chain(background);
-    // While Kafka is busy, its variations wait for a later run. The built-in broker would end an
-    // idempotent producer's run on a recreated topic, because it is stricter about sequence numbers.
+    // While Kafka is busy, its variations wait for a later run.
     let is_kafka_busy = !subject.may_move_to_kafka && !subject.is_apache_kafka();
     let is_allowed = |variation: &&Variation| {
         (may_expire || !variation.expires) && !(is_kafka_busy && variation.prefers_kafka)

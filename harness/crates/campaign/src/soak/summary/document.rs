@@ -11,7 +11,7 @@ use plimsoll_report::{Outcome, row, soak_chart};
 
 use super::format::{bytes, kib_as_mib};
 use super::headline::is_caused_by_untested;
-use super::{Summary, search, trend};
+use super::{Summary, requests, search, trend};
 use crate::driver::{LOG_FILE, Medium, resume_command};
 use crate::soak::conclusion::Phase;
 use crate::soak::ledger::{CanaryTally, ConfigurationTally, Ledger};
@@ -48,7 +48,7 @@ impl Summary<'_> {
             Section::new("Canaries", self.canaries()),
         ];
         document.sections.extend(match medium {
-            Medium::Html | Medium::Markdown => self.details(),
+            Medium::Html | Medium::Markdown => self.details(medium),
             _ => self.terminal_ending(),
         });
         document
@@ -103,11 +103,21 @@ impl Summary<'_> {
         }
     }
 
-    fn details(&self) -> Vec<Section> {
+    /// Adds the workloads and the request faults to the blocks about `situations`.
+    fn coverage(&self, mut situations: Vec<Block>, medium: Medium) -> Vec<Block> {
+        situations.extend(requests::blocks(
+            &self.ledger.coverage,
+            self.elapsed_ms,
+            medium,
+        ));
+        situations
+    }
+
+    fn details(&self, medium: Medium) -> Vec<Section> {
         let ledger = self.ledger;
         let list = |records| recent_runs(records, RUNS_LISTED_MAX);
         vec![
-            Section::new("Coverage", search::coverage(ledger)),
+            Section::new("Coverage", self.coverage(search::coverage(ledger), medium)),
             Section::new("Runs with a violation", list(&ledger.violations)),
             Section::new("Runs that were not conclusive", list(&ledger.inconclusive)),
             Section::new("Memory and disk", self.resources()),
@@ -116,6 +126,7 @@ impl Summary<'_> {
 
     fn terminal_ending(&self) -> Vec<Section> {
         let inconclusive = recent_runs(&self.ledger.inconclusive, RUNS_PRINTED_MAX);
+        let situations = search::brief_coverage(self.ledger);
         let page = self.short_dir().join("summary.html").display().to_string();
         let resume = resume_command::<SoakManifest>(self.dir);
         let commands = vec![
@@ -126,7 +137,7 @@ impl Summary<'_> {
             ),
         ];
         vec![
-            Section::new("Coverage", search::brief_coverage(self.ledger)),
+            Section::new("Coverage", self.coverage(situations, Medium::Terminal)),
             Section::new("Runs that were not conclusive", inconclusive),
             Section::new("", commands),
         ]

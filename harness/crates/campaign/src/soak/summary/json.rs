@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-use super::Summary;
+use super::{Summary, requests};
 use crate::soak::conclusion::Phase;
 
 impl Summary<'_> {
@@ -57,6 +57,15 @@ impl Summary<'_> {
             ("fix", json!(headline.fix)),
             ("system", json!(headline.system)),
             ("results", json!(ledger.total.results)),
+            ("workloads", json!(ledger.coverage.workloads)),
+            (
+                "rebalance_protocols",
+                requests::protocols_json(&ledger.coverage),
+            ),
+            (
+                "request_faults",
+                requests::json(&ledger.coverage, self.elapsed_ms),
+            ),
             ("since_last_soak", super::trend::json(&self.trend())),
         ] {
             summary[key] = value;

@@ -5,6 +5,7 @@ mod format;
 mod headline;
 mod json;
 mod progress;
+mod requests;
 mod search;
 mod trend;
 
