@@ -75,7 +75,9 @@ impl Checker for LogChecker {
         let guarantees = self.guarantees.clone().or_else(recorded);
         let guarantees = guarantees.unwrap_or_else(Guarantees::unspecified);
         let findings = plimsoll_checkers_log::check_with_timeline(history, timeline);
-        Ok(plimsoll_checkers_log::evaluate(findings, &guarantees).into())
+        let mut verdict = plimsoll_checkers_log::evaluate(findings, &guarantees);
+        plimsoll_checkers_clients::giving_up::check_producers(history, timeline, &mut verdict);
+        Ok(verdict.into())
     }
 }
 

@@ -2,7 +2,10 @@
 
 use std::ops::RangeInclusive;
 
-use plimsoll_checkers_core::history::member::{CONNECT, Connected};
+use plimsoll_checkers_core::cause::CauseKind;
+use plimsoll_checkers_core::history::calls::ConsumerCall;
+use plimsoll_checkers_core::history::member::{CLOSE, COMMIT, CONNECT, Connected};
+use plimsoll_checkers_core::history::txn::{EMPTY_TXN, TXN};
 use plimsoll_checkers_core::history::{History, HistoryError, Op, Operation};
 use plimsoll_checkers_core::statistics::seconds;
 use serde::de::DeserializeOwned;
@@ -44,6 +47,25 @@ pub(crate) fn member(op: &Op) -> &str {
 /// Formats the time of `op`.
 pub(crate) fn at(op: &Op) -> String {
     seconds(op.time)
+}
+
+/// Returns the cause of something that happened during or after `call`.
+pub(crate) fn cause_in_call(call: &Op) -> Option<CauseKind> {
+    match call.f.as_str() {
+        POLL => Some(CauseKind::InPoll),
+        COMMIT => Some(CauseKind::InCommit),
+        CLOSE => Some(CauseKind::InClose),
+        TXN | EMPTY_TXN => Some(CauseKind::InTransaction),
+        f if ConsumerCall::MEMBERSHIP.contains(&f) => Some(CauseKind::InSubscription),
+        f if ConsumerCall::LOCAL.contains(&f) => Some(CauseKind::InPartitionCall),
+        _ => None,
+    }
+}
+
+/// The harness writes barriers and inputs itself, without a library and without the proxy.
+pub(crate) fn is_library_send(history: &History, op: &Op) -> bool {
+    let producer = || history.header()?.producer_of(op.client.as_deref()?);
+    op.f == TXN || (op.f == "send" && producer().is_some())
 }
 
 /// Returns the offset and the id of each record that `op` polled from `partition`.

@@ -4,7 +4,7 @@
 //! In the `group`, `txn` and `app` workloads a *subject* consumes an input topic. [`check`] parses
 //! such a history once, and the module of its workload adds findings and measurements to the verdict.
 //! [`library_causes`] then uses the requests that the proxy saw to tell a bug of a library from one of a
-//! broker.
+//! broker. [`giving_up`] uses them to find a library that gives up without a reason.
 
 mod affected;
 mod app;
@@ -14,6 +14,7 @@ mod end_to_end;
 mod events;
 mod facts;
 mod fencing;
+pub mod giving_up;
 mod group;
 mod input;
 mod lag;
@@ -93,6 +94,7 @@ pub fn check(history: &History, timeline: &Timeline) -> Result<ModelVerdict, His
             return Err(HistoryError::new(1, reason));
         }
     }
+    giving_up::check_members(&facts, &mut verdict);
     stability::check(&facts, &mut verdict);
     verdict.totals.unavailable_ms = downtime::producer_ms(&facts);
     // The inputs of such a backlog are still waiting when the harness ends the run.

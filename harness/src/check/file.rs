@@ -9,7 +9,7 @@ use plimsoll_checkers::models::{
     Model, ModelOptions, ModelSelection, SettingSource, check_model, require_log_ops,
 };
 use plimsoll_checkers::{
-    AnyVerdict, ModelChecker, Timeline, check, check_all, evaluate, workload_checker,
+    AnyVerdict, Checker, LogChecker, ModelChecker, Timeline, check_all, workload_checker,
 };
 use plimsoll_engine::run_dir;
 use plimsoll_engine::usage::UsageError;
@@ -89,6 +89,12 @@ fn verdict(
     selection: ModelSelection,
 ) -> Result<AnyVerdict, UsageError> {
     let malformed = error::malformed(file);
+    let check_with = |checker: Box<dyn Checker>| {
+        check_all(&[checker], history).map_err(|error| match error {
+            plimsoll_checkers::CheckError::Malformed(error) => malformed(error),
+            other => malformed(HistoryError::new(1, other.to_string())),
+        })
+    };
     // An explicit `--model` overrides the guarantees in the header.
     if args.model.is_none() && is_store(history) {
         args.validate_for_key_value()?;
@@ -105,15 +111,12 @@ fn verdict(
             args.validate_for_model(Model::Log)?;
         }
         require_log_ops(history).map_err(malformed)?;
-        let guarantees = args.guarantees(history)?;
-        return Ok(evaluate(check(history), &guarantees).into());
+        let guarantees = Some(args.guarantees(history)?);
+        return check_with(Box::new(LogChecker { guarantees }));
     }
     args.validate_for_model(selection.model)?;
     if let Some(checker) = workload_checker(selection.model) {
-        return check_all(&[checker], history).map_err(|error| match error {
-            plimsoll_checkers::CheckError::Malformed(error) => malformed(error),
-            other => malformed(HistoryError::new(1, other.to_string())),
-        });
+        return check_with(checker);
     }
     let options = ModelOptions {
         initial: args.initial.clone(),

@@ -81,6 +81,8 @@ bugs! {
         => "lost-write", Some("--client franz-go:1.20.7");
     nightly_librdkafka_4953: "scenario epoch-bump-after-timeout", ""
         => "duplicate", Some("--client java");
+    nightly_sarama_needless_failures: "scenario rejected-while-slow", ""
+        => "needless-failure", Some("--client sarama:1.62.0");
     nightly_librdkafka_5511: "scenario send-offsets-after-rebootstrap", "--client confluent-kafka:2.16.2"
         => "waiting for its client library", Some("--client confluent-kafka:2.8.2");
 }

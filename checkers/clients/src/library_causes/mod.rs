@@ -32,7 +32,7 @@ use serde::{Deserialize, Serialize};
 use self::inference::Inference;
 use self::produce::Records;
 use self::transactions::Transactions;
-use crate::{BLOCKED_COUNT, FENCED_COUNT, Facts};
+use crate::{BLOCKED_COUNT, FENCED_COUNT, Facts, giving_up};
 
 pub use self::calls::CitedCall;
 pub use self::excerpt::CitedRequest;
@@ -85,6 +85,10 @@ impl<'a> Analysis<'a> {
     }
 
     fn infer(&self, violation: &Finding) -> Inference {
+        if let Some(id) = giving_up::cited_request(violation) {
+            let parts = entry::entries(self.request_log).filter(|part| part.id == id);
+            return Inference::default().citing(parts.map(|part| part.position));
+        }
         self.transactions
             .infer(violation)
             .or_else(|| metadata::infer(self.history, self.request_log, violation))

@@ -8,10 +8,10 @@ use plimsoll_checkers_core::finding::{Anomaly, Finding};
 use plimsoll_checkers_core::history::error_code::DUPLICATE_SEQUENCE_NUMBER;
 use plimsoll_checkers_core::history::events::TopicRead;
 use plimsoll_checkers_core::history::request_log::{Api, Request, RequestLog, Response};
-use plimsoll_checkers_core::history::txn::TXN;
-use plimsoll_checkers_core::history::{History, Op, OpType};
+use plimsoll_checkers_core::history::{History, OpType};
 
 use super::inference::Inference;
+use crate::events::is_library_send;
 
 /// A partition and a record's value.
 type RecordId<'a> = (&'a str, i64);
@@ -75,12 +75,6 @@ fn unearned_success(attempts: &[Attempt<'_>]) -> CauseKind {
     } else {
         CauseKind::NeverAcknowledged
     }
-}
-
-/// The harness writes barriers and inputs itself, without a library and without the proxy.
-fn is_library_send(history: &History, op: &Op) -> bool {
-    let producer = || history.header()?.producer_of(op.client.as_deref()?);
-    op.f == TXN || (op.f == "send" && producer().is_some())
 }
 
 fn reissued_producers(request_log: &RequestLog) -> BTreeSet<Producer> {

@@ -14,6 +14,7 @@ use plimsoll_checkers_core::history::txn::{EMPTY_TXN, TXN, is_planned_abort};
 use plimsoll_checkers_core::history::{History, Observation, Op, OpType, Outcome, error_code};
 
 use crate::events::{POLL, at, member, patience_ns, polled_count, polled_records};
+use crate::giving_up::requests_of;
 use crate::time::ms_to_ns;
 
 /// The errors after which an idempotent or transactional producer may give up.
@@ -193,19 +194,13 @@ pub(super) fn find_producer(history: &History) -> Option<Finding> {
 }
 
 /// Returns a producer's fatal error, if `request_log` proves that no response to it justifies that.
+///
+/// This covers the runs in which a fault of a node, or an exhausted limit, leaves `needless-fatal-error` open.
 pub(super) fn find_fatal_error(history: &History, request_log: &RequestLog) -> Option<Finding> {
     let (op, ProducerFailed { instance, error }) =
         history.observations::<ProducerFailed>().next()?;
-    // Without namespaces, the proxy cannot tell whose request it sees.
-    let is_named = request_log
-        .requests
-        .iter()
-        .any(|request| request.client == instance);
-    let earlier = request_log
-        .requests
-        .iter()
-        .filter(|request| request.sent_ns <= op.time);
-    let requests = earlier.filter(|request| !is_named || request.client == instance);
+    let requests = requests_of(request_log, Some(&instance));
+    let requests = requests.filter(|request| request.sent_ns <= op.time);
     let mut errors = requests.filter_map(|request| request.received.as_ref()?.error);
     if request_log.has_gaps || errors.any(|code| FATAL_ERRORS.contains(&code)) {
         return None;

@@ -37,8 +37,36 @@ pub enum CauseKind {
     MisreportedOffset,
     /// The client reported that a record was not appended, although a broker did not reject it.
     MisreportedFailure,
-    /// The producer reported a fatal error, although no response that it received justifies one.
+
+    // What a client gave up after.
+    /// The client reported a fatal error, although no response that it received justifies one.
     UnjustifiedFatalError,
+    /// The client gave up after a request got no response, because its connection was closed.
+    AfterDisconnect,
+    /// The client gave up after a retriable error of Produce.
+    AfterProduceError,
+    /// The client gave up after a retriable error of Metadata.
+    AfterMetadataError,
+    /// The client gave up after a retriable error of FindCoordinator.
+    AfterFindCoordinatorError,
+    /// The client gave up after a retriable error of Fetch, ListOffsets or OffsetForLeaderEpoch.
+    AfterReadError,
+    /// The client gave up after a retriable error of OffsetFetch.
+    AfterOffsetFetchError,
+    /// The client gave up after a retriable error of OffsetCommit.
+    AfterOffsetCommitError,
+    /// The client gave up after a retriable error of JoinGroup, SyncGroup, LeaveGroup or a heartbeat.
+    AfterMembershipError,
+    /// The client gave up after a retriable error of InitProducerId.
+    AfterInitProducerIdError,
+    /// The client gave up after a retriable error of AddPartitionsToTxn.
+    AfterAddPartitionsError,
+    /// The client gave up after a retriable error of AddOffsetsToTxn.
+    AfterAddOffsetsError,
+    /// The client gave up after a retriable error of TxnOffsetCommit.
+    AfterTxnOffsetCommitError,
+    /// The client gave up after a retriable error of EndTxn.
+    AfterEndTxnError,
 
     // A client's metadata.
     /// The client needed new metadata for the partition, but had stopped sending Metadata requests.
@@ -181,6 +209,8 @@ pub enum CauseKind {
     InSubscription,
     /// The member's last call paused, resumed or moved partitions, or asked for their offsets.
     InPartitionCall,
+    /// The member's last call was part of a transaction.
+    InTransaction,
 
     // Transactions.
     /// The EndTxn request of an earlier transaction of the producer got no response, so it may have ended this one.

@@ -224,6 +224,12 @@ pub enum Anomaly {
     /// The process of a client library crashed.
     ClientCrash,
 
+    // Client libraries that give up.
+    /// A send failed, although every error was retriable and within the client's limits.
+    NeedlessFailure,
+    /// A client raised a fatal error, although every error was retriable and within its limits.
+    NeedlessFatalError,
+
     // Applications and other programs that turn inputs into outputs.
     /// An input has no output.
     LostInput,

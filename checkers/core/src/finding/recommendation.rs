@@ -29,6 +29,8 @@ pub enum Recommendation {
     ReportServerBug,
     /// A client library broke a guarantee.
     ReportClientBug,
+    /// A client library gave up although it could have tried again.
+    ReportMissingRetry,
 
     // A consumer group.
     /// The commit mode of the members lets the group skip records.
@@ -124,6 +126,9 @@ impl fmt::Display for Recommendation {
             }
             Self::ReportClientBug => {
                 "No setting is known to prevent this. It points to a bug in the client library, so report it to the maintainers with the command that repeats the run."
+            }
+            Self::ReportMissingRetry => {
+                "The library gave up within its retries and timeouts, so raising them will not help. Try its latest version, or report this to its maintainers with the command that repeats the run. Until then, the application must handle the error itself."
             }
             Self::CommitAfterProcessing => {
                 "Commit offsets only after their records have been processed, as with `--set commit=after`. A crash then repeats records instead of skipping them."

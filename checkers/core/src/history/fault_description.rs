@@ -34,6 +34,8 @@ pub enum FaultAction {
     ReplaceResponse,
     /// It responds with an error, and the broker never sees the request.
     RejectRequest,
+    /// It delays or discards requests or responses, or responds with old metadata.
+    DisturbRequest,
     /// It kills an instance at a request that the proxy chooses.
     KillAtRequest,
     /// It leaves the requests to a dependency unanswered.
@@ -154,6 +156,15 @@ impl FaultDescription {
     /// Returns whether the fault does `action`.
     pub fn does(&self, action: FaultAction) -> bool {
         self.action == Some(action)
+    }
+
+    /// Returns whether the fault acts only in the proxy, so that the request log shows all of its effects.
+    pub fn affects_only_requests(&self) -> bool {
+        use FaultAction::{DisturbRequest, DropResponse, RejectRequest, ReplaceResponse};
+        matches!(
+            self.action,
+            Some(DisturbRequest | DropResponse | RejectRequest | ReplaceResponse)
+        )
     }
 
     /// Returns whether the fault can destroy data that was written to a file.

@@ -12,7 +12,8 @@ use crate::choice::UnknownChoice;
 
 /// The member's process started and created its client. The value is [`Connected`].
 pub const CONNECT: &str = "connect";
-/// The member's process ended, so it owns no partitions.
+/// The member's process ended, so it owns no partitions. If the harness ended it after an error, the value
+/// is [`Disconnected`].
 pub const DISCONNECT: &str = "disconnect";
 /// The member closes its client and leaves the group.
 pub const CLOSE: &str = "close";
@@ -46,6 +47,15 @@ pub struct Connected {
     pub incarnation: u64,
     /// How long the member may be silent before it is evicted, in milliseconds.
     pub patience_ms: Option<u64>,
+}
+
+/// The error after which the harness restarts a member.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Disconnected {
+    /// The library's description.
+    pub error: String,
+    /// Whether the client was unusable or fenced. Otherwise the workload chose not to go on with it.
+    pub is_fatal: bool,
 }
 
 /// The arguments of a rebalance callback.

@@ -44,8 +44,8 @@ pub use cleanup::{Cleanup, record_key};
 pub use error::{HistoryError, OpError};
 pub use fault_description::{DataLoss, FaultAction, FaultDescription, FaultEffect};
 pub use header::{
-    ChangedTimer, ClientInfo, ExpectedLoss, FailedCas, FaultGoal, Header, HeaderError, Model,
-    Requirement, ScenarioSummary, Setup, TopicInfo, UnknownModel,
+    ChangedTimer, ClientInfo, ClientLimits, ExpectedLoss, FailedCas, FaultGoal, Header,
+    HeaderError, Model, Requirement, ScenarioSummary, Setup, TopicInfo, UnknownModel,
 };
 pub use lines::{Lines, MAX_LINE_BYTES};
 pub use observation::Observation;

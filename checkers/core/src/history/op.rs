@@ -108,7 +108,20 @@ pub struct Op {
     pub extra: Map<String, Json>,
 }
 
+/// The field that [`Op::mark_abandoned`] adds.
+const ABANDONED: &str = "abandoned";
+
 impl Op {
+    /// Records that the harness, and not the client, ended the operation of this completion.
+    pub fn mark_abandoned(&mut self) {
+        self.extra.insert(ABANDONED.to_owned(), true.into());
+    }
+
+    /// Returns whether this completion has that mark.
+    pub fn is_abandoned(&self) -> bool {
+        self.extra.contains_key(ABANDONED)
+    }
+
     /// Creates an event with index 0, time 0 and no optional fields.
     pub fn new(process: Process, kind: OpType, f: impl Into<String>, value: Value) -> Self {
         Self {

@@ -72,6 +72,7 @@ pub enum Api {
     /// Only the log of `plimsoll up` has this API and the following ones.
     DeleteTopics,
     /// Also IncrementalAlterConfigs. The responses to this API and the following ones are not recorded.
+    /// As an exception, the log of a client library has the failures of ApiVersions and FindCoordinator.
     AlterConfigs,
     ApiVersions,
     FindCoordinator,
@@ -83,7 +84,8 @@ pub enum Api {
 /// A read appears only for the partitions in its response, and a Fetch only for those with records or
 /// an error. In Metadata, a partition appears only when the client is told something new about it, and
 /// a client's requests appear at most once a second. The log of `plimsoll up` omits no request: one
-/// that would not appear has an entry without a partition.
+/// that would not appear has an entry without a partition. So has a request of a client library that
+/// failed, unless it is Metadata with an error that a broker has repeated.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Request {
@@ -239,6 +241,12 @@ impl Request {
     pub fn is_acknowledged(&self) -> bool {
         let received = self.received.as_ref();
         received.is_some_and(|response| response.error.is_none())
+    }
+
+    /// Returns whether the client did not get the result that the broker gave.
+    pub fn has_changed_response(&self) -> bool {
+        let result = |response: Option<&Response>| response.map(|response| response.error);
+        result(self.response.as_ref()) != result(self.received.as_ref())
     }
 
     /// Returns the offsets that reached the client library, if this is a Fetch that returned records.

@@ -3,7 +3,7 @@
 //! Such a fault is recorded only after its first hit, so it would seem to follow an error that it caused.
 
 use super::faults::{FAULT_MARGIN_NS, FaultWindow};
-use crate::history::request_log::{Request, RequestLog, Response};
+use crate::history::request_log::RequestLog;
 use crate::history::{FaultAction, History};
 
 /// Moves the start of each such fault to the first request that it hit. `windows` stay ordered by start.
@@ -17,7 +17,7 @@ pub(super) fn backdate_request_faults(windows: &mut [FaultWindow], history: &His
     };
     let early_hits_ns: Vec<u64> = requests
         .iter()
-        .filter(|request| has_changed_response(request) && !is_explained(request.sent_ns))
+        .filter(|request| request.has_changed_response() && !is_explained(request.sent_ns))
         .map(|request| request.sent_ns)
         .collect();
     for fault in windows.iter_mut().filter(|fault| changes_responses(fault)) {
@@ -36,18 +36,13 @@ fn changes_responses(fault: &FaultWindow) -> bool {
     )
 }
 
-/// Returns whether the client did not get the result that the broker gave.
-fn has_changed_response(request: &Request) -> bool {
-    let result = |response: Option<&Response>| response.map(|response| response.error);
-    result(request.response.as_ref()) != result(request.received.as_ref())
-}
-
 #[cfg(test)]
 mod tests {
     use serde_json::json;
 
     use super::*;
     use crate::history::error_code::NOT_ENOUGH_REPLICAS;
+    use crate::history::request_log::{Request, Response};
     use crate::history::{Observation, Op, OpType, Process};
     use crate::timeline::Timeline;
 

@@ -617,6 +617,55 @@ fn the_log_has_the_sequence_number_and_both_responses() {
 }
 
 #[test]
+fn the_log_of_a_library_has_a_lookup_only_if_it_fails() {
+    use kafka_protocol::messages::{FindCoordinatorRequest, FindCoordinatorResponse};
+
+    let fixture = Fixture::unarmed(RequestAction::ResetConnection, |fault| {
+        fault.apis = vec![Api::FindCoordinator];
+    });
+    fixture.proxy.record(LIBRARY);
+    let (mut events, link) = (fixture.proxy.request_events(), fixture.connect());
+    let lookup = request(1, &FindCoordinatorRequest::default());
+    let mut replies = Vec::new();
+    for code in [0, error_code::COORDINATOR_NOT_AVAILABLE] {
+        let body = FindCoordinatorResponse::default().with_error_code(code);
+        link.call(&lookup, &response(1, VERSION, &body));
+        replies.extend(next_ended(&mut events).iter().map(Entry::reply));
+    }
+    fixture.arm();
+    link.client.send(&[&lookup]);
+    replies.extend(next_ended(&mut events).iter().map(Entry::reply));
+    assert!(
+        matches!(replies[..], [Reply::Error { .. }, Reply::Missing]),
+        "{replies:?}"
+    );
+}
+
+#[test]
+fn the_log_of_a_library_has_every_error_that_a_fault_puts_into_metadata() {
+    use kafka_protocol::messages::metadata_response::{
+        MetadataResponsePartition, MetadataResponseTopic,
+    };
+    use kafka_protocol::messages::{MetadataRequest, MetadataResponse};
+
+    let fixture = Fixture::new(RequestAction::RejectRequest, |fault| {
+        (fault.apis, fault.count) = (vec![Api::Metadata], None);
+    });
+    let log = fixture.record(LIBRARY);
+    let topic = MetadataResponseTopic::default()
+        .with_name(Some(StrBytes::from_static_str("log").into()))
+        .with_partitions(vec![MetadataResponsePartition::default()]);
+    let body = MetadataResponse::default().with_topics(vec![topic]);
+    let (link, lookup) = (fixture.connect(), request(1, &MetadataRequest::default()));
+    for _ in 0..3 {
+        link.call(&lookup, &response(1, VERSION, &body));
+    }
+    let log = read(log);
+    let rejected = log.requests.iter().filter(|entry| !entry.is_acknowledged());
+    assert_eq!(rejected.count(), 3, "{log:?}");
+}
+
+#[test]
 fn the_log_has_only_the_metadata_that_is_new_to_the_client() {
     use kafka_protocol::messages::metadata_response::{
         MetadataResponseBroker, MetadataResponsePartition, MetadataResponseTopic,

@@ -12,6 +12,7 @@ use plimsoll_spec::options::{CONFIG_FILE, Key, PER_RUN_OPTIONS, Setting};
 use plimsoll_spec::scenario::Scenario;
 use serde_json::json;
 
+use crate::client_limits::client_limits;
 use crate::context::Run;
 use crate::guarantees::guarantees;
 use crate::report_settings::{applies, settings, settings_changed};
@@ -46,6 +47,7 @@ pub fn header(run: Run<'_>, session: &dyn Driver) -> Header {
             .collect(),
         nodes: nodes.map(|node| node.name.clone()).collect(),
         instances: instances.into_iter().map(str::to_owned).collect(),
+        client_limits: client_limits(run),
         setup: Some(setup(run)),
         external: cluster.identity(),
         isr_report_lag_ms: run.effective.isr_report_lag_ms(),

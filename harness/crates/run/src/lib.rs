@@ -9,6 +9,7 @@ extern crate plimsoll_report;
 
 mod child;
 mod client_facts;
+mod client_limits;
 mod components;
 mod conclude;
 mod context;

@@ -8,12 +8,11 @@ use crate::group::{stuck_partition, two_owners, unowned_partition};
 pub(super) const STALLS: [Anomaly; 2] = [Anomaly::StuckPartition, Anomaly::BlockedCall];
 
 /// The anomalies that do not follow from reused offsets or vanished commits.
-pub(super) const NEVER_PERMITTED: [Anomaly; 6] = [
+pub(super) const NEVER_PERMITTED: [Anomaly; 5] = [
     Anomaly::PausedDelivery,
     Anomaly::UnassignedDelivery,
     Anomaly::UnsubscribedDelivery,
     Anomaly::BlockedCall,
-    Anomaly::ClientCrash,
     Anomaly::UnownedPartition,
 ];
 

@@ -7,19 +7,15 @@ use std::collections::BTreeMap;
 
 use plimsoll_checkers_core::cause::{CauseKind, Component};
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
-use plimsoll_checkers_core::history::calls::ConsumerCall;
-use plimsoll_checkers_core::history::events::InstanceExit;
-use plimsoll_checkers_core::history::member::{CLOSE, COMMIT, RebalanceProtocol};
+use plimsoll_checkers_core::history::member::RebalanceProtocol;
 use plimsoll_checkers_core::history::{Op, OpType};
-use plimsoll_checkers_log::anomalies::client_crash;
 
 use super::member::{Interest, Member};
 use super::shared::Shared;
-use crate::events::{POLL, at, member};
+use crate::events::{at, cause_in_call, member};
 use crate::group::unowned_partition;
 
 const IDLE_POLLS_MIN: usize = 20;
-const SIGKILL: i32 = 9;
 
 /// Reports the partitions that the member of `poll` has been waiting for too long.
 pub(super) fn stalls<'a>(
@@ -201,50 +197,5 @@ pub(super) fn blocked_call(shared: &Shared<'_>, caller: &Member<'_>, now: &Op) -
         "The brokers acknowledged records in that time, and the library's timeouts are shorter.";
     let finding = Finding::from_events(Anomaly::BlockedCall, message, [call, now])
         .caused_by(Component::Client, evidence);
-    Some(finding.through(cause_of(call)))
-}
-
-/// Reports an exit that neither the harness nor the member asked for.
-pub(super) fn crash(
-    shared: &Shared<'_>,
-    victim: &Member<'_>,
-    exit: &InstanceExit,
-    op: &Op,
-) -> Option<Finding> {
-    // No process sends itself SIGKILL, but a machine that is out of memory does.
-    let is_external = exit.expected || exit.signal == Some(SIGKILL);
-    let is_own = exit.incarnation == victim.connected.incarnation;
-    let has_closed = victim.last.f == CLOSE && exit.code == Some(0);
-    if is_external || !is_own || has_closed || shared.has_ended(op) {
-        return None;
-    }
-    let message = format!(
-        "{} exited by itself at {} ({}), and its last call was {}.",
-        exit.instance,
-        at(op),
-        exit.status,
-        victim.last.f
-    );
-    let (component, evidence) = if exit.is_crash() {
-        (Component::Client, client_crash::EVIDENCE)
-    } else {
-        (
-            Component::Unknown,
-            "The instance's log shows whether the library or its adapter failed.",
-        )
-    };
-    let finding = Finding::from_events(Anomaly::ClientCrash, message, [victim.last, op])
-        .caused_by(component, evidence);
-    Some(finding.through(cause_of(victim.last)))
-}
-
-fn cause_of(call: &Op) -> Option<CauseKind> {
-    match call.f.as_str() {
-        POLL => Some(CauseKind::InPoll),
-        COMMIT => Some(CauseKind::InCommit),
-        CLOSE => Some(CauseKind::InClose),
-        f if ConsumerCall::MEMBERSHIP.contains(&f) => Some(CauseKind::InSubscription),
-        f if ConsumerCall::LOCAL.contains(&f) => Some(CauseKind::InPartitionCall),
-        _ => None,
-    }
+    Some(finding.through(cause_in_call(call)))
 }

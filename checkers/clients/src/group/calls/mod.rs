@@ -20,7 +20,6 @@ use plimsoll_checkers_core::finding::Finding;
 use plimsoll_checkers_core::history::calls::{
     Ability, CallSettings, ConsumerCall, ProgramsEnded, TopicResize,
 };
-use plimsoll_checkers_core::history::events::InstanceExit;
 use plimsoll_checkers_core::history::member::{
     ASSIGNED, COMMIT, CONNECT, DISCONNECT, GroupSettings,
 };
@@ -84,10 +83,6 @@ impl<'a> Replay<'a> {
         let shared = &mut self.shared;
         if let Some(resize) = TopicResize::from_op(op) {
             shared.resize(resize);
-        } else if let Some(exit) = InstanceExit::from_op(op) {
-            let member = self.members.get(exit.instance.as_str());
-            let crash = member.and_then(|member| liveness::crash(shared, member, &exit, op));
-            self.findings.extend(crash);
         } else if ProgramsEnded::is(op) {
             let members = self.members.values();
             let blocked = members.filter_map(|member| liveness::blocked_call(shared, member, op));

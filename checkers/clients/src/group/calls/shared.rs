@@ -352,13 +352,6 @@ impl<'a> Shared<'a> {
         .collect()
     }
 
-    /// Returns whether `op` follows the drain, after which the harness stops the members.
-    pub fn has_ended(&self, op: &Op) -> bool {
-        self.facts
-            .drain_event()
-            .is_some_and(|drain| drain.index < op.index)
-    }
-
     /// Returns when the period without faults began that lasts from `since_ns` or later until `now`.
     pub fn calm_since(&self, since_ns: u64, now: &Op) -> u64 {
         let faults = self

@@ -12,7 +12,9 @@ use serde_json::{Map, Value, json};
 use thiserror::Error;
 
 pub use self::model::{FailedCas, Model, UnknownModel};
-pub use self::run::{ChangedTimer, ExpectedLoss, FaultGoal, Requirement, ScenarioSummary, Setup};
+pub use self::run::{
+    ChangedTimer, ClientLimits, ExpectedLoss, FaultGoal, Requirement, ScenarioSummary, Setup,
+};
 use super::member::GroupSettings;
 use super::pipeline::{AppSettings, PipelineInfo};
 use super::txn::TxnSettings;
@@ -70,6 +72,9 @@ pub struct Header {
     /// The settings of the `txn` workload.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub txn: Option<TxnSettings>,
+    /// The limits of the client library, if they are known.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub client_limits: Option<ClientLimits>,
 
     /// The names of the nodes. For a key-value store, those that hold a replica.
     #[serde(skip_serializing_if = "Vec::is_empty")]

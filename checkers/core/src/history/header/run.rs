@@ -82,6 +82,17 @@ pub struct ScenarioSummary {
     pub steps: u64,
 }
 
+/// When the client library of a run may give up on retriable errors.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ClientLimits {
+    /// The number of failed requests after which it may.
+    pub retries: u32,
+    /// The time after which one request can count as failed, in milliseconds.
+    pub request_timeout_ms: u64,
+    /// The shortest timeout after which it may, in milliseconds.
+    pub timeout_ms: u64,
+}
+
 /// A timer of a broker or client that does not have its usual default.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ChangedTimer {

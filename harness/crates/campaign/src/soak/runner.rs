@@ -26,9 +26,11 @@ use crate::driver::{SimulatedTest, run_child};
 
 /// The anomalies that are complete at the last event that they cite. Others may cite only the writes of
 /// records that a later fault lost, or the start of a stall.
-const IMMEDIATE: [Anomaly; 8] = [
+const IMMEDIATE: [Anomaly; 10] = [
     Anomaly::ClientCrash,
     Anomaly::CommitRegression,
+    Anomaly::NeedlessFailure,
+    Anomaly::NeedlessFatalError,
     Anomaly::PositionRewind,
     Anomaly::PositionSkip,
     Anomaly::PrecommittedRead,

@@ -92,6 +92,7 @@ fn action(kind: FaultKind) -> Option<FaultAction> {
         FaultKind::Request(RequestAction::ErrorResponse) => FaultAction::ReplaceResponse,
         FaultKind::Request(RequestAction::RejectRequest) => FaultAction::RejectRequest,
         FaultKind::Request(RequestAction::KillClient) => FaultAction::KillAtRequest,
+        FaultKind::Request(_) => FaultAction::DisturbRequest,
         FaultKind::DependencyHangs => FaultAction::HangDependency,
         FaultKind::Operation(OperationKind::ForceElection) => FaultAction::ForceElection,
         FaultKind::Operation(OperationKind::Upgrade) => FaultAction::Upgrade,

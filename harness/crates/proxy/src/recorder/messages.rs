@@ -6,7 +6,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use kafka_protocol::messages::{
     AlterConfigsRequest, ApiKey, ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse,
-    DeleteTopicsResponse, EndTxnRequest, FetchRequest, FetchResponse,
+    DeleteTopicsResponse, EndTxnRequest, FetchRequest, FetchResponse, FindCoordinatorResponse,
     IncrementalAlterConfigsRequest, InitProducerIdResponse, JoinGroupRequest, JoinGroupResponse,
     LeaveGroupResponse, ListOffsetsRequest, ListOffsetsResponse, MetadataResponse,
     OffsetCommitRequest, OffsetCommitResponse, OffsetFetchResponse, OffsetForLeaderEpochRequest,
@@ -367,6 +367,14 @@ pub(crate) fn response_parts(
                 parts.extend(name.map(|name| Part::result(name, result.error_code)));
             }
         }
+        Api::FindCoordinator => {
+            let body = decode::<FindCoordinatorResponse>(frame, version)?;
+            // From version 4, a response has one result per key (KIP-699).
+            let codes = body.coordinators.iter().map(|found| found.error_code);
+            parts.extend(codes.chain([body.error_code]).find_map(failure));
+        }
+        // Its only error is part of negotiating a version.
+        Api::ApiVersions => {}
         _ => parts.push(whole_response(api, request, frame)?),
     }
     Some(parts)

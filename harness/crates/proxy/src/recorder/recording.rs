@@ -26,6 +26,8 @@ pub(crate) struct Recording {
     sent: Instant,
     /// When its client's connection was closed, if the request outlives that.
     abandoned_ns: Option<u64>,
+    /// Whether the client got a response.
+    is_answered: bool,
     /// What its entries share.
     common: Entry,
     entries: Vec<RequestPart>,
@@ -54,6 +56,7 @@ impl Recording {
             fetch_offsets,
             sent,
             abandoned_ns: None,
+            is_answered: false,
             common,
             entries: Vec::new(),
             asked: Vec::new(),
@@ -73,7 +76,7 @@ impl Recording {
 
     fn add_asked(&mut self, parts: Vec<AskedPart>) {
         let api = self.common.api;
-        if READS.contains(&api) {
+        if READS.contains(&api) || self.shared.scope.has_only_failures(api) {
             self.asked = parts.into_iter().map(|asked| asked.part).collect();
         } else if api != Api::Metadata || self.is_metadata_due() {
             for AskedPart { part, records } in parts {
@@ -105,7 +108,9 @@ impl Recording {
     /// Returns whether there is more to record once the request has been forwarded.
     pub fn awaits_response(&self) -> bool {
         let has_no_acks = |entry: &RequestPart| entry.request.fields.acks == Some(0);
-        !WITHOUT_RESPONSE.contains(&self.common.api) && !self.entries.iter().any(has_no_acks)
+        let api = self.common.api;
+        let is_noted = !WITHOUT_RESPONSE.contains(&api) || self.shared.scope.has_only_failures(api);
+        is_noted && !self.entries.iter().any(has_no_acks)
     }
 
     /// Notes that the request may reach the broker.
@@ -153,6 +158,7 @@ impl Recording {
     /// Ends the request with the response that the client is about to get. Call it before the client can
     /// see that response, and ask for a check.
     pub fn received(mut self, request: &Request, frame: &Bytes) {
+        self.is_answered = true;
         let original = self.last_response.as_ref().map(|last| last.frame.clone());
         self.note(request, frame, |entry| &mut entry.received);
         if self.common.api == Api::Metadata {
@@ -160,7 +166,8 @@ impl Recording {
         }
     }
 
-    /// Adds what the Metadata response `received` tells the client for the first time.
+    /// Adds what the Metadata response `received` tells the client for the first time, or else the
+    /// errors that a fault has repeated.
     fn add_metadata_changes(&mut self, request: &Request, original: &Bytes, received: &Bytes) {
         let version = request.version;
         let (Some(original), Some(received)) =
@@ -173,7 +180,12 @@ impl Recording {
         let originals = Vec::from_iter(filter.topics(&original).into_values().flatten());
         // A topic has no part of its own unless it has an error.
         let success = Part::default();
-        for part in filter.changes(&self.common.client, &received) {
+        let mut parts = filter.changes(&self.common.client, &received);
+        if parts.is_empty() && self.shared.scope.has_every_failure() {
+            let told = filter.topics(&received).into_values().flatten();
+            parts.extend(told.filter(|part| part.code != 0 && !originals.contains(part)));
+        }
+        for part in parts {
             let original = originals
                 .iter()
                 .find(|other| other.partition == part.partition);
@@ -294,6 +306,9 @@ impl Recording {
 
 impl Drop for Recording {
     fn drop(&mut self) {
+        if self.entries.is_empty() && !self.is_answered && self.shared.scope.has_every_failure() {
+            self.add(None, Fields::default(), Records::None);
+        }
         let ended_ns = self.abandoned_ns.unwrap_or_else(|| self.elapsed_ns());
         self.common.ended_ns = ended_ns;
         self.update(None, |entry| entry.ended_ns = ended_ns);

@@ -9,7 +9,7 @@ pub(crate) const READS: [Api; 4] = [
     Api::OffsetFetch,
     Api::OffsetForLeaderEpoch,
 ];
-/// Only the arrival of these is recorded.
+/// Only the arrival of these is recorded, unless a log [has only their failures](Scope::has_only_failures).
 pub(crate) const WITHOUT_RESPONSE: [Api; 4] = [
     Api::AlterConfigs,
     Api::ApiVersions,
@@ -43,7 +43,17 @@ impl Scope {
                 has_consumers: false,
             };
         let is_routine = api == Api::DeleteTopics || WITHOUT_RESPONSE.contains(&api);
-        !is_routine && (has_reads || !READS.contains(&api))
+        self.has_only_failures(api) || (!is_routine && (has_reads || !READS.contains(&api)))
+    }
+
+    /// Returns whether a request that fails always gets an entry, so that a checker can count them.
+    pub(super) fn has_every_failure(self) -> bool {
+        matches!(self, Self::Library { .. })
+    }
+
+    /// Returns whether a request of `api` gets an entry only if it fails.
+    pub(super) fn has_only_failures(self, api: Api) -> bool {
+        self.has_every_failure() && matches!(api, Api::ApiVersions | Api::FindCoordinator)
     }
 
     /// Returns whether even a request that tells its client nothing new gets an entry.

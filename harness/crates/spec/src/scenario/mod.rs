@@ -75,6 +75,7 @@ pub const BUILT_IN: &[(&str, &str)] = &[
     bundled!("kill-after-commit"),
     bundled!("canceled-after-timeout"),
     bundled!("epoch-bump-after-timeout"),
+    bundled!("rejected-while-slow"),
     bundled!("dirty-read-after-restart"),
     bundled!("new-stream-then-crash"),
 ];

@@ -27,6 +27,8 @@ pub(super) struct AttemptResult {
     pub offset: Option<i64>,
     pub error: Option<String>,
     pub retry: bool,
+    /// Whether the harness stopped waiting for the result.
+    pub is_abandoned: bool,
 }
 
 impl AttemptResult {
@@ -37,6 +39,7 @@ impl AttemptResult {
             offset: None,
             error: Some(reason.to_owned()),
             retry: false,
+            is_abandoned: true,
         }
     }
 }
@@ -160,6 +163,9 @@ impl LogWorkload {
         let outcome = op.outcome(result.outcome);
         let mut line = self.send_line(actor, op, record::kind_of(outcome), result.offset);
         line.error = result.error;
+        if result.is_abandoned {
+            line.mark_abandoned();
+        }
         line.attempts = match self.config.send.mode {
             // An empty list means that the number of attempts is unknown.
             SendMode::Library { may_resend: true } => Some(Vec::new()),
@@ -203,6 +209,7 @@ impl LogWorkload {
             offset: None,
             error: last.and_then(|attempt| attempt.error.clone()),
             retry: false,
+            is_abandoned: false,
         };
         self.finish_send(worker, op, result, cx);
     }
@@ -270,6 +277,7 @@ pub(super) fn classify(result: Reply, acks: i16) -> AttemptResult {
         offset,
         error,
         retry,
+        is_abandoned: false,
     };
     match result {
         Ok(Response::Written) => with(Outcome::Ok, None, None, false),

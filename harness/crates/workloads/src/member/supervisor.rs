@@ -8,9 +8,9 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow};
 use plimsoll_checkers::history::Value;
-use plimsoll_checkers::history::member::{CONNECT, Connected, DISCONNECT};
+use plimsoll_checkers::history::member::{CONNECT, Connected, DISCONNECT, Disconnected};
 use plimsoll_engine::session::{ClientStage, Phase};
-use plimsoll_engine::system::{Launch, Pipes};
+use plimsoll_engine::system::{Launch, Pipes, excerpt};
 use plimsoll_kafka_client::messages::TopicPartition;
 use plimsoll_nemesis::schedule::script::ClientsAction;
 use rand::SeedableRng;
@@ -227,7 +227,7 @@ impl Supervisor {
             result = member_loop.close(member).await;
         }
         self.assignments.borrow_mut().remove(&number);
-        let reason = json!(result.as_ref().err().map(|error| &error.message));
+        let reason = json!(result.as_ref().err().and_then(disconnected));
         member.ops.invoke(DISCONNECT, Value::None).ok(reason.into());
         result
     }
@@ -250,6 +250,14 @@ impl Supervisor {
             ..hello
         }
     }
+}
+
+/// Describes the `error` that ends a member. The exit of its process is an event of its own.
+fn disconnected(error: &AdapterError) -> Option<Disconnected> {
+    (error.kind != ErrorKind::Exited).then(|| Disconnected {
+        error: excerpt(&error.message),
+        is_fatal: matches!(error.kind, ErrorKind::Fatal | ErrorKind::Fenced),
+    })
 }
 
 /// Returns how long a consumer with these settings may be silent before it is evicted. The defaults are

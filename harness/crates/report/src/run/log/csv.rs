@@ -37,6 +37,7 @@ pub(in crate::run) fn write_lost_csv(
             Anomaly::NotRecovered,
             Anomaly::FailedRestart,
             Anomaly::ClientCrash,
+            Anomaly::NeedlessFatalError,
         ]
         .contains(&found.anomaly)
             && found.scope != Scope::Lost

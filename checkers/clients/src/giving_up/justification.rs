@@ -1,0 +1,303 @@
+//! Decides whether anything that happened to a client justifies that it gave up.
+
+use std::collections::BTreeSet;
+use std::fmt;
+
+use plimsoll_checkers_core::cause::{CauseKind, Component};
+use plimsoll_checkers_core::finding::{Finding, Recommendation};
+use plimsoll_checkers_core::history::error_code::{
+    self, CONCURRENT_TRANSACTIONS, MEMBER_ID_REQUIRED, OUT_OF_ORDER_SEQUENCE_NUMBER,
+    REBALANCE_IN_PROGRESS, UNKNOWN_TOPIC_OR_PARTITION,
+};
+use plimsoll_checkers_core::history::request_log::{Api, Request, RequestLog};
+use plimsoll_checkers_core::history::{ClientLimits, History};
+use plimsoll_checkers_core::statistics::seconds;
+use plimsoll_checkers_core::timeline::Timeline;
+
+use crate::time::ms_to_ns;
+
+/// Libraries limit the attempts of their other requests with settings that plimsoll does not know. The
+/// lowest of those limits is Sarama's for Metadata and FindCoordinator.
+const OTHER_ATTEMPTS: u64 = 4;
+/// A library's timer starts slightly after its call is recorded, and may be rounded. It counts as expired
+/// after this share of its duration.
+const EXPIRED_PERCENT: u64 = 90;
+/// The detail of a finding that has the id of the request after which the client gave up.
+const REQUEST_DETAIL: &str = "request";
+
+/// What a client did until it gave up. Times are in nanoseconds since the start of the run.
+pub(super) struct Episode<'a> {
+    /// The client's name, or `None` for all clients together.
+    pub client: Option<&'a str>,
+    /// When the client was created. A permanent error since then can have broken it.
+    pub created_ns: u64,
+    /// The earliest time at which one of its timeouts can have started.
+    pub waiting_ns: u64,
+    /// When it gave up.
+    pub end_ns: u64,
+    /// Which failed requests can have used up its retries.
+    pub retried: Retried,
+}
+
+/// Selects the failed requests that count against the retries of a client.
+#[derive(Clone, Copy)]
+pub(super) enum Retried {
+    /// Those that ended at this time or later.
+    Since(u64),
+    /// Those that no successful request of the same kind followed. The log has no successful ApiVersions
+    /// or FindCoordinator, so those count from `received_ns`, when the client last received records.
+    Unresolved { received_ns: u64 },
+}
+
+/// Why a client may have been right to give up. It is displayed as a clause.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Justification {
+    NoEvidence,
+    Fault(String),
+    Error(Api, i16),
+    Unacknowledged,
+    Timeout,
+    Retries,
+}
+
+impl fmt::Display for Justification {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::NoEvidence => out.write_str("the run has no complete request log"),
+            Self::Fault(label) => write!(out, "an earlier fault ({label}) can have caused it"),
+            Self::Error(api, code) => {
+                write!(out, "{api:?} had returned {}", error_code::name(*code))
+            }
+            Self::Unacknowledged => out.write_str("the client uses acks=0"),
+            Self::Timeout => out.write_str("one of the client's timeouts may have expired"),
+            Self::Retries => out.write_str("the client may have used up its retries"),
+        }
+    }
+}
+
+/// The proof that a client was within its limits when it gave up.
+pub(super) struct WithinLimits<'h> {
+    /// The failed request after which it gave up, if there was one.
+    pub trigger: Option<&'h Request>,
+    failed_count: u64,
+    waited_ns: u64,
+}
+
+/// Returns the proof that nothing justifies the end of `episode`, or else what may.
+pub(super) fn examine<'h>(
+    history: &'h History,
+    timeline: &Timeline,
+    episode: &Episode<'_>,
+) -> Result<WithinLimits<'h>, Justification> {
+    let mut faults = timeline.faults.around(0, episode.end_ns);
+    if let Some(fault) = faults.find(|fault| !fault.description.affects_only_requests()) {
+        return Err(Justification::Fault(fault.description.label.clone()));
+    }
+    let limits = history.header().and_then(|header| header.client_limits);
+    let log = history.request_log().filter(|log| !log.has_gaps);
+    let (limits, log) = limits.zip(log).ok_or(Justification::NoEvidence)?;
+    let lifetime = episode.created_ns..=episode.end_ns;
+    let own = requests_of(log, episode.client);
+    let requests = Vec::from_iter(own.filter(|request| lifetime.contains(&request.sent_ns)));
+    // A client with another address bypasses the proxy.
+    if requests.is_empty() {
+        return Err(Justification::NoEvidence);
+    }
+    let mut failed = requests.clone();
+    failed.retain(|request| !request.is_acknowledged());
+    failed.retain(|request| !is_outdated_metadata(request, &requests, episode));
+    if let Some(permanent) = failed.iter().find_map(|one| permanent(one, &failed)) {
+        return Err(permanent);
+    }
+    let waited_ns = episode.end_ns.saturating_sub(episode.waiting_ns);
+    if waited_ns >= ms_to_ns(limits.timeout_ms) / 100 * EXPIRED_PERCENT {
+        return Err(Justification::Timeout);
+    }
+    failed.retain(|request| is_counted(request, &requests, episode));
+    if may_exhaust_retries(&failed, waited_ns, limits) {
+        return Err(Justification::Retries);
+    }
+    let by_blame = |request: &&Request| (is_injected(request), request.ended_ns);
+    Ok(WithinLimits {
+        trigger: failed.iter().copied().max_by_key(by_blame),
+        failed_count: count_requests(failed.iter().copied()),
+        waited_ns,
+    })
+}
+
+/// Iterates over the requests of `client`, or over all if the proxy could not tell its requests apart.
+pub(crate) fn requests_of<'h>(
+    log: &'h RequestLog,
+    client: Option<&str>,
+) -> impl Iterator<Item = &'h Request> {
+    let is_named = |name: &&str| log.requests.iter().any(|request| request.client == *name);
+    let client = client.filter(is_named);
+    let requests = log.requests.iter();
+    requests.filter(move |request| client.is_none_or(|name| request.client == name))
+}
+
+/// Returns whether `failed` is Metadata with an error of the broker, as for a topic that is being created,
+/// and another of `requests` had corrected it before `episode`.
+fn is_outdated_metadata(failed: &Request, requests: &[&Request], episode: &Episode<'_>) -> bool {
+    let corrects = |later: &&Request| {
+        let partition = later.partition.as_deref();
+        later.api == Api::Metadata
+            && later.is_acknowledged()
+            && (failed.ended_ns..=episode.waiting_ns).contains(&later.ended_ns)
+            && partition.is_some_and(|key| failed.describes(key))
+    };
+    failed.api == Api::Metadata && !is_injected(failed) && requests.iter().any(corrects)
+}
+
+/// Returns why a client need not repeat `request`, which is one of its `failed` requests.
+fn permanent(request: &Request, failed: &[&Request]) -> Option<Justification> {
+    let Some(received) = &request.received else {
+        // A lost connection is retriable, unless the client expects no response.
+        return (request.fields.acks == Some(0)).then_some(Justification::Unacknowledged);
+    };
+    let code = received.error?;
+    let is_retriable = match (request.api, code) {
+        (Api::Produce, OUT_OF_ORDER_SEQUENCE_NUMBER) => follows_failed_batch(request, failed),
+        (Api::Produce, _) if error_code::is_bad_batch(code) => false,
+        // The topic does not exist, as far as the client can tell.
+        (Api::Metadata, UNKNOWN_TOPIC_OR_PARTITION) => false,
+        // The log omits the repetitions of a broker's own error, so they cannot be counted.
+        (Api::Metadata, _) if !is_injected(request) => false,
+        // The protocol guide does not call these retriable, but each asks the client to try again.
+        (Api::JoinGroup, MEMBER_ID_REQUIRED)
+        | (Api::JoinGroup | Api::SyncGroup | Api::Heartbeat, REBALANCE_IN_PROGRESS)
+        | (_, CONCURRENT_TRANSACTIONS) => true,
+        _ => error_code::is_retriable(code),
+    };
+    (!is_retriable).then_some(Justification::Error(request.api, code))
+}
+
+/// Returns whether the broker refused this batch only because an earlier one had failed. An idempotent
+/// producer then repeats both (KIP-98).
+fn follows_failed_batch(request: &Request, failed: &[&Request]) -> bool {
+    let is_predecessor = |other: &&Request| {
+        other.produced() == request.produced()
+            && other.fields.producer == request.fields.producer
+            && other.fields.sequence < request.fields.sequence
+            && other.sent_ns <= request.sent_ns
+    };
+    !is_injected(request) && failed.iter().any(is_predecessor)
+}
+
+/// Returns whether a fault, and not the broker, made `request` fail.
+fn is_injected(request: &Request) -> bool {
+    !request.is_forwarded || request.has_changed_response()
+}
+
+/// Returns whether the `failed` one of `requests` counts against the retries of `episode`.
+fn is_counted(failed: &Request, requests: &[&Request], episode: &Episode<'_>) -> bool {
+    // The client was still waiting for this response.
+    if failed.ended_ns > episode.end_ns {
+        return false;
+    }
+    let resolves = |later: &&Request| {
+        later.api == failed.api
+            && later.sent_ns >= failed.ended_ns
+            && later.is_acknowledged()
+            && (failed.partition.is_none() || later.partition == failed.partition)
+    };
+    let is_lookup = matches!(failed.api, Api::ApiVersions | Api::FindCoordinator);
+    match episode.retried {
+        Retried::Since(since_ns) => failed.ended_ns >= since_ns,
+        Retried::Unresolved { received_ns } if is_lookup => failed.ended_ns >= received_ns,
+        Retried::Unresolved { .. } => !requests.iter().rev().any(resolves),
+    }
+}
+
+fn may_exhaust_retries(failed: &[&Request], waited_ns: u64, limits: ClientLimits) -> bool {
+    // On a busy machine, an attempt can time out in the client although the proxy saw it succeed.
+    let unseen_count = waited_ns / ms_to_ns(limits.request_timeout_ms).max(1);
+    let total_count = count_requests(failed.iter().copied()) + unseen_count;
+    let others = failed.iter().copied();
+    let other_count = count_requests(others.filter(|request| !is_limited_by_retries(request)));
+    // For franz-go, the first attempt is one of the retries.
+    total_count >= u64::from(limits.retries) || other_count >= OTHER_ATTEMPTS
+}
+
+/// Returns whether only the setting `retries` limits the repetitions of `request`. franz-go has a limit of
+/// its own for an unknown topic.
+fn is_limited_by_retries(request: &Request) -> bool {
+    let error = request
+        .received
+        .as_ref()
+        .and_then(|response| response.error);
+    request.api == Api::Produce && error != Some(UNKNOWN_TOPIC_OR_PARTITION)
+}
+
+/// Counts the entries for several partitions of one request only once.
+fn count_requests<'h>(entries: impl Iterator<Item = &'h Request>) -> u64 {
+    BTreeSet::from_iter(entries.map(|entry| entry.id)).len() as u64
+}
+
+impl WithinLimits<'_> {
+    /// Gives `finding` its cause and its recommendation.
+    pub fn explain(&self, finding: Finding) -> Finding {
+        let finding = finding.with_recommendation(Recommendation::ReportMissingRetry);
+        let waited = seconds(self.waited_ns);
+        let Some(trigger) = self.trigger else {
+            let evidence = format!(
+                "Every error that the client had received was retriable, and it had overcome each. It gave up after {waited}, which is within its timeouts."
+            );
+            return finding
+                .caused_by(Component::Client, evidence)
+                .through(CauseKind::UnjustifiedFatalError);
+        };
+        let failed = match self.failed_count {
+            1 => "1 failed request".to_owned(),
+            count => format!("{count} failed requests"),
+        };
+        let api = format!("{:?}", trigger.api);
+        let error = trigger
+            .received
+            .as_ref()
+            .and_then(|response| response.error);
+        let error = error.map(error_code::name);
+        let evidence = format!(
+            "At {}, the client's {api} request got {}, which is retriable. The client gave up after {waited} and {failed}, which is within its timeouts and retries.",
+            seconds(trigger.ended_ns),
+            error.as_deref().unwrap_or("no response"),
+        );
+        finding
+            .caused_by(Component::Client, evidence)
+            .through(cause_after(trigger))
+            .with_detail(REQUEST_DETAIL, trigger.id)
+            .with_detail("api", api)
+            .with_detail("error", error)
+    }
+}
+
+/// Returns the id of the request after which the client of `finding` gave up.
+pub(crate) fn cited_request(finding: &Finding) -> Option<u64> {
+    finding.details.get(REQUEST_DETAIL)?.as_u64()
+}
+
+/// A library handles the retriable errors of one API in one place, so the error is no part of the cause.
+fn cause_after(trigger: &Request) -> CauseKind {
+    if trigger.received.is_none() {
+        return CauseKind::AfterDisconnect;
+    }
+    match trigger.api {
+        Api::Produce => CauseKind::AfterProduceError,
+        Api::Metadata => CauseKind::AfterMetadataError,
+        Api::FindCoordinator => CauseKind::AfterFindCoordinatorError,
+        Api::Fetch | Api::ListOffsets | Api::OffsetForLeaderEpoch => CauseKind::AfterReadError,
+        Api::OffsetFetch => CauseKind::AfterOffsetFetchError,
+        Api::OffsetCommit => CauseKind::AfterOffsetCommitError,
+        Api::JoinGroup
+        | Api::SyncGroup
+        | Api::Heartbeat
+        | Api::LeaveGroup
+        | Api::ConsumerGroupHeartbeat => CauseKind::AfterMembershipError,
+        Api::InitProducerId => CauseKind::AfterInitProducerIdError,
+        Api::AddPartitionsToTxn => CauseKind::AfterAddPartitionsError,
+        Api::AddOffsetsToTxn => CauseKind::AfterAddOffsetsError,
+        Api::TxnOffsetCommit => CauseKind::AfterTxnOffsetCommitError,
+        Api::EndTxn => CauseKind::AfterEndTxnError,
+        Api::DeleteTopics | Api::AlterConfigs | Api::ApiVersions | Api::Other => CauseKind::Unknown,
+    }
+}
