@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use clap::Parser;
 use plimsoll_clusters::{guard_heals, serve_guard, serve_helper};
 use plimsoll_run::{Components, Job};
+use plimsoll_systems::client_library::{STAND_IN_COMMAND, run_stand_in};
 
 use super::logging;
 use crate::exit::Exit;
@@ -28,6 +29,13 @@ pub enum Internal {
     /// Complete a run's pending heals once standard input closes
     #[command(name = plimsoll_clusters::GUARD_COMMAND)]
     HealGuard { dir: PathBuf },
+    /// Stand in for an adapter whose clients run in a shared process
+    #[command(name = STAND_IN_COMMAND)]
+    AdapterSession {
+        socket: String,
+        #[arg(allow_hyphen_values = true)]
+        arguments: Vec<String>,
+    },
 }
 
 impl Internal {
@@ -42,6 +50,9 @@ impl Internal {
             Self::DiskServer => Ok(plimsoll_nemesis::disk::serve().map(|()| Exit::Valid)?),
             Self::ComposeGuard { project } => serve_guard(&project).map(|()| Exit::Valid),
             Self::HealGuard { dir } => guard_heals(dir),
+            Self::AdapterSession { socket, arguments } => {
+                std::process::exit(run_stand_in(&socket, &arguments).into())
+            }
         }
     }
 }

@@ -63,16 +63,14 @@ pub fn run_program(program: impl FnOnce() -> anyhow::Result<Exit>) -> Exit {
 /// Parses the process's arguments and runs the subcommand. Usage errors are returned as clap errors
 /// that end with the subcommand's usage line.
 pub fn run(program: Program) -> anyhow::Result<Exit> {
-    let mut root = program.command();
     let mut argv = Vec::from_iter(std::env::args());
     if argv
         .get(1)
         .is_some_and(|name| Internal::has_subcommand(name))
     {
-        let result = Internal::try_parse_from(&argv)?.run(program.components);
-        // The options of a job are those of a test.
-        return result.map_err(|error| with_usage(error, root, "test"));
+        return run_internal(Internal::try_parse_from(&argv)?, program);
     }
+    let mut root = program.command();
     let position = argv
         .iter()
         .skip(1)
@@ -118,6 +116,15 @@ pub fn run(program: Program) -> anyhow::Result<Exit> {
         )
     };
     run().map_err(|error| with_usage(error, root, &name))
+}
+
+/// The command tree is slow to build, and a soak starts many of these processes. Only an error needs it.
+fn run_internal(command: Internal, program: Program) -> anyhow::Result<Exit> {
+    let mut usage = Program::default();
+    usage.components.name = program.components.name;
+    // The options of a job are those of a test.
+    let result = command.run(program.components);
+    result.map_err(|error| with_usage(error, usage.command(), "test"))
 }
 
 /// Turns a usage error into a clap error that ends with the usage line of the subcommand `name`.

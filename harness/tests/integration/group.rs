@@ -12,6 +12,7 @@ use crate::sandbox::Sandbox;
 const SMALL: &str = "--nodes 1 --replication-factor 1 --partitions 2 --faults none";
 const STEADY: &str = "--set churn=none --time-limit 4 --seed 1";
 const LEAVING: &str = "--set churn=leave --fault-interval 1 --time-limit 5 --seed 1";
+const CALLING: &str = "--set churn=calls --time-limit 4 --seed 1";
 
 /// Runs a class of `faulty_client.py` on the built-in broker.
 fn run(sandbox: &Sandbox, class: &str, options: &str) -> Output {
@@ -88,6 +89,24 @@ fn missing_feature_is_an_error() {
         "{}",
         stderr(&output)
     );
+}
+
+#[test]
+#[ignore = "requires confluent-kafka"]
+fn an_exception_in_the_adapter_is_a_harness_failure() {
+    let output = run(&Sandbox::new(), "RaisesInCallback", CALLING);
+    assert_exit_code(&output, 3);
+    let message = stderr(&output);
+    assert!(message.contains("in on_rebalance"), "{message}");
+    assert!(message.contains("a bug in the adapter"), "{message}");
+}
+
+#[test]
+#[ignore = "requires confluent-kafka"]
+fn an_internal_error_of_the_library_is_a_crash() {
+    let verdict = verdict("BindingFails", CALLING, 1);
+    let violations = verdict["violations"].to_string();
+    assert!(violations.contains("client-crash"), "{violations}");
 }
 
 #[test]

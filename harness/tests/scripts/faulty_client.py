@@ -146,6 +146,16 @@ class NeverCloses(Correct):
         time.sleep(3600)
 
 
+class RaisesInCallback(Correct):
+    def on_rebalance(self, event, changed):
+        raise KeyError("a bug in the adapter")
+
+
+class BindingFails(Correct):
+    def misbehave(self, _):
+        raise SystemError("a bug in the binding")
+
+
 class LacksGroups(Correct):
     def ready(self):
         return {**super().ready(), "supports": []}

@@ -123,6 +123,11 @@ fn can_follow(next: &RunSpec, exit: Exit) -> bool {
     }
 }
 
+/// A client in a shared process cannot be paused, and cannot reach a lab's network.
+fn can_share_adapter(spec: &RunSpec) -> bool {
+    stage() != Stage::Runner && !spec.faults().any(|kind| !kind.affects_requests())
+}
+
 fn execute(
     job: &Job,
     components: Components,
@@ -138,7 +143,12 @@ fn execute(
         }
     }
     components.check(spec)?;
-    let system = ResolvedSystem::find(spec.options(), components.system.clone())?;
+    let mut system = ResolvedSystem::find(spec.options(), components.system.clone())?;
+    if let (Some(shared), Some(library)) = (&job.shared_adapter, &mut system.library)
+        && job.tests.iter().all(can_share_adapter)
+    {
+        shared.redirect(library)?;
+    }
     if stage() != Stage::Runner {
         // What the library lacks is refused before anything starts.
         let cluster = capabilities(spec.options());

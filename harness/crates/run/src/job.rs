@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use anyhow::Context;
 use plimsoll_clusters::{BrokerLoan, random_seed};
 use plimsoll_spec::{Invocation, RunSpec};
+use plimsoll_systems::client_library::SharedAddress;
 use serde::{Deserialize, Serialize};
 
 /// The hidden subcommand that runs a job file.
@@ -28,6 +29,8 @@ pub struct Job {
     pub follow_up: Option<String>,
     /// The broker that the job's only test uses instead of starting one.
     pub loan: Option<BrokerLoan>,
+    /// Runs the clients of its library, unless a test needs them in processes of their own.
+    pub shared_adapter: Option<SharedAddress>,
     /// The file that receives one [`RunResult`](crate::RunResult) per line.
     pub(crate) results: Option<PathBuf>,
 }
@@ -41,6 +44,7 @@ impl Job {
             replay: None,
             follow_up: None,
             loan: None,
+            shared_adapter: None,
             results: None,
         }
     }

@@ -8,6 +8,11 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 
+/// The directory of [`remember`].
+const ANSWERS: &str = "answers";
+/// The most files that it holds. A soak asks new questions without end.
+const ANSWERS_MAX: u64 = 4096;
+
 /// Returns `$PLIMSOLL_CACHE`, or `plimsoll` in the user's cache directory.
 ///
 /// # Errors
@@ -31,9 +36,50 @@ pub(crate) fn cache_dir() -> anyhow::Result<PathBuf> {
 
 /// Returns an entry name that changes with `inputs`.
 pub fn name(prefix: &str, inputs: impl Hash) -> String {
+    format!("{prefix}-{:016x}", hash(inputs))
+}
+
+fn hash(inputs: impl Hash) -> u64 {
     let mut hasher = DefaultHasher::new();
     inputs.hash(&mut hasher);
-    format!("{prefix}-{:016x}", hasher.finish())
+    hasher.finish()
+}
+
+/// Returns the last successful result of `ask` for this question, or else calls it.
+///
+/// This is for short texts that take a process to find out. `question` must have all that they depend on.
+pub(crate) fn remember(
+    question: impl Hash,
+    ask: impl FnOnce() -> anyhow::Result<String>,
+) -> anyhow::Result<String> {
+    match cache_dir() {
+        Ok(cache) => remember_in(&cache.join(ANSWERS), hash(question), ask),
+        Err(_) => ask(),
+    }
+}
+
+fn remember_in(
+    dir: &Path,
+    key: u64,
+    ask: impl FnOnce() -> anyhow::Result<String>,
+) -> anyhow::Result<String> {
+    // A newer answer replaces the one in its file.
+    let file = dir.join((key % ANSWERS_MAX).to_string());
+    let heading = format!("{key:016x}\n");
+    let stored = fs::read_to_string(&file).unwrap_or_default();
+    if let Some(answer) = stored.strip_prefix(&heading) {
+        return Ok(answer.to_owned());
+    }
+    let answer = ask()?;
+    let temporary = dir.join(format!(".{:x}", RandomState::new().hash_one(key)));
+    let written = fs::create_dir_all(dir)
+        .and_then(|()| fs::write(&temporary, heading + &answer))
+        .and_then(|()| fs::rename(&temporary, &file));
+    // Without a writable cache, the next run asks again.
+    if written.is_err() {
+        let _ = fs::remove_file(&temporary);
+    }
+    Ok(answer)
 }
 
 /// Returns the directory of an entry. If it is missing, `build` fills an empty directory first.
@@ -58,4 +104,23 @@ pub fn entry(
     });
     let _ = fs::remove_dir_all(&temporary);
     built.map(|()| dir)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn remembers_only_a_success_and_only_for_its_question() {
+        let dir = tempfile::tempdir().unwrap();
+        let ask = |key, answer: Option<&str>| {
+            let ask = || answer.map(str::to_owned).context("no answer");
+            remember_in(dir.path(), key, ask).ok()
+        };
+        assert_eq!(ask(1, None), None);
+        assert_eq!(ask(1, Some("first")).unwrap(), "first");
+        assert_eq!(ask(1, Some("second")).unwrap(), "first");
+        assert_eq!(ask(1 + ANSWERS_MAX, Some("other")).unwrap(), "other");
+        assert_eq!(dir.path().read_dir().unwrap().count(), 1);
+    }
 }

@@ -1,9 +1,11 @@
 //! Locates Java 17 or later through `JAVA_HOME` or `PATH`.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context, bail};
+
+use crate::program_source::ask_once;
 
 const VERSION_MIN: u32 = 17;
 
@@ -17,7 +19,14 @@ pub fn find(required_by: &str) -> anyhow::Result<PathBuf> {
         || PathBuf::from("java"),
         |home| PathBuf::from(home).join("bin/java"),
     );
-    let output = Command::new(&program).arg("-version").output().with_context(|| {
+    let check = || check_version(&program, required_by).map(|version| version.to_string());
+    ask_once(&program.to_string_lossy(), "version", check)?;
+    Ok(program)
+}
+
+/// Returns the major version of `program`, if it is recent enough.
+fn check_version(program: &Path, required_by: &str) -> anyhow::Result<u32> {
+    let output = Command::new(program).arg("-version").output().with_context(|| {
         format!(
             "{required_by} needs Java {VERSION_MIN} or later, and {} cannot be started; install a JDK (Debian: openjdk-17-jre-headless) or set JAVA_HOME",
             program.display()
@@ -25,7 +34,7 @@ pub fn find(required_by: &str) -> anyhow::Result<PathBuf> {
     })?;
     let stderr = String::from_utf8_lossy(&output.stderr).into_owned();
     match parse_major_version(&stderr) {
-        Some(version) if version >= VERSION_MIN => Ok(program),
+        Some(version) if version >= VERSION_MIN => Ok(version),
         Some(version) => bail!(
             "{required_by} needs Java {VERSION_MIN} or later, and {} is Java {version}; set JAVA_HOME to a newer one",
             program.display()

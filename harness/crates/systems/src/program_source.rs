@@ -1,12 +1,12 @@
 //! Finds or builds an executable that a system description names.
 
 use std::cmp::Reverse;
-use std::os::unix::fs::PermissionsExt;
+use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 
-use crate::GoModule;
+use crate::{GoModule, cache};
 
 /// Specifies how to locate a required executable.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -47,11 +47,33 @@ impl ProgramSource {
 
 /// Returns whether `program` can be started. It is a path, or else a name to search for on `PATH`.
 pub fn can_start(program: &str) -> bool {
+    locate(program).is_some()
+}
+
+/// Returns what `ask` finds out about `program`. It is called again only if that names another file, or the
+/// file has changed.
+pub(crate) fn ask_once(
+    program: &str,
+    question: &str,
+    ask: impl FnOnce() -> anyhow::Result<String>,
+) -> anyhow::Result<String> {
+    let identity = locate(program).and_then(|file| {
+        let metadata = file.metadata().ok()?;
+        Some((file, metadata.ino(), metadata.modified().ok()?))
+    });
+    match identity {
+        Some(identity) => cache::remember((identity, question), ask),
+        None => ask(),
+    }
+}
+
+fn locate(program: &str) -> Option<PathBuf> {
     if program.contains('/') {
-        return is_executable(Path::new(program));
+        return Some(PathBuf::from(program)).filter(|file| is_executable(file));
     }
     let path = std::env::var_os("PATH").unwrap_or_default();
-    std::env::split_paths(&path).any(|dir| is_executable(&dir.join(program)))
+    let mut files = std::env::split_paths(&path).map(|dir| dir.join(program));
+    files.find(|file| is_executable(file))
 }
 
 fn is_executable(file: &Path) -> bool {

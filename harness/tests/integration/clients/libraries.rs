@@ -1,6 +1,7 @@
 //! Libraries by name and version: their errors and their default settings.
 
-use std::process::Command;
+use std::io::Write;
+use std::process::{Command, Stdio};
 
 use plimsoll_checkers::history::events::TopicRead;
 use plimsoll_engine::journal::read_history;
@@ -82,6 +83,35 @@ fn the_kafkajs_adapter_refuses_a_commit_that_crossed_a_rejoin() {
         ))
         .output();
     assert_exit_code(&output.unwrap(), 0);
+}
+
+#[test]
+#[ignore = "requires Node.js"]
+fn the_kafkajs_adapter_does_not_take_a_bug_of_the_library_for_its_own() {
+    let mut child = Command::new("node")
+        .arg(fixture_path("scripts/kafkajs_bug.js"))
+        .arg(fixture_path(
+            "../crates/systems/src/client_library/kafkajs/adapter.js",
+        ))
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .spawn()
+        .unwrap();
+    let mut stdin = child.stdin.take().unwrap();
+    for line in [
+        r#"{"topic":"t","config":{"bootstrap.servers":"unused:1"}}"#,
+        r#"{"id":1,"op":"begin_transaction"}"#,
+        r#"{"id":2,"partition":0,"value":1}"#,
+    ] {
+        writeln!(stdin, "{line}").unwrap();
+    }
+    let output = child.wait_with_output().unwrap();
+    assert_exit_code(&output, 1);
+    assert!(stderr(&output).contains("TypeError"), "{output:?}");
+    let stdout = String::from_utf8_lossy(&output.stdout);
+    assert!(stdout.contains(r#"{"id":1,"error":"#), "{stdout}");
+    assert!(!stdout.contains("adapter_error"), "{stdout}");
 }
 
 #[test]

@@ -2,6 +2,7 @@
 
 mod libraries;
 mod order;
+mod shared_jvm;
 mod traffic;
 
 use std::os::unix::fs::PermissionsExt;

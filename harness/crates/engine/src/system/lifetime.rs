@@ -54,7 +54,10 @@ pub fn die_with_thread(command: &mut Command) {
 }
 
 /// Spawns a child that may outlive the calling thread. It and its descendants die with the harness.
-pub(super) fn spawn_until_exit(command: Command) -> io::Result<Child> {
+///
+/// # Errors
+/// If the child cannot be started.
+pub fn spawn_until_exit(command: Command) -> io::Result<Child> {
     static SPAWNER: LazyLock<io::Result<Sender<SpawnRequest>>> = LazyLock::new(|| {
         let (sender, requests) = channel();
         let thread = Builder::new().name("spawner".to_owned());

@@ -23,7 +23,7 @@ use nix::sys::signal::Signal;
 pub use bounded_log::BoundedLog;
 pub use instances::{Instance, InstanceProcess, InstanceStatus, Instances, Launch, Pipes};
 pub use layout::{Layout, NodeSpec, Ports};
-pub use lifetime::die_with_thread;
+pub use lifetime::{die_with_thread, spawn_until_exit};
 pub use log_tail::{LogNews, excerpt, exit_cause, log_tail};
 pub use machine::{DISK_SERVER, MachineSetup, disk_server};
 pub use node_set::{AttachedNode, NodeSet, RunningNodes};

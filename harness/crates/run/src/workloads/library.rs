@@ -56,7 +56,11 @@ pub fn consumer_features(options: &Options) -> Option<Ready> {
 }
 
 fn describe_consumer(options: &Options, program: &AdapterProgram) -> anyhow::Result<Ready> {
-    let group = group_config(options);
+    // The response does not depend on the group's name, and is cached for all runs with these settings.
+    let group = GroupConfig {
+        id: "plimsoll".to_owned(),
+        ..group_config(options)
+    };
     let mut consumer = group.consumer_defaults("app-1");
     consumer.extend(group.overrides.clone());
     consumer.insert("bootstrap.servers".to_owned(), NO_BROKER.to_string());

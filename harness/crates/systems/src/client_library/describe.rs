@@ -6,17 +6,30 @@ use std::process::{Command, Stdio};
 use anyhow::{Context, bail};
 use plimsoll_engine::system::die_with_thread;
 use plimsoll_engine::usage::UsageError;
-use plimsoll_workloads::clients::library::{ErrorKind, Hello, Ready};
+use plimsoll_workloads::clients::library::{ErrorKind, Hello, Ready, adapter_failure};
 
 use super::AdapterProgram;
+use crate::cache;
 
 impl AdapterProgram {
-    /// Runs only the handshake. The adapter validates the settings and exits.
+    /// Runs only the handshake. The adapter validates the settings and exits. Its response is cached.
     ///
     /// # Errors
     /// A usage error if the library rejects a setting, or another error if the adapter fails.
     /// Neither quotes any of `secrets`.
     pub fn describe(&self, hello: &Hello, secrets: &[String]) -> anyhow::Result<Ready> {
+        let ask = || self.run_handshake(hello, secrets);
+        // Even the hash of a secret would let someone test guesses.
+        let line = if secrets.is_empty() {
+            cache::remember((&self.command, serde_json::to_string(hello)?), ask)?
+        } else {
+            ask()?
+        };
+        Ok(Ready::parse(&line)?)
+    }
+
+    /// Returns the ready line.
+    fn run_handshake(&self, hello: &Hello, secrets: &[String]) -> anyhow::Result<String> {
         let title = &self.title;
         let (program, arguments) = self.command.split_first().context("the command is empty")?;
         let mut command = Command::new(program);
@@ -39,8 +52,12 @@ impl AdapterProgram {
                 text.replace(secret, "[hidden]")
             })
         };
-        match Ready::parse(&String::from_utf8_lossy(&output.stdout)) {
-            Ok(ready) => Ok(ready),
+        let line = String::from_utf8_lossy(&output.stdout);
+        if let Some(failure) = line.lines().find_map(adapter_failure) {
+            bail!("{title} {}", redact(&failure));
+        }
+        match Ready::parse(&line) {
+            Ok(_) => Ok(line.into_owned()),
             Err(error) if error.kind == ErrorKind::Unsupported => {
                 let reason = redact(&error.message);
                 Err(UsageError(format!("{title} rejects its settings: {reason}")).into())

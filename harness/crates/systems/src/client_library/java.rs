@@ -10,8 +10,37 @@ use plimsoll_engine::usage::unsupported;
 use super::AdapterProgram;
 use crate::{Kafka, cache};
 
-const SOURCE: &str = include_str!("java/Adapter.java");
-const CLASS: &str = "Adapter";
+/// The name of a class, and its source.
+type Source<'a> = (&'a str, &'a str);
+
+const SOURCES: [Source<'static>; 2] = [
+    ("Adapter", include_str!("java/Adapter.java")),
+    ("AdapterServer", include_str!("java/AdapterServer.java")),
+];
+const COMMON_OPTIONS: [&str; 5] = [
+    "-XX:+UseSerialGC",
+    // Even in a shared JVM, the optimizing compiler would take more CPU time than it saves.
+    "-XX:TieredStopAtLevel=1",
+    // JVMs in different PID namespaces collide in /tmp/hsperfdata and warn on stdout, which is
+    // our protocol.
+    "-XX:-UsePerfData",
+    // A client whose thread has died of it would look like a library that hangs.
+    "-XX:+ExitOnOutOfMemoryError",
+    "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn",
+];
+/// The JVM is small, because several producers share the machine with the brokers.
+const ALONE: [&str; 2] = ["-Xmx128m", "Adapter"];
+/// The heap grows only if many producers fill their buffers at once.
+const SHARED: [&str; 8] = [
+    "-Xms128m",
+    "-Xmn64m",
+    "-Xmx1g",
+    "-XX:+ErrorFileToStderr",
+    "--add-exports=java.base/sun.nio.ch=ALL-UNNAMED",
+    "-Djava.nio.channels.spi.SelectorProvider=AdapterServer$Network",
+    "-Djavax.management.builder.initial=AdapterServer$NoJmx",
+    "AdapterServer",
+];
 
 /// Returns the adapter, compiling it if necessary.
 pub fn adapter(kafka: &Kafka) -> anyhow::Result<AdapterProgram> {
@@ -20,26 +49,19 @@ pub fn adapter(kafka: &Kafka) -> anyhow::Result<AdapterProgram> {
             "the Java adapter requires kafka-clients 2.5 or later; choose one, such as --client java:3.9.1",
         ));
     }
-    let classes = compile(kafka, CLASS, SOURCE)?;
+    let classes = compile_all(kafka, &SOURCES)?;
+    let java = kafka.java.display().to_string();
+    let version = format!("-Dplimsoll.version={}", kafka.version);
     let class_path = format!("{}:{}/*", classes.display(), kafka.libs.display());
-    // Keep the JVM small, because several producers share the machine with the brokers.
-    let args = [
-        &kafka.java.display().to_string(),
-        "-Xmx128m",
-        "-XX:+UseSerialGC",
-        "-XX:TieredStopAtLevel=1",
-        // JVMs in different PID namespaces collide in /tmp/hsperfdata and warn on stdout, which is
-        // our protocol.
-        "-XX:-UsePerfData",
-        "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn",
-        &format!("-Dplimsoll.version={}", kafka.version),
-        "-cp",
-        &class_path,
-        CLASS,
-    ];
+    let command = |last: &[&str]| {
+        let first = [java.as_str(), &version, "-cp", &class_path];
+        let words = [&first[..], &COMMON_OPTIONS, last].concat();
+        words.into_iter().map(str::to_owned).collect()
+    };
     Ok(AdapterProgram {
         title: format!("java (kafka-clients {})", kafka.version),
-        command: args.map(str::to_owned).into(),
+        command: command(&ALONE),
+        shared_command: command(&SHARED),
     })
 }
 
@@ -50,21 +72,32 @@ pub fn adapter(kafka: &Kafka) -> anyhow::Result<AdapterProgram> {
 /// # Errors
 /// If the cache is not writable, `javac` is missing or compilation fails.
 pub fn compile(kafka: &Kafka, class: &str, source: &str) -> anyhow::Result<PathBuf> {
-    cache::entry(&cache::name(class, (source, &kafka.libs)), |dir| {
-        run_compiler(kafka, dir, class, source)
-    })
+    compile_all(kafka, &[(class, source)])
 }
 
-fn run_compiler(kafka: &Kafka, dir: &Path, class: &str, source: &str) -> anyhow::Result<()> {
-    let file = dir.join(format!("{class}.java"));
-    fs::write(&file, source)?;
+fn compile_all(kafka: &Kafka, sources: &[Source<'_>]) -> anyhow::Result<PathBuf> {
+    let (main_class, _) = sources.first().context("there is nothing to compile")?;
+    // The jars of the user's own build can change, and what the adapter reports with them.
+    let jars = fs::read_dir(&kafka.libs)?.flatten();
+    let modified = jars.filter_map(|jar| jar.metadata().ok()?.modified().ok());
+    let name = cache::name(main_class, (sources, &kafka.libs, modified.max()));
+    cache::entry(&name, |dir| run_compiler(kafka, dir, sources))
+}
+
+fn run_compiler(kafka: &Kafka, dir: &Path, sources: &[Source<'_>]) -> anyhow::Result<()> {
+    let mut files = Vec::new();
+    for (class, source) in sources {
+        let file = dir.join(format!("{class}.java"));
+        fs::write(&file, source)?;
+        files.push(file);
+    }
     let compiler = javac_path(&kafka.java);
     let output = Command::new(&compiler)
         .args(["-proc:none", "-encoding", "UTF-8", "-cp"])
         .arg(format!("{}/*", kafka.libs.display()))
         .arg("-d")
         .arg(dir)
-        .arg(&file)
+        .args(files)
         .stdin(Stdio::null())
         .output()
         .with_context(|| {

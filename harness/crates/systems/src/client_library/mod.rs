@@ -6,11 +6,13 @@ mod choice;
 mod describe;
 mod java;
 mod packages;
+mod shared;
 
 use std::path::Path;
 
 pub use choice::{ClientChoice, Library};
 pub use java::compile;
+pub use shared::{STAND_IN_COMMAND, SharedAdapter, SharedAddress, run_stand_in};
 
 use crate::Kafka;
 
@@ -21,6 +23,8 @@ pub struct AdapterProgram {
     pub title: String,
     /// The program with its arguments.
     pub command: Vec<String>,
+    /// The command of a [`SharedAdapter`]. Empty if the library needs none.
+    shared_command: Vec<String>,
 }
 
 impl AdapterProgram {
@@ -36,8 +40,11 @@ impl AdapterProgram {
         let (library, version) = match choice {
             ClientChoice::Raw => return Ok(None),
             ClientChoice::Exec(command) => {
-                let (title, command) = (choice.to_string(), command.clone());
-                return Ok(Some(AdapterProgram { title, command }));
+                return Ok(Some(AdapterProgram {
+                    title: choice.to_string(),
+                    command: command.clone(),
+                    shared_command: Vec::new(),
+                }));
             }
             ClientChoice::Library(library, version) => (library, version.as_deref()),
         };

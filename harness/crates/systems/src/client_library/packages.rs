@@ -10,6 +10,7 @@ use plimsoll_report::progress::Activity;
 
 use super::AdapterProgram;
 use crate::cache;
+use crate::program_source::{ask_once, can_start};
 
 /// A file name and its contents.
 type Source = (&'static str, &'static str);
@@ -22,16 +23,15 @@ const ERROR_LINES_MAX: usize = 12;
 
 pub(crate) fn confluent_kafka(version: &str) -> anyhow::Result<AdapterProgram> {
     let package = Package::new("confluent-kafka", version, PYTHON);
-    // A wheel works with one version of Python, and a version manager's shim is slow to start.
-    let script = "import sys; print(sys.implementation.cache_tag, sys.executable)";
-    let found = package.require(&["python3", "-c", script])?;
-    let (abi, python) = found
-        .split_once(' ')
-        .context("python3 did not print its path")?;
-    package.require(&[python, "-c", "import pip"])?;
+    let script = "import sys; print(sys.executable)";
+    let python = &package.interpreter(&["python3", "-c", script])?;
+    // A wheel works with one version of Python.
+    let script = "import sys; print(sys.implementation.cache_tag)";
+    let abi = &ask_once(python, script, || package.require(&[python, "-c", script]))?;
     let sources = [("adapter.py", include_str!("confluent-kafka/adapter.py"))];
     let requirement = format!("confluent-kafka=={version}");
     let dir = package.install(&sources, abi, |dir| {
+        package.require(&[python, "-c", "import pip"])?;
         package.fetch(
             dir,
             &[
@@ -45,12 +45,13 @@ pub(crate) fn confluent_kafka(version: &str) -> anyhow::Result<AdapterProgram> {
             ],
         )
     })?;
-    Ok(package.program(&[python], &dir.join("adapter.py")))
+    // The library is beside the adapter, so Python need not set up its site packages.
+    Ok(package.program(&[python, "-S"], &dir.join("adapter.py")))
 }
 
 pub fn kafkajs(version: &str) -> anyhow::Result<AdapterProgram> {
     let package = Package::new("kafkajs", version, NODE);
-    package.require(&["node", "--version"])?;
+    let node = package.interpreter(&["node", "--print", "process.execPath"])?;
     let sources = [
         ("adapter.js", include_str!("kafkajs/adapter.js")),
         ("package.json", "{}"),
@@ -69,7 +70,9 @@ pub fn kafkajs(version: &str) -> anyhow::Result<AdapterProgram> {
             ],
         )
     })?;
-    Ok(package.program(&["node"], &dir.join("adapter.js")))
+    // With this variable, Node.js parses all root certificates at its start. The adapter has no TLS.
+    let interpreter = ["env", "-u", "NODE_EXTRA_CA_CERTS", &node];
+    Ok(package.program(&interpreter, &dir.join("adapter.js")))
 }
 
 pub(crate) fn franz_go(version: &str) -> anyhow::Result<AdapterProgram> {
@@ -149,6 +152,14 @@ impl Package {
             .map_err(|error| anyhow!("{} requires {}; {error}", self.title, self.toolchain))
     }
 
+    /// Returns the path that `command` prints, because a version manager's shim is slow to start.
+    fn interpreter(&self, command: &[&str; 3]) -> anyhow::Result<String> {
+        let ask = || self.require(command);
+        let path = ask_once(command[0], "interpreter", ask)?;
+        // The version manager may have removed it since.
+        if can_start(&path) { Ok(path) } else { ask() }
+    }
+
     fn fetch(&self, dir: &Path, command: &[&str]) -> anyhow::Result<()> {
         say!("installing {} (once)", self.title);
         run(dir, command).map(drop).map_err(|error| {
@@ -180,6 +191,7 @@ impl Package {
         AdapterProgram {
             title: self.title,
             command: interpreter.chain([file.display().to_string()]).collect(),
+            shared_command: Vec::new(),
         }
     }
 }

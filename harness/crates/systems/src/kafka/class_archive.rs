@@ -12,6 +12,7 @@ use plimsoll_engine::system::die_with_thread;
 use plimsoll_report::progress::Activity;
 
 use super::Kafka;
+use crate::program_source::ask_once;
 use crate::{cache, preparation};
 
 const FILE: &str = "classes.jsa";
@@ -24,9 +25,12 @@ impl Kafka {
     /// without one, so a failure gives `None`.
     pub fn class_archive(&self) -> Option<PathBuf> {
         // A JVM rejects the archive of another build, and one that is older than the jars.
-        let jvm = Command::new(&self.java).arg("-Xinternalversion").output();
+        let jvm = ask_once(&self.java.to_string_lossy(), "build", || {
+            let output = Command::new(&self.java).arg("-Xinternalversion").output()?;
+            Ok(String::from_utf8(output.stdout)?)
+        });
         let modified = fs::metadata(&self.libs).and_then(|metadata| metadata.modified());
-        let inputs = (jvm.ok()?.stdout, &self.libs, modified.ok()?);
+        let inputs = (jvm.ok()?.into_bytes(), &self.libs, modified.ok()?);
         let name = cache::name(&format!("kafka-classes-{}", self.version), inputs);
         let dir = cache::entry(&name, |dir| {
             say!(

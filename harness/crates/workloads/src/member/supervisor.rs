@@ -195,7 +195,10 @@ impl Supervisor {
             return Ok(());
         }
         // Stdin stays open until here, because closing it makes the adapter commit and leave.
-        end(&member.incarnation, result).await
+        end(&member.incarnation, result).await?;
+        // An adapter that failed between two calls must not look like a library that crashed.
+        let rest = member.adapter.discard_output().await;
+        rest.map_err(|error| anyhow!("{}: {error}", member.incarnation.instance.name()))
     }
 
     /// Returns whether a fault can explain that a library refuses its settings. Either they have worked

@@ -1,4 +1,5 @@
 """The adapter for confluent-kafka (librdkafka). docs/reference/clients.md describes the protocol."""
+import importlib.util
 import json
 import os
 import queue
@@ -6,8 +7,23 @@ import signal
 import sys
 import threading
 
-import confluent_kafka
-from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, KafkaException, Producer, TopicPartition
+
+def import_lazily(name):
+    """Registers a package, but runs its __init__.py only when something from that file is needed."""
+    package = sys.modules[name] = importlib.util.module_from_spec(importlib.util.find_spec(name))
+
+    def load(attribute):
+        del package.__getattr__
+        package.__spec__.loader.exec_module(package)
+        return getattr(package, attribute)
+
+    package.__getattr__ = load
+
+
+# The clients are in the C module. The rest of the package imports asyncio, which would double the cost of a start.
+import_lazily("confluent_kafka")
+from confluent_kafka.cimpl import (OFFSET_BEGINNING, Consumer, KafkaError, KafkaException, Producer, TopicPartition,
+                                   libversion, version)
 
 FEATURES = ["key", "payload", "headers", "group", "async_commit", "seek", "cooperative", "static_membership",
             "transactions", "group_fencing", "pause", "full_seek", "early_seek", "strict_reset", "assign",
@@ -17,6 +33,8 @@ DEFAULTS = {"acks": "all", "enable.idempotence": "false", "retries": "2147483647
 FENCED = {"_FENCED", "PRODUCER_FENCED", "FENCED_INSTANCE_ID"}
 # The result of a request whose response comes from a callback.
 PENDING = object()
+# The exit code after an error in the adapter itself.
+FAILURE = 70
 
 output = threading.Lock()
 
@@ -25,6 +43,40 @@ def emit(message):
     with output:
         sys.stdout.write(json.dumps(message) + "\n")
         sys.stdout.flush()
+
+
+def crash(error):
+    """Ends the process after an exception that nothing handles. A normal exit can hang in librdkafka."""
+    try:
+        import traceback
+        trace = "".join(traceback.format_exception(type(error), error, error.__traceback__))
+        # The binding has no frames. Its other exceptions are results, or say that the adapter misused it.
+        if isinstance(error, SystemError):
+            print(trace, file=sys.stderr, flush=True)
+            os.abort()
+        emit({"adapter_error": trace})
+    finally:
+        os._exit(FAILURE)
+
+
+def kafka_exception(error):
+    """Returns the library's result in `error`, if any. A call that also has a value raises it as a SystemError."""
+    while isinstance(error, SystemError):
+        error = error.__cause__
+    return error if isinstance(error, KafkaException) else None
+
+
+def guarded(callback):
+    """The binding would pass the callback's exception on as its own, or drop it."""
+    def call(*arguments):
+        try:
+            callback(*arguments)
+        except Exception as error:
+            if kafka_exception(error) is None:
+                crash(error)
+            raise
+
+    return call
 
 
 def failure(error, op=""):
@@ -101,15 +153,17 @@ class Adapter:
         config.setdefault("enable.auto.offset.store", "false")
         self.stores_offsets = config["enable.auto.offset.store"] == "false" != config.get("enable.auto.commit")
         self.batch, self.commits = [], []
-        self.consumer_config = {**config, "on_commit": self.on_commit}
+        self.consumer_config = {**config, "on_commit": guarded(self.on_commit)}
         self.consumer = Consumer(self.consumer_config)
         # The manually assigned partitions, or None if the consumer may be in its group.
         self.manual = set()
 
     def ready(self):
-        version, number = confluent_kafka.libversion()
+        native, number = libversion()
+        # Older versions return a tuple, as for librdkafka.
+        binding = version() if isinstance(version(), str) else version()[0]
         features = FEATURES + (["consumer_protocol"] if number >= 0x020C0000 else [])
-        name = f"confluent-kafka {confluent_kafka.__version__} (librdkafka {version})"
+        name = f"confluent-kafka {binding} (librdkafka {native})"
         return {"ready": name, "supports": features, "settings": self.settings}
 
     def serve_delivery_reports(self):
@@ -117,9 +171,11 @@ class Adapter:
             try:
                 self.producer.poll(1)
             except (KafkaException, SystemError) as error:
+                if kafka_exception(error) is None:
+                    raise
                 # After a fatal error, the remaining records still get their reports.
                 print(error, file=sys.stderr)
-                self.poll_error = self.poll_error or str(error.__cause__ or error)
+                self.poll_error = self.poll_error or str(kafka_exception(error))
                 self.poll_failed.set()
 
     def send(self, request):
@@ -131,7 +187,7 @@ class Adapter:
         headers = [(name, raw(value)) for name, value in request.get("headers", [])]
         try:
             self.producer.produce(topic, raw(payload), raw(request.get("key")), request["partition"],
-                                  on_delivery=report, headers=headers or None)
+                                  on_delivery=guarded(report), headers=headers or None)
         except BufferError:
             raise KafkaException(KafkaError(KafkaError._QUEUE_FULL)) from None
         except KafkaException as error:
@@ -145,7 +201,7 @@ class Adapter:
 
     def subscribe(self, request):
         def listener(event):
-            return lambda _, changed: self.on_rebalance(event, changed)
+            return guarded(lambda _, changed: self.on_rebalance(event, changed))
 
         self.keep_manual(set())
         self.manual = None
@@ -294,9 +350,12 @@ class Adapter:
         op = request.get("op", "send")
         try:
             response = {"ok": getattr(self, op)(request) or {}}
-        except KafkaException as error:
-            # A send that raises was never queued.
-            response = {**failure(error.args[0], op), "certain": op == "send"}
+        except (KafkaException, SystemError) as error:
+            if kafka_exception(error) is None:
+                raise
+            # A send that the library refuses was never queued.
+            certain = op == "send" and isinstance(error, KafkaException)
+            response = {**failure(kafka_exception(error).args[0], op), "certain": certain}
         if "id" in request and response.get("ok") is not PENDING:
             emit({"id": request["id"], **response})
 
@@ -308,6 +367,8 @@ def read_requests(requests):
 
 
 def main(adapter_class=Adapter):
+    sys.excepthook = lambda _type, error, _traceback: crash(error)
+    threading.excepthook = lambda uncaught: crash(uncaught.exc_value)
     try:
         adapter = adapter_class(json.loads(sys.stdin.readline()))
     except (KafkaException, ValueError) as error:

@@ -167,6 +167,7 @@ func (a *adapter) send(r request) error {
 	// All sends to the old topic share one purge. A second one would hit the new topic.
 	purge, _ := a.purges.LoadOrStore(r.Topic, new(sync.Once))
 	a.client.Produce(ctx, record, func(record *kgo.Record, err error) {
+		defer guard()
 		defer cancel()
 		if a.client.OptValue(kgo.RequiredAcks) == kgo.NoAck() {
 			record.Offset = -1
@@ -174,6 +175,7 @@ func (a *adapter) send(r request) error {
 		// The library follows a name to a new topic only after a purge, which waits for callbacks.
 		if errors.Is(err, kerr.UnknownTopicID) && a.mayPurge(r.Topic) {
 			go func() {
+				defer guard()
 				purge.(*sync.Once).Do(func() {
 					a.client.PurgeTopicsFromProducing(r.Topic)
 					a.purges.Delete(r.Topic)
@@ -207,6 +209,7 @@ func (a *adapter) subscribe(topics []string, pattern string) error {
 
 func (a *adapter) listener(event string) func(context.Context, *kgo.Client, map[string][]int32) {
 	return func(ctx context.Context, client *kgo.Client, changed map[string][]int32) {
+		defer guard()
 		// A listener replaces the library's own, which commits.
 		if event == "revoked" && a.autoCommit {
 			if err := client.CommitMarkedOffsets(ctx); err != nil {
@@ -250,6 +253,7 @@ func (a *adapter) poll(timeout time.Duration, size int) (object, error) {
 }
 
 func (r request) onCommit(_ *kgo.Client, _ *kmsg.OffsetCommitRequest, response *kmsg.OffsetCommitResponse, err error) {
+	defer guard()
 	if err == nil {
 		for _, topic := range response.Topics {
 			for _, partition := range topic.Partitions {

@@ -6,11 +6,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"log"
 	"os"
 	"os/signal"
+	"runtime"
+	"runtime/debug"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -63,11 +65,15 @@ var errPending = errors.New("pending")
 
 var output sync.Mutex
 
+// The exit codes after an error in the adapter itself, and after a panic.
+const exitFailure, exitPanic = 70, 2
+
 func main() {
+	defer guard()
 	input := json.NewDecoder(os.Stdin)
 	var first hello
 	if err := input.Decode(&first); err != nil {
-		log.Fatal(err)
+		panic(err)
 	}
 	adapter := newAdapter(first)
 	requests := make(chan request)
@@ -85,11 +91,43 @@ func main() {
 	}
 }
 
+// guard tells a panic of the adapter from one of the library. Every goroutine and callback defers it.
+func guard() {
+	cause := recover()
+	if cause == nil {
+		return
+	}
+	trace := fmt.Sprintf("panic: %v\n\n%s", cause, debug.Stack())
+	if isOwnPanic() {
+		emit(object{"adapter_error": trace})
+		os.Exit(exitFailure)
+	}
+	fmt.Fprint(os.Stderr, trace)
+	os.Exit(exitPanic)
+}
+
+// isOwnPanic looks for the innermost frame of the adapter or the library.
+func isOwnPanic() bool {
+	const ownFrames = 3 // Callers, this function and guard.
+	callers := make([]uintptr, 64)
+	frames := runtime.CallersFrames(callers[:runtime.Callers(ownFrames, callers)])
+	for {
+		frame, more := frames.Next()
+		if strings.HasPrefix(frame.Function, "main.") {
+			return true
+		}
+		if strings.HasPrefix(frame.Function, "github.com/") || !more {
+			return false
+		}
+	}
+}
+
 func readRequests(input *json.Decoder, topic string, requests chan<- request) {
+	defer guard()
 	for input.More() {
 		r := request{Op: "send", Topic: topic}
 		if err := input.Decode(&r); err != nil {
-			log.Fatal(err)
+			panic(err)
 		}
 		requests <- r
 	}
@@ -153,7 +191,7 @@ func emit(message object) {
 	output.Lock()
 	defer output.Unlock()
 	if err := json.NewEncoder(os.Stdout).Encode(message); err != nil {
-		log.Fatal(err)
+		panic(err)
 	}
 }
 

@@ -120,6 +120,7 @@ func (a *adapter) send(r request) error {
 }
 
 func (a *adapter) reportDeliveries() {
+	defer guard()
 	defer a.reporting.Done()
 	successes, failures := a.producer.Successes(), a.producer.Errors()
 	for successes != nil || failures != nil {

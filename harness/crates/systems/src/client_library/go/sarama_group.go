@@ -44,6 +44,7 @@ func newMember(c *config) *member {
 }
 
 func (m *member) consume(topics []string) {
+	defer guard()
 	for {
 		ctx, cancel := context.WithCancel(context.Background())
 		m.endSession.Store(&cancel)
@@ -55,6 +56,7 @@ func (m *member) consume(topics []string) {
 }
 
 func (m *member) Setup(session sarama.ConsumerGroupSession) error {
+	defer guard()
 	if !m.isCooperative() {
 		announce("assigned", session, session.Claims())
 	}
@@ -62,6 +64,7 @@ func (m *member) Setup(session sarama.ConsumerGroupSession) error {
 }
 
 func (m *member) Cleanup(session sarama.ConsumerGroupSession) error {
+	defer guard()
 	if !m.isCooperative() {
 		announce("revoked", session, session.Claims())
 	}
@@ -69,6 +72,7 @@ func (m *member) Cleanup(session sarama.ConsumerGroupSession) error {
 }
 
 func (m *member) ConsumeClaim(session sarama.ConsumerGroupSession, claim sarama.ConsumerGroupClaim) error {
+	defer guard()
 	// A cooperative session outlives rebalances, so only its claims show them.
 	if m.isCooperative() {
 		partition := map[string][]int32{claim.Topic(): {claim.Partition()}}

@@ -37,12 +37,51 @@ public final class Adapter implements ConsumerRebalanceListener {
             "cooperative-sticky", CooperativeStickyAssignor.class.getName());
     private static final String CLOSE = "{\"op\":\"close\"}";
     private static final ObjectMapper JSON = new ObjectMapper();
-    private static final PrintStream OUT = new PrintStream(System.out, false, UTF_8);
+    /** The exit code after an error in the adapter itself. */
+    static final int FAILURE = 70;
+
+    /** The process of an adapter, or its session in a shared JVM. */
+    interface Host {
+        /** Returns the next line of input. SIGTERM and the end of the input are a request to close. */
+        String take() throws InterruptedException;
+
+        void print(String line);
+
+        /** Ends the clients at once. In a session, this returns. */
+        void exit(int code);
+    }
+
+    private static final class OwnProcess implements Host {
+        private final BlockingQueue<String> input = new LinkedBlockingQueue<>();
+        private final PrintStream output = new PrintStream(System.out, false, UTF_8);
+
+        void read() {
+            new BufferedReader(new InputStreamReader(System.in, UTF_8)).lines().forEach(input::add);
+            input.add(CLOSE);
+        }
+
+        @Override
+        public String take() throws InterruptedException {
+            return input.take();
+        }
+
+        @Override
+        public synchronized void print(String line) {
+            output.print(line + "\n");
+            output.flush();
+        }
+
+        @Override
+        public void exit(int code) {
+            System.exit(code);
+        }
+    }
 
     /** The ways to consume, which exclude each other. */
     private enum Interest { NOTHING, TOPICS, PATTERN, PARTITIONS }
 
-    private final Thread mainThread = Thread.currentThread();
+    private final Host host;
+    private Thread mainThread;
     private String topic;
     private boolean transactional;
     private boolean usesConsumerProtocol;
@@ -52,22 +91,101 @@ public final class Adapter implements ConsumerRebalanceListener {
     /** The membership under which the last records were polled. */
     private ConsumerGroupMetadata groupMetadata;
 
-    public static void main(String[] arguments) throws Exception {
+    Adapter(Host host) {
+        this.host = host;
+    }
+
+    public static void main(String[] arguments) {
+        OwnProcess process = new OwnProcess();
         // Keep library output out of the protocol stream.
         System.setOut(System.err);
-        BufferedReader in = new BufferedReader(new InputStreamReader(System.in, UTF_8));
-        Adapter adapter = new Adapter();
-        boolean describeOnly = List.of(arguments).contains("--describe");
+        Signal.handle(new Signal("TERM"), signal -> process.input.add(CLOSE));
+        Adapter adapter = new Adapter(process);
+        new Thread(() -> adapter.guard(process::read)).start();
+        adapter.run(List.of(arguments));
+    }
+
+    /** Handles the handshake and all requests, and exits. */
+    void run(List<String> arguments) {
+        mainThread = Thread.currentThread();
         try {
-            emit(adapter.configure(JSON.readTree(in.readLine()), describeOnly));
+            JsonNode hello = JSON.readTree(host.take());
+            if (!op(hello).equals("close") && handshake(hello, arguments.contains("--describe"))) {
+                serve();
+            }
+            host.exit(0);
+        } catch (Throwable error) {
+            failIfOwn(error);
+            error.printStackTrace();
+            host.exit(1);
+        }
+    }
+
+    /** Returns whether requests follow. */
+    private boolean handshake(JsonNode hello, boolean describeOnly) {
+        try {
+            emit(configure(hello, describeOnly));
+            return !describeOnly;
         } catch (KafkaException error) {
+            failIfOwn(error);
             emit(object().put("error", rootCause(error).getMessage()).put("kind", "unsupported"));
-            System.exit(1);
+            host.exit(1);
+            return false;
         }
-        if (!describeOnly) {
-            adapter.serve(in);
+    }
+
+    /** Runs a callback. The library would only log its exception, or report it as the result of a call. */
+    private void guard(Runnable callback) {
+        try {
+            callback.run();
+        } catch (RuntimeException | Error error) {
+            failIfOwn(error);
+            throw error;
         }
-        System.exit(0);
+    }
+
+    private void failIfOwn(Throwable error) {
+        if (isOwn(rootCause(error))) {
+            StringWriter trace = new StringWriter();
+            error.printStackTrace(new PrintWriter(trace));
+            emit(object().put("adapter_error", trace.toString()));
+            host.exit(FAILURE);
+        }
+    }
+
+    /** Returns whether the adapter or its JVM is at fault. The innermost frame of the adapter or the library decides. */
+    private static boolean isOwn(Throwable cause) {
+        if (cause instanceof OutOfMemoryError || cause instanceof LinkageError) {
+            return true;
+        }
+        for (StackTraceElement frame : cause.getStackTrace()) {
+            if (frame.getClassName().startsWith("org.apache.kafka.")) {
+                return false;
+            }
+            if (frame.getClassName().startsWith("Adapter")) {
+                return true;
+            }
+        }
+        // The library's ApiException has no stack trace.
+        return false;
+    }
+
+    /** Frees the threads and memory of the clients, after their session has disconnected them. */
+    void release() {
+        if (producer != null) {
+            ignoreFailure(() -> producer.close(Duration.ZERO));
+        }
+        if (consumer != null) {
+            ignoreFailure(() -> consumer.close(Duration.ZERO));
+        }
+    }
+
+    private static void ignoreFailure(Runnable close) {
+        try {
+            close.run();
+        } catch (RuntimeException error) {
+            // A client releases everything before it throws its first error.
+        }
     }
 
     /** Creates the clients and returns the ready line. */
@@ -113,18 +231,10 @@ public final class Adapter implements ConsumerRebalanceListener {
         return properties;
     }
 
-    private void serve(BufferedReader in) throws Exception {
-        BlockingQueue<String> requests = new LinkedBlockingQueue<>();
-        Signal.handle(new Signal("TERM"), signal -> requests.add(CLOSE));
-        Thread reader = new Thread(() -> {
-            in.lines().forEach(requests::add);
-            requests.add(CLOSE);
-        });
-        reader.setDaemon(true);
-        reader.start();
+    private void serve() throws IOException, InterruptedException {
         JsonNode request;
         do {
-            request = JSON.readTree(requests.take());
+            request = JSON.readTree(host.take());
             try {
                 switch (op(request)) {
                     case "send" -> send(request);
@@ -132,6 +242,7 @@ public final class Adapter implements ConsumerRebalanceListener {
                     default -> respond(request, call(request), null);
                 }
             } catch (RuntimeException error) {
+                failIfOwn(error);
                 respond(request, null, error);
             }
         } while (!op(request).equals("close"));
@@ -170,12 +281,12 @@ public final class Adapter implements ConsumerRebalanceListener {
                 request.has("key") ? bytes(request.get("key")) : null,
                 request.has("tombstone") ? null : bytes(request.get(request.has("payload") ? "payload" : "value")));
         request.path("headers").forEach(header -> record.headers().add(header.get(0).asText(), bytes(header.get(1))));
-        producer.send(record, (metadata, error) ->
-                respond(request, error == null ? object().put("offset", metadata.offset()) : null, error));
+        producer.send(record, (metadata, error) -> guard(() ->
+                respond(request, error == null ? object().put("offset", metadata.offset()) : null, error)));
     }
 
     private void commitAsync(JsonNode request) {
-        consumer.commitAsync(offsets(request), (offsets, error) -> respond(request, object(), error));
+        consumer.commitAsync(offsets(request), (offsets, error) -> guard(() -> respond(request, object(), error)));
     }
 
     private void switchTo(Interest next) {
@@ -300,19 +411,24 @@ public final class Adapter implements ConsumerRebalanceListener {
 
     @Override
     public void onPartitionsAssigned(Collection<TopicPartition> partitions) {
-        ConsumerGroupMetadata member = consumer.groupMetadata();
-        emit(event("assigned", partitions).put("generation", member.generationId()).put("member_id", member.memberId()));
+        guard(() -> {
+            ConsumerGroupMetadata member = consumer.groupMetadata();
+            ObjectNode event = event("assigned", partitions);
+            emit(event.put("generation", member.generationId()).put("member_id", member.memberId()));
+        });
     }
 
     @Override
     public void onPartitionsRevoked(Collection<TopicPartition> partitions) {
-        ObjectNode event = event("revoked", partitions);
-        emit(usesConsumerProtocol ? event : event.put("generation", consumer.groupMetadata().generationId()));
+        guard(() -> {
+            ObjectNode event = event("revoked", partitions);
+            emit(usesConsumerProtocol ? event : event.put("generation", consumer.groupMetadata().generationId()));
+        });
     }
 
     @Override
     public void onPartitionsLost(Collection<TopicPartition> partitions) {
-        emit(event("lost", partitions));
+        guard(() -> emit(event("lost", partitions)));
     }
 
     private void respond(JsonNode request, ObjectNode ok, Exception error) {
@@ -409,8 +525,7 @@ public final class Adapter implements ConsumerRebalanceListener {
         return JSON.createObjectNode();
     }
 
-    private static synchronized void emit(ObjectNode line) {
-        OUT.print(line + "\n");
-        OUT.flush();
+    private void emit(ObjectNode line) {
+        host.print(line.toString());
     }
 }

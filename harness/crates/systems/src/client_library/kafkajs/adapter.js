@@ -16,6 +16,10 @@ CompressionCodecs[CompressionTypes.GZIP] = () => ({ ...gzip, decompress: async b
 const FEATURES = ['key', 'payload', 'headers', 'group', 'seek', 'transactions']
 const DEFAULT_RETRIES = 5
 const BATCH_BYTES = 16384
+/** The exit code after an error in the adapter itself. */
+const FAILURE = 70
+/** The errors that only a bug causes. Any other is the result of a call. */
+const BUGS = [TypeError, RangeError, ReferenceError, SyntaxError]
 
 const emit = message => process.stdout.write(JSON.stringify(message) + '\n')
 const failure = (message, kind, certain = false) => Object.assign(new Error(message), { kind, certain })
@@ -24,6 +28,25 @@ const defined = options => Object.fromEntries(Object.entries(options).filter(([,
 const raw = characters => Buffer.from(characters, 'latin1')
 const text = bytes => bytes?.toString('latin1')
 const textOffset = position => ({ ...position, offset: String(position.offset) })
+
+/** Ends the process if `error` is a bug of the adapter. The innermost frame outside of Node.js decides. */
+function failIfOwn(error) {
+  if (!BUGS.some(bug => error instanceof bug)) return
+  const frame = error.stack.split('\n').find(line => /^ +at .*\.js:/.test(line))
+  if (!frame?.includes(__filename)) return
+  emit({ adapter_error: error.stack })
+  process.exit(FAILURE)
+}
+
+/** Wraps a callback, whose exception the library would only log or retry. */
+const guarded = callback => async argument => {
+  try {
+    await callback(argument)
+  } catch (error) {
+    failIfOwn(error)
+    throw error
+  }
+}
 
 /** Settings under their Java names. A missing one is `undefined`, which selects the library's default. */
 class Settings {
@@ -193,15 +216,15 @@ class Member {
 
   async subscribe(topics) {
     const { consumer, fromBeginning, autoCommit, autoCommitInterval } = this
-    consumer.on(consumer.events.GROUP_JOIN, ({ payload }) => this.onJoin(payload))
-    consumer.on(consumer.events.REBALANCING, () => this.unassign('revoked'))
-    consumer.on(consumer.events.CRASH, ({ payload }) => {
+    consumer.on(consumer.events.GROUP_JOIN, guarded(({ payload }) => this.onJoin(payload)))
+    consumer.on(consumer.events.REBALANCING, guarded(() => this.unassign('revoked')))
+    consumer.on(consumer.events.CRASH, guarded(({ payload }) => {
       this.unassign('lost')
       if (!payload.restart) this.crash = payload.error
-    })
+    }))
     await consumer.connect()
     await consumer.subscribe({ topics, fromBeginning })
-    const eachBatch = payload => this.eachBatch(payload)
+    const eachBatch = guarded(payload => this.eachBatch(payload))
     consumer.run({ autoCommit, autoCommitInterval, eachBatch, eachBatchAutoResolve: false })
       .catch(error => (this.crash = error))
   }
@@ -334,6 +357,7 @@ async function execute(handlers, { id, op = 'send', ...request }) {
     if (!handlers[op]) throw unsupported(op)
     response = { ok: (await handlers[op](request)) ?? {} }
   } catch (error) {
+    failIfOwn(error)
     response = { error: error.type ?? error.message, kind: errorKind(op, error), certain: error.certain }
   }
   if (id !== undefined) emit({ id, ...response })
@@ -359,11 +383,14 @@ function serve(input, handlers) {
   process.on('SIGTERM', () => enqueue({ op: 'close' }))
 }
 
+// Node.js itself reports an uncaught exception of the library, and exits with 1.
+process.on('uncaughtExceptionMonitor', failIfOwn)
 const input = readline.createInterface({ input: process.stdin })
 input.once('line', line => {
   try {
     serve(input, handshake(JSON.parse(line)))
   } catch (error) {
+    failIfOwn(error)
     emit({ error: error.message, kind: 'unsupported' })
     process.exit(1)
   }

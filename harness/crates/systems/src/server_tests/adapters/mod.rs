@@ -1,5 +1,6 @@
 //! The conformance test of the exec protocol: every adapter gets the same requests.
 
+mod errors;
 mod fixture;
 
 use nix::sys::signal::{Signal, kill};

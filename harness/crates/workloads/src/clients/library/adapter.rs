@@ -234,6 +234,15 @@ impl Adapter {
         self.execute(json!({"op": "close"})).await
     }
 
+    /// Discards the remaining output of a process that is ending. Fails if its adapter had failed.
+    pub async fn discard_output(&mut self) -> Result<()> {
+        while let Ok(Some(_)) = self.lines.next().await {}
+        match self.lines.failure() {
+            Some(failure) => Err(AdapterError::protocol(failure)),
+            None => Ok(()),
+        }
+    }
+
     async fn execute(&mut self, request: Value) -> Result<()> {
         self.call(request).await.map(drop)
     }

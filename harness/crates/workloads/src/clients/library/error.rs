@@ -22,7 +22,7 @@ pub enum ErrorKind {
     /// The process closed its stdout.
     #[serde(skip)]
     Exited,
-    /// The process violated the protocol, which is a harness failure.
+    /// The process violated the protocol, or its adapter failed. Either is a harness failure.
     #[serde(skip)]
     Protocol,
 }

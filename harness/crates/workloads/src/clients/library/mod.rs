@@ -16,5 +16,6 @@ pub use adapter::{Adapter, Ticket};
 pub use error::{AdapterError, ErrorKind};
 pub use handshake::{Feature, Hello, PROTOCOL, Ready};
 pub(crate) use lines::Lines;
+pub use lines::adapter_failure;
 pub use messages::{ConsumedRecord, NewRecord, PartitionOffset, Rebalance, RebalanceKind};
 pub use protocol::{ProducerMessage, SendLine, parse_line};

@@ -68,3 +68,30 @@ async fn a_missing_feature_is_named() {
             .starts_with("mine 1.0 does not support transactions")
     }));
 }
+
+const FAILURE: &str = r#"{"adapter_error":"KeyError\n  at poll"}"#;
+
+#[tokio::test]
+async fn an_error_of_the_adapter_fails_every_later_call_with_its_stack_trace() {
+    let (mut adapter, _) = replay(&[FAILURE, r#"{"id":2,"ok":{}}"#, ""]).await;
+    for _ in 0..3 {
+        let error = adapter.rewind().await.unwrap_err();
+        assert_eq!((error.kind, error.certain), (ErrorKind::Protocol, false));
+        assert!(error.message.ends_with("KeyError\n  at poll"), "{error}");
+    }
+}
+
+#[tokio::test]
+async fn an_error_of_the_adapter_is_found_after_the_last_call() {
+    let event = r#"{"event":"lost","partitions":[]}"#;
+    let (mut adapter, events) = replay(&[event, FAILURE, ""]).await;
+    assert!(adapter.discard_output().await.is_err());
+    assert!(events.try_recv().is_err());
+}
+
+#[tokio::test]
+async fn an_error_or_an_exit_of_the_library_is_not_one_of_the_adapter() {
+    let (mut adapter, _) = replay(&[r#"{"id":1,"error":"adapter_error"}"#, "{\"id\":2,"]).await;
+    assert_eq!(adapter.rewind().await.unwrap_err().kind, ErrorKind::Other);
+    assert_eq!(adapter.discard_output().await, Ok(()));
+}
