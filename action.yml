@@ -5,6 +5,7 @@
 #       system: broker.toml     # describes how to start your broker (docs/reference/systems.md)
 #       time-budget: 20m
 #
+# The findings in the repository's directory accepted-findings do not fail the job.
 # examples/nightly-soak.yml is a complete workflow.
 name: plimsoll soak
 description: Run a Kafka-compatible broker under faults and fail if it violates a guarantee
@@ -21,9 +22,6 @@ inputs:
     default: ""
   config:
     description: A config file, which the other inputs override (docs/reference/config-file.md). Defaults to plimsoll.toml, if it exists
-    default: ""
-  known:
-    description: A file with the signatures of findings that do not fail the job
     default: ""
   time-budget:
     description: No new run starts after this duration. Without a config file, it defaults to 10m
@@ -66,7 +64,6 @@ runs:
         SYSTEM: ${{ inputs.system }}
         CONFIG: ${{ inputs.config }}
         CLIENT: ${{ inputs.client }}
-        KNOWN: ${{ inputs.known }}
         TIME_BUDGET: ${{ inputs.time-budget }}
         OUT: ${{ inputs.out }}
       run: bash "$GITHUB_ACTION_PATH/contrib/github/soak.sh"

@@ -34,16 +34,15 @@ jobs:
           distribution: temurin
           java-version: "17"
       # The action builds plimsoll, restores what earlier nights left, runs the soak, writes the job
-      # summary and saves what the next night needs. It fails on a violation that is not known. To fail on
-      # a loss that the settings permit too, commit a plimsoll.toml with `strict = true`.
+      # summary and saves what the next night needs. It fails on a new violation. To accept one, run
+      # `plimsoll accept` on the downloaded soak, and commit the directory accepted-findings. To fail on a
+      # loss that the settings permit too, commit a plimsoll.toml with `strict = true`.
       - name: Soak
         uses: ./.plimsoll
         with:
           # For your own cluster, use compose:docker-compose.yml.
           system: kafka
           time-budget: 4h
-          # To accept a finding, commit this file with its signatures, one per line.
-          known: ${{ hashFiles('known-findings.txt') != '' && 'known-findings.txt' || '' }}
       - name: Upload the report and the runs that did not pass
         if: always()
         uses: actions/upload-artifact@v4

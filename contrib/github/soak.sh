@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the soak test for action.yml. SYSTEM, CLIENT, KNOWN, TIME_BUDGET and OUT override the file CONFIG.
+# Runs the soak test for action.yml. SYSTEM, CLIENT, TIME_BUDGET and OUT override the file CONFIG.
 # Works outside GitHub Actions too.
 set -uo pipefail
 plimsoll=${PLIMSOLL:-${GITHUB_ACTION_PATH:-.}/target/release/plimsoll}
@@ -8,7 +8,7 @@ if [ -z "${CONFIG:-}" ] && [ ! -e plimsoll.toml ]; then
   : "${SYSTEM:=builtin}" "${TIME_BUDGET:=10m}"
 fi
 "$plimsoll" soak ${CONFIG:+--config "$CONFIG"} ${SYSTEM:+--system "$SYSTEM"} ${CLIENT:+--client "$CLIENT"} \
-  ${KNOWN:+--known "$KNOWN"} ${TIME_BUDGET:+--time-budget "$TIME_BUDGET"} --out "$out"
+  ${TIME_BUDGET:+--time-budget "$TIME_BUDGET"} --out "$out"
 code=$?
 if [ -e "$out/latest/summary.md" ]; then
   cat "$out/latest/summary.md" >>"${GITHUB_STEP_SUMMARY:-/dev/null}"

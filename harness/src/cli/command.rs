@@ -91,6 +91,12 @@ pub enum Command {
     /// How far along is an audit, a soak or a comparison?
     #[command(after_help = examples::STATUS)]
     Status(super::status::StatusArgs),
+    /// Accept the findings of a soak, so that they fail no later one
+    ///
+    /// It writes each finding, with its shrunk scenario, to a file in accepted-findings. Commit that
+    /// directory. A soak reads it, and fails only for another bug. Delete a file once its bug is fixed.
+    #[command(after_help = examples::ACCEPT)]
+    Accept(super::accept::AcceptArgs),
     /// What is the smallest scenario that repeats a finding?
     ///
     /// It removes steps, nodes, partitions and clients from a stored run for as long as the anomaly

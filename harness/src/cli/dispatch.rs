@@ -34,6 +34,7 @@ impl Cli {
             Command::Cap(args) => args.run(options),
             Command::Shrink(args) => args.run(options),
             Command::Soak(args) => args.run(options),
+            Command::Accept(args) => args.run(),
             Command::Merge(args) => args.run(),
             Command::Index(args) => args.run(),
             Command::Status(args) => plimsoll_campaign::status::run(args.dir, args.follow),

@@ -6,7 +6,7 @@ use crate::exit::Exit;
 pub const EXIT_CODES: [(Exit, &str); 6] = [
     (
         Exit::Valid,
-        "passed, or found only what is permitted, or only known findings",
+        "passed, or found only what is permitted, or only known or unconfirmed findings",
     ),
     (
         Exit::Violation,
@@ -85,12 +85,17 @@ Examples:
 pub const SOAK: &str = "\
 Examples:
   plimsoll soak --system kafka --time-budget 8h
-  plimsoll soak --client franz-go --known known-findings.txt
+  plimsoll soak --client franz-go --time-budget 20m
   plimsoll soak --simulate --bug truncate-to-hw --stop-on-violation
   plimsoll soak --system kafka --scenario broker-crash --runs 20
   plimsoll soak --config nightly.toml --jobs 2 --stop-on-violation
   plimsoll soak --time-budget 8h --seed 1 --shard 1/4
   plimsoll soak --resume results/20260101T000000Z-soak-7";
+
+pub const ACCEPT: &str = "\
+Examples:
+  plimsoll accept
+  plimsoll accept results/latest duplicate.log.new-epoch.confluent-kafka";
 
 pub const SHRINK: &str = "\
 Examples:

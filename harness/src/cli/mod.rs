@@ -1,5 +1,6 @@
 //! The command line: parses arguments, runs a subcommand and reports errors.
 
+mod accept;
 pub mod args;
 mod audit;
 mod cap;

@@ -31,12 +31,11 @@ pub struct SoakArgs {
     /// --client java. Those of an application or a compose cluster run one at a time.
     #[arg(long, value_name = "N", value_parser = count_up_to(256))]
     jobs: Option<usize>,
-    /// Do not fail for the known findings in this file
+    /// Do not fail for the findings in this directory, which `plimsoll accept` writes
     ///
-    /// It has one signature per line. A signature is the name that a finding's page shows, such as
-    /// duplicate.log.same-sequence.
-    #[arg(long, value_name = "FILE")]
-    known: Option<PathBuf>,
+    /// The default is accepted-findings/NAME, where NAME is the client library or else the system.
+    #[arg(long, value_name = "DIR", hide_short_help = true)]
+    accepted: Option<PathBuf>,
     /// When the soak's directory exceeds this size, delete files of the oldest runs [default: 2GB]
     #[arg(long, value_name = "SIZE", value_parser = parse_bytes, hide_short_help = true)]
     max_disk: Option<u64>,
@@ -45,7 +44,7 @@ pub struct SoakArgs {
     #[arg(long, value_name = "I/N", hide_short_help = true)]
     shard: Option<Shard>,
     /// Continue the interrupted soak in this directory, with its original test options
-    #[arg(long, value_name = "DIR", conflicts_with_all = ["shard", "known"], hide_short_help = true)]
+    #[arg(long, value_name = "DIR", conflicts_with_all = ["shard", "accepted"], hide_short_help = true)]
     resume: Option<PathBuf>,
 }
 
@@ -72,7 +71,7 @@ impl SoakArgs {
             time_budget: self.time_budget,
             runs: self.runs,
             jobs: self.jobs,
-            known: self.known,
+            accepted: self.accepted,
 
             max_disk_bytes: self.max_disk,
 

@@ -16,7 +16,10 @@ const GROUPS: [(&str, &[&str]); 5] = [
     ("Start here", &["audit", "soak", "compare", "test"]),
     ("Other ways to test", &["scenario", "watch", "up", "cap"]),
     ("Before a test", &["list", "doctor"]),
-    ("Results", &["status", "shrink", "check", "merge", "index"]),
+    (
+        "Results",
+        &["status", "accept", "shrink", "check", "merge", "index"],
+    ),
     (
         "Tools",
         &["convert", "heal", "broker", "completions", "man"],

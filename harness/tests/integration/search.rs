@@ -130,37 +130,36 @@ fn a_soak_without_a_suite_can_have_a_title() {
 }
 
 #[test]
-fn known_findings_keep_a_soak_green_until_another_appears() {
+fn accepted_findings_keep_a_soak_green_until_another_bug_appears() {
     let dir = tempfile::tempdir().unwrap();
-    let line =
-        "soak --simulate --bug ack-all-on-local-append --fault-target leader --runs 6 --seed 1";
-    let summary = soak(dir.path(), line, 1);
-    let signatures = findings(&summary)
-        .iter()
-        .flat_map(|finding| finding["signatures"].as_array().unwrap());
-    let all = Vec::from_iter(signatures.map(text)).join("\n");
-    for (known, code) in [(all.clone(), 0), (all.replace("lost-write", "# fixed"), 1)] {
-        std::fs::write(dir.path().join("known"), known).unwrap();
-        let summary = soak(dir.path(), &format!("{line} --known known"), code);
-        let junit = std::fs::read_to_string(dir.path().join("results/latest/junit.xml")).unwrap();
+    let line = "soak --simulate --bug ack-all-on-local-append --fault-target leader --runs 6";
+    let summary = soak(dir.path(), &format!("{line} --seed 1"), 1);
+    for finding in findings(&summary) {
+        let anomaly = text(&finding["signature"]).split('.').next().unwrap();
         assert!(
-            code == 1 || junit.contains("name=\"lost-write.log."),
-            "{junit}"
+            text(&finding["message"]).starts_with(anomaly),
+            "{finding:#}"
         );
-        for finding in findings(&summary) {
-            let anomaly = text(&finding["signature"]).split('.').next().unwrap();
-            assert!(
-                text(&finding["message"]).starts_with(anomaly),
-                "{finding:#}"
-            );
-        }
-        assert!(code == 1 || text(&summary["headline"]).starts_with("No new violation"));
-        assert_eq!(summary["result"] == "known-findings", code == 0);
     }
-    std::fs::write(dir.path().join("known"), "# fine\nlost write").unwrap();
-    let refused = plimsoll(dir.path(), &format!("{line} --known known"));
-    assert_exit_code(&refused, 64);
-    assert!(stderr(&refused).contains("line 2"), "{}", stderr(&refused));
+    assert_exit_code(&plimsoll(dir.path(), "accept results/latest absent"), 64);
+    for _ in 0..2 {
+        assert_exit_code(&plimsoll(dir.path(), "accept"), 0);
+        let files = std::fs::read_dir(dir.path().join("accepted-findings/builtin")).unwrap();
+        assert_eq!(files.count(), findings(&summary).len());
+    }
+
+    let next = soak(dir.path(), &format!("{line} --seed 100"), 0);
+    assert_eq!(next["result"], "known-findings");
+    assert!(text(&next["headline"]).starts_with("No new violation"));
+    let junit = std::fs::read_to_string(dir.path().join("results/latest/junit.xml")).unwrap();
+    assert!(
+        junit.contains("name=\"lost-write.log.") && !junit.contains("<failure"),
+        "{junit}"
+    );
+
+    let other = "soak --simulate --bug ignores-deposition --faults partition --fault-target leader \
+                 --runs 100 --seed 1 --stop-on-violation";
+    soak(dir.path(), other, 1);
 }
 
 #[test]
@@ -381,12 +380,16 @@ fn an_incomplete_merge_fails_in_junit_and_cannot_be_resumed() {
 }
 
 #[test]
-fn a_known_signature_has_no_wildcard() {
+fn a_damaged_accepted_finding_is_refused() {
     let dir = tempfile::tempdir().unwrap();
-    std::fs::write(dir.path().join("known"), "lost-write.*").unwrap();
-    assert_exit_code(
-        &plimsoll(dir.path(), &format!("{BUGGY} --runs 1 --known known")),
-        64,
+    std::fs::create_dir(dir.path().join("mine")).unwrap();
+    std::fs::write(dir.path().join("mine/loss.toml"), "[finding]\nneeds = []").unwrap();
+    let refused = plimsoll(dir.path(), &format!("{BUGGY} --runs 1 --accepted mine"));
+    assert_exit_code(&refused, 64);
+    assert!(
+        stderr(&refused).contains("loss.toml"),
+        "{}",
+        stderr(&refused)
     );
 }
 

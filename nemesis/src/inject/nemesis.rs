@@ -64,6 +64,8 @@ pub struct VerifiedFault {
     pub impaired: Vec<NodePair>,
     /// The evidence that the fault took effect. It is recorded in the history.
     pub proof: String,
+    /// The API of the first request that it hit, if it acts on requests.
+    pub first_api: Option<String>,
     /// The bytes that each node lost, if the fault destroys data and they were measured.
     pub bytes_lost: BTreeMap<String, u64>,
 }

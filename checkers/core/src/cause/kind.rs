@@ -1,8 +1,8 @@
 //! The ways in which an anomaly can be seen to come about.
 //!
 //! A kind of cause follows from what the logs, the clients and the requests showed, and never from
-//! which fault was injected. Soaks put its name in their signatures, so renaming one breaks `--known`
-//! files. The documentation of each variant is also its description in reports.
+//! which fault was injected. Soaks put its name in their signatures, so renaming one breaks the files
+//! of accepted findings. The documentation of each variant is also its description in reports.
 
 use serde::{Deserialize, Serialize};
 use strum::{EnumMessage, IntoStaticStr, VariantArray};

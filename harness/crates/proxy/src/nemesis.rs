@@ -104,6 +104,7 @@ impl Nemesis for RequestNemesis {
         };
         if fault.action != RequestAction::KillClient {
             let is_instance = view.instances.contains(&route.client);
+            let rules = self.rules.lock();
             return Ok(Injection::Installed(VerifiedFault {
                 targets: vec![if is_instance {
                     route.client
@@ -111,6 +112,9 @@ impl Nemesis for RequestNemesis {
                     route.broker
                 }],
                 proof,
+                first_api: rules
+                    .get(&planned.id)
+                    .and_then(|rule| rule.first_api.clone()),
                 ..VerifiedFault::default()
             }));
         }

@@ -52,6 +52,8 @@ pub(crate) struct Rule {
     pub fault: RequestFault,
     /// The connection of the first hit. A request that is held back can outlive the rule, and needs it too.
     pub first_hit: Arc<OnceLock<Route>>,
+    /// The API of the first hit.
+    pub first_api: Option<String>,
     /// The number of held requests that the broker accepted after their planned release.
     pub applied_late: u64,
     /// Each error that a client got, once.
@@ -72,6 +74,7 @@ impl Rule {
     pub fn new(fault: RequestFault, targets: Vec<String>) -> Self {
         Self {
             first_hit: Arc::default(),
+            first_api: None,
             applied_late: 0,
             rejections: Vec::new(),
             apis: fault.selected_apis(),
@@ -137,6 +140,7 @@ impl Rule {
                 );
             let unknown = || format!("API {}", request.api_key);
             let api = request.api().map_or_else(unknown, |api| format!("{api:?}"));
+            self.first_api.get_or_insert_with(|| api.clone());
             self.evidence.push(format!(
                 "{api} v{} #{}{end} from {} to {}: {effect}",
                 request.version, request.correlation, route.client, route.broker

@@ -123,7 +123,9 @@ pub enum Outcome {
     Incomplete,
     /// It ended, but something that applies was not tested.
     Inconclusive,
-    /// A campaign found only what its baseline or its list of known findings accepts.
+    /// A soak had a new violation that did not recur when its scenario was repeated.
+    UnconfirmedFindings,
+    /// A campaign found only what its baseline has, or what the user has accepted.
     KnownFindings,
     /// Something happened that the settings permit.
     Permitted(Effect),
@@ -139,6 +141,7 @@ impl Outcome {
             Self::HarnessFailed,
             Self::Incomplete,
             Self::Inconclusive,
+            Self::UnconfirmedFindings,
             Self::KnownFindings,
         ];
         let forbidden = Effect::ALL.into_iter().map(Self::Forbidden);
@@ -215,7 +218,9 @@ impl Outcome {
         match self {
             Self::Forbidden(_) | Self::CanaryMissed => Status::Invalid,
             Self::HarnessFailed | Self::Incomplete | Self::Inconclusive => Status::Unknown,
-            Self::KnownFindings | Self::Permitted(_) => Status::Permitted,
+            Self::UnconfirmedFindings | Self::KnownFindings | Self::Permitted(_) => {
+                Status::Permitted
+            }
             Self::Passed => Status::Valid,
         }
     }
@@ -239,6 +244,7 @@ impl fmt::Display for Outcome {
             Self::HarnessFailed => out.write_str("harness failed"),
             Self::Incomplete => out.write_str("incomplete"),
             Self::Inconclusive => out.write_str("inconclusive"),
+            Self::UnconfirmedFindings => out.write_str("unconfirmed findings"),
             Self::KnownFindings => out.write_str("known findings"),
             Self::Permitted(effect) => write!(out, "{}, permitted", effect.name()),
             Self::Passed => out.write_str("passed"),

@@ -18,6 +18,7 @@ use plimsoll_spec::options::{Format, Key};
 
 use crate::client_facts::ClientFacts;
 use crate::context::Run;
+use crate::injected::InjectedFaults;
 use crate::measure::{ScenarioMeasures, fault_kinds};
 use crate::report_settings::{applies, settings};
 use crate::resolved::ClusterFacts;
@@ -168,6 +169,7 @@ pub fn finished(
         missing_features: history.observations().map(|(_, feature)| feature).collect(),
         situations: crate::situation::reached(history),
         fault_kinds: fault_kinds(history, &timeline.faults),
+        injected: InjectedFaults::new(&timeline.faults),
         scenario: run
             .spec
             .ends_with_last_step()

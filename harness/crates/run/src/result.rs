@@ -18,6 +18,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use crate::client_facts::ClientFacts;
+use crate::injected::InjectedFaults;
 use crate::measure::ScenarioMeasures;
 use crate::resolved::ClusterFacts;
 use crate::situation::Situation;
@@ -81,6 +82,8 @@ pub struct Finished {
     pub situations: BTreeSet<Situation>,
     /// Whether each requested kind of random fault was injected.
     pub fault_kinds: BTreeMap<String, bool>,
+    /// The faults that happened.
+    pub injected: InjectedFaults,
     /// Present if a scenario with steps ran.
     pub scenario: Option<ScenarioMeasures>,
 }

@@ -28,6 +28,7 @@ use crate::context::{Run, RunRecord};
 use crate::failure::panic_message;
 use crate::guarantees::guarantees;
 use crate::header::header;
+use crate::injected::InjectedFaults;
 use crate::measure::{fault_kinds, injected_kinds};
 use crate::script::list_steps;
 use crate::situation::{Situation, Tracker, reached};
@@ -50,6 +51,8 @@ pub struct RunSummary {
     pub situations: BTreeSet<Situation>,
     /// Whether each requested kind of random fault was injected.
     pub fault_kinds: BTreeMap<String, bool>,
+    /// The faults that happened.
+    pub injected: InjectedFaults,
     /// The causes of the records that a log lost.
     pub causes: Vec<LossCause>,
     /// What a log was checked against.
@@ -164,6 +167,7 @@ impl<'a> Simulation<'a> {
             system: self.simulator.info().title.clone(),
             situations: BTreeSet::new(),
             fault_kinds: BTreeMap::new(),
+            injected: InjectedFaults::default(),
             causes: Vec::new(),
             guarantees: None,
             violations: Vec::new(),
@@ -200,6 +204,7 @@ impl<'a> Simulation<'a> {
         let faults = Vec::from_iter(faults.map(|measures| measures.window.clone()));
         Ok(RunSummary {
             fault_kinds: injected_kinds(&requested, &faults),
+            injected: InjectedFaults::new(&faults),
             causes: verdict.measures.causes.clone(),
             guarantees: Some(verdict.guarantees.clone()),
             ..self.summarize_verdict(&verdict.into(), &journal.steps, journal.tracker.reached)
@@ -213,6 +218,7 @@ impl<'a> Simulation<'a> {
         let verdict = check_store(&history, &timeline, &StoreOptions::default())?;
         Ok(RunSummary {
             fault_kinds: fault_kinds(&history, &timeline.faults),
+            injected: InjectedFaults::new(&timeline.faults),
             ..self.summarize_verdict(&verdict.into(), history.ops(), reached(&history))
         })
     }
@@ -232,6 +238,7 @@ impl<'a> Simulation<'a> {
             system: self.simulator.info().title.clone(),
             situations,
             fault_kinds: BTreeMap::new(),
+            injected: InjectedFaults::default(),
             causes: Vec::new(),
             guarantees: None,
             violations: distinct_violations(verdict.findings()),

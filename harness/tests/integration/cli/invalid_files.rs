@@ -78,7 +78,7 @@ const MISSING_INPUTS: &[&str] = &[
     "soak absent.toml",
     "soak --config absent.toml",
     "soak --config suite.toml",
-    "soak --simulate --known absent.txt",
+    "accept absent",
     "audit --simulate --baseline absent.json",
     "audit --resume absent",
     "compare --resume absent",

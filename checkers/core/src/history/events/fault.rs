@@ -124,6 +124,9 @@ pub struct Injection {
     pub impaired: Vec<(String, String)>,
     /// The evidence that it took effect.
     pub proof: String,
+    /// The API of the first request that it hit, if it acts on requests.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub first_api: Option<String>,
     /// The planned duration. `None` if it lasts until it is healed.
     pub lasts_ms: Option<u64>,
     /// Whether it hit an application instance that was processing records.

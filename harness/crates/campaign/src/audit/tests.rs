@@ -788,6 +788,7 @@ fn read_from_verdict(counts: &[(&'static str, u64)]) -> RunEnd {
         missing_features: Default::default(),
         situations: Default::default(),
         fault_kinds: BTreeMap::new(),
+        injected: Default::default(),
         scenario: None,
     };
     RunEnd::Measured(Box::new(Measurements::new(finished).unwrap()))

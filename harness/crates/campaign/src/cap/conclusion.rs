@@ -83,7 +83,10 @@ impl CapConclusion {
             Outcome::HarnessFailed => "could not be carried out",
             Outcome::Inconclusive => "could not be checked in full",
             Outcome::Incomplete => return "The comparison was interrupted.".to_owned(),
-            Outcome::Passed | Outcome::CanaryMissed | Outcome::KnownFindings => {
+            Outcome::Passed
+            | Outcome::CanaryMissed
+            | Outcome::UnconfirmedFindings
+            | Outcome::KnownFindings => {
                 return String::new();
             }
         };

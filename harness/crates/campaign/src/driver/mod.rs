@@ -31,7 +31,7 @@ mod simulated;
 
 pub(crate) use self::campaign::Campaign;
 pub use self::child::{ChildRun, run_child};
-pub(crate) use self::directory::{CampaignDir, LOG_FILE, parse_log, resume_command};
+pub(crate) use self::directory::{CampaignDir, LOG_FILE, parse_log, read_log, resume_command};
 pub(crate) use self::files::{check_writable, entries, read_json, read_text};
 pub use self::interrupt::interrupt_flag;
 pub(crate) use self::manifest::{Header, Identity, Manifest, millis};

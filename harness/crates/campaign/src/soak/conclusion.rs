@@ -1,7 +1,8 @@
 //! Applies the rule for a pass to a soak.
 //!
 //! A soak is a sample of the size that the user chose, so a profile or configuration that never had its
-//! turn does not prevent a pass. One that had its turn needs a conclusive run.
+//! turn does not prevent a pass. One that had its turn needs a conclusive run. A violation fails a soak
+//! only once it is confirmed, as the [`Standing`] of its finding says.
 
 use plimsoll_checkers::{Conclusion, Coverage, NotTested, Validity};
 use plimsoll_clusters::{capabilities, resolve};
@@ -11,6 +12,7 @@ use plimsoll_report::Outcome;
 use plimsoll_report::numbers::{count, counted};
 use plimsoll_report::text::{join, text_if};
 
+use super::findings::Standing;
 use super::generate::profile_refusal;
 use super::ledger::{ConfigurationTally, Ledger, Outcomes};
 use super::manifest::{SoakManifest, Source};
@@ -37,6 +39,7 @@ pub(crate) fn conclude(ledger: &Ledger, manifest: &SoakManifest, phase: Phase) -
     let total = ledger.total.outcomes;
     let not_tested = unfinished(manifest, phase)
         .into_iter()
+        .chain(undecided_findings(ledger))
         .chain(inconclusive_runs(ledger))
         .chain(refused_profiles(ledger, manifest))
         .chain(refused_fault(ledger, manifest))
@@ -44,7 +47,7 @@ pub(crate) fn conclude(ledger: &Ledger, manifest: &SoakManifest, phase: Phase) -
         .chain(no_acknowledgment(ledger, manifest));
     let runs = (total.conclusive() > 0).then_some(Coverage::Exercised);
     Conclusion::new(
-        total.invalid > 0,
+        ledger.has_failed(),
         not_tested.map(Coverage::NotTested).chain(runs),
     )
 }
@@ -61,7 +64,9 @@ pub(crate) fn outcome(ledger: &Ledger, manifest: &SoakManifest, phase: Phase) ->
     match exit(valid, outcomes, ledger.missed_canary()) {
         Exit::MissedCanary => Outcome::CanaryMissed,
         // A known finding must not name the result of a soak that failed because of another.
-        Exit::Violation => Outcome::conclude(valid, is_complete, ledger.worst_violation),
+        Exit::Violation => Outcome::conclude(valid, is_complete, ledger.worst_violation()),
+        // Every violation is accepted or unconfirmed, and the runs with the latter count as invalid.
+        Exit::Valid if outcomes.invalid > 0 => Outcome::UnconfirmedFindings,
         _ => Outcome::conclude(valid, is_complete, results),
     }
 }
@@ -89,6 +94,20 @@ fn unfinished(manifest: &SoakManifest, phase: Phase) -> Vec<NotTested> {
     let shards = manifest.header.incomplete_shards.iter();
     let shards = shards.map(|text| NotTested::new(text, "Run or resume them, and merge again"));
     stopped.into_iter().chain(shards).collect()
+}
+
+/// Reports the violations that have neither recurred nor been repeated often enough.
+fn undecided_findings(ledger: &Ledger) -> impl Iterator<Item = NotTested> {
+    let findings = ledger.findings.with_standing(Standing::Undecided);
+    findings.map(|finding| {
+        NotTested::new(
+            format!(
+                "the finding \"{}\" was neither confirmed nor ruled out",
+                finding.title()
+            ),
+            "Read its page and repeat its scenario, or accept it with `plimsoll accept`",
+        )
+    })
 }
 
 /// Reports the inconclusive runs that prevent a pass. A busy machine comes first, because it causes the
@@ -289,6 +308,37 @@ mod tests {
             ..ended(Invalid, 1, "a")
         });
         assert_eq!(outcome(&ledger, &manifest(), Phase::Finished), duplicates);
+    }
+
+    #[test]
+    fn a_violation_fails_a_soak_only_if_it_recurs_and_is_never_a_pass() {
+        use super::super::findings::tests::{missed, shrunk, tiny_run};
+
+        let run = tiny_run(
+            1,
+            &["lost-write.log.unclassified.sarama"],
+            &["Produce error"],
+        );
+        for (triage, expected, code) in [
+            (None, Outcome::Inconclusive, Exit::Unknown),
+            (
+                Some(missed(&run)),
+                Outcome::UnconfirmedFindings,
+                Exit::Valid,
+            ),
+            (
+                Some(shrunk(&run, &[])),
+                Outcome::Forbidden(Effect::Loss),
+                Exit::Violation,
+            ),
+        ] {
+            let mut ledger = ledger(&[Valid]);
+            ledger.add(&run);
+            triage.iter().for_each(|triage| ledger.add(triage));
+            assert_eq!(outcome(&ledger, &manifest(), Phase::Finished), expected);
+            let valid = conclude(&ledger, &manifest(), Phase::Finished).valid;
+            assert_eq!(exit(valid, ledger.total.outcomes, false), code);
+        }
     }
 
     #[test]

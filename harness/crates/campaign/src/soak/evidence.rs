@@ -7,7 +7,7 @@ use plimsoll_checkers::{Anomaly, CauseKind, Finding, Recommendation, StoredVerdi
 use plimsoll_nemesis::schedule::script::Step;
 use plimsoll_report::Effect;
 use plimsoll_report::text::{join, text_if};
-use plimsoll_run::{ClientFacts, Finished};
+use plimsoll_run::{ClientFacts, Finished, InjectedFaults};
 use plimsoll_spec::options::{Options, Overrides};
 use plimsoll_spec::scenario::Scenario;
 use serde::{Deserialize, Serialize};
@@ -126,6 +126,24 @@ fn definitions(verdict: &StoredVerdict) -> BTreeMap<Anomaly, String> {
         .collect()
 }
 
+/// What a bug is recognized by, in one soak and in later ones.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Identity {
+    /// The signatures that it shows as.
+    pub signatures: BTreeSet<String>,
+    /// The classes of fault that it needs.
+    pub needs: BTreeSet<String>,
+}
+
+/// A run in which a finding recurred.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Hit {
+    /// The signature that the finding had there.
+    pub signature: String,
+    pub faults: InjectedFaults,
+}
+
 /// How often a scenario repeated a finding.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct HitRate {
@@ -137,6 +155,9 @@ pub(crate) struct HitRate {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Triage {
     pub signature: String,
+    /// The seed of the run that it started from.
+    pub first_seed: u64,
+    pub is_tiny: bool,
     /// The smallest scenario that hit.
     #[serde(serialize_with = "write_steps", deserialize_with = "read_steps")]
     pub steps: Vec<Step>,
@@ -147,6 +168,8 @@ pub(crate) struct Triage {
     /// Its conclusive runs after the one that made the finding, and those that hit.
     pub runs: u64,
     pub hits: u64,
+    /// The one of them with the fewest classes of fault.
+    pub hit: Option<Hit>,
     /// The first of those runs, which ended with the hit for which these steps were adopted.
     pub selection_runs: u64,
     /// Empty unless a client library may be at fault.
@@ -156,6 +179,8 @@ pub(crate) struct Triage {
     pub misses_without_faults: u64,
     /// Whether the finding was repeated, and shrinking has yet to be tried.
     pub awaits_shrinking: bool,
+    /// Whether shrinking has tried to remove each of the steps.
+    pub is_minimal: bool,
 }
 
 impl Triage {
@@ -168,11 +193,11 @@ impl Triage {
         }
     }
 
-    /// Returns the text of a scenario file with these settings and `steps`.
-    pub(crate) fn scenario_file(&self, steps: &[Step]) -> String {
+    /// Returns the text of a scenario file with these settings and steps.
+    pub(crate) fn scenario_file(&self) -> String {
         let scenario = Scenario {
             options: self.settings.clone(),
-            steps: steps.to_vec(),
+            steps: self.steps.clone(),
             ..Scenario::default()
         };
         scenario.to_toml()
@@ -180,17 +205,6 @@ impl Triage {
 
     pub(crate) fn is_shrunk(&self) -> bool {
         self.steps.len() < self.original_steps
-    }
-
-    pub(crate) fn is_better_than(&self, other: &Self) -> bool {
-        let rank = |triage: &Self| {
-            (
-                triage.hits == 0,
-                triage.steps.len(),
-                triage.awaits_shrinking,
-            )
-        };
-        rank(self) < rank(other)
     }
 }
 

@@ -1,6 +1,5 @@
 //! Executes one run of a configuration or of a canary.
 
-use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant, SystemTime};
@@ -8,6 +7,7 @@ use std::time::{Duration, Instant, SystemTime};
 use plimsoll_report::Outcome;
 use plimsoll_spec::options::{Overrides, Setting};
 
+use super::evidence::Identity;
 use super::plan::Plan;
 use super::record::{CanaryRun, Record, RunStatus};
 use super::retention::{RUNNING, SCENARIOS};
@@ -35,8 +35,8 @@ pub(crate) struct Job<'a> {
     canary: Option<CanaryAttempt<'a>>,
     /// The generated scenario.
     plan: Option<Plan>,
-    /// The signatures that already have a run with a report.
-    pub documented: BTreeSet<String>,
+    /// The bugs that already have a run with a report.
+    pub documented: Vec<Identity>,
 }
 
 impl<'a> Job<'a> {
@@ -49,7 +49,7 @@ impl<'a> Job<'a> {
             overrides,
             canary: None,
             plan: None,
-            documented: BTreeSet::new(),
+            documented: Vec::new(),
         }
     }
 
@@ -157,11 +157,8 @@ impl<'a> Job<'a> {
 
     /// A simulation is deterministic, so one that found something new is repeated to write its report.
     fn run(&self, overrides: &Overrides, runner: &Runner<'_>) -> Record {
-        let needs_no_report = |record: &Record| {
-            let mut signatures = record.signatures.iter();
-            record.status.is_conclusive()
-                && signatures.all(|signature| self.documented.contains(signature))
-        };
+        let needs_no_report =
+            |record: &Record| record.status.is_conclusive() && record.shows_only(&self.documented);
         let simulated = match runner.simulate(overrides, self.seed) {
             Some(record) if needs_no_report(&record) => return record,
             other => other,

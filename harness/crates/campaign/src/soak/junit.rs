@@ -1,7 +1,7 @@
 //! Converts a soak's results to JUnit test suites: one per configuration, and one each for the findings,
 //! the canaries and the soak as a whole.
 //!
-//! A configuration's runs without a violation share one test case. A violation or a missed canary is a
+//! A configuration's runs without a violation share one test case. A confirmed violation or a missed canary is a
 //! failure, an inconclusive run is skipped, and a harness failure is an error.
 
 use std::time::Duration;
@@ -11,7 +11,7 @@ use plimsoll_report::document::{Headline, Status, TestCase, TestResult, TestSuit
 use plimsoll_report::numbers::counted;
 use plimsoll_report::text::join;
 
-use super::findings::FindingGroup;
+use super::findings::{FindingGroup, Standing};
 use super::ledger::{CanaryTally, ConfigurationTally, Ledger};
 use super::record::{Record, RunStatus};
 
@@ -61,20 +61,21 @@ fn error_case(headline: &Headline) -> TestCase {
 /// A finding that does not fail the soak is skipped.
 fn finding_case(finding: &FindingGroup) -> TestCase {
     let message = format!("{}: {}", finding.outcome().label(), finding.title());
-    let result = match finding.first.status {
-        RunStatus::Invalid => TestResult::Failed,
+    let result = match finding.standing() {
+        Standing::Confirmed => TestResult::Failed,
         _ => TestResult::Skipped,
     };
     let output = [
         message.clone(),
-        finding.signature.clone(),
+        finding.name.clone(),
+        finding.standing_note(),
         finding.sentence(),
         format!("Cause: {}", finding.cause()),
         format!("Fix: {}", finding.fix()),
         format!("Page: {}", finding.file("html")),
     ];
     TestCase {
-        class: finding.signature.clone(),
+        class: finding.name.clone(),
         name: finding.title(),
         result: result(message),
         output: join(output, "\n"),
@@ -98,7 +99,7 @@ fn configuration_suite(configuration: &ConfigurationTally, ledger: &Ledger) -> T
     let records = ledger.violations.iter().chain(&ledger.inconclusive);
     let others = records
         .filter(|record| record.configuration == configuration.name)
-        .map(run_case);
+        .map(|record| run_case(record, ledger));
     let mut properties = vec![("runs".to_owned(), configuration.outcomes.runs.to_string())];
     for (result, runs) in &configuration.results {
         properties.push((result.name(), runs.to_string()));
@@ -112,9 +113,14 @@ fn configuration_suite(configuration: &ConfigurationTally, ledger: &Ledger) -> T
     }
 }
 
-fn run_case(record: &Record) -> TestCase {
+fn run_case(record: &Record, ledger: &Ledger) -> TestCase {
+    let findings = ledger.findings.of(record);
+    let is_confirmed = findings.is_empty()
+        || findings
+            .iter()
+            .any(|finding| finding.standing() == Standing::Confirmed);
     let result = match record.status {
-        RunStatus::Invalid => TestResult::Failed,
+        RunStatus::Invalid if is_confirmed => TestResult::Failed,
         RunStatus::HarnessFailure => TestResult::Error,
         _ => TestResult::Skipped,
     };

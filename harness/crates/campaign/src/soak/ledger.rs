@@ -7,7 +7,7 @@ use plimsoll_report::{ChangedTimers, Outcome};
 use serde::{Deserialize, Serialize};
 
 use super::coverage::Coverage;
-use super::findings::FindingGroups;
+use super::findings::{FindingGroup, FindingGroups, Standing};
 use super::generate::SearchState;
 use super::losses::LossTally;
 use super::record::{CanaryRun, Record, RunStatus};
@@ -162,8 +162,8 @@ pub(crate) struct Ledger {
     pub strict_violations_count: u64,
     /// The losses of the runs without a violation.
     pub permitted_losses: LossTally,
-    /// The most severe result among the runs with a violation that is not known.
-    pub worst_violation: Option<Outcome>,
+    /// The most severe result among the runs with a violation that has no signature, and so no finding.
+    worst_unnamed_violation: Option<Outcome>,
     /// Recent runs that were inconclusive, or in which the harness failed.
     pub inconclusive: VecDeque<Record>,
     /// The runs that the machine may have been too busy for.
@@ -183,7 +183,7 @@ pub(crate) struct Ledger {
     pub refused: u64,
     /// The reason for the last of them in each profile.
     pub refusals: BTreeMap<String, String>,
-    /// The time spent on shrinking and repeating findings.
+    /// The time spent on shrinking and repeating findings, apart from those of tiny runs.
     pub triage_ms: u64,
     /// The time that the runs spent inside scenarios, if any measured it.
     scenario_ms: Option<u64>,
@@ -223,8 +223,10 @@ impl Ledger {
     pub(crate) fn add(&mut self, record: &Record) {
         self.jobs_ms += record.wall_ms;
         self.at_ms = self.at_ms.max(record.at_ms);
-        if record.triage.is_some() {
-            self.triage_ms += record.wall_ms;
+        if let Some(triage) = &record.triage {
+            if !triage.is_tiny {
+                self.triage_ms += record.wall_ms;
+            }
             return self.findings.add(record);
         }
         self.numbered += 1;
@@ -246,6 +248,20 @@ impl Ledger {
             Some(canary_run) => self.add_canary_run(record, canary_run),
             None => self.add_run(record),
         }
+    }
+
+    /// Returns the most severe result among the violations that fail the soak.
+    pub(crate) fn worst_violation(&self) -> Option<Outcome> {
+        let confirmed = self.findings.with_standing(Standing::Confirmed);
+        confirmed
+            .map(FindingGroup::outcome)
+            .chain(self.worst_unnamed_violation)
+            .min()
+    }
+
+    /// Returns whether a violation fails the soak.
+    pub(crate) fn has_failed(&self) -> bool {
+        self.worst_violation().is_some()
     }
 
     /// Returns how the time of all jobs was spent, if any run measured its scenario.
@@ -273,10 +289,14 @@ impl Ledger {
             RunStatus::Invalid => {
                 self.violations_count += 1;
                 self.strict_violations_count += u64::from(record.fails_only_strict);
-                let outcome = record.outcome();
-                let worst = self.worst_violation.get_or_insert(outcome);
-                *worst = outcome.min(*worst);
-                push_recent(&mut self.violations, record);
+                if record.signatures.is_empty() {
+                    let outcome = record.outcome();
+                    let worst = self.worst_unnamed_violation.get_or_insert(outcome);
+                    *worst = outcome.min(*worst);
+                }
+                if !record.is_repetition {
+                    push_recent(&mut self.violations, record);
+                }
             }
             RunStatus::Unknown | RunStatus::HarnessFailure => {
                 push_recent(&mut self.inconclusive, record)

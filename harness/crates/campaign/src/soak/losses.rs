@@ -59,6 +59,15 @@ impl LossTally {
         group.causes.extend(&loss.causes);
     }
 
+    pub(crate) fn merge(&mut self, other: &Self) {
+        for (prevented_by, added) in &other.groups {
+            let group = self.groups.entry(*prevented_by).or_default();
+            group.prevented_by = *prevented_by;
+            group.runs += added.runs;
+            group.causes.extend(&added.causes);
+        }
+    }
+
     pub(crate) fn is_empty(&self) -> bool {
         self.groups.is_empty()
     }

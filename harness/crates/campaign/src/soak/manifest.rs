@@ -13,6 +13,7 @@ use plimsoll_spec::options::{Key, Options, Overrides, Setting};
 use plimsoll_systems::client_library::Library;
 use serde::{Deserialize, Serialize};
 
+use super::evidence::Identity as FindingIdentity;
 use super::record::Record;
 
 use super::suite::Suite;
@@ -22,6 +23,8 @@ use crate::driver::{CampaignDir, Header, Identity, Manifest, default_jobs, milli
 const TIME_LIMIT_MS_DEFAULT: u64 = 3_600_000;
 /// The time limit of a soak that is bounded only by `--runs`: 136 years.
 const UNLIMITED_MS: u64 = u32::MAX as u64 * 1000;
+/// Has a subdirectory with the accepted findings of each library or system.
+const ACCEPTED_ROOT: &str = "accepted-findings";
 const MAX_DISK_BYTES_DEFAULT: u64 = 2_000_000_000;
 
 pub(crate) type SoakDir = CampaignDir<SoakManifest>;
@@ -42,8 +45,8 @@ pub struct SoakOptions {
     /// The number of parallel runs.
     pub jobs: Option<usize>,
 
-    /// The file with the signatures of findings that do not fail the soak.
-    pub known: Option<PathBuf>,
+    /// The directory of the findings that do not fail the soak.
+    pub accepted: Option<PathBuf>,
 
     /// The directory size above which old runs are thinned.
     pub max_disk_bytes: Option<u64>,
@@ -173,9 +176,12 @@ pub(crate) struct SoakManifest {
     /// The profiles that the system, the client or the options rule out, each with the reason.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub unsupported_profiles: BTreeMap<String, String>,
-    /// The signatures of the known findings.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub known: Vec<String>,
+    /// The directory of the accepted findings, if it is not the default.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub accepted_dir: Option<PathBuf>,
+    /// The accepted findings by name, as they were when the soak started.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub accepted: BTreeMap<String, FindingIdentity>,
     pub options: Overrides,
     pub seed: u64,
     #[serde(rename = "time_budget_ms")]
@@ -206,7 +212,8 @@ impl SoakManifest {
             source: options.source(),
             profiles: Vec::new(),
             unsupported_profiles: BTreeMap::new(),
-            known: Vec::new(),
+            accepted_dir: options.accepted.clone(),
+            accepted: BTreeMap::new(),
             options: options.run_options(),
             seed,
             time_limit_ms: if options.runs.is_some() {
@@ -265,6 +272,23 @@ impl SoakManifest {
         self.options.flags()
     }
 
+    /// Returns the directory of the accepted findings. By default it is named after what is tested, without
+    /// its version, so that a bug of one system is not accepted for another.
+    pub(crate) fn accepted_dir(&self) -> PathBuf {
+        let options = self.options.options();
+        let subject = if self.source == Source::Suite {
+            "suite"
+        } else if options.app.is_some() {
+            "app"
+        } else if options.client.is_library() {
+            options.client.bundled().map_or("exec", Library::name)
+        } else {
+            options.system.properties.name
+        };
+        let default = || Path::new(ACCEPTED_ROOT).join(subject);
+        self.accepted_dir.clone().unwrap_or_else(default)
+    }
+
     /// Overrides the limits that are set in `options`.
     pub(crate) fn apply(&mut self, options: &SoakOptions) {
         let test = options.test.options();
@@ -308,7 +332,10 @@ impl Manifest for SoakManifest {
             ("suite", format!("{:#}", serde_json::json!(self.definition))),
             ("set of options", self.options.flags()),
             ("seed", self.seed.to_string()),
-            ("list of known findings", self.known.join("\n")),
+            (
+                "set of accepted findings",
+                format!("{:#}", serde_json::json!(self.accepted)),
+            ),
             (
                 "value of --runs",
                 self.runs

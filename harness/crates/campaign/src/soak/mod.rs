@@ -7,6 +7,7 @@
 //! Two files in the results directory outlive a soak: the corpus, from which later soaks generate their
 //! scenarios, and the trend, with which they compare their findings and their coverage.
 
+mod accept;
 mod batch;
 mod client_log;
 mod combination;
@@ -43,6 +44,7 @@ use plimsoll_report::numbers::counted;
 use plimsoll_report::progress::Activity;
 use plimsoll_report::text::text_if;
 
+pub use self::accept::accept;
 use self::conclusion::Phase;
 pub(crate) use self::generate::StoredCorpus;
 pub(crate) use self::index::index_entry;
@@ -128,9 +130,7 @@ fn open(options: &SoakOptions) -> anyhow::Result<SoakDir> {
         manifest.profiles = generator.profile_names();
         manifest.unsupported_profiles = generator.unsupported_profiles();
     }
-    if let Some(file) = &options.known {
-        manifest.known = findings::read_known(file)?;
-    }
+    manifest.accepted = findings::read_accepted(&manifest.accepted_dir())?;
     manifest.create_dir(&test.out)
 }
 
@@ -171,6 +171,10 @@ fn print_banner(dir: &SoakDir, suite: &Suite, ledger: &ledger::Ledger) {
         manifest.seed,
         manifest.jobs
     );
+    if !manifest.accepted.is_empty() {
+        let findings = counted(manifest.accepted.len() as u64, "accepted finding");
+        say!("soak: {findings} in {}", manifest.accepted_dir().display());
+    }
     if ledger.numbered > 0 {
         say!("soak: resuming after {}", counted(completed, "run"));
     }

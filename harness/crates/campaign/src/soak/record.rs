@@ -6,8 +6,8 @@ use plimsoll_checkers::history::member::RebalanceProtocol;
 use plimsoll_checkers::{Anomaly, NotTested, StoredVerdict, Totals, Validity};
 use plimsoll_report::text::{join, text_if};
 use plimsoll_report::{ChangedTimers, Outcome};
-use plimsoll_run::Situation;
 use plimsoll_run::simulated::RunSummary;
+use plimsoll_run::{InjectedFaults, Situation};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::combination::RequestFaults;
@@ -25,7 +25,7 @@ pub(crate) enum RunStatus {
     /// Valid, with losses that the settings permit.
     PermittedLoss,
     Invalid,
-    /// Invalid, but each of its findings is in the file of known ones.
+    /// Invalid, but each of its findings has been accepted.
     Known,
     Unknown,
     /// The system or the client cannot run this generated scenario. Another takes its place.
@@ -38,6 +38,10 @@ pub(crate) enum RunStatus {
 impl RunStatus {
     pub(crate) fn is_valid(self) -> bool {
         matches!(self, RunStatus::Valid | RunStatus::PermittedLoss)
+    }
+
+    pub(crate) fn is_violation(self) -> bool {
+        matches!(self, RunStatus::Invalid | RunStatus::Known)
     }
 
     pub(crate) fn has_verdict(self) -> bool {
@@ -160,12 +164,24 @@ pub(crate) struct Record {
     pub library: Option<String>,
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub situations: BTreeSet<Situation>,
-    /// The names of the run's findings, the most serious first.
+    /// The names of the run's violations or stalls, the most serious first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub signatures: Vec<String>,
     /// The name of the bug of the track record that a signature matches.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub recognized: BTreeMap<String, String>,
+    /// The name of the accepted finding that a signature is.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub accepted: BTreeMap<String, String>,
+    /// The faults that happened. Only a run with signatures is logged with them.
+    #[serde(default, skip_serializing_if = "InjectedFaults::is_empty")]
+    pub injected: InjectedFaults,
+    /// Whether a run with signatures was simulated, so that its seed repeats it exactly.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_simulated: bool,
+    /// Whether its findings had already had so many runs that this one is only counted.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_repetition: bool,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub evidence: Option<Evidence>,
     /// Where in the scenario the first violation of each signature occurred.
@@ -259,6 +275,7 @@ impl Record {
             system: run.system,
             situations: run.situations,
             fault_kinds: run.fault_kinds,
+            injected: run.injected,
             ..Self::default()
         };
         record.apply_totals(run.totals);
@@ -268,6 +285,11 @@ impl Record {
     /// Returns the result of a run. One without a verdict has no page, and counts as a harness failure.
     pub(crate) fn outcome(&self) -> Outcome {
         self.result.unwrap_or(Outcome::HarnessFailed)
+    }
+
+    /// Returns whether it has the scenario of a tiny run.
+    pub(crate) fn is_tiny(&self) -> bool {
+        self.plan.as_ref().is_some_and(Plan::is_tiny)
     }
 
     /// Returns all that is known about why the run did not pass.

@@ -142,6 +142,7 @@ fn add_results(
     record.changed_timers = ChangedTimers::union([&run.facts.changed_timers]);
     record.situations.clone_from(&run.situations);
     record.fault_kinds.clone_from(&run.fault_kinds);
+    record.injected.clone_from(&run.injected);
     if let Some(scenario) = &run.scenario {
         // Virtual time is no share of the run's real time.
         if !capabilities(&overrides.options()).has_virtual_time {

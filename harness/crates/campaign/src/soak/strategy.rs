@@ -40,7 +40,7 @@ const REFUSALS_MAX: u32 = 20;
 /// A job of any kind.
 pub(crate) enum Task<'a> {
     Run(Job<'a>),
-    Triage(TriageJob<'a>),
+    Triage(Box<TriageJob<'a>>),
 }
 
 /// A job that has ended, and its line for the run log.
@@ -154,7 +154,7 @@ impl<'a> SoakStrategy<'a> {
             .saturating_mul(self.consecutive_failures)
             .min(BACKOFF_MAX);
         let elapsed_ms = self.elapsed_ms();
-        if self.is_stopping || elapsed_ms.saturating_add(millis(delay)) >= manifest.time_limit_ms {
+        if self.is_stopping {
             return None;
         }
         let runs_max = manifest.runs.unwrap_or(u64::MAX);
@@ -162,9 +162,14 @@ impl<'a> SoakStrategy<'a> {
         let runs_started = self.ledger.next_run().min(runs_max);
         let has_runs_left = runs_started < runs_max;
         if let Some(search) = &mut self.search
-            && let Some(job) = search.triage(&self.ledger, elapsed_ms, has_runs_left)
+            && let Some(job) = [true, false]
+                .into_iter()
+                .find_map(|is_tiny| search.triage(&self.ledger, is_tiny, elapsed_ms, has_runs_left))
         {
-            return Some(Task::Triage(job));
+            return Some(Task::Triage(Box::new(job)));
+        }
+        if elapsed_ms.saturating_add(millis(delay)) >= manifest.time_limit_ms {
+            return None;
         }
         let mut job = match self.next_canary(runs_started) {
             Some(canary) => canary,
@@ -230,7 +235,7 @@ impl<'a> SoakStrategy<'a> {
                 self.order.run_seed(run),
             ),
         };
-        job.documented = self.ledger.findings.signatures();
+        job.documented = self.ledger.findings.documented_identities();
         Some(job)
     }
 
@@ -241,21 +246,22 @@ impl<'a> SoakStrategy<'a> {
         }
     }
 
-    /// Sets aside the known findings, and drops what the log does not need again.
+    /// Sets aside the accepted findings, and drops what the log does not need again.
     fn classify(&self, record: &mut Record) {
-        let known = &self.dir.manifest.known;
+        let (manifest, findings) = (&self.dir.manifest, &self.ledger.findings);
         if record.canary.is_some() {
             record.signatures.clear();
         }
-        self.ledger.findings.choose_main(record, known);
-        let main = record.signatures.first();
-        if record.status == RunStatus::Invalid
-            && main.is_some_and(|signature| known.contains(signature))
-        {
-            record.status = RunStatus::Known;
+        if record.signatures.is_empty() {
+            record.injected.classes.clear();
+        } else {
+            record.is_simulated = manifest.is_simulated_search();
         }
-        if !self.ledger.findings.is_first(record) {
+        record.apply_accepted(&manifest.accepted);
+        record.is_repetition = findings.is_repetition(record);
+        if !findings.needs_evidence(record) {
             record.evidence = None;
+            record.injected.descriptions.clear();
             if !self.ledger.search_state.extends_corpus(record) {
                 record.plan = None;
             }
@@ -302,14 +308,14 @@ impl<'a> SoakStrategy<'a> {
         if record.triage.is_none() {
             self.check_health(&record);
         }
+        self.is_stopping |= self.dir.manifest.stop_on_violation && self.ledger.has_failed();
         Ok(())
     }
 
     fn is_report_due(&self, record: &Record) -> bool {
         let is_news = record.evidence.is_some() || record.triage.is_some();
-        !self.dir.manifest.is_simulated_search()
-            || is_news
-            || self.reported.elapsed() >= REPORT_INTERVAL
+        let is_reported = is_news || !self.dir.manifest.is_simulated_search();
+        (is_reported && !record.is_repetition) || self.reported.elapsed() >= REPORT_INTERVAL
     }
 
     fn check_health(&mut self, record: &Record) {
@@ -331,7 +337,6 @@ impl<'a> SoakStrategy<'a> {
             );
             self.is_stopping = true;
         }
-        self.is_stopping |= self.dir.manifest.stop_on_violation && self.ledger.violations_count > 0;
     }
 
     fn show_status(&self) {
@@ -378,7 +383,7 @@ impl<'a> Strategy for SoakStrategy<'a> {
             }
             Task::Triage(job) => {
                 if let Some(search) = &mut self.search {
-                    search.running_stages.remove(&job.stage);
+                    search.triages.finish(&job);
                 }
                 self.start += time_lost(job.install_time(), self.dir.manifest.jobs);
                 if let Some(mut violation) = job.into_violation() {
@@ -404,7 +409,8 @@ fn time_lost(install_time: Duration, jobs: usize) -> Duration {
 fn should_keep(record: &Record) -> bool {
     match &record.canary {
         None => match record.status {
-            RunStatus::Invalid | RunStatus::Unknown | RunStatus::HarnessFailure => true,
+            RunStatus::Invalid | RunStatus::Unknown if !record.is_repetition => true,
+            RunStatus::HarnessFailure => true,
             // The first run of a finding.
             _ => record.evidence.is_some(),
         },

@@ -15,6 +15,7 @@ use plimsoll_report::numbers::counted;
 use plimsoll_spec::options::Overrides;
 use serde::{Deserialize, Serialize};
 
+use super::evidence::Identity;
 use super::ledger::Ledger;
 use super::manifest::SoakManifest;
 
@@ -40,14 +41,11 @@ pub(crate) struct Night {
 /// What is remembered of one finding.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct NightFinding {
-    pub signature: String,
-    /// The signatures of all its runs.
-    signatures: BTreeSet<String>,
+    pub name: String,
+    identity: Identity,
     pub title: String,
     pub result: Outcome,
-    /// Whether `--known` accepted it.
-    #[serde(default)]
-    pub is_known: bool,
+    pub is_accepted: bool,
     runs: u64,
 }
 
@@ -55,11 +53,11 @@ impl Night {
     pub(crate) fn new(ledger: &Ledger, manifest: &SoakManifest, result: Outcome) -> Self {
         let findings = ledger.findings.by_severity().into_iter();
         let findings = findings.map(|finding| NightFinding {
-            signature: finding.signature.clone(),
-            signatures: finding.signatures.clone(),
+            name: finding.name.clone(),
+            identity: finding.identity.clone(),
             title: finding.title(),
             result: finding.outcome(),
-            is_known: finding.is_known(),
+            is_accepted: finding.is_accepted(),
             runs: finding.runs,
         });
         let reached = ledger.coverage.runs.len() as u64;
@@ -75,13 +73,10 @@ impl Night {
         }
     }
 
-    /// Returns the finding whose runs had `signature`. Which of its signatures names a finding depends on
-    /// the order of the runs, so that can differ between soaks.
-    pub(crate) fn finding(&self, signature: &str) -> Option<&NightFinding> {
-        let findings = || self.findings.iter();
-        findings()
-            .find(|finding| finding.signature == signature)
-            .or_else(|| findings().find(|finding| finding.signatures.contains(signature)))
+    /// Returns its finding that is the same bug as `other`. Their names can differ.
+    pub(crate) fn finding(&self, other: &NightFinding) -> Option<&NightFinding> {
+        let mut findings = self.findings.iter();
+        findings.find(|finding| finding.identity.matches(&other.identity))
     }
 
     /// A soak keeps these when it is resumed, and when its shards are merged again.
@@ -91,7 +86,7 @@ impl Night {
 }
 
 /// Identifies the system, the client, the other test options and the suite. The seed, the budget, the
-/// number of jobs, the known findings and the order of the options do not matter.
+/// number of jobs, the accepted findings and the order of the options do not matter.
 fn subject(manifest: &SoakManifest) -> String {
     let sorted = |options: &Overrides| BTreeSet::from_iter(options.parts());
     let configurations = manifest.definition.configurations.iter();
@@ -124,8 +119,10 @@ pub(crate) struct Trend<'a> {
 
 impl Trend<'_> {
     /// Returns what changed about a finding of this soak, or `None` if there is nothing to compare with.
-    pub(crate) fn change(&self, signature: &str) -> Option<Change> {
-        let has_it = |night: &Night| night.finding(signature).is_some();
+    pub(crate) fn change(&self, name: &str) -> Option<Change> {
+        let mut findings = self.current.findings.iter();
+        let finding = findings.find(|finding| finding.name == name)?;
+        let has_it = |night: &Night| night.finding(finding).is_some();
         Some(if has_it(self.earlier.last()?) {
             Change::SeenAgain
         } else if self.earlier.iter().any(has_it) {
@@ -139,7 +136,7 @@ impl Trend<'_> {
     pub(crate) fn findings(&self, change: Change) -> Vec<&NightFinding> {
         let findings = self.current.findings.iter();
         findings
-            .filter(|finding| self.change(&finding.signature) == Some(change))
+            .filter(|finding| self.change(&finding.name) == Some(change))
             .collect()
     }
 
@@ -150,7 +147,7 @@ impl Trend<'_> {
             Some(last) if self.current.conclusive_runs > 0 => {
                 let findings = last.findings.iter();
                 findings
-                    .filter(|finding| self.current.finding(&finding.signature).is_none())
+                    .filter(|finding| self.current.finding(finding).is_none())
                     .collect()
             }
             _ => Vec::new(),

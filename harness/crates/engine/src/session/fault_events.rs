@@ -42,6 +42,7 @@ pub(super) fn installed(
             cuts: verified.cuts,
             impaired: verified.impaired,
             proof: verified.proof,
+            first_api: verified.first_api,
             lasts_ms: Some(planned.lasts_ms).filter(|ms| *ms < UNTIL_HEALED_MS),
             was_working,
             bytes_lost: verified.bytes_lost,

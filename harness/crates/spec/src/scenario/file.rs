@@ -53,6 +53,9 @@ struct RawScenario {
     test: toml::Table,
     #[serde(default)]
     steps: Vec<toml::Table>,
+    /// What a soak recognizes an accepted finding by. A run does not need it.
+    #[serde(default, rename = "finding")]
+    _finding: toml::Table,
 }
 
 impl Scenario {

@@ -2,7 +2,7 @@
 
 use plimsoll_checkers::CauseKind;
 use plimsoll_report::TestedSystem;
-use plimsoll_report::text::{capitalize, sentence};
+use plimsoll_report::text::{and_list, capitalize, join, sentence, text_if};
 
 use super::{FindingGroup, signature, wording};
 use crate::shrink::{describe_cause, describe_fix};
@@ -17,7 +17,37 @@ impl FindingGroup {
             Some(what) => capitalize(what),
             None => format!("A run has the anomaly {anomaly}"),
         };
-        format!("{what} ({})", signature::describe(&self.signature))
+        let needs = text_if(
+            self.is_minimal() && !self.has_specific_cause() && !self.identity.needs.is_empty(),
+            format!("after {}", self.needed_faults()),
+        );
+        let details = join([signature::describe(&self.signature), needs], "; ");
+        format!("{what} ({details})")
+    }
+
+    fn has_specific_cause(&self) -> bool {
+        signature::specific_cause(&self.signature).is_some()
+    }
+
+    fn needed_faults(&self) -> String {
+        and_list(&Vec::from_iter(self.identity.needs.iter().cloned()))
+    }
+
+    /// Says which other violations count as this finding, in complete sentences.
+    pub fn recognition(&self) -> String {
+        if self.has_specific_cause() {
+            return "It covers every violation with this cause.".to_owned();
+        }
+        let runs = if self.identity.needs.is_empty() {
+            "any run".to_owned()
+        } else {
+            format!("a run whose faults include {}", self.needed_faults())
+        };
+        let caveat = text_if(
+            !self.is_minimal(),
+            " Its scenario was not shrunk completely, so that may cover other bugs, or not all of this one.",
+        );
+        format!("It covers its signatures in {runs}.{caveat}")
     }
 
     /// Returns how it came about, in complete sentences.

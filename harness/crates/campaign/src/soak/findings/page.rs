@@ -15,31 +15,34 @@ use plimsoll_spec::options::{Key, Setting, shell_quote};
 use plimsoll_spec::scenario::Scenario;
 
 use super::{FindingGroup, FindingGroups, wording};
+use crate::driver::entries;
 use crate::soak::evidence::{Evidence, ReplayResult, ReplayTarget, Triage};
 use crate::soak::manifest::{SoakDir, SoakManifest};
 
 const TRACK_RECORD: &str = "docs/reference/track-record.md";
-const NO_FAULT: &str = "No fault is needed: none had been injected when it occurred. The clients may still leave, stall, abort or be fenced, as the settings \"churn\" and \"txn faults\" say.";
+const NO_FAULT: &str = "No fault is needed: none happened in a run that showed it. The clients may still leave, stall, abort or be fenced, as the settings \"churn\" and \"txn faults\" say.";
 const PERMITTED: &str = "The settings permit this loss, so it is not a violation.";
-const KNOWN: &str = "The file for --known accepts this finding, so it does not fail the soak.";
 /// The subdirectory of a soak that has the pages.
 const DIRECTORY: &str = "findings";
 
-/// Returns the path of a file of the finding with this `signature`, relative to the soak's directory.
-pub fn page_file(signature: &str, extension: &str) -> String {
+/// Returns the path of a file of the finding with this `name`, relative to the soak's directory.
+pub fn page_file(name: &str, extension: &str) -> String {
+    format!("{DIRECTORY}/{}", file_name(name, extension))
+}
+
+pub(super) fn file_name(name: &str, extension: &str) -> String {
     let is_safe = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '.';
-    let name = signature.replace(|c| !is_safe(c), "-");
-    format!("{DIRECTORY}/{name}.{extension}")
+    format!("{}.{extension}", name.replace(|c| !is_safe(c), "-"))
 }
 
 impl FindingGroup {
     /// Returns the path of one of the finding's files, relative to the soak's directory.
     pub fn file(&self, extension: &str) -> String {
-        page_file(&self.signature, extension)
+        page_file(&self.name, extension)
     }
 
     /// Returns a scenario that repeats the finding without any other option, if it was generated.
-    fn scenario(&self, manifest: &SoakManifest) -> Option<Scenario> {
+    pub(super) fn scenario(&self, manifest: &SoakManifest) -> Option<Scenario> {
         let (steps, settings, seed) = match &self.triage {
             Some(triage) if !triage.steps.is_empty() => {
                 (triage.steps.clone(), &triage.settings, triage.seed)
@@ -105,8 +108,6 @@ impl Page<'_> {
             text: "Soak".to_owned(),
             href: "../summary.html".to_owned(),
         });
-        let signatures = join(&finding.signatures, "\n");
-        let accept = "These signatures may be several bugs. To accept the finding, put all of them in the file of --known";
         let first_run = if finding.is_permitted_loss() {
             "Anomalies in the first run"
         } else {
@@ -116,8 +117,7 @@ impl Page<'_> {
             Block::Paragraph(self.what_happened()),
             Block::Paragraph(join([finding.strict_note(), finding.stalls_note()], " ")),
             Block::Facts(self.facts()),
-            Block::Note(text_if(finding.is_known(), KNOWN)),
-            Block::Note(finding.partly_known_note(&self.manifest.known)),
+            Block::Note(finding.standing_note()),
         ];
         document.sections = vec![
             Section::new("Faults", self.faults()),
@@ -128,10 +128,7 @@ impl Page<'_> {
             Section::new(first_run, self.first_run()),
             Section::new("Steps to reproduce", self.steps()),
             Section::new("Settings of the test", self.settings()),
-            Section::new(
-                "Signatures",
-                vec![Block::Listing(accept.into(), signatures)],
-            ),
+            Section::new("How a soak recognizes it", self.identity()),
         ];
         document
     }
@@ -167,7 +164,7 @@ impl Page<'_> {
             ));
         }
         let seen = format!(
-            "{}, first in run {}",
+            "{}, and this page describes run {}",
             counted(finding.runs, "run"),
             finding.first.nth
         );
@@ -192,7 +189,8 @@ impl Page<'_> {
 
     /// Says what the replay on `target` showed.
     fn replay(&self, target: ReplayTarget) -> String {
-        let describe = |result: &ReplayResult| wording::replay(result, &self.finding.signatures);
+        let describe =
+            |result: &ReplayResult| wording::replay(result, &self.finding.identity.signatures);
         let triage = self.finding.triage.as_ref();
         let replays = triage.into_iter().flat_map(|triage| &triage.replays);
         let mut replays = replays.chain(&self.evidence.tested);
@@ -208,10 +206,10 @@ impl Page<'_> {
     }
 
     fn why_not_replayed(&self) -> &'static str {
-        if self.finding.is_recognized() {
+        if self.finding.is_accepted() {
+            "it has been accepted"
+        } else if self.finding.is_recognized() && !self.finding.is_tiny() {
             "it matches a known bug"
-        } else if self.manifest.known.contains(&self.finding.signature) {
-            "--known accepts it"
         } else if self.scenario.is_none() {
             "only generated scenarios are repeated"
         } else if self.finding.triage.is_none() {
@@ -221,29 +219,49 @@ impl Page<'_> {
         }
     }
 
+    /// Lists the faults that the history of a run has. A scenario may plan more.
     fn faults(&self) -> Vec<Block> {
         let triage = self.finding.triage.as_ref();
-        let steps = match triage {
-            Some(_) => self.scenario.map(|scenario| scenario.steps.clone()),
-            None => self.finding.steps_until_violation(),
+        let shrunk = triage.filter(|triage| triage.is_shrunk());
+        let (faults, text) = match shrunk.and_then(|triage| triage.hit.as_ref()) {
+            Some(hit) => (
+                &hit.faults,
+                "These faults happened in the smallest scenario that showed it:",
+            ),
+            None => (
+                &self.finding.first.injected,
+                "These faults happened in the first run. It may not need all of them:",
+            ),
         };
-        let faults = if self.finding.first.faults == Some(0) {
-            Some(Vec::new())
-        } else {
-            steps.as_deref().map(wording::faults)
-        };
-        let has_no_fault = faults.as_ref().is_some_and(Vec::is_empty);
-        let need = text_if(!has_no_fault, need_for_faults(triage));
-        let is_shrunk = triage.is_some_and(|triage| triage.is_shrunk());
-        let text = match &faults {
-            Some(_) if has_no_fault => NO_FAULT,
-            Some(_) if is_shrunk => "The smallest scenario that showed it has these faults:",
-            Some(_) => "Its scenario was not shrunk, so it may not need all of these faults:",
-            None => "The report of the run lists its faults.",
-        };
-        let text = join([need.as_str(), text], " ");
-        let items = faults.into_iter().flatten().map(Into::into);
-        vec![Block::Paragraph(text), Block::List(items.collect())]
+        if faults.is_empty() {
+            return vec![Block::Paragraph(NO_FAULT.to_owned())];
+        }
+        let items = faults.descriptions.iter().map(|fault| fault.clone().into());
+        vec![
+            Block::Paragraph(join([need_for_faults(triage).as_str(), text], " ")),
+            Block::List(items.collect()),
+        ]
+    }
+
+    fn identity(&self) -> Vec<Block> {
+        let finding = self.finding;
+        if finding.is_accepted() {
+            return Vec::new();
+        }
+        let command = format!(
+            "{} {} {}",
+            Invocation::current().command("accept"),
+            shell_quote(&self.soak_dir.to_string_lossy()),
+            shell_quote(&finding.name)
+        );
+        vec![
+            Block::Paragraph(finding.recognition()),
+            Block::Listing(
+                "Its signatures".into(),
+                join(&finding.identity.signatures, "\n"),
+            ),
+            Block::Command("To accept it".into(), command),
+        ]
     }
 
     fn calls(&self) -> Vec<Block> {
@@ -380,8 +398,15 @@ fn need_for_faults(triage: Option<&Triage>) -> String {
     }
 }
 
-/// Replaces the files of every finding.
+/// Replaces the files of every finding, and removes those of findings that turned out to be another.
 pub fn write_pages(findings: &FindingGroups, dir: &SoakDir) -> anyhow::Result<()> {
+    for file in entries(&dir.path().join(DIRECTORY)) {
+        let extension = file.extension().unwrap_or_default().to_string_lossy();
+        let is_own = |finding: &FindingGroup| file.ends_with(finding.file(&extension));
+        if matches!(&*extension, "toml" | "md" | "html") && !findings.iter().any(is_own) {
+            std::fs::remove_file(&file)?;
+        }
+    }
     for finding in findings.iter() {
         std::fs::create_dir_all(dir.path().join(DIRECTORY))?;
         let scenario = finding.scenario(&dir.manifest);
@@ -439,13 +464,17 @@ fn the_page_of_a_crash_names_the_library_and_has_only_its_own_log() {
     findings.add(&Record {
         result: Some(Outcome::Forbidden(Effect::Anomaly)),
         signatures: vec![CRASH.to_owned()],
+        injected: plimsoll_run::InjectedFaults {
+            classes: ["Fetch error".to_owned()].into(),
+            descriptions: vec!["A Fetch request was rejected.".to_owned()],
+        },
         evidence: Some(evidence.clone()),
         ..Record::default()
     });
     let page = Page {
-        finding: &findings.groups[0],
+        finding: findings.iter().next().unwrap(),
         evidence: &evidence,
-        example: findings.groups[0].example(),
+        example: findings.iter().next().unwrap().example(),
         scenario: None,
         manifest: &crate::soak::manifest::tests::manifest(),
         soak_dir: Path::new(""),
@@ -456,6 +485,7 @@ fn the_page_of_a_crash_names_the_library_and_has_only_its_own_log() {
         "**System:** Apache Kafka 4.4.0. The client library is confluent-kafka 2.10.0.\n",
         "```text\nassert: subscription\n",
         "2x  own line\n",
+        "A Fetch request was rejected.",
         "**unsubscribe**",
         "3 records were lost.",
     ] {
@@ -499,7 +529,7 @@ fn the_page_of_a_permitted_loss_has_the_decision_and_no_violations() {
         ..Record::default()
     });
     let page = Page {
-        finding: &findings.groups[0],
+        finding: findings.iter().next().unwrap(),
         evidence: &evidence,
         example: None,
         scenario: None,

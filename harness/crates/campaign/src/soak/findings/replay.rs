@@ -3,13 +3,15 @@
 //! These are the first two questions of a maintainer. The runs test another subject than the soak does,
 //! so their violations never count toward its result.
 
+use std::path::Path;
+
 use plimsoll_spec::options::{Overrides, Setting};
 
 use super::replay_targets::{Replacement, replacements};
 use super::signature::is_same_bug;
 use crate::soak::evidence::{Replay, ReplayResult, Triage};
 use crate::soak::record::Record;
-use crate::soak::retention::{self, RUNNING};
+use crate::soak::retention;
 use crate::soak::runner::Runner;
 
 /// A replay ends with its first hit, or after this many runs. A finding that did not recur gets one.
@@ -21,12 +23,12 @@ pub(super) fn replay(
     triage: &Triage,
     given: &Overrides,
     runner: &Runner<'_>,
+    scratch: &Path,
     may_run: &dyn Fn() -> bool,
     mut install: impl FnMut(&Overrides),
 ) -> anyhow::Result<Vec<Replay>> {
-    let scratch = runner.dir.path().join(RUNNING).join("replay");
     let file = scratch.with_extension("toml");
-    std::fs::write(&file, triage.scenario_file(&triage.steps))?;
+    std::fs::write(&file, triage.scenario_file())?;
     let given = given.clone().with(Setting::Scenario(file.clone()));
     let mut replays = Vec::new();
     let spec = plimsoll_clusters::resolve(&given)?;
@@ -41,8 +43,8 @@ pub(super) fn replay(
         let result = repeat(triage, may_run, |seed| {
             say!("soak: repeating the finding with {subject}");
             install(&overrides);
-            retention::remove(&scratch);
-            runner.run(&overrides, seed, &scratch)
+            retention::remove(scratch);
+            runner.run(&overrides, seed, scratch)
         });
         replays.push(Replay {
             target,
@@ -50,7 +52,7 @@ pub(super) fn replay(
             result,
         });
     }
-    retention::remove(&scratch);
+    retention::remove(scratch);
     retention::remove(&file);
     Ok(replays)
 }

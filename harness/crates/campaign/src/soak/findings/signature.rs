@@ -1,4 +1,4 @@
-//! Names findings, so that one bug has the same name in every run, and another bug has another.
+//! Names the violations of a run, and says which names can belong to one bug.
 //!
 //! A signature is `ANOMALY.WORKLOAD.CAUSE`, as in `duplicate.log.same-sequence`. The name of the
 //! client library follows unless the library is cleared. So does the worst damage to storage in the run,
@@ -10,11 +10,8 @@
 //! anomaly `strict-loss` if it has none.
 
 use std::fmt;
-use std::path::Path;
 
-use anyhow::ensure;
 use plimsoll_checkers::{Anomaly, CauseKind, Component};
-use plimsoll_engine::usage::{UsageError, unreadable};
 use plimsoll_report::text::{and_list, join, text_if};
 use plimsoll_systems::client_library::Library;
 
@@ -33,6 +30,25 @@ pub(super) const NO_RECOVERY: [Anomaly; 5] = [
     Anomaly::StalledConsumers,
     Anomaly::StalledProducer,
     Anomaly::NoProgress,
+];
+/// The causes that name one defect, and so identify a bug by themselves. The others name a circumstance,
+/// such as the last call, or a symptom that many bugs share, such as a record that was never sent.
+const SPECIFIC_CAUSES: [CauseKind; 15] = [
+    CauseKind::ReusedSequence,
+    CauseKind::NoMetadataRefresh,
+    CauseKind::IgnoredTopicId,
+    CauseKind::SomeReplicas,
+    CauseKind::NewEpoch,
+    CauseKind::CommitAfterLeave,
+    CauseKind::ReorderedCommits,
+    CauseKind::StaleCommit,
+    CauseKind::OffsetFetchError,
+    CauseKind::ReloadedMember,
+    CauseKind::StaleSeek,
+    CauseKind::StaleNoOffset,
+    CauseKind::LateEndTxn,
+    CauseKind::WriteAfterEnd,
+    CauseKind::SkippedAfterAbort,
 ];
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -69,6 +85,22 @@ pub(super) fn library(signature: &str) -> Option<&str> {
     (part == OTHER_LIBRARY || part.parse::<Library>().is_ok()).then_some(part)
 }
 
+/// Returns the damage to storage that `signature` ends with.
+pub(super) fn damage(signature: &str) -> Option<&str> {
+    let position = REQUIRED_PARTS + usize::from(library(signature).is_some());
+    signature.split('.').nth(position)
+}
+
+/// Returns the cause of `signature`, if it is one of the [`SPECIFIC_CAUSES`].
+pub(super) fn specific_cause(signature: &str) -> Option<CauseKind> {
+    let name = signature.split('.').nth(REQUIRED_PARTS - 1)?;
+    // It is a stale seek whose ListOffsets request was seen too.
+    if name == CauseKind::StaleLookup.name() {
+        return Some(CauseKind::StaleSeek);
+    }
+    SPECIFIC_CAUSES.into_iter().find(|kind| kind.name() == name)
+}
+
 /// Returns whether `signature` is that of a loss which fails a soak only with `--strict`.
 pub(super) fn needs_strict(signature: &str) -> bool {
     matches!(
@@ -77,7 +109,7 @@ pub(super) fn needs_strict(signature: &str) -> bool {
     )
 }
 
-/// Says in words what `signature` has besides its anomaly, so that no two findings have the same title.
+/// Says in words what `signature` has besides its anomaly.
 pub(super) fn describe(signature: &str) -> String {
     let mut parts = signature.split('.').skip(1);
     let workload = parts.next().unwrap_or(USUAL_WORKLOAD);
@@ -98,65 +130,62 @@ pub(super) fn describe(signature: &str) -> String {
     join(clauses, "; ")
 }
 
-/// Returns whether two signatures differ at most in the damage to storage, of which a smaller scenario
-/// may do less.
+/// Returns whether two signatures have the same specific cause in the same component.
+pub(super) fn share_specific_cause(left: &str, right: &str) -> bool {
+    specific_cause(left).is_some()
+        && specific_cause(left) == specific_cause(right)
+        && are_comparable(left, right)
+}
+
+fn are_comparable(left: &str, right: &str) -> bool {
+    library(left) == library(right) && needs_strict(left) == needs_strict(right)
+}
+
+/// Returns whether two signatures share a specific cause, or differ at most in the damage to storage, of
+/// which a smaller scenario may do less.
 pub(super) fn is_same_bug(left: &str, right: &str) -> bool {
     let left_parts = left.split('.').take(REQUIRED_PARTS);
     let right_parts = right.split('.').take(REQUIRED_PARTS);
-    left_parts.eq(right_parts) && library(left) == library(right)
+    share_specific_cause(left, right) || (left_parts.eq(right_parts) && are_comparable(left, right))
 }
 
-/// Returns whether `effect` may be a side effect of `cause`, if one run has both. One bug of a cluster
-/// has many anomalies. Those of a library are separate bugs unless they share an observed cause.
-pub(super) fn may_follow(effect: &str, cause: &str) -> bool {
-    let effect_rest: Vec<&str> = effect.split('.').skip(1).collect();
-    let cause_rest: Vec<&str> = cause.split('.').skip(1).collect();
-    let is_of_cluster = library(effect).is_none() && library(cause).is_none();
-    let shares_cause = effect_rest == cause_rest && !cause_rest.contains(&UNCLASSIFIED);
-    needs_strict(effect) == needs_strict(cause) && (is_of_cluster || shares_cause)
-}
-
-/// Reads a file of known findings: one signature per line, and comments that begin with `#`.
-pub fn read_known(file: &Path) -> Result<Vec<String>, UsageError> {
-    let invalid = |reason: String| UsageError(format!("--known {}: {reason}", file.display()));
-    let text = plimsoll_broker::small_file::read(file)
-        .map_err(|error| unreadable("--known", file, &error))?;
-    parse_known(&text).map_err(|error| invalid(error.to_string()))
-}
-
-fn parse_known(text: &str) -> anyhow::Result<Vec<String>> {
-    const HINT: &str =
-        "copy a signature such as duplicate.log.same-sequence from the finding's page";
-    let mut signatures = Vec::new();
-    for (line, number) in text.lines().zip(1_u32..) {
-        let line = line.split('#').next().unwrap_or_default().trim();
-        if line.is_empty() {
-            continue;
-        }
-        ensure!(
-            !line.contains(|c: char| c.is_whitespace() || c == '*'),
-            "line {number} is not a signature; {HINT}"
-        );
-        ensure!(
-            line.split('.').count() >= REQUIRED_PARTS,
-            "line {number} names no cause, so it would accept new bugs too; {HINT}"
-        );
-        signatures.push(line.to_owned());
+/// Returns whether `other` is another anomaly of the bug that has `signature`, if one run has both. One
+/// bug of a cluster has many anomalies. Those of a library are separate bugs unless they share a cause.
+pub(super) fn accompanies(other: &str, signature: &str) -> bool {
+    if specific_cause(other).is_some() || specific_cause(signature).is_some() {
+        return share_specific_cause(other, signature);
     }
-    Ok(signatures)
+    let other_rest: Vec<&str> = other.split('.').skip(1).collect();
+    let rest: Vec<&str> = signature.split('.').skip(1).collect();
+    let shares_cause = other_rest == rest && !rest.contains(&UNCLASSIFIED);
+    are_comparable(other, signature) && (library(signature).is_none() || shares_cause)
+}
+
+/// Returns one of a run's `signatures` for each bug that the run may show.
+///
+/// A violation without a specific cause is taken for a consequence of one that has such a cause. If it
+/// is a bug of its own, other runs show it alone.
+pub(super) fn separate_bugs(signatures: &[String]) -> Vec<&String> {
+    let mut separate: Vec<&String> = Vec::new();
+    for signature in signatures {
+        let is_consequence = specific_cause(signature).is_none()
+            && signatures
+                .iter()
+                .any(|other| specific_cause(other).is_some() && are_comparable(other, signature));
+        if !is_consequence
+            && !separate
+                .iter()
+                .any(|earlier| accompanies(signature, earlier))
+        {
+            separate.push(signature);
+        }
+    }
+    separate
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn a_known_line_without_a_cause_is_refused() {
-        let error = parse_known("# old\nduplicate.log").unwrap_err().to_string();
-        assert!(error.starts_with("line 2 names no cause"), "{error}");
-        let line = "duplicate.log.new-epoch.sarama";
-        assert_eq!(parse_known(&format!("{line} # reported")).unwrap(), [line]);
-    }
 
     #[test]
     fn every_part_of_a_signature_is_in_its_description() {

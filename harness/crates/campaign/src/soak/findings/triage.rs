@@ -12,13 +12,14 @@ use plimsoll_spec::options::{Key, Overrides, Setting};
 use plimsoll_spec::system_before_upgrade;
 
 use super::FindingGroup;
-use super::minimize::{CandidateRuns, Effort};
+use super::minimize::{Attempt, CandidateRuns, Effort};
 use super::replay::replay;
-use super::signature::{NO_RECOVERY, anomaly, is_same_bug};
+use super::signature::{NO_RECOVERY, anomaly, is_same_bug, separate_bugs};
 use crate::driver::millis;
 use crate::shrink::cut_after;
-use crate::soak::evidence::{Replay, Triage};
+use crate::soak::evidence::{Hit, Replay, Triage};
 use crate::soak::install::Installer;
+use crate::soak::plan::{Plan, ScenarioPart};
 use crate::soak::record::{Record, RunStatus, ViolationSteps};
 use crate::soak::retention::{self, RUNNING, SCENARIOS};
 use crate::soak::runner::Runner;
@@ -35,7 +36,7 @@ pub enum TriageStage {
 
 impl FindingGroup {
     /// Returns the stage that its triage needs next.
-    pub fn next_stage(&self) -> Option<TriageStage> {
+    pub(super) fn next_stage(&self) -> Option<TriageStage> {
         let is_generated = self.first.plan.is_some();
         match &self.triage {
             None if is_generated => Some(TriageStage::Examine),
@@ -50,7 +51,7 @@ impl FindingGroup {
     }
 
     /// Returns the generated scenario without the faults that followed the violation.
-    pub(super) fn steps_until_violation(&self) -> Option<Vec<Step>> {
+    fn steps_until_violation(&self) -> Option<Vec<Step>> {
         let steps = Vec::from_iter(self.first.plan.as_ref()?.steps().cloned());
         Some(match self.violation_steps().proven {
             Some(index) => cut_after(&steps, index),
@@ -72,19 +73,22 @@ impl FindingGroup {
             signature: self.signature.clone(),
             steps: self.steps_until_violation()?,
             settings,
+            first_seed: self.first.seed,
             seed: self.first.seed,
             original_steps: steps.len(),
+            is_tiny: plan.is_tiny(),
             ..Triage::default()
         })
     }
 }
 
 pub struct TriageJob<'a> {
-    pub stage: TriageStage,
+    pub(super) stage: TriageStage,
     /// What is known before this stage.
     earlier: Triage,
     title: String,
-    profile: String,
+    /// The scenario of the finding's first run.
+    plan: Plan,
     suspect_step: Option<usize>,
     suspects_client: bool,
     given: &'a Overrides,
@@ -101,7 +105,7 @@ pub struct TriageJob<'a> {
 
 impl<'a> TriageJob<'a> {
     /// Returns the next stage of `finding`, which starts no run after `budget`.
-    pub fn new(
+    pub(super) fn new(
         finding: &FindingGroup,
         given: &'a Overrides,
         budget: Duration,
@@ -112,7 +116,7 @@ impl<'a> TriageJob<'a> {
             stage: finding.next_stage()?,
             earlier: earlier.or_else(|| finding.initial_triage(given))?,
             title: finding.title(),
-            profile: finding.first.plan.as_ref()?.profile.clone(),
+            plan: finding.first.plan.clone()?,
             suspect_step: finding.violation_steps().suspect,
             suspects_client: finding.suspects_client(),
             given,
@@ -122,6 +126,15 @@ impl<'a> TriageJob<'a> {
             has_soak_failed,
             violation: OnceLock::new(),
         })
+    }
+
+    /// Returns whether its runs are tiny.
+    pub fn is_tiny(&self) -> bool {
+        self.plan.is_tiny()
+    }
+
+    pub(super) fn signature(&self) -> &str {
+        &self.earlier.signature
     }
 
     /// Returns the user's options. They override a scenario's, so they need its version of the system.
@@ -171,23 +184,25 @@ impl<'a> TriageJob<'a> {
         }
     }
 
+    /// Returns a name for its files that no other job has. One run can have several findings.
+    fn id(&self) -> String {
+        let key = format!("{} {:?}", self.signature(), self.stage);
+        format!("{}-{:08x}", self.run, crc32c::crc32c(key.as_bytes()))
+    }
+
     fn scratch_dir(&self, runner: &Runner<'_>) -> PathBuf {
-        runner.dir.path().join(RUNNING).join(match self.stage {
-            TriageStage::Examine => "examine",
-            TriageStage::Shrink => "shrink",
-        })
+        runner
+            .dir
+            .path()
+            .join(RUNNING)
+            .join(format!("triage-{}", self.id()))
     }
 
     fn improve(&self, triage: &mut Triage, runner: &Runner<'_>) -> anyhow::Result<()> {
-        let effort = if runner.dir.manifest.is_simulated_search() {
-            Effort::SIMULATED
-        } else {
-            Effort::REAL
-        };
         let runs = JobRuns { job: self, runner };
         match self.stage {
-            TriageStage::Examine => triage.examine(self.suspect_step, effort, &runs),
-            TriageStage::Shrink => triage.shrink(effort, &runs),
+            TriageStage::Examine => triage.examine(self.suspect_step, &runs),
+            TriageStage::Shrink => triage.shrink(&runs),
         }
     }
 
@@ -207,25 +222,45 @@ struct JobRuns<'a> {
 }
 
 impl JobRuns<'_> {
-    /// Keeps the run in `scratch` if it has the first violation that is not known.
-    fn keep_violation(&self, record: &Record, seed: u64, scratch: &Path) -> anyhow::Result<()> {
+    /// Keeps the run of `candidate` in `scratch` if it has the first violation that is neither accepted
+    /// nor the job's own.
+    fn keep_violation(
+        &self,
+        mut record: Record,
+        candidate: &Triage,
+        seed: u64,
+        scratch: &Path,
+    ) -> anyhow::Result<()> {
         let Self { job, runner } = *self;
-        let known = &runner.dir.manifest.known;
+        record.apply_accepted(&runner.dir.manifest.accepted);
+        let is_other = |signature: &String| {
+            !record.accepted.contains_key(signature) && !is_same_bug(signature, job.signature())
+        };
         let is_new = record.status == RunStatus::Invalid
-            && record
-                .signatures
-                .iter()
-                .any(|signature| !known.contains(signature));
+            && separate_bugs(&record.signatures).into_iter().any(is_other);
         if !is_new || job.has_soak_failed || job.violation.get().is_some() {
             return Ok(());
         }
         let dir = runner.dir.path();
-        let label = format!("shrinking-{seed}");
+        let label = format!("shrinking-{seed}-{}", job.id());
         let file = dir.join(SCENARIOS).join(format!("{label}.toml"));
         std::fs::rename(scratch.join(CANDIDATE), &file)?;
+        let mut plan = job.plan.clone();
+        plan.settings.clone_from(&candidate.settings);
+        plan.parts = vec![ScenarioPart {
+            label: "shrunk".to_owned(),
+            needs: job
+                .plan
+                .parts
+                .iter()
+                .flat_map(|part| part.needs.clone())
+                .collect(),
+            steps: candidate.steps.clone(),
+        }];
         let violation = Record {
             run: job.run,
-            configuration: job.profile.clone(),
+            configuration: plan.profile.clone(),
+            plan: Some(plan),
             seed,
             replay: job
                 .given()
@@ -234,7 +269,7 @@ impl JobRuns<'_> {
             dir: retention::keep(dir, scratch, &label)?,
             // Its time counts as triage.
             scenario_ms: None,
-            ..record.clone()
+            ..record
         };
         job.violation.get_or_init(|| Box::new(violation));
         Ok(())
@@ -242,14 +277,24 @@ impl JobRuns<'_> {
 }
 
 impl CandidateRuns for JobRuns<'_> {
-    fn hits(&self, steps: &[Step], seed: u64) -> anyhow::Result<Option<bool>> {
+    fn effort(&self) -> Effort {
+        if self.runner.dir.manifest.is_simulated_search() {
+            Effort::Simulated
+        } else if self.job.is_tiny() {
+            Effort::Tiny
+        } else {
+            Effort::Cluster
+        }
+    }
+
+    fn run(&self, candidate: &Triage, seed: u64) -> anyhow::Result<Attempt> {
         let Self { job, runner } = *self;
-        let signature = &job.earlier.signature;
+        let signature = job.signature();
         let scratch = job.scratch_dir(runner);
         retention::remove(&scratch);
         std::fs::create_dir_all(&scratch)?;
         let file = scratch.join(CANDIDATE);
-        std::fs::write(&file, job.earlier.scenario_file(steps))?;
+        std::fs::write(&file, candidate.scenario_file())?;
         let overrides = job.given().with(Setting::Scenario(file));
         // A run in memory does not have the signatures of a stall.
         let is_about_stall = NO_RECOVERY.contains(&anomaly(signature));
@@ -257,15 +302,17 @@ impl CandidateRuns for JobRuns<'_> {
             Some(record) if record.status.is_conclusive() || !is_about_stall => record,
             _ => runner.run(&overrides, seed, &scratch),
         };
-        self.keep_violation(&record, seed, &scratch)?;
-        let is_hit = record
-            .signatures
-            .iter()
-            .any(|found| is_same_bug(found, signature));
-        if !is_hit && !record.status.is_conclusive() {
-            return Ok(None);
-        }
-        Ok(Some(is_hit))
+        let mut signatures = record.signatures.iter();
+        let attempt = match signatures.find(|found| is_same_bug(found, signature)) {
+            Some(found) => Attempt::Hit(Hit {
+                signature: found.clone(),
+                faults: record.injected.clone(),
+            }),
+            None if record.status.is_conclusive() => Attempt::Miss,
+            None => Attempt::Inconclusive,
+        };
+        self.keep_violation(record, candidate, seed, &scratch)?;
+        Ok(attempt)
     }
 
     fn replay(&self, found: &Triage) -> anyhow::Result<Vec<Replay>> {
@@ -279,6 +326,7 @@ impl CandidateRuns for JobRuns<'_> {
             found,
             &job.given(),
             self.runner,
+            &job.scratch_dir(self.runner),
             &|| self.may_run(),
             install,
         )
@@ -289,7 +337,7 @@ impl CandidateRuns for JobRuns<'_> {
     }
 
     fn report(&self, steps: usize) {
-        if !self.runner.dir.manifest.is_simulated_search() {
+        if self.effort() == Effort::Cluster {
             let title = &self.job.title;
             let all = self.job.earlier.original_steps;
             say!("soak: the finding \"{title}\" still occurs with {steps} of its {all} steps");
@@ -303,7 +351,6 @@ mod tests {
 
     use super::TriageStage::{Examine, Shrink};
     use super::*;
-    use crate::soak::plan::{Plan, ScenarioPart};
 
     /// Returns a finding of a run that violated `early` before its only fault, and `late` after it.
     fn finding(signature: &str) -> FindingGroup {
@@ -326,7 +373,7 @@ mod tests {
             violation_steps: steps.into(),
             ..Record::default()
         };
-        FindingGroup::new(signature, &first)
+        FindingGroup::of_run(&signature.to_owned(), &first.into())
     }
 
     #[test]
@@ -353,7 +400,8 @@ mod tests {
         ] {
             let text = format!("title = 't'\nsteps = [{step}]");
             let mut finding = finding("early");
-            let part = &mut finding.first.plan.as_mut().unwrap().parts[0];
+            let first = std::sync::Arc::make_mut(&mut finding.first);
+            let part = &mut first.plan.as_mut().unwrap().parts[0];
             part.steps
                 .extend(Scenario::parse("t", &text).unwrap().steps);
             let job = TriageJob::new(&finding, &given, Duration::ZERO, false).unwrap();
@@ -372,12 +420,6 @@ mod tests {
                     hits,
                     ..Triage::default()
                 });
-                assert!(
-                    finding
-                        .triage
-                        .iter()
-                        .all(|earlier| triage.is_better_than(earlier))
-                );
                 finding.triage = Some(triage);
                 stages.push(job.stage);
             }

@@ -1,4 +1,4 @@
-//! Describes findings, faults and requests in Kafka's terms, for readers who do not know plimsoll.
+//! Describes findings and requests in Kafka's terms, for readers who do not know plimsoll.
 
 use std::collections::BTreeSet;
 
@@ -6,13 +6,11 @@ use plimsoll_checkers::Anomaly;
 use plimsoll_checkers::clients::library_causes::{CitedCall, CitedRequest};
 use plimsoll_checkers::history::error_code;
 use plimsoll_checkers::history::request_log::{Api, Fields, Request, Response};
-use plimsoll_nemesis::faults::{Fault, RequestAction, TargetRole};
 use plimsoll_nemesis::lab::UNPINNED_NETNS;
-use plimsoll_nemesis::schedule::script::{Action, Step};
 use plimsoll_report::document::{Cell, Table};
 use plimsoll_report::numbers::counted;
 use plimsoll_report::row;
-use plimsoll_report::text::{join, sentence, text_if};
+use plimsoll_report::text::{join, text_if};
 
 use super::signature::is_same_bug;
 use crate::soak::client_log::first_words;
@@ -46,66 +44,6 @@ pub fn title(anomaly: Anomaly) -> Option<&'static str> {
         Anomaly::NoProgress => "the workload stalls without any injected fault",
         _ => return None,
     })
-}
-
-/// Returns a sentence for each distinct fault or operation of `steps`.
-pub fn faults(steps: &[Step]) -> Vec<String> {
-    let mut sentences = Vec::new();
-    for step in steps {
-        let new = match &step.action {
-            Action::Inject {
-                fault: injected, ..
-            } => vec![fault(injected)],
-            Action::Operate { operation, .. } => {
-                vec![sentence(operation.kind.spec().summary.trim())]
-            }
-            Action::ForEach(_, steps) | Action::ForEachDependency(steps) => faults(steps),
-            _ => Vec::new(),
-        };
-        for text in new {
-            if !sentences.contains(&text) {
-                sentences.push(text);
-            }
-        }
-    }
-    sentences
-}
-
-fn fault(fault: &Fault) -> String {
-    let spec = fault.spec();
-    let opening = match (fault, &fault.selector().role) {
-        (Fault::Request(request), _) => {
-            let requests = join([request.api_list().as_str(), "requests"], " ");
-            let error = request.error.map(|error| format!(" ({error})"));
-            requests + &error.unwrap_or_default()
-        }
-        (_, role) => {
-            let subject = match role {
-                TargetRole::App => "A client",
-                TargetRole::Leader => "The partition's leader",
-                TargetRole::Controller => "The active controller",
-                TargetRole::Coordinator => "The coordinator",
-                TargetRole::Follower(_) => "A follower",
-                TargetRole::Followers => "Each follower",
-                TargetRole::All => "Every node",
-                _ => "A node",
-            };
-            format!("{subject} {}", spec.past_tense)
-        }
-    };
-    sentence(&join([opening, effect(fault)], ": "))
-}
-
-fn effect(fault: &Fault) -> String {
-    match fault {
-        // Its summary refers to a field of the scenario.
-        Fault::Request(request) if request.action == RequestAction::DelayResponse => {
-            let delay = request.delay_ms.map(|ms| format!("by up to {ms} ms"));
-            let delay = delay.unwrap_or("until the fault ends".to_owned());
-            format!("The response, and those behind it, are delayed {delay}")
-        }
-        _ => fault.spec().summary.trim().to_owned(),
-    }
 }
 
 /// Returns the signatures of a replay that missed, which are among the finding's `own`.
@@ -316,19 +254,7 @@ fn a_held_request_has_the_time_of_its_release() {
 
 #[cfg(test)]
 #[test]
-fn a_delay_and_a_client_are_described_without_the_terms_of_a_scenario() {
-    use plimsoll_nemesis::faults::{RequestFault, TargetSelector};
-    for (delay_ms, ending) in [
-        (Some(300), "by up to 300 ms."),
-        (None, "until the fault ends."),
-    ] {
-        let delay = RequestFault {
-            delay_ms,
-            ..RequestFault::once(RequestAction::DelayResponse, TargetSelector::default())
-        };
-        let text = fault(&Fault::Request(delay.into()));
-        assert!(text.ends_with(ending), "{text}");
-    }
+fn a_client_is_described_without_the_terms_of_the_lab() {
     assert_eq!(
         [UNPINNED_NETNS, "app-1"].map(client),
         ["the client", "app-1"]

@@ -8,6 +8,8 @@ use plimsoll_report::document::{Block, Cell, Document, Headline, Item, Section, 
 use plimsoll_report::numbers::{count, counted, measured, outage_ms, share};
 use plimsoll_report::text::{sentence, text_if};
 use plimsoll_report::{Outcome, row, soak_chart};
+use plimsoll_spec::Invocation;
+use plimsoll_spec::options::shell_quote;
 
 use super::format::{bytes, kib_as_mib};
 use super::headline::is_caused_by_untested;
@@ -28,10 +30,9 @@ impl Summary<'_> {
     /// Returns the content of `summary.html`, of `summary.md` or of the terminal.
     pub(super) fn document(&self, medium: Medium) -> Document {
         let ledger = self.ledger;
-        let known = &self.manifest.known;
         let comparison = self.trend();
-        let mut findings = search::findings(ledger, known, &comparison, self.short_dir(), medium);
-        findings.push(search::unseen(ledger, known));
+        let mut findings = search::findings(ledger, &comparison, self.short_dir(), medium);
+        findings.push(search::unseen(ledger, self.manifest));
         let mut document = Document::new(Headline {
             context: format!("plimsoll soak: {}", self.description()),
             ..self.headline()
@@ -129,8 +130,17 @@ impl Summary<'_> {
         let situations = search::brief_coverage(self.ledger);
         let page = self.short_dir().join("summary.html").display().to_string();
         let resume = resume_command::<SoakManifest>(self.dir);
+        let accept = format!(
+            "{} {}",
+            Invocation::current().command("accept"),
+            shell_quote(&self.short_dir().to_string_lossy())
+        );
         let commands = vec![
             Block::Command("Report".into(), page),
+            Block::Command(
+                "Accept".into(),
+                text_if(self.ledger.violations_count > 0, accept),
+            ),
             Block::Command(
                 "Resume".into(),
                 text_if(self.phase == Phase::Interrupted, resume),
@@ -190,7 +200,7 @@ fn configurations(ledger: &Ledger, manifest: &SoakManifest) -> Vec<Block> {
     }
     let known = ledger.total.outcomes.known;
     let known_note = format!(
-        "The counts include {} whose violations --known accepts.",
+        "The counts include {} whose violations have been accepted.",
         counted(known, "run")
     );
     let pending = (ledger.configurations.len() - started.len()) as u64;

@@ -8,7 +8,7 @@ use plimsoll_report::{Effect, Outcome, TestedSystem};
 use plimsoll_spec::options::Key;
 
 use crate::soak::conclusion::{Phase, conclude, outcome};
-use crate::soak::findings::FindingGroup;
+use crate::soak::findings::{FindingGroup, Standing};
 use crate::soak::generate::varies_guarantees;
 use crate::soak::ledger::Ledger;
 use crate::soak::manifest::{SoakManifest, Source};
@@ -115,7 +115,10 @@ fn result_detail(ledger: &Ledger, outcome: Outcome) -> String {
         }
         Outcome::KnownFindings => {
             let runs = counted(ledger.total.outcomes.known, "run");
-            format!("{runs} had only violations that --known accepts")
+            format!("{runs} had only violations that have been accepted")
+        }
+        Outcome::UnconfirmedFindings => {
+            "None recurred when its scenario was repeated, so the soak does not fail".to_owned()
         }
         Outcome::Forbidden(_) => match ledger.strict_violations_count {
             0 => String::new(),
@@ -225,10 +228,11 @@ fn explain(ledger: &Ledger, manifest: &SoakManifest, outcome: Outcome) -> (Strin
 
 /// Returns whether `finding` can have given the soak its `outcome`.
 fn has_outcome(finding: &FindingGroup, outcome: Outcome) -> bool {
-    if finding.is_known() {
-        outcome == Outcome::KnownFindings
-    } else {
-        outcome == finding.outcome()
+    match finding.standing() {
+        Standing::Confirmed | Standing::NoViolation => outcome == finding.outcome(),
+        Standing::Undecided => outcome == Outcome::Inconclusive,
+        Standing::Unconfirmed => outcome == Outcome::UnconfirmedFindings,
+        Standing::Accepted => outcome == Outcome::KnownFindings,
     }
 }
 

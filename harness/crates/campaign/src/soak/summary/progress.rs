@@ -76,11 +76,10 @@ pub(crate) fn progress_line(ledger: &Ledger, record: &Record) -> String {
         let result = triage_result(triage, &record.finding);
         return indented(&format!("{}: {result}", triage.signature));
     }
-    let finding = ledger
-        .findings
-        .of(record)
-        .map(|finding| format!("Finding: {}\n{}", finding.title(), finding.signature));
-    let finding = finding.unwrap_or_default();
+    let findings = ledger.findings.of(record).into_iter();
+    let findings =
+        findings.map(|finding| format!("Finding: {}\n{}", finding.title(), finding.name));
+    let finding = join(findings, "\n");
     let outcome = match &record.canary {
         Some(canary) => canary_outcome(record, canary),
         None => run_outcome(record),

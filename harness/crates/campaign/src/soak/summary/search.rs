@@ -14,7 +14,7 @@ use super::trend::{label, mark_accepted};
 use crate::driver::Medium;
 use crate::soak::coverage::Missing;
 use crate::soak::evidence::Triage;
-use crate::soak::findings::FindingGroup;
+use crate::soak::findings::{FindingGroup, Standing};
 use crate::soak::ledger::{Ledger, SearchTime};
 use crate::soak::manifest::SoakManifest;
 use crate::soak::trend::{Change, Trend};
@@ -34,7 +34,6 @@ const SUBJECT_SETTINGS: [&str; 6] = [
 /// Describes each finding of the soak in `dir`, the most severe first.
 pub(crate) fn findings(
     ledger: &Ledger,
-    known: &[String],
     trend: &Trend<'_>,
     dir: &Path,
     medium: Medium,
@@ -44,17 +43,16 @@ pub(crate) fn findings(
     // The headline has the fix of only one.
     let shows_fixes = findings.len() > 1;
     for finding in findings {
-        let others = finding.signatures.iter();
+        let others = finding.identity.signatures.iter();
         let others = join(others.filter(|other| **other != finding.signature), ", ");
         let others = text_if(!others.is_empty(), format!(" (its runs also had {others})"));
         blocks.extend([
             Block::Heading(Item::new(finding.outcome().status(), finding.title())),
-            Block::Note(format!("{}{others}", finding.signature)),
-            Block::Paragraph(occurrences(finding, trend.change(&finding.signature))),
+            Block::Note(format!("{}{others}", finding.name)),
+            Block::Paragraph(occurrences(finding, trend.change(&finding.name))),
             Block::Note(finding.sentence()),
             Block::Paragraph(text_if(shows_fixes, format!("Fix: {}", finding.fix()))),
             Block::Note(finding.replays_note()),
-            Block::Note(finding.partly_known_note(known)),
         ]);
         blocks.extend(file_blocks(finding, dir, medium));
         let command = text_if(finding.first.plan.is_none(), &finding.first.replay);
@@ -69,13 +67,10 @@ fn occurrences(finding: &FindingGroup, change: Option<Change>) -> String {
     let hit_rate = finding.hit_rate();
     let clauses = [
         format!("{}, in {runs}", finding.outcome().label()),
-        mark_accepted(change.map_or("", label), finding.is_known()),
+        mark_accepted(change.map_or("", label), finding.is_accepted()),
         finding.strict_note(),
         finding.stalls_note(),
-        text_if(
-            finding.is_known(),
-            "It is listed in --known, so it does not fail the soak",
-        ),
+        finding.standing_note(),
         hit_rate.map_or_else(String::new, |rate| {
             format!("The finding recurred in {rate} of its scenario")
         }),
@@ -106,16 +101,16 @@ fn file_blocks(finding: &FindingGroup, dir: &Path, medium: Medium) -> Vec<Block>
     ]
 }
 
-/// Lists the `known` signatures that no run had. They may be fixed, or misspelled.
-pub(crate) fn unseen(ledger: &Ledger, known: &[String]) -> Block {
-    let seen = ledger.findings.signatures();
-    let unseen = join(
-        known.iter().filter(|signature| !seen.contains(*signature)),
-        ", ",
-    );
+/// Lists the accepted findings that no run had. They may be fixed.
+pub(crate) fn unseen(ledger: &Ledger, manifest: &SoakManifest) -> Block {
+    let is_seen = |name: &String| {
+        let mut seen = ledger.findings.with_standing(Standing::Accepted);
+        seen.any(|finding| finding.name == *name)
+    };
+    let unseen = join(manifest.accepted.keys().filter(|name| !is_seen(name)), ", ");
     Block::Note(text_if(
         !unseen.is_empty(),
-        format!("Known, but not seen in this soak: {unseen}"),
+        format!("Accepted, but not seen in this soak: {unseen}"),
     ))
 }
 
@@ -234,10 +229,12 @@ pub(crate) fn findings_json(ledger: &Ledger) -> Value {
         let hit_rate = finding.triage.as_ref().map(Triage::hit_rate);
 
         json!({
+            "name": finding.name,
             "signature": finding.signature,
-            "signatures": finding.signatures,
+            "signatures": finding.identity.signatures,
+            "needs": finding.identity.needs,
             "result": finding.outcome(),
-            "known": finding.is_known(),
+            "standing": finding.standing(),
             "title": finding.title(),
             "cause": finding.cause(),
             "fix": finding.fix(),
@@ -245,7 +242,7 @@ pub(crate) fn findings_json(ledger: &Ledger) -> Value {
             "known_bug": finding.known_bug().map(|bug| bug.name),
             "replays": finding.triage.as_ref().map(|triage| &triage.replays),
             "runs": finding.runs,
-            "first_at_ms": finding.first.at_ms,
+            "first_at_ms": finding.first_seen_ms,
             "hits": hit_rate.map(|rate| rate.hits),
             "repeated_runs": hit_rate.map(|rate| rate.runs),
             "page": finding.file("md"),

@@ -245,6 +245,10 @@ fn the_cause_is_that_of_the_finding_that_failed_the_soak() {
     ] {
         ledger.add(&Record {
             signatures: vec![signature.to_owned()],
+            accepted: (status == RunStatus::Known)
+                .then(|| (signature.to_owned(), signature.to_owned()))
+                .into_iter()
+                .collect(),
             ..ended(status, run, "a")
         });
     }
@@ -347,7 +351,7 @@ fn every_format_says_what_changed_since_the_last_soak() {
     const GONE: &str = "G1a.log.unclassified";
     let (ledger, manifest) = (ledger_with(&[&[LOST], &[BACK]]), manifest());
     let mut earlier = [night(&[&[BACK]]), night(&[&[GONE]])];
-    earlier[1].findings[0].is_known = true;
+    earlier[1].findings[0].is_accepted = true;
     let mut summary = summary(&ledger, &manifest);
     assert!(terminal(&summary).contains("There is nothing to compare with yet."));
     assert!(summary.json()["since_last_soak"].is_null());

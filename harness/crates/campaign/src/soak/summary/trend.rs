@@ -42,9 +42,9 @@ pub(super) fn label(change: Change) -> &'static str {
     }
 }
 
-/// Keeps a finding that `--known` accepts from looking like one that needs attention.
-pub(super) fn mark_accepted(change: &str, is_known: bool) -> String {
-    let mark = text_if(is_known && !change.is_empty(), " and accepted");
+/// Keeps a finding that has been accepted from looking like one that needs attention.
+pub(super) fn mark_accepted(change: &str, is_accepted: bool) -> String {
+    let mark = text_if(is_accepted && !change.is_empty(), " and accepted");
     format!("{change}{mark}")
 }
 
@@ -92,11 +92,9 @@ fn changes(trend: &Trend<'_>) -> Block {
     let mut items = Vec::new();
     for (change, findings) in groups {
         for finding in findings {
-            let (title, signature) = (&finding.title, &finding.signature);
-            let change = mark_accepted(change, finding.is_known);
-            items.push(Item::from(format!(
-                "{change}: {title}. Signature: {signature}"
-            )));
+            let (title, name) = (&finding.title, &finding.name);
+            let change = mark_accepted(change, finding.is_accepted);
+            items.push(Item::from(format!("{change}: {title}. Name: {name}")));
         }
     }
     Block::List(items)
@@ -120,18 +118,21 @@ fn chart(trend: &Trend<'_>) -> Block {
     });
     let mut rows = Vec::new();
     for finding in &trend.current.findings {
-        let change = trend.change(&finding.signature).map_or("", label);
+        let change = trend.change(&finding.name).map_or("", label);
         rows.push(FindingRow {
-            link: Some(page_file(&finding.signature, "html")),
+            link: Some(page_file(&finding.name, "html")),
             ..row(finding, change, &nights)
         });
     }
     let not_seen = trend.not_seen();
-    for finding in nights.iter().rev().flat_map(|night| &night.findings) {
-        let is_listed = rows.iter().any(|row| row.signature == finding.signature);
-        if !is_listed && trend.current.finding(&finding.signature).is_none() {
-            let change = text_if(not_seen.contains(&finding), NOT_SEEN);
-            rows.push(row(finding, &change, &nights));
+    for (index, night) in nights.iter().enumerate().rev() {
+        // The last soak that had a finding gives it its row. This one is the last of all.
+        let later = &nights[index + 1..];
+        for finding in &night.findings {
+            if !later.is_empty() && later.iter().all(|other| other.finding(finding).is_none()) {
+                let change = text_if(not_seen.contains(&finding), NOT_SEEN);
+                rows.push(row(finding, &change, &nights));
+            }
         }
     }
     soak_chart::figure(&Vec::from_iter(columns), &rows)
@@ -140,11 +141,11 @@ fn chart(trend: &Trend<'_>) -> Block {
 fn row(finding: &NightFinding, change: &str, nights: &[&Night]) -> FindingRow {
     let results = nights
         .iter()
-        .map(|night| Some(night.finding(&finding.signature)?.result));
+        .map(|night| Some(night.finding(finding)?.result));
     FindingRow {
         title: finding.title.clone(),
-        signature: finding.signature.clone(),
-        change: mark_accepted(change, finding.is_known),
+        signature: finding.name.clone(),
+        change: mark_accepted(change, finding.is_accepted),
         link: None,
         results: results.collect(),
     }
@@ -155,16 +156,16 @@ pub(super) fn json(trend: &Trend<'_>) -> Value {
     let Some(last) = trend.earlier.last() else {
         return Value::Null;
     };
-    let signatures = |findings: Vec<&NightFinding>| -> Vec<String> {
-        let signatures = findings.iter().map(|finding| finding.signature.clone());
-        signatures.collect()
+    let names = |findings: Vec<&NightFinding>| -> Vec<String> {
+        let names = findings.iter().map(|finding| finding.name.clone());
+        names.collect()
     };
     json!({
         "compared_with": last.started_utc,
-        "new": signatures(trend.findings(Change::New)),
-        "came_back": signatures(trend.findings(Change::CameBack)),
-        "seen_again": signatures(trend.findings(Change::SeenAgain)),
-        "not_seen": signatures(trend.not_seen()),
+        "new": names(trend.findings(Change::New)),
+        "came_back": names(trend.findings(Change::CameBack)),
+        "seen_again": names(trend.findings(Change::SeenAgain)),
+        "not_seen": names(trend.not_seen()),
         "soaks": trend.latest(usize::MAX),
     })
 }

@@ -1,0 +1,67 @@
+//! Accepts the findings of a soak, so that they do not fail later ones.
+
+use std::path::{Path, PathBuf};
+
+use anyhow::ensure;
+use plimsoll_engine::exit::Exit;
+use plimsoll_engine::usage::UsageError;
+use plimsoll_report::text::join;
+
+use super::findings::{FindingGroup, FindingGroups, read_accepted, write_accepted};
+use super::manifest::SoakManifest;
+use crate::driver::{Manifest, read_log};
+
+/// Accepts the findings with these `names`, or else all, of the soak in `path`. They go to `accepted`, or
+/// else to the directory from which that soak read its accepted findings.
+///
+/// # Errors
+/// If `path` has no soak, a name is not one of its findings, or a file cannot be written.
+pub fn accept(path: &Path, names: &[String], accepted: Option<PathBuf>) -> anyhow::Result<Exit> {
+    ensure!(
+        SoakManifest::exists(path),
+        UsageError(format!(
+            "no soak in {}; pass a directory created by `plimsoll soak`",
+            path.display()
+        ))
+    );
+    let manifest = SoakManifest::read(path)?;
+    let mut findings = FindingGroups::default();
+    for record in read_log::<SoakManifest>(path)? {
+        findings.add(&record);
+    }
+    let dir = accepted.unwrap_or_else(|| manifest.accepted_dir());
+    let earlier = read_accepted(&dir)?;
+    let mut chosen = choose(&findings, names)?;
+    chosen.retain(|finding| {
+        !finding.is_accepted() && !earlier.values().any(|other| *other == finding.identity)
+    });
+    if chosen.is_empty() {
+        say!("There is no new finding to accept.");
+        return Ok(Exit::Valid);
+    }
+    for finding in chosen {
+        let file = write_accepted(finding, &manifest, &dir)?;
+        say!("Accepted: {}", finding.title());
+        say!("  {}", finding.recognition());
+        say!("  {}", file.display());
+    }
+    say!("Commit {}, so that later soaks find it.", dir.display());
+    Ok(Exit::Valid)
+}
+
+fn choose<'a>(
+    findings: &'a FindingGroups,
+    names: &[String],
+) -> Result<Vec<&'a FindingGroup>, UsageError> {
+    let mut chosen = findings.by_severity();
+    let is_unknown = |name: &&String| chosen.iter().all(|finding| finding.name != **name);
+    if let Some(name) = names.iter().find(is_unknown) {
+        let all = join(chosen.iter().map(|finding| &finding.name), ", ");
+        let all = if all.is_empty() { "none" } else { &all };
+        return Err(UsageError(format!(
+            "the soak has no finding {name}; it has {all}"
+        )));
+    }
+    chosen.retain(|finding| names.is_empty() || names.contains(&finding.name));
+    Ok(chosen)
+}

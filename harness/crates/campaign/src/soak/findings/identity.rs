@@ -1,0 +1,69 @@
+//! Decides whether a violation is a bug that has been seen before.
+//!
+//! A violation with a specific cause is the same bug as any other with that cause. Any other violation is
+//! the same bug if it has one of the bug's signatures, and its run had every class of fault that the bug
+//! needs. Both rules use only the run itself, so a bug that occurs in hundreds of runs is shrunk once.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::signature::{damage, is_same_bug, separate_bugs, share_specific_cause};
+use crate::soak::evidence::Identity;
+use crate::soak::record::{Record, RunStatus};
+
+impl Identity {
+    /// Returns whether it is the bug behind `signature` in a run with these classes of `faults`.
+    pub fn explains(&self, signature: &str, faults: &BTreeSet<String>) -> bool {
+        let mut own = self.signatures.iter();
+        own.any(|own| share_specific_cause(own, signature))
+            || (self.has_signature(signature) && self.needs.is_subset(faults))
+    }
+
+    /// Returns whether the bug can have `signature`. One that may need damage to storage never stands for
+    /// a violation without that damage.
+    pub(super) fn has_signature(&self, signature: &str) -> bool {
+        self.signatures.iter().any(|own| {
+            is_same_bug(own, signature)
+                && (damage(own).is_none() || damage(own) == damage(signature))
+        })
+    }
+
+    /// Returns whether the findings of two soaks are one bug. Either may have been shrunk further.
+    pub fn matches(&self, other: &Self) -> bool {
+        let explains = |left: &Self, right: &Self| {
+            let mut signatures = right.signatures.iter();
+            signatures.any(|signature| left.explains(signature, &right.needs))
+        };
+        explains(self, other) || explains(other, self)
+    }
+}
+
+impl Record {
+    /// Notes which of the `accepted` findings the run shows. It is known if it shows no other.
+    pub fn apply_accepted(&mut self, accepted: &BTreeMap<String, Identity>) {
+        let bugs = separate_bugs(&self.signatures);
+        for signature in &bugs {
+            let found = accepted
+                .iter()
+                .find(|(_, identity)| identity.explains(signature, &self.injected.classes));
+            if let Some((name, _)) = found {
+                self.accepted.insert((*signature).clone(), name.clone());
+            }
+        }
+        if self.status == RunStatus::Invalid
+            && !bugs.is_empty()
+            && self.accepted.len() == bugs.len()
+        {
+            self.status = RunStatus::Known;
+        }
+    }
+
+    /// Returns whether each bug that the run shows is one of `identities`.
+    pub fn shows_only(&self, identities: &[Identity]) -> bool {
+        separate_bugs(&self.signatures)
+            .into_iter()
+            .all(|signature| {
+                let mut identities = identities.iter();
+                identities.any(|identity| identity.explains(signature, &self.injected.classes))
+            })
+    }
+}
