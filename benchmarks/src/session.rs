@@ -55,6 +55,7 @@ impl BenchSession<'_> {
             live: None,
             observations: None,
             start: Instant::now(),
+            stop_time: None,
             watcher: &mut NoProgress,
         })?;
         result.recorder.close()?;

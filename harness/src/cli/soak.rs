@@ -15,7 +15,7 @@ use super::values::{count_up_to, parse_bytes, parse_time_limit};
 /// Arguments of `plimsoll soak`.
 #[derive(Debug, Args)]
 pub struct SoakArgs {
-    /// Start no more runs after this much time, such as 8h [default: 1h, or no limit with --runs]
+    /// End within a minute after this much time, such as 8h [default: 1h, or no limit with --runs]
     #[arg(long, value_name = "TIME", value_parser = parse_time_limit)]
     time_budget: Option<Duration>,
     /// Stop after this number of runs

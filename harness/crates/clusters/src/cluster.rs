@@ -91,6 +91,8 @@ pub struct Execution<'a> {
     pub nemeses: Vec<Box<dyn Nemesis>>,
     /// The origin of the history's timestamps.
     pub start: Instant,
+    /// When a run on real nodes is stopped, if it still injects faults.
+    pub stop_time: Option<Instant>,
     /// Displays progress.
     pub watcher: &'a mut dyn Watcher,
 }

@@ -137,6 +137,7 @@ impl LiveNodes {
             recorder: execution.recorder,
             live: execution.live,
             start: execution.start,
+            stop_time: execution.stop_time,
             watcher: execution.watcher,
         })?;
         for mut op in requests.into_iter().flat_map(|requests| requests.finish()) {

@@ -18,6 +18,7 @@ use plimsoll_engine::system::die_with_thread;
 use plimsoll_spec::RunSpec;
 use plimsoll_spec::options::{Format, Overrides, Setting};
 
+use crate::deadline::Deadline;
 use crate::job::{JOB_COMMAND, Job, TemporaryFile};
 use crate::result::RunResult;
 use crate::wait::reap;
@@ -27,6 +28,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// A job that is ready to start. Its files are removed on drop.
 pub struct Child {
     timeouts: Vec<Duration>,
+    deadline: Option<Deadline>,
     job: TemporaryFile,
     secrets: (OsString, OsString),
     results: TemporaryFile,
@@ -44,6 +46,7 @@ impl Child {
         job.results = Some(results.0.clone());
         Ok(Self {
             timeouts: job.tests.iter().map(RunSpec::timeout).collect(),
+            deadline: job.deadline,
             job: job.write()?,
             secrets: job.secrets_variable(),
             results,
@@ -75,7 +78,8 @@ impl Child {
     }
 
     /// Runs `command`, and calls `on_result` as each test ends. There is at least one result, but later
-    /// tests are left out if the cluster did not recover. Each test has its own timeout.
+    /// tests are left out if the cluster did not recover, or the deadline has passed. Each test has its own
+    /// timeout.
     ///
     /// Returns the peak resident set size of the run's largest process, in KiB.
     ///
@@ -121,6 +125,9 @@ impl Child {
                 }
                 None if test_started.elapsed() > timeout => {
                     format!("timed out after {}", humantime::format_duration(timeout))
+                }
+                None if self.deadline.is_some_and(Deadline::is_overdue) => {
+                    "it did not stop in time after the time budget had ended".to_owned()
                 }
                 None if interrupted.load(Ordering::Relaxed) => "interrupted".to_owned(),
                 None => {
@@ -199,23 +206,18 @@ pub fn child_spec(given: &Overrides, out: &Path) -> anyhow::Result<RunSpec> {
     )
 }
 
-/// Runs tests on one cluster, and calls `on_result` as each ends. A child that cannot start is a failed
-/// result. Returns the peak resident set size of the largest process, in KiB.
-pub fn run_tests(
-    tests: Vec<RunSpec>,
-    interrupted: &AtomicBool,
-    on_result: &mut dyn FnMut(RunResult),
-) -> u64 {
+/// Runs the tests of `job` in a child, and calls `on_result` as each ends. A child that cannot start is a
+/// failed result. Returns the peak resident set size of the largest process, in KiB.
+pub fn run_job(job: Job, interrupted: &AtomicBool, on_result: &mut dyn FnMut(RunResult)) -> u64 {
     // The user may have started the project since the campaign checked it. That is not a usage error,
     // which a soak would take for an unsupported scenario and skip.
-    if let Some(first) = tests.first()
+    if let Some(first) = job.tests.first()
         && let Err(error) = refuse_running_project(first.options())
     {
         on_result(RunResult::Failed(error.to_string(), Vec::new()));
         return 0;
     }
-    let ran = Child::new(Job::new(tests))
-        .and_then(|child| child.run(child.command()?, interrupted, on_result));
+    let ran = Child::new(job).and_then(|child| child.run(child.command()?, interrupted, on_result));
     ran.unwrap_or_else(|error| {
         on_result(RunResult::from_error(&error));
         0

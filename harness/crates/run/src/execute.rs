@@ -13,12 +13,13 @@ use plimsoll_proxy::HostPorts;
 use plimsoll_report::progress::Activity;
 use plimsoll_report::secret;
 use plimsoll_spec::RunSpec;
-use plimsoll_spec::options::Key;
+use plimsoll_spec::options::{Key, Overrides};
 use plimsoll_systems::{Description, Protocol};
 use plimsoll_workloads::ClusterReuse;
 
 use crate::components::Components;
 use crate::control_runs::job_with_control_runs;
+use crate::deadline::Deadline;
 use crate::executor::Executor;
 use crate::failure::panic_message;
 use crate::job::{JOB_COMMAND, Job};
@@ -81,12 +82,34 @@ const PER_TOPIC: [Key; 13] = [
     Key::TopicConfig, Key::Partitions, Key::ReplicationFactor,
 ];
 
+/// Those of them that also become the defaults of the brokers that are started for a test.
+const BROKER_DEFAULTS: [Key; 3] = [
+    Key::MinInsync,
+    Key::UncleanElections,
+    Key::ReplicationFactor,
+];
+
+/// The options with which a scenario shapes its own load.
+#[rustfmt::skip]
+const LOAD: [Key; 4] = [Key::Rate, Key::Concurrency, Key::ClientPlacement, Key::TimeLimit];
+
+/// Returns those of a scenario's `options` that another scenario on the same cluster must have too.
+pub fn cluster_options(options: &Overrides) -> Overrides {
+    options.clone().without(&PER_TOPIC).without(&LOAD)
+}
+
 /// Returns whether `next` can run on the cluster that was started for `first`.
 pub fn can_share_cluster(first: &RunSpec, next: &RunSpec) -> bool {
     let options = first.options();
     let cluster = capabilities(first.options());
-    let shared = |spec: &RunSpec| spec.given().clone().without(&PER_TOPIC);
-    // The first test's topic settings become the brokers' defaults, which `next` must not inherit.
+    let shared = |spec: &RunSpec| {
+        let scripted = match spec.scenario() {
+            // No scenario changes the nodes of a compose file.
+            Some(scenario) if !cluster.is_discovered => cluster_options(&scenario.options),
+            _ => Overrides::default(),
+        };
+        scripted.with_all(spec.given()).without(&PER_TOPIC)
+    };
     let is_inherited = |key: &Key| first.is_set(*key) && !next.is_set(*key);
     // Only a cluster that was started for a consumer with a rack has a replica selector.
     let has_rack = |spec: &RunSpec| spec.options().client_config.rack().is_some();
@@ -104,7 +127,7 @@ pub fn can_share_cluster(first: &RunSpec, next: &RunSpec) -> bool {
         && Description::load(&options.system)
             .is_ok_and(|description| description.speaks == Protocol::Kafka)
         && shared(first) == shared(next)
-        && !PER_TOPIC.iter().any(is_inherited)
+        && !BROKER_DEFAULTS.iter().any(is_inherited)
         && has_rack(first) == has_rack(next)
         && first.options().flush == next.options().flush
         && cluster.uses_fuse(&first.faults()) == cluster.uses_fuse(&next.faults())
@@ -177,6 +200,9 @@ fn execute(
     };
     let mut result = Ok(Exit::Valid);
     for (spec, number) in job.tests.iter().zip(1..) {
+        if number > 1 && job.deadline.is_some_and(Deadline::has_passed) {
+            break;
+        }
         if is_external {
             result = up::serve(&mut executor, spec);
         } else if result.as_ref().is_ok_and(|exit| can_follow(spec, *exit)) {

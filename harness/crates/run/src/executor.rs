@@ -14,6 +14,7 @@ use plimsoll_spec::RunSpec;
 use crate::components::{Components, WorkloadFactory};
 use crate::conclude::{conclude, finished};
 use crate::context::{Run, RunRecord};
+use crate::deadline::Deadline;
 use crate::failure::report_failure;
 use crate::follow_up::run_follow_up;
 use crate::header::{header, write_test_files};
@@ -136,6 +137,7 @@ impl Executor<'_> {
                 .then(|| LiveChecker::new(&header)),
             nemeses: std::mem::take(&mut self.components.nemeses),
             start,
+            stop_time: self.job.deadline.and_then(Deadline::stop_time),
             watcher: &mut Progress::new(effective),
         };
         let mut outcome = self.cluster.execute(effective, execution)?;

@@ -10,6 +10,8 @@ use plimsoll_spec::{Invocation, RunSpec};
 use plimsoll_systems::client_library::SharedAddress;
 use serde::{Deserialize, Serialize};
 
+use crate::deadline::Deadline;
+
 /// The hidden subcommand that runs a job file.
 pub const JOB_COMMAND: &str = "run-job";
 /// Holds the options that the job file redacts, because a crash can leave that file in the results.
@@ -20,6 +22,8 @@ const SECRETS_VARIABLE: &str = "PLIMSOLL_JOB_SECRETS";
 pub struct Job {
     /// Each test must be able to [share the cluster](crate::can_share_cluster) of the first.
     pub tests: Vec<RunSpec>,
+    /// The end of the time budget, if the tests have one.
+    pub deadline: Option<Deadline>,
     /// The command that the user ran.
     pub invocation: Invocation,
     /// Replaces the command that a report suggests for repeating its run.
@@ -40,6 +44,7 @@ impl Job {
     pub fn new(tests: Vec<RunSpec>) -> Self {
         Self {
             tests,
+            deadline: None,
             invocation: Invocation::current(),
             replay: None,
             follow_up: None,

@@ -185,3 +185,19 @@ fn interrupted_soak_prints_a_summary() {
         processes_mentioning(&sandbox.results()).is_empty()
     });
 }
+
+#[test]
+fn the_time_budget_stops_a_run_which_then_neither_passes_nor_fails() {
+    let sandbox = Sandbox::new();
+    let line =
+        "soak --faults pause --time-limit 1h --rate 10 --jobs 1 --time-budget 2s --format json";
+    let output = sandbox.command(line).output().unwrap();
+    let message = stderr(&output);
+    assert_eq!(output.status.code(), Some(2), "{message}");
+    let summary: Value = serde_json::from_slice(&output.stdout).unwrap();
+    assert_eq!(summary["cut_short"], 1, "{message}");
+    assert_eq!(summary["runs"], 0, "{message}");
+    // Only a run with a final read has measured this.
+    let runs = lines(&sandbox.results().join("latest"));
+    assert_eq!(runs[0]["lost_acked"], 0, "{message}");
+}

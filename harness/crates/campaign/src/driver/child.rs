@@ -5,7 +5,7 @@ use std::sync::atomic::AtomicBool;
 
 use anyhow::anyhow;
 use plimsoll_checkers::StoredVerdict;
-use plimsoll_run::{Finished, RunResult, child_spec, run_tests};
+use plimsoll_run::{Finished, Job, RunResult, child_spec, run_job};
 use plimsoll_spec::options::Overrides;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -25,42 +25,63 @@ pub struct ChildRun<T: Serialize = ()> {
     pub max_rss_kib: u64,
 }
 
+impl<T: Serialize + DeserializeOwned> ChildRun<T> {
+    /// Describes a test that has ended with `result`.
+    pub(crate) fn new(result: RunResult) -> Self {
+        let without_verdict = |reason: String, is_refused, culprits| Self {
+            verdict: Err(anyhow!(reason)),
+            finished: None,
+            is_refused,
+            culprits,
+            max_rss_kib: 0,
+        };
+        match result {
+            RunResult::Finished(finished) => Self {
+                verdict: finished.verdict(),
+                finished: Some(finished),
+                is_refused: false,
+                culprits: Vec::new(),
+                max_rss_kib: 0,
+            },
+            RunResult::Unsupported(reason, culprits)
+            | RunResult::NotApplicable(reason, culprits)
+            | RunResult::Usage(reason, culprits) => without_verdict(reason, true, culprits),
+            RunResult::Failed(reason, culprits) => without_verdict(reason, false, culprits),
+        }
+    }
+
+    /// Describes a test that could not begin because of `error`.
+    pub(crate) fn failed(error: &anyhow::Error) -> Self {
+        Self::new(RunResult::from_error(error))
+    }
+}
+
 /// Runs one test. It is killed at its timeout, or when `interrupted` is set.
 pub fn run_child<T: Serialize + DeserializeOwned>(
     given: &Overrides,
     out: &Path,
     interrupted: &AtomicBool,
 ) -> ChildRun<T> {
-    let mut results = Vec::new();
-    let mut max_rss_kib = 0;
     match child_spec(given, out) {
-        Ok(spec) => {
-            max_rss_kib = run_tests(vec![spec], interrupted, &mut |result| results.push(result))
-        }
-        Err(error) => results.push(RunResult::from_error(&error)),
+        Ok(spec) => run_child_job(Job::new(vec![spec]), interrupted),
+        Err(error) => ChildRun::failed(&error),
     }
-    let without_verdict = |reason: String, is_refused, culprits| ChildRun {
-        verdict: Err(anyhow!(reason)),
-        finished: None,
-        is_refused,
-        culprits,
-        max_rss_kib,
-    };
+}
+
+/// Like [`run_child`], for a `job` with one test.
+pub(crate) fn run_child_job<T: Serialize + DeserializeOwned>(
+    job: Job,
+    interrupted: &AtomicBool,
+) -> ChildRun<T> {
+    let mut results = Vec::new();
+    let max_rss_kib = run_job(job, interrupted, &mut |result| results.push(result));
     // A further result is about the cleanup, which does not change the verdict.
-    match results.into_iter().next() {
-        Some(RunResult::Finished(finished)) => ChildRun {
-            verdict: finished.verdict(),
-            finished: Some(finished),
-            is_refused: false,
-            culprits: Vec::new(),
-            max_rss_kib,
-        },
-        Some(
-            RunResult::Unsupported(reason, culprits)
-            | RunResult::NotApplicable(reason, culprits)
-            | RunResult::Usage(reason, culprits),
-        ) => without_verdict(reason, true, culprits),
-        Some(RunResult::Failed(reason, culprits)) => without_verdict(reason, false, culprits),
-        None => without_verdict("the run has no result".to_owned(), false, Vec::new()),
+    let child = match results.into_iter().next() {
+        Some(result) => ChildRun::new(result),
+        None => ChildRun::failed(&anyhow!("the run has no result")),
+    };
+    ChildRun {
+        max_rss_kib,
+        ..child
     }
 }

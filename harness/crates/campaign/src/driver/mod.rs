@@ -30,6 +30,7 @@ mod shard;
 mod simulated;
 
 pub(crate) use self::campaign::Campaign;
+pub(crate) use self::child::run_child_job;
 pub use self::child::{ChildRun, run_child};
 pub(crate) use self::directory::{CampaignDir, LOG_FILE, parse_log, read_log, resume_command};
 pub(crate) use self::files::{check_writable, entries, read_json, read_text};

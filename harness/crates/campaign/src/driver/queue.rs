@@ -7,7 +7,7 @@ use std::time::Instant;
 use anyhow::bail;
 use plimsoll_engine::usage::UsageError;
 use plimsoll_report::progress::Activity;
-use plimsoll_run::{RunResult, can_share_cluster, run_tests};
+use plimsoll_run::{Job, RunResult, can_share_cluster, run_job};
 use plimsoll_spec::RunSpec;
 use plimsoll_spec::options::Key;
 
@@ -106,7 +106,7 @@ impl<K: Clone> Series<K> {
         let mut previous_end = Instant::now();
         let mut activities = self.names.iter().map(|name| progress::running(name));
         let mut running = activities.next();
-        run_tests(self.specs, interrupted, &mut |result| {
+        run_job(Job::new(self.specs), interrupted, &mut |result| {
             running = activities.next();
             if let Some(key) = keys.next() {
                 let wall_ms = millis(previous_end.elapsed());

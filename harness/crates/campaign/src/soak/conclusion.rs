@@ -260,6 +260,20 @@ mod tests {
     }
 
     #[test]
+    fn runs_that_were_cut_short_neither_prevent_a_pass_nor_make_one() {
+        let result =
+            |statuses: &[RunStatus]| outcome(&ledger(statuses), &manifest(), Phase::Finished);
+        let cut_short = [RunStatus::CutShort; 3];
+        assert_eq!(result(&cut_short), Outcome::Inconclusive);
+        assert_eq!(
+            result(&[&cut_short[..], &[Valid]].concat()),
+            Outcome::Passed
+        );
+        // A resumed soak begins with them.
+        assert_eq!(ledger(&[Valid, RunStatus::CutShort, Valid]).next_run(), 1);
+    }
+
+    #[test]
     fn the_exit_code_reflects_the_most_serious_outcome() {
         let few_failures = [Valid, PermittedLoss, Unknown, HarnessFailure];
         let many_failures = [Valid, Valid, Valid, Unknown, Unknown, HarnessFailure];

@@ -29,14 +29,16 @@ pub(crate) struct Job<'a> {
     pub delay: Duration,
     /// The run's index in the run order, or the canary's round.
     pub run: u64,
-    name: String,
-    seed: u64,
+    pub name: String,
+    pub seed: u64,
     overrides: &'a Overrides,
     canary: Option<CanaryAttempt<'a>>,
     /// The generated scenario.
-    plan: Option<Plan>,
+    pub plan: Option<Plan>,
     /// The bugs that already have a run with a report.
     pub documented: Vec<Identity>,
+    /// The runs that follow this one on its cluster.
+    pub followers: Vec<Job<'a>>,
 }
 
 impl<'a> Job<'a> {
@@ -50,6 +52,7 @@ impl<'a> Job<'a> {
             canary: None,
             plan: None,
             documented: Vec::new(),
+            followers: Vec::new(),
         }
     }
 
@@ -120,32 +123,45 @@ impl<'a> Job<'a> {
         while Instant::now() < not_before && !runner.interrupted.load(Ordering::Relaxed) {
             std::thread::sleep(Duration::from_millis(20));
         }
-        let started_utc = humantime::format_rfc3339_seconds(SystemTime::now()).to_string();
-        let start = Instant::now();
-        let mut overrides = self.overrides.clone();
-        let mut written = Ok(());
-        if let Some(plan) = &self.plan
-            && let Some(file) = self.scenario_file(runner.dir.path())
-        {
-            written = std::fs::write(&file, plan.to_toml());
-            overrides.set(Setting::Scenario(file));
-        }
-        let result = match written {
-            Ok(()) => self.run(&overrides, runner),
+        let (start, soak_dir) = (Instant::now(), runner.dir.path());
+        let result = match self.write_scenario(soak_dir) {
+            Ok(()) => self.run(&self.run_overrides(soak_dir), runner),
             Err(error) => Record {
                 result: Some(Outcome::HarnessFailed),
                 finding: format!("writing the scenario: {error}"),
                 ..Record::default()
             },
         };
+        self.complete(result, soak_dir, start.elapsed())
+    }
+
+    /// Writes the file of the generated scenario, if there is one.
+    pub(crate) fn write_scenario(&self, soak_dir: &Path) -> std::io::Result<()> {
+        match self.plan.as_ref().zip(self.scenario_file(soak_dir)) {
+            Some((plan, file)) => std::fs::write(file, plan.to_toml()),
+            None => Ok(()),
+        }
+    }
+
+    /// Returns the options that start the run, once its scenario has been written.
+    pub(crate) fn run_overrides(&self, soak_dir: &Path) -> Overrides {
+        match self.scenario_file(soak_dir) {
+            Some(file) => self.overrides.clone().with(Setting::Scenario(file)),
+            None => self.overrides.clone(),
+        }
+    }
+
+    /// Adds what describes the job to the `result` of its run, which has just ended after `duration`.
+    pub(crate) fn complete(&self, result: Record, soak_dir: &Path, duration: Duration) -> Record {
+        let started = SystemTime::now() - duration;
         let parts = self.plan.iter().flat_map(|plan| &plan.parts);
         let mut record = Record {
             run: self.run,
             configuration: self.name.clone(),
             seed: self.seed,
-            wall_ms: millis(start.elapsed()),
-            started_utc,
-            replay: overrides.replay_command(self.seed),
+            wall_ms: millis(duration),
+            started_utc: humantime::format_rfc3339_seconds(started).to_string(),
+            replay: self.run_overrides(soak_dir).replay_command(self.seed),
             part_labels: parts.map(|part| part.label.clone()).collect(),
             needs: self.plan.iter().flat_map(Plan::needs).collect(),
             plan: self.plan.clone(),

@@ -40,7 +40,7 @@ impl Outcomes {
             RunStatus::Valid | RunStatus::PermittedLoss => self.valid += 1,
             RunStatus::Invalid => self.invalid += 1,
             RunStatus::Known => self.known += 1,
-            RunStatus::Unknown => self.unknown += 1,
+            RunStatus::Unknown | RunStatus::CutShort => self.unknown += 1,
             RunStatus::HarnessFailure | RunStatus::Refused => self.harness_failures += 1,
         }
     }
@@ -183,6 +183,8 @@ pub(crate) struct Ledger {
     pub refused: u64,
     /// The reason for the last of them in each profile.
     pub refusals: BTreeMap<String, String>,
+    /// The runs that the time budget ended early. They are in no other count.
+    pub cut_short: u64,
     /// The time spent on shrinking and repeating findings, apart from those of tiny runs.
     pub triage_ms: u64,
     /// The time that the runs spent inside scenarios, if any measured it.
@@ -237,6 +239,13 @@ impl Ledger {
                 .insert(record.configuration.clone(), record.finding.clone());
             self.runs.release(record.run);
             return;
+        }
+        if record.status == RunStatus::CutShort {
+            self.cut_short += 1;
+            return match record.canary {
+                Some(_) => self.rounds.release(record.run),
+                None => self.runs.release(record.run),
+            };
         }
         self.soak_rss_kib.add(record.soak_rss_kib);
         // A run that was simulated in memory has no process to measure.

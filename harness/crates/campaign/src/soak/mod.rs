@@ -9,6 +9,7 @@
 
 mod accept;
 mod batch;
+mod budget;
 mod client_log;
 mod combination;
 mod conclusion;
@@ -32,6 +33,7 @@ mod run_order;
 mod runner;
 mod search;
 mod series;
+mod shared_cluster;
 mod strategy;
 mod suite;
 mod summary;
@@ -85,9 +87,9 @@ pub fn run(options: &SoakOptions) -> anyhow::Result<Exit> {
     print_banner(dir, &suite, &strategy.ledger);
     strategy.save(Phase::Running)?;
 
-    let runner = Runner::new(dir, interrupted);
+    let runner = Runner::new(dir, interrupted, strategy.budget_end.clone());
     let pool = Pool::new(dir.manifest.jobs, interrupted);
-    pool.run(&mut strategy, &|task, report| report(task.execute(&runner)))?;
+    pool.run(&mut strategy, &|task, report| task.execute(&runner, report))?;
 
     retention::reset(dir.path())?;
     let phase = if campaign.is_interrupted() {

@@ -30,6 +30,8 @@ pub(crate) enum RunStatus {
     Unknown,
     /// The system or the client cannot run this generated scenario. Another takes its place.
     Refused,
+    /// The time budget ended the run before it had found anything. A resumed soak repeats it.
+    CutShort,
     /// The run has no verdict, which says nothing about the system under test.
     #[default]
     HarnessFailure,
@@ -45,7 +47,10 @@ impl RunStatus {
     }
 
     pub(crate) fn has_verdict(self) -> bool {
-        !matches!(self, RunStatus::HarnessFailure | RunStatus::Refused)
+        !matches!(
+            self,
+            RunStatus::HarnessFailure | RunStatus::Refused | RunStatus::CutShort
+        )
     }
 
     pub(crate) fn is_conclusive(self) -> bool {
@@ -282,6 +287,22 @@ impl Record {
         record
     }
 
+    /// Notes that the time budget has ended the run early. A violation or a stall that it saw still counts.
+    pub(crate) fn cut_short(&mut self) {
+        let has_stalled = self.status == RunStatus::Unknown && !self.signatures.is_empty();
+        if self.status == RunStatus::Invalid || has_stalled {
+            return;
+        }
+        if self.status.has_verdict() {
+            self.finding.clear();
+        }
+        self.status = RunStatus::CutShort;
+        self.result = Some(Outcome::Incomplete);
+        self.signatures.clear();
+        self.not_tested = None;
+        self.evidence = None;
+    }
+
     /// Returns the result of a run. One without a verdict has no page, and counts as a harness failure.
     pub(crate) fn outcome(&self) -> Outcome {
         self.result.unwrap_or(Outcome::HarnessFailed)
@@ -417,12 +438,33 @@ pub(super) mod tests {
             RunStatus::Invalid | RunStatus::Known => Some(Outcome::Forbidden(Effect::Loss)),
             RunStatus::Unknown => Some(Outcome::Inconclusive),
             RunStatus::HarnessFailure => Some(Outcome::HarnessFailed),
+            RunStatus::CutShort => Some(Outcome::Incomplete),
             RunStatus::Refused => None,
         };
         Record {
             result,
             status,
             ..passed(run, configuration)
+        }
+    }
+
+    #[test]
+    fn a_run_that_is_cut_short_keeps_its_finding_and_never_passes() {
+        use RunStatus::{CutShort, HarnessFailure, Invalid, PermittedLoss, Unknown, Valid};
+
+        for (status, signature, expected) in [
+            (Valid, None, CutShort),
+            (PermittedLoss, Some("permitted-loss-one-node"), CutShort),
+            (Unknown, None, CutShort),
+            (HarnessFailure, None, CutShort),
+            (Unknown, Some("failed-restart"), Unknown),
+            (Invalid, Some("lost-write"), Invalid),
+        ] {
+            let mut record = ended(status, 0, "a");
+            record.signatures.extend(signature.map(str::to_owned));
+            record.cut_short();
+            assert_eq!(record.status, expected, "{status:?}");
+            assert_eq!(record.signatures.is_empty(), expected == CutShort);
         }
     }
 

@@ -10,19 +10,20 @@ use plimsoll_clusters::{capabilities, resolve};
 use plimsoll_engine::duration::Duration;
 use plimsoll_nemesis::faults::FaultKind;
 use plimsoll_report::{ChangedTimers, Outcome};
-use plimsoll_run::{Finished, ScenarioMeasures};
+use plimsoll_run::{Deadline, Finished, Job, ScenarioMeasures, child_spec};
 use plimsoll_spec::Invocation;
 use plimsoll_spec::options::{Key, Overrides, Setting};
 use plimsoll_workloads::PipelineKind;
 use serde::Deserialize;
 
+use super::budget::BudgetEnd;
 use super::combination::RequestFaults;
 use super::evidence::Evidence;
 use super::findings::{SignatureInputs, already_tested};
 use super::losses::LossSummary;
 use super::manifest::{SoakDir, Source};
 use super::record::{Record, RunStatus, ViolationSteps};
-use crate::driver::{SimulatedTest, run_child};
+use crate::driver::{ChildRun, SimulatedTest, run_child_job};
 
 /// The anomalies that are complete at the last event that they cite. Others may cite only the writes of
 /// records that a later fault lost, or the start of a stall.
@@ -43,15 +44,21 @@ const IMMEDIATE: [Anomaly; 10] = [
 pub(crate) struct Runner<'a> {
     pub dir: &'a SoakDir,
     pub interrupted: &'a AtomicBool,
+    pub budget_end: BudgetEnd,
     /// The test of a soak that repeats one.
     repeated: OnceLock<Option<SimulatedTest>>,
 }
 
 impl<'a> Runner<'a> {
-    pub(crate) fn new(dir: &'a SoakDir, interrupted: &'a AtomicBool) -> Self {
+    pub(crate) fn new(
+        dir: &'a SoakDir,
+        interrupted: &'a AtomicBool,
+        budget_end: BudgetEnd,
+    ) -> Self {
         Self {
             dir,
             interrupted,
+            budget_end,
             repeated: OnceLock::new(),
         }
     }
@@ -85,12 +92,39 @@ impl<'a> Runner<'a> {
 
     /// Runs a test in a child process, with its run directory in `scratch`.
     pub(crate) fn run(&self, overrides: &Overrides, seed: u64, scratch: &Path) -> Record {
+        let limited = self.limited(overrides, seed);
+        let deadline = self.budget_end.deadline();
+        let child = match child_spec(&limited, scratch) {
+            Ok(spec) => {
+                let mut job = Job::new(vec![spec]);
+                job.deadline = deadline;
+                run_child_job(job, self.interrupted)
+            }
+            Err(error) => ChildRun::failed(&error),
+        };
+        self.summarize(child, &limited, deadline)
+    }
+
+    /// Adds the `seed` and the soak's timeout to the `overrides` of a run.
+    pub(crate) fn limited(&self, overrides: &Overrides, seed: u64) -> Overrides {
         let mut limited = overrides.clone();
         if let Some(ms) = self.dir.manifest.run_limit_ms {
             limited.set(Setting::RunTimeout(Duration { ms }));
         }
-        limited.set(Setting::Seed(seed));
-        let child = run_child(&limited, scratch, self.interrupted);
+        limited.with(Setting::Seed(seed))
+    }
+
+    /// Returns the record of a `child` that had these `overrides` and this `deadline`.
+    pub(crate) fn summarize(
+        &self,
+        child: ChildRun,
+        overrides: &Overrides,
+        deadline: Option<Deadline>,
+    ) -> Record {
+        let was_stopped = match &child.verdict {
+            Ok(verdict) => verdict.stopped.is_some(),
+            Err(_) => !child.is_refused,
+        };
         let mut record = Record {
             run_rss_kib: child.max_rss_kib,
             culprits: child.culprits,
@@ -99,7 +133,7 @@ impl<'a> Runner<'a> {
         };
         match (child.verdict, child.finished) {
             (Ok(verdict), Some(finished)) => match LogLosses::read(&finished.verdict) {
-                Ok(losses) => add_results(&mut record, &finished, &verdict, losses, &limited),
+                Ok(losses) => add_results(&mut record, &finished, &verdict, losses, overrides),
                 Err(error) => record.finding = format!("cannot parse the verdict: {error}"),
             },
             (Ok(_), None) => {}
@@ -111,6 +145,9 @@ impl<'a> Runner<'a> {
         {
             record.status = RunStatus::Refused;
             record.result = None;
+        }
+        if was_stopped && deadline.is_some_and(Deadline::has_stopped_tests) {
+            record.cut_short();
         }
         record
     }

@@ -15,6 +15,7 @@ use super::job::Job;
 use super::ledger::Ledger;
 use super::manifest::SoakDir;
 use super::run_order::RunOrder;
+use super::shared_cluster::SharedCluster;
 
 pub(crate) struct Search<'a> {
     dir: &'a SoakDir,
@@ -80,16 +81,42 @@ impl<'a> Search<'a> {
         if plan.settings.contains(Key::System) && !plan.is_tiny() {
             self.runs_on_kafka.insert(run);
         }
-        let labels = plan.parts.iter().map(|part| part.label.clone());
-        ledger
-            .search_state
-            .count_run(&plan.profile, labels.chain(plan.needs()));
+        ledger.search_state.count_plan(&plan);
         Some(Job::for_plan(
             run,
             self.given,
             plan,
             self.order.run_seed(run),
         ))
+    }
+
+    /// Adds the runs that follow `first` on its cluster. There are none until every profile has started.
+    pub(crate) fn add_followers(&mut self, first: &mut Job<'a>, ledger: &mut Ledger) {
+        if !self.generator.has_tried_all(&ledger.search_state) {
+            return;
+        }
+        let Some(mut cluster) = SharedCluster::new(first, self.dir, &ledger.search_state) else {
+            return;
+        };
+        let runs_max = self.dir.manifest.runs.unwrap_or(u64::MAX);
+        while cluster.has_room() && ledger.next_run() < runs_max {
+            let run = ledger.next_run();
+            let mut rng = self.order.scenario_rng(run, ledger.refused);
+            let state = &ledger.search_state;
+            let first_plan = first.plan.as_ref();
+            let Some(plan) =
+                first_plan.and_then(|plan| self.generator.plan_after(plan, state, &mut rng))
+            else {
+                return;
+            };
+            let job = Job::for_plan(run, self.given, plan.clone(), self.order.run_seed(run));
+            if !cluster.admit(&job) {
+                return;
+            }
+            ledger.take_run();
+            ledger.search_state.count_plan(&plan);
+            first.followers.push(job);
+        }
     }
 
     /// A library's soak has more jobs than the machine carries Kafka clusters beside that library, so

@@ -10,6 +10,7 @@ use plimsoll_report::progress::Activity;
 use plimsoll_report::render::paint;
 
 use super::batch::{Batches, unbatch};
+use super::budget::BudgetEnd;
 use super::conclusion::Phase;
 use super::findings::TriageJob;
 use super::install::Installer;
@@ -23,7 +24,7 @@ use super::search::{Search, corpus_file};
 use super::suite::Suite;
 use super::summary::{self, Summary};
 use super::trend::{self, Night};
-use super::{memory, retention};
+use super::{memory, retention, shared_cluster};
 use crate::driver::{Strategy, millis};
 
 /// The soak stops if this many runs fail before any produces a verdict.
@@ -50,12 +51,19 @@ pub(crate) struct FinishedTask<'a> {
 }
 
 impl<'a> Task<'a> {
-    pub(crate) fn execute(self, runner: &Runner<'_>) -> FinishedTask<'a> {
-        let record = match &self {
-            Task::Run(job) => job.execute(runner),
-            Task::Triage(job) => job.execute(runner),
-        };
-        FinishedTask { task: self, record }
+    /// Calls `report` as each run or triage of the task ends.
+    pub(crate) fn execute(self, runner: &Runner<'_>, report: &mut dyn FnMut(FinishedTask<'a>)) {
+        match self {
+            Task::Run(job) => shared_cluster::execute(job, runner, &mut |job, record| {
+                let task = Task::Run(job);
+                report(FinishedTask { task, record });
+            }),
+            Task::Triage(job) => {
+                let record = job.execute(runner);
+                let task = Task::Triage(job);
+                report(FinishedTask { task, record });
+            }
+        }
     }
 }
 
@@ -66,6 +74,7 @@ pub(crate) struct SoakStrategy<'a> {
     pub search: Option<Search<'a>>,
     /// Present while the soak starts runs.
     pub activity: Option<Activity>,
+    pub budget_end: BudgetEnd,
     /// The comparable soaks before this one.
     earlier_soaks: Vec<Night>,
     suite: &'a Suite,
@@ -105,6 +114,7 @@ impl<'a> SoakStrategy<'a> {
             ledger,
             search: None,
             activity: None,
+            budget_end: BudgetEnd::default(),
             earlier_soaks: trend::earlier(dir.path(), &dir.manifest),
             suite,
             dir,
@@ -178,6 +188,9 @@ impl<'a> SoakStrategy<'a> {
         };
         job.delay = delay;
         self.install(&job);
+        if let Some(search) = &mut self.search {
+            search.add_followers(&mut job, &mut self.ledger);
+        }
         Some(Task::Run(job))
     }
 
@@ -366,6 +379,9 @@ impl<'a> Strategy for SoakStrategy<'a> {
         self.show_status();
         let task = self.next_task();
         // Choosing the task may have installed something, which extends the budget.
+        let elapsed = Duration::from_millis(self.elapsed_ms());
+        self.budget_end
+            .update(self.dir.manifest.time_budget(), elapsed);
         self.show_status();
         Ok(task)
     }
@@ -411,12 +427,16 @@ fn should_keep(record: &Record) -> bool {
         None => match record.status {
             RunStatus::Invalid | RunStatus::Unknown if !record.is_repetition => true,
             RunStatus::HarnessFailure => true,
+            // One that had to be killed has a reason, and a history that nothing has checked.
+            RunStatus::CutShort => !record.finding.is_empty(),
             // The first run of a finding.
             _ => record.evidence.is_some(),
         },
         Some(canary_run) => {
             record.status == RunStatus::HarnessFailure
-                || (!canary_run.caught && canary_run.number >= canary_run.runs_max)
+                || (record.status != RunStatus::CutShort
+                    && !canary_run.caught
+                    && canary_run.number >= canary_run.runs_max)
         }
     }
 }

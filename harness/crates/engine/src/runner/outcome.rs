@@ -14,7 +14,7 @@ pub struct RunOutcome {
     pub session: Box<dyn Driver>,
     /// The journal, which the caller must close.
     pub recorder: Recorder,
-    /// Whether a signal or a violation stopped the run early.
+    /// Whether a signal, a violation or the stop time ended the run early.
     pub stopped: bool,
     /// Whether a second signal aborted the run before healing and the final read completed.
     pub aborted: bool,

@@ -29,7 +29,9 @@ mod workload;
 mod workload_steps;
 
 pub use client_control::{ClientControl, ClientStage};
-pub use cluster::{AgreedState, Agreement, ObservedCluster, PartitionState};
+pub use cluster::{
+    AgreedState, Agreement, LAST_CHANCE_MS, ObservedCluster, ObservedStall, PartitionState,
+};
 pub use config::{SessionSettings, UNTIL_STOPPED_MS, key};
 pub use context::Context;
 pub use driver::Driver;

@@ -54,13 +54,17 @@ impl Subject for GroupSubject {
         self.supervisor.is_idle()
     }
 
+    fn stuck_limit(&self) -> Duration {
+        Duration::from_millis(self.config.recorded().assignment_limit_ms) + ASSIGNMENT_MARGIN
+    }
+
     /// Waits until every partition has an owner, or should have one.
     fn after_drain<'a>(&'a self, cx: &'a PipelineContext) -> LocalFuture<'a, Result<()>> {
-        let limit = Duration::from_millis(self.config.recorded().assignment_limit_ms);
+        let limit = self.stuck_limit().saturating_sub(cx.stuck_for());
         let partitions = cx.config.input.partitions.unsigned_abs() as usize;
         Box::pin(async move {
             let is_assigned = || self.supervisor.owned().len() >= partitions;
-            let _ = timeout(limit + ASSIGNMENT_MARGIN, until(is_assigned)).await;
+            let _ = timeout(limit, until(is_assigned)).await;
             Ok(())
         })
     }

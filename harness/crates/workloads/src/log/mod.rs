@@ -33,6 +33,7 @@ pub use config::{LogConfig, SendMode, SendPolicy};
 pub(crate) use control::CONTROL_CLIENT;
 use plimsoll_checkers::history::Header;
 use plimsoll_checkers::history::events::FollowerReads;
+use plimsoll_checkers::history::events::Stall;
 use plimsoll_checkers::{Checker, LogChecker};
 use plimsoll_engine::session::{
     self, ClientId, ClientStage, NodeIndex, Phase, Role, SessionSettings, Side, TimerKind, key,
@@ -125,6 +126,14 @@ impl Workload for LogWorkload {
             Phase::WarmUp => self.start_clients(cx),
             Phase::Heal => self.stop_clients(cx),
             Phase::Settle => {
+                // The limit of the heal phase was shortened for the producer alone.
+                if cx
+                    .cluster
+                    .stall
+                    .is_some_and(|stall| stall.kind == Stall::Producer)
+                {
+                    self.start_settle_limit(cx);
+                }
                 self.record_follower_reads(cx);
                 self.settle(cx);
             }
@@ -317,9 +326,17 @@ impl LogWorkload {
         }
     }
 
-    /// Gives the cluster its full time to recover, from now on.
+    /// Gives the cluster its time to recover, from now on.
     pub(crate) fn start_settle_limit(&mut self, cx: &mut Cx) {
-        let deadline = cx.now_ns + cx.settings.settle_limit_ms * MS;
+        self.start_limit(&[Stall::Cluster], cx);
+    }
+
+    /// Starts what is left of the settle limit for the recovery of `kinds`.
+    fn start_limit(&mut self, kinds: &[Stall], cx: &mut Cx) {
+        let limit_ms = cx
+            .cluster
+            .remaining_limit_ms(kinds, cx.settings.settle_limit_ms);
+        let deadline = cx.now_ns + limit_ms * MS;
         self.final_phases.deadline_ns = deadline;
         cx.timers.set(TimerKind::Phase, deadline);
     }
@@ -337,7 +354,7 @@ impl LogWorkload {
                 other => self.workers[worker].state = other,
             }
         }
-        self.start_settle_limit(cx);
+        self.start_limit(&[Stall::Cluster, Stall::Producer], cx);
         // The session advances one phase per event, and idle clients cause none.
         cx.timers.set(TimerKind::Generate, cx.now_ns);
     }

@@ -5,10 +5,11 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::rc::Rc;
 use std::time::Duration;
 
+use plimsoll_checkers::history::events::Stall;
 use plimsoll_checkers::history::pipeline::{
     ControlRuns, EndOffsets, GroupState, Join, Offsets, Shape,
 };
-use plimsoll_engine::session::NodeIndex;
+use plimsoll_engine::session::{LAST_CHANCE_MS, NodeIndex};
 use plimsoll_engine::tasks::TaskContext;
 use plimsoll_kafka_client::messages::groups::CoordinatorKey;
 use plimsoll_nemesis::schedule::script::Feed;
@@ -54,6 +55,10 @@ pub(super) struct Observed {
     pub logs: BTreeMap<String, LogPosition>,
     /// The topics that belong to other users of the cluster.
     pub third_party_topics: BTreeSet<String>,
+    /// Whether the cluster has not recovered within the settle limit.
+    pub is_unsettled: bool,
+    /// For how long a subject that did not drain had made no progress in a stable group.
+    pub stuck_for: Duration,
 }
 
 /// The end of the part of an instance's log that has been recorded.
@@ -277,6 +282,31 @@ impl PipelineContext {
 
     pub(crate) fn settle_limit(&self) -> Duration {
         Duration::from_millis(self.tasks.settings().settle_limit_ms)
+    }
+
+    /// Returns what a stall of one of `kinds` has left of the settle limit.
+    pub(super) async fn remaining_limit(&self, kinds: &'static [Stall]) -> Duration {
+        let limit_ms = self.tasks.settings().settle_limit_ms;
+        let remaining = self
+            .tasks
+            .with_cluster(move |cluster| cluster.remaining_limit_ms(kinds, limit_ms));
+        Duration::from_millis(remaining.await)
+    }
+
+    /// Returns for how long a failing read is retried. A cluster that has used up the settle limit does not
+    /// get it again for each topic.
+    pub(super) fn read_limit(&self) -> Duration {
+        if self.observed.borrow().is_unsettled {
+            self.settle_limit()
+                .min(Duration::from_millis(LAST_CHANCE_MS))
+        } else {
+            self.settle_limit()
+        }
+    }
+
+    /// Returns for how long the subject had been stuck when the drain gave up on it.
+    pub(crate) fn stuck_for(&self) -> Duration {
+        self.observed.borrow().stuck_for
     }
 
     /// Repeats `poll` until the run ends, with `interval` between the calls.

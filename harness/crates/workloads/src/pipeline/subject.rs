@@ -1,6 +1,7 @@
 //! The part of a pipeline that differs between `app`, `group` and `txn`.
 
 use std::rc::Rc;
+use std::time::Duration;
 
 use anyhow::Result;
 use plimsoll_checkers::history::Header;
@@ -40,6 +41,11 @@ pub trait Subject: 'static {
     /// Returns whether the subject is known to commit its offsets, so that the drain must wait for that.
     fn always_commits(&self) -> bool {
         true
+    }
+
+    /// Returns how long it must be stuck in a stable group before its checker calls that a violation.
+    fn stuck_limit(&self) -> Duration {
+        Duration::ZERO
     }
 
     /// Returns whether its commits are checked. A stale offset would then look like a lost commit.

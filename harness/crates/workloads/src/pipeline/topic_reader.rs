@@ -31,7 +31,7 @@ pub(super) async fn read_topic(
     topic: &Topic,
     ids: IdExtractor<'_>,
 ) -> Vec<PartitionLog> {
-    let deadline = Instant::now() + cx.settle_limit();
+    let deadline = Instant::now() + cx.read_limit();
     let mut logs = Vec::new();
     for partition in 0..topic.partitions {
         let mut log = loop {

@@ -79,13 +79,13 @@ impl<'a> Builder<'a> {
     /// Builds a part from `template`. The first of a run hits a topic that was just created.
     pub(crate) fn build(&mut self, template: StepTemplate, is_first: bool) -> ScenarioPart {
         if is_first {
-            self.await_health();
+            self.await_health(true);
         }
         self.name_replicas();
         template(self);
         self.active.clear();
         self.step(Action::Heal(None));
-        self.await_health();
+        self.await_health(false);
         let mut part = std::mem::take(&mut self.part);
         if is_first && !self.stage.options.workload.properties().has_feeder {
             part.label += FIRST;
@@ -103,7 +103,7 @@ impl<'a> Builder<'a> {
 
     /// Returns `part` with a short fault at a random point.
     pub(crate) fn mutate(&mut self, part: &ScenarioPart) -> ScenarioPart {
-        self.await_health();
+        self.await_health(true);
         self.part.steps.extend_from_slice(&part.steps);
         self.part.label.clone_from(&part.label);
         self.part.needs.clone_from(&part.needs);
@@ -141,7 +141,7 @@ impl<'a> Builder<'a> {
     }
 
     /// Waits until the system is healthy and the clients are working.
-    fn await_health(&mut self) {
+    fn await_health(&mut self, is_new_topic: bool) {
         if self.stage.has_leaders {
             self.require(Condition::Serving(TargetRole::All));
             self.require(Condition::IsrFull);
@@ -154,6 +154,8 @@ impl<'a> Builder<'a> {
                 self.require(Condition::Application(ApplicationState::Progress))
             }
             Some(_) => self.require(Condition::Consumed),
+            // Only a new topic needs more records than those that show the recovery.
+            None if self.is_real() && !is_new_topic => self.await_writes(10),
             None => self.await_writes(50),
         }
     }
@@ -329,7 +331,7 @@ impl<'a> Builder<'a> {
     pub(crate) fn inject(&mut self, kind: Failure, target: Target) -> Injected {
         // A controlled shutdown never ends without a controller, and any silent node may be that.
         // On an impaired link, the heartbeats of a real broker can all time out.
-        let is_real = !capabilities(&self.stage.options).has_virtual_time;
+        let is_real = self.is_real();
         let hides_controller = |fault: &Injected| {
             fault.kind.silences_node() || (is_real && fault.kind.kind().is_impairment())
         };
@@ -354,6 +356,16 @@ impl<'a> Builder<'a> {
     pub(crate) fn fail(&mut self, target: Target) -> Injected {
         let kind = self.ordinary_kind();
         self.inject(kind, target)
+    }
+
+    /// Returns whether the run takes real time. Waiting costs a simulation almost nothing.
+    fn is_real(&self) -> bool {
+        !capabilities(&self.stage.options).has_virtual_time
+    }
+
+    /// Returns whether the nodes are Apache Kafka, which takes seconds to start.
+    pub(crate) fn is_kafka(&self) -> bool {
+        self.stage.options.system.properties.kafka.is_some()
     }
 
     /// Returns whether a node can be cut off from its replicas while it keeps its session.
@@ -406,6 +418,21 @@ impl<'a> Builder<'a> {
             PercentOfSession(100 + 100 * REACTION_MS / session_ms.max(1))
         };
         self.allow(condition, Some(timeout));
+    }
+
+    /// Like [`Self::react`], but spends no real time on a reaction that the latest fault cannot cause.
+    pub(crate) fn react_to_latest(&mut self, condition: Condition) {
+        if !self.is_real() {
+            return self.react(condition);
+        }
+        let Some(fault) = self.active.last() else {
+            return self.await_writes(30);
+        };
+        if fault.kind != Failure::Lag && [A, Target::Leader].contains(&fault.target) {
+            self.react(condition);
+        } else {
+            self.react(Condition::IsrShrinks(None));
+        }
     }
 
     /// Waits for about `count` acknowledged writes, if they come.

@@ -14,6 +14,7 @@ mod builder;
 mod clients;
 mod coordinators;
 mod failure;
+mod follower;
 mod nodes;
 mod profile;
 mod requests;
@@ -190,6 +191,18 @@ impl Generator {
             Some(parent) => parent.settings.clone(),
             None => self.settings(profile, state, rng),
         };
+        self.compose(profile, settings, parent, state, rng)
+    }
+
+    /// Returns a scenario of `profile` with `settings`. It begins with a mutated part of `parent`, if there is one.
+    fn compose(
+        &mut self,
+        profile: &Profile,
+        settings: Overrides,
+        parent: Option<&Plan>,
+        state: &SearchState,
+        rng: &mut ChaCha8Rng,
+    ) -> Option<Plan> {
         let kinds = self.subject.kinds(profile, state, rng);
         let stage = self.subject.stage(&settings, kinds)?;
         let mut plan = Plan {

@@ -122,7 +122,9 @@ pub(crate) fn outage(b: &mut Builder<'_>) {
     b.label("outage");
     let kind = crash_kind(b);
     b.inject(kind, Target::All);
-    b.sleep(Millis(1000));
+    // A JVM takes longer than this to start. The short sleep keeps the heal from starting with the fault.
+    let is_down_anyway = b.is_kafka() && kind.restarts_node();
+    b.sleep(Millis(if is_down_anyway { 10 } else { 1000 }));
 }
 
 /// The same, with writes that the nodes have had no time to sync.
@@ -156,7 +158,8 @@ pub(crate) fn damage(b: &mut Builder<'_>) {
     let node = b.any_replica();
     b.label(kind.name());
     b.label(if node == A { "leader" } else { "follower" });
-    b.fill(600);
+    // Other systems keep their latest records in caches and Raft logs.
+    b.fill(if b.is_kafka() { 150 } else { 600 });
     let fault = b.inject(kind, node);
     b.await_writes(100);
     b.heal(&fault);
@@ -216,8 +219,8 @@ pub(crate) fn walk(b: &mut Builder<'_>) {
         match b.pick(&[0, 1, 2, 3]) {
             0 => b.sleep(PercentOfSession(30)),
             1 => b.await_writes(30),
-            2 => b.react(IsrShrinks(None)),
-            _ => b.react(LeaderChanges),
+            2 => b.react_to_latest(IsrShrinks(None)),
+            _ => b.react_to_latest(LeaderChanges),
         }
     }
     b.restore();

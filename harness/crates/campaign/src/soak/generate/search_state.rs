@@ -117,6 +117,12 @@ impl SearchState {
         self.count(profile, names);
     }
 
+    /// Counts a run of `plan`, with its parts and features.
+    pub(crate) fn count_plan(&mut self, plan: &Plan) {
+        let labels = plan.parts.iter().map(|part| part.label.clone());
+        self.count_run(&plan.profile, labels.chain(plan.needs()));
+    }
+
     fn count(&mut self, profile: &str, names: impl IntoIterator<Item = String>) {
         let tries = self.tries.entry(profile.to_owned()).or_default();
         for name in names {
@@ -187,12 +193,10 @@ impl SearchState {
     pub(crate) fn learn(&mut self, record: &Record) {
         match record.status {
             RunStatus::Refused => {
-                // The profile keeps its turn.
-                self.runs
-                    .entry(record.configuration.clone())
-                    .and_modify(|runs| *runs = runs.saturating_sub(1));
+                self.return_turn(&record.configuration);
                 return self.blame(record, BLAME_MAX);
             }
+            RunStatus::CutShort => return self.return_turn(&record.configuration),
             RunStatus::HarnessFailure => return self.blame(record, BLAME_MAX / 2),
             _ => {}
         }
@@ -228,6 +232,13 @@ impl SearchState {
                 situations: record.situations.clone(),
                 plan: plan.clone(),
             });
+        }
+    }
+
+    /// Takes back a run of `profile` that was counted when it started.
+    fn return_turn(&mut self, profile: &str) {
+        if let Some(runs) = self.runs.get_mut(profile) {
+            *runs = runs.saturating_sub(1);
         }
     }
 

@@ -93,6 +93,12 @@ impl Summary<'_> {
         let description = text_if(medium == Medium::Markdown, self.description() + ".");
         let mut blocks = vec![Block::Note(description)];
         blocks.extend(configurations(self.ledger, self.manifest));
+        let cut_short = self.ledger.cut_short;
+        let note = format!(
+            "Not counted: {} that the time budget cut short.",
+            counted(cut_short, "run")
+        );
+        blocks.push(Block::Note(text_if(cut_short > 0, note)));
         blocks
     }
 

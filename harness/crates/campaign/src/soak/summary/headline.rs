@@ -62,6 +62,7 @@ fn result(ledger: &Ledger) -> String {
         "violation"
     };
     match (outcomes.runs, outcomes.invalid) {
+        (0, _) if ledger.cut_short > 0 => "No run was completed within the time budget".to_owned(),
         (0, _) if ledger.refused > 0 => "The system refused every scenario".to_owned(),
         (0, _) if ledger.numbered > 0 => "Only canaries were completed, and no run".to_owned(),
         (0, _) => "No run was completed".to_owned(),

@@ -56,6 +56,7 @@ impl Summary<'_> {
             ("cause", json!(headline.cause)),
             ("fix", json!(headline.fix)),
             ("system", json!(headline.system)),
+            ("cut_short", json!(ledger.cut_short)),
             ("results", json!(ledger.total.results)),
             ("workloads", json!(ledger.coverage.workloads)),
             (

@@ -81,8 +81,8 @@ pub(crate) fn progress_line(ledger: &Ledger, record: &Record) -> String {
         findings.map(|finding| format!("Finding: {}\n{}", finding.title(), finding.name));
     let finding = join(findings, "\n");
     let outcome = match &record.canary {
-        Some(canary) => canary_outcome(record, canary),
-        None => run_outcome(record),
+        Some(canary) if record.status != RunStatus::CutShort => canary_outcome(record, canary),
+        _ => run_outcome(record),
     };
     let total = format!(", {} so far", counted(ledger.violations_count, "violation"));
     let line = format!(
@@ -150,6 +150,7 @@ fn run_outcome(record: &Record) -> String {
     let name = &record.configuration;
     let outcome = match record.status {
         RunStatus::Refused => format!("{name}: not run, because its scenario is not supported"),
+        RunStatus::CutShort => format!("{name}: cut short by the time budget"),
         RunStatus::Known => format!("{name}: {} (known)", record.outcome()),
         _ => format!("{name}: {}", record.outcome()),
     };

@@ -30,7 +30,7 @@ pub use self::transport::{
 };
 use super::{HarnessError, LiveChecker, RunOutcome};
 use crate::journal::Recorder;
-use crate::session::{Command, Driver, Event, NodeIndex};
+use crate::session::{Command, Driver, Event, NodeIndex, Phase};
 use crate::system::{Instances, NodeSet};
 
 const WATCH_INTERVAL: Duration = Duration::from_millis(100);
@@ -65,6 +65,8 @@ pub struct Run<'a> {
     pub live: Option<LiveChecker>,
     /// The origin of the history's timestamps.
     pub start: Instant,
+    /// When the run is stopped, if it still injects faults.
+    pub stop_time: Option<Instant>,
     /// Displays progress.
     pub watcher: &'a mut dyn Watcher,
 }
@@ -105,6 +107,7 @@ async fn run_async(mut run: Run<'_>) -> Result<RunOutcome, HarnessError> {
         injector,
         instances: run.nodes.instances().clone(),
         start: run.start,
+        stop_time: run.stop_time,
         wake_ns: Some(0),
         stopped: false,
         end: None,
@@ -162,6 +165,7 @@ struct Runner {
     injector: Injector,
     instances: Instances,
     start: Instant,
+    stop_time: Option<Instant>,
     wake_ns: Option<u64>,
     stopped: bool,
     end: Option<Termination>,
@@ -196,6 +200,7 @@ impl Runner {
                         self.record(op, self.time_ns(Instant::now()));
                     }
                     self.stop_at_violation();
+                    self.stop_in_time();
                     self.watch(nodes, watcher);
                 }
                 () = tokio::time::sleep_until(wake.into()), if self.wake_ns.is_some() => {
@@ -239,6 +244,14 @@ impl Runner {
 
     fn stop_at_violation(&mut self) {
         if self.violation.is_some() && !self.stopped && self.end.is_none() {
+            self.stop();
+        }
+    }
+
+    /// A run whose faults are over is already doing what a stop would make it do, and stays complete.
+    fn stop_in_time(&mut self) {
+        let is_due = self.stop_time.is_some_and(|time| Instant::now() >= time);
+        if is_due && !self.stopped && self.session.phase() < Phase::Heal {
             self.stop();
         }
     }

@@ -17,4 +17,4 @@ mod tests;
 mod view;
 
 pub use agreement::{AgreedState, Agreement, PartitionState};
-pub use state::ObservedCluster;
+pub use state::{LAST_CHANCE_MS, ObservedCluster, ObservedStall};

@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use plimsoll_checkers::history::events::Stall;
+
 use super::clients::ClientProgress;
 use super::node_state::NodeState;
 use super::numbering::Numbering;
@@ -10,6 +12,18 @@ use crate::session::group::{ApplicationOrders, ApplicationReport, GroupReport, G
 use crate::session::membership::MemberEvent;
 use crate::session::node::{NodeIndex, NodeInfo};
 use crate::session::placement::Side;
+
+/// The least time that a wait gets although an earlier wait for the same thing has timed out.
+pub const LAST_CHANCE_MS: u64 = 15_000;
+
+/// A wait for the recovery that has timed out, although no fault was left.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ObservedStall {
+    /// What did not recover.
+    pub kind: Stall,
+    /// For how long it made no progress.
+    pub waited_ms: u64,
+}
 
 /// The last observed state of the nodes, the clients and the consumer group of a run.
 pub struct ObservedCluster {
@@ -29,6 +43,8 @@ pub struct ObservedCluster {
     pub open_sends: u64,
     /// Whether the scenario ended before its first fault, because the system made no progress.
     pub has_stalled_early: bool,
+    /// The stall that ended the scenario, if one did.
+    pub stall: Option<ObservedStall>,
 }
 
 impl ObservedCluster {
@@ -45,6 +61,19 @@ impl ObservedCluster {
             control: ClientControl::default(),
             open_sends: 0,
             has_stalled_early: false,
+            stall: None,
+        }
+    }
+
+    /// Returns what is left of `limit_ms` for the recovery of `kinds`. The time for which the scenario has
+    /// waited for one of them in vain counts against it, so that no limit is spent twice.
+    pub fn remaining_limit_ms(&self, kinds: &[Stall], limit_ms: u64) -> u64 {
+        match self.stall {
+            Some(stall) if kinds.contains(&stall.kind) => {
+                let least_ms = LAST_CHANCE_MS.min(limit_ms);
+                limit_ms.saturating_sub(stall.waited_ms).max(least_ms)
+            }
+            _ => limit_ms,
         }
     }
 

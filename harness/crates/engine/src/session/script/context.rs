@@ -1,10 +1,10 @@
 //! What a step can see and change, and how it reports its progress.
 
-use plimsoll_checkers::history::events::{Stall, StepOutcome};
+use plimsoll_checkers::history::events::StepOutcome;
 use plimsoll_nemesis::schedule::Timers;
 
 use crate::session::active_faults::ActiveFaults;
-use crate::session::cluster::ObservedCluster;
+use crate::session::cluster::{ObservedCluster, ObservedStall};
 use crate::session::workload_steps::WorkloadSteps;
 use crate::session::{MS, Out};
 
@@ -60,7 +60,7 @@ pub(super) struct StepFailure {
     /// Completes a sentence whose subject is the step.
     pub reason: String,
     /// What the step waited for in vain, although no fault was left.
-    pub stall: Option<Stall>,
+    pub stall: Option<ObservedStall>,
 }
 
 impl StepFailure {

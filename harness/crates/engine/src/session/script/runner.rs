@@ -189,8 +189,12 @@ impl ScriptRunner {
     fn step_failed(&mut self, number: &str, failure: StepFailure, context: &mut StepContext<'_>) {
         let StepFailure { reason, stall } = failure;
         context.cluster.has_stalled_early = stall.is_some() && context.faults.requested == 0;
+        // A caller goes on with further steps, during which the system may recover.
+        if !self.is_open() {
+            context.cluster.stall = stall;
+        }
         let reason = format!("{} {reason}", self.step_name(number));
-        self.fail(reason, stall, context.out);
+        self.fail(reason, stall.map(|stall| stall.kind), context.out);
     }
 
     /// Answers the caller's step if it is complete. Returns a time to run again if it needs more steps.

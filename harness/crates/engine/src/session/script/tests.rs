@@ -55,7 +55,7 @@ impl Stepper {
             Ok(Progress::Done(_)) => State::Done,
             Ok(Progress::WaitsUntilNs(_)) => State::Waiting,
             Err(failure) => {
-                self.stall = failure.stall;
+                self.stall = failure.stall.map(|stall| stall.kind);
                 State::Failed
             }
         }
@@ -417,4 +417,17 @@ fn a_close_that_a_fault_holds_up_does_not_end_the_scenario() {
     let states = [0, CLOSE_MS_MAX].map(|ms| stepper.run(&close, &mut cluster, ms * MS));
     assert_eq!(states, [State::Waiting, State::Done]);
     assert_eq!(cluster.control.stage, ClientStage::Closing);
+}
+
+#[test]
+fn the_time_of_a_stall_counts_against_later_limits_for_the_same_thing() {
+    let mut run = ScriptedRun::new([Action::Wait(Wait::new(Condition::IsrFull))]);
+    let limits = |run: &ScriptedRun, kind| {
+        [90_000, 61_000, 4_000].map(|limit_ms| run.cluster.remaining_limit_ms(&[kind], limit_ms))
+    };
+    run.advance(5_000);
+    assert_eq!(limits(&run, Stall::Cluster), [90_000, 61_000, 4_000]);
+    run.advance(5_000 + TIMEOUT_MARGIN_MS);
+    assert_eq!(limits(&run, Stall::Cluster), [30_000, 15_000, 4_000]);
+    assert_eq!(limits(&run, Stall::Consumers), [90_000, 61_000, 4_000]);
 }

@@ -11,6 +11,7 @@ use super::context::{Progress, StepContext, StepFailure};
 use super::injections::Injections;
 use super::names::Names;
 use crate::session::MS;
+use crate::session::cluster::ObservedStall;
 use crate::session::condition::ConditionContext;
 use crate::session::instance_watch::InstanceWatch;
 
@@ -92,7 +93,10 @@ impl Waiting {
         let is_stall = context.faults.by_id.is_empty() && awaits_recovery(wait);
         Err(StepFailure {
             reason: format!("timed out after {seconds:.1} s waiting for {awaited}: {state}"),
-            stall: is_stall.then(|| suspect(&wait.condition, &observed)),
+            stall: is_stall.then(|| ObservedStall {
+                kind: suspect(&wait.condition, &observed),
+                waited_ms: timeout_ms,
+            }),
         })
     }
 

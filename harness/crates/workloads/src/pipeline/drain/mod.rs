@@ -14,7 +14,7 @@ mod status;
 use std::time::Duration;
 
 use anyhow::Result;
-use plimsoll_checkers::history::events::Settled;
+use plimsoll_checkers::history::events::{Settled, Stall};
 use plimsoll_checkers::history::pipeline::{
     ControlRuns, Drain, EndOffsets, GroupState, Observation, Offsets,
 };
@@ -38,7 +38,10 @@ const CLOSE_LIMIT: Duration = Duration::from_secs(35);
 /// Waits for the cluster and then for the subject, and records both results.
 pub(super) async fn run(cx: &PipelineContext, feeder: &mut Feeder) -> Result<()> {
     let start = Instant::now();
-    let settled = timeout(cx.settle_limit(), settle(cx, feeder)).await.is_ok();
+    // The feeder is the only producer that a scenario waits for.
+    let limit = cx.remaining_limit(&[Stall::Cluster, Stall::Producer]).await;
+    let settled = timeout(limit, settle(cx, feeder)).await.is_ok();
+    cx.observed.borrow_mut().is_unsettled = !settled;
     cx.tasks.record(Settled::new(settled).to_op());
     let mut commits = CommitWatch::new(cx);
     let result = if !settled {
@@ -149,7 +152,11 @@ async fn await_subject(
                 (DrainResult::Drained, OutputState::Incomplete(missing)) => {
                     restart::run(cx, feeder, missing).await
                 }
-                (result, _) => Ok(result),
+                (DrainResult::Drained, _) => Ok(DrainResult::Drained),
+                (result, _) => {
+                    cx.observed.borrow_mut().stuck_for = status.stuck_for();
+                    Ok(result)
+                }
             };
         }
     }
@@ -236,10 +243,13 @@ struct Wait {
     position: Position,
     /// When `position` last changed.
     last_change: Instant,
+    /// When the subject last got further in its input.
+    last_consumption: Instant,
     /// When the group was last seen rebalancing.
     last_rebalance: Instant,
     output: OutputState,
     has_stalled_early: bool,
+    stuck_limit: Option<Duration>,
 }
 
 impl Wait {
@@ -249,16 +259,21 @@ impl Wait {
             start,
             position: Position::default(),
             last_change: start,
+            last_consumption: start,
             last_rebalance: start,
             output: OutputState::Unread,
             has_stalled_early: cx
                 .tasks
                 .with_cluster(|cluster| cluster.has_stalled_early)
                 .await,
+            stuck_limit: stuck_limit(cx).await,
         }
     }
 
     fn update(&mut self, cx: &PipelineContext, position: Position) {
+        if position.consumed != self.position.consumed {
+            self.last_consumption = Instant::now();
+        }
         if !position.is_still(&self.position) {
             self.position = position;
             self.last_change = Instant::now();
@@ -275,6 +290,8 @@ impl Wait {
         Status {
             waited: self.start.elapsed(),
             quiet: self.last_change.elapsed(),
+            since_consumption: self.last_consumption.elapsed(),
+            stuck_limit: self.stuck_limit,
             since_rebalance: self.last_rebalance.elapsed(),
             lag: self.awaited_inputs(cx, feeder, commits),
             has_open_transactions: cx.has_open_transactions(),
@@ -326,6 +343,15 @@ impl Wait {
             }
         }
     }
+}
+
+/// Returns how much longer to wait for members that the scenario has already waited for in vain.
+///
+/// An application gets the whole limit, because it may commit rarely or never.
+async fn stuck_limit(cx: &PipelineContext) -> Option<Duration> {
+    let remaining = cx.remaining_limit(&[Stall::Consumers]).await;
+    let has_stalled = remaining < cx.settle_limit();
+    (has_stalled && cx.subject.always_commits()).then(|| remaining.max(cx.subject.stuck_limit()))
 }
 
 /// Returns whether records pass through other topics on their way to the output.

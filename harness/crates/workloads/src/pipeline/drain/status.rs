@@ -23,6 +23,11 @@ pub(super) struct Status {
     pub waited: Duration,
     /// The time since the subject last consumed or wrote anything.
     pub quiet: Duration,
+    /// The time since it last got further in its input.
+    pub since_consumption: Duration,
+    /// After a stall, how long it may be [stuck](Self::stuck_for). Outputs do not count then, because
+    /// transactions that fail forever write them too.
+    pub stuck_limit: Option<Duration>,
     /// The time since the group was rebalancing.
     pub since_rebalance: Duration,
     /// The number of inputs that it has not consumed.
@@ -66,6 +71,11 @@ impl Status {
         self.quiet.min(self.since_rebalance)
     }
 
+    /// Returns how long the subject has consumed nothing in a stable group.
+    pub fn stuck_for(&self) -> Duration {
+        self.since_consumption.min(self.since_rebalance)
+    }
+
     fn is_caught_up(&self) -> bool {
         self.lag == 0 && !self.has_open_transactions
     }
@@ -88,6 +98,12 @@ impl Status {
 
     fn has_time_left(&self, settle_limit: Duration) -> bool {
         let quiet_limit = self.quiet_limit(settle_limit);
+        if let Some(limit) = self.stuck_limit
+            && self.lag > 0
+            && (self.stuck_for() >= limit || self.since_consumption >= quiet_limit)
+        {
+            return false;
+        }
         let total_limit = if self.has_stalled_early {
             quiet_limit
         } else {
@@ -184,6 +200,25 @@ mod tests {
                 status.has_stalled_early = true;
             };
             assert_eq!(decide(1, edit), expected);
+        }
+    }
+
+    #[test]
+    fn after_a_stall_only_consumption_extends_the_wait() {
+        for (lag, since_consumption_s, since_rebalance_s, expected) in [
+            (1, 22, 100, None),
+            (1, 23, 100, Some(false)),
+            (0, 23, 100, None),
+            (1, 89, 1, None),
+            (1, 90, 1, Some(false)),
+        ] {
+            let edit = |status: &mut Status| {
+                status.lag = lag;
+                status.stuck_limit = Some(Duration::from_secs(23));
+                status.since_consumption = Duration::from_secs(since_consumption_s);
+                status.since_rebalance = Duration::from_secs(since_rebalance_s);
+            };
+            assert_eq!(decide(1, edit), expected, "{since_consumption_s}");
         }
     }
 
