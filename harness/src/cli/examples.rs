@@ -6,7 +6,7 @@ use crate::exit::Exit;
 pub const EXIT_CODES: [(Exit, &str); 6] = [
     (
         Exit::Valid,
-        "passed, or found only what is permitted, or only known or unconfirmed findings",
+        "passed, or found only what is permitted, accepted or unconfirmed",
     ),
     (
         Exit::Violation,

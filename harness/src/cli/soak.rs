@@ -24,11 +24,11 @@ pub struct SoakArgs {
     /// bug, do not.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     runs: Option<u64>,
-    /// Number of runs at a time
+    /// The most runs at a time that have a cluster of their own
     ///
-    /// The default is half of the cores, or all of them with --simulate. Generated scenarios mostly wait,
-    /// so on two or more cores at least 2 run at a time, or 4 on NATS or the built-in broker without
-    /// --client java. Those of an application or a compose cluster run one at a time.
+    /// The default is half of the cores, or all of them with --simulate. Generated scenarios without --client
+    /// mostly wait, so on two or more cores at least 2 run at a time, or 4 on NATS or the built-in broker.
+    /// Those of an application or a compose cluster run one at a time. Tiny runs use the CPU time that is left.
     #[arg(long, value_name = "N", value_parser = count_up_to(256))]
     jobs: Option<usize>,
     /// Do not fail for the findings in this directory, which `plimsoll accept` writes

@@ -37,6 +37,7 @@ fn sending() -> Run {
     let mut run = member();
     run.run.header = serde_json::from_value(header).unwrap();
     run.run.ops.clear();
+    run.log.requests.clear();
     run.limited(LIMITS).send(1, OpType::Invoke)
 }
 

@@ -237,10 +237,7 @@ impl<'a> Admin<'a> {
     ///
     /// # Errors
     /// If the run is interrupted, a node exits, or the broker does not list its topics.
-    pub fn delete_topics(
-        &mut self,
-        is_obsolete: impl Fn(&str) -> bool,
-    ) -> Result<(), AdminError> {
+    pub fn delete_topics(&mut self, is_obsolete: impl Fn(&str) -> bool) -> Result<(), AdminError> {
         let listed = self.call_optional(0, &Request::Cluster { topics: true })?;
         let Some(Response::Cluster(cluster)) = listed else {
             return Err(self.failure(0, "the broker does not list its topics".to_owned()));

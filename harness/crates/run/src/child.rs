@@ -88,7 +88,7 @@ impl Child {
     fn run(
         &self,
         mut command: Command,
-        interrupted: &AtomicBool,
+        is_canceled: &dyn Fn() -> bool,
         on_result: &mut dyn FnMut(RunResult),
     ) -> anyhow::Result<u64> {
         let mut results = Results {
@@ -129,7 +129,7 @@ impl Child {
                 None if self.deadline.is_some_and(Deadline::is_overdue) => {
                     "it did not stop in time after the time budget had ended".to_owned()
                 }
-                None if interrupted.load(Ordering::Relaxed) => "interrupted".to_owned(),
+                None if is_canceled() => "interrupted".to_owned(),
                 None => {
                     std::thread::sleep(POLL_INTERVAL);
                     continue;
@@ -140,7 +140,7 @@ impl Child {
             break (problem, reap(pid, true)?.map_or(0, |(_, kib)| kib));
         };
         let mut reason = problem;
-        if !interrupted.load(Ordering::Relaxed) {
+        if !is_canceled() {
             reason.extend(self.keep_log());
         }
         on_result(RunResult::Failed(reason, Vec::new()));
@@ -153,7 +153,8 @@ impl Child {
     /// If the child cannot be started or observed.
     pub fn run_one(&self, command: Command, interrupted: &AtomicBool) -> anyhow::Result<RunResult> {
         let mut first = None;
-        self.run(command, interrupted, &mut |message| {
+        let is_canceled = || interrupted.load(Ordering::Relaxed);
+        self.run(command, &is_canceled, &mut |message| {
             _ = first.get_or_insert(message)
         })?;
         first.context("the run has no result")
@@ -208,7 +209,13 @@ pub fn child_spec(given: &Overrides, out: &Path) -> anyhow::Result<RunSpec> {
 
 /// Runs the tests of `job` in a child, and calls `on_result` as each ends. A child that cannot start is a
 /// failed result. Returns the peak resident set size of the largest process, in KiB.
-pub fn run_job(job: Job, interrupted: &AtomicBool, on_result: &mut dyn FnMut(RunResult)) -> u64 {
+///
+/// The child is killed as soon as `is_canceled` returns true.
+pub fn run_job(
+    job: Job,
+    is_canceled: &dyn Fn() -> bool,
+    on_result: &mut dyn FnMut(RunResult),
+) -> u64 {
     // The user may have started the project since the campaign checked it. That is not a usage error,
     // which a soak would take for an unsupported scenario and skip.
     if let Some(first) = job.tests.first()
@@ -217,7 +224,7 @@ pub fn run_job(job: Job, interrupted: &AtomicBool, on_result: &mut dyn FnMut(Run
         on_result(RunResult::Failed(error.to_string(), Vec::new()));
         return 0;
     }
-    let ran = Child::new(job).and_then(|child| child.run(child.command()?, interrupted, on_result));
+    let ran = Child::new(job).and_then(|child| child.run(child.command()?, is_canceled, on_result));
     ran.unwrap_or_else(|error| {
         on_result(RunResult::from_error(&error));
         0

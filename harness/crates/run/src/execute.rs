@@ -108,7 +108,9 @@ pub fn can_share_cluster(first: &RunSpec, next: &RunSpec) -> bool {
             Some(scenario) if !cluster.is_discovered => cluster_options(&scenario.options),
             _ => Overrides::default(),
         };
-        scripted.with_all(spec.given()).without(&PER_TOPIC)
+        // Options are compared in order, and a scenario must not change that of the given ones.
+        let ordered = spec.given().clone().with_all(&scripted);
+        ordered.with_all(spec.given()).without(&PER_TOPIC)
     };
     let is_inherited = |key: &Key| first.is_set(*key) && !next.is_set(*key);
     // Only a cluster that was started for a consumer with a rack has a replica selector.

@@ -3,6 +3,7 @@
 mod libraries;
 mod order;
 mod shared_jvm;
+mod tiny_runs;
 mod traffic;
 
 use std::os::unix::fs::PermissionsExt;

@@ -239,7 +239,9 @@ impl<'f, 'h> StallFinder<'f, 'h> {
             Some(owner) => format!("nothing disturbed its owner, {owner}"),
             None => "it had no owner, although nothing disturbed the group".to_owned(),
         };
-        let end = plateau.moved_ns.map_or("the end of the run".to_owned(), seconds);
+        let end = plateau
+            .moved_ns
+            .map_or("the end of the run".to_owned(), seconds);
         let message = format!(
             "{} was stuck at offset {} until {end}. From {} to {}, {ownership}.{}",
             plateau.partition,

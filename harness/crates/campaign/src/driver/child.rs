@@ -1,7 +1,7 @@
 //! Runs a campaign's tests in child processes.
 
 use std::path::Path;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::anyhow;
 use plimsoll_checkers::StoredVerdict;
@@ -63,7 +63,9 @@ pub fn run_child<T: Serialize + DeserializeOwned>(
     interrupted: &AtomicBool,
 ) -> ChildRun<T> {
     match child_spec(given, out) {
-        Ok(spec) => run_child_job(Job::new(vec![spec]), interrupted),
+        Ok(spec) => run_child_job(Job::new(vec![spec]), &|| {
+            interrupted.load(Ordering::Relaxed)
+        }),
         Err(error) => ChildRun::failed(&error),
     }
 }
@@ -71,10 +73,10 @@ pub fn run_child<T: Serialize + DeserializeOwned>(
 /// Like [`run_child`], for a `job` with one test.
 pub(crate) fn run_child_job<T: Serialize + DeserializeOwned>(
     job: Job,
-    interrupted: &AtomicBool,
+    is_canceled: &dyn Fn() -> bool,
 ) -> ChildRun<T> {
     let mut results = Vec::new();
-    let max_rss_kib = run_job(job, interrupted, &mut |result| results.push(result));
+    let max_rss_kib = run_job(job, is_canceled, &mut |result| results.push(result));
     // A further result is about the cleanup, which does not change the verdict.
     let child = match results.into_iter().next() {
         Some(result) => ChildRun::new(result),

@@ -106,7 +106,8 @@ impl<K: Clone> Series<K> {
         let mut previous_end = Instant::now();
         let mut activities = self.names.iter().map(|name| progress::running(name));
         let mut running = activities.next();
-        run_job(Job::new(self.specs), interrupted, &mut |result| {
+        let is_canceled = || interrupted.load(Ordering::Relaxed);
+        run_job(Job::new(self.specs), &is_canceled, &mut |result| {
             running = activities.next();
             if let Some(key) = keys.next() {
                 let wall_ms = millis(previous_end.elapsed());

@@ -1,16 +1,14 @@
 //! Decides how many runs the machine carries at once.
 //!
 //! The cost of a run depends on the system, the library and what else the machine does, so it is not
-//! predicted. The soak counts the threads that are ready to run, and adapts to that.
+//! predicted. The soak measures the load, and adapts to that.
 
-use std::time::Duration;
+use super::load::Load;
 
-/// How often the limits are adapted. It is about as long as a tiny run, so a change has shown by then.
-pub(crate) const PERIOD: Duration = Duration::from_secs(2);
-/// With more runnable threads for each core, a further run adds only delay.
-const SATURATED: f64 = 3.0;
-/// With more, requests are so late that timers expire although no fault is in force.
-const OVERLOADED: f64 = 6.0;
+/// With less idle time, a further run adds only delay.
+const IDLE_SHARE_MIN: f64 = 0.05;
+/// With no idle time and more threads for each core, requests are so late that timers expire without a fault.
+const THREADS_PER_CORE_MAX: f64 = 6.0;
 /// The periods in a row after which the number of clusters changes. Starting a cluster takes fewer.
 const PATIENCE: u32 = 15;
 
@@ -46,18 +44,14 @@ impl Slots {
         self.running >= self.limit
     }
 
-    /// The step grows with the limit, so that a large machine gets to its limit as soon as a small one.
-    fn step(&self) -> usize {
-        self.limit.div_ceil(6)
+    fn set_limit(&mut self, limit: usize) {
+        self.limit = limit.clamp(self.min, self.max);
     }
+}
 
-    fn grow(&mut self) {
-        self.limit = (self.limit + self.step()).min(self.max);
-    }
-
-    fn shrink(&mut self) {
-        self.limit = (self.limit - self.step()).max(self.min);
-    }
+/// Returns by how much a number of `jobs` changes at once. A large machine thus adapts as fast as a small one.
+fn step(jobs: usize) -> usize {
+    jobs.div_ceil(4)
 }
 
 /// The limits of a soak, and how much of them is in use.
@@ -110,15 +104,23 @@ impl Capacity {
         self.slots(lane).running -= 1;
     }
 
-    /// Adapts the limits to a period's mean `load`, in runnable threads for each core. Returns a sentence if the
-    /// user should know of it.
-    pub(crate) fn adapt(&mut self, load: f64) -> Option<String> {
-        if load > SATURATED {
-            self.tiny.shrink();
-        } else if self.tiny.is_full() {
-            self.tiny.grow();
+    /// Adapts the limits to the `load` of a period. Returns a sentence if the user should know of it.
+    pub(crate) fn adapt(&mut self, load: Load) -> Option<String> {
+        let is_saturated = load.idle_share < IDLE_SHARE_MIN;
+        let is_overloaded = is_saturated && load.threads_per_core > THREADS_PER_CORE_MAX;
+        // The load is that of the runs in progress, which may be more or fewer than the limit.
+        let running = self.tiny.running;
+        if is_overloaded {
+            self.tiny.set_limit(running - step(running));
+        } else if is_saturated {
+            self.tiny.set_limit(running);
+        } else {
+            self.tiny.set_limit(running + step(running));
         }
-        let is_overloaded = load > OVERLOADED;
+        self.adapt_clusters(is_overloaded, load)
+    }
+
+    fn adapt_clusters(&mut self, is_overloaded: bool, load: Load) -> Option<String> {
         if is_overloaded != self.is_overloaded {
             (self.is_overloaded, self.streak) = (is_overloaded, 0);
         }
@@ -128,23 +130,29 @@ impl Capacity {
         }
         let before = self.clusters.limit;
         if is_overloaded {
-            self.clusters.shrink();
+            self.clusters.set_limit(before - step(before));
         } else if self.streak >= 4 * PATIENCE {
             // Growing is slower, because the smaller limit may be why the overload has ended.
-            self.clusters.grow();
+            self.clusters.set_limit(before + step(before));
         }
-        self.describe(before, load)
+        self.describe(before, load.threads_per_core)
     }
 
-    fn describe(&self, limit_before: usize, load: f64) -> Option<String> {
+    fn describe(&self, limit_before: usize, threads_per_core: f64) -> Option<String> {
         let (limit, max) = (self.clusters.limit, self.clusters.max);
-        let overload = format!("the machine is overloaded, with {load:.0} threads competing for each core");
+        let overload = format!(
+            "the machine is overloaded, with {threads_per_core:.0} threads competing for each core"
+        );
         if limit < limit_before {
             Some(format!("{overload}; running {limit} of {max} jobs"))
         } else if limit > limit_before {
-            Some(format!("the overload has ended; running {limit} of {max} jobs"))
+            Some(format!(
+                "the overload has ended; running {limit} of {max} jobs"
+            ))
         } else if self.is_overloaded && self.streak == PATIENCE {
-            Some(format!("{overload}, although the soak runs as little as it can"))
+            Some(format!(
+                "{overload}, although the soak runs as little as it can"
+            ))
         } else {
             None
         }
@@ -154,6 +162,20 @@ impl Capacity {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// Many threads that sleep at once still count as runnable.
+    const IDLE: Load = Load {
+        idle_share: 0.4,
+        threads_per_core: 7.0,
+    };
+    const BUSY: Load = Load {
+        idle_share: 0.0,
+        threads_per_core: 4.0,
+    };
+    const OVERLOADED: Load = Load {
+        idle_share: 0.0,
+        threads_per_core: 9.0,
+    };
 
     /// Starts as many jobs as there is room for, and returns the numbers of clusters and of tiny runs.
     fn room(capacity: &mut Capacity) -> [usize; 2] {
@@ -167,7 +189,7 @@ mod tests {
     }
 
     /// Keeps the lanes full for `periods` with this `load`, and returns the messages.
-    fn pass(capacity: &mut Capacity, periods: u32, load: f64) -> Vec<String> {
+    fn pass(capacity: &mut Capacity, periods: u32, load: Load) -> Vec<String> {
         let period = |_| {
             room(capacity);
             capacity.adapt(load)
@@ -176,25 +198,39 @@ mod tests {
     }
 
     #[test]
-    fn tiny_runs_fill_an_idle_machine_and_yield_on_a_saturated_one() {
+    fn tiny_runs_fill_an_idle_machine_and_yield_on_an_overloaded_one() {
         let mut capacity = Capacity::new(2, 48);
         assert_eq!(room(&mut capacity), [2, 12]);
-        assert!(pass(&mut capacity, 100, 1.0).is_empty());
+        assert!(pass(&mut capacity, 100, IDLE).is_empty());
         assert_eq!(room(&mut capacity), [2, 48]);
-        assert!(pass(&mut capacity, 100, 4.0).is_empty());
+        assert!(pass(&mut capacity, 100, BUSY).is_empty());
+        assert_eq!(room(&mut capacity), [2, 48]);
+        assert!(pass(&mut capacity, PATIENCE - 1, OVERLOADED).is_empty());
         assert_eq!(room(&mut capacity), [2, 2]);
+    }
+
+    #[test]
+    fn an_overload_does_not_lower_the_limit_again_before_runs_have_ended() {
+        let mut capacity = Capacity::new(1, 48);
+        assert_eq!(room(&mut capacity), [1, 12]);
+        for _ in 0..10 {
+            capacity.adapt(OVERLOADED);
+        }
+        assert_eq!(room(&mut capacity), [1, 9]);
     }
 
     #[test]
     fn a_lasting_overload_reduces_the_clusters_until_it_is_long_over() {
         let mut capacity = Capacity::new(2, 0);
         assert_eq!(
-            pass(&mut capacity, 100, 9.0),
-            ["the machine is overloaded, with 9 threads competing for each core; running 1 of 2 jobs"]
+            pass(&mut capacity, 100, OVERLOADED),
+            [
+                "the machine is overloaded, with 9 threads competing for each core; running 1 of 2 jobs"
+            ]
         );
-        assert!(pass(&mut capacity, PATIENCE, 1.0).is_empty());
+        assert!(pass(&mut capacity, PATIENCE, IDLE).is_empty());
         assert_eq!(room(&mut capacity), [1, 0]);
-        assert_eq!(pass(&mut capacity, 100, 1.0).len(), 1);
+        assert_eq!(pass(&mut capacity, 100, IDLE).len(), 1);
         assert_eq!(room(&mut capacity), [2, 0]);
     }
 
@@ -202,14 +238,14 @@ mod tests {
     fn the_start_of_a_cluster_is_no_overload() {
         let mut capacity = Capacity::new(2, 0);
         for _ in 0..10 {
-            assert!(pass(&mut capacity, PATIENCE - 1, 9.0).is_empty());
-            assert!(pass(&mut capacity, 1, 2.0).is_empty());
+            assert!(pass(&mut capacity, PATIENCE - 1, OVERLOADED).is_empty());
+            assert!(pass(&mut capacity, 1, BUSY).is_empty());
         }
     }
 
     #[test]
     fn an_overload_that_the_soak_cannot_reduce_is_mentioned_once() {
-        let messages = pass(&mut Capacity::new(1, 8), 100, 9.0);
+        let messages = pass(&mut Capacity::new(1, 8), 100, OVERLOADED);
         assert_eq!(messages.len(), 1);
         assert!(messages[0].ends_with("as little as it can"), "{messages:?}");
     }

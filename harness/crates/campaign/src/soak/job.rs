@@ -162,6 +162,7 @@ impl<'a> Job<'a> {
             wall_ms: millis(duration),
             started_utc: humantime::format_rfc3339_seconds(started).to_string(),
             replay: self.run_overrides(soak_dir).replay_command(self.seed),
+            is_tiny: self.plan.as_ref().is_some_and(|plan| plan.is_tiny),
             part_labels: parts.map(|part| part.label.clone()).collect(),
             needs: self.plan.iter().flat_map(Plan::needs).collect(),
             plan: self.plan.clone(),

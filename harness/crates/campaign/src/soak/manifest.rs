@@ -122,7 +122,8 @@ impl SoakOptions {
         match source {
             Source::Test | Source::Generated if test.simulate => default_jobs(true),
             Source::Generated if is_shared => 1,
-            Source::Generated => {
+            // The tiny runs of a library need the rest of the machine.
+            Source::Generated if !test.client.is_library() => {
                 default_jobs(false).max(default_jobs(true).min(2) * runs_per_core(&test))
             }
             _ => default_jobs(false),
@@ -152,12 +153,11 @@ pub fn with_search_defaults(given: &Overrides) -> Overrides {
 
 /// Generated scenarios spend most of their time waiting, unless they start JVMs or unknown programs.
 fn runs_per_core(test: &Options) -> usize {
-    let is_light = test.system.properties.is_light;
-    let has_light_client = match test.client.bundled() {
-        Some(library) => library != Library::Java,
-        None => !test.client.is_library(),
-    };
-    if is_light && has_light_client { 2 } else { 1 }
+    if test.system.properties.is_light {
+        2
+    } else {
+        1
+    }
 }
 
 /// The contents of `soak-plan.json`. See [`SoakOptions`] for the fields.
@@ -363,7 +363,6 @@ pub(super) mod tests {
     #[test]
     fn only_runs_without_a_jvm_share_a_core() {
         let runs = |options: &str| runs_per_core(&options.parse::<Overrides>().unwrap().options());
-        assert_eq!(["system=nats", "client=franz-go"].map(runs), [2, 2]);
-        assert_eq!(["system=kafka", "client=java"].map(runs), [1, 1]);
+        assert_eq!(["system=nats", "system=kafka"].map(runs), [2, 1]);
     }
 }

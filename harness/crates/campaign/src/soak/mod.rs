@@ -10,6 +10,7 @@
 mod accept;
 mod batch;
 mod budget;
+mod capacity;
 mod client_log;
 mod combination;
 mod conclusion;
@@ -22,6 +23,7 @@ mod install;
 mod job;
 mod junit;
 mod ledger;
+mod load;
 mod losses;
 mod manifest;
 mod memory;
@@ -31,9 +33,11 @@ mod record;
 mod retention;
 mod run_order;
 mod runner;
+mod scheduler;
 mod search;
 mod series;
 mod shared_cluster;
+mod shared_servers;
 mod strategy;
 mod suite;
 mod summary;
@@ -47,6 +51,7 @@ use plimsoll_report::progress::Activity;
 use plimsoll_report::text::text_if;
 
 pub use self::accept::accept;
+use self::capacity::Capacity;
 use self::conclusion::Phase;
 pub(crate) use self::generate::StoredCorpus;
 pub(crate) use self::index::index_entry;
@@ -61,7 +66,7 @@ use self::strategy::SoakStrategy;
 pub(crate) use self::summary::summarize_log;
 
 pub use self::suite::{SUITE_KEYS, Suite};
-use crate::driver::{Campaign, Manifest, Pool};
+use crate::driver::{Campaign, Manifest};
 
 /// Starts or resumes a soak, and writes its summaries.
 ///
@@ -82,14 +87,17 @@ pub fn run(options: &SoakOptions) -> anyhow::Result<Exit> {
         search = Some(Search::new(dir, &given)?);
     }
     let mut strategy = SoakStrategy::load(&suite, dir)?;
+    let tiny_runs_max = search.as_ref().map_or(0, Search::tiny_runs_max);
     strategy.search = search;
     strategy.activity = Some(activity);
-    print_banner(dir, &suite, &strategy.ledger);
+    print_banner(dir, &suite, &strategy.ledger, tiny_runs_max);
     strategy.save(Phase::Running)?;
 
     let runner = Runner::new(dir, interrupted, strategy.budget_end.clone());
-    let pool = Pool::new(dir.manifest.jobs, interrupted);
-    pool.run(&mut strategy, &|task, report| task.execute(&runner, report))?;
+    let capacity = Capacity::new(dir.manifest.jobs, tiny_runs_max);
+    scheduler::run(&mut strategy, capacity, &runner)?;
+    // The shared servers have their files among those of the runs in progress.
+    drop(runner);
 
     retention::reset(dir.path())?;
     let phase = if campaign.is_interrupted() {
@@ -136,7 +144,7 @@ fn open(options: &SoakOptions) -> anyhow::Result<SoakDir> {
     manifest.create_dir(&test.out)
 }
 
-fn print_banner(dir: &SoakDir, suite: &Suite, ledger: &ledger::Ledger) {
+fn print_banner(dir: &SoakDir, suite: &Suite, ledger: &ledger::Ledger, tiny_runs_max: usize) {
     let manifest = &dir.manifest;
     let completed = ledger.total.outcomes.runs;
     let title = text_if(!suite.title.is_empty(), format!(" ({})", suite.title));
@@ -168,10 +176,14 @@ fn print_banner(dir: &SoakDir, suite: &Suite, ledger: &ledger::Ledger) {
         counted(suite.configurations.len() as u64, "configuration")
     );
     say!(
-        "soak: {}seed {}, {} at a time",
+        "soak: {}seed {}, {} at a time{}",
         text_if(manifest.source == Source::Suite, configurations),
         manifest.seed,
-        manifest.jobs
+        manifest.jobs,
+        text_if(
+            tiny_runs_max > 0,
+            format!(", and up to {tiny_runs_max} tiny runs on one broker")
+        ),
     );
     if !manifest.accepted.is_empty() {
         let findings = counted(manifest.accepted.len() as u64, "accepted finding");

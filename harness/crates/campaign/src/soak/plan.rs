@@ -1,6 +1,6 @@
 //! A generated scenario, in the parts from which the search has built it.
 
-use plimsoll_nemesis::schedule::script::{Step, starts_clients};
+use plimsoll_nemesis::schedule::script::Step;
 use plimsoll_spec::options::Overrides;
 use plimsoll_spec::scenario::{Scenario, parse_steps, step_table};
 use serde::de::Error;
@@ -35,6 +35,9 @@ pub(crate) fn read_steps<'de, D: Deserializer<'de>>(
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Plan {
     pub profile: String,
+    /// Whether the run needs only one broker that never fails, which it can share with others.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_tiny: bool,
     /// The options that were varied. None of them is one that the user gave.
     pub settings: Overrides,
     pub parts: Vec<ScenarioPart>,
@@ -43,12 +46,6 @@ pub(crate) struct Plan {
 impl Plan {
     pub(crate) fn steps(&self) -> impl Iterator<Item = &Step> {
         self.parts.iter().flat_map(|part| &part.steps)
-    }
-
-    /// Returns whether the run needs only one broker that never fails, which it can share with others. Only
-    /// such a plan starts its clients itself.
-    pub(crate) fn is_tiny(&self) -> bool {
-        self.parts.iter().any(|part| starts_clients(&part.steps))
     }
 
     /// Returns the scenario file.

@@ -195,6 +195,9 @@ pub(crate) struct Record {
     /// The time from the scenario's first action until the cluster had recovered from its last.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub scenario_ms: Option<u64>,
+    /// Whether the run shared its broker with others.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_tiny: bool,
     /// The labels of a generated scenario's parts.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub part_labels: Vec<String>,
@@ -306,11 +309,6 @@ impl Record {
     /// Returns the result of a run. One without a verdict has no page, and counts as a harness failure.
     pub(crate) fn outcome(&self) -> Outcome {
         self.result.unwrap_or(Outcome::HarnessFailed)
-    }
-
-    /// Returns whether it has the scenario of a tiny run.
-    pub(crate) fn is_tiny(&self) -> bool {
-        self.plan.as_ref().is_some_and(Plan::is_tiny)
     }
 
     /// Returns all that is known about why the run did not pass.

@@ -23,7 +23,9 @@ use super::findings::{SignatureInputs, already_tested};
 use super::losses::LossSummary;
 use super::manifest::{SoakDir, Source};
 use super::record::{Record, RunStatus, ViolationSteps};
-use crate::driver::{ChildRun, SimulatedTest, run_child_job};
+use super::retention::RUNNING;
+use super::shared_servers::SharedServers;
+use crate::driver::{ChildRun, SimulatedTest};
 
 /// The anomalies that are complete at the last event that they cite. Others may cite only the writes of
 /// records that a later fault lost, or the start of a stall.
@@ -45,6 +47,7 @@ pub(crate) struct Runner<'a> {
     pub dir: &'a SoakDir,
     pub interrupted: &'a AtomicBool,
     pub budget_end: BudgetEnd,
+    servers: SharedServers,
     /// The test of a soak that repeats one.
     repeated: OnceLock<Option<SimulatedTest>>,
 }
@@ -59,6 +62,7 @@ impl<'a> Runner<'a> {
             dir,
             interrupted,
             budget_end,
+            servers: SharedServers::new(&dir.path().join(RUNNING)),
             repeated: OnceLock::new(),
         }
     }
@@ -98,7 +102,7 @@ impl<'a> Runner<'a> {
             Ok(spec) => {
                 let mut job = Job::new(vec![spec]);
                 job.deadline = deadline;
-                run_child_job(job, self.interrupted)
+                self.servers.run(job, self.interrupted)
             }
             Err(error) => ChildRun::failed(&error),
         };

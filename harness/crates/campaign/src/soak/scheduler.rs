@@ -1,15 +1,15 @@
 //! Starts the tasks of a soak as the machine has room for them.
 
 use std::sync::Mutex;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use plimsoll_engine::mutex::lock;
-use procfs_core::{CpuInfo, FromRead, LoadAverage};
 
-use super::capacity::{Capacity, Lane, PERIOD};
+use super::capacity::{Capacity, Lane};
+use super::load::LoadMeter;
 use super::runner::Runner;
 use super::strategy::{FinishedTask, SoakStrategy, Task};
-use crate::driver::{Pool, Strategy, default_jobs};
+use crate::driver::{Pool, Strategy};
 
 /// The time between two looks for room. The load is sampled as often.
 const WAIT: Duration = Duration::from_millis(25);
@@ -49,7 +49,7 @@ pub(crate) fn run(
     let mut scheduler = Scheduler {
         strategy,
         capacity,
-        load: is_real.then(LoadMeter::new),
+        load: is_real.then(LoadMeter::default),
     };
     // Idle workers take turns, so that dozens of them cost no more than one.
     let turn = Mutex::new(());
@@ -96,39 +96,5 @@ impl<'a> Strategy for Scheduler<'_, 'a> {
             }
         }
         Ok(())
-    }
-}
-
-/// Averages the number of runnable threads for each core. The kernel's own average spans a minute, which
-/// is too slow.
-struct LoadMeter {
-    /// Those of the machine, because the threads are also counted for the whole machine.
-    cores: usize,
-    period_start: Instant,
-    samples: Vec<u32>,
-}
-
-impl LoadMeter {
-    fn new() -> Self {
-        let cores = CpuInfo::from_file("/proc/cpuinfo").map(|info| info.num_cores());
-        Self {
-            cores: cores.unwrap_or(0).max(default_jobs(true)),
-            period_start: Instant::now(),
-            samples: Vec::new(),
-        }
-    }
-
-    /// Takes a sample. At the end of a period, returns its mean, unless the kernel does not tell.
-    fn sample(&mut self) -> Option<f64> {
-        let runnable = LoadAverage::from_file("/proc/loadavg").ok()?.cur;
-        // One of them is this thread.
-        self.samples.push(runnable.saturating_sub(1));
-        if self.period_start.elapsed() < PERIOD {
-            return None;
-        }
-        self.period_start = Instant::now();
-        let samples = std::mem::take(&mut self.samples);
-        let total: u32 = samples.iter().sum();
-        Some(f64::from(total) / (samples.len() * self.cores) as f64)
     }
 }

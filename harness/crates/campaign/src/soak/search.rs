@@ -1,6 +1,5 @@
 //! Chooses the jobs of a soak that generates its scenarios: a new scenario, or the triage of a finding.
 
-use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::atomic::AtomicBool;
 
@@ -9,6 +8,7 @@ use plimsoll_run::{
 };
 use plimsoll_spec::options::{Key, Overrides, Setting};
 
+use super::capacity::Lane;
 use super::findings::{Progress, TriageJob, TriageQueue};
 use super::generate::{CORPUS_FILE, Generator};
 use super::job::Job;
@@ -16,6 +16,10 @@ use super::ledger::Ledger;
 use super::manifest::SoakDir;
 use super::run_order::RunOrder;
 use super::shared_cluster::SharedCluster;
+use crate::driver::default_jobs;
+
+/// A tiny run waits for most of its time, so one core carries about this many.
+const TINY_RUNS_PER_CORE: usize = 24;
 
 pub(crate) struct Search<'a> {
     dir: &'a SoakDir,
@@ -23,8 +27,6 @@ pub(crate) struct Search<'a> {
     generator: Generator,
     order: RunOrder,
     pub triages: TriageQueue<'a>,
-    /// The runs in progress that moved from the built-in broker to Apache Kafka.
-    pub runs_on_kafka: BTreeSet<u64>,
 }
 
 /// Returns the file that carries the corpus between the soaks of a results directory.
@@ -60,27 +62,30 @@ impl<'a> Search<'a> {
             order: RunOrder::new(dir.manifest.seed, std::iter::empty()),
             generator,
             triages: TriageQueue::new(&dir.manifest, given),
-            runs_on_kafka: BTreeSet::new(),
         })
     }
 
-    /// Returns the job for `run`, unless the system has refused every profile.
-    pub(crate) fn job(&mut self, run: u64, ledger: &mut Ledger) -> Option<Job<'a>> {
-        let mut rng = self.order.scenario_rng(run, ledger.refused);
-        let is_long_due = self.generator.has_long_plans() && (run + 1).is_multiple_of(LONG_EVERY);
-        let plan = if self.generator.has_tiny_plans()
-            && !is_long_due
-            && let Some(plan) = self.generator.tiny_plan(&ledger.search_state, &mut rng)
-        {
-            plan
-        } else if self.has_room_for_kafka() {
-            self.generator.long_plan(&ledger.search_state, &mut rng)?
+    /// Returns the most tiny runs that are worth having at once.
+    pub(crate) fn tiny_runs_max(&self) -> usize {
+        let per_core = if !self.generator.has_tiny_plans() {
+            0
+        } else if self.given.options().client.is_library() {
+            TINY_RUNS_PER_CORE
         } else {
-            self.generator.light_plan(&ledger.search_state, &mut rng)?
+            // The subject is the brokers, whose clusters need most of the machine.
+            1
         };
-        if plan.settings.contains(Key::System) && !plan.is_tiny() {
-            self.runs_on_kafka.insert(run);
-        }
+        per_core * default_jobs(true)
+    }
+
+    /// Returns the next run of `lane`, unless the subject has no profile for it or has refused them all.
+    pub(crate) fn job(&mut self, lane: Lane, ledger: &mut Ledger) -> Option<Job<'a>> {
+        let mut rng = self.order.scenario_rng(ledger.next_run(), ledger.refused);
+        let plan = match lane {
+            Lane::Tiny => self.generator.tiny_plan(&ledger.search_state, &mut rng)?,
+            Lane::Cluster => self.generator.long_plan(&ledger.search_state, &mut rng)?,
+        };
+        let run = ledger.take_run();
         ledger.search_state.count_plan(&plan);
         Some(Job::for_plan(
             run,
@@ -119,19 +124,11 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// A library's soak has more jobs than the machine carries Kafka clusters beside that library, so
-    /// only half of them may start one. Triage counts too, because it replays findings on Kafka.
-    fn has_room_for_kafka(&self) -> bool {
-        let clusters = self.runs_on_kafka.len() + self.triages.clusters();
-        clusters < self.dir.manifest.jobs.div_ceil(2)
-    }
-
-    /// Returns a job that repeats or shrinks a finding, if one is due whose runs are tiny or not, as
-    /// `is_tiny` says.
+    /// Returns a job that repeats or shrinks a finding, if one is due in `lane`.
     pub(crate) fn triage(
         &mut self,
         ledger: &Ledger,
-        is_tiny: bool,
+        lane: Lane,
         elapsed_ms: u64,
         has_runs_left: bool,
     ) -> Option<TriageJob<'a>> {
@@ -144,6 +141,7 @@ impl<'a> Search<'a> {
                 && elapsed_ms < self.dir.manifest.time_limit_ms / 2,
             has_failed: ledger.has_failed(),
         };
-        self.triages.next(&ledger.findings, is_tiny, progress)
+        self.triages
+            .next(&ledger.findings, lane == Lane::Tiny, progress)
     }
 }

@@ -142,7 +142,8 @@ fn run_together<'a>(
     tests.deadline = deadline;
     let _running = progress::running(&jobs[0].name);
     let mut start = Instant::now();
-    run_job(tests, runner.interrupted, &mut |result| {
+    let is_canceled = || runner.interrupted.load(Ordering::Relaxed);
+    run_job(tests, &is_canceled, &mut |result| {
         // A further result is about the cleanup, which does not change a verdict.
         let Some(job) = jobs.pop_front() else { return };
         let duration = std::mem::replace(&mut start, Instant::now()).elapsed();

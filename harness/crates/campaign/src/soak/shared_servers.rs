@@ -1,5 +1,6 @@
 //! The servers that the tiny runs of a soak share, because they take longer to start than such a run lasts.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
@@ -9,6 +10,8 @@ use plimsoll_clusters::WarmBroker;
 use plimsoll_engine::mutex::lock;
 use plimsoll_run::Job;
 use plimsoll_spec::RunSpec;
+use plimsoll_spec::options::Options;
+use plimsoll_systems::client_library::{AdapterProgram, SharedAdapter, SharedAddress};
 
 use crate::driver::{ChildRun, run_child_job};
 
@@ -18,6 +21,8 @@ pub(crate) struct SharedServers {
     /// There is more than one only if a finding is repeated on another version.
     brokers: Mutex<Vec<Arc<WarmBroker>>>,
     starts: AtomicU64,
+    /// By system and client. It is `None` for a library whose clients start quickly by themselves.
+    adapters: Mutex<BTreeMap<String, Option<SharedAdapter>>>,
 }
 
 impl SharedServers {
@@ -27,28 +32,48 @@ impl SharedServers {
             dir: dir.to_owned(),
             brokers: Mutex::default(),
             starts: AtomicU64::new(0),
+            adapters: Mutex::default(),
         }
     }
 
-    /// Runs `spec` in a child process, on the shared servers if it can share them.
-    pub(crate) fn run(&self, spec: RunSpec, interrupted: &AtomicBool) -> ChildRun {
-        if !WarmBroker::can_serve(&spec) {
-            return run_child_job(Job::new(vec![spec]), interrupted);
-        }
-        let broker = match self.broker(&spec) {
+    /// Runs the only test of `job` in a child process, on the shared servers if it can share them.
+    pub(crate) fn run(&self, mut job: Job, interrupted: &AtomicBool) -> ChildRun {
+        let is_interrupted = || interrupted.load(Ordering::Relaxed);
+        let Some(spec) = job.tests.first().filter(|spec| WarmBroker::can_serve(spec)) else {
+            return run_child_job(job, &is_interrupted);
+        };
+        job.shared_adapter = self.adapter(spec.options());
+        let broker = match self.broker(spec) {
             Ok(broker) => broker,
             Err(error) => return ChildRun::failed(&error),
         };
         let child = broker.lend(|loan| {
-            let mut job = Job::new(vec![spec]);
             job.loan = Some(loan);
-            run_child_job(job, interrupted)
+            run_child_job(job, &|| is_interrupted() || broker.failure().is_some())
         });
-        // The run cannot see that, and would blame its clients.
+        // The run cannot see that the broker has exited, and would blame its clients.
         match broker.failure() {
             Some(reason) => ChildRun::failed(&anyhow!("the shared broker failed: {reason}")),
             None => child,
         }
+    }
+
+    /// Returns the process that runs the clients of `options`, if their library has one. After an error, the run
+    /// starts its own clients, and reports what is wrong with them.
+    fn adapter(&self, options: &Options) -> Option<SharedAddress> {
+        // The version of the Java client can follow that of the brokers.
+        let key = format!("{} {}", options.system, options.client);
+        let mut adapters = lock(&self.adapters);
+        adapters.retain(|_, adapter| adapter.as_mut().is_none_or(SharedAdapter::is_running));
+        let adapter = adapters.entry(key).or_insert_with(|| {
+            let (home, version) = (
+                options.kafka_home.as_deref(),
+                options.system.kafka_version(),
+            );
+            let program = AdapterProgram::find(&options.client, home, version).ok()??;
+            SharedAdapter::start(&program).ok()?
+        });
+        adapter.as_ref().map(SharedAdapter::address)
     }
 
     /// Returns a healthy broker for `spec`. Other runs wait while it starts.

@@ -11,6 +11,7 @@ use plimsoll_report::render::paint;
 
 use super::batch::{Batches, unbatch};
 use super::budget::BudgetEnd;
+use super::capacity::Lane;
 use super::conclusion::Phase;
 use super::findings::TriageJob;
 use super::install::Installer;
@@ -25,7 +26,7 @@ use super::suite::Suite;
 use super::summary::{self, Summary};
 use super::trend::{self, Night};
 use super::{memory, retention, shared_cluster};
-use crate::driver::{Strategy, millis};
+use crate::driver::millis;
 
 /// The soak stops if this many runs fail before any produces a verdict.
 const INITIAL_FAILURES_MAX: u64 = 10;
@@ -33,7 +34,7 @@ const INITIAL_FAILURES_MAX: u64 = 10;
 const BACKOFF: Duration = Duration::from_millis(500);
 const BACKOFF_MAX: Duration = Duration::from_secs(10);
 
-/// Simulated runs end many times a second, so their summaries and progress lines are spaced.
+/// Simulated and tiny runs end many times a second, so their summaries and progress lines are spaced.
 const REPORT_INTERVAL: Duration = Duration::from_secs(5);
 /// The soak stops after this many refused scenarios in a row.
 const REFUSALS_MAX: u32 = 20;
@@ -158,7 +159,7 @@ impl<'a> SoakStrategy<'a> {
     }
 
     /// Returns a triage or a canary if one is due, or else a run.
-    fn next_task(&mut self) -> Option<Task<'a>> {
+    fn choose_task(&mut self, lane: Lane) -> Option<Task<'a>> {
         let manifest = &self.dir.manifest;
         let delay = BACKOFF
             .saturating_mul(self.consecutive_failures)
@@ -172,9 +173,7 @@ impl<'a> SoakStrategy<'a> {
         let runs_started = self.ledger.next_run().min(runs_max);
         let has_runs_left = runs_started < runs_max;
         if let Some(search) = &mut self.search
-            && let Some(job) = [true, false]
-                .into_iter()
-                .find_map(|is_tiny| search.triage(&self.ledger, is_tiny, elapsed_ms, has_runs_left))
+            && let Some(job) = search.triage(&self.ledger, lane, elapsed_ms, has_runs_left)
         {
             return Some(Task::Triage(Box::new(job)));
         }
@@ -183,12 +182,14 @@ impl<'a> SoakStrategy<'a> {
         }
         let mut job = match self.next_canary(runs_started) {
             Some(canary) => canary,
-            None if has_runs_left => self.next_run()?,
+            None if has_runs_left => self.next_run(lane)?,
             None => return None,
         };
         job.delay = delay;
         self.install(&job);
-        if let Some(search) = &mut self.search {
+        if let Some(search) = &mut self.search
+            && lane == Lane::Cluster
+        {
             search.add_followers(&mut job, &mut self.ledger);
         }
         Some(Task::Run(job))
@@ -231,25 +232,25 @@ impl<'a> SoakStrategy<'a> {
         summary.write(self.dir)
     }
 
-    fn next_run(&mut self) -> Option<Job<'a>> {
-        let run = self.ledger.take_run();
-        let manifest = &self.dir.manifest;
+    fn next_run(&mut self, lane: Lane) -> Option<Job<'a>> {
         let mut job = match &mut self.search {
-            Some(search) => search.job(run, &mut self.ledger)?,
-            // Consecutive seeds let a search start from the seed of any earlier run.
-            None if manifest.is_simulated_search() => Job::for_configuration(
-                run,
-                &self.suite.configurations[0],
-                manifest.seed.wrapping_add(run),
-            ),
-            None => Job::for_configuration(
-                run,
-                &self.suite.configurations[self.order.configuration(run)],
-                self.order.run_seed(run),
-            ),
+            Some(search) => search.job(lane, &mut self.ledger)?,
+            None => self.next_run_of_suite(),
         };
         job.documented = self.ledger.findings.documented_identities();
         Some(job)
+    }
+
+    fn next_run_of_suite(&mut self) -> Job<'a> {
+        let run = self.ledger.take_run();
+        let (manifest, configurations) = (&self.dir.manifest, &self.suite.configurations);
+        if manifest.is_simulated_search() {
+            // Consecutive seeds let a search start from the seed of any earlier run.
+            let seed = manifest.seed.wrapping_add(run);
+            return Job::for_configuration(run, &configurations[0], seed);
+        }
+        let configuration = &configurations[self.order.configuration(run)];
+        Job::for_configuration(run, configuration, self.order.run_seed(run))
     }
 
     /// Installs what `job` needs, and stops the soak's clock meanwhile.
@@ -312,6 +313,7 @@ impl<'a> SoakStrategy<'a> {
         if !is_batched {
             self.dir.append(std::slice::from_ref(&record))?;
         }
+        let had_failed = self.ledger.has_failed();
         self.ledger.add(&record);
         if self.is_report_due(&record) {
             self.print_progress(&record);
@@ -321,13 +323,18 @@ impl<'a> SoakStrategy<'a> {
         if record.triage.is_none() {
             self.check_health(&record);
         }
-        self.is_stopping |= self.dir.manifest.stop_on_violation && self.ledger.has_failed();
+        // A soak that is resumed after it has failed first completes the triage of its findings.
+        let may_stop = record.triage.is_none() || !had_failed;
+        self.is_stopping |=
+            may_stop && self.dir.manifest.stop_on_violation && self.ledger.has_failed();
         Ok(())
     }
 
     fn is_report_due(&self, record: &Record) -> bool {
         let is_news = record.evidence.is_some() || record.triage.is_some();
-        let is_reported = is_news || !self.dir.manifest.is_simulated_search();
+        let is_routine = self.dir.manifest.is_simulated_search()
+            || record.is_tiny && record.status != RunStatus::HarnessFailure;
+        let is_reported = is_news || !is_routine;
         (is_reported && !record.is_repetition) || self.reported.elapsed() >= REPORT_INTERVAL
     }
 
@@ -369,31 +376,25 @@ impl<'a> SoakStrategy<'a> {
             say!("{line}");
         }
     }
-}
 
-impl<'a> Strategy for SoakStrategy<'a> {
-    type Job = Task<'a>;
-    type Output = FinishedTask<'a>;
-
-    fn next_job(&mut self) -> anyhow::Result<Option<Task<'a>>> {
+    /// Returns the next task of `lane`, if there is one now. The end of another task may give rise to one.
+    pub(crate) fn next_task(&mut self, lane: Lane) -> Option<Task<'a>> {
         self.show_status();
-        let task = self.next_task();
+        let task = self.choose_task(lane);
         // Choosing the task may have installed something, which extends the budget.
         let elapsed = Duration::from_millis(self.elapsed_ms());
         self.budget_end
             .update(self.dir.manifest.time_budget(), elapsed);
         self.show_status();
-        Ok(task)
+        task
     }
 
-    fn record(&mut self, finished: FinishedTask<'a>) -> anyhow::Result<()> {
+    /// Logs a result, and keeps or removes its files.
+    pub(crate) fn record(&mut self, finished: FinishedTask<'a>) -> anyhow::Result<()> {
         let FinishedTask { task, mut record } = finished;
         record.nth = self.ledger.numbered + 1;
         match task {
             Task::Run(job) => {
-                if let Some(search) = &mut self.search {
-                    search.runs_on_kafka.remove(&job.run);
-                }
                 self.classify(&mut record);
                 self.store(&job, &mut record)?;
             }

@@ -14,7 +14,6 @@ use std::time::Duration;
 use anyhow::Context;
 use plimsoll_engine::system::{Layout, NodeSet, RunningNodes};
 use plimsoll_kafka_client::Admin;
-use plimsoll_nemesis::faults::{FaultKind, RequestAction};
 use plimsoll_spec::RunSpec;
 use plimsoll_spec::options::{Isolation, Key, Options};
 use plimsoll_systems::ClusterSettings;
@@ -45,16 +44,13 @@ impl WarmBroker {
     /// Returns whether the run of `spec` leaves its broker as it found it, and so can share it.
     pub fn can_serve(spec: &RunSpec) -> bool {
         let options = spec.options();
-        let touches_a_process = |kind: FaultKind| {
-            !kind.affects_requests() || kind == FaultKind::Request(RequestAction::KillClient)
-        };
         options.system.properties.kafka.is_some()
             && options.isolation == Isolation::None
             && options.nodes == 1
             && !options.workload.properties().has_user_clients
             && !spec.is_set(Key::Topic)
             && !spec.is_set(Key::Output)
-            && !spec.faults().any(touches_a_process)
+            && !spec.faults().any(|kind| !kind.affects_requests())
     }
 
     /// Starts the broker that `spec` would start, with its files in `dir`, and waits until it serves.
@@ -206,7 +202,6 @@ mod tests {
         }
         for options in [
             "faults=kill",
-            "faults=kill-client workload=group",
             "nodes=3",
             "isolation=namespaces",
             "system=builtin",

@@ -78,7 +78,7 @@ impl FindingGroups {
                 !self.documented().any(|candidate| {
                     // A tiny scenario is much cheaper to repeat and shrink.
                     let is_better =
-                        record.is_tiny() && !candidate.is_tiny() && !candidate.is_accepted();
+                        record.is_tiny && !candidate.is_tiny() && !candidate.is_accepted();
                     !is_better && candidate.explains(record, signature, &record.injected.classes)
                 })
             })
@@ -186,7 +186,7 @@ impl FindingGroup {
         let mut needs = first.injected.classes.clone();
         // A long scenario has so many faults that no other run would have them all. That nodes failed
         // still tells its bug from those of tiny runs.
-        if !first.is_tiny() {
+        if !first.is_tiny {
             needs.retain(|class| class == InjectedFaults::NODE_FAILURE);
         }
         let mut losses = LossTally::default();

@@ -181,7 +181,7 @@ impl FindingGroup {
     }
 
     fn is_tiny(&self) -> bool {
-        self.first.is_tiny()
+        self.first.is_tiny
     }
 
     fn hits(&self) -> u64 {

@@ -111,11 +111,6 @@ impl<'a> TriageQueue<'a> {
             .retain(|running| *running != RunningJob::of(job));
     }
 
-    /// Returns the number of running jobs that need a cluster of their own.
-    pub fn clusters(&self) -> usize {
-        self.running.iter().filter(|job| !job.is_tiny).count()
-    }
-
     /// Returns whether `finding` is worth a job, and has none.
     fn is_waiting(&self, finding: &FindingGroup) -> bool {
         let is_by_design = finding.is_by_design() && !self.manifest.is_simulated_search();

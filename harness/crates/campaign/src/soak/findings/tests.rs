@@ -37,6 +37,7 @@ fn generated_run(number: u64, settings: &str, signatures: &[&str], classes: &[&s
     let text = "title = 't'\nsteps = [{inject='reset-connection'}, {heal='all'}]";
     let plan = Plan {
         profile: "a".to_owned(),
+        is_tiny: settings.contains("isolation=none"),
         settings: settings.parse().unwrap(),
         parts: vec![ScenarioPart {
             steps: Scenario::parse("t", text).unwrap().steps,
@@ -47,6 +48,7 @@ fn generated_run(number: u64, settings: &str, signatures: &[&str], classes: &[&s
         run: number,
         seed: number,
         at_ms: 1000 * number,
+        is_tiny: plan.is_tiny,
         plan: Some(plan),
         injected: faults(classes),
         ..run(signatures)

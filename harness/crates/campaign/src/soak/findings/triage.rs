@@ -76,7 +76,7 @@ impl FindingGroup {
             first_seed: self.first.seed,
             seed: self.first.seed,
             original_steps: steps.len(),
-            is_tiny: plan.is_tiny(),
+            is_tiny: plan.is_tiny,
             ..Triage::default()
         })
     }
@@ -130,7 +130,7 @@ impl<'a> TriageJob<'a> {
 
     /// Returns whether its runs are tiny.
     pub fn is_tiny(&self) -> bool {
-        self.plan.is_tiny()
+        self.plan.is_tiny
     }
 
     pub(super) fn signature(&self) -> &str {
@@ -260,6 +260,7 @@ impl JobRuns<'_> {
         let violation = Record {
             run: job.run,
             configuration: plan.profile.clone(),
+            is_tiny: plan.is_tiny,
             plan: Some(plan),
             seed,
             replay: job
@@ -358,6 +359,7 @@ mod tests {
             "title = 't'\nsteps = [{sleep='9s'}, {inject='kill'}, {heal='all'}, {wait='writes'}]";
         let plan = Plan {
             profile: String::new(),
+            is_tiny: false,
             settings: Overrides::default(),
             parts: vec![ScenarioPart {
                 steps: Scenario::parse("t", text).unwrap().steps,

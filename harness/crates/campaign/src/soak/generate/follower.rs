@@ -64,6 +64,7 @@ fn a_follower_has_the_cluster_of_the_first_run_and_clients_of_its_own() {
     let cluster = "nodes=4 controllers=1 min-insync=1 broker-config=replica.fetch.max.bytes=1";
     let first = Plan {
         profile: "replication".to_owned(),
+        is_tiny: false,
         settings: cluster.parse().unwrap(),
         parts: Vec::new(),
     };

@@ -122,10 +122,6 @@ impl Generator {
         self.tiny.profile_names().next().is_some()
     }
 
-    pub(crate) fn has_long_plans(&self) -> bool {
-        !self.profiles.is_empty()
-    }
-
     /// Returns the next tiny scenario, unless the subject has none or has refused them all. Its faults count
     /// as tried at once, so that a parallel run gets others.
     pub(crate) fn tiny_plan(&mut self, state: &SearchState, rng: &mut ChaCha8Rng) -> Option<Plan> {
@@ -138,14 +134,6 @@ impl Generator {
         profiles.all(|profile| state.runs(profile.name) > 0 || profile.refusal(state).is_some())
     }
 
-    /// Like [`Self::long_plan`], but a library stays on the built-in broker unless every other profile was refused.
-    pub(crate) fn light_plan(&mut self, state: &SearchState, rng: &mut ChaCha8Rng) -> Option<Plan> {
-        self.subject.may_move_to_kafka = false;
-        let plan = self.long_plan(state, rng);
-        self.subject.may_move_to_kafka = true;
-        plan.or_else(|| self.long_plan(state, rng))
-    }
-
     /// Returns the profile that is furthest behind its share, so that each comes once before any comes twice.
     ///
     /// The profiles of a library share the time, and others the runs. A library's runs differ tenfold in
@@ -153,9 +141,6 @@ impl Generator {
     fn profile(&mut self, state: &SearchState, rng: &mut ChaCha8Rng) -> Option<&'static Profile> {
         let mut profiles = Vec::from_iter(&self.profiles);
         profiles.retain(|candidate| candidate.profile.refusal(state).is_none());
-        if !self.subject.may_move_to_kafka {
-            profiles.retain(|candidate| self.subject.base(candidate.profile).is_some());
-        }
         // Until an unknown system has run the plainest profile, a failure says nothing about the others.
         if !self.subject.is_bundled() && !state.has_verdict() {
             profiles.truncate(1);
@@ -207,6 +192,7 @@ impl Generator {
         let stage = self.subject.stage(&settings, kinds)?;
         let mut plan = Plan {
             profile: profile.name.to_owned(),
+            is_tiny: false,
             settings,
             parts: Vec::new(),
         };

@@ -157,7 +157,7 @@ impl SearchState {
 
     /// Returns whether the plan of `record` belongs in the corpus. A tiny one is never mutated.
     pub(crate) fn extends_corpus(&self, record: &Record) -> bool {
-        let is_long = record.plan.as_ref().is_some_and(|plan| !plan.is_tiny());
+        let is_long = record.plan.as_ref().is_some_and(|plan| !plan.is_tiny);
         is_long && record.status.is_conclusive() && self.is_new(&record.situations)
     }
 

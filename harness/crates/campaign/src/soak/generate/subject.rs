@@ -74,8 +74,6 @@ pub(crate) struct Subject {
     has_leaders: bool,
     /// What the user's library says that it supports, if it was asked.
     pub library: Option<Ready>,
-    /// Whether a run may move from the built-in broker to Apache Kafka.
-    pub may_move_to_kafka: bool,
     /// The result of adding settings to the given options, by their flags.
     resolved: BTreeMap<String, Option<Options>>,
 }
@@ -91,7 +89,6 @@ impl Subject {
             has_leaders: options.has_leaders(&description) && !given.iter().any(Setting::is_custom),
             options,
             library: None,
-            may_move_to_kafka: true,
             resolved: BTreeMap::new(),
         })
     }
@@ -132,9 +129,7 @@ impl Subject {
         let applies = match setting {
             // The library is the subject, and the built-in broker is only the default.
             Setting::System(_) => {
-                self.may_move_to_kafka
-                    && self.names_client()
-                    && self.options.system.properties.can_be_simulated
+                self.names_client() && self.options.system.properties.can_be_simulated
             }
             Setting::BrokerConfig(_) => self.is_apache_kafka() || moves_to_kafka,
             // They would only slow the simulator down.

@@ -119,7 +119,7 @@ fn every_scenario_is_valid_for_its_system() {
             .unwrap()
             .with(Setting::Scenario(file.path().into()));
         for plan in plans {
-            assert!(!plan.is_tiny());
+            assert!(!plan.is_tiny);
             std::fs::write(&file, plan.to_toml()).unwrap();
             resolve(&options)
                 .unwrap_or_else(|error| panic!("{given}: {error}\n{}", plan.to_toml()));
@@ -610,20 +610,6 @@ fn an_unsupported_profile_has_its_own_reason() {
         let profiles = generator(given, None, Shard::WHOLE).unsupported_profiles();
         assert!(profiles[profile].contains(reason), "{given}: {profiles:?}");
     }
-}
-
-#[test]
-fn a_light_plan_never_starts_kafka_and_the_next_plan_may() {
-    let mut generator = generator("client=sarama", None, Shard::WHOLE);
-    let (mut state, mut rng) = (SearchState::default(), ChaCha8Rng::seed_from_u64(1));
-    for _ in 0..40 {
-        let plan = generator.light_plan(&state, &mut rng).unwrap();
-        state.count_run(&plan.profile, []);
-        assert!(!plan.settings.contains(Key::System), "{}", plan.profile);
-    }
-    // Transactions are now furthest behind their share.
-    let plan = generator.long_plan(&state, &mut rng).unwrap();
-    assert!(plan.settings.contains(Key::System), "{}", plan.profile);
 }
 
 #[test]

@@ -274,11 +274,7 @@ pub(crate) fn draw(
         &[]
     };
     let all = VARIATIONS.iter().chain(background);
-    // While Kafka is busy, its variations wait for a later run.
-    let is_kafka_busy = !subject.may_move_to_kafka && !subject.is_apache_kafka();
-    let is_allowed = |variation: &&Variation| {
-        (may_expire || !variation.expires) && !(is_kafka_busy && variation.prefers_kafka)
-    };
+    let is_allowed = |variation: &&Variation| may_expire || !variation.expires;
     for variation in all.filter(is_allowed) {
         let applies = subject.resolve(&settings).is_some_and(variation.applies);
         if !applies || !rng.random_bool(variation.share) {

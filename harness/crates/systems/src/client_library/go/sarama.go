@@ -120,8 +120,8 @@ func (a *adapter) send(r request) error {
 }
 
 func (a *adapter) reportDeliveries() {
-	defer guard()
 	defer a.reporting.Done()
+	defer guard()
 	successes, failures := a.producer.Successes(), a.producer.Errors()
 	for successes != nil || failures != nil {
 		select {

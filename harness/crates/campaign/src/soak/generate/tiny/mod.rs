@@ -17,6 +17,7 @@ use std::collections::BTreeMap;
 
 use plimsoll_nemesis::faults::RequestAction;
 use plimsoll_spec::options::Overrides;
+use plimsoll_workloads::group::Churn;
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::{IndexedRandom, SliceRandom};
@@ -192,6 +193,7 @@ impl ProfileState {
     fn finish(&self, label: &str, settings: Overrides, builder: Builder<'_>) -> Plan {
         Plan {
             profile: self.profile.name.to_owned(),
+            is_tiny: true,
             settings,
             parts: vec![builder.into_part(label)],
         }
@@ -241,7 +243,8 @@ fn add_random_scenario(b: &mut Builder<'_>, draw: &Draw) {
         (draw.template)(b);
         rounds::heal(b);
     }
-    if b.chance(0.5) {
+    // The producer of changing topics is needed until the run ends.
+    if b.stage.options.churn != Churn::Topics && b.chance(0.5) {
         let mut faults = end_faults(b, draw, ClientPhase::Close);
         if !faults.is_empty() && b.chance(0.5) {
             faults.push(requests::choose_in_phase(b, ClientPhase::Recovery));

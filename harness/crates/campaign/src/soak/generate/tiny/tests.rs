@@ -73,7 +73,7 @@ fn every_scenario_is_valid_and_leaves_the_broker_alone() {
             let text = plan.to_toml();
             std::fs::write(&file, &text).unwrap();
             let spec = resolve(&options).unwrap_or_else(|error| panic!("{given}: {error}\n{text}"));
-            assert!(plan.is_tiny() && spec.options().nodes == 1, "{text}");
+            assert!(plan.is_tiny && spec.options().nodes == 1, "{text}");
             assert!(
                 !spec.faults().any(|kind| !kind.affects_requests()),
                 "{text}"

@@ -1,0 +1,80 @@
+//! The tiny runs of a soak, on one Apache Kafka broker.
+
+use std::path::Path;
+use std::process::Stdio;
+use std::time::Duration;
+
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
+use serde_json::Value;
+
+use crate::binary::send_signal;
+use crate::prerequisites::require_java;
+use crate::sandbox::{Sandbox, processes_mentioning};
+use crate::wait::{eventually, poll};
+
+/// Returns the lines of the tiny runs that the soak in `dir` has completed.
+fn tiny_runs(dir: &Path) -> Vec<Value> {
+    let log = std::fs::read_to_string(dir.join("runs.jsonl")).unwrap_or_default();
+    // The last line may be incomplete.
+    let lines = log
+        .lines()
+        .filter_map(|line| serde_json::from_str(line).ok());
+    lines.filter(|run: &Value| run["is_tiny"] == true).collect()
+}
+
+/// Waits until the tiny runs meet `condition`, and returns them.
+#[track_caller]
+fn await_runs(dir: &Path, condition: impl Fn(&[Value]) -> bool) -> Vec<Value> {
+    let (timeout, interval) = (Duration::from_secs(600), Duration::from_millis(200));
+    let is_met = poll(timeout, interval, || condition(&tiny_runs(dir)));
+    assert!(is_met, "{:#?}", tiny_runs(dir));
+    tiny_runs(dir)
+}
+
+fn has_passed_a_fault(run: &Value) -> bool {
+    run["status"] == "valid" && run["request_faults"]["met_count"].as_u64() > Some(0)
+}
+
+fn has_lost_its_broker(run: &Value) -> bool {
+    let reason = run["finding"].as_str().unwrap_or_default();
+    run["status"] == "harness-failure" && reason.contains("the shared broker failed")
+}
+
+#[test]
+#[ignore = "requires Java and Maven"]
+fn tiny_runs_share_a_broker_that_is_replaced_if_it_dies() {
+    require_java();
+    let sandbox = Sandbox::new();
+    let mut soak = sandbox
+        .command("soak --client java --workload log --time-budget 20m --seed 1")
+        .stderr(Stdio::null())
+        .spawn()
+        .unwrap();
+    let dir = sandbox.results().join("latest");
+    let runs = await_runs(&dir, |runs| {
+        runs.iter().filter(|run| has_passed_a_fault(run)).count() >= 2
+    });
+    assert!(!runs.iter().any(has_lost_its_broker), "{runs:#?}");
+    let running = dir.canonicalize().unwrap().join("running");
+    assert!(!running.join("broker-2").exists());
+
+    let brokers = processes_mentioning(&running.join("broker-1"));
+    let [broker] = &brokers[..] else {
+        panic!("{brokers:?}");
+    };
+    let pid = broker.file_name().unwrap().to_str().unwrap();
+    kill(Pid::from_raw(pid.parse().unwrap()), Signal::SIGKILL).unwrap();
+    await_runs(&dir, |runs| {
+        let mut later = runs.iter().skip_while(|run| !has_lost_its_broker(run));
+        later.any(has_passed_a_fault)
+    });
+    assert!(running.join("broker-2").exists());
+
+    send_signal(&soak, Signal::SIGINT);
+    soak.wait().unwrap();
+    eventually("all processes to exit", || {
+        processes_mentioning(sandbox.path()).is_empty()
+    });
+    assert_eq!(std::fs::read_dir(running).unwrap().count(), 0);
+}
