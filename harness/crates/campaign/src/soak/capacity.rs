@@ -69,8 +69,8 @@ impl Capacity {
     pub(crate) fn new(clusters: usize, tiny: usize) -> Self {
         Self {
             clusters: Slots::new(1, clusters, clusters.max(1)),
-            // One of them is left for the search while another shrinks a finding.
-            tiny: Slots::new(2, (tiny / 4).max(2), tiny),
+            // One of them is left for the search while the others repeat and shrink findings.
+            tiny: Slots::new(3, (tiny / 4).max(3), tiny),
             is_overloaded: false,
             streak: 0,
         }
@@ -90,6 +90,10 @@ impl Capacity {
 
     pub(crate) fn has_room(&mut self, lane: Lane) -> bool {
         !self.slots(lane).is_full()
+    }
+
+    pub(crate) fn limit(&mut self, lane: Lane) -> usize {
+        self.slots(lane).limit
     }
 
     pub(crate) fn is_idle(&self) -> bool {
@@ -206,7 +210,7 @@ mod tests {
         assert!(pass(&mut capacity, 100, BUSY).is_empty());
         assert_eq!(room(&mut capacity), [2, 48]);
         assert!(pass(&mut capacity, PATIENCE - 1, OVERLOADED).is_empty());
-        assert_eq!(room(&mut capacity), [2, 2]);
+        assert_eq!(room(&mut capacity), [2, 3]);
     }
 
     #[test]

@@ -75,7 +75,7 @@ impl<'a> Strategy for Scheduler<'_, 'a> {
     fn next_job(&mut self) -> anyhow::Result<Option<Assignment<'a>>> {
         for lane in [Lane::Cluster, Lane::Tiny] {
             if self.capacity.has_room(lane)
-                && let Some(task) = self.strategy.next_task(lane)
+                && let Some(task) = self.strategy.next_task(lane, self.capacity.limit(lane))
             {
                 self.capacity.start(lane);
                 return Ok(Some(Assignment::Execute(lane, Box::new(task))));

@@ -124,11 +124,12 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Returns a job that repeats or shrinks a finding, if one is due in `lane`.
+    /// Returns a job that repeats or shrinks a finding, if one is due in a `lane` with room for `jobs`.
     pub(crate) fn triage(
         &mut self,
         ledger: &Ledger,
         lane: Lane,
+        jobs: usize,
         elapsed_ms: u64,
         has_runs_left: bool,
     ) -> Option<TriageJob<'a>> {
@@ -136,6 +137,7 @@ impl<'a> Search<'a> {
             elapsed_ms,
             triage_ms: ledger.triage_ms,
             has_runs_left,
+            jobs,
             // The first run of a profile is more likely to find something than any later one.
             is_early: !self.generator.has_tried_all(&ledger.search_state)
                 && elapsed_ms < self.dir.manifest.time_limit_ms / 2,

@@ -159,7 +159,7 @@ impl<'a> SoakStrategy<'a> {
     }
 
     /// Returns a triage or a canary if one is due, or else a run.
-    fn choose_task(&mut self, lane: Lane) -> Option<Task<'a>> {
+    fn choose_task(&mut self, lane: Lane, jobs: usize) -> Option<Task<'a>> {
         let manifest = &self.dir.manifest;
         let delay = BACKOFF
             .saturating_mul(self.consecutive_failures)
@@ -173,7 +173,7 @@ impl<'a> SoakStrategy<'a> {
         let runs_started = self.ledger.next_run().min(runs_max);
         let has_runs_left = runs_started < runs_max;
         if let Some(search) = &mut self.search
-            && let Some(job) = search.triage(&self.ledger, lane, elapsed_ms, has_runs_left)
+            && let Some(job) = search.triage(&self.ledger, lane, jobs, elapsed_ms, has_runs_left)
         {
             return Some(Task::Triage(Box::new(job)));
         }
@@ -377,10 +377,11 @@ impl<'a> SoakStrategy<'a> {
         }
     }
 
-    /// Returns the next task of `lane`, if there is one now. The end of another task may give rise to one.
-    pub(crate) fn next_task(&mut self, lane: Lane) -> Option<Task<'a>> {
+    /// Returns the next task of a `lane` with room for `jobs`, if there is one now. The end of another task
+    /// may give rise to one.
+    pub(crate) fn next_task(&mut self, lane: Lane, jobs: usize) -> Option<Task<'a>> {
         self.show_status();
-        let task = self.choose_task(lane);
+        let task = self.choose_task(lane, jobs);
         // Choosing the task may have installed something, which extends the budget.
         let elapsed = Duration::from_millis(self.elapsed_ms());
         self.budget_end

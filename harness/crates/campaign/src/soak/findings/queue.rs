@@ -18,8 +18,9 @@ const SHRINK_MAX: Duration = Duration::from_secs(900);
 /// A simulation is hundreds of times faster. After the last run, no search competes for the time, so a
 /// violation is exempt. Its shrunk scenario and hit rate then do not depend on the machine's speed.
 const SIMULATED_SHRINK: Duration = Duration::from_secs(20);
-/// The tiny findings that can be in one stage at a time. Of the others, one can.
-const TINY_JOBS_MAX: usize = 4;
+/// Each stage of triage gets one in this many of the tiny runs, so that the search goes on beside it. Of
+/// the other findings, one can be in each stage.
+const TINY_SHARE: usize = 4;
 /// A tiny finding of the last seconds is still repeated for this long after the time budget.
 const OVERTIME_MS: u64 = 30_000;
 /// No further scenario of a finding is repeated after this many repeats have missed.
@@ -35,6 +36,8 @@ pub struct Progress {
     /// Whether the search has yet to try what is most likely to find something.
     pub is_early: bool,
     pub has_failed: bool,
+    /// The number of jobs that the machine has room for in the lane.
+    pub jobs: usize,
 }
 
 #[derive(PartialEq)]
@@ -94,7 +97,12 @@ impl<'a> TriageQueue<'a> {
             .running
             .iter()
             .filter(|job| job.stage == stage && job.is_tiny == is_tiny);
-        if in_stage.count() >= if is_tiny { TINY_JOBS_MAX } else { 1 } {
+        let jobs_max = if is_tiny {
+            (progress.jobs / TINY_SHARE).max(1)
+        } else {
+            1
+        };
+        if in_stage.count() >= jobs_max {
             return None;
         }
         let budget = self

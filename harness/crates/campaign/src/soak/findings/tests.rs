@@ -135,6 +135,7 @@ fn is_known(accepted: &BTreeMap<String, Identity>, signatures: &[&str], classes:
 
 fn progress(elapsed_ms: u64) -> Progress {
     Progress {
+        jobs: 16,
         elapsed_ms,
         triage_ms: u64::MAX,
         has_runs_left: true,
@@ -327,6 +328,22 @@ fn tiny_findings_are_repeated_at_once_side_by_side_and_briefly_after_the_budget(
     assert_eq!(jobs.each_ref().map(Option::is_some), [true, true, false]);
     queue.finish(jobs[0].as_ref().unwrap());
     assert!(queue.next(&findings, true, now).is_some());
+}
+
+#[test]
+fn triage_leaves_room_for_the_search_on_a_busy_machine() {
+    let (manifest, given) = (manifest(), Overrides::default());
+    let findings = findings_of(&[
+        tiny_run(1, &[LOST], &[PRODUCE]),
+        tiny_run(2, &["duplicate.log.unclassified.sarama"], &[FETCH]),
+    ]);
+    let mut queue = TriageQueue::new(&manifest, &given);
+    let now = Progress {
+        jobs: 3,
+        ..progress(0)
+    };
+    let jobs = [(); 2].map(|()| queue.next(&findings, true, now).is_some());
+    assert_eq!(jobs, [true, false]);
 }
 
 #[test]
