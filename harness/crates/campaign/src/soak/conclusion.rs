@@ -136,19 +136,28 @@ fn untested_configuration(name: &str, ledger: &Ledger) -> NotTested {
     with_reason_of(last, &format!("no run of \"{name}\" was conclusive"))
 }
 
+/// Long runs are also counted by themselves, because far more tiny runs would hide that they test nothing.
 fn mostly_inconclusive(ledger: &Ledger) -> Option<NotTested> {
-    let total = ledger.total.outcomes;
-    let conclusive = total.conclusive();
-    let others = total.runs.saturating_sub(conclusive);
+    if let Some(missing) = describe_inconclusive(ledger.total.outcomes, "runs") {
+        return Some(with_reason_of(ledger.inconclusive.back(), &missing));
+    }
+    let missing = describe_inconclusive(ledger.long_runs, "long runs")?;
+    let last = ledger.inconclusive.iter().rfind(|record| !record.is_tiny);
+    Some(with_reason_of(last, &missing))
+}
+
+/// Says how many of these `runs` were not conclusive, if they are too many for a pass.
+fn describe_inconclusive(outcomes: Outcomes, runs: &str) -> Option<String> {
+    let conclusive = outcomes.conclusive();
+    let others = outcomes.runs.saturating_sub(conclusive);
     if conclusive == 0 || others < conclusive.max(INCONCLUSIVE_RUNS_MIN) {
         return None;
     }
-    let missing = format!(
-        "{} of {} runs were not conclusive",
+    Some(format!(
+        "{} of {} {runs} were not conclusive",
         count(others),
-        count(total.runs)
-    );
-    Some(with_reason_of(ledger.inconclusive.back(), &missing))
+        count(outcomes.runs)
+    ))
 }
 
 /// Adds the main reason of an inconclusive `run` to what is `missing`, and takes its recommendation.
@@ -353,6 +362,20 @@ mod tests {
             let valid = conclude(&ledger, &manifest(), Phase::Finished).valid;
             assert_eq!(exit(valid, ledger.total.outcomes, false), code);
         }
+    }
+
+    #[test]
+    fn tiny_runs_do_not_hide_that_most_long_runs_were_inconclusive() {
+        let mut ledger = ledger(&[Valid, Unknown, Unknown, Unknown]);
+        for run in 4..100 {
+            ledger.add(&Record {
+                is_tiny: true,
+                ..passed(run, "b")
+            });
+        }
+        let conclusion = conclude(&ledger, &manifest(), Phase::Finished);
+        let reason = conclusion.reason().expect("a reason");
+        assert!(reason.starts_with("3 of 4 long runs"), "{reason}");
     }
 
     #[test]

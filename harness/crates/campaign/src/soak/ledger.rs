@@ -155,6 +155,8 @@ pub(crate) struct Ledger {
     pub configurations: Vec<ConfigurationTally>,
     /// The sum of `configurations`.
     pub total: ConfigurationTally,
+    /// Those of its runs that are not tiny.
+    pub long_runs: Outcomes,
     pub canaries: Vec<CanaryTally>,
     pub violations: VecDeque<Record>,
     pub violations_count: u64,
@@ -331,6 +333,9 @@ impl Ledger {
         if let Some(tally) = self.configurations.iter_mut().find(|tally| is_own(tally)) {
             tally.add(record);
             self.total.add(record);
+            if !record.is_tiny {
+                self.long_runs.add(record.status);
+            }
         }
     }
 
