@@ -216,6 +216,8 @@ impl FindingGroup {
     fn absorb(&mut self, other: &Self) {
         let signatures = other.identity.signatures.iter().cloned();
         self.identity.signatures.extend(signatures);
+        // The repeats of a tiny scenario cannot rule out what a cluster has shown too.
+        self.has_confirmed_part |= self.is_tiny() && !other.is_tiny() && other.is_violation();
         self.runs += other.runs;
         self.inconclusive_runs += other.inconclusive_runs;
         self.losses.merge(&other.losses);

@@ -76,7 +76,7 @@ pub struct FindingGroup {
     missed_runs: u64,
     /// When the first such scenario was given up.
     missed_at_ms: Option<u64>,
-    /// Whether it has absorbed a finding that was confirmed.
+    /// Whether it has absorbed a finding that was confirmed, or is tiny and has absorbed a long run's violation.
     has_confirmed_part: bool,
     /// The run that its page describes, and whose scenario is repeated and shrunk.
     pub first: Arc<Record>,

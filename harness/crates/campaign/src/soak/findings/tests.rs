@@ -309,6 +309,17 @@ fn a_violation_is_confirmed_by_a_repeat_or_by_an_independent_run() {
 }
 
 #[test]
+fn a_tiny_run_that_does_not_repeat_cannot_excuse_the_same_violation_on_a_cluster() {
+    let signatures = ["torn-transaction.txn.late-end-txn"];
+    let long = generated_run(1, "", &signatures, &[]);
+    let tiny = tiny_run(2, &signatures, &[PRODUCE]);
+    for [first, second] in [[&long, &tiny], [&tiny, &long]] {
+        let findings = findings_of([first, second, &missed(&tiny)]);
+        assert_eq!(only(&findings).standing(), Standing::Confirmed);
+    }
+}
+
+#[test]
 fn tiny_findings_are_repeated_at_once_side_by_side_and_briefly_after_the_budget() {
     let (manifest, given) = (manifest(), Overrides::default());
     let findings = findings_of(&[
