@@ -205,6 +205,7 @@ impl FindingGroup {
             losses,
             first_seen_ms: first.at_ms,
             last_seen_ms: first.at_ms,
+            last_start_ms: first.at_ms.saturating_sub(first.wall_ms),
             missed_runs: 0,
             missed_at_ms: None,
             has_confirmed_part: false,
@@ -223,6 +224,7 @@ impl FindingGroup {
         self.losses.merge(&other.losses);
         self.first_seen_ms = self.first_seen_ms.min(other.first_seen_ms);
         self.last_seen_ms = self.last_seen_ms.max(other.last_seen_ms);
+        self.last_start_ms = self.last_start_ms.max(other.last_start_ms);
         self.missed_runs += other.missed_runs;
         self.missed_at_ms = self
             .missed_at_ms

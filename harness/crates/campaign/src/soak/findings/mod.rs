@@ -72,6 +72,8 @@ pub struct FindingGroup {
     /// When its first run ended, on the soak's clock.
     pub first_seen_ms: u64,
     last_seen_ms: u64,
+    /// When the last of its runs began.
+    last_start_ms: u64,
     /// The repeats of those of its scenarios that never showed it again.
     missed_runs: u64,
     /// When the first such scenario was given up.
@@ -129,7 +131,9 @@ impl FindingGroup {
     /// hiccup of the machine, so only a later one counts.
     fn recurred_in_search(&self) -> bool {
         if self.is_tiny() {
-            self.missed_at_ms.is_some_and(|ms| ms < self.last_seen_ms)
+            // A run that overlapped the first one can still outlast the repeats.
+            self.first_seen_ms < self.last_start_ms
+                && self.missed_at_ms.is_some_and(|ms| ms < self.last_seen_ms)
         } else {
             self.runs > 1
         }

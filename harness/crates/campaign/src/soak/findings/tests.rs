@@ -285,6 +285,10 @@ fn a_violation_is_confirmed_by_a_repeat_or_by_an_independent_run() {
     let tiny = |number| tiny_run(number, &[LOST], &[PRODUCE]);
     let of_brokers = |number| generated_run(number, "", &["lost-write.log.leader-change"], &[]);
     let of_library = generated_run(1, "", &[LOST], &[]);
+    let overlapping = Record {
+        wall_ms: 59_500,
+        ..tiny(60)
+    };
     let simulated = Record {
         is_simulated: true,
         ..of_brokers(1)
@@ -294,6 +298,7 @@ fn a_violation_is_confirmed_by_a_repeat_or_by_an_independent_run() {
         (vec![tiny(1), shrunk(&tiny(1), &[])], Confirmed),
         (vec![tiny(1), tiny(2), missed(&tiny(1))], Unconfirmed),
         (vec![tiny(1), missed(&tiny(1)), tiny(60)], Confirmed),
+        (vec![tiny(1), missed(&tiny(1)), overlapping], Unconfirmed),
         (vec![of_library.clone(), missed(&of_library)], Unconfirmed),
         (vec![of_brokers(1), missed(&of_brokers(1))], Undecided),
         (vec![of_brokers(1), of_brokers(2)], Confirmed),
