@@ -8,9 +8,7 @@ use std::time::{Duration, Instant, SystemTime};
 
 use serde::{Deserialize, Serialize};
 
-/// How long after the deadline a test that still injects faults is stopped.
-const STOP_DELAY: Duration = Duration::from_secs(15);
-/// How long after the deadline it is killed. The rest of the minute is for the caller's reports.
+/// How long after the deadline a test is killed. The rest of the minute is for the caller's reports.
 const KILL_DELAY: Duration = Duration::from_secs(55);
 
 /// The end of a time budget. It is a wall-clock time, because it crosses a process boundary.
@@ -18,6 +16,9 @@ const KILL_DELAY: Duration = Duration::from_secs(55);
 pub struct Deadline(SystemTime);
 
 impl Deadline {
+    /// How long after the deadline a test that still injects faults is stopped.
+    pub const STOP_DELAY: Duration = Duration::from_secs(15);
+
     /// Returns the end of a `budget` of which `elapsed` has been spent. It may be in the past.
     pub fn new(budget: Duration, elapsed: Duration) -> Option<Self> {
         let start = SystemTime::now().checked_sub(elapsed)?;
@@ -31,12 +32,12 @@ impl Deadline {
 
     /// Returns whether the tests in progress have been told to stop.
     pub fn has_stopped_tests(self) -> bool {
-        self.time_left(STOP_DELAY).is_zero()
+        self.time_left(Self::STOP_DELAY).is_zero()
     }
 
     /// Returns when a test must stop injecting faults.
     pub(crate) fn stop_time(self) -> Option<Instant> {
-        Instant::now().checked_add(self.time_left(STOP_DELAY))
+        Instant::now().checked_add(self.time_left(Self::STOP_DELAY))
     }
 
     /// Returns whether a test that is still running must be killed.

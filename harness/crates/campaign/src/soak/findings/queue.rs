@@ -5,10 +5,12 @@
 
 use std::time::Duration;
 
+use plimsoll_run::Deadline;
 use plimsoll_spec::options::Overrides;
 
 use super::triage::{TriageJob, TriageStage};
 use super::{FindingGroup, FindingGroups, Standing};
+use crate::driver::millis;
 use crate::soak::manifest::SoakManifest;
 
 /// Triage gets one part in this many of the soak's time. A run spends about 75% of its time in its
@@ -21,8 +23,6 @@ const SIMULATED_SHRINK: Duration = Duration::from_secs(20);
 /// Each stage of triage gets one in this many of the tiny runs, so that the search goes on beside it. Of
 /// the other findings, one can be in each stage.
 const TINY_SHARE: usize = 4;
-/// A tiny finding of the last seconds is still repeated for this long after the time budget.
-const OVERTIME_MS: u64 = 30_000;
 /// No further scenario of a finding is repeated after this many repeats have missed.
 const MISSED_RUNS_MAX: u64 = 30;
 
@@ -141,7 +141,9 @@ impl<'a> TriageQueue<'a> {
         let limit_ms = self.manifest.time_limit_ms;
         let until = |end_ms: u64| Duration::from_millis(end_ms.saturating_sub(progress.elapsed_ms));
         if finding.is_tiny() {
-            return Some(until(limit_ms.saturating_add(OVERTIME_MS)).min(SHRINK_MAX));
+            // A finding of the last seconds is still repeated, for as long as a run can inject faults.
+            let end_ms = limit_ms.saturating_add(millis(Deadline::STOP_DELAY));
+            return Some(until(end_ms).min(SHRINK_MAX));
         }
         if finding.standing() == Standing::Undecided {
             return Some(until(limit_ms));

@@ -336,7 +336,7 @@ fn tiny_findings_are_repeated_at_once_side_by_side_and_briefly_after_the_budget(
     assert!(queue.next(&findings, false, progress(0)).is_none());
     assert!(
         queue
-            .next(&findings, true, progress(manifest.time_limit_ms + 60_000))
+            .next(&findings, true, progress(manifest.time_limit_ms + 15_000))
             .is_none()
     );
     let now = progress(manifest.time_limit_ms);
