@@ -25,9 +25,10 @@ impl Installer {
         // A scenario file can choose these too.
         let system = &spec.options().system;
         let client = &spec.options().client;
-        if self.seen.insert(format!("{system} {client}")) {
-            drop(ResolvedSystem::find(spec.options(), None));
+        if !self.seen.insert(format!("{system} {client}")) {
+            return Duration::ZERO;
         }
+        drop(ResolvedSystem::find(spec.options(), None));
         start.elapsed()
     }
 }
@@ -40,4 +41,5 @@ fn a_subject_is_installed_once_however_it_is_chosen() {
         installer.install(&options.parse().unwrap());
     }
     assert_eq!(installer.seen.len(), 1);
+    assert!(installer.install(&Overrides::default()).is_zero());
 }
