@@ -18,7 +18,7 @@ use crate::driver::{ChildRun, run_child_job};
 /// Starts each server when a run first needs it, and again if it has failed. Dropping this stops them all.
 pub(crate) struct SharedServers {
     dir: PathBuf,
-    /// There is more than one only if a finding is repeated on another version.
+    /// There is more than one if runs need different versions or settings, as a replay or a suite can.
     brokers: Mutex<Vec<Arc<WarmBroker>>>,
     starts: AtomicU64,
     /// By system and client. It is `None` for a library whose clients start quickly by themselves.
@@ -83,10 +83,28 @@ impl SharedServers {
         if let Some(broker) = brokers.iter().find(|broker| broker.matches(spec)) {
             return Ok(Arc::clone(broker));
         }
+        drop_unused(&mut brokers);
         let number = self.starts.fetch_add(1, Ordering::Relaxed) + 1;
         let dir = self.dir.join(format!("broker-{number}"));
         let broker = Arc::new(WarmBroker::start(spec, &dir)?);
         brokers.push(Arc::clone(&broker));
         Ok(broker)
     }
+}
+
+/// Drops the servers that no run is using, because each would otherwise keep its memory until the soak
+/// ends. The first stays, since most runs of a search need that one.
+fn drop_unused<T>(servers: &mut Vec<Arc<T>>) {
+    let mut others = servers.split_off(servers.len().min(1));
+    others.retain(|server| Arc::strong_count(server) > 1);
+    servers.append(&mut others);
+}
+
+#[cfg(test)]
+#[test]
+fn only_the_first_server_and_those_in_use_are_kept() {
+    let in_use = Arc::new(3);
+    let mut servers = vec![Arc::new(1), Arc::new(2), Arc::clone(&in_use)];
+    drop_unused(&mut servers);
+    assert_eq!(servers, [Arc::new(1), in_use]);
 }
