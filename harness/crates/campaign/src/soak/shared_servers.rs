@@ -5,10 +5,10 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 
-use anyhow::anyhow;
+use anyhow::{anyhow, ensure};
 use plimsoll_clusters::WarmBroker;
 use plimsoll_engine::mutex::lock;
-use plimsoll_run::Job;
+use plimsoll_run::{Deadline, Job};
 use plimsoll_spec::RunSpec;
 use plimsoll_spec::options::Options;
 use plimsoll_systems::client_library::{AdapterProgram, SharedAdapter, SharedAddress};
@@ -43,7 +43,9 @@ impl SharedServers {
             return run_child_job(job, &is_interrupted);
         };
         job.shared_adapter = self.adapter(spec.options());
-        let broker = match self.broker(spec) {
+        let is_too_late =
+            || is_interrupted() || job.deadline.is_some_and(Deadline::has_stopped_tests);
+        let broker = match self.broker(spec, &is_too_late) {
             Ok(broker) => broker,
             Err(error) => return ChildRun::failed(&error),
         };
@@ -77,12 +79,21 @@ impl SharedServers {
     }
 
     /// Returns a healthy broker for `spec`. Other runs wait while it starts.
-    fn broker(&self, spec: &RunSpec) -> anyhow::Result<Arc<WarmBroker>> {
+    fn broker(
+        &self,
+        spec: &RunSpec,
+        is_too_late: &dyn Fn() -> bool,
+    ) -> anyhow::Result<Arc<WarmBroker>> {
         let mut brokers = lock(&self.brokers);
         brokers.retain(|broker| broker.failure().is_none());
         if let Some(broker) = brokers.iter().find(|broker| broker.matches(spec)) {
             return Ok(Arc::clone(broker));
         }
+        // Otherwise each run that has waited for a failed start would try another.
+        ensure!(
+            !is_too_late(),
+            "the soak ended before its broker had started"
+        );
         drop_unused(&mut brokers);
         let number = self.starts.fetch_add(1, Ordering::Relaxed) + 1;
         let dir = self.dir.join(format!("broker-{number}"));

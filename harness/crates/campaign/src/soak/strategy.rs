@@ -16,7 +16,7 @@ use super::conclusion::Phase;
 use super::findings::TriageJob;
 use super::install::Installer;
 use super::job::Job;
-use super::ledger::Ledger;
+use super::ledger::{Ledger, Outcomes};
 use super::manifest::{SoakDir, Source};
 use super::record::{Record, RunStatus};
 use super::run_order::RunOrder;
@@ -36,6 +36,8 @@ const BACKOFF_MAX: Duration = Duration::from_secs(10);
 
 /// Simulated and tiny runs end many times a second, so their summaries and progress lines are spaced.
 const REPORT_INTERVAL: Duration = Duration::from_secs(5);
+/// After this many runs that were not conclusive, further tiny ones lose their directories.
+const INCONCLUSIVE_KEPT_MAX: u64 = 200;
 /// The soak stops after this many refused scenarios in a row.
 const REFUSALS_MAX: u32 = 20;
 
@@ -286,7 +288,7 @@ impl<'a> SoakStrategy<'a> {
     fn store(&mut self, job: &Job<'_>, record: &mut Record) -> anyhow::Result<()> {
         let path = self.dir.path();
         let scratch = job.scratch_dir(path);
-        if should_keep(record) {
+        if should_keep(record) && !is_surplus(record, self.ledger.total.outcomes) {
             record.dir = retention::keep(path, &scratch, &job.label(record.nth))
                 .context("moving a run directory")?;
         } else if let Some(file) = job.scenario_file(path) {
@@ -440,6 +442,36 @@ fn should_keep(record: &Record) -> bool {
                     && !canary_run.caught
                     && canary_run.number >= canary_run.runs_max)
         }
+    }
+}
+
+/// Returns whether `record` is one of the thousands of tiny runs that a broken setup can end in a night.
+fn is_surplus(record: &Record, earlier: Outcomes) -> bool {
+    record.is_tiny
+        && record.evidence.is_none()
+        && !record.status.is_conclusive()
+        && earlier.unknown + earlier.harness_failures >= INCONCLUSIVE_KEPT_MAX
+}
+
+#[cfg(test)]
+#[test]
+fn only_the_first_inconclusive_tiny_runs_are_kept() {
+    for (is_tiny, status, unknown, expected) in [
+        (true, RunStatus::Unknown, INCONCLUSIVE_KEPT_MAX, true),
+        (true, RunStatus::Unknown, INCONCLUSIVE_KEPT_MAX - 1, false),
+        (true, RunStatus::Invalid, INCONCLUSIVE_KEPT_MAX, false),
+        (false, RunStatus::Unknown, INCONCLUSIVE_KEPT_MAX, false),
+    ] {
+        let record = Record {
+            is_tiny,
+            status,
+            ..Record::default()
+        };
+        let earlier = Outcomes {
+            unknown,
+            ..Outcomes::default()
+        };
+        assert_eq!(is_surplus(&record, earlier), expected);
     }
 }
 
