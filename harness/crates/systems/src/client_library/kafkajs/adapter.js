@@ -20,6 +20,11 @@ const BATCH_BYTES = 16384
 const FAILURE = 70
 /** The errors that only a bug causes. Any other is the result of a call. */
 const BUGS = [TypeError, RangeError, ReferenceError, SyntaxError]
+/**
+ * The library's state machine allows neither a retry nor an abort after one of these has failed. An
+ * application may repeat a call that failed to connect, to subscribe or to obtain a producer id.
+ */
+const FATAL_CALLS = ['begin_transaction', 'commit_transaction', 'abort_transaction']
 
 const emit = message => process.stdout.write(JSON.stringify(message) + '\n')
 const failure = (message, kind, certain = false) => Object.assign(new Error(message), { kind, certain })
@@ -347,8 +352,7 @@ function errorKind(op, error) {
   if (['INVALID_PRODUCER_EPOCH', 'PRODUCER_FENCED'].includes(type)) return 'fenced'
   // The transactional id has expired, and a producer of this library initializes it only once.
   if (type === 'INVALID_PRODUCER_ID_MAPPING') return 'fatal'
-  // The library's state machine allows neither a retry nor an abort after a failed EndTxn.
-  return error.kind ?? (op.includes('transaction') || op === 'subscribe' ? 'fatal' : 'other')
+  return error.kind ?? (FATAL_CALLS.includes(op) ? 'fatal' : 'other')
 }
 
 async function execute(handlers, { id, op = 'send', ...request }) {

@@ -71,6 +71,14 @@ fn the_kafkajs_adapter_reports_its_own_errors() {
 }
 
 #[test]
+#[ignore = "requires npm"]
+fn a_failure_to_connect_is_not_fatal_for_kafkajs() {
+    let (_, line) = run("kafkajs", r#"{"id":1,"op":"init_transactions"}"#);
+    let response: Value = serde_json::from_str(&line).unwrap();
+    assert_eq!(response["kind"], "other", "{line}");
+}
+
+#[test]
 #[ignore = "nightly: requires Go"]
 fn nightly_the_go_adapters_tell_their_errors_from_the_librarys() {
     assert_fails("franz-go", "{]", "main.readRequests");
