@@ -238,7 +238,7 @@ pub(crate) static TINY_PROFILES: [TinyProfile; 6] = [
         name: "tiny transactions",
         workload: "txn",
         requires: "",
-        settings: &[CODECS, BACKOFFS, METADATA_AGES, HEARTBEATS, TXN_LINGERS],
+        settings: &[CODECS, BACKOFFS, METADATA_AGES, TXN_HEARTBEATS, TXN_LINGERS],
         sweep: Some(TRANSACTING),
         draws: &[
             OVERLAPPING.with(TRANSACTING).weighted(4),

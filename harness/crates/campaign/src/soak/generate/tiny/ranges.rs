@@ -177,6 +177,17 @@ pub(super) const HEARTBEATS: Choices = &[
     "client-config=heartbeat.interval.ms=3000,session.timeout.ms=10000,max.poll.interval.ms=10000,request.timeout.ms=30000",
 ];
 
+/// The same without `request.timeout.ms`, which would also apply to the producer, and exceed the delivery
+/// timeout of [`TXN_DEADLINES`].
+pub(super) const TXN_HEARTBEATS: Choices = &[
+    "",
+    "client-config=heartbeat.interval.ms=100",
+    "client-config=heartbeat.interval.ms=250",
+    "client-config=heartbeat.interval.ms=250",
+    "client-config=heartbeat.interval.ms=250",
+    "client-config=heartbeat.interval.ms=3000,session.timeout.ms=10000,max.poll.interval.ms=10000",
+];
+
 pub(super) const ASSIGNORS: Choices = &["", "client-config=partition.assignment.strategy=range"];
 
 pub(super) const MEMBERSHIPS: Choices = &["", "", "", "", "static-membership=true"];
@@ -228,7 +239,7 @@ pub(super) const TXN_LINGERS: Choices = &[
 pub(super) const TXN_ENDINGS: Choices = &[
     "txn-faults=none client-config=transaction.timeout.ms=60000",
     "txn-faults=abort client-config=transaction.timeout.ms=60000",
-    "txn-faults=abort client-config=transaction.timeout.ms=60000",
+    "txn-faults=abort client-config=transaction.timeout.ms=60000,request.timeout.ms=30000",
     "txn-faults=empty client-config=transaction.timeout.ms=60000",
     "txn-faults=abort",
 ];

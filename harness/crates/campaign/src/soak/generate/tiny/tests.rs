@@ -14,6 +14,7 @@ use super::TinyGenerator;
 use super::profile::TINY_PROFILES;
 use super::sweep::TRIES_MAX;
 use crate::soak::combination::{ApiFault, ClientPhase, RequestFaults, request_fault};
+use crate::soak::generate::profile::Choices;
 use crate::soak::generate::search_state::SearchState;
 use crate::soak::generate::subject::Subject;
 use crate::soak::plan::Plan;
@@ -106,6 +107,28 @@ fn some_library_accepts_each_choice() {
         }
     }
     assert_eq!(missing, BTreeSet::new());
+}
+
+#[test]
+fn the_timeouts_of_a_draw_fit_those_of_its_profile() {
+    let timeouts = |lists: &'static [Choices]| {
+        let texts = lists.iter().flat_map(|list| list.iter().copied());
+        texts.filter(|text| text.contains("timeout.ms"))
+    };
+    let mut subject = subject("client=java");
+    for state in TinyGenerator::new(&mut subject).profiles {
+        for of_profile in timeouts(state.profile.settings) {
+            let Some(settings) = subject.vary(&state.base, of_profile) else {
+                continue;
+            };
+            let draws = state.profile.draws.iter();
+            for of_draw in draws.flat_map(|draw| timeouts(draw.settings)) {
+                let is_valid_alone = subject.vary(&state.base, of_draw).is_some();
+                let is_valid = subject.vary(&settings, of_draw).is_some();
+                assert_eq!(is_valid, is_valid_alone, "{of_profile} with {of_draw}");
+            }
+        }
+    }
 }
 
 #[test]
