@@ -5,13 +5,18 @@ use std::collections::{BTreeMap, BTreeSet};
 use plimsoll_checkers_core::cause::CauseKind;
 use plimsoll_checkers_core::cause::Component;
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
-use plimsoll_checkers_core::history::error_code::DUPLICATE_SEQUENCE_NUMBER;
+use plimsoll_checkers_core::history::error_code::{
+    DUPLICATE_SEQUENCE_NUMBER, OUT_OF_ORDER_SEQUENCE_NUMBER, UNKNOWN_PRODUCER_ID,
+};
 use plimsoll_checkers_core::history::events::TopicRead;
 use plimsoll_checkers_core::history::request_log::{Api, Request, RequestLog, Response};
 use plimsoll_checkers_core::history::{History, OpType};
 
 use super::inference::Inference;
 use crate::events::is_library_send;
+
+const IMPLICIT_ACK: &str = "No Produce response acknowledged the record. The broker accepted a later batch of the producer, and the client took that as proof that this one was stored. A broker accepts any first sequence number from a producer that it does not know (KIP-360, KAFKA-15591).";
+const NEEDLESS_EPOCH_BUMP: &str = "The broker returned OUT_OF_ORDER_SEQUENCE_NUMBER only for batches behind one that had failed. The client had to retry them in the same producer epoch, but resent them in a new one, which a broker cannot deduplicate.";
 
 /// A partition and a record's value.
 type RecordId<'a> = (&'a str, i64);
@@ -94,7 +99,8 @@ pub(super) struct Records<'a> {
     /// By partition and value.
     attempts: BTreeMap<&'a str, BTreeMap<i64, Vec<Attempt<'a>>>>,
     slots: BTreeMap<Slot<'a>, Vec<Attempt<'a>>>,
-
+    /// The batches of each producer, in the order in which it sent them.
+    batches: BTreeMap<Producer, Vec<&'a Request>>,
     reports: BTreeMap<RecordId<'a>, Report>,
     /// The records that a read returned.
     stored: BTreeSet<RecordId<'a>>,
@@ -140,6 +146,9 @@ impl<'a> Records<'a> {
 
     fn add(&mut self, position: usize, request: &'a Request) {
         let key = request.partition.as_deref().unwrap_or_default();
+        if let Some(producer) = request.fields.producer {
+            self.batches.entry(producer).or_default().push(request);
+        }
         for (&value, delta) in request.fields.values.iter().zip(0..) {
             let attempt = Attempt {
                 position,
@@ -179,8 +188,27 @@ impl<'a> Records<'a> {
         let is_appended = |attempt: &Attempt<'a>| {
             attempt.request.is_accepted() && self.earlier_uses(attempt).is_empty()
         };
+        let overtaker = attempts().find_map(|attempt| self.overtaker(attempt));
         let inference = match self.client_bug(violation, is_loss) {
+            Some(kind @ CauseKind::NeverAcknowledged) if is_loss && overtaker.is_some() => {
+                let inference = Inference {
+                    evidence: Some(IMPLICIT_ACK),
+                    ..Inference::in_client(kind)
+                };
+                return inference.citing(positions.chain(overtaker));
+            }
             Some(kind) => Inference::in_client(kind),
+            None if violation.cause.kind == CauseKind::NewEpochWithoutFailure
+                && self.is_complete
+                && attempts()
+                    .next()
+                    .is_some_and(|first| self.has_only_expected_sequence_errors(first)) =>
+            {
+                Inference {
+                    evidence: Some(NEEDLESS_EPOCH_BUMP),
+                    ..Inference::in_client(CauseKind::NewEpochWithoutFailure)
+                }
+            }
             None if is_loss && self.is_complete && attempts().any(is_appended) => Inference {
                 component: Some(Component::Broker),
                 ..Inference::default()
@@ -209,6 +237,50 @@ impl<'a> Records<'a> {
                 .iter()
                 .find_map(|value| self.false_report((key, *value), is_loss)),
         }
+    }
+
+    /// Returns the position of the first batch of the attempt's producer that the broker accepted for the
+    /// partition, if that batch has a later sequence number.
+    fn overtaker(&self, attempt: &Attempt<'a>) -> Option<usize> {
+        let slot = attempt.slot()?;
+        let start = Slot {
+            sequence: 0,
+            ..slot
+        };
+        let end = Slot {
+            sequence: i64::MAX,
+            ..slot
+        };
+        let uses = self.slots.range(start..=end).flat_map(|(_, uses)| uses);
+        let first = uses
+            .filter(|other| other.request.is_accepted())
+            .min_by_key(|other| other.position)?;
+        let is_later = first.request.fields.sequence > attempt.request.fields.sequence;
+        is_later.then_some(first.position)
+    }
+
+    /// Returns whether the attempt's producer got errors about its sequence numbers, and each was for a
+    /// batch right behind one that had failed. Any other suggests that the broker lost its producer state.
+    fn has_only_expected_sequence_errors(&self, attempt: &Attempt<'a>) -> bool {
+        let producer = attempt.request.fields.producer;
+        let Some(batches) = producer.and_then(|producer| self.batches.get(&producer)) else {
+            return false;
+        };
+        let mut has_error = false;
+        let mut latest = BTreeMap::new();
+        for &batch in batches {
+            let previous = latest.insert(batch.produced(), batch);
+            let follows_failure = previous.is_some_and(|previous| {
+                let has_failed = !previous.is_accepted() && !previous.is_unanswered();
+                has_failed && previous.fields.sequence < batch.fields.sequence
+            });
+            match batch.received.as_ref().and_then(|response| response.error) {
+                Some(OUT_OF_ORDER_SEQUENCE_NUMBER) if follows_failure => has_error = true,
+                Some(OUT_OF_ORDER_SEQUENCE_NUMBER | UNKNOWN_PRODUCER_ID) => return false,
+                _ => {}
+            }
+        }
+        has_error
     }
 
     /// Returns the other records that were sent with the attempt's sequence number before it.

@@ -20,6 +20,7 @@ const KEY: &str = "log-0";
 const CLIENT: &str = "app-1";
 const TIMED_OUT: i16 = 7;
 const UNKNOWN_MEMBER_ID: i16 = 25;
+const OUT_OF_ORDER: i16 = 45;
 const UNKNOWN_LEADER_EPOCH: i16 = 75;
 /// How long a member must stall.
 const LIMIT_MS: u64 = 1;
@@ -217,6 +218,45 @@ fn a_loss_is_due_to_the_broker_only_if_it_acknowledged_a_new_sequence_number() {
         (&loss(), CauseKind::NeverSent),
     ] {
         assert_eq!(cause_of_loss(run), (Client, Some(cause_kind)));
+    }
+}
+
+#[test]
+fn a_loss_behind_an_accepted_first_batch_is_explained_as_an_implicit_acknowledgment() {
+    for (earlier_code, is_implicit) in [(TIMED_OUT, true), (0, false)] {
+        let mut run = Run::default();
+        run.produce(1, 0, Some(earlier_code))
+            .produce(2, 1, Some(TIMED_OUT))
+            .produce(3, 2, Some(0))
+            .acked(2, 0);
+        let history = run.history();
+        let found = run.cite(violation(Anomaly::LostWrite, &[2], None));
+        let cause = Analysis::new(&history, &run.request_log).cause_of(&found);
+        assert_eq!(
+            (cause.component, cause.kind),
+            (Client, CauseKind::NeverAcknowledged)
+        );
+        assert_eq!(cause.evidence.contains("KAFKA-15591"), is_implicit);
+    }
+}
+
+#[test]
+fn a_new_epoch_is_due_to_the_client_if_a_failed_batch_explains_every_sequence_error() {
+    let kind = CauseKind::NewEpochWithoutFailure;
+    for (retry_code, next_code, component) in [
+        (TIMED_OUT, OUT_OF_ORDER, Client),
+        (0, OUT_OF_ORDER, Unknown),
+        (OUT_OF_ORDER, OUT_OF_ORDER, Unknown),
+        (TIMED_OUT, 0, Unknown),
+    ] {
+        let mut run = Run::default();
+        run.produce(1, 0, None)
+            .produce(1, 0, Some(retry_code))
+            .produce(2, 1, Some(next_code));
+        let history = run.history();
+        let found = violation(Anomaly::Duplicate, &[1], Some(kind));
+        let cause = Analysis::new(&history, &run.request_log).cause_of(&found);
+        assert_eq!((cause.component, cause.kind), (component, kind));
     }
 }
 
