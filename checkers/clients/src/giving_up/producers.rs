@@ -5,8 +5,10 @@
 
 use std::collections::BTreeMap;
 
+use plimsoll_checkers_core::cause::CauseKind;
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
 use plimsoll_checkers_core::history::events::{InstanceExit, ProducerFailed, Stopped};
+use plimsoll_checkers_core::history::member::CLOSE;
 use plimsoll_checkers_core::history::{History, Observation, Op, OpType, Process};
 use plimsoll_checkers_core::statistics::with_separators;
 use plimsoll_checkers_core::timeline::Timeline;
@@ -137,5 +139,17 @@ fn failed_send(
         message.push_str(&format!(" It was the first of {count} sends that failed."));
     }
     let finding = Finding::from_events(Anomaly::NeedlessFailure, message, [op]);
-    Some(proof.explain(finding.with_key(&send.key).with_value(send.value)))
+    let finding = proof.explain(finding.with_key(&send.key).with_value(send.value));
+    // A library that stops retrying when it closes does so after any error, which is one bug.
+    if has_begun_to_close(history, op) {
+        return Some(finding.through(CauseKind::DuringClose));
+    }
+    Some(finding)
+}
+
+/// Returns whether the producers were told to close before `failure`.
+fn has_begun_to_close(history: &History, failure: &Op) -> bool {
+    let ops = history.ops().iter();
+    ops.take_while(|op| op.index < failure.index)
+        .any(|op| op.f == CLOSE)
 }

@@ -5,7 +5,7 @@ use plimsoll_checkers_core::finding::{Anomaly, Finding, Recommendation};
 use plimsoll_checkers_core::guarantees::Guarantees;
 use plimsoll_checkers_core::history::error_code::*;
 use plimsoll_checkers_core::history::events::ProducerFailed;
-use plimsoll_checkers_core::history::member::{CONNECT, DISCONNECT, Disconnected};
+use plimsoll_checkers_core::history::member::{CLOSE, CONNECT, DISCONNECT, Disconnected};
 use plimsoll_checkers_core::history::request_log::{Api, Request, RequestLog, Response};
 use plimsoll_checkers_core::history::{
     ClientLimits, History, Observation, Op, OpType, Process, SendMop, Value,
@@ -174,6 +174,22 @@ impl Run {
         let note = self.die().unwrap_err();
         assert!(note.contains(reason), "{note}");
     }
+}
+
+#[test]
+fn a_send_that_fails_while_its_producer_closes_has_one_cause_after_any_error() {
+    let closing = || {
+        let mut run = sending();
+        let close = Op::new(Process::Client(9), OpType::Invoke, CLOSE, Value::None);
+        run.run.push(close);
+        run
+    };
+    let rejected = closing().not_leader(1);
+    let disconnected = closing()
+        .not_leader(1)
+        .edit(|request| request.received = None);
+    assert_eq!(rejected.fail(), Some(CauseKind::DuringClose));
+    assert_eq!(disconnected.fail(), Some(CauseKind::DuringClose));
 }
 
 #[test]

@@ -67,6 +67,8 @@ pub enum CauseKind {
     AfterTxnOffsetCommitError,
     /// The client gave up after a retriable error of EndTxn.
     AfterEndTxnError,
+    /// The client gave up on a send while it was closing, although it had retries left and must flush its records.
+    DuringClose,
 
     // A client's metadata.
     /// The client needed new metadata for the partition, but had stopped sending Metadata requests.

@@ -33,8 +33,9 @@ pub(super) const NO_RECOVERY: [Anomaly; 5] = [
 ];
 /// The causes that name one defect, and so identify a bug by themselves. The others name a circumstance,
 /// such as the last call, or a symptom that many bugs share, such as a record that was never sent.
-const SPECIFIC_CAUSES: [CauseKind; 15] = [
+const SPECIFIC_CAUSES: [CauseKind; 16] = [
     CauseKind::ReusedSequence,
+    CauseKind::DuringClose,
     CauseKind::NoMetadataRefresh,
     CauseKind::IgnoredTopicId,
     CauseKind::SomeReplicas,

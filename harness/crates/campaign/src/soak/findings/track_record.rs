@@ -269,6 +269,13 @@ static BUGS: &[KnownBug] = &[
         ..library(Sarama)
     },
     KnownBug {
+        name: "Sarama's abandoned retry in Close",
+        versions: [1, 62, 0]..=[1, 62, 0],
+        anomalies: &[Anomaly::NeedlessFailure],
+        causes: &[DuringClose],
+        ..library(Sarama)
+    },
+    KnownBug {
         name: "KafkaJS's reused sequence number",
         versions: [2, 2, 3]..=[2, 2, 4],
         anomalies: MISPLACED,
