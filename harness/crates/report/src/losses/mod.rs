@@ -98,7 +98,7 @@ impl LossReport {
         }
         report.ranges = ranges::group(lost);
         if verdict.unmeasured.contains(&LOSS_REPORT) {
-            report.narrative = narrative::with_loss(&verdict.measures);
+            report.narrative = narrative::with_loss(verdict);
             return report;
         }
         report.smallest_isr = smallest_isr(&events.timeline.leaders);
@@ -118,10 +118,10 @@ impl LossReport {
                 changes::summary(all, measures.leader_changes, measures.isr_shrinks)
             }
             (Some(_), false) => {
-                format!("No fault was injected. {}", narrative::with_loss(measures))
+                format!("No fault was injected. {}", narrative::with_loss(verdict))
             }
             (None, true) => narrative::without_loss(events, verdict, &report.recoveries),
-            (None, false) => narrative::with_loss(measures),
+            (None, false) => narrative::with_loss(verdict),
         };
         report.questions = questions::answers(verdict, report.smallest_isr, &report.causes);
         report

@@ -2,7 +2,9 @@
 
 use std::cmp::Reverse;
 
-use plimsoll_checkers::{CauseKind, FaultAction, LogVerdict, LossCause, Measures};
+use plimsoll_checkers::{
+    Anomaly, CauseKind, Component, FaultAction, LogVerdict, LossCause, Measures,
+};
 
 use super::recovery::Recovery;
 use crate::events::{RunEvents, summarize_faults};
@@ -24,9 +26,29 @@ pub(crate) fn loss_events(measures: &Measures) -> Vec<(&LossCause, u64)> {
     causes
 }
 
-/// Describes the first of the [`loss_events`].
-pub(super) fn with_loss(measures: &Measures) -> String {
-    let causes = loss_events(measures);
+/// Returns how the client library lost the records, if its requests explain every loss and no event in
+/// the cluster explains any.
+fn client_evidence(verdict: &LogVerdict) -> Option<&str> {
+    let mut events = verdict.measures.causes.iter();
+    if events.any(|event| event.kind != CauseKind::Unknown) {
+        return None;
+    }
+    let findings = verdict.findings.iter();
+    let losses = findings.filter(|finding| finding.anomaly == Anomaly::LostWrite);
+    let causes = Vec::from_iter(losses.map(|loss| &loss.cause));
+    let is_explained = causes
+        .iter()
+        .all(|cause| cause.component == Component::Client && !cause.kind.is_unknown());
+    let first = *causes.first()?;
+    is_explained.then_some(first.evidence.as_str())
+}
+
+/// Describes the bug of the client that lost the records, or else the first of the [`loss_events`].
+pub(super) fn with_loss(verdict: &LogVerdict) -> String {
+    if let Some(evidence) = client_evidence(verdict) {
+        return evidence.to_owned();
+    }
+    let causes = loss_events(&verdict.measures);
     let (main, rest) = causes.split_at(causes.len().min(MAX_CAUSES));
     let describe = |(cause, records): &(&LossCause, u64)| {
         let count = text_if(

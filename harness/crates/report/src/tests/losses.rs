@@ -1,6 +1,6 @@
 //! Tests the loss analysis on small failovers.
 
-use plimsoll_checkers::{Anomaly, LostRecord};
+use plimsoll_checkers::{Anomaly, CauseKind, Component, LostRecord};
 use serde_json::{Value, json};
 
 use super::script::Script;
@@ -254,6 +254,23 @@ fn narrative_of_a_jepsen_history_names_no_cause() {
         loss_json(&log_report(&parse(text)))["narrative"],
         "The cause is unknown. The leader and ISR at that time were not observed."
     );
+}
+
+#[test]
+fn narrative_names_a_cause_in_the_client_if_the_cluster_shows_none() {
+    let history = Script::leader_killed().fail_over().history();
+    let mut verdict = log_verdict(&history);
+    for event in &mut verdict.detail.measures.causes {
+        event.kind = CauseKind::Unknown;
+    }
+    let evidence = "The client never sent the record.";
+    for finding in &mut verdict.findings {
+        finding.cause = Component::Client
+            .because(evidence)
+            .through(CauseKind::NeverSent);
+    }
+    let report = LossReport::new(&history, &RunEvents::new(&history), &verdict, None);
+    assert_eq!(report.narrative, evidence);
 }
 
 #[test]
