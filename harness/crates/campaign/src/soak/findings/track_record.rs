@@ -270,7 +270,7 @@ static BUGS: &[KnownBug] = &[
     },
     KnownBug {
         name: "Sarama's abandoned retry in Close",
-        versions: [1, 62, 0]..=[1, 62, 0],
+        versions: [1, 60, 0]..=[1, 62, 0],
         anomalies: &[Anomaly::NeedlessFailure],
         causes: &[DuringClose],
         ..library(Sarama)
