@@ -106,6 +106,13 @@ impl<'f> Context<'f> {
         !send.is_acknowledged() && !is_canceled
     }
 
+    /// Returns whether a broker was stopped in `period`. Sends can then fail unseen, because an attempt on
+    /// a dead or refused connection never reaches the proxy.
+    pub fn has_broker_failure(&self, period: Period) -> bool {
+        let mut faults = self.faults(period);
+        faults.any(|fault| fault.description.stops_node() && !self.facts.hits_instance(fault))
+    }
+
     /// Notes that the input `id` has an output. It counts only if a single process ever fetched it.
     fn add_finished(&mut self, id: i64) {
         let fetches = self.requests.fetches(id);

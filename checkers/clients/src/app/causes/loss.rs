@@ -257,11 +257,13 @@ fn without_send(context: &Context<'_>, input: &Input<'_>, holder: &Holder<'_>) -
         cause
     } else if context.has_rebalance(holder.fetch, holder.done_ns()) {
         CauseKind::DroppedInRebalance
-    } else if drops_inputs(context, holder) {
-        CauseKind::Dropped
-    } else {
+    } else if !drops_inputs(context, holder) {
         // It still held the input when the harness stopped it, as in a buffer that is never flushed.
         CauseKind::CommittedBeforeWork
+    } else if context.facts.info.output.is_some() && context.has_broker_failure(holder.period()) {
+        CauseKind::DroppedWhileOutputStalled
+    } else {
+        CauseKind::Dropped
     }
 }
 

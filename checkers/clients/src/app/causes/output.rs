@@ -115,7 +115,6 @@ fn has_failed_before(context: &Context<'_>, input: &Input<'_>, send: &Request) -
 }
 
 /// Returns whether a broker has stopped since the process last had a send to that partition acknowledged.
-/// An attempt on a dead or refused connection never reaches the proxy.
 fn follows_broker_failure(context: &Context<'_>, send: &Request) -> bool {
     let mut all = context.requests.all.iter();
     let previous = all.rfind(|other| {
@@ -125,10 +124,7 @@ fn follows_broker_failure(context: &Context<'_>, send: &Request) -> bool {
                 .acknowledged_ns
                 .is_some_and(|time_ns| time_ns < send.sent_ns)
     });
-    previous.is_some_and(|previous| {
-        let mut faults = context.faults(previous.ended_ns..=send.sent_ns);
-        faults.any(|fault| fault.description.stops_node() && !context.facts.hits_instance(fault))
-    })
+    previous.is_some_and(|previous| context.has_broker_failure(previous.ended_ns..=send.sent_ns))
 }
 
 /// An output is in another partition than the earlier ones of its key.

@@ -81,6 +81,14 @@ fn each_way_to_lose_an_input_has_its_cause() {
 }
 
 #[test]
+fn a_broker_failure_stalls_the_output_although_the_proxy_sees_no_failed_send() {
+    let mut run = run("at-least-once", "fetch 1; send 1; commit 1; fetch 2");
+    run.fault("kill", "n1");
+    run.play("commit 2; fetch 3 4; send 3 4; commit 4");
+    assert_eq!(causes(&mut run, &[1, 3, 4]), [DroppedWhileOutputStalled]);
+}
+
+#[test]
 fn a_failed_send_was_noticed_only_if_its_batch_alone_got_no_commit() {
     let every_batch = "fetch 1; send 1; commit 1; fetch 2; send 2; commit 2";
     let timer = "fetch 1; send 1; fetch 2; send 2; commit 2";
