@@ -154,7 +154,9 @@ def kafkajs(name, variant):
 
 
 def transactional(variant, environment=""):
-    return [*python("transactional", variant, environment=environment), "--system", "kafka", "--expect", "exactly-once"]
+    """Later versions of librdkafka block forever in `send_offsets_to_transaction` after an outage (librdkafka #5511)."""
+    service = python("transactional", variant, package="confluent-kafka==2.8.2", environment=environment)
+    return [*service, "--system", "kafka", "--expect", "exactly-once"]
 
 
 def flink(connector):
