@@ -33,7 +33,7 @@ pub struct WarmBroker {
     nodes: NodeSet,
     dir: PathBuf,
     loans: AtomicU64,
-    /// Why the topics of earlier runs can no longer be deleted.
+    /// The first reason for which it is no longer usable.
     failure: Arc<OnceLock<String>>,
     /// Takes the numbers of the loans that have ended. The thread ends when this is dropped.
     ended: Option<Sender<u64>>,
@@ -66,17 +66,11 @@ impl WarmBroker {
             spec: spec.clone(),
             dir: dir.clone(),
             ended_loans,
+            failure: Arc::clone(&failure),
         };
-        let own_failure = Arc::clone(&failure);
         let thread = Builder::new()
             .name("warm broker".to_owned())
-            .spawn(move || {
-                if let Err(error) = owner.run(&report_start) {
-                    own_failure.get_or_init(|| format!("{error:#}"));
-                }
-                // Only now does the caller of a failed start learn of it, so it finds the reason.
-                drop(report_start);
-            })?;
+            .spawn(move || owner.run(&report_start))?;
         let Ok((layout, nodes)) = started.recv() else {
             let reason = failure.get().map_or("its thread panicked", String::as_str);
             anyhow::bail!("the shared broker did not start: {reason}");
@@ -116,8 +110,11 @@ impl WarmBroker {
 
     /// Says why the broker is no longer usable, if it is not. The runs that used it then have no verdict.
     pub fn failure(&self) -> Option<String> {
-        let known = self.failure.get().cloned();
-        known.or_else(|| self.nodes.unexpected_exit())
+        // An exit is no longer reported once the owner has ended the nodes.
+        if let Some(exit) = self.nodes.unexpected_exit() {
+            self.failure.get_or_init(|| exit);
+        }
+        self.failure.get().cloned()
     }
 }
 
@@ -138,12 +135,30 @@ struct Owner {
     spec: RunSpec,
     dir: PathBuf,
     ended_loans: Receiver<u64>,
+    failure: Arc<OnceLock<String>>,
 }
 
 impl Owner {
-    fn run(&self, report_start: &Sender<(Layout, NodeSet)>) -> anyhow::Result<()> {
-        let (info, running) = self.start_nodes()?;
-        let nodes = running.nodes();
+    /// A failure is recorded before the nodes are ended and before `report_start` is dropped, so whoever
+    /// notices either also finds the reason.
+    fn run(&self, report_start: &Sender<(Layout, NodeSet)>) {
+        let fail = |error: anyhow::Error| {
+            self.failure.get_or_init(|| format!("{error:#}"));
+        };
+        match self.start_nodes() {
+            Ok((info, running)) => self
+                .serve(&info, running.nodes(), report_start)
+                .unwrap_or_else(fail),
+            Err(error) => fail(error),
+        }
+    }
+
+    fn serve(
+        &self,
+        info: &ClusterInfo,
+        nodes: &NodeSet,
+        report_start: &Sender<(Layout, NodeSet)>,
+    ) -> anyhow::Result<()> {
         let start_limit = Duration::from_millis(info.system.description.start_limit.ms);
         let (addresses, names) = (info.admin_addresses(), info.layout.names());
         let topic = &self.spec.options().topic;
