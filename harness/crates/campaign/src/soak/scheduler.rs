@@ -42,7 +42,7 @@ pub(crate) fn run(
     capacity: Capacity,
     runner: &Runner<'_>,
 ) -> anyhow::Result<()> {
-    // The further worker is always waiting, and so measures the load.
+    // One extra worker measures the load even when all the others are busy.
     let pool = Pool::new(capacity.jobs_max() + 1, runner.interrupted);
     // A slow machine does not change the result of a simulation.
     let is_real = !runner.dir.manifest.is_simulated_search();

@@ -139,8 +139,10 @@ struct Owner {
 }
 
 impl Owner {
-    /// A failure is recorded before the nodes are ended and before `report_start` is dropped, so whoever
-    /// notices either also finds the reason.
+    /// Starts the broker, and serves its loans until it fails or is no longer needed.
+    ///
+    /// A failure is recorded while the nodes and `report_start` still exist. Otherwise another thread could
+    /// see the broker stop, find no failure, and take it for healthy.
     fn run(&self, report_start: &Sender<(Layout, NodeSet)>) {
         let fail = |error: anyhow::Error| {
             self.failure.get_or_init(|| format!("{error:#}"));
