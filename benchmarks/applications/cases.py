@@ -9,6 +9,8 @@ from pathlib import Path
 
 SERVICES = Path(__file__).resolve().parent / "services"
 BUILD = SERVICES.parents[2] / "target" / "applications"
+# An audit starts a service about fifty times, and the optimizing compiler would take half of that CPU time.
+JAVA = "java -XX:TieredStopAtLevel=1 -XX:+UseSerialGC"
 ORDER = '{"order":{id},"quantity":2}'
 ORDER_IDS = ["--record-template", '{"order":{id}}', "--output-id", "json:/order"]
 LOCK_FILES = ["--setup-command", 'rm -f "$STATE".*.lock']
@@ -19,7 +21,9 @@ def built(name, build):
     """Returns the directory `name`, which `build` fills once."""
     directory = BUILD / name
     if not (directory / "ready").exists():
-        directory.mkdir(parents=True, exist_ok=True)
+        # An interrupted build leaves files that `go mod init` refuses to overwrite.
+        shutil.rmtree(directory, ignore_errors=True)
+        directory.mkdir(parents=True)
         build(directory)
         (directory / "ready").touch()
     return directory
@@ -61,14 +65,14 @@ def go(name, variant, *modules, replace=None):
 
 def spring(profiles, arguments="", jvm="", spring_kafka="4.0.9"):
     target = maven("spring", spring_kafka, "package", f"-Dspring-kafka.version={spring_kafka}")
-    app = f"java {jvm} -jar {target}/shop.jar --spring.profiles.active={profiles} {arguments}"
+    app = f"{JAVA} {jvm} -jar {target}/shop.jar --spring.profiles.active={profiles} {arguments}"
     topic = ["--output", "invoices", "--output-id", "json:/order"]
     return ["--app", app, "--input", "orders", "--record-template", ORDER, *(table("invoices") if "db" in profiles else topic)]
 
 
 def streams(topology, settings="", *options):
     target = maven("streams", "default", "compile", "dependency:copy-dependencies")
-    app = f"java -cp '{target}/classes:{target}/dependency/*' Topologies {topology} state.dir=$STATE/$PLIMSOLL_INSTANCE {settings}"
+    app = f"{JAVA} -cp '{target}/classes:{target}/dependency/*' Topologies {topology} state.dir=$STATE/$PLIMSOLL_INSTANCE {settings}"
     return ["--app", app, "--setup-command", 'rm -rf "$STATE"', *options]
 
 
@@ -162,7 +166,7 @@ def transactional(variant, environment=""):
 def flink(connector):
     target = maven("flink", connector, "compile", "dependency:copy-dependencies", f"-Dconnector.version={connector}-1.19")
     opens = " ".join(f"--add-opens=java.base/java.{it}=ALL-UNNAMED" for it in ["util", "lang"])
-    return ["--app", f"java -XX:TieredStopAtLevel=1 {opens} -cp '{target}/classes:{target}/dependency/*' Job", "--app-instances", "1"]
+    return ["--app", f"{JAVA} {opens} -cp '{target}/classes:{target}/dependency/*' Job", "--app-instances", "1"]
 
 
 def debezium():
