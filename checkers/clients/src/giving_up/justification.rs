@@ -16,9 +16,6 @@ use plimsoll_checkers_core::timeline::Timeline;
 
 use crate::time::ms_to_ns;
 
-/// Libraries limit the attempts of their other requests with settings that plimsoll does not know. The
-/// lowest of those limits is Sarama's for Metadata and FindCoordinator.
-const OTHER_ATTEMPTS: u64 = 4;
 /// A library's timer starts slightly after its call is recorded, and may be rounded. It counts as expired
 /// after this share of its duration.
 const EXPIRED_PERCENT: u64 = 90;
@@ -216,7 +213,8 @@ fn may_exhaust_retries(failed: &[&Request], waited_ns: u64, limits: ClientLimits
     let others = failed.iter().copied();
     let other_count = count_requests(others.filter(|request| !is_limited_by_retries(request)));
     // For franz-go, the first attempt is one of the retries.
-    total_count >= u64::from(limits.retries) || other_count >= OTHER_ATTEMPTS
+    total_count >= u64::from(limits.retries)
+        || other_count >= u64::from(ClientLimits::ASSUMED_ATTEMPTS)
 }
 
 /// Returns whether only the setting `retries` limits the repetitions of `request`. franz-go has a limit of

@@ -49,13 +49,12 @@ fn of_producer(facts: &ClientFacts, cancel_after_ms: Option<u64>) -> Option<Clie
     })
 }
 
-/// A member does not report its default `retries`. The lowest of any library is Sarama's.
+/// A member does not report its default `retries`.
 fn of_member(facts: &ClientFacts) -> ClientLimits {
-    const ATTEMPTS_DEFAULT: u32 = 4;
     // Some libraries do not repeat a transactional request that has timed out.
     let timeouts = [&REQUEST_TIMEOUTS[..], &SEND_TIMEOUTS, &MEMBER_TIMEOUTS].concat();
     ClientLimits {
-        retries: retries(facts).unwrap_or(ATTEMPTS_DEFAULT),
+        retries: retries(facts).unwrap_or(ClientLimits::ASSUMED_ATTEMPTS),
         request_timeout_ms: shortest_ms(facts, &REQUEST_TIMEOUTS),
         timeout_ms: shortest_ms(facts, &timeouts),
     }

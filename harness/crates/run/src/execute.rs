@@ -150,7 +150,7 @@ fn can_follow(next: &RunSpec, exit: Exit) -> bool {
 
 /// A client in a shared process cannot be paused, and cannot reach a lab's network.
 fn can_share_adapter(spec: &RunSpec) -> bool {
-    stage() != Stage::Runner && !spec.faults().any(|kind| !kind.affects_requests())
+    stage() != Stage::Runner && spec.faults().affect_only_requests()
 }
 
 fn execute(

@@ -31,6 +31,11 @@ impl PlannedFaults {
         self.find(predicate).is_some()
     }
 
+    /// Returns whether every fault happens in the proxy, and so leaves the nodes and the clients' processes alone.
+    pub fn affect_only_requests(&self) -> bool {
+        !self.any(|kind| !kind.affects_requests())
+    }
+
     /// Returns whether the run has no fault and no operation.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()

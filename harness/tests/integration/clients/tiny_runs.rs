@@ -38,7 +38,7 @@ fn has_passed_a_fault(run: &Value) -> bool {
 
 fn has_lost_its_broker(run: &Value) -> bool {
     let reason = run["finding"].as_str().unwrap_or_default();
-    run["status"] == "harness-failure" && reason.contains("the shared broker failed")
+    run["status"] == "harness-failure" && reason.contains("the warm broker failed")
 }
 
 #[test]

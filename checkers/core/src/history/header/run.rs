@@ -93,6 +93,12 @@ pub struct ClientLimits {
     pub timeout_ms: u64,
 }
 
+impl ClientLimits {
+    /// The attempts that a library is assumed to make if plimsoll does not know its setting. It is the lowest
+    /// default of any bundled library: that of Sarama for Metadata and FindCoordinator.
+    pub const ASSUMED_ATTEMPTS: u32 = 4;
+}
+
 /// A timer of a broker or client that does not have its usual default.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ChangedTimer {

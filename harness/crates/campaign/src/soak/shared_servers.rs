@@ -55,7 +55,7 @@ impl SharedServers {
         });
         // The run cannot see that the broker has exited, and would blame its clients.
         match broker.failure() {
-            Some(reason) => ChildRun::failed(&anyhow!("the shared broker failed: {reason}")),
+            Some(reason) => ChildRun::failed(&anyhow!("the warm broker failed: {reason}")),
             None => child,
         }
     }

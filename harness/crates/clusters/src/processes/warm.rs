@@ -50,7 +50,7 @@ impl WarmBroker {
             && !options.workload.properties().has_user_clients
             && !spec.is_set(Key::Topic)
             && !spec.is_set(Key::Output)
-            && !spec.faults().any(|kind| !kind.affects_requests())
+            && spec.faults().affect_only_requests()
     }
 
     /// Starts the broker that `spec` would start, with its files in `dir`, and waits until it serves.
@@ -73,7 +73,7 @@ impl WarmBroker {
             .spawn(move || owner.run(&report_start))?;
         let Ok((layout, nodes)) = started.recv() else {
             let reason = failure.get().map_or("its thread panicked", String::as_str);
-            anyhow::bail!("the shared broker did not start: {reason}");
+            anyhow::bail!("the warm broker did not start: {reason}");
         };
         Ok(Self {
             options: spec.options().clone(),

@@ -63,11 +63,10 @@ pub fn bind_async(
 /// Returns whether the run tests only a client library, on a sole broker that none of its steps disturbs.
 pub fn is_steady(run: Run<'_>) -> bool {
     let has_sole_broker = run.cluster.layout.nodes.len() == 1;
-    let faults = run.effective.faults();
     has_sole_broker
         && run.options.client.is_library()
         && run.spec.ends_with_last_step()
-        && !faults.any(|kind| !kind.affects_requests())
+        && run.effective.faults().affect_only_requests()
 }
 
 /// Returns the settings that every workload shares.
