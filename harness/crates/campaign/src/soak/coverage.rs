@@ -21,8 +21,8 @@ pub(crate) struct Missing {
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Reach {
     NotTried,
-    /// It was armed, but the client sent no request that it could hit.
-    NeverSent,
+    /// It was armed, but hit no request.
+    Missed,
     Met,
 }
 
@@ -86,7 +86,7 @@ impl Coverage {
         let hits = ClientPhase::ALL.map(|phase| self.hits(Combination { fault, phase }));
         match hits.into_iter().flatten().max() {
             None => Reach::NotTried,
-            Some(0) => Reach::NeverSent,
+            Some(0) => Reach::Missed,
             Some(_) => Reach::Met,
         }
     }

@@ -45,13 +45,13 @@ use super::record::{Record, RunStatus};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Standing {
-    /// A new violation that recurred, or needs no repeat. It fails the soak.
+    /// A new violation that recurred or needs no repeat, or a library's stall that recurred. It fails the soak.
     Confirmed,
     /// A new violation that was not repeated often enough to tell. It makes the soak inconclusive.
     Undecided,
     /// A new violation that did not recur.
     Unconfirmed,
-    /// A stall or a permitted loss.
+    /// Any other stall, or a permitted loss.
     NoViolation,
     Accepted,
 }
@@ -95,6 +95,9 @@ impl FindingGroup {
         if self.is_due_to_strict() {
             return Outcome::Forbidden(Effect::Loss);
         }
+        if self.is_repeated_client_stall() {
+            return Outcome::Forbidden(Effect::Outage);
+        }
         if self.is_violation() && signature::separate_bugs(&self.first.signatures).len() > 1 {
             return Outcome::Forbidden(Effect::of(signature::anomaly(&self.signature)));
         }
@@ -104,6 +107,9 @@ impl FindingGroup {
     pub fn standing(&self) -> Standing {
         if self.is_accepted() {
             return Standing::Accepted;
+        }
+        if self.is_repeated_client_stall() {
+            return Standing::Confirmed;
         }
         if !self.is_violation() {
             return Standing::NoViolation;
@@ -118,6 +124,15 @@ impl FindingGroup {
             return Standing::Undecided;
         }
         Standing::Unconfirmed
+    }
+
+    /// Returns whether a library stalled in a tiny run, and again when that scenario was repeated.
+    ///
+    /// One stall is inconclusive, because no timeout tells a client that is stuck from one that the machine
+    /// has starved. A tiny run's broker never fails, so a scenario that stalls twice leaves only its faults.
+    fn is_repeated_client_stall(&self) -> bool {
+        let is_stall = self.first.status == RunStatus::Unknown && self.suspects_client();
+        is_stall && self.is_tiny() && (self.hits() > 0 || self.has_confirmed_part)
     }
 
     /// Returns whether one run is too little to fail a soak. It is enough for a test that the user wrote,
@@ -139,13 +154,16 @@ impl FindingGroup {
         }
     }
 
-    /// Says why a violation does not fail the soak. It is empty if it does, or is no violation.
+    /// Says why a violation does not fail the soak, or why a stall does. It is empty otherwise.
     pub fn standing_note(&self) -> String {
         let missed = format!(
             "It did not recur in {}",
             counted(self.missed_runs, "repeat")
         );
         match self.standing() {
+            Standing::Confirmed if self.is_repeated_client_stall() => {
+                "A run that stalls is inconclusive by itself. This scenario stalled again when it was repeated, so it fails the soak.".to_owned()
+            }
             Standing::Confirmed | Standing::NoViolation => String::new(),
             Standing::Accepted => "It has been accepted, so it does not fail the soak.".to_owned(),
             Standing::Unconfirmed => {

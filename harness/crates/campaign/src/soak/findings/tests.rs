@@ -314,6 +314,41 @@ fn a_violation_is_confirmed_by_a_repeat_or_by_an_independent_run() {
 }
 
 #[test]
+fn a_stall_fails_the_soak_only_if_a_library_repeats_it_on_a_healthy_broker() {
+    use Standing::{Confirmed, NoViolation};
+    const STALL: &str = "stalled-consumers.group.unclassified.sarama";
+    let stalled = |run: Record| Record {
+        status: RunStatus::Unknown,
+        result: Some(Outcome::Inconclusive),
+        ..run
+    };
+    let tiny = |number| stalled(tiny_run(number, &[STALL], &[FETCH]));
+    let long = stalled(generated_run(1, "", &[STALL], &[]));
+    let of_broker = stalled(tiny_run(1, &["not-recovered.group.unclassified"], &[]));
+    let failed = (Confirmed, Outcome::Forbidden(Effect::Outage));
+    let open = (NoViolation, Outcome::Inconclusive);
+    for (records, expected) in [
+        (vec![tiny(1), shrunk(&tiny(1), &[FETCH])], failed),
+        (vec![tiny(1)], open),
+        // A starved machine stalls other scenarios as easily as the same one.
+        (vec![tiny(1), missed(&tiny(1)), tiny(60)], open),
+        (vec![long.clone(), shrunk(&long, &[])], open),
+        (vec![of_broker.clone(), shrunk(&of_broker, &[])], open),
+    ] {
+        let findings = findings_of(&records);
+        let finding = only(&findings);
+        let found = (finding.standing(), finding.outcome());
+        assert_eq!(found, expected, "{records:?}");
+    }
+
+    let accepted = accept(&findings_of([&tiny(1), &shrunk(&tiny(1), &[FETCH])]));
+    let mut next_night = tiny(2);
+    next_night.apply_accepted(&accepted);
+    let findings = findings_of([&next_night]);
+    assert_eq!(only(&findings).standing(), Standing::Accepted);
+}
+
+#[test]
 fn a_tiny_run_that_does_not_repeat_cannot_excuse_the_same_violation_on_a_cluster() {
     let signatures = ["torn-transaction.txn.late-end-txn"];
     let long = generated_run(1, "", &signatures, &[]);

@@ -28,6 +28,11 @@ pub(crate) fn headline(ledger: &Ledger, manifest: &SoakManifest, phase: Phase) -
     };
     let result = match outcome {
         Outcome::Permitted(effect) => permitted_result(ledger, effect),
+        // No run has a violation, so the soak has failed because of a stall.
+        Outcome::Forbidden(_) if ledger.total.outcomes.invalid == 0 => [
+            "A client stalled although its broker was healthy, and did so again when the scenario was repeated".to_owned(),
+            result(ledger),
+        ],
         _ => [result(ledger), result_detail(ledger, outcome)],
     };
     let qualifications = [sample_size(ledger, manifest)]

@@ -82,21 +82,21 @@ fn totals(coverage: &Coverage, elapsed_ms: u64) -> String {
     let rate = per_minute(coverage, elapsed_ms);
     let rate = rate.map_or_else(String::new, |rate| format!(", or {} a minute", count(rate)));
     format!(
-        "In those runs, {} met a request{rate}. Of {} combinations of API and error, {} met a request, {} were tried but the client never sent a request that could get the error, and {} were not tried.",
+        "In those runs, {} met a request{rate}. Of {} combinations of API and error, {} met a request, {} were tried but missed, and {} were not tried.",
         counted(coverage.request_faults_met, "fault"),
         count(all_faults().count() as u64),
         reached(Reach::Met),
-        reached(Reach::NeverSent),
+        reached(Reach::Missed),
         reached(Reach::NotTried),
     )
 }
 
 /// Returns a row for each API, in which `describe` renders the faults that got equally far.
 fn by_api(coverage: &Coverage, describe: impl Fn(&[ApiFault]) -> String) -> Table {
-    let mut table = Table::new(&["API", "met", "never sent", "not tried"]);
+    let mut table = Table::new(&["API", "met", "missed", "not tried"]);
     for api in Api::ALL {
         let mut row = row![api.to_string()];
-        for reach in [Reach::Met, Reach::NeverSent, Reach::NotTried] {
+        for reach in [Reach::Met, Reach::Missed, Reach::NotTried] {
             let mut faults = ApiFault::all(api);
             faults.retain(|fault| coverage.reach(*fault) == reach);
             row.push(Cell::from(describe(&faults)));
@@ -117,7 +117,7 @@ fn by_phase(coverage: &Coverage) -> Table {
             let hits = coverage.hits(Combination { fault, phase });
             row.push(Cell::from(match hits {
                 None => String::new(),
-                Some(0) => "never sent".to_owned(),
+                Some(0) => "missed".to_owned(),
                 Some(hits) => count(hits),
             }));
         }
@@ -195,7 +195,7 @@ mod tests {
     }
 
     #[test]
-    fn the_table_tells_met_from_never_sent_and_not_tried() {
+    fn the_table_tells_met_from_missed_and_not_tried() {
         let coverage = coverage(RunStatus::Valid);
         let page = text(&coverage, Medium::Markdown);
         for expected in [
