@@ -1,9 +1,13 @@
 //! Compares what the members of a group saw with their requests for records and offsets.
 
+use std::collections::BTreeSet;
+
 use plimsoll_checkers_core::cause::CauseKind;
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
 use plimsoll_checkers_core::history::History;
+use plimsoll_checkers_core::history::calls::COMMITTED;
 use plimsoll_checkers_core::history::error_code::OFFSET_OUT_OF_RANGE;
+use plimsoll_checkers_core::history::events::{InstanceExit, InstanceStart};
 use plimsoll_checkers_core::history::member::{COMMIT, commit_offsets};
 use plimsoll_checkers_core::history::request_log::{Api, RequestLog, Response};
 
@@ -41,6 +45,7 @@ pub(super) fn infer(
         Anomaly::SpuriousEviction => membership::eviction(request_log, &events()),
         Anomaly::RebalanceStorm => membership::storm(request_log, &events()),
         Anomaly::StuckPartition => rules.failed_offset_fetch().or_else(|| rules.last_fetch()),
+        Anomaly::StalledConsumers => rules.failed_offset_fetch_of_any_member(),
         Anomaly::PositionReset => rules.out_of_range().or_else(unprompted_rewind),
         Anomaly::PositionRewind => unprompted_rewind(),
         _ => None,
@@ -188,22 +193,63 @@ impl<'a> Rules<'a> {
 
     /// Looks for a new owner that did not learn where to start.
     fn failed_offset_fetch(&self) -> Option<Inference> {
-        let Finding { key, cause, .. } = self.violation;
-        if !matches!(cause.kind.known(), None | Some(CauseKind::AfterAssignment)) {
-            return None;
-        }
         let poll = self.violation.events(self.history).last()?;
+        let key = Some(self.violation.key.as_str());
+        self.last_failed_offset_fetch(poll.client.as_deref()?, key, poll.time)
+    }
+
+    /// The same for a stall of the whole group, which names neither a member nor a partition.
+    fn failed_offset_fetch_of_any_member(&self) -> Option<Inference> {
+        let end_ns = self.violation.events(self.history).last()?.time;
+        let requests = self.request_log.requests.iter();
+        let mut clients = BTreeSet::from_iter(requests.map(|request| request.client.as_str()));
+        // A member that has ended has a reason to ask no further.
+        for (op, exit) in self.history.observations::<InstanceExit>() {
+            let mut starts = self.history.observations::<InstanceStart>();
+            let has_restarted = starts
+                .any(|(later, start)| later.index > op.index && start.instance == exit.instance);
+            if op.time <= end_ns && !has_restarted {
+                clients.remove(exit.instance.as_str());
+            }
+        }
+        let mut clients = clients.into_iter();
+        clients.find_map(|client| self.last_failed_offset_fetch(client, None, end_ns))
+    }
+
+    /// Cites an OffsetFetch that failed, if `client` neither repeated it nor fetched records until `end_ns`.
+    /// A `key` limits that to one partition.
+    fn last_failed_offset_fetch(
+        &self,
+        client: &str,
+        key: Option<&str>,
+        end_ns: u64,
+    ) -> Option<Inference> {
+        let is_about_key = |request: &Entry<'_>| key.is_none_or(|key| request.is_about(key));
         let is_relevant = |request: &Entry<'_>| match request.api {
             // An error of the whole request has no partition.
-            Api::OffsetFetch => request.partition.is_none() || request.is_about(key),
-            Api::Fetch => request.is_about(key),
+            Api::OffsetFetch => {
+                (request.partition.is_none() || is_about_key(request))
+                    && !self.is_for_application(request)
+            }
+            Api::Fetch => is_about_key(request),
             _ => false,
         };
         let last = entries(self.request_log).rfind(|request| {
-            request.is_from(poll) && request.sent_ns <= poll.time && is_relevant(request)
+            request.client == client && request.sent_ns <= end_ns && is_relevant(request)
         })?;
         let has_failed = last.api == Api::OffsetFetch && last.received_error().is_some();
         has_failed.then(|| Inference::of(CauseKind::OffsetFetchError).citing([last.position]))
+    }
+
+    /// Returns whether a call of `committed` can have sent this OffsetFetch. Its response goes to the
+    /// application, and does not tell the library where to start.
+    fn is_for_application(&self, request: &Entry<'_>) -> bool {
+        self.history.operations().any(|call| {
+            let end_ns = call.completion.map_or(u64::MAX, |op| op.time);
+            call.f() == COMMITTED
+                && request.is_from(call.invocation)
+                && (call.invocation.time..=end_ns).contains(&request.sent_ns)
+        })
     }
 
     /// Compares the owner's last Fetch response with the last record that any member received.

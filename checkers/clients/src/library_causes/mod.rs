@@ -173,7 +173,7 @@ pub fn explain<D>(
             return Vec::from_iter(blocked_call(history, analysis));
         }
         if !verdict.counts.contains_key(FENCED_COUNT) {
-            violations = stalls(history, request_log);
+            violations = stalls(history, analysis);
         }
     }
     let example = |violation| {
@@ -184,14 +184,18 @@ pub fn explain<D>(
 }
 
 /// Returns the clients that the scenario gave up on.
-fn stalls(history: &History, request_log: Option<&RequestLog>) -> Vec<Finding> {
+fn stalls(history: &History, analysis: Option<&Analysis<'_>>) -> Vec<Finding> {
     let mut stalls = Vec::from_iter(stall::find(history));
+    let Some(analysis) = analysis else {
+        return stalls;
+    };
+    for stall in &mut stalls {
+        stall.cause = analysis.cause_of(stall);
+    }
     // Only a library's request log is passed in, and only in the log workload does it make the awaited writes.
-    if let Some(request_log) = request_log
-        && is_log(history)
-    {
+    if is_log(history) {
         let producer = stall::find_producer(history);
-        stalls.extend(producer.or_else(|| stall::find_fatal_error(history, request_log)));
+        stalls.extend(producer.or_else(|| stall::find_fatal_error(history, analysis.request_log)));
     }
     stalls
 }

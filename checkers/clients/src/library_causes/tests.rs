@@ -1,7 +1,7 @@
 //! Tests what is inferred from constructed requests. Each has a correct client and a faulty one.
 
 use plimsoll_checkers_core::cause::Component::{Broker, Client, Unknown};
-use plimsoll_checkers_core::history::calls::CallSettings;
+use plimsoll_checkers_core::history::calls::{COMMITTED, CallSettings};
 use plimsoll_checkers_core::history::events::{
     InstanceStart, ProducerFailed, ScenarioIncomplete, Stall, StepDone, StepOutcome, TopicRead,
 };
@@ -535,6 +535,43 @@ fn a_stall_follows_a_failed_offset_fetch_only_if_the_client_went_no_further() {
 }
 
 #[test]
+fn an_application_that_reads_its_committed_offsets_neither_hides_nor_fakes_a_failed_lookup() {
+    const NOT_COORDINATOR: i16 = 16;
+    for (of_library, of_application, cause_kind) in [
+        (NOT_COORDINATOR, 0, CauseKind::OffsetFetchError),
+        (0, NOT_COORDINATOR, CauseKind::AfterPause),
+    ] {
+        let mut run = Run::default();
+        run.request(Api::OffsetFetch, Fields::default(), Some(of_library));
+        run.event(OpType::Invoke, COMMITTED, Value::None);
+        run.request(Api::OffsetFetch, Fields::default(), Some(of_application));
+        run.event(OpType::Ok, COMMITTED, Value::None);
+        let history = run.read(&[]).history();
+        let last_call = Some(CauseKind::AfterPause);
+        let found = run.cite(violation(Anomaly::StuckPartition, &[], last_call));
+        let cause = Analysis::new(&history, &run.request_log).cause_of(&found);
+        assert_eq!(cause.kind.known(), Some(cause_kind));
+    }
+}
+
+#[test]
+fn a_stalled_group_has_the_cause_of_a_stuck_partition_after_a_failed_offset_fetch() {
+    const NOT_COORDINATOR: i16 = 16;
+    for (next, expected) in [
+        (Api::Heartbeat, Some(CauseKind::OffsetFetchError)),
+        (Api::Fetch, None),
+    ] {
+        let mut run = Run::default();
+        run.request(Api::OffsetFetch, Fields::default(), Some(NOT_COORDINATOR))
+            .request(next, Fields::default(), Some(0))
+            .time_out(Stall::Consumers);
+        let history = run.history();
+        let found = stalls(&history, Some(&Analysis::new(&history, &run.request_log)));
+        assert_eq!(found[0].cause.kind.known(), expected);
+    }
+}
+
+#[test]
 fn a_stall_keeps_its_cause_unless_a_fetch_response_explains_it() {
     for (code, cause_kind) in [(0, CauseKind::AfterPause), (6, CauseKind::FetchError)] {
         let mut run = Run::default();
@@ -695,10 +732,32 @@ fn a_rewind_is_due_to_the_client_only_if_it_fetched_backward_without_a_reason() 
         let cause_kind = Some(CauseKind::AfterPause);
         let found = run.cite(violation(Anomaly::PositionRewind, &[], cause_kind));
         let cause = Analysis::new(&history, &run.request_log).cause_of(&found);
+        let expected_kind = match api {
+            Api::ListOffsets => Some(CauseKind::StaleLookup),
+            _ => cause_kind,
+        };
         assert_eq!(
             (cause.component, cause.kind.known()),
-            (component, cause_kind)
+            (component, expected_kind)
         );
+    }
+}
+
+#[test]
+fn a_lookup_that_moves_a_member_back_is_stale_unless_an_error_called_for_it() {
+    for (fetch_code, result, expected) in [
+        (0, 0, Some(CauseKind::StaleLookup)),
+        (0, 9, None),
+        (UNKNOWN_LEADER_EPOCH, 0, None),
+    ] {
+        let mut run = Run::default();
+        run.fetch(0, 6).read(&[(5, 6)]);
+        run.request(Api::Fetch, Fields::default(), Some(fetch_code));
+        run.request(Api::ListOffsets, Fields::default(), Some(0));
+        let lookup = run.request_log.requests.last_mut().unwrap();
+        lookup.received.as_mut().unwrap().fields.offset = Some(result);
+        run.fetch(0, 7).read(&[(0, 1)]);
+        assert_eq!(run.cause(Anomaly::PositionReset, &[]).1, expected);
     }
 }
 

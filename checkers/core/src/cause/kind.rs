@@ -193,7 +193,7 @@ pub enum CauseKind {
     AfterRecreation,
     /// A seek took effect although a later seek or assignment had replaced it.
     StaleSeek,
-    /// The client sent a ListOffsets request after a seek had returned, and moved to its result although a later seek or assignment had replaced that seek.
+    /// The client moved to the result of a ListOffsets request, although a later seek, assignment or fetch had already set its position.
     StaleLookup,
     /// A poll reported that the partition had no offset, although the member had a position. The member then moved to the beginning.
     StaleNoOffset,

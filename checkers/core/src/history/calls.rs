@@ -6,6 +6,9 @@ use strum::{Display, EnumString, IntoStaticStr, VariantNames};
 use super::pipeline::Offsets;
 use crate::choice::UnknownChoice;
 
+/// The name of the call that reads the committed offsets.
+pub const COMMITTED: &str = "committed";
+
 /// Stands for the log start offset in a call, as in ListOffsets.
 pub const BEGINNING: i64 = -2;
 /// Stands for the end of the log.
@@ -63,7 +66,7 @@ impl ConsumerCall {
     /// The names of the calls that make a member join, leave or rebalance its group.
     pub const MEMBERSHIP: [&str; 3] = ["subscribe", "unsubscribe", "assign"];
     /// The names of the other calls.
-    pub const LOCAL: [&str; 5] = ["pause", "resume", "seek", "position", "committed"];
+    pub const LOCAL: [&str; 5] = ["pause", "resume", "seek", "position", COMMITTED];
 
     /// Returns the name of the operation.
     pub fn name(&self) -> &'static str {
@@ -75,7 +78,7 @@ impl ConsumerCall {
             Self::Resume { .. } => "resume",
             Self::Seek { .. } => "seek",
             Self::Position { .. } => "position",
-            Self::Committed { .. } => "committed",
+            Self::Committed { .. } => COMMITTED,
         }
     }
 }

@@ -251,7 +251,11 @@ static BUGS: &[KnownBug] = &[
     },
     KnownBug {
         name: "librdkafka's stale seek",
-        anomalies: &[Anomaly::PositionSkip, Anomaly::PositionRewind],
+        anomalies: &[
+            Anomaly::PositionSkip,
+            Anomaly::PositionRewind,
+            Anomaly::PositionReset,
+        ],
         causes: &[StaleLookup],
         ..LIBRDKAFKA_GROUP
     },
