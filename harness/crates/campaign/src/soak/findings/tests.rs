@@ -325,6 +325,7 @@ fn a_stall_fails_the_soak_only_if_a_library_repeats_it_on_a_healthy_broker() {
     let tiny = |number| stalled(tiny_run(number, &[STALL], &[FETCH]));
     let long = stalled(generated_run(1, "", &[STALL], &[]));
     let of_broker = stalled(tiny_run(1, &["not-recovered.group.unclassified"], &[]));
+    let faultless = stalled(tiny_run(1, &["no-progress.log.unclassified.sarama"], &[]));
     let failed = (Confirmed, Outcome::Forbidden(Effect::Outage));
     let open = (NoViolation, Outcome::Inconclusive);
     for (records, expected) in [
@@ -334,6 +335,7 @@ fn a_stall_fails_the_soak_only_if_a_library_repeats_it_on_a_healthy_broker() {
         (vec![tiny(1), missed(&tiny(1)), tiny(60)], open),
         (vec![long.clone(), shrunk(&long, &[])], open),
         (vec![of_broker.clone(), shrunk(&of_broker, &[])], open),
+        (vec![faultless.clone(), shrunk(&faultless, &[])], open),
     ] {
         let findings = findings_of(&records);
         let finding = only(&findings);

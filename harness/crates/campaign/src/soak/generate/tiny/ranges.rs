@@ -105,13 +105,14 @@ pub(super) const BURST_SENDS: Choices = &[
     "partitions=1 concurrency=24 rate=20 client-config=linger.ms=100 topic-config=max.message.bytes=4000",
 ];
 
+/// Each outlasts the longest `linger.ms` of [`SENDS`], or else no record would ever be sent.
 pub(super) const SEND_TIMEOUTS: Choices = &[
     "",
     "",
     "client-config=request.timeout.ms=30000",
     "client-config=request.timeout.ms=30000,delivery.timeout.ms=120000",
     "client-config=delivery.timeout.ms=4000",
-    "client-config=cancel.after.ms=500",
+    "client-config=cancel.after.ms=1500",
 ];
 
 /// The ways to make a producer give up on a record.
@@ -136,7 +137,7 @@ pub(super) const INPUTS: Choices = &[
     "app-instances=1 partitions=1 rate=20",
     "app-instances=1 partitions=3 rate=50",
     "app-instances=1 partitions=3 rate=50 record-size=up-to-2KiB",
-    "app-instances=1 partitions=32 rate=300",
+    "app-instances=1 partitions=32 rate=100",
     "app-instances=1 partitions=1 rate=5 record-size=up-to-96KiB",
     "app-instances=1 partitions=1 rate=5 client-config=max.poll.records=1",
     "app-instances=1 partitions=2 rate=20 client-config=max.partition.fetch.bytes=200",

@@ -132,6 +132,19 @@ fn the_timeouts_of_a_draw_fit_those_of_its_profile() {
 }
 
 #[test]
+fn no_send_is_canceled_while_it_lingers() {
+    for plan in plans("client=franz-go workload=log", 1000, true) {
+        let config = plan.settings.options().client_config;
+        if let Some(cancel_ms) = config.cancel_after_ms()
+            && let Some(linger_ms) = config.settings().get("linger.ms")
+        {
+            let linger_ms: u64 = linger_ms.parse().unwrap();
+            assert!(linger_ms < cancel_ms, "{}", plan.to_toml());
+        }
+    }
+}
+
+#[test]
 fn the_sweep_meets_every_error_of_every_api_early_and_then_ends() {
     let plans = plans("client=java", 2500, true);
     let mut missing = BTreeSet::from_iter(Api::ALL.into_iter().flat_map(ApiFault::all));
