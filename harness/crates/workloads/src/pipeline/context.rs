@@ -18,6 +18,7 @@ use plimsoll_proxy::request_log::RequestEvent;
 
 use super::batches::Batches;
 use super::output::OutputReader;
+use super::pacing;
 use super::topic::Topic;
 use super::topic_reader::read_output_topic;
 use super::writes::Writes;
@@ -59,6 +60,8 @@ pub(super) struct Observed {
     pub is_unsettled: bool,
     /// For how long a subject that did not drain had made no progress in a stable group.
     pub stuck_for: Duration,
+    /// When the committed offsets were last seen to change, in nanoseconds since the start of the run.
+    pub last_commit_ns: u64,
 }
 
 /// The end of the part of an instance's log that has been recorded.
@@ -301,6 +304,16 @@ impl PipelineContext {
                 .min(Duration::from_millis(LAST_CHANCE_MS))
         } else {
             self.settle_limit()
+        }
+    }
+
+    /// Pauses while the group of a steady run commits nothing. Dozens of those share a machine, and one that
+    /// waits for a stuck client would otherwise cost as much as one that tests something.
+    pub(super) async fn back_off_if_stalled(&self) {
+        if self.config.is_steady {
+            let last_commit_ns = self.observed.borrow().last_commit_ns;
+            let stalled_ns = self.tasks.now_ns().saturating_sub(last_commit_ns);
+            tokio::time::sleep(pacing::stall_backoff(Duration::from_nanos(stalled_ns))).await;
         }
     }
 

@@ -27,6 +27,7 @@ pub(super) fn spawn(cx: &PipelineContext) {
         if let Some((group, node)) = coordinator(cx) {
             observe_offsets(cx, node, &group, &mut recorded).await;
             observe_members(cx, node, &group).await;
+            cx.back_off_if_stalled().await;
         }
     });
 }
@@ -89,6 +90,9 @@ async fn observe_offsets(
         .extend(committed.offsets.clone());
     for (key, offset) in &committed.offsets {
         cx.observed.borrow_mut().writes.note_commit(key, *offset);
+    }
+    if committed.offsets != recorded.offsets {
+        cx.observed.borrow_mut().last_commit_ns = committed.start_ns;
     }
     let is_repeat_due = committed.start_ns >= recorded.start_ns + REPEAT_NS;
     if committed.offsets != recorded.offsets || is_repeat_due {

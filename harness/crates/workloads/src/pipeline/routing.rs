@@ -13,7 +13,7 @@ use plimsoll_kafka_client::messages::groups::{CoordinatorKey, GroupRequest, Grou
 use plimsoll_kafka_client::messages::records::Isolation;
 
 use super::PipelineContext;
-use super::pacing::SLOW_INTERVAL;
+use super::pacing::{SLOW_INTERVAL, STEADY_ENDS_INTERVAL};
 use super::topic::Topic;
 
 const COORDINATOR_INTERVAL: Duration = Duration::from_millis(500);
@@ -34,6 +34,9 @@ pub(super) fn spawn(cx: &PipelineContext) {
                 if !ends.hw.is_empty() && ends != recorded {
                     cx.tasks.record(ends.to_op());
                     recorded = ends;
+                }
+                if cx.config.is_steady && topic.has_leaders() && !recorded.hw.is_empty() {
+                    tokio::time::sleep(STEADY_ENDS_INTERVAL - SLOW_INTERVAL).await;
                 }
             });
         }

@@ -12,8 +12,9 @@ use plimsoll_kafka_client::messages::outcome::SendError;
 use tokio::sync::mpsc::Receiver;
 use tokio::time::sleep;
 
-use super::Ledger;
+use super::{Ledger, QUEUE_MAX};
 use crate::pipeline::input::{BACKOFF, Batch};
+use crate::pipeline::pacing::STEADY_BATCH_INTERVAL;
 use crate::pipeline::topic::Topic;
 use crate::pipeline::{PipelineContext, Record, aim};
 
@@ -47,13 +48,24 @@ impl PartitionWriter {
                     if Rc::ptr_eq(&self.topic, &self.cx.input) {
                         self.cx.tasks.acknowledged(self.partition);
                     }
-                    self.ledger.borrow_mut().acked.extend(ids);
-                    self.cx.input_writer.pause().await;
+                    self.ledger.borrow_mut().acked.extend(&ids);
+                    self.pause(ids.len()).await;
                 }
                 Outcome::Fail | Outcome::Info => sleep(BACKOFF).await,
             }
         }
         Ok(())
+    }
+
+    /// Waits before the next batch, after one of `size` records.
+    async fn pause(&self, size: usize) {
+        // A burst fills the queue, and must not be slowed down.
+        let is_burst = size + self.queue.len() >= QUEUE_MAX;
+        if self.cx.config.is_steady && !is_burst {
+            sleep(STEADY_BATCH_INTERVAL).await;
+            self.cx.back_off_if_stalled().await;
+        }
+        self.cx.input_writer.pause().await;
     }
 
     /// Returns the ids and the records of a batch that begins with `first` and goes on with the queue.
