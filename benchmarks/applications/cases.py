@@ -9,7 +9,7 @@ from pathlib import Path
 
 SERVICES = Path(__file__).resolve().parent / "services"
 BUILD = SERVICES.parents[2] / "target" / "applications"
-# An audit starts a service about fifty times, and the optimizing compiler would take half of that CPU time.
+# An audit starts a service anew in each run, so the optimizing compiler would mostly waste CPU time.
 JAVA = "java -XX:TieredStopAtLevel=1 -XX:+UseSerialGC"
 ORDER = '{"order":{id},"quantity":2}'
 ORDER_IDS = ["--record-template", '{"order":{id}}', "--output-id", "json:/order"]
