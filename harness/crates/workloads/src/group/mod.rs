@@ -55,26 +55,34 @@ impl Subject for GroupSubject {
     }
 
     fn stuck_limit(&self, stalled: Duration) -> Duration {
-        let limit =
-            Duration::from_millis(self.config.recorded().assignment_limit_ms) + ASSIGNMENT_MARGIN;
-        // Each member that joins or stalls restarts the checker's clock.
-        if self.config.churn == Churn::None {
-            limit.saturating_sub(stalled)
-        } else {
-            limit
-        }
+        self.until_overdue(stalled, Duration::ZERO)
     }
 
     /// Waits until every partition has an owner, or should have one.
     fn after_drain<'a>(&'a self, cx: &'a PipelineContext) -> LocalFuture<'a, Result<()>> {
         let partitions = cx.config.input.partitions.unsigned_abs() as usize;
         Box::pin(async move {
-            let limit = self.stuck_limit(cx.steady_stall().await);
-            let limit = limit.saturating_sub(cx.stuck_for());
+            let limit = self.until_overdue(cx.steady_stall().await, cx.stuck_for());
             let is_assigned = || self.supervisor.owned().len() >= partitions;
             let _ = timeout(limit, until(is_assigned)).await;
             Ok(())
         })
+    }
+}
+
+impl GroupSubject {
+    /// Returns the time until the checker calls a stall a violation, if the group has been stuck for these
+    /// times in the scenario and in the drain.
+    fn until_overdue(&self, in_scenario: Duration, in_drain: Duration) -> Duration {
+        let limit = Duration::from_millis(self.config.recorded().assignment_limit_ms);
+        // Churn restarts the checker's clock until the scenario ends, and so does every new client.
+        let stuck = if self.config.churn == Churn::None {
+            in_scenario + in_drain
+        } else {
+            in_drain
+        };
+        let counted = stuck.min(self.supervisor.since_last_start());
+        (limit + ASSIGNMENT_MARGIN).saturating_sub(counted)
     }
 }
 

@@ -18,6 +18,7 @@ use rand::rngs::ChaCha8Rng;
 use serde_json::json;
 use tokio::process::{ChildStdin, ChildStdout};
 use tokio::sync::Mutex;
+use tokio::time::Instant;
 
 use super::{Assignment, Incarnation, Member, MemberLoop};
 use crate::clients::library::{Adapter, AdapterError, ErrorKind, Feature, Hello, PROTOCOL};
@@ -48,6 +49,8 @@ pub struct Supervisor {
     assignments: Rc<RefCell<BTreeMap<usize, Rc<RefCell<Assignment>>>>>,
     /// The numbers of the instances that have created a client at least once.
     started: Rc<RefCell<BTreeSet<usize>>>,
+    /// When any instance last created a client.
+    last_start: Rc<Cell<Option<Instant>>>,
     /// The number of members that a `close` step must wait for.
     unclosed: Rc<Cell<usize>>,
 }
@@ -59,6 +62,7 @@ impl Supervisor {
             config: Rc::new(config),
             assignments: Rc::default(),
             started: Rc::default(),
+            last_start: Rc::default(),
             unclosed: Rc::default(),
         }
     }
@@ -112,6 +116,12 @@ impl Supervisor {
         !assignments
             .values()
             .any(|assignment| assignment.borrow().holds_records)
+    }
+
+    /// Returns the age of the newest client, or zero if there has been none.
+    pub(crate) fn since_last_start(&self) -> Duration {
+        let last_start = self.last_start.get();
+        last_start.map_or(Duration::ZERO, |start| start.elapsed())
     }
 
     /// Returns the partitions that any member considers its own.
@@ -177,6 +187,7 @@ impl Supervisor {
         adapter.ready().require(&features)?;
         let number = incarnation.instance.number();
         self.started.borrow_mut().insert(number);
+        self.last_start.set(Some(Instant::now()));
         let mut rng = ChaCha8Rng::seed_from_u64(cx.tasks.settings().seed);
         rng.set_stream((number as u64) << 32 | incarnation.number);
         let mut member = Member {

@@ -91,11 +91,12 @@ async fn observe_offsets(
     for (key, offset) in &committed.offsets {
         cx.observed.borrow_mut().writes.note_commit(key, *offset);
     }
-    if committed.offsets != recorded.offsets {
+    let has_changed = committed.offsets != recorded.offsets;
+    if has_changed {
         cx.observed.borrow_mut().last_commit_ns = committed.start_ns;
     }
     let is_repeat_due = committed.start_ns >= recorded.start_ns + REPEAT_NS;
-    if committed.offsets != recorded.offsets || is_repeat_due {
+    if has_changed || is_repeat_due {
         cx.tasks.record(committed.to_op());
         *recorded = committed;
     }
