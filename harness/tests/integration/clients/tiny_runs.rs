@@ -8,7 +8,7 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde_json::Value;
 
-use crate::binary::send_signal;
+use crate::binary::{assert_exit_code, send_signal, stdout_json};
 use crate::prerequisites::require_java;
 use crate::sandbox::{Sandbox, processes_mentioning};
 use crate::wait::{eventually, poll};
@@ -77,4 +77,41 @@ fn tiny_runs_share_a_broker_that_is_replaced_if_it_dies() {
         processes_mentioning(sandbox.path()).is_empty()
     });
     assert_eq!(std::fs::read_dir(running).unwrap().count(), 0);
+}
+
+/// The member closes, but the heartbeat with which it leaves is lost, so its instance id stays taken.
+const LOST_LEAVE: &str = r#"
+title = "A static member fails to leave"
+steps = [
+  { clients = "start" },
+  { wait = "consumed" },
+  { inject = "reset-connection", api = ["ConsumerGroupHeartbeat"], background = true, count = 2 },
+  { clients = "close" },
+]
+
+[test]
+client = "java"
+workload = "group"
+system = "kafka"
+nodes = 1
+replication-factor = 1
+isolation = "none"
+rebalance = "consumer"
+static-membership = true
+churn = "none"
+app-instances = 1
+partitions = 1
+rate = 20
+"#;
+
+#[test]
+#[ignore = "requires Java and Maven"]
+fn nightly_a_static_member_whose_instance_id_is_still_taken_is_restarted() {
+    require_java();
+    let sandbox = Sandbox::new();
+    std::fs::write(sandbox.path().join("lost-leave.toml"), LOST_LEAVE).unwrap();
+    let output = sandbox.run("scenario lost-leave.toml --format json");
+    assert_exit_code(&output, 0);
+    let notes = stdout_json(&output)["notes"].to_string();
+    assert!(notes.contains("UNRELEASED_INSTANCE_ID"), "{notes}");
 }

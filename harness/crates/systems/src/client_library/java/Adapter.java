@@ -460,6 +460,10 @@ public final class Adapter implements ConsumerRebalanceListener {
         if (cause instanceof ProducerFencedException || cause instanceof FencedInstanceIdException) {
             return "fenced";
         }
+        // With KIP-848, the newer of two static members is the one that ends. Older versions lack the class.
+        if (Errors.forException(cause).name().equals("UNRELEASED_INSTANCE_ID")) {
+            return "fenced";
+        }
         if (cause instanceof UnsupportedVersionException || cause instanceof UnsupportedOperationException) {
             return "unsupported";
         }
