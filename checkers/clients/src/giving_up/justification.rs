@@ -3,24 +3,20 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use plimsoll_checkers_core::cause::{CauseKind, Component};
-use plimsoll_checkers_core::finding::{Finding, Recommendation};
 use plimsoll_checkers_core::history::error_code::{
     self, CONCURRENT_TRANSACTIONS, MEMBER_ID_REQUIRED, OUT_OF_ORDER_SEQUENCE_NUMBER,
     REBALANCE_IN_PROGRESS, UNKNOWN_TOPIC_OR_PARTITION,
 };
 use plimsoll_checkers_core::history::request_log::{Api, Request, RequestLog};
 use plimsoll_checkers_core::history::{ClientLimits, History};
-use plimsoll_checkers_core::statistics::seconds;
 use plimsoll_checkers_core::timeline::Timeline;
 
+use super::blame::{WithinLimits, find_trigger, is_wrongly_rejected};
 use crate::time::ms_to_ns;
 
 /// A library's timer starts slightly after its call is recorded, and may be rounded. It counts as expired
 /// after this share of its duration.
 const EXPIRED_PERCENT: u64 = 90;
-/// The detail of a finding that has the id of the request after which the client gave up.
-const REQUEST_DETAIL: &str = "request";
 
 /// What a client did until it gave up. Times are in nanoseconds since the start of the run.
 pub(super) struct Episode<'a> {
@@ -34,6 +30,8 @@ pub(super) struct Episode<'a> {
     pub end_ns: u64,
     /// Which failed requests can have used up its retries.
     pub retried: Retried,
+    /// The error that it gave the application.
+    pub error: &'a str,
 }
 
 /// Selects the failed requests that count against the retries of a client.
@@ -72,14 +70,6 @@ impl fmt::Display for Justification {
     }
 }
 
-/// The proof that a client was within its limits when it gave up.
-pub(super) struct WithinLimits<'h> {
-    /// The failed request after which it gave up, if there was one.
-    pub trigger: Option<&'h Request>,
-    failed_count: u64,
-    waited_ns: u64,
-}
-
 /// Returns the proof that nothing justifies the end of `episode`, or else what may.
 pub(super) fn examine<'h>(
     history: &'h History,
@@ -114,9 +104,10 @@ pub(super) fn examine<'h>(
     if may_exhaust_retries(&failed, waited_ns, limits) {
         return Err(Justification::Retries);
     }
-    let by_blame = |request: &&Request| (is_injected(request), request.ended_ns);
+    let trigger = find_trigger(&failed, episode.error);
     Ok(WithinLimits {
-        trigger: failed.iter().copied().max_by_key(by_blame),
+        trigger,
+        is_broker_at_fault: trigger.is_some_and(|batch| is_wrongly_rejected(batch, &requests)),
         failed_count: count_requests(failed.iter().copied()),
         waited_ns,
     })
@@ -182,7 +173,7 @@ fn follows_failed_batch(request: &Request, failed: &[&Request]) -> bool {
 }
 
 /// Returns whether a fault, and not the broker, made `request` fail.
-fn is_injected(request: &Request) -> bool {
+pub(super) fn is_injected(request: &Request) -> bool {
     !request.is_forwarded || request.has_changed_response()
 }
 
@@ -230,72 +221,4 @@ fn is_limited_by_retries(request: &Request) -> bool {
 /// Counts the entries for several partitions of one request only once.
 fn count_requests<'h>(entries: impl Iterator<Item = &'h Request>) -> u64 {
     BTreeSet::from_iter(entries.map(|entry| entry.id)).len() as u64
-}
-
-impl WithinLimits<'_> {
-    /// Gives `finding` its cause and its recommendation.
-    pub fn explain(&self, finding: Finding) -> Finding {
-        let finding = finding.with_recommendation(Recommendation::ReportMissingRetry);
-        let waited = seconds(self.waited_ns);
-        let Some(trigger) = self.trigger else {
-            let evidence = format!(
-                "Every error that the client had received was retriable, and it had overcome each. It gave up after {waited}, which is within its timeouts."
-            );
-            return finding
-                .caused_by(Component::Client, evidence)
-                .through(CauseKind::UnjustifiedFatalError);
-        };
-        let failed = match self.failed_count {
-            1 => "1 failed request".to_owned(),
-            count => format!("{count} failed requests"),
-        };
-        let api = format!("{:?}", trigger.api);
-        let error = trigger
-            .received
-            .as_ref()
-            .and_then(|response| response.error);
-        let error = error.map(error_code::name);
-        let evidence = format!(
-            "At {}, the client's {api} request got {}, which is retriable. The client gave up after {waited} and {failed}, which is within its timeouts and retries.",
-            seconds(trigger.ended_ns),
-            error.as_deref().unwrap_or("no response"),
-        );
-        finding
-            .caused_by(Component::Client, evidence)
-            .through(cause_after(trigger))
-            .with_detail(REQUEST_DETAIL, trigger.id)
-            .with_detail("api", api)
-            .with_detail("error", error)
-    }
-}
-
-/// Returns the id of the request after which the client of `finding` gave up.
-pub(crate) fn cited_request(finding: &Finding) -> Option<u64> {
-    finding.details.get(REQUEST_DETAIL)?.as_u64()
-}
-
-/// A library handles the retriable errors of one API in one place, so the error is no part of the cause.
-fn cause_after(trigger: &Request) -> CauseKind {
-    if trigger.received.is_none() {
-        return CauseKind::AfterDisconnect;
-    }
-    match trigger.api {
-        Api::Produce => CauseKind::AfterProduceError,
-        Api::Metadata => CauseKind::AfterMetadataError,
-        Api::FindCoordinator => CauseKind::AfterFindCoordinatorError,
-        Api::Fetch | Api::ListOffsets | Api::OffsetForLeaderEpoch => CauseKind::AfterReadError,
-        Api::OffsetFetch => CauseKind::AfterOffsetFetchError,
-        Api::OffsetCommit => CauseKind::AfterOffsetCommitError,
-        Api::JoinGroup
-        | Api::SyncGroup
-        | Api::Heartbeat
-        | Api::LeaveGroup
-        | Api::ConsumerGroupHeartbeat => CauseKind::AfterMembershipError,
-        Api::InitProducerId => CauseKind::AfterInitProducerIdError,
-        Api::AddPartitionsToTxn => CauseKind::AfterAddPartitionsError,
-        Api::AddOffsetsToTxn => CauseKind::AfterAddOffsetsError,
-        Api::TxnOffsetCommit => CauseKind::AfterTxnOffsetCommitError,
-        Api::EndTxn => CauseKind::AfterEndTxnError,
-        Api::DeleteTopics | Api::AlterConfigs | Api::ApiVersions | Api::Other => CauseKind::Unknown,
-    }
 }

@@ -124,6 +124,7 @@ fn failure(facts: &Facts<'_>, victim: &Member<'_>, op: &Op) -> Option<Result<Fin
         retried: Retried::Unresolved {
             received_ns: victim.received_ns,
         },
+        error,
     };
     Some(match examine(facts.history, &facts.timeline, &episode) {
         Ok(proof) => {

@@ -3,12 +3,13 @@
 //! If every error was retriable and within a library's limits, then its sends succeed, it raises no fatal
 //! error, and its members go on. [`check_producers`] checks that for the `log` workload, and `members` for
 //! `group` and `txn`. Each only chooses the moment at which a client gave up, and the period that led to it.
-//! `justification` has the one rule for what justifies it.
+//! `justification` has the one rule for what justifies it, and `blame` finds the cause if nothing does.
 //!
 //! Giving up counts as justified whenever the evidence is incomplete, so this misses some bugs. Errors that
 //! leave a member usable, such as that of a commit or of an aborted transaction, are never findings. Every
 //! library hands those to the application by design.
 
+mod blame;
 mod justification;
 mod members;
 mod producers;
@@ -18,7 +19,8 @@ mod tests;
 use plimsoll_checkers_core::finding::Finding;
 use plimsoll_checkers_core::verdict::Verdict;
 
-pub(crate) use self::justification::{cited_request, requests_of};
+pub(crate) use self::blame::cited_request;
+pub(crate) use self::justification::requests_of;
 pub(crate) use self::members::check as check_members;
 pub use self::producers::check as check_producers;
 

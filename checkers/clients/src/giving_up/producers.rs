@@ -85,8 +85,8 @@ fn first_failure(history: &History) -> Option<FirstFailure<'_>> {
     None
 }
 
-/// Returns the period from the sends that were open at the `first` failure until `end`.
-fn episode<'a>(first: Option<&FirstFailure<'_>>, end: &Op) -> Episode<'a> {
+/// Returns the period from the sends that were open at the `first` failure until the `error` of `end`.
+fn episode<'a>(first: Option<&FirstFailure<'_>>, end: &Op, error: &'a str) -> Episode<'a> {
     Episode {
         client: None,
         created_ns: 0,
@@ -94,6 +94,7 @@ fn episode<'a>(first: Option<&FirstFailure<'_>>, end: &Op) -> Episode<'a> {
         end_ns: end.time,
         // A record can be charged for a failure of the records before it.
         retried: Retried::Since(first.map_or(0, |first| first.idle_ns)),
+        error,
     }
 }
 
@@ -103,7 +104,7 @@ fn fatal_error(
     first: Option<&FirstFailure<'_>>,
 ) -> Option<Finding> {
     let (op, ProducerFailed { instance, error }) = history.observations().next()?;
-    let proof = examine(history, timeline, &episode(first, op)).ok()?;
+    let proof = examine(history, timeline, &episode(first, op, &error)).ok()?;
     let message = format!(
         "Producer instance \"{instance}\" raised a fatal error at {}: {}.",
         at(op),
@@ -122,7 +123,8 @@ fn failed_send(
     first: &FirstFailure<'_>,
 ) -> Option<Finding> {
     let op = first.completion;
-    let proof = examine(history, timeline, &episode(Some(first), op)).ok()?;
+    let error = op.error.as_deref()?;
+    let proof = examine(history, timeline, &episode(Some(first), op, error)).ok()?;
     // Without a failed request, the library may have objected to the record itself.
     proof.trigger?;
     let send = op.value.sends().first()?;
@@ -132,7 +134,7 @@ fn failed_send(
         send.value,
         send.key,
         at(op),
-        op.error.as_deref()?.trim_end_matches('.'),
+        error.trim_end_matches('.'),
     );
     if failed_count > 1 {
         let count = with_separators(failed_count);

@@ -148,8 +148,12 @@ impl Run {
         findings.first().map(|finding| finding.cause.kind)
     }
 
-    fn disconnect(mut self, is_fatal: bool) -> Self {
-        let error = "broken".to_owned();
+    fn disconnect(self, is_fatal: bool) -> Self {
+        self.disconnect_after("broken", is_fatal)
+    }
+
+    fn disconnect_after(mut self, error: &str, is_fatal: bool) -> Self {
+        let error = error.to_owned();
         let value = json!(Disconnected { error, is_fatal });
         self.run.ok(CLIENT, DISCONNECT, Value::None, value.into());
         self
@@ -349,6 +353,56 @@ fn the_fatal_error_of_a_member_is_a_finding_or_a_note() {
     fenced.assert_justified("EndTxn had returned PRODUCER_FENCED");
     let expired = moved(1).real(Api::Heartbeat, UNKNOWN_MEMBER_ID);
     expired.assert_justified("Heartbeat had returned UNKNOWN_MEMBER_ID");
+}
+
+#[test]
+fn the_cause_is_the_error_that_the_client_names_or_else_the_last_one() {
+    let offset_commit = CauseKind::AfterTxnOffsetCommitError;
+    for (error, expected) in [
+        ("partition 0: UNKNOWN_TOPIC_OR_PARTITION", offset_commit),
+        ("UnknownTopicOrPartitionException", offset_commit),
+        ("Broker: Unknown topic or partition", offset_commit),
+        ("broken", CauseKind::AfterReadError),
+    ] {
+        let run = member()
+            .injected(Api::TxnOffsetCommit, UNKNOWN_TOPIC_OR_PARTITION, 1)
+            .wait(1)
+            .injected(Api::Fetch, NOT_LEADER_OR_FOLLOWER, 1);
+        let verdict = run.disconnect_after(error, true).verdict();
+        assert_eq!(verdict.findings[0].cause.kind, expected, "{error}");
+    }
+}
+
+#[test]
+fn a_fetch_that_the_client_abandons_as_it_gives_up_is_not_the_cause() {
+    let run = member()
+        .real(Api::InitProducerId, CONCURRENT_TRANSACTIONS)
+        .wait(1)
+        .real(Api::Fetch, 0)
+        .edit(|fetch| (fetch.response, fetch.received) = (None, None));
+    assert_eq!(run.die(), Ok(CauseKind::AfterInitProducerIdError));
+}
+
+#[test]
+fn the_broker_is_at_fault_only_if_the_batch_that_it_rejects_continues_the_log() {
+    let batch = |run: Run, code, sequence| {
+        let run = run.real(Api::Produce, code).sequence(sequence);
+        run.edit(|request| request.fields.values = vec![1, 2])
+    };
+    let hold = |request: &mut Request| {
+        (request.response, request.received) = (None, None);
+        request.released_ns = Some(request.sent_ns);
+    };
+    for (sequence, expected) in [
+        (2, CauseKind::RejectedSequence),
+        (1, CauseKind::AfterProduceError),
+        (3, CauseKind::AfterProduceError),
+    ] {
+        let held = batch(member(), 0, 0).edit(hold);
+        let retried = batch(held, 0, 0);
+        let rejected = batch(retried, OUT_OF_ORDER_SEQUENCE_NUMBER, sequence);
+        assert_eq!(rejected.die(), Ok(expected), "{sequence}");
+    }
 }
 
 #[test]

@@ -3,7 +3,8 @@
 use plimsoll_checkers_core::cause::Component::{Broker, Client, Unknown};
 use plimsoll_checkers_core::history::calls::{COMMITTED, CallSettings};
 use plimsoll_checkers_core::history::events::{
-    InstanceStart, ProducerFailed, ScenarioIncomplete, Stall, StepDone, StepOutcome, TopicRead,
+    InstanceExit, InstanceStart, ProducerFailed, ScenarioIncomplete, Stall, StepDone, StepOutcome,
+    TopicRead,
 };
 use plimsoll_checkers_core::history::member::{
     COMMIT, CONNECT, CommitMode, GroupSettings, RebalanceProtocol, commit_value,
@@ -609,6 +610,31 @@ fn a_stalled_group_has_the_cause_of_a_stuck_partition_after_a_failed_offset_fetc
         let history = run.history();
         let found = stalls(&history, Some(&Analysis::new(&history, &run.request_log)));
         assert_eq!(found[0].cause.kind.known(), expected);
+    }
+}
+
+#[test]
+fn a_member_that_has_ended_need_not_repeat_its_offset_fetch() {
+    const NOT_COORDINATOR: i16 = 16;
+    let exit = json!({"instance": CLIENT, "expected": true});
+    let exit: InstanceExit = serde_json::from_value(exit).unwrap();
+    let start = InstanceStart {
+        instance: CLIENT.to_owned(),
+        incarnation: 2,
+    };
+    for is_restarted in [false, true] {
+        let mut run = Run::default();
+        if is_restarted {
+            run.observe(&exit).observe(&start);
+        }
+        run.request(Api::OffsetFetch, Fields::default(), Some(NOT_COORDINATOR));
+        if !is_restarted {
+            run.observe(&exit);
+        }
+        let history = run.time_out(Stall::Consumers).history();
+        let found = stalls(&history, Some(&Analysis::new(&history, &run.request_log)));
+        let is_blamed = found[0].cause.kind == CauseKind::OffsetFetchError;
+        assert_eq!(is_blamed, is_restarted);
     }
 }
 

@@ -45,6 +45,8 @@ pub enum CauseKind {
     AfterDisconnect,
     /// The client gave up after a retriable error of Produce.
     AfterProduceError,
+    /// The broker rejected the next batch of a producer as out of order, after a late copy of an earlier batch had reached it.
+    RejectedSequence,
     /// The client gave up after a retriable error of Metadata.
     AfterMetadataError,
     /// The client gave up after a retriable error of FindCoordinator.
