@@ -108,10 +108,11 @@ impl Page<'_> {
             text: "Soak".to_owned(),
             href: "../summary.html".to_owned(),
         });
-        let first_run = if finding.is_permitted_loss() {
-            "Anomalies in the first run"
-        } else {
+        // A run without a violation lists what its settings permit instead.
+        let first_run = if finding.first.status.is_violation() {
             "Violations in the first run"
+        } else {
+            "Anomalies in the first run"
         };
         document.summary = vec![
             Block::Paragraph(self.what_happened()),

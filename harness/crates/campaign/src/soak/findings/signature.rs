@@ -31,10 +31,13 @@ pub(super) const NO_RECOVERY: [Anomaly; 5] = [
     Anomaly::StalledProducer,
     Anomaly::NoProgress,
 ];
+/// The anomalies of a partition that a group does not consume.
+const UNCONSUMED: [Anomaly; 2] = [Anomaly::StuckPartition, Anomaly::UnownedPartition];
 /// The causes that name one defect, and so identify a bug by themselves. The others name a circumstance,
 /// such as the last call, or a symptom that many bugs share, such as a record that was never sent.
-const SPECIFIC_CAUSES: [CauseKind; 16] = [
+const SPECIFIC_CAUSES: [CauseKind; 17] = [
     CauseKind::ReusedSequence,
+    CauseKind::RejectedSequence,
     CauseKind::DuringClose,
     CauseKind::NoMetadataRefresh,
     CauseKind::IgnoredTopicId,
@@ -164,15 +167,14 @@ pub(super) fn accompanies(other: &str, signature: &str) -> bool {
 
 /// Returns one of a run's `signatures` for each bug that the run may show.
 ///
-/// A violation without a specific cause is taken for a consequence of one that has such a cause. If it
-/// is a bug of its own, other runs show it alone.
+/// A violation that [follows from](follows_from) another is left out. If it is a bug of its own, other
+/// runs show it alone.
 pub(super) fn separate_bugs(signatures: &[String]) -> Vec<&String> {
     let mut separate: Vec<&String> = Vec::new();
     for signature in signatures {
-        let is_consequence = specific_cause(signature).is_none()
-            && signatures
-                .iter()
-                .any(|other| specific_cause(other).is_some() && are_comparable(other, signature));
+        let is_consequence = signatures
+            .iter()
+            .any(|other| follows_from(signature, other));
         if !is_consequence
             && !separate
                 .iter()
@@ -184,9 +186,41 @@ pub(super) fn separate_bugs(signatures: &[String]) -> Vec<&String> {
     separate
 }
 
+/// Returns whether `signature` is taken for a consequence of `other` in the same run.
+///
+/// That holds if only `other` has a specific cause. A member that stops also leaves several partitions
+/// behind, each after another last call, and the same one of these must stand for the rest in every run.
+fn follows_from(signature: &str, other: &str) -> bool {
+    if specific_cause(signature).is_some() || !are_comparable(other, signature) {
+        return false;
+    }
+    if specific_cause(other).is_some() {
+        return true;
+    }
+    let is_unconsumed = |signature: &str| UNCONSUMED.contains(&anomaly(signature));
+    library(signature).is_some()
+        && is_unconsumed(signature)
+        && is_unconsumed(other)
+        && other < signature
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_partitions_that_a_library_leaves_unconsumed_in_one_run_are_one_bug() {
+        let stuck = "stuck-partition.group.after-revocation.java";
+        let other_bug = "two-owners.group.unclassified.java";
+        let signatures = [
+            "unowned-partition.group.omitted-from-assignment.java",
+            "stuck-partition.group.after-seek.java",
+            stuck,
+            other_bug,
+        ];
+        let signatures = signatures.map(str::to_owned);
+        assert_eq!(separate_bugs(&signatures), [stuck, other_bug]);
+    }
 
     #[test]
     fn every_part_of_a_signature_is_in_its_description() {

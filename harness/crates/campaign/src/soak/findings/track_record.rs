@@ -119,6 +119,11 @@ static BUGS: &[KnownBug] = &[
         ..LATE_END_TXN
     },
     KnownBug {
+        software: Software::Client(Java),
+        versions: ANY..=[3, 9, 2],
+        ..LATE_END_TXN
+    },
+    KnownBug {
         name: "KIP-890",
         link: "https://cwiki.apache.org/confluence/display/KAFKA/KIP-890%3A+Transactions+Server-Side+Defense",
         versions: ANY..=[3, 5, 2],
@@ -147,6 +152,14 @@ static BUGS: &[KnownBug] = &[
         workload: "group",
         anomalies: &[Anomaly::UnownedPartition],
         causes: &[ReloadedMember],
+        ..KAFKA
+    },
+    KnownBug {
+        name: "Kafka's stale verification state",
+        versions: [4, 4, 0]..=[4, 4, 0],
+        workload: "txn",
+        anomalies: &[Anomaly::NeedlessFatalError],
+        causes: &[RejectedSequence],
         ..KAFKA
     },
     KnownBug {
@@ -267,7 +280,7 @@ static BUGS: &[KnownBug] = &[
     },
     KnownBug {
         name: "Sarama's reused sequence number",
-        versions: [1, 45, 2]..=[1, 60, 0],
+        versions: [1, 45, 2]..=[1, 61, 0],
         anomalies: MISPLACED,
         causes: &[ReusedSequence],
         ..library(Sarama)
@@ -425,6 +438,7 @@ mod tests {
         for (library, version, expected) in [
             (ConfluentKafka, "2.16.2", Some("KAFKA-17754")),
             (Sarama, "1.62.0", Some("KAFKA-17754")),
+            (Java, "3.9.2", Some("KAFKA-17754")),
             (Java, "4.4.0", None),
         ] {
             let tested = [
