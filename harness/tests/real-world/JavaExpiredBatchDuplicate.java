@@ -4,7 +4,12 @@
 // Since 3.6.0, as a side effect of KAFKA-14884, a batch is handled once.
 // The only fault: a proxy withholds responses until the first record expires.
 //
-// Usage: java -cp 'KAFKA_LIBS/*' JavaExpiredBatchDuplicate.java HOST PORT, as a single local broker advertises them.
+// Later versions, up to at least 4.4.0, still bump the epoch if they see the request fail after the batch's deadline,
+// but before they have expired it. That also renumbers the next batch, whose result is unknown. With the argument
+// "pause", the process stops across that deadline, as in a long garbage collection.
+//
+// Usage: java -cp 'KAFKA_LIBS/*' JavaExpiredBatchDuplicate.java HOST PORT [pause]
+// HOST and PORT are those that a single local broker advertises.
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
@@ -38,7 +43,12 @@ public class JavaExpiredBatchDuplicate {
         try (var admin = Admin.create(direct)) {
             admin.createTopics(List.of(new NewTopic(TOPIC, 1, (short) 1))).all().get();
         }
-        produce(startProxy(args[0], Integer.parseInt(args[1])));
+        int proxyPort = startProxy(args[0], Integer.parseInt(args[1]));
+        if (args.length > 2) {
+            produceWithPause(proxyPort);
+        } else {
+            produce(proxyPort);
+        }
         printLog(direct);
     }
 
@@ -57,6 +67,24 @@ public class JavaExpiredBatchDuplicate {
             isFaulty = false;
             long offset = producer.send(new ProducerRecord<>(TOPIC, "sent once")).get().offset();
             System.out.println("\"sent once\" was acknowledged at offset " + offset);
+        }
+    }
+
+    private static void produceWithPause(int proxyPort) throws Exception {
+        Map<String, Object> settings = Map.of("bootstrap.servers", "127.0.0.1:" + proxyPort,
+                "enable.idempotence", true, "request.timeout.ms", 5000, "delivery.timeout.ms", 6000);
+        try (var producer = new KafkaProducer<>(settings, new StringSerializer(), new StringSerializer())) {
+            producer.send(new ProducerRecord<>(TOPIC, "warm-up")).get();
+            isFaulty = true;
+            producer.send(new ProducerRecord<>(TOPIC, "expires"));
+            Thread.sleep(3500);
+            var second = producer.send(new ProducerRecord<>(TOPIC, "sent once"));
+            Thread.sleep(500);
+            isFaulty = false;
+            // The pause lasts from 4 s to 7 s. The second record's deadline is at 9.5 s.
+            String pid = String.valueOf(ProcessHandle.current().pid());
+            new ProcessBuilder("sh", "-c", "kill -STOP $0; sleep 3; kill -CONT $0", pid).start().waitFor();
+            System.out.println("\"sent once\" was acknowledged at offset " + second.get().offset());
         }
     }
 

@@ -1,4 +1,4 @@
-"""A proxy that injects faults into Produce requests, for the librdkafka scripts in this directory.
+"""A proxy that injects faults into Produce requests, for the scripts in this directory.
 
 It stands in front of a single local broker and serves one request at a time per connection, as Kafka does.
 It understands Produce v9 to v12 with one partition per request, and prints what happens to each batch.
@@ -12,7 +12,7 @@ import uuid
 from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
-PRODUCE, METADATA = 0, 3
+PRODUCE, METADATA, FIND_COORDINATOR = 0, 3, 10
 NOT_LEADER_OR_FOLLOWER = 6
 
 # The broker does not get the request, and the client gets NOT_LEADER_OR_FOLLOWER.
@@ -38,6 +38,7 @@ class ProduceProxy:
 
     def __init__(self, broker):
         self.broker, self.topic, self.faults = broker, f"proxied-{uuid.uuid4()}", []
+        self.last_produce = None
         admin = AdminClient({"bootstrap.servers": broker})
         admin.create_topics([NewTopic(self.topic, 1, 1)])[self.topic].result()
         time.sleep(1)
@@ -47,10 +48,10 @@ class ProduceProxy:
         self.port = self.listener.getsockname()[1]
         threading.Thread(target=self._accept, daemon=True).start()
 
-    def idempotent_producer(self):
+    def idempotent_producer(self, settings=None):
         """Returns a producer that connects through the proxy and puts each record into its own batch."""
         return Producer({"bootstrap.servers": f"{self.host}:{self.port}", "enable.idempotence": True,
-                         "batch.num.messages": 1, "log_level": 0})
+                         "batch.num.messages": 1, "log_level": 0, **(settings or {})})
 
     def send(self, producer, *values):
         """Sends the values without waiting between them, and returns those that were reported as delivered."""
@@ -76,6 +77,13 @@ class ProduceProxy:
         assert len(values) == end
         return values
 
+    def repeat_last_produce(self):
+        """Sends the broker a copy of the last Produce request, as a connection that was stuck until now would."""
+        with socket.create_connection((self.host, self.broker_port)) as broker, broker.makefile("rb") as responses:
+            write_frame(broker, self.last_produce)
+            result = self._describe_result(read_frame(responses))
+        print(f"  {self._describe_batch(self.last_produce)}: late copy, {result}")
+
     def _accept(self):
         while True:
             client, _ = self.listener.accept()
@@ -97,7 +105,7 @@ class ProduceProxy:
 
     def _respond(self, request, forward):
         api, version = struct.unpack_from(">hh", request)
-        if api == METADATA:
+        if api in (METADATA, FIND_COORDINATOR):
             # Advertise the proxy's port in place of the broker's.
             host = self.host.encode()
             return forward(request).replace(host + struct.pack(">i", self.broker_port),
@@ -106,6 +114,7 @@ class ProduceProxy:
             return forward(request)
 
         assert 9 <= version <= 12, f"Produce v{version} is not supported"
+        self.last_produce = request
         fault = self.faults.pop(0) if self.faults else FORWARD
         if fault != FORWARD:
             # Give the client time to send the batches behind this one.
