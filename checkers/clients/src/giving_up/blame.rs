@@ -7,8 +7,6 @@ use plimsoll_checkers_core::history::error_code::{self, OUT_OF_ORDER_SEQUENCE_NU
 use plimsoll_checkers_core::history::request_log::{Api, Request};
 use plimsoll_checkers_core::statistics::seconds;
 
-use super::justification::is_injected;
-
 /// The detail of a finding that has the id of the request after which the client gave up.
 const REQUEST_DETAIL: &str = "request";
 
@@ -51,6 +49,11 @@ impl Suspicion {
             Self::Abandoned
         }
     }
+}
+
+/// Returns whether a fault, and not the broker, made `request` fail.
+pub(super) fn is_injected(request: &Request) -> bool {
+    !request.is_forwarded || request.has_changed_response()
 }
 
 /// Returns whether the `message` of a client names the error that `request` got. Libraries spell one name

@@ -11,7 +11,7 @@ use plimsoll_checkers_core::history::request_log::{Api, Request, RequestLog};
 use plimsoll_checkers_core::history::{ClientLimits, History};
 use plimsoll_checkers_core::timeline::Timeline;
 
-use super::blame::{WithinLimits, find_trigger, is_wrongly_rejected};
+use super::blame::{WithinLimits, find_trigger, is_injected, is_wrongly_rejected};
 use crate::time::ms_to_ns;
 
 /// A library's timer starts slightly after its call is recorded, and may be rounded. It counts as expired
@@ -170,11 +170,6 @@ fn follows_failed_batch(request: &Request, failed: &[&Request]) -> bool {
             && other.sent_ns <= request.sent_ns
     };
     !is_injected(request) && failed.iter().any(is_predecessor)
-}
-
-/// Returns whether a fault, and not the broker, made `request` fail.
-pub(super) fn is_injected(request: &Request) -> bool {
-    !request.is_forwarded || request.has_changed_response()
 }
 
 /// Returns whether the `failed` one of `requests` counts against the retries of `episode`.
