@@ -63,9 +63,8 @@ fn is_named_in(request: &Request, message: &str) -> bool {
         let letters = text.chars().filter(char::is_ascii_alphabetic);
         String::from_iter(letters).to_ascii_lowercase()
     };
-    let received = request.received.as_ref();
-    received
-        .and_then(|response| response.error)
+    request
+        .received_error()
         .is_some_and(|code| letters(message).contains(&letters(&error_code::name(code))))
 }
 
@@ -135,11 +134,7 @@ impl WithinLimits<'_> {
             count => format!("{count} failed requests"),
         };
         let api = format!("{:?}", trigger.api);
-        let error = trigger
-            .received
-            .as_ref()
-            .and_then(|response| response.error);
-        let error = error.map(error_code::name);
+        let error = trigger.received_error().map(error_code::name);
         let evidence = format!(
             "At {}, the client's {api} request got {}, which is retriable. The client gave up after {waited} and {failed}, which is within its timeouts and retries.",
             seconds(trigger.ended_ns),

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::fmt;
+use std::ops::RangeInclusive;
 
 use plimsoll_checkers_core::history::error_code::{
     self, CONCURRENT_TRANSACTIONS, MEMBER_ID_REQUIRED, OUT_OF_ORDER_SEQUENCE_NUMBER,
@@ -76,20 +77,8 @@ pub(super) fn examine<'h>(
     timeline: &Timeline,
     episode: &Episode<'_>,
 ) -> Result<WithinLimits<'h>, Justification> {
-    let mut faults = timeline.faults.around(0, episode.end_ns);
-    if let Some(fault) = faults.find(|fault| !fault.description.affects_only_requests()) {
-        return Err(Justification::Fault(fault.description.label.clone()));
-    }
-    let limits = history.header().and_then(|header| header.client_limits);
-    let log = history.request_log().filter(|log| !log.has_gaps);
-    let (limits, log) = limits.zip(log).ok_or(Justification::NoEvidence)?;
     let lifetime = episode.created_ns..=episode.end_ns;
-    let own = requests_of(log, episode.client);
-    let requests = Vec::from_iter(own.filter(|request| lifetime.contains(&request.sent_ns)));
-    // A client with another address bypasses the proxy.
-    if requests.is_empty() {
-        return Err(Justification::NoEvidence);
-    }
+    let (limits, requests) = own_requests(history, timeline, episode.client, lifetime)?;
     let mut failed = requests.clone();
     failed.retain(|request| !request.is_acknowledged());
     failed.retain(|request| !is_outdated_metadata(request, &requests, episode));
@@ -97,7 +86,7 @@ pub(super) fn examine<'h>(
         return Err(permanent);
     }
     let waited_ns = episode.end_ns.saturating_sub(episode.waiting_ns);
-    if waited_ns >= ms_to_ns(limits.timeout_ms) / 100 * EXPIRED_PERCENT {
+    if has_expired(limits.timeout_ms, waited_ns) {
         return Err(Justification::Timeout);
     }
     failed.retain(|request| is_counted(request, &requests, episode));
@@ -111,6 +100,34 @@ pub(super) fn examine<'h>(
         failed_count: count_requests(failed.iter().copied()),
         waited_ns,
     })
+}
+
+/// Returns the limits of `client` and the requests of its `lifetime`, if those show all that happened to it.
+pub(super) fn own_requests<'h>(
+    history: &'h History,
+    timeline: &Timeline,
+    client: Option<&str>,
+    lifetime: RangeInclusive<u64>,
+) -> Result<(ClientLimits, Vec<&'h Request>), Justification> {
+    let mut faults = timeline.faults.around(0, *lifetime.end());
+    if let Some(fault) = faults.find(|fault| !fault.description.affects_only_requests()) {
+        return Err(Justification::Fault(fault.description.label.clone()));
+    }
+    let limits = history.header().and_then(|header| header.client_limits);
+    let log = history.request_log().filter(|log| !log.has_gaps);
+    let (limits, log) = limits.zip(log).ok_or(Justification::NoEvidence)?;
+    let own = requests_of(log, client);
+    let requests = Vec::from_iter(own.filter(|request| lifetime.contains(&request.sent_ns)));
+    // A client with another address bypasses the proxy.
+    if requests.is_empty() {
+        return Err(Justification::NoEvidence);
+    }
+    Ok((limits, requests))
+}
+
+/// Returns whether a library's timer of `timeout_ms` may have expired after `waited_ns`.
+pub(super) fn has_expired(timeout_ms: u64, waited_ns: u64) -> bool {
+    waited_ns >= ms_to_ns(timeout_ms) / 100 * EXPIRED_PERCENT
 }
 
 /// Iterates over the requests of `client`, or over all if the proxy could not tell its requests apart.
@@ -206,11 +223,7 @@ fn may_exhaust_retries(failed: &[&Request], waited_ns: u64, limits: ClientLimits
 /// Returns whether only the setting `retries` limits the repetitions of `request`. franz-go has a limit of
 /// its own for an unknown topic.
 fn is_limited_by_retries(request: &Request) -> bool {
-    let error = request
-        .received
-        .as_ref()
-        .and_then(|response| response.error);
-    request.api == Api::Produce && error != Some(UNKNOWN_TOPIC_OR_PARTITION)
+    request.api == Api::Produce && request.received_error() != Some(UNKNOWN_TOPIC_OR_PARTITION)
 }
 
 /// Counts the entries for several partitions of one request only once.

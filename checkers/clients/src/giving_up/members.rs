@@ -1,4 +1,4 @@
-//! `needless-fatal-error` and `client-crash` of the members of the `group` and `txn` workloads.
+//! `needless-fatal-error`, `needless-failure` and `client-crash` of the members of the `group` and `txn` workloads.
 //!
 //! The harness restarts a member that has exited or become unusable, so the other checks would not notice.
 //! A restart after an error that is no finding gets a note.
@@ -15,11 +15,12 @@ use plimsoll_checkers_core::history::{Observation, Op, OpType};
 use plimsoll_checkers_log::anomalies::client_crash;
 
 use super::justification::{Episode, Retried, examine};
-use super::report;
+use super::{close, report};
 use crate::events::{POLL, at, cause_in_call, member, parse_value, polled_count};
 use crate::{Facts, PipelineVerdict};
 
 const FATAL_ERROR: &str = "a member raised a fatal error, although every error was retriable and within the client's limits";
+const FAILED_CLOSE: &str = "a member's close timed out, although it was not waiting for a broker";
 const CRASH: &str = "a member's process exited by itself";
 const SIGKILL: i32 = 9;
 
@@ -34,6 +35,8 @@ struct Member<'h> {
     received_ns: u64,
     /// The invocation or the completion of its last call.
     last_call: &'h Op,
+    /// The invocation of its close.
+    close: Option<&'h Op>,
     disconnected_ns: Option<u64>,
 }
 
@@ -54,6 +57,10 @@ pub(crate) fn check(facts: &Facts<'_>, verdict: &mut PipelineVerdict) {
             members.insert(member(op), successor);
         } else if let Some(current) = members.get_mut(member(op)) {
             current.apply(op);
+            if let Some(finding) = failed_close(facts, current, op) {
+                report(verdict, finding, FAILED_CLOSE);
+                continue;
+            }
             match failure(facts, current, op) {
                 Some(Ok(finding)) => report(verdict, finding, FATAL_ERROR),
                 Some(Err(description)) => justified.push(description),
@@ -81,6 +88,7 @@ impl<'h> Member<'h> {
             polled_ns: connect.time,
             received_ns: 0,
             last_call: connect,
+            close: None,
             disconnected_ns: None,
         }
     }
@@ -88,6 +96,7 @@ impl<'h> Member<'h> {
     fn apply(&mut self, op: &'h Op) {
         match (op.f.as_str(), op.kind) {
             (POLL, OpType::Ok) => self.polled_ns = op.time,
+            (CLOSE, OpType::Invoke) => self.close = Some(op),
             (DISCONNECT, OpType::Ok) => self.disconnected_ns = Some(op.time),
             _ => {}
         }
@@ -100,12 +109,31 @@ impl<'h> Member<'h> {
     }
 }
 
-/// If `op` ends a member after an error, returns the finding, or else describes why there is none.
-fn failure(facts: &Facts<'_>, victim: &Member<'_>, op: &Op) -> Option<Result<Finding, String>> {
+/// Returns the error of its library with which `op` ends a member, if it does.
+fn last_error(op: &Op) -> Option<Disconnected> {
     if (op.f.as_str(), op.kind) != (DISCONNECT, OpType::Ok) {
         return None;
     }
-    let Disconnected { error, is_fatal } = parse_value(op).ok()?;
+    parse_value(op).ok()
+}
+
+/// Returns the finding if `op` ends a member whose close has failed without a reason.
+fn failed_close(facts: &Facts<'_>, victim: &Member<'_>, op: &Op) -> Option<Finding> {
+    let invocation = victim.close?;
+    let Disconnected { error, .. } = last_error(op)?;
+    let error = error.trim_end_matches('.');
+    close::check(
+        facts,
+        victim.created_ns,
+        invocation,
+        victim.last_call,
+        error,
+    )
+}
+
+/// If `op` ends a member after an error, returns the finding, or else describes why there is none.
+fn failure(facts: &Facts<'_>, victim: &Member<'_>, op: &Op) -> Option<Result<Finding, String>> {
+    let Disconnected { error, is_fatal } = last_error(op)?;
     let (name, time, error) = (member(op), at(op), error.trim_end_matches('.'));
     let describe = |reason| {
         format!(

@@ -4,12 +4,14 @@
 //! error, and its members go on. [`check_producers`] checks that for the `log` workload, and `members` for
 //! `group` and `txn`. Each only chooses the moment at which a client gave up, and the period that led to it.
 //! `justification` has the one rule for what justifies it, and `blame` finds the cause if nothing does.
+//! `close` covers a member that runs into a timeout while it closes, although it was not waiting for a broker.
 //!
 //! Giving up counts as justified whenever the evidence is incomplete, so this misses some bugs. Errors that
 //! leave a member usable, such as that of a commit or of an aborted transaction, are never findings. Every
 //! library hands those to the application by design.
 
 mod blame;
+mod close;
 mod justification;
 mod members;
 mod producers;

@@ -159,6 +159,18 @@ impl Run {
         self
     }
 
+    fn close(mut self, kind: OpType) -> Self {
+        self.run.push(Op {
+            client: Some(CLIENT.to_owned()),
+            ..Op::new(Process::Client(99), kind, CLOSE, Value::None)
+        });
+        self
+    }
+
+    fn fail_close(self) -> ModelVerdict {
+        self.close(OpType::Info).disconnect(false).verdict()
+    }
+
     fn verdict(mut self) -> ModelVerdict {
         self.run.push(self.log.to_op()).check()
     }
@@ -403,6 +415,63 @@ fn the_broker_is_at_fault_only_if_the_batch_that_it_rejects_continues_the_log() 
         let rejected = batch(retried, OUT_OF_ORDER_SEQUENCE_NUMBER, sequence);
         assert_eq!(rejected.die(), Ok(expected), "{sequence}");
     }
+}
+
+#[test]
+fn the_broker_is_at_fault_only_if_a_late_copy_has_reached_it() {
+    let batch = |run: Run, code, sequence| {
+        let run = run.real(Api::Produce, code).sequence(sequence);
+        run.edit(|request| request.fields.values = vec![1, 2])
+    };
+    let lose = |request: &mut Request| (request.response, request.received) = (None, None);
+    let retried = batch(batch(member(), 0, 0).edit(lose), 0, 0);
+    let rejected = batch(retried, OUT_OF_ORDER_SEQUENCE_NUMBER, 2);
+    assert_eq!(rejected.die(), Ok(CauseKind::AfterProduceError));
+}
+
+/// Starts a run in which a member has lost its coordinator, and has begun to close.
+fn closing() -> Run {
+    member()
+        .injected(Api::OffsetCommit, NOT_COORDINATOR, 1)
+        .close(OpType::Invoke)
+}
+
+#[test]
+fn a_close_that_times_out_without_waiting_for_a_broker_is_a_violation_of_the_client() {
+    let verdict = closing().wait(2).real(Api::Metadata, 0).fail_close();
+    assert_eq!(verdict.violations, [Anomaly::NeedlessFailure]);
+    let cause = &verdict.findings[0].cause;
+    assert_eq!(
+        (cause.component, cause.kind),
+        (Component::Client, CauseKind::InClose)
+    );
+}
+
+#[test]
+fn a_close_may_fail_at_once_or_after_it_has_waited_for_a_broker() {
+    let not_found = |run: Run| run.injected(Api::FindCoordinator, COORDINATOR_NOT_AVAILABLE, 1);
+    let slow_leave = closing()
+        .real(Api::LeaveGroup, 0)
+        .edit(|request| request.ended_ns += 1_900_000_000);
+    let no_leader = closing()
+        .wait(2)
+        .injected(Api::Metadata, LEADER_NOT_AVAILABLE, 1);
+    for (case, run) in [
+        ("at once", member().wait(2).close(OpType::Invoke)),
+        ("retries", not_found(not_found(closing()).wait(2))),
+        ("slow response", slow_leave.wait(2)),
+        ("failed metadata", no_leader),
+        ("paused broker", closing().fault("pause").wait(2)),
+    ] {
+        assert_eq!(run.fail_close().violations, [], "{case}");
+    }
+}
+
+#[test]
+fn a_slow_close_that_succeeds_is_no_finding() {
+    let mut run = closing().wait(2).close(OpType::Ok);
+    run.run.ok(CLIENT, DISCONNECT, Value::None, Value::None);
+    assert_eq!(run.verdict().violations, []);
 }
 
 #[test]

@@ -23,11 +23,6 @@ impl Entry<'_> {
         op.client.as_ref() == Some(&self.request.client)
     }
 
-    /// Returns the error code that the client received, whether from a broker or from a fault.
-    pub fn received_error(&self) -> Option<i16> {
-        self.request.received.as_ref()?.error
-    }
-
     /// Returns whether a broker applied the request, or may have.
     pub fn may_be_applied(&self) -> bool {
         self.request.is_accepted() || self.request.is_unanswered()

@@ -89,6 +89,10 @@ impl<'a> Analysis<'a> {
             let parts = entry::entries(self.request_log).filter(|part| part.id == id);
             return Inference::default().citing(parts.map(|part| part.position));
         }
+        if violation.anomaly == Anomaly::StalledProducer {
+            let forgotten = self.records.forgotten_batch(violation.time_ns);
+            return forgotten.unwrap_or_default();
+        }
         self.transactions
             .infer(violation)
             .or_else(|| metadata::infer(self.history, self.request_log, violation))
@@ -189,13 +193,13 @@ fn stalls(history: &History, analysis: Option<&Analysis<'_>>) -> Vec<Finding> {
     let Some(analysis) = analysis else {
         return stalls;
     };
-    for stall in &mut stalls {
-        stall.cause = analysis.cause_of(stall);
-    }
     // Only a library's request log is passed in, and only in the log workload does it make the awaited writes.
     if is_log(history) {
         let producer = stall::find_producer(history);
         stalls.extend(producer.or_else(|| stall::find_fatal_error(history, analysis.request_log)));
+    }
+    for stall in &mut stalls {
+        stall.cause = analysis.cause_of(stall);
     }
     stalls
 }

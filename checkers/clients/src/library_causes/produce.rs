@@ -18,6 +18,9 @@ use crate::events::is_library_send;
 const IMPLICIT_ACK: &str = "No Produce response acknowledged the record. The broker accepted a later batch of the producer, and the client took that as proof that this one was stored. A broker accepts any first sequence number from a producer that it does not know (KIP-360, KAFKA-15591).";
 const NEEDLESS_EPOCH_BUMP: &str = "The broker returned OUT_OF_ORDER_SEQUENCE_NUMBER only for batches behind one that had failed. The client had to retry them in the same producer epoch, but resent them in a new one, which a broker cannot deduplicate.";
 
+/// The number of batches that a broker remembers for each producer and partition.
+const REMEMBERED_BATCHES: usize = 5;
+
 /// A partition and a record's value.
 type RecordId<'a> = (&'a str, i64);
 /// A producer's id and epoch.
@@ -218,6 +221,46 @@ impl<'a> Records<'a> {
         inference.citing(positions)
     }
 
+    /// Looks for a producer whose last attempt for a partition until `end_ns` was the retry of a batch that
+    /// the broker had appended, and has forgotten since.
+    pub fn forgotten_batch(&self, end_ns: u64) -> Option<Inference> {
+        let mut last_attempts = BTreeMap::new();
+        for attempt in self.slots.values().flatten() {
+            let request = attempt.request;
+            if request.ended_ns <= end_ns && request.received.is_some() {
+                let last = last_attempts.entry(request.produced()).or_insert(attempt);
+                if attempt.position > last.position {
+                    *last = attempt;
+                }
+            }
+        }
+        let retry = last_attempts
+            .into_values()
+            .find(|attempt| self.is_forgotten(attempt))?;
+        let copies = self.slots.get(&retry.slot()?)?;
+        let positions = copies.iter().map(|copy| copy.position);
+        Some(Inference::in_client(CauseKind::ForgottenBatch).citing(positions))
+    }
+
+    /// Returns whether the broker rejected `retry` although it had appended its batch, because the producer
+    /// had pushed that batch out of the broker's memory with later ones.
+    fn is_forgotten(&self, retry: &Attempt<'a>) -> bool {
+        let retry = retry.request;
+        let error = retry.response.as_ref().and_then(|response| response.error);
+        let producer = retry.fields.producer;
+        let batches = producer.and_then(|producer| self.batches.get(&producer));
+        let (Some(OUT_OF_ORDER_SEQUENCE_NUMBER), Some(batches)) = (error, batches) else {
+            return false;
+        };
+        let appended = batches
+            .iter()
+            .filter(|batch| batch.produced() == retry.produced() && batch.is_accepted())
+            .filter(|batch| batch.sent_ns < retry.sent_ns);
+        let sequences = BTreeSet::from_iter(appended.map(|batch| batch.fields.sequence));
+        let own = retry.fields.sequence;
+        sequences.contains(&own) && sequences.range(own..).count() > REMEMBERED_BATCHES
+    }
+
     /// Returns what the client did wrong with the records of `violation`, if the requests show anything.
     fn client_bug(&self, violation: &Finding, is_loss: bool) -> Option<CauseKind> {
         // For anything but a loss, a cause that the stored batches show says more.
@@ -274,7 +317,7 @@ impl<'a> Records<'a> {
                 let has_failed = !previous.is_accepted() && !previous.is_unanswered();
                 has_failed && previous.fields.sequence < batch.fields.sequence
             });
-            match batch.received.as_ref().and_then(|response| response.error) {
+            match batch.received_error() {
                 Some(OUT_OF_ORDER_SEQUENCE_NUMBER) if follows_failure => has_error = true,
                 Some(OUT_OF_ORDER_SEQUENCE_NUMBER | UNKNOWN_PRODUCER_ID) => return false,
                 _ => {}

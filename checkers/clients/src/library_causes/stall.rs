@@ -9,7 +9,7 @@ use plimsoll_checkers_core::history::events::{
 };
 use plimsoll_checkers_core::history::member::{CLOSE, CONNECT};
 use plimsoll_checkers_core::history::pipeline::CommittedOffsets;
-use plimsoll_checkers_core::history::request_log::RequestLog;
+use plimsoll_checkers_core::history::request_log::{Request, RequestLog};
 use plimsoll_checkers_core::history::txn::{EMPTY_TXN, TXN, is_planned_abort};
 use plimsoll_checkers_core::history::{History, Observation, Op, OpType, Outcome, error_code};
 
@@ -201,7 +201,7 @@ pub(super) fn find_fatal_error(history: &History, request_log: &RequestLog) -> O
         history.observations::<ProducerFailed>().next()?;
     let requests = requests_of(request_log, Some(&instance));
     let requests = requests.filter(|request| request.sent_ns <= op.time);
-    let mut errors = requests.filter_map(|request| request.received.as_ref()?.error);
+    let mut errors = requests.filter_map(Request::received_error);
     if request_log.has_gaps || errors.any(|code| FATAL_ERRORS.contains(&code)) {
         return None;
     }

@@ -1089,6 +1089,48 @@ fn a_producer_is_blocked_only_if_its_close_did_not_return() {
 }
 
 #[test]
+fn a_producer_stalls_on_a_forgotten_batch_only_if_it_has_sent_five_past_it() {
+    for (first_code, later_count, has_gone_on, is_forgotten) in [
+        (0, 5, false, true),
+        (0, 4, false, false),
+        (TIMED_OUT, 5, false, false),
+        (0, 5, true, false),
+    ] {
+        let mut run = Run::default();
+        run.produce(0, 0, Some(first_code));
+        for sequence in 1..=later_count {
+            run.produce(sequence.into(), sequence, Some(0));
+        }
+        run.produce(0, 0, Some(OUT_OF_ORDER));
+        if has_gone_on {
+            run.produce(6, 6, Some(0));
+        }
+        let history = run.time_out(Stall::Producer).history();
+        let analysis = Analysis::new(&history, &run.request_log);
+        let cause = &stalls(&history, Some(&analysis))[0].cause;
+        assert_eq!(cause.kind == CauseKind::ForgottenBatch, is_forgotten);
+        assert_eq!(cause.component == Client, is_forgotten);
+    }
+}
+
+#[test]
+fn a_commit_contradicts_an_earlier_abort_even_if_that_was_rejected() {
+    const NOT_COORDINATOR: i16 = 16;
+    for (is_commit, expected) in [
+        (true, CauseKind::CommitAndAbort),
+        (false, CauseKind::WrongMarker),
+    ] {
+        let mut run = Run::default();
+        run.report(TXN, 1, OpType::Invoke, None)
+            .produce(1, 0, Some(0));
+        run.end_txn(!is_commit, Some(NOT_COORDINATOR))
+            .end_txn(is_commit, Some(0))
+            .report(TXN, 1, OpType::Fail, None);
+        assert_eq!(run.cause(Anomaly::TornTransaction, &[1]).1, Some(expected));
+    }
+}
+
+#[test]
 fn a_wait_for_consumers_is_no_stall_of_the_producer() {
     for (stalled, expected) in [
         (Stall::Producer, Some(Anomaly::StalledProducer)),

@@ -37,6 +37,8 @@ pub enum CauseKind {
     MisreportedOffset,
     /// The client reported that a record was not appended, although a broker did not reject it.
     MisreportedFailure,
+    /// The producer sent so many batches past one that it had to retry that the broker no longer recognized the retry, and kept rejecting it as out of order.
+    ForgottenBatch,
 
     // What a client gave up after.
     /// The client reported a fatal error, although no response that it received justifies one.

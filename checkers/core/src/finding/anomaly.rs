@@ -225,7 +225,7 @@ pub enum Anomaly {
     ClientCrash,
 
     // Client libraries that give up.
-    /// A send failed, although every error was retriable and within the client's limits.
+    /// A send or a close failed, although every error was retriable and within the client's limits.
     NeedlessFailure,
     /// A client raised a fatal error, although every error was retriable and within its limits.
     NeedlessFatalError,

@@ -237,6 +237,11 @@ impl Request {
         }
     }
 
+    /// Returns the error code that the client received, whether from a broker or from a fault.
+    pub fn received_error(&self) -> Option<i16> {
+        self.received.as_ref()?.error
+    }
+
     /// Returns whether the client got a response without an error.
     pub fn is_acknowledged(&self) -> bool {
         let received = self.received.as_ref();

@@ -1,0 +1,56 @@
+//! `needless-failure` of the close of a member.
+//!
+//! A close that never returns is a `blocked-client`. Some libraries put a timeout on their close, so the
+//! same bug ends in an error there. A timeout is justified only if the library was waiting for a broker.
+
+use plimsoll_checkers_core::cause::{CauseKind, Component};
+use plimsoll_checkers_core::finding::{Anomaly, Finding};
+use plimsoll_checkers_core::history::Op;
+use plimsoll_checkers_core::history::request_log::{Api, Request};
+use plimsoll_checkers_core::statistics::seconds;
+
+use super::justification::{has_expired, own_requests};
+use crate::Facts;
+use crate::events::{at, member};
+
+/// Reports the close from `invocation` to its `error` at `end`, if the member spent a whole request
+/// timeout before that error without waiting for any response. The member was created at `created_ns`.
+pub(super) fn check(
+    facts: &Facts<'_>,
+    created_ns: u64,
+    invocation: &Op,
+    end: &Op,
+    error: &str,
+) -> Option<Finding> {
+    let name = member(invocation);
+    let lifetime = created_ns..=end.time;
+    let (limits, requests) =
+        own_requests(facts.history, &facts.timeline, Some(name), lifetime).ok()?;
+    let awaited = requests.into_iter().filter(|request| !is_refresh(request));
+    let last_end_ns = awaited.map(|request| request.ended_ns).max();
+    let idle_since_ns = invocation.time.max(last_end_ns.unwrap_or(0));
+    let idle_ns = end.time.saturating_sub(idle_since_ns);
+    if !has_expired(limits.request_timeout_ms, idle_ns) {
+        return None;
+    }
+    let message = format!(
+        "{name} began to close at {}, and failed at {}: {error}.",
+        at(invocation),
+        at(end)
+    );
+    let evidence = format!(
+        "For the last {} of its close, the client was not waiting for any response, so no broker held it up.",
+        seconds(idle_ns)
+    );
+    let finding = Finding::from_events(Anomaly::NeedlessFailure, message, [invocation, end]);
+    Some(
+        finding
+            .caused_by(Component::Client, evidence)
+            .through(CauseKind::InClose),
+    )
+}
+
+/// A library refreshes its metadata in the background, whatever its close is waiting for.
+fn is_refresh(request: &Request) -> bool {
+    request.api == Api::Metadata && request.is_acknowledged()
+}
