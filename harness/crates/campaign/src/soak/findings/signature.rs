@@ -38,6 +38,7 @@ const UNCONSUMED: [Anomaly; 2] = [Anomaly::StuckPartition, Anomaly::UnownedParti
 const SPECIFIC_CAUSES: [CauseKind; 17] = [
     CauseKind::ReusedSequence,
     CauseKind::RejectedSequence,
+    CauseKind::ForgottenBatch,
     CauseKind::DuringClose,
     CauseKind::NoMetadataRefresh,
     CauseKind::IgnoredTopicId,
@@ -52,7 +53,6 @@ const SPECIFIC_CAUSES: [CauseKind; 17] = [
     CauseKind::StaleNoOffset,
     CauseKind::LateEndTxn,
     CauseKind::WriteAfterEnd,
-    CauseKind::SkippedAfterAbort,
 ];
 
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -32,7 +32,7 @@ pub fn title(anomaly: Anomaly) -> Option<&'static str> {
         Anomaly::LostInput => "a record is consumed, but has no output",
         Anomaly::DuplicateOutput => "a record is processed more than once",
         Anomaly::BlockedClient => "a call to the client library never returns",
-        Anomaly::NeedlessFailure => "a send fails without a reason",
+        Anomaly::NeedlessFailure => "a send or a close fails without a reason",
         Anomaly::NeedlessFatalError => "the client raises a fatal error without a reason",
         Anomaly::PermittedLossOneNode => "a storage fault on one node loses acknowledged records",
         Anomaly::PermittedLossSeveralNodes => {

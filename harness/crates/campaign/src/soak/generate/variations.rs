@@ -162,11 +162,12 @@ static VARIATIONS: [Variation; 11] = [
         ],
         ..EXPIRY
     },
-    // The expiry of transactional ids.
+    // The expiry of transactional ids. A restarted member must be able to wait for its predecessor's session
+    // to end, or else its id expires again before each first transaction.
     Variation {
         applies: |options| is_txn(options) && !options.compaction,
         choices: &[
-            "broker-config=transactional.id.expiration.ms=5000,transaction.remove.expired.transaction.cleanup.interval.ms=1000",
+            "broker-config=transactional.id.expiration.ms=15000,transaction.remove.expired.transaction.cleanup.interval.ms=1000",
         ],
         ..EXPIRY
     },

@@ -41,6 +41,8 @@ const SWEEP_SHARE: f64 = 0.6;
 const SWEEP_SHARE_FOR_SYSTEM: f64 = 0.25;
 /// The share of the other runs that have an error after which a client may give up.
 const FATAL_SHARE: f64 = 0.08;
+/// The share of the random scenarios that end with a close. The others show what the same clients do later.
+const CLOSE_SHARE: f64 = 0.7;
 
 /// Returns the error because of which the tiny profile with this name is no longer tried, if it is not.
 pub(super) fn refusal<'e>(name: &str, state: &'e SearchState) -> Option<&'e str> {
@@ -234,7 +236,7 @@ impl ProfileState {
     }
 }
 
-/// Starts the clients, and adds the rounds of `draw`. Half of the scenarios also close the clients.
+/// Starts the clients, and adds the rounds of `draw`. Most scenarios also close the clients.
 fn add_random_scenario(b: &mut Builder<'_>, draw: &Draw) {
     let faults = end_faults(b, draw, ClientPhase::Start);
     rounds::start(b, &faults);
@@ -244,13 +246,20 @@ fn add_random_scenario(b: &mut Builder<'_>, draw: &Draw) {
         rounds::heal(b);
     }
     // The producer of changing topics is needed until the run ends.
-    if b.stage.options.churn != Churn::Topics && b.chance(0.5) {
-        let mut faults = end_faults(b, draw, ClientPhase::Close);
-        if !faults.is_empty() && b.chance(0.5) {
-            faults.push(requests::choose_in_phase(b, ClientPhase::Recovery));
-        }
-        rounds::close(b, &faults);
+    if b.stage.options.churn != Churn::Topics && b.chance(CLOSE_SHARE) {
+        add_close(b, draw);
     }
+}
+
+fn add_close(b: &mut Builder<'_>, draw: &Draw) {
+    if draw.disturbs_ends && b.chance(0.5) {
+        return rounds::close_during_recovery(b);
+    }
+    let mut faults = end_faults(b, draw, ClientPhase::Close);
+    if !faults.is_empty() && b.chance(0.5) {
+        faults.push(requests::choose_in_phase(b, ClientPhase::Recovery));
+    }
+    rounds::close(b, &faults);
 }
 
 /// Chooses the faults of the start or of the close.

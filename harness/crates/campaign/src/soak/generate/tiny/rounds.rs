@@ -17,6 +17,9 @@ const RETRIES_MS: u64 = 300;
 const PATIENCE: Span = Millis(8000);
 /// The same after an error that permits them to give up.
 const SHORT_PATIENCE: Span = Millis(3000);
+/// How long a recovery is held up so that the clients close during it. It outlasts the default interval of
+/// heartbeats, because one of those may have to begin the recovery.
+const HELD_UP_RECOVERY: Span = Millis(4000);
 /// The name of the fault that the clients recover from.
 const CAUSE: &str = "cause";
 
@@ -85,9 +88,21 @@ pub(crate) fn provoking_error(api: Api) -> Option<ErrorCode> {
 
 /// The clients recover from another fault, and meet `faults` as they do. The first decides the cause.
 pub(crate) fn recovery(b: &mut Builder<'_>, faults: &[ApiFault]) {
-    let time = match faults.first().and_then(|fault| provoking_error(fault.api)) {
+    let api = faults.first().map(|fault| fault.api);
+    let time = begin_recovery(b, api, |b| inject(b, faults, in_background));
+    await_first_hits(b, faults);
+    b.sleep(time);
+}
+
+/// Causes a recovery in which the clients send `api`, and calls `arm` in time for its first requests.
+fn begin_recovery<T>(
+    b: &mut Builder<'_>,
+    api: Option<Api>,
+    arm: impl FnOnce(&mut Builder<'_>) -> T,
+) -> T {
+    match api.and_then(provoking_error) {
         Some(error) => {
-            let time = inject(b, faults, in_background);
+            let armed = arm(b);
             let heartbeat = requests::in_protocol(&b.stage.options, Api::Heartbeat);
             let cause = RequestFault {
                 error: Some(error),
@@ -95,7 +110,7 @@ pub(crate) fn recovery(b: &mut Builder<'_>, faults: &[ApiFault]) {
             };
             b.intercept(cause, None, None);
             b.sleep(Millis(RETRIES_MS));
-            time
+            armed
         }
         None => {
             let cause = RequestFault {
@@ -104,14 +119,31 @@ pub(crate) fn recovery(b: &mut Builder<'_>, faults: &[ApiFault]) {
             };
             b.intercept(cause, Some(CAUSE.to_owned()), None);
             b.sleep(Millis(RETRIES_MS));
-            // No request gets through now, so these can only meet those of the recovery.
-            let time = inject(b, faults, in_background);
+            // No request gets through now, so the faults can only meet those of the recovery.
+            let armed = arm(b);
             b.step(Action::Heal(Some(CAUSE.to_owned())));
-            time
+            armed
         }
+    }
+}
+
+/// Closes the clients while they still lack a connection, their coordinator or their place in the group.
+pub(crate) fn close_during_recovery(b: &mut Builder<'_>) {
+    let mut apis = vec![Api::ApiVersions];
+    if Roles::of(&b.stage.options).consumes {
+        let sync = requests::in_protocol(&b.stage.options, Api::SyncGroup);
+        apis.extend([Api::FindCoordinator, sync]);
+    }
+    let api = b.pick(&apis);
+    let fault = requests::choose_fault(b, api);
+    let fault = RequestFault {
+        count: None,
+        ..in_background(requests::with_parameters(b, fault))
     };
-    await_first_hits(b, faults);
-    b.sleep(time);
+    begin_recovery(b, Some(api), |b| {
+        b.intercept(fault, None, Some(HELD_UP_RECOVERY));
+    });
+    close(b, &[]);
 }
 
 /// Closes the clients, whose last requests meet `faults`.

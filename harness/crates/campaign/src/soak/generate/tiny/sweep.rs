@@ -135,6 +135,8 @@ impl Sweep {
             }
             !fits
         });
+        // The later rounds of the run prefer other faults to the same ones in another phase.
+        open.sort_by_key(|index| faults.contains(&self.targets[*index].combination.fault));
         faults
     }
 }

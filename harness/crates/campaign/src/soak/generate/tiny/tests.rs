@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use plimsoll_clusters::resolve;
 use plimsoll_nemesis::faults::{Api, ErrorCode, RequestAction};
-use plimsoll_nemesis::schedule::script::Action;
+use plimsoll_nemesis::schedule::script::{Action, ClientsAction};
 use plimsoll_spec::options::{Key, Overrides, Setting};
 use plimsoll_workloads::clients::library::Ready;
 use rand::SeedableRng;
@@ -222,6 +222,21 @@ fn the_draws_have_large_bursts_deadlines_and_runs_without_a_fault() {
         let has_all = |text: &String| words.iter().all(|word| text.contains(word));
         assert!(texts.iter().any(has_all), "{words:?}");
     }
+}
+
+#[test]
+fn members_sometimes_close_while_they_cannot_find_their_coordinator() {
+    let closes_without_coordinator = |plan: &Plan| {
+        let mut steps = plan.steps();
+        let has_lost_it = steps.any(|step| {
+            let fault = request_fault(step);
+            fault.is_some_and(|fault| fault.apis == [Api::FindCoordinator] && fault.count.is_none())
+        });
+        let mut rest = steps.take_while(|step| !matches!(step.action, Action::Heal(_)));
+        has_lost_it && rest.any(|step| step.action == Action::Clients(ClientsAction::Close))
+    };
+    let plans = plans("client=java workload=group", 200, true);
+    assert!(plans.iter().any(closes_without_coordinator));
 }
 
 #[test]
