@@ -77,6 +77,8 @@ bugs! {
     nightly_kafka_14196:
         "test --workload group --set commit=auto --set churn=leave --faults none --nodes 1 --replication-factor 1",
         "--client java:3.2.1" => "redelivery", Some("--client java:3.2.3");
+    nightly_kafka_19357: "scenario close-without-coordinator", ""
+        => "needless-failure", Some("--client java");
     nightly_franz_go_1217: "scenario canceled-after-timeout", "--client franz-go:1.20.6"
         => "lost-write", Some("--client franz-go:1.20.7");
     nightly_librdkafka_4953: "scenario epoch-bump-after-timeout", ""

@@ -125,11 +125,11 @@ class ProduceProxy:
             raise ConnectionError
         return response
 
-    def _rejection(self, request):
+    def _rejection(self, request, error=NOT_LEADER_OR_FOLLOWER):
         header = request[4:8] + b"\0"
         topic = bytes([len(self.topic) + 1]) + self.topic.encode()
         # Partition 0 has the error, no offsets, no record errors, no message and no tagged fields.
-        partition = struct.pack(">ihqqq", 0, NOT_LEADER_OR_FOLLOWER, -1, -1, -1) + b"\1\0\0"
+        partition = struct.pack(">ihqqq", 0, error, -1, -1, -1) + b"\1\0\0"
         # Each array has one element, which the protocol encodes as 2. The throttle time is 0.
         return header + b"\2" + topic + b"\2" + partition + b"\0" + struct.pack(">ib", 0, 0)
 

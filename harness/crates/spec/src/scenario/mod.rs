@@ -76,6 +76,7 @@ pub const BUILT_IN: &[(&str, &str)] = &[
     bundled!("canceled-after-timeout"),
     bundled!("epoch-bump-after-timeout"),
     bundled!("rejected-while-slow"),
+    bundled!("close-without-coordinator"),
     bundled!("dirty-read-after-restart"),
     bundled!("new-stream-then-crash"),
 ];
