@@ -13,6 +13,7 @@ mod membership;
 mod metadata;
 mod produce;
 mod rewind;
+mod sequences;
 mod stall;
 #[cfg(test)]
 mod tests;
@@ -90,8 +91,8 @@ impl<'a> Analysis<'a> {
             return Inference::default().citing(parts.map(|part| part.position));
         }
         if violation.anomaly == Anomaly::StalledProducer {
-            let forgotten = self.records.forgotten_batch(violation.time_ns);
-            return forgotten.unwrap_or_default();
+            let retry = self.records.futile_retry(violation.time_ns);
+            return retry.unwrap_or_default();
         }
         self.transactions
             .infer(violation)

@@ -13,13 +13,11 @@ use plimsoll_checkers_core::history::request_log::{Api, Request, RequestLog, Res
 use plimsoll_checkers_core::history::{History, OpType};
 
 use super::inference::Inference;
+use super::sequences::{is_first_overtaken, is_forgotten, is_out_of_order};
 use crate::events::is_library_send;
 
 const IMPLICIT_ACK: &str = "No Produce response acknowledged the record. The broker accepted a later batch of the producer, and the client took that as proof that this one was stored. A broker accepts any first sequence number from a producer that it does not know (KIP-360, KAFKA-15591).";
 const NEEDLESS_EPOCH_BUMP: &str = "The broker returned OUT_OF_ORDER_SEQUENCE_NUMBER only for batches behind one that had failed. The client had to retry them in the same producer epoch, but resent them in a new one, which a broker cannot deduplicate.";
-
-/// The number of batches that a broker remembers for each producer and partition.
-const REMEMBERED_BATCHES: usize = 5;
 
 /// A partition and a record's value.
 type RecordId<'a> = (&'a str, i64);
@@ -191,6 +189,12 @@ impl<'a> Records<'a> {
         let is_appended = |attempt: &Attempt<'a>| {
             attempt.request.is_accepted() && self.earlier_uses(attempt).is_empty()
         };
+        let has_new_epoch = matches!(
+            violation.cause.kind,
+            CauseKind::NewEpoch | CauseKind::NewEpochWithoutFailure
+        );
+        let is_in_overtaken_epoch =
+            |attempt: &Attempt<'a>| is_first_overtaken(&self.batches_beside(attempt.request));
         let overtaker = attempts().find_map(|attempt| self.overtaker(attempt));
         let inference = match self.client_bug(violation, is_loss) {
             Some(kind @ CauseKind::NeverAcknowledged) if is_loss && overtaker.is_some() => {
@@ -201,6 +205,9 @@ impl<'a> Records<'a> {
                 return inference.citing(positions.chain(overtaker));
             }
             Some(kind) => Inference::in_client(kind),
+            None if self.is_complete && has_new_epoch && attempts().any(is_in_overtaken_epoch) => {
+                Inference::of(CauseKind::OvertakenFirstBatch)
+            }
             None if violation.cause.kind == CauseKind::NewEpochWithoutFailure
                 && self.is_complete
                 && attempts()
@@ -221,9 +228,9 @@ impl<'a> Records<'a> {
         inference.citing(positions)
     }
 
-    /// Looks for a producer whose last attempt for a partition until `end_ns` was the retry of a batch that
-    /// the broker had appended, and has forgotten since.
-    pub fn forgotten_batch(&self, end_ns: u64) -> Option<Inference> {
+    /// Looks for a producer whose last attempt for a partition until `end_ns` was a retry that could never
+    /// succeed.
+    pub fn futile_retry(&self, end_ns: u64) -> Option<Inference> {
         let mut last_attempts = BTreeMap::new();
         for attempt in self.slots.values().flatten() {
             let request = attempt.request;
@@ -234,31 +241,35 @@ impl<'a> Records<'a> {
                 }
             }
         }
-        let retry = last_attempts
-            .into_values()
-            .find(|attempt| self.is_forgotten(attempt))?;
-        let copies = self.slots.get(&retry.slot()?)?;
-        let positions = copies.iter().map(|copy| copy.position);
-        Some(Inference::in_client(CauseKind::ForgottenBatch).citing(positions))
+        let mut attempts = last_attempts.into_values();
+        attempts.find_map(|attempt| self.explain_rejection(attempt))
     }
 
-    /// Returns whether the broker rejected `retry` although it had appended its batch, because the producer
-    /// had pushed that batch out of the broker's memory with later ones.
-    fn is_forgotten(&self, retry: &Attempt<'a>) -> bool {
-        let retry = retry.request;
-        let error = retry.response.as_ref().and_then(|response| response.error);
-        let producer = retry.fields.producer;
-        let batches = producer.and_then(|producer| self.batches.get(&producer));
-        let (Some(OUT_OF_ORDER_SEQUENCE_NUMBER), Some(batches)) = (error, batches) else {
-            return false;
+    /// Says why the broker rejected `retry` as out of order, if it did and the requests show that.
+    fn explain_rejection(&self, retry: &Attempt<'a>) -> Option<Inference> {
+        if !is_out_of_order(retry.request) {
+            return None;
+        }
+        let batches = self.batches_beside(retry.request);
+        let inference = if is_forgotten(retry.request, &batches) {
+            Inference::in_client(CauseKind::ForgottenBatch)
+        } else if is_first_overtaken(&batches) {
+            Inference::of(CauseKind::OvertakenFirstBatch)
+        } else {
+            return None;
         };
-        let appended = batches
-            .iter()
-            .filter(|batch| batch.produced() == retry.produced() && batch.is_accepted())
-            .filter(|batch| batch.sent_ns < retry.sent_ns);
-        let sequences = BTreeSet::from_iter(appended.map(|batch| batch.fields.sequence));
-        let own = retry.fields.sequence;
-        sequences.contains(&own) && sequences.range(own..).count() > REMEMBERED_BATCHES
+        let copies = self.slots.get(&retry.slot()?)?;
+        Some(inference.citing(copies.iter().map(|copy| copy.position)))
+    }
+
+    /// Returns the batches with the producer epoch and the partition of `batch`, in the order of sending.
+    fn batches_beside(&self, batch: &Request) -> Vec<&'a Request> {
+        let producer = batch.fields.producer;
+        let batches = producer.and_then(|producer| self.batches.get(&producer));
+        let batches = batches.into_iter().flatten().copied();
+        batches
+            .filter(|other| other.produced() == batch.produced())
+            .collect()
     }
 
     /// Returns what the client did wrong with the records of `violation`, if the requests show anything.

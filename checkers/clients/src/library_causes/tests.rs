@@ -1114,6 +1114,26 @@ fn a_producer_stalls_on_a_forgotten_batch_only_if_it_has_sent_five_past_it() {
 }
 
 #[test]
+fn an_overtaken_first_batch_is_the_cause_of_a_stall_and_of_a_duplicate() {
+    const NOT_ENOUGH_REPLICAS: i16 = 19;
+    // Without a response, the first batch may have been appended.
+    for (first_code, is_overtaken) in [(Some(NOT_ENOUGH_REPLICAS), true), (None, false)] {
+        let mut run = Run::default();
+        run.produce(1, 0, first_code)
+            .produce(2, 1, Some(0))
+            .produce(1, 0, Some(OUT_OF_ORDER));
+        let history = run.time_out(Stall::Producer).history();
+        let analysis = Analysis::new(&history, &run.request_log);
+        let kind = Some(CauseKind::NewEpochWithoutFailure);
+        let duplicate = analysis.cause_of(&violation(Anomaly::Duplicate, &[2], kind));
+        let stall = &stalls(&history, Some(&analysis))[0].cause;
+        for cause in [&duplicate, stall] {
+            assert_eq!(cause.kind == CauseKind::OvertakenFirstBatch, is_overtaken);
+        }
+    }
+}
+
+#[test]
 fn a_commit_contradicts_an_earlier_abort_even_if_that_was_rejected() {
     const NOT_COORDINATOR: i16 = 16;
     for (is_commit, expected) in [
