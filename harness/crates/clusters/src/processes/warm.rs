@@ -24,6 +24,8 @@ use crate::loan::BrokerLoan;
 use crate::system::ResolvedSystem;
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// Kafka's default `broker.session.timeout.ms`.
+const SESSION_TIMEOUT_MS_MIN: u64 = 9000;
 
 /// A running broker. Dropping it stops the broker and removes its files.
 pub struct WarmBroker {
@@ -192,13 +194,25 @@ impl Owner {
         let settings = ClusterSettings {
             elr: resolved.elr,
             version: resolved.version.clone(),
-            ..cluster_settings(options, false)
+            ..warm_settings(options)
         };
         let system = resolved.instantiate(&layout, &settings, self.dir.clone());
         let running = NodeSet::new(&system, &layout, None, &self.dir)?.start_all()?;
         let capabilities = super::capabilities(options);
         let info = ClusterInfo::new(resolved, layout, super::LOOPBACK, capabilities);
         Ok((info, running))
+    }
+}
+
+/// Returns the settings of the broker for runs with `options`.
+///
+/// plimsoll shortens the session for quick failovers, which a sole broker never has. After a hiccup of the
+/// machine, a short session would only take the leaders away from dozens of runs.
+fn warm_settings(options: &Options) -> ClusterSettings {
+    let settings = cluster_settings(options, false);
+    ClusterSettings {
+        session_timeout_ms: settings.session_timeout_ms.max(SESSION_TIMEOUT_MS_MIN),
+        ..settings
     }
 }
 
@@ -210,6 +224,15 @@ mod tests {
         let tiny = "system=kafka nodes=1 replication-factor=1 isolation=none faults=drop-response";
         let given: plimsoll_spec::options::Overrides = tiny.parse().unwrap();
         WarmBroker::can_serve(&crate::resolve(&given.with_all(&options.parse().unwrap())).unwrap())
+    }
+
+    #[test]
+    fn its_session_is_no_shorter_than_the_default_of_kafka() {
+        for (given, expected_ms) in [("nodes=1", 9000), ("broker-session-timeout=20s", 20_000)] {
+            let given: plimsoll_spec::options::Overrides = given.parse().unwrap();
+            let settings = warm_settings(&given.options());
+            assert_eq!(settings.session_timeout_ms, expected_ms);
+        }
     }
 
     #[test]
