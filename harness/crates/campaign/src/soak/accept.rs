@@ -33,7 +33,8 @@ pub fn accept(path: &Path, names: &[String], accepted: Option<PathBuf>) -> anyho
     let earlier = read_accepted(&dir)?;
     let mut chosen = choose(&findings, names)?;
     chosen.retain(|finding| {
-        !finding.is_accepted() && !earlier.values().any(|other| *other == finding.identity)
+        let identity = finding.accepted_identity();
+        !finding.is_accepted() && !earlier.values().any(|other| *other == identity)
     });
     if chosen.is_empty() {
         say!("There is no new finding to accept.");

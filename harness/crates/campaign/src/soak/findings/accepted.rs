@@ -69,7 +69,7 @@ pub fn write_accepted(
         String::from_iter(lines.map(|line| format!("# {line}\n"))),
         scenario.map_or_else(String::new, |scenario| scenario.to_toml()),
         toml::to_string(&AcceptedFile {
-            finding: finding.identity.clone(),
+            finding: finding.accepted_identity(),
         })?,
     ];
     std::fs::create_dir_all(dir)

@@ -38,14 +38,15 @@ impl FindingGroup {
         if self.has_specific_cause() {
             return "It covers every violation with this cause.".to_owned();
         }
-        let runs = if self.identity.needs.is_empty() {
-            "any run".to_owned()
+        let (runs, risk) = if self.accepted_identity().needs.is_empty() {
+            ("any run".to_owned(), "other bugs")
         } else {
-            format!("a run whose faults include {}", self.needed_faults())
+            let runs = format!("a run whose faults include {}", self.needed_faults());
+            (runs, "other bugs, or not all of this one")
         };
         let caveat = text_if(
             !self.is_minimal(),
-            " Its scenario was not shrunk completely, so that may cover other bugs, or not all of this one.",
+            format!(" Its scenario was not shrunk completely, so that may cover {risk}."),
         );
         format!("It covers its signatures in {runs}.{caveat}")
     }

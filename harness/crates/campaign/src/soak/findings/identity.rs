@@ -6,7 +6,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::signature::{damage, is_same_bug, separate_bugs, share_specific_cause};
+use super::FindingGroup;
+use super::signature::{damage, has_cause, is_same_bug, separate_bugs, share_specific_cause};
 use crate::soak::evidence::Identity;
 use crate::soak::record::{Record, RunStatus};
 
@@ -34,6 +35,21 @@ impl Identity {
             signatures.any(|signature| left.explains(signature, &right.needs))
         };
         explains(self, other) || explains(other, self)
+    }
+}
+
+impl FindingGroup {
+    /// Returns what later soaks recognize it by, once it is accepted.
+    ///
+    /// A tiny run has a dozen faults, and a rare bug can take longer to shrink than a soak lasts. The faults
+    /// that remain are then mostly incidental, and the next night's run would lack one of them. They are
+    /// kept only if no cause sets the bug apart from others with its anomaly.
+    pub fn accepted_identity(&self) -> Identity {
+        let mut identity = self.identity.clone();
+        if self.is_tiny() && !self.is_minimal() && has_cause(&self.signature) {
+            identity.needs.clear();
+        }
+        identity
     }
 }
 

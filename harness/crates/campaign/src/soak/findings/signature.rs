@@ -35,15 +35,17 @@ pub(super) const NO_RECOVERY: [Anomaly; 5] = [
 const UNCONSUMED: [Anomaly; 2] = [Anomaly::StuckPartition, Anomaly::UnownedPartition];
 /// The causes that name one defect, and so identify a bug by themselves. The others name a circumstance,
 /// such as the last call, or a symptom that many bugs share, such as a record that was never sent.
-const SPECIFIC_CAUSES: [CauseKind; 17] = [
+const SPECIFIC_CAUSES: [CauseKind; 19] = [
     CauseKind::ReusedSequence,
     CauseKind::RejectedSequence,
     CauseKind::ForgottenBatch,
+    CauseKind::OvertakenFirstBatch,
     CauseKind::DuringClose,
     CauseKind::NoMetadataRefresh,
     CauseKind::IgnoredTopicId,
     CauseKind::SomeReplicas,
     CauseKind::NewEpoch,
+    CauseKind::NewEpochWithoutFailure,
     CauseKind::CommitAfterLeave,
     CauseKind::ReorderedCommits,
     CauseKind::StaleCommit,
@@ -103,6 +105,12 @@ pub(super) fn specific_cause(signature: &str) -> Option<CauseKind> {
         return Some(CauseKind::StaleSeek);
     }
     SPECIFIC_CAUSES.into_iter().find(|kind| kind.name() == name)
+}
+
+/// Returns whether `signature` names any cause, however general.
+pub(super) fn has_cause(signature: &str) -> bool {
+    let name = signature.split('.').nth(REQUIRED_PARTS - 1);
+    name.is_some_and(|name| name != UNCLASSIFIED)
 }
 
 /// Returns whether `signature` is that of a loss which fails a soak only with `--strict`.

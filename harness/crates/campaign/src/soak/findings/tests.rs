@@ -187,6 +187,19 @@ fn a_consequence_of_an_accepted_cause_is_accepted_only_beside_it() {
 }
 
 #[test]
+fn an_accepted_cause_needs_only_the_faults_that_shrinking_has_shown_it_to_need() {
+    let with_cause = "lost-write.log.never-sent.sarama";
+    let run = |signature| tiny_run(1, &[signature], &[METADATA, PRODUCE]);
+    let unshrunk = accept(&findings_of([&run(with_cause), &run(LOST)]));
+    assert!(is_known(&unshrunk, &[with_cause], &[PRODUCE]));
+    assert!(!is_known(&unshrunk, &[LOST], &[PRODUCE]));
+    let run = run(with_cause);
+    let minimal = accept(&findings_of([&run, &shrunk(&run, &[PRODUCE])]));
+    assert!(is_known(&minimal, &[with_cause], &[PRODUCE]));
+    assert!(!is_known(&minimal, &[with_cause], &[METADATA]));
+}
+
+#[test]
 fn without_a_cause_an_accepted_finding_covers_only_runs_with_the_faults_that_it_needs() {
     let run = tiny_run(1, &[LOST], &[PRODUCE, FETCH]);
     let accepted = accept(&findings_of([&run, &shrunk(&run, &[PRODUCE])]));
