@@ -5,8 +5,8 @@
 
 use plimsoll_checkers_core::cause::{CauseKind, Component};
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
-use plimsoll_checkers_core::history::Op;
 use plimsoll_checkers_core::history::request_log::{Api, Request};
+use plimsoll_checkers_core::history::{FaultAction, Op};
 use plimsoll_checkers_core::statistics::seconds;
 
 use super::justification::{has_expired, own_requests};
@@ -26,11 +26,25 @@ pub(super) fn check(
     let lifetime = created_ns..=end.time;
     let (limits, requests) =
         own_requests(facts.history, &facts.timeline, Some(name), lifetime).ok()?;
-    let awaited = requests.into_iter().filter(|request| !is_refresh(request));
+    // A close may return the error of one of its own requests, however long it takes after that.
+    let is_rejected = |request: &&Request| {
+        request.sent_ns >= invocation.time && request.received_error().is_some()
+    };
+    if requests.iter().any(is_rejected) {
+        return None;
+    }
+    let awaited = requests
+        .into_iter()
+        .filter(|request| !is_background(request));
     let last_end_ns = awaited.map(|request| request.ended_ns).max();
     let idle_since_ns = invocation.time.max(last_end_ns.unwrap_or(0));
     let idle_ns = end.time.saturating_sub(idle_since_ns);
     if !has_expired(limits.request_timeout_ms, idle_ns) {
+        return None;
+    }
+    // The request log omits most lookups that succeed, even if their responses were late.
+    let mut faults = facts.timeline.faults.during(idle_since_ns, end.time);
+    if faults.any(|fault| fault.description.does(FaultAction::DelayResponse)) {
         return None;
     }
     let message = format!(
@@ -50,7 +64,7 @@ pub(super) fn check(
     )
 }
 
-/// A library refreshes its metadata in the background, whatever its close is waiting for.
-fn is_refresh(request: &Request) -> bool {
-    request.api == Api::Metadata && request.is_acknowledged()
+/// A library refreshes its metadata and prefetches records, whatever its close is waiting for.
+fn is_background(request: &Request) -> bool {
+    matches!(request.api, Api::Metadata | Api::Fetch) && request.is_acknowledged()
 }

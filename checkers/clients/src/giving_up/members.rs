@@ -141,7 +141,11 @@ fn failure(facts: &Facts<'_>, victim: &Member<'_>, op: &Op) -> Option<Result<Fin
         )
     };
     if !is_fatal {
-        let reason = "the library did not call the error fatal";
+        let reason = if victim.close.is_some() {
+            "a broker or a fault may have held up its close"
+        } else {
+            "the library did not call the error fatal"
+        };
         return Some(Err(describe(reason.to_owned())));
     }
     let episode = Episode {

@@ -438,7 +438,8 @@ fn closing() -> Run {
 
 #[test]
 fn a_close_that_times_out_without_waiting_for_a_broker_is_a_violation_of_the_client() {
-    let verdict = closing().wait(2).real(Api::Metadata, 0).fail_close();
+    let run = closing().wait(2).real(Api::Metadata, 0).real(Api::Fetch, 0);
+    let verdict = run.fail_close();
     assert_eq!(verdict.violations, [Anomaly::NeedlessFailure]);
     let cause = &verdict.findings[0].cause;
     assert_eq!(
@@ -461,6 +462,8 @@ fn a_close_may_fail_at_once_or_after_it_has_waited_for_a_broker() {
         ("retries", not_found(not_found(closing()).wait(2))),
         ("slow response", slow_leave.wait(2)),
         ("failed metadata", no_leader),
+        ("earlier error", not_found(closing()).wait(2)),
+        ("late lookup", closing().fault("delay-response").wait(2)),
         ("paused broker", closing().fault("pause").wait(2)),
     ] {
         assert_eq!(run.fail_close().violations, [], "{case}");

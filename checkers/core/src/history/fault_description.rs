@@ -34,7 +34,9 @@ pub enum FaultAction {
     ReplaceResponse,
     /// It responds with an error, and the broker never sees the request.
     RejectRequest,
-    /// It delays or discards requests or responses, or responds with old metadata.
+    /// It holds a response back for some time.
+    DelayResponse,
+    /// It delays or discards requests, or responds with old metadata.
     DisturbRequest,
     /// It kills an instance at a request that the proxy chooses.
     KillAtRequest,
@@ -160,10 +162,12 @@ impl FaultDescription {
 
     /// Returns whether the fault acts only in the proxy, so that the request log shows all of its effects.
     pub fn affects_only_requests(&self) -> bool {
-        use FaultAction::{DisturbRequest, DropResponse, RejectRequest, ReplaceResponse};
+        use FaultAction::{
+            DelayResponse, DisturbRequest, DropResponse, RejectRequest, ReplaceResponse,
+        };
         matches!(
             self.action,
-            Some(DisturbRequest | DropResponse | RejectRequest | ReplaceResponse)
+            Some(DelayResponse | DisturbRequest | DropResponse | RejectRequest | ReplaceResponse)
         )
     }
 
@@ -177,6 +181,7 @@ fn action_of(name: &str) -> Option<FaultAction> {
     Some(match name {
         "rescale" => FaultAction::AddInstance,
         "drop-response" => FaultAction::DropResponse,
+        "delay-response" => FaultAction::DelayResponse,
         "error-response" => FaultAction::ReplaceResponse,
         "reject-request" => FaultAction::RejectRequest,
         "kill-client" => FaultAction::KillAtRequest,

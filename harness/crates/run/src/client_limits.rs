@@ -16,6 +16,8 @@ const REQUEST_BYTES_DEFAULT: u64 = 1_000_000;
 const REQUEST_TIMEOUTS: [&str; 2] = ["request.timeout.ms", "socket.timeout.ms"];
 /// The timeouts after which it fails a send.
 const SEND_TIMEOUTS: [&str; 2] = ["delivery.timeout.ms", "message.timeout.ms"];
+/// The pauses before a retry.
+const BACKOFFS: [&str; 2] = ["retry.backoff.ms", "retry.backoff.max.ms"];
 /// The other timeouts that can end a call of a member, or its membership.
 const MEMBER_TIMEOUTS: [&str; 5] = [
     "default.api.timeout.ms",
@@ -53,10 +55,13 @@ fn of_producer(facts: &ClientFacts, cancel_after_ms: Option<u64>) -> Option<Clie
 fn of_member(facts: &ClientFacts) -> ClientLimits {
     // Some libraries do not repeat a transactional request that has timed out.
     let timeouts = [&REQUEST_TIMEOUTS[..], &SEND_TIMEOUTS, &MEMBER_TIMEOUTS].concat();
+    // franz-go gives up at once if its next backoff would end after its timeout.
+    let backoffs = numbers(&facts.producer, &BACKOFFS).chain(numbers(&facts.consumer, &BACKOFFS));
+    let backoff_ms = backoffs.max().unwrap_or(0);
     ClientLimits {
         retries: retries(facts).unwrap_or(ClientLimits::ASSUMED_ATTEMPTS),
         request_timeout_ms: shortest_ms(facts, &REQUEST_TIMEOUTS),
-        timeout_ms: shortest_ms(facts, &timeouts),
+        timeout_ms: shortest_ms(facts, &timeouts).saturating_sub(backoff_ms),
     }
 }
 
@@ -104,6 +109,17 @@ mod tests {
         let timeout_ms = |cancel_ms| of_producer(&facts, cancel_ms).unwrap().timeout_ms;
         assert_eq!((timeout_ms(None), timeout_ms(Some(300))), (10_000, 300));
         assert_eq!(of_member(&facts).timeout_ms, 1500);
+    }
+
+    #[test]
+    fn a_member_may_give_up_one_backoff_before_its_timeout() {
+        for (backoff_ms, expected_ms) in [("500", 1500), ("3000", 0)] {
+            let facts = facts(&[
+                ("default.api.timeout.ms", "2000"),
+                ("retry.backoff.ms", backoff_ms),
+            ]);
+            assert_eq!(of_member(&facts).timeout_ms, expected_ms);
+        }
     }
 
     #[test]

@@ -90,6 +90,7 @@ fn action(kind: FaultKind) -> Option<FaultAction> {
         FaultKind::Rescale => FaultAction::AddInstance,
         FaultKind::BitFlip => FaultAction::CorruptRecords,
         FaultKind::Request(RequestAction::DropResponse) => FaultAction::DropResponse,
+        FaultKind::Request(RequestAction::DelayResponse) => FaultAction::DelayResponse,
         FaultKind::Request(RequestAction::ErrorResponse) => FaultAction::ReplaceResponse,
         FaultKind::Request(RequestAction::RejectRequest) => FaultAction::RejectRequest,
         FaultKind::Request(RequestAction::KillClient) => FaultAction::KillAtRequest,
