@@ -6,7 +6,7 @@ use std::path::Path;
 
 use serde_json::Value;
 
-use crate::binary::{assert_exit_code, plimsoll, plimsoll_command, stderr, stdout_json};
+use crate::binary::{assert_exit_code, plimsoll, plimsoll_command, stderr, stdout, stdout_json};
 
 const BUGGY: &str = "soak --simulate --bug ack-all-on-local-append --acks all --seed 1 --jobs 1";
 
@@ -377,6 +377,24 @@ fn an_incomplete_merge_fails_in_junit_and_cannot_be_resumed() {
     soak(dir.path(), "merge one --out all", 2);
     assert_eq!(["one", "all"].map(has_error), [false, true]);
     assert_exit_code(&plimsoll(dir.path(), "soak --resume all/latest"), 64);
+}
+
+#[test]
+fn the_printed_accept_command_works_beside_a_config_file_and_after_another_run() {
+    let dir = tempfile::tempdir().unwrap();
+    std::fs::write(dir.path().join("plimsoll.toml"), "rate = 50").unwrap();
+    let line = format!("{BUGGY} --stop-on-violation --accepted mine");
+    let summary = stdout(&plimsoll(dir.path(), &line));
+    assert!(summary.contains("0 accepted findings in mine"), "{summary}");
+    let (_, command) = summary.split_once("plimsoll accept ").expect(&summary);
+    let soak_dir = command.lines().next().unwrap();
+
+    plimsoll(dir.path(), "test --simulate --faults none --time-limit 1");
+    let refused = plimsoll(dir.path(), "accept");
+    assert_exit_code(&refused, 64);
+    assert!(stderr(&refused).contains(soak_dir), "{}", stderr(&refused));
+    assert_exit_code(&plimsoll(dir.path(), &format!("accept {soak_dir}")), 0);
+    assert!(dir.path().join("mine").is_dir());
 }
 
 #[test]

@@ -9,7 +9,7 @@ use plimsoll_report::text::join;
 
 use super::findings::{FindingGroup, FindingGroups, read_accepted, write_accepted};
 use super::manifest::SoakManifest;
-use crate::driver::{Manifest, read_log};
+use crate::driver::{Manifest, entries, read_log};
 
 /// Accepts the findings with these `names`, or else all, of the soak in `path`. They go to `accepted`, or
 /// else to the directory from which that soak read its accepted findings.
@@ -17,14 +17,11 @@ use crate::driver::{Manifest, read_log};
 /// # Errors
 /// If `path` has no soak, a name is not one of its findings, or a file cannot be written.
 pub fn accept(path: &Path, names: &[String], accepted: Option<PathBuf>) -> anyhow::Result<Exit> {
-    ensure!(
-        SoakManifest::exists(path),
-        UsageError(format!(
-            "no soak in {}; pass a directory created by `plimsoll soak`",
-            path.display()
-        ))
-    );
+    ensure!(SoakManifest::exists(path), not_a_soak(path));
     let manifest = SoakManifest::read(path)?;
+    if !manifest.header().finished {
+        say!("The soak has not ended, so some of its findings may not be shrunk yet.");
+    }
     let mut findings = FindingGroups::default();
     for record in read_log::<SoakManifest>(path)? {
         findings.add(&record);
@@ -48,6 +45,18 @@ pub fn accept(path: &Path, names: &[String], accepted: Option<PathBuf>) -> anyho
     }
     say!("Commit {}, so that later soaks find it.", dir.display());
     Ok(Exit::Valid)
+}
+
+/// Names the newest soak beside `path`, because `latest` moves on when a finding's scenario is repeated.
+fn not_a_soak(path: &Path) -> UsageError {
+    let siblings = path.parent().into_iter().flat_map(entries);
+    // The names of results begin with their time.
+    let newest = siblings.filter(|dir| SoakManifest::exists(dir)).max();
+    let example = newest.map_or_else(String::new, |dir| format!(", such as {}", dir.display()));
+    UsageError(format!(
+        "no soak in {}; the first argument must be a directory created by `plimsoll soak`{example}",
+        path.display()
+    ))
 }
 
 fn choose<'a>(

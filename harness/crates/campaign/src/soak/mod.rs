@@ -48,7 +48,7 @@ use plimsoll_engine::exit::Exit;
 use plimsoll_engine::usage::usage_error;
 use plimsoll_report::numbers::counted;
 use plimsoll_report::progress::Activity;
-use plimsoll_report::text::text_if;
+use plimsoll_report::text::{join, text_if};
 
 pub use self::accept::accept;
 use self::capacity::Capacity;
@@ -164,7 +164,7 @@ fn print_banner(dir: &SoakDir, suite: &Suite, ledger: &ledger::Ledger, tiny_runs
     }
     if manifest.source == Source::Generated && generate::may_start_kafka(&manifest.options) {
         say!(
-            "soak: most runs use Apache Kafka, which is downloaded and needs Java and Maven; with --system builtin, only the runs that repeat a finding do"
+            "soak: most runs use Apache Kafka, which is downloaded and needs Java and Maven; with --system builtin, Kafka is used only to repeat findings"
         );
     }
     let canaries = match suite.canaries.len() {
@@ -185,7 +185,12 @@ fn print_banner(dir: &SoakDir, suite: &Suite, ledger: &ledger::Ledger, tiny_runs
             format!(", and up to {tiny_runs_max} tiny runs on one broker")
         ),
     );
-    if !manifest.accepted.is_empty() {
+    if !manifest.unsupported_profiles.is_empty() {
+        let names = join(manifest.unsupported_profiles.keys(), ", ");
+        say!("soak: these profiles cannot run, and the summary will say why: {names}");
+    }
+    // A directory that the user named may be misspelled.
+    if !manifest.accepted.is_empty() || manifest.accepted_dir.is_some() {
         let findings = counted(manifest.accepted.len() as u64, "accepted finding");
         say!("soak: {findings} in {}", manifest.accepted_dir().display());
     }

@@ -7,7 +7,7 @@ use plimsoll_nemesis::faults::{FaultGroup, FaultKind, TargetRole};
 use plimsoll_workloads::PipelineKind::{self, App, Group, Txn};
 use plimsoll_workloads::WorkloadChoice;
 
-use crate::options::{Key, Options, Overrides};
+use crate::options::{Acks, Key, Options, Overrides, Setting};
 
 const APP: WorkloadChoice = WorkloadChoice::Pipeline(App);
 const GROUP: WorkloadChoice = WorkloadChoice::Pipeline(Group);
@@ -168,10 +168,18 @@ impl Options {
         !is_fixed_by_feeder && !is_fixed_by_user
     }
 
+    /// Returns whether every write of the workload has `setting` anyway. A soak gives its options to all of
+    /// its workloads. The producers of a user's application have settings of their own.
+    fn is_implied_by_workload(&self, setting: &Setting) -> bool {
+        let workload = self.workload.properties();
+        workload.has_feeder && !workload.has_user_clients && *setting == Setting::Acks(Acks::All)
+    }
+
     /// Returns a message if the workload would ignore one of the `given` options.
     pub(super) fn inapplicable_option(&self, given: &Overrides) -> Option<String> {
         let key = given
             .iter()
+            .filter(|setting| !self.is_implied_by_workload(setting))
             .map(|setting| setting.key())
             .find(|key| !self.applies_to_workload(*key))?;
         let Some(workloads) = workloads_with(key) else {

@@ -35,8 +35,9 @@ pub fn read_accepted(dir: &Path) -> Result<BTreeMap<String, Identity>, UsageErro
             .map_err(|error| unreadable("the accepted finding", &file, &error))?;
         let parsed: AcceptedFile = toml::from_str(&text).map_err(|error| {
             UsageError(format!(
-                "{} is not an accepted finding: {error}",
-                file.display()
+                "{} is not an accepted finding: {}\nRepair its table [finding], or delete the file and accept the finding again.",
+                file.display(),
+                error.to_string().trim_end()
             ))
         })?;
         let name = file.file_stem().unwrap_or_default().to_string_lossy();

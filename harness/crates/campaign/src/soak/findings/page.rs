@@ -250,8 +250,8 @@ impl Page<'_> {
             return Vec::new();
         }
         let command = format!(
-            "{} {} {}",
-            Invocation::current().command("accept"),
+            "{} accept {} {}",
+            Invocation::current().program,
             shell_quote(&self.soak_dir.to_string_lossy()),
             shell_quote(&finding.name)
         );

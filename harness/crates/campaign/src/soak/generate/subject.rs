@@ -419,9 +419,22 @@ impl Subject {
             "the simulator cannot run a client library".to_owned()
         } else if self.needs_no_download() {
             "no client library was given with --client".to_owned()
+        } else if let Some(conflict) = self.conflict_with_options(workload) {
+            format!("one of your options rules out the workload {workload} ({conflict})")
         } else {
             format!("the system or the client does not support the workload {workload}")
         }
+    }
+
+    /// Returns why the given options do not suit `workload`, if the system and the client alone would.
+    fn conflict_with_options(&self, workload: &str) -> Option<anyhow::Error> {
+        let (system, client) = (profile::ON_KAFKA, profile::DEFAULT_CLIENT);
+        let base = format!("workload={workload} {system} {client}");
+        let base: Overrides = base.parse().ok()?;
+        let subject = [Key::System, Key::Client].map(|key| self.given.get(key).cloned());
+        let subject = Overrides::from_iter(subject.into_iter().flatten());
+        resolve(&base.clone().with_all(&subject)).ok()?;
+        resolve(&base.with_all(&self.given)).err()
     }
 
     fn supports(&mut self, settings: &Overrides, kind: FaultKind) -> bool {

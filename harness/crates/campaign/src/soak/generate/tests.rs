@@ -606,10 +606,22 @@ fn an_unsupported_profile_has_its_own_reason() {
             "does not support churn=calls",
         ),
         ("client=sarama nodes=3", "tiny producer", "include nodes"),
+        ("client=sarama acks=1", "group", "--acks does not apply"),
+        ("client=sarama acks=1", "tiny transactions", "your options"),
     ] {
         let profiles = generator(given, None, Shard::WHOLE).unsupported_profiles();
         assert!(profiles[profile].contains(reason), "{given}: {profiles:?}");
     }
+}
+
+#[test]
+fn acks_all_rules_out_no_workload() {
+    let profiles = generator("client=java acks=all", None, Shard::WHOLE).unsupported_profiles();
+    let mut reasons = profiles.values();
+    assert!(
+        !reasons.any(|reason| reason.contains("workload")),
+        "{profiles:?}"
+    );
 }
 
 #[test]

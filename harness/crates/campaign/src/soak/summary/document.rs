@@ -137,8 +137,8 @@ impl Summary<'_> {
         let page = self.short_dir().join("summary.html").display().to_string();
         let resume = resume_command::<SoakManifest>(self.dir);
         let accept = format!(
-            "{} {}",
-            Invocation::current().command("accept"),
+            "{} accept {}",
+            Invocation::current().program,
             shell_quote(&self.short_dir().to_string_lossy())
         );
         let commands = vec![
