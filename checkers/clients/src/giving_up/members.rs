@@ -1,4 +1,5 @@
-//! `needless-fatal-error`, `needless-failure` and `client-crash` of the members of the `group` and `txn` workloads.
+//! `needless-fatal-error`, `needless-failure` and `client-crash` of the members of the `group` and `txn`
+//! workloads.
 //!
 //! The harness restarts a member that has exited or become unusable, so the other checks would not notice.
 //! A restart after an error that is no finding gets a note.
