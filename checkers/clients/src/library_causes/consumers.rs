@@ -50,7 +50,10 @@ pub(super) fn infer(
             .out_of_range()
             .or_else(|| rules.needless_lookup())
             .or_else(unprompted_rewind),
-        Anomaly::PositionRewind => rules.needless_lookup().or_else(unprompted_rewind),
+        Anomaly::PositionRewind => rules
+            .needless_lookup()
+            .or_else(|| rules.start_at_retried_commit())
+            .or_else(unprompted_rewind),
         Anomaly::PositionSkip => rules.needless_lookup(),
         _ => None,
     }
@@ -91,7 +94,43 @@ impl<'a> Rules<'a> {
         if self.was_misled(newer, stale) {
             return None;
         }
-        Some(Inference::in_client(CauseKind::StaleCommit).citing([newer.position, stale.position]))
+        let kind = if self.is_late_retry(newer, stale) {
+            CauseKind::ReorderedCommits
+        } else {
+            CauseKind::StaleCommit
+        };
+        Some(Inference::in_client(kind).citing([newer.position, stale.position]))
+    }
+
+    /// Returns whether `stale` repeats a commit of the same generation that had failed before the `newer` one.
+    fn is_late_retry(&self, newer: &Entry<'_>, stale: &Entry<'_>) -> bool {
+        self.requests(Api::OffsetCommit).any(|first| {
+            first.position < newer.position
+                && !first.is_acknowledged()
+                && first.client == stale.client
+                && first.fields.offset == stale.fields.offset
+                && first.fields.generation == stale.fields.generation
+        })
+    }
+
+    /// Looks for a new owner that started at the offset of a commit whose retry had replaced a later one.
+    fn start_at_retried_commit(&self) -> Option<Inference> {
+        if self.violation.cause.kind != CauseKind::AfterAssignment {
+            return None;
+        }
+        let poll = self.violation.events(self.history).last()?;
+        let &(start, _) = polled_records(poll, &self.violation.key).first()?;
+        let commits: Vec<Entry<'_>> = self
+            .requests(Api::OffsetCommit)
+            .filter(|commit| commit.is_accepted() && commit.sent_ns <= poll.time)
+            .collect();
+        let (newer, stale) =
+            pairs(&commits).rfind(|(newer, stale)| stale.fields.offset < newer.fields.offset)?;
+        if stale.fields.offset != Some(start) || !self.is_late_retry(newer, stale) {
+            return None;
+        }
+        let inference = Inference::in_client(CauseKind::ReorderedCommits);
+        Some(inference.citing([newer.position, stale.position]))
     }
 
     /// Returns whether the sender of the `stale` commit was told a lower offset after the `newer` one.

@@ -497,6 +497,30 @@ fn a_rollback_is_due_to_the_client_only_if_it_sent_the_lower_offset() {
 }
 
 #[test]
+fn the_late_retry_of_a_commit_is_the_cause_of_a_rollback_and_of_a_rewind() {
+    const COORDINATOR_LOAD_IN_PROGRESS: i16 = 14;
+    for (first_code, is_retry) in [(COORDINATOR_LOAD_IN_PROGRESS, true), (0, false)] {
+        let first = Fields {
+            offset: Some(4),
+            generation: Some(1),
+            ..Fields::default()
+        };
+        let mut run = Run::default();
+        run.request(Api::OffsetCommit, first, Some(first_code));
+        run.commit(8, 1).commit(4, 1).read(&[(4, 5)]);
+        let history = run.history();
+        let analysis = Analysis::new(&history, &run.request_log);
+        for (anomaly, kind) in [
+            (Anomaly::CommitRegression, None),
+            (Anomaly::PositionRewind, Some(CauseKind::AfterAssignment)),
+        ] {
+            let cause = analysis.cause_of(&run.cite(violation(anomaly, &[], kind)));
+            assert_eq!(cause.kind == CauseKind::ReorderedCommits, is_retry);
+        }
+    }
+}
+
+#[test]
 fn a_redelivery_is_explained_by_a_commit_that_follows_the_leave() {
     use Api::{JoinGroup, LeaveGroup, OffsetCommit};
     const UNKNOWN_MEMBER_ID: i16 = 25;
