@@ -6,7 +6,7 @@ use std::path::Path;
 
 use serde_json::Value;
 
-use crate::binary::{assert_exit_code, plimsoll, plimsoll_command, stderr, stdout, stdout_json};
+use crate::binary::{assert_exit_code, plimsoll, plimsoll_command, stderr, stdout_json};
 
 const BUGGY: &str = "soak --simulate --bug ack-all-on-local-append --acks all --seed 1 --jobs 1";
 
@@ -384,7 +384,7 @@ fn the_printed_accept_command_works_beside_a_config_file_and_after_another_run()
     let dir = tempfile::tempdir().unwrap();
     std::fs::write(dir.path().join("plimsoll.toml"), "rate = 50").unwrap();
     let line = format!("{BUGGY} --stop-on-violation --accepted mine");
-    let summary = stdout(&plimsoll(dir.path(), &line));
+    let summary = String::from_utf8(plimsoll(dir.path(), &line).stdout).unwrap();
     assert!(summary.contains("0 accepted findings in mine"), "{summary}");
     let (_, command) = summary.split_once("plimsoll accept ").expect(&summary);
     let soak_dir = command.lines().next().unwrap();

@@ -5,7 +5,6 @@
 
 use std::collections::BTreeSet;
 
-use plimsoll_checkers_core::history::Outcome;
 use plimsoll_checkers_core::history::error_code::OUT_OF_ORDER_SEQUENCE_NUMBER;
 use plimsoll_checkers_core::history::request_log::Request;
 
@@ -29,17 +28,24 @@ pub(super) fn is_forgotten(retry: &Request, batches: &[&Request]) -> bool {
     sequences.contains(&own) && sequences.range(own..).count() > REMEMBERED_BATCHES
 }
 
-/// Returns whether the broker accepted a later one of `batches` although the first had failed, and then
-/// rejected the retry of the first. It accepts any sequence number from a producer that it does not know.
+/// Returns whether the broker began with a later one of `batches`, and then rejected the retry of an earlier
+/// one. It accepts any first sequence number from a producer that it does not know.
 pub(super) fn is_first_overtaken(batches: &[&Request]) -> bool {
-    let is_first = |batch: &Request| batch.fields.sequence == Some(0);
-    let Some(position) = batches.iter().position(|batch| batch.is_accepted()) else {
+    let Some(first_accepted) = batches.iter().find(|batch| batch.is_accepted()) else {
         return false;
     };
-    let (before, after) = batches.split_at(position);
-    before.iter().all(|batch| batch.outcome() == Outcome::Fail)
-        && !is_first(after[0])
-        && after
-            .iter()
-            .any(|batch| is_first(batch) && is_out_of_order(batch))
+    let is_rejected_retry = |batch: &&Request| {
+        is_out_of_order(batch)
+            && batch.sent_ns > first_accepted.sent_ns
+            && batch.fields.sequence < first_accepted.fields.sequence
+    };
+    let Some(position) = batches.iter().position(is_rejected_retry) else {
+        return false;
+    };
+    // After more batches, the broker could have appended the earlier one without a response, and forgotten it.
+    let sequences = batches[..position]
+        .iter()
+        .map(|batch| batch.fields.sequence);
+    let later = sequences.filter(|sequence| *sequence > batches[position].fields.sequence);
+    BTreeSet::from_iter(later).len() < REMEMBERED_BATCHES
 }

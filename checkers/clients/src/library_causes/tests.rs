@@ -1140,12 +1140,18 @@ fn a_producer_stalls_on_a_forgotten_batch_only_if_it_has_sent_five_past_it() {
 #[test]
 fn an_overtaken_first_batch_is_the_cause_of_a_stall_and_of_a_duplicate() {
     const NOT_ENOUGH_REPLICAS: i16 = 19;
-    // Without a response, the first batch may have been appended.
-    for (first_code, is_overtaken) in [(Some(NOT_ENOUGH_REPLICAS), true), (None, false)] {
+    // Without a response, the first batch may have been appended. Five more make the broker forget that.
+    for (first_code, later_count, is_overtaken) in [
+        (Some(NOT_ENOUGH_REPLICAS), 1, true),
+        (None, 4, true),
+        (None, 5, false),
+    ] {
         let mut run = Run::default();
-        run.produce(1, 0, first_code)
-            .produce(2, 1, Some(0))
-            .produce(1, 0, Some(OUT_OF_ORDER));
+        run.produce(1, 0, first_code);
+        for sequence in 1..=later_count {
+            run.produce(i64::from(sequence) + 1, sequence, Some(0));
+        }
+        run.produce(1, 0, Some(OUT_OF_ORDER));
         let history = run.time_out(Stall::Producer).history();
         let analysis = Analysis::new(&history, &run.request_log);
         let kind = Some(CauseKind::NewEpochWithoutFailure);
