@@ -384,7 +384,7 @@ fn the_printed_accept_command_works_beside_a_config_file_and_after_another_run()
     let dir = tempfile::tempdir().unwrap();
     std::fs::write(dir.path().join("plimsoll.toml"), "rate = 50").unwrap();
     let line = format!("{BUGGY} --stop-on-violation --accepted mine");
-    let summary = String::from_utf8(plimsoll(dir.path(), &line).stdout).unwrap();
+    let summary = stderr(&plimsoll(dir.path(), &line));
     assert!(summary.contains("0 accepted findings in mine"), "{summary}");
     let (_, command) = summary.split_once("plimsoll accept ").expect(&summary);
     let soak_dir = command.lines().next().unwrap();
