@@ -3,7 +3,7 @@
 use plimsoll_checkers_core::cause::{CauseKind, Component};
 use plimsoll_checkers_core::finding::{Finding, Recommendation};
 use plimsoll_checkers_core::history::Outcome;
-use plimsoll_checkers_core::history::error_code::{self, OUT_OF_ORDER_SEQUENCE_NUMBER};
+use plimsoll_checkers_core::history::error_code;
 use plimsoll_checkers_core::history::request_log::{Api, Request};
 use plimsoll_checkers_core::statistics::seconds;
 
@@ -74,9 +74,10 @@ fn is_named_in(request: &Request, message: &str) -> bool {
 /// Kafka remembers the lowest sequence number that it was asked to verify for a transaction (KAFKA-14920).
 /// A copy that arrives after its own transaction leaves that number behind.
 pub(super) fn is_wrongly_rejected(batch: &Request, requests: &[&Request]) -> bool {
-    let error = batch.response.as_ref().and_then(|response| response.error);
-    let (Some(OUT_OF_ORDER_SEQUENCE_NUMBER), Some(sequence)) = (error, batch.fields.sequence)
-    else {
+    if !batch.is_out_of_order() {
+        return false;
+    }
+    let Some(sequence) = batch.fields.sequence else {
         return false;
     };
     let may_precede = |other: &&Request| {

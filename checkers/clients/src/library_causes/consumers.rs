@@ -73,15 +73,19 @@ impl<'a> Rules<'a> {
         entries(self.request_log).filter(move |request| request.api == api && request.is_about(key))
     }
 
+    /// Returns the commits for the partition that were sent until `time_ns`, and that the broker accepted.
+    fn accepted_commits(&self, time_ns: u64) -> Vec<Entry<'a>> {
+        self.requests(Api::OffsetCommit)
+            .filter(|commit| commit.is_accepted() && commit.sent_ns <= time_ns)
+            .collect()
+    }
+
     /// Looks for a commit that lowered the offset between the events that show the rollback.
     fn stale_commit(&self) -> Option<Inference> {
         let times_ns = || self.violation.events(self.history).map(|op| op.time);
         let from_ns = times_ns().min()?;
         let to_ns = times_ns().max()?;
-        let commits: Vec<Entry<'_>> = self
-            .requests(Api::OffsetCommit)
-            .filter(|commit| commit.is_accepted() && commit.sent_ns <= to_ns)
-            .collect();
+        let commits = self.accepted_commits(to_ns);
         let response_ns =
             |commit: &Entry<'_>| commit.response.as_ref().map(|response| response.time_ns);
         let (newer, stale) = pairs(&commits).rfind(|(newer, stale)| {
@@ -120,10 +124,7 @@ impl<'a> Rules<'a> {
         }
         let poll = self.violation.events(self.history).last()?;
         let &(start, _) = polled_records(poll, &self.violation.key).first()?;
-        let commits: Vec<Entry<'_>> = self
-            .requests(Api::OffsetCommit)
-            .filter(|commit| commit.is_accepted() && commit.sent_ns <= poll.time)
-            .collect();
+        let commits = self.accepted_commits(poll.time);
         let (newer, stale) =
             pairs(&commits).rfind(|(newer, stale)| stale.fields.offset < newer.fields.offset)?;
         if stale.fields.offset != Some(start) || !self.is_late_retry(newer, stale) {

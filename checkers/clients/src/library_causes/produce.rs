@@ -12,8 +12,9 @@ use plimsoll_checkers_core::history::events::TopicRead;
 use plimsoll_checkers_core::history::request_log::{Api, Request, RequestLog, Response};
 use plimsoll_checkers_core::history::{History, OpType};
 
+use super::entry::Entry;
 use super::inference::Inference;
-use super::sequences::{is_first_overtaken, is_forgotten, is_out_of_order};
+use super::sequences::{is_first_overtaken, is_forgotten, overtaker};
 use crate::events::is_library_send;
 
 const IMPLICIT_ACK: &str = "No Produce response acknowledged the record. The broker accepted a later batch of the producer, and the client took that as proof that this one was stored. A broker accepts any first sequence number from a producer that it does not know (KIP-360, KAFKA-15591).";
@@ -101,7 +102,7 @@ pub(super) struct Records<'a> {
     attempts: BTreeMap<&'a str, BTreeMap<i64, Vec<Attempt<'a>>>>,
     slots: BTreeMap<Slot<'a>, Vec<Attempt<'a>>>,
     /// The batches of each producer, in the order in which it sent them.
-    batches: BTreeMap<Producer, Vec<&'a Request>>,
+    batches: BTreeMap<Producer, Vec<Entry<'a>>>,
     reports: BTreeMap<RecordId<'a>, Report>,
     /// The records that a read returned.
     stored: BTreeSet<RecordId<'a>>,
@@ -148,7 +149,8 @@ impl<'a> Records<'a> {
     fn add(&mut self, position: usize, request: &'a Request) {
         let key = request.partition.as_deref().unwrap_or_default();
         if let Some(producer) = request.fields.producer {
-            self.batches.entry(producer).or_default().push(request);
+            let batch = Entry { position, request };
+            self.batches.entry(producer).or_default().push(batch);
         }
         for (&value, delta) in request.fields.values.iter().zip(0..) {
             let attempt = Attempt {
@@ -195,7 +197,10 @@ impl<'a> Records<'a> {
         );
         let is_in_overtaken_epoch =
             |attempt: &Attempt<'a>| is_first_overtaken(&self.batches_beside(attempt.request));
-        let overtaker = attempts().find_map(|attempt| self.overtaker(attempt));
+        let overtaker = attempts().find_map(|attempt| {
+            let batches = self.batches_beside(attempt.request);
+            overtaker(attempt.request, &batches).map(|batch| batch.position)
+        });
         let inference = match self.client_bug(violation, is_loss) {
             Some(kind @ CauseKind::NeverAcknowledged) if is_loss && overtaker.is_some() => {
                 let inference = Inference {
@@ -231,6 +236,10 @@ impl<'a> Records<'a> {
     /// Looks for a producer whose last attempt for a partition until `end_ns` was a retry that could never
     /// succeed.
     pub fn futile_retry(&self, end_ns: u64) -> Option<Inference> {
+        // A later attempt may be missing from the request log.
+        if !self.is_complete {
+            return None;
+        }
         let mut last_attempts = BTreeMap::new();
         for attempt in self.slots.values().flatten() {
             let request = attempt.request;
@@ -247,7 +256,7 @@ impl<'a> Records<'a> {
 
     /// Says why the broker rejected `retry` as out of order, if it did and the requests show that.
     fn explain_rejection(&self, retry: &Attempt<'a>) -> Option<Inference> {
-        if !is_out_of_order(retry.request) {
+        if !retry.request.is_out_of_order() {
             return None;
         }
         let batches = self.batches_beside(retry.request);
@@ -263,7 +272,7 @@ impl<'a> Records<'a> {
     }
 
     /// Returns the batches with the producer epoch and the partition of `batch`, in the order of sending.
-    fn batches_beside(&self, batch: &Request) -> Vec<&'a Request> {
+    fn batches_beside(&self, batch: &Request) -> Vec<Entry<'a>> {
         let producer = batch.fields.producer;
         let batches = producer.and_then(|producer| self.batches.get(&producer));
         let batches = batches.into_iter().flatten().copied();
@@ -293,26 +302,6 @@ impl<'a> Records<'a> {
         }
     }
 
-    /// Returns the position of the first batch of the attempt's producer that the broker accepted for the
-    /// partition, if that batch has a later sequence number.
-    fn overtaker(&self, attempt: &Attempt<'a>) -> Option<usize> {
-        let slot = attempt.slot()?;
-        let start = Slot {
-            sequence: 0,
-            ..slot
-        };
-        let end = Slot {
-            sequence: i64::MAX,
-            ..slot
-        };
-        let uses = self.slots.range(start..=end).flat_map(|(_, uses)| uses);
-        let first = uses
-            .filter(|other| other.request.is_accepted())
-            .min_by_key(|other| other.position)?;
-        let is_later = first.request.fields.sequence > attempt.request.fields.sequence;
-        is_later.then_some(first.position)
-    }
-
     /// Returns whether the attempt's producer got errors about its sequence numbers, and each was for a
     /// batch right behind one that had failed. Any other suggests that the broker lost its producer state.
     fn has_only_expected_sequence_errors(&self, attempt: &Attempt<'a>) -> bool {
@@ -322,7 +311,7 @@ impl<'a> Records<'a> {
         };
         let mut has_error = false;
         let mut latest = BTreeMap::new();
-        for &batch in batches {
+        for batch in batches {
             let previous = latest.insert(batch.produced(), batch);
             let follows_failure = previous.is_some_and(|previous| {
                 let has_failed = !previous.is_accepted() && !previous.is_unanswered();

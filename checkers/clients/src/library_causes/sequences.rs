@@ -5,21 +5,16 @@
 
 use std::collections::BTreeSet;
 
-use plimsoll_checkers_core::history::error_code::OUT_OF_ORDER_SEQUENCE_NUMBER;
 use plimsoll_checkers_core::history::request_log::Request;
+
+use super::entry::Entry;
 
 /// The number of batches that a broker remembers for each producer and partition.
 const REMEMBERED_BATCHES: usize = 5;
 
-/// Returns whether the broker, and not a fault, rejected `batch` as out of order.
-pub(super) fn is_out_of_order(batch: &Request) -> bool {
-    let response = batch.response.as_ref();
-    response.is_some_and(|response| response.error == Some(OUT_OF_ORDER_SEQUENCE_NUMBER))
-}
-
 /// Returns whether the broker had appended the batch of `retry`, and so many of `batches` after it that it
 /// no longer remembers that.
-pub(super) fn is_forgotten(retry: &Request, batches: &[&Request]) -> bool {
+pub(super) fn is_forgotten(retry: &Request, batches: &[Entry<'_>]) -> bool {
     let appended = batches
         .iter()
         .filter(|batch| batch.is_accepted() && batch.sent_ns < retry.sent_ns);
@@ -28,16 +23,18 @@ pub(super) fn is_forgotten(retry: &Request, batches: &[&Request]) -> bool {
     sequences.contains(&own) && sequences.range(own..).count() > REMEMBERED_BATCHES
 }
 
-/// Returns whether the broker began with a later one of `batches`, and then rejected the retry of an earlier
-/// one. It accepts any first sequence number from a producer that it does not know.
-pub(super) fn is_first_overtaken(batches: &[&Request]) -> bool {
-    let Some(first_accepted) = batches.iter().find(|batch| batch.is_accepted()) else {
-        return false;
-    };
-    let is_rejected_retry = |batch: &&Request| {
-        is_out_of_order(batch)
-            && batch.sent_ns > first_accepted.sent_ns
-            && batch.fields.sequence < first_accepted.fields.sequence
+/// Returns the first of `batches` that the broker accepted, if it has a later sequence number than `batch`.
+/// A broker accepts any first sequence number from a producer that it does not know.
+pub(super) fn overtaker<'a>(batch: &Request, batches: &[Entry<'a>]) -> Option<Entry<'a>> {
+    let first = batches.iter().find(|other| other.is_accepted())?;
+    (first.fields.sequence > batch.fields.sequence).then_some(*first)
+}
+
+/// Returns whether the broker rejected the retry of one of `batches` because of its [`overtaker`].
+pub(super) fn is_first_overtaken(batches: &[Entry<'_>]) -> bool {
+    let is_rejected_retry = |batch: &Entry<'_>| {
+        batch.is_out_of_order()
+            && overtaker(batch, batches).is_some_and(|later| later.sent_ns < batch.sent_ns)
     };
     let Some(position) = batches.iter().position(is_rejected_retry) else {
         return false;

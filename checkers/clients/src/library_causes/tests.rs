@@ -1181,6 +1181,37 @@ fn a_commit_contradicts_an_earlier_abort_even_if_that_was_rejected() {
 }
 
 #[test]
+fn a_rejected_abort_does_not_contradict_an_earlier_commit() {
+    const INVALID_TXN_STATE: i16 = 48;
+    let mut run = Run::default();
+    run.report(TXN, 1, OpType::Invoke, None)
+        .produce(1, 0, Some(0));
+    run.end_txn(true, Some(0))
+        .end_txn(false, Some(INVALID_TXN_STATE))
+        .report(TXN, 1, OpType::Fail, None);
+    let (_, kind) = run.cause(Anomaly::TornTransaction, &[1]);
+    assert_ne!(kind, Some(CauseKind::CommitAndAbort));
+}
+
+#[test]
+fn a_stall_has_no_cause_if_its_last_retry_may_be_missing_from_the_request_log() {
+    let mut run = Run::default();
+    for sequence in 0..=5 {
+        run.produce(sequence.into(), sequence, Some(0));
+    }
+    run.produce(0, 0, Some(OUT_OF_ORDER));
+    let history = run.time_out(Stall::Producer).history();
+    for (has_gaps, expected) in [
+        (false, CauseKind::ForgottenBatch),
+        (true, CauseKind::Unknown),
+    ] {
+        run.request_log.has_gaps = has_gaps;
+        let analysis = Analysis::new(&history, &run.request_log);
+        assert_eq!(stalls(&history, Some(&analysis))[0].cause.kind, expected);
+    }
+}
+
+#[test]
 fn a_wait_for_consumers_is_no_stall_of_the_producer() {
     for (stalled, expected) in [
         (Stall::Producer, Some(Anomaly::StalledProducer)),

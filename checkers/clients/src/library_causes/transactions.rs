@@ -205,16 +205,18 @@ impl<'a> Span<'a> {
                 .any(|request| request.may_be_applied() && end.is_asked_by(request))
         };
         // A producer may abort after a rejected commit, but never commit after a rejected abort.
-        let has_tried_to_abort = self
+        let has_committed_after_abort = self
             .requests(Api::EndTxn)
-            .any(|request| End::Abort.is_asked_by(request));
+            .skip_while(|request| !End::Abort.is_asked_by(request))
+            .any(|request| request.may_be_applied() && End::Commit.is_asked_by(request));
+        let has_asked_for_both = has_asked_for(End::Commit) && has_asked_for(End::Abort);
         let is_late = |end: End| self.has_abandoned(end) && !has_asked_for(end);
         let was_reinitialized = self
             .requests(Api::InitProducerId)
             .any(|request| request.may_be_applied() && request.sent_ns < self.completed_ns);
         let kind = if was_reinitialized {
             CauseKind::Reinitialized
-        } else if has_asked_for(End::Commit) && has_tried_to_abort {
+        } else if has_asked_for_both || has_committed_after_abort {
             CauseKind::CommitAndAbort
         } else if is_late(End::Commit) || is_late(End::Abort) {
             CauseKind::LateEndTxn

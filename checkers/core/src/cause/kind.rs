@@ -39,7 +39,7 @@ pub enum CauseKind {
     MisreportedFailure,
     /// The producer sent so many batches past one that it had to retry that the broker no longer recognized the retry, and kept rejecting it as out of order.
     ForgottenBatch,
-    /// The broker accepted a later batch of a new producer although its first had failed, and then rejected the retry of the first as out of order (KAFKA-15591).
+    /// The first batch that the broker accepted from a new producer was not its first one, and the broker then rejected the retry of an earlier batch as out of order (KAFKA-15591).
     OvertakenFirstBatch,
 
     // What a client gave up after.

@@ -301,6 +301,12 @@ impl Request {
         response.is_some_and(|response| response.error.is_none())
     }
 
+    /// Returns whether the broker, and not a fault, rejected this batch because of its sequence number.
+    pub fn is_out_of_order(&self) -> bool {
+        let error = self.response.as_ref().and_then(|response| response.error);
+        error == Some(error_code::OUT_OF_ORDER_SEQUENCE_NUMBER)
+    }
+
     /// Returns whether its member left the group with it. With KIP-848, a member leaves with a negative
     /// epoch, which the response repeats.
     pub fn is_leave(&self) -> bool {
