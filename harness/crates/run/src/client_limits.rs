@@ -55,7 +55,8 @@ fn of_producer(facts: &ClientFacts, cancel_after_ms: Option<u64>) -> Option<Clie
 fn of_member(facts: &ClientFacts) -> ClientLimits {
     // Some libraries do not repeat a transactional request that has timed out.
     let timeouts = [&REQUEST_TIMEOUTS[..], &SEND_TIMEOUTS, &MEMBER_TIMEOUTS].concat();
-    // franz-go gives up at once if its next backoff would end after its timeout.
+    // A retry after the timeout cannot succeed, so a library may give up instead of pausing for it, as
+    // franz-go does.
     let backoffs = numbers(&facts.producer, &BACKOFFS).chain(numbers(&facts.consumer, &BACKOFFS));
     let backoff_ms = backoffs.max().unwrap_or(0);
     ClientLimits {

@@ -15,7 +15,7 @@ use anyhow::Context;
 use plimsoll_engine::system::{Layout, NodeSet, RunningNodes};
 use plimsoll_kafka_client::Admin;
 use plimsoll_spec::RunSpec;
-use plimsoll_spec::options::{Isolation, Key, Options};
+use plimsoll_spec::options::{Isolation, KAFKA_SESSION_MS, Key, Options};
 use plimsoll_systems::ClusterSettings;
 
 use super::settings::cluster_settings;
@@ -24,8 +24,6 @@ use crate::loan::BrokerLoan;
 use crate::system::ResolvedSystem;
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
-/// Kafka's default `broker.session.timeout.ms`.
-const SESSION_TIMEOUT_MS_MIN: u64 = 9000;
 
 /// A running broker. Dropping it stops the broker and removes its files.
 pub struct WarmBroker {
@@ -194,7 +192,7 @@ impl Owner {
         let settings = ClusterSettings {
             elr: resolved.elr,
             version: resolved.version.clone(),
-            ..warm_settings(options)
+            ..warm_settings(&self.spec)
         };
         let system = resolved.instantiate(&layout, &settings, self.dir.clone());
         let running = NodeSet::new(&system, &layout, None, &self.dir)?.start_all()?;
@@ -204,33 +202,41 @@ impl Owner {
     }
 }
 
-/// Returns the settings of the broker for runs with `options`.
+/// Returns the settings of the broker for runs like that of `spec`.
 ///
 /// plimsoll shortens the session for quick failovers, which a sole broker never has. After a hiccup of the
 /// machine, a short session would only take the leaders away from dozens of runs.
-fn warm_settings(options: &Options) -> ClusterSettings {
-    let settings = cluster_settings(options, false);
-    ClusterSettings {
-        session_timeout_ms: settings.session_timeout_ms.max(SESSION_TIMEOUT_MS_MIN),
-        ..settings
+fn warm_settings(spec: &RunSpec) -> ClusterSettings {
+    let mut settings = cluster_settings(spec.options(), false);
+    // A run refuses a broker that contradicts its options.
+    if !spec.is_set(Key::BrokerSessionTimeout) {
+        settings.session_timeout_ms = KAFKA_SESSION_MS;
     }
+    settings
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn can_serve(options: &str) -> bool {
+    fn tiny_spec(options: &str) -> RunSpec {
         let tiny = "system=kafka nodes=1 replication-factor=1 isolation=none faults=drop-response";
         let given: plimsoll_spec::options::Overrides = tiny.parse().unwrap();
-        WarmBroker::can_serve(&crate::resolve(&given.with_all(&options.parse().unwrap())).unwrap())
+        crate::resolve(&given.with_all(&options.parse().unwrap())).unwrap()
+    }
+
+    fn can_serve(options: &str) -> bool {
+        WarmBroker::can_serve(&tiny_spec(options))
     }
 
     #[test]
-    fn its_session_is_no_shorter_than_the_default_of_kafka() {
-        for (given, expected_ms) in [("nodes=1", 9000), ("broker-session-timeout=20s", 20_000)] {
-            let given: plimsoll_spec::options::Overrides = given.parse().unwrap();
-            let settings = warm_settings(&given.options());
+    fn its_session_is_the_default_of_kafka_unless_an_option_sets_it() {
+        for (given, expected_ms) in [
+            ("", 9000),
+            ("broker-session-timeout=3s", 3000),
+            ("broker-session-timeout=20s", 20_000),
+        ] {
+            let settings = warm_settings(&tiny_spec(given));
             assert_eq!(settings.session_timeout_ms, expected_ms);
         }
     }
