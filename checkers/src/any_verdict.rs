@@ -83,7 +83,10 @@ impl AnyVerdict {
     }
 
     /// Finds the causes that the history alone left open, as far as a client library's requests allow.
-    pub fn refine(&mut self, history: &History, request_log: &RequestLog) {
+    pub(crate) fn refine(&mut self, history: &History) {
+        let Some(request_log) = self.library_requests(history) else {
+            return;
+        };
         match self {
             Self::Log(verdict) => library_causes::refine_log(verdict, history, request_log),
             Self::Model(verdict) => {
@@ -94,12 +97,18 @@ impl AnyVerdict {
     }
 
     /// Returns an example of each distinct violation, with the requests around it.
-    pub fn explain(
-        &self,
-        history: &History,
-        request_log: Option<&RequestLog>,
-    ) -> Vec<ExampleFinding> {
+    pub fn explain(&self, history: &History) -> Vec<ExampleFinding> {
+        let request_log = self.library_requests(history);
         with_inner!(self, verdict => library_causes::explain(verdict, history, request_log))
+    }
+
+    /// Returns the requests of the client library, if they were recorded and the run did not pass.
+    fn library_requests<'h>(&self, history: &'h History) -> Option<&'h RequestLog> {
+        let setup = history.header()?.setup.as_ref()?;
+        if setup.uses_client_library != Some(true) || self.valid() == Validity::Valid {
+            return None;
+        }
+        history.request_log()
     }
 
     /// Returns the listed findings, violations first.

@@ -175,6 +175,8 @@ pub fn workload_checker(model: Model) -> Option<Box<dyn Checker>> {
 /// A run is never valid if the harness failed, the history is incomplete, no operation succeeded, or
 /// the faults exercised nothing. Custom checkers do not need to test for these cases.
 ///
+/// If the history has the requests of a client library, they add to the causes of the violations.
+///
 /// # Errors
 /// Returns the first error of a checker, or [`CheckError::NoChecker`] if `checkers` is empty.
 pub fn check_all(
@@ -198,5 +200,6 @@ pub fn check_all(
     for checker in rest {
         merged.merge(run(checker.as_ref())?);
     }
+    merged.refine(history);
     Ok(merged)
 }

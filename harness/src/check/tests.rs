@@ -4,6 +4,8 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 
 use plimsoll_checkers::Validity;
+use plimsoll_checkers::history::Observation;
+use plimsoll_checkers::history::request_log::{Api, Request, RequestLog, Response};
 use plimsoll_checkers::models::Model;
 use plimsoll_engine::usage::UsageError;
 
@@ -92,6 +94,56 @@ fn a_guarantees_file_overrides_the_header() {
     for json in [bare, &header, &verdict] {
         std::fs::write(&file, json.to_string()).expect("a writable file");
         assert_eq!(validity_of(&args), Validity::Invalid);
+    }
+}
+
+#[test]
+fn a_producer_that_closes_does_not_make_its_history_unreadable() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let file = dir.path().join("history.jsonl");
+    let mut text = std::fs::read_to_string(golden("lost-write-invalid")).expect("a golden history");
+    for (index, kind) in [(22, "invoke"), (23, "ok")] {
+        let close = serde_json::json!({
+            "index": index, "time": index * 1_000_000 + 1, "process": 101, "type": kind, "f": "close",
+        });
+        text.push_str(&format!("{close}\n"));
+    }
+    std::fs::write(&file, text).expect("a writable directory");
+    assert_eq!(validity_of(&args(&file)), Validity::Invalid);
+}
+
+#[test]
+fn the_requests_of_a_client_library_show_that_the_broker_lost_a_record() {
+    let acknowledged = Some(Response::default());
+    let mut produce = Request {
+        api: Api::Produce,
+        partition: Some("log-0".to_owned()),
+        is_forwarded: true,
+        response: acknowledged.clone(),
+        received: acknowledged,
+        ..Request::default()
+    };
+    produce.fields.values = vec![2];
+    let request_log = RequestLog {
+        requests: vec![produce],
+        has_gaps: false,
+    };
+    let mut event = request_log.to_op();
+    (event.index, event.time) = (22, 23_000_000);
+    let event = serde_json::to_string(&event).expect("a line");
+
+    let dir = tempfile::tempdir().expect("a directory");
+    let file = dir.path().join("history.jsonl");
+    let text = std::fs::read_to_string(golden("lost-write-invalid")).expect("a golden history");
+    let text = text.replacen('{', r#"{"setup":{"uses_client_library":true},"#, 1);
+    for (ending, component) in [("", "unknown"), (event.as_str(), "broker")] {
+        std::fs::write(&file, format!("{text}{ending}\n")).expect("a writable directory");
+        let output = check_one(&args(&file)).expect("a readable history").output;
+        let json: serde_json::Value = serde_json::from_str(&output).expect("one object");
+        assert_eq!(
+            json["findings"][0]["cause"]["component"], component,
+            "{json:#}"
+        );
     }
 }
 

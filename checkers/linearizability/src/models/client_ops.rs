@@ -16,6 +16,7 @@ pub(super) const MODELS: [(Model, &[&str]); 13] = [
             "txn",
             "assign",
             "subscribe",
+            "close",
             "crash",
             "debug-topic-partitions",
         ],

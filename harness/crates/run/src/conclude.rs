@@ -5,7 +5,6 @@ use std::io::Write;
 
 use anyhow::Context;
 use plimsoll_checkers::history::History;
-use plimsoll_checkers::history::request_log::RequestLog;
 use plimsoll_checkers::{AnyVerdict, Checker, LogVerdict, Validity};
 use plimsoll_engine::exit::Exit;
 use plimsoll_engine::journal::{read_history, replace_header};
@@ -84,13 +83,10 @@ pub fn conclude(
 fn publish(
     run: Run<'_>,
     history: &History,
-    mut verdict: AnyVerdict,
+    verdict: AnyVerdict,
     meta: RunMeta,
     deliver: Deliver<'_>,
 ) -> anyhow::Result<Exit> {
-    if let Some(request_log) = library_requests(run, history, &verdict) {
-        verdict.refine(history, request_log);
-    }
     let mut report = RunReport::new(history, verdict, meta);
     report.write(run.record.dir.path())?;
     let verdict = report.verdict();
@@ -125,27 +121,11 @@ fn publish(
     Ok(Exit::from_validity(verdict.valid()).unless_interrupted(is_interrupted))
 }
 
-/// Returns the requests of the client library, if they were recorded and the run did not pass.
-fn library_requests<'h>(
-    run: Run<'_>,
-    history: &'h History,
-    verdict: &AnyVerdict,
-) -> Option<&'h RequestLog> {
-    let is_library =
-        run.options.client.is_library() && !run.options.workload.properties().has_host_clients;
-    if !is_library || verdict.valid() == Validity::Valid {
-        return None;
-    }
-    history.request_log()
-}
-
 pub fn finished(
     run: Run<'_>,
     history: &History,
     report: &RunReport<'_>,
 ) -> anyhow::Result<Box<Finished>> {
-    let request_log = library_requests(run, history, report.verdict());
-
     let timeline = report.timeline();
     let upgrade = run.cluster.system.upgrade.as_ref();
     Ok(Box::new(Finished {
@@ -158,7 +138,7 @@ pub fn finished(
         system_version: run.cluster.system.version.clone(),
         upgrade_version: upgrade.map(|upgrade| upgrade.version.clone()),
         client: ClientFacts::new(run),
-        examples: report.verdict().explain(history, request_log),
+        examples: report.verdict().explain(history),
         facts: ClusterFacts::new(run),
         site_map: site_map(run, history, timeline),
         timeline: report.small_timeline(),
