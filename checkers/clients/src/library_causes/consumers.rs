@@ -49,12 +49,14 @@ pub(super) fn infer(
         Anomaly::PositionReset => rules
             .out_of_range()
             .or_else(|| rules.needless_lookup())
+            .or_else(|| rules.failed_lookup())
             .or_else(unprompted_rewind),
         Anomaly::PositionRewind => rules
             .needless_lookup()
+            .or_else(|| rules.failed_lookup())
             .or_else(|| rules.start_at_retried_commit())
             .or_else(unprompted_rewind),
-        Anomaly::PositionSkip => rules.needless_lookup(),
+        Anomaly::PositionSkip => rules.needless_lookup().or_else(|| rules.failed_lookup()),
         _ => None,
     }
 }
@@ -203,6 +205,20 @@ impl<'a> Rules<'a> {
             Inference::in_client(CauseKind::CommitAfterLeave)
                 .citing([leave.position, commit.position])
         })
+    }
+
+    /// Looks for a seek whose ListOffsets request failed, and that the member did not repeat.
+    fn failed_lookup(&self) -> Option<Inference> {
+        if self.violation.cause.kind != CauseKind::AfterSeek {
+            return None;
+        }
+        let (seek, poll) = self.violation.first_and_last(self.history)?;
+        let last = self
+            .requests(Api::ListOffsets)
+            .rfind(|lookup| lookup.is_from(poll) && lookup.sent_ns <= poll.time)?;
+        let response = last.received.as_ref()?;
+        let has_failed = response.error.is_some() && response.time_ns >= seek.time;
+        has_failed.then(|| Inference::of(CauseKind::FailedLookup).citing([last.position]))
     }
 
     /// Returns the member's last ListOffsets request at whose result the records of `poll` start or continue.

@@ -889,6 +889,28 @@ fn a_repeated_lookup_explains_any_jump_except_at_the_start_of_an_assignment() {
 }
 
 #[test]
+fn a_jump_after_a_seek_is_due_to_a_failed_lookup_only_if_that_was_not_repeated() {
+    const UNKNOWN_TOPIC_OR_PARTITION: i16 = 3;
+    for (codes, expected) in [
+        (vec![UNKNOWN_TOPIC_OR_PARTITION], CauseKind::FailedLookup),
+        (vec![UNKNOWN_TOPIC_OR_PARTITION, 0], CauseKind::AfterSeek),
+        (vec![], CauseKind::AfterSeek),
+    ] {
+        let mut run = Run::default();
+        run.event(OpType::Invoke, "seek", Value::None);
+        run.event(OpType::Ok, "seek", Value::None);
+        for code in &codes {
+            run.request(Api::ListOffsets, Fields::default(), Some(*code));
+        }
+        let history = run.fetch(5, 7).read(&[(5, 1)]).history();
+        let last_call = Some(CauseKind::AfterSeek);
+        let found = run.cite(violation(Anomaly::PositionRewind, &[], last_call));
+        let cause = Analysis::new(&history, &run.request_log).cause_of(&found);
+        assert_eq!(cause.kind, expected, "{codes:?}");
+    }
+}
+
+#[test]
 fn a_stale_seek_is_a_stale_lookup_only_if_a_later_lookup_returned_the_offset() {
     for (api, [first, second], cause_kind) in [
         (Api::ListOffsets, [5, 6], CauseKind::StaleLookup),

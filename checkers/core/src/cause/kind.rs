@@ -201,6 +201,8 @@ pub enum CauseKind {
     StaleSeek,
     /// The client moved to the result of a ListOffsets request, although a later seek, assignment or fetch had already set its position.
     StaleLookup,
+    /// The member jumped after a ListOffsets request had failed, with which its library was carrying out a seek.
+    FailedLookup,
     /// A poll reported that the partition had no offset, although the member had a position. The member then moved to the beginning.
     StaleNoOffset,
     /// The member subscribed with a regular expression.

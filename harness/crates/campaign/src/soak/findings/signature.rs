@@ -35,7 +35,7 @@ pub(super) const NO_RECOVERY: [Anomaly; 5] = [
 const UNCONSUMED: [Anomaly; 2] = [Anomaly::StuckPartition, Anomaly::UnownedPartition];
 /// The causes that name one defect, and so identify a bug by themselves. The others name a circumstance,
 /// such as the last call, or a symptom that many bugs share, such as a record that was never sent.
-const SPECIFIC_CAUSES: [CauseKind; 19] = [
+const SPECIFIC_CAUSES: [CauseKind; 20] = [
     CauseKind::ReusedSequence,
     CauseKind::RejectedSequence,
     CauseKind::ForgottenBatch,
@@ -52,6 +52,7 @@ const SPECIFIC_CAUSES: [CauseKind; 19] = [
     CauseKind::OffsetFetchError,
     CauseKind::ReloadedMember,
     CauseKind::StaleSeek,
+    CauseKind::FailedLookup,
     CauseKind::StaleNoOffset,
     CauseKind::LateEndTxn,
     CauseKind::WriteAfterEnd,
