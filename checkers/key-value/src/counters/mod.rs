@@ -97,12 +97,5 @@ fn check_order(
             },
         );
     }
-    let exact = verdict
-        .details
-        .get("exact")
-        .is_none_or(|exact| exact == true);
-    Ok(match (verdict.valid(), exact && verdict.notes.is_empty()) {
-        (Validity::Valid, false) => Validity::Unknown,
-        (valid, _) => valid,
-    })
+    Ok(verdict.valid())
 }

@@ -2,8 +2,7 @@
 //!
 //! Each model parses the client ops of a [`History`] and returns a [`ModelVerdict`]. Models use a
 //! polynomial algorithm if one applies, and otherwise the search in [`crate::search`]. If the
-//! search exceeds its [`Budget`], the verdict is unknown. The counter model falls back to weaker
-//! checks instead, and says so in its notes.
+//! search exceeds its [`Budget`], the verdict is unknown.
 
 mod client_ops;
 mod counter;

@@ -72,7 +72,7 @@ proptest! {
         let low_budget = ModelOptions { budget: Budget { steps: 3, bytes: 1 << 20 }, ..ModelOptions::default() };
         let low_budget = check_model(&history(&ops), Model::Counter, &low_budget).unwrap();
         let valid = verdict.valid() == Validity::Valid;
-        prop_assert!(!valid || low_budget.valid() == Validity::Valid, "{:?}\n{:?}", low_budget, ops);
+        prop_assert!(!valid || low_budget.valid() != Validity::Invalid, "{:?}\n{:?}", low_budget, ops);
     }
 
     #[test]
@@ -179,4 +179,51 @@ fn long_history_is_valid_until_a_read_is_corrupted() {
             "{numbers:?}"
         );
     }
+}
+
+/// Returns an acknowledged op whose invocation and completion are at these positions.
+fn acknowledged(f: &'static str, number: i64, begin: u32, end: u32) -> TestOp {
+    TestOp {
+        begin,
+        end,
+        f,
+        request: if f == "add" {
+            json!(number)
+        } else {
+            Json::Null
+        },
+        kind: OpType::Ok,
+        result: json!(number),
+    }
+}
+
+#[test]
+fn a_history_is_unknown_if_the_search_gives_up() {
+    let ops = [
+        acknowledged("add", 1, 0, 10),
+        acknowledged("add", 2, 1, 11),
+        acknowledged("read", 2, 2, 3),
+        acknowledged("read", 3, 12, 13),
+    ];
+    assert_eq!(run_checker(&ops, Model::Counter).valid(), Validity::Valid);
+    let options = ModelOptions {
+        budget: Budget {
+            steps: 1,
+            bytes: 1 << 20,
+        },
+        ..ModelOptions::default()
+    };
+    let verdict = check_model(&history(&ops), Model::Counter, &options).unwrap();
+    assert_eq!(verdict.valid(), Validity::Unknown);
+}
+
+#[test]
+fn the_lowest_amount_does_not_overflow() {
+    // Each read is possible by itself, but the add cannot be undone.
+    let ops = [
+        acknowledged("add", i64::MIN, 0, 10),
+        acknowledged("read", i64::MIN, 1, 2),
+        acknowledged("read", 0, 3, 4),
+    ];
+    assert_eq!(run_checker(&ops, Model::Counter).valid(), Validity::Invalid);
 }

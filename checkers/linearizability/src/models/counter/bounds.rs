@@ -9,7 +9,7 @@ use plimsoll_checkers_core::history::History;
 use plimsoll_checkers_core::verdict::ModelVerdict;
 use serde_json::{Value as Json, json};
 
-use super::Counterexample;
+use super::CounterViolation;
 use super::parse::Counter;
 use crate::search::register::NEVER;
 
@@ -45,7 +45,7 @@ pub(super) fn check(history: &History, counter: &Counter, verdict: &mut ModelVer
         let entry = json!([number(lower_bound), number(value), number(upper_bound)]);
         if value < lower_bound || value > upper_bound {
             errors.push(entry.clone());
-            let violation = Counterexample {
+            let violation = CounterViolation {
                 kind: Anomaly::CounterOutOfBounds,
                 ops: vec![read.inv, read.ret],
                 at: read.ret,

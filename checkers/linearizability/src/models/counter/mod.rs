@@ -3,7 +3,8 @@
 //! An acknowledged add takes effect between its invocation and completion. An indeterminate add
 //! takes effect at any later time or never. Reads are first checked against Jepsen's bounds, and
 //! then an exact search looks for a linearization. If the search exceeds its budget, reads are
-//! checked individually and in pairs, and the verdict notes that it is not exact.
+//! checked individually and in pairs. That can still prove a violation, but the verdict is otherwise
+//! unknown.
 
 mod bounds;
 mod order;
@@ -51,7 +52,7 @@ pub(super) fn check(
     }
     verdict.details.insert("exact", Json::from(exact));
     verdict.level = match verdict.valid() {
-        Validity::Valid if exact && verdict.refutable_reads > 0 => Level::Linearizable,
+        Validity::Valid if verdict.refutable_reads > 0 => Level::Linearizable,
         _ => Level::Unknown,
     };
     Ok(verdict)
@@ -83,7 +84,7 @@ fn check_order(
         match order::witness(counter, end, steps, options.budget.bytes) {
             Some(violation) => violations.push(violation),
             None => verdict.add_not_tested(
-                "a violation failed verification; this is a bug in the checker, please report it with the history",
+                "a second search did not confirm a violation; either it ran out of budget, or this is a bug in the checker",
             ),
         }
     }
@@ -98,8 +99,8 @@ fn check_order(
                 counter.reads.len()
             ),
         };
-        verdict.notes.push(format!(
-            "not exact: the search budget ran out before a linearization was found; {by_sums}, and no two reads contradict each other"
+        verdict.add_not_tested(format!(
+            "the search gave up before it found a linearization; {by_sums}, and no two reads contradict each other"
         ));
         verdict
             .counts
@@ -109,7 +110,7 @@ fn check_order(
 }
 
 /// A finding whose ops are identified by their positions in the history.
-struct Counterexample {
+struct CounterViolation {
     kind: Anomaly,
     ops: Vec<u32>,
     /// The completion of the violating op.
@@ -117,7 +118,7 @@ struct Counterexample {
     message: String,
 }
 
-impl Counterexample {
+impl CounterViolation {
     fn into_finding(mut self, history: &History) -> Finding {
         self.ops.sort_unstable();
         self.ops.dedup();

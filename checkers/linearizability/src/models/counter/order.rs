@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 
 use plimsoll_checkers_core::finding::Anomaly;
 
-use super::Counterexample;
+use super::CounterViolation;
 use super::parse::Counter;
 use super::subsets::{Subset, SubsetSearch};
 use super::window::{Event, Events, SLOTS, Window};
@@ -55,7 +55,7 @@ pub(super) fn witness(
     end: u32,
     steps: &mut u64,
     bytes: u64,
-) -> Option<Counterexample> {
+) -> Option<CounterViolation> {
     let reads = counter.reads.iter().filter(|read| read.ret <= end);
     let mut kept = Counter {
         initial: counter.initial,
@@ -82,7 +82,7 @@ pub(super) fn witness(
         .map(|read| read.value.to_string())
         .collect();
     let ops = kept.reads.iter().map(|read| read.ret);
-    (!general_search_accepts(&kept, end)).then(|| Counterexample {
+    general_search_refutes(&kept, end).then(|| CounterViolation {
         kind: Anomaly::NotLinearizable,
         ops: ops.collect(),
         at: end,
@@ -99,13 +99,13 @@ pub(super) fn witness(
 }
 
 /// Cross-checks a witness with the general search. Returns false if that search runs out of budget.
-fn general_search_accepts(counter: &Counter, until: u32) -> bool {
+fn general_search_refutes(counter: &Counter, until: u32) -> bool {
     let sums = CounterSpec::new(counter, until);
 
     let mut meter = Meter::new(VERIFICATION_STEPS, 1 << 28);
     matches!(
         search(&sums, &sums.spans, &mut meter),
-        SearchResult::Linearizable(_)
+        SearchResult::Violation { .. }
     )
 }
 

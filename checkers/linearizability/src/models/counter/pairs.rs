@@ -5,33 +5,16 @@
 
 use plimsoll_checkers_core::finding::Anomaly;
 
-use super::Counterexample;
+use super::CounterViolation;
 use super::parse::{Add, Counter, Read};
 use crate::search::register::NEVER;
 
 /// Returns the first read up to `until` that contradicts an earlier read.
-pub(super) fn contradiction(counter: &Counter, until: u32) -> Option<Counterexample> {
-    let negated = Counter {
-        initial: counter.initial,
-        adds: counter
-            .adds
-            .iter()
-            .map(|add| Add {
-                amount: -add.amount,
-                ..*add
-            })
-            .collect(),
-        reads: counter
-            .reads
-            .iter()
-            .map(|read| Read {
-                value: -read.value,
-                ..*read
-            })
-            .collect(),
-    };
+pub(super) fn contradiction(counter: &Counter, until: u32) -> Option<CounterViolation> {
     let low = too_low(counter, until).map(|(pair, lower_bound)| (pair, lower_bound, "at least"));
-    let high = too_low(&negated, until).map(|(pair, lower_bound)| (pair, -lower_bound, "at most"));
+    let high = negate(counter)
+        .and_then(|negated| too_low(&negated, until))
+        .map(|(pair, lower_bound)| (pair, -lower_bound, "at most"));
     let first = low
         .into_iter()
         .chain(high)
@@ -41,7 +24,7 @@ pub(super) fn contradiction(counter: &Counter, until: u32) -> Option<Counterexam
         let same = counter.reads.iter().find(|other| other.ret == read.ret);
         same.map_or(0, |read| read.value)
     };
-    Some(Counterexample {
+    Some(CounterViolation {
         kind: Anomaly::NotLinearizable,
         ops: vec![earlier.ret, later.inv, later.ret],
         at: later.ret,
@@ -50,6 +33,27 @@ pub(super) fn contradiction(counter: &Counter, until: u32) -> Option<Counterexam
             original_value(&later),
             original_value(&earlier)
         ),
+    })
+}
+
+/// Returns `None` if an amount or a value is `i64::MIN`, which has no negation.
+fn negate(counter: &Counter) -> Option<Counter> {
+    let negate_add = |add: &Add| {
+        let amount = add.amount.checked_neg()?;
+        Some(Add { amount, ..*add })
+    };
+    let negate_read = |read: &Read| {
+        let value = read.value.checked_neg()?;
+        Some(Read { value, ..*read })
+    };
+    Some(Counter {
+        initial: counter.initial,
+        adds: counter.adds.iter().map(negate_add).collect::<Option<_>>()?,
+        reads: counter
+            .reads
+            .iter()
+            .map(negate_read)
+            .collect::<Option<_>>()?,
     })
 }
 

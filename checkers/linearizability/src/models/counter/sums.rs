@@ -6,7 +6,7 @@
 
 use plimsoll_checkers_core::finding::Anomaly;
 
-use super::Counterexample;
+use super::CounterViolation;
 use super::parse::Counter;
 use super::window::{Event, Events};
 
@@ -18,7 +18,7 @@ const MAX_LIST_LEN: usize = 1 << 12;
 /// The result of checking reads individually.
 #[derive(Default)]
 pub(super) struct ReadCheck {
-    pub violations: Vec<Counterexample>,
+    pub violations: Vec<CounterViolation>,
     /// Reads that were skipped because the budget ran out.
     pub unchecked: u64,
 }
@@ -81,7 +81,7 @@ pub(super) fn unreachable(counter: &Counter, until: u32, steps: &mut u64, bytes:
     checked
 }
 
-fn unreachable_read(counter: &Counter, at: usize, until: u32) -> Counterexample {
+fn unreachable_read(counter: &Counter, at: usize, until: u32) -> CounterViolation {
     let read = counter.reads[at];
     let may_count = counter
         .adds
@@ -90,7 +90,7 @@ fn unreachable_read(counter: &Counter, at: usize, until: u32) -> Counterexample 
     let ops = may_count.map(|add| add.inv).chain([read.ret]);
     let certain = counter.adds.iter().filter(|add| add.ret < read.inv);
     let certain: i128 = certain.map(|add| i128::from(add.amount)).sum();
-    Counterexample {
+    CounterViolation {
         kind: Anomaly::CounterUnreachable,
         ops: ops.collect(),
         at: read.ret,

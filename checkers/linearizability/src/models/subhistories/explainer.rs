@@ -113,7 +113,7 @@ impl<V: ValueSemantics> Explainer<'_, V> {
     pub fn unverified(&self, subhistory: &Subhistory) -> String {
         let key = subhistory.key.as_deref().unwrap_or("the register");
         format!(
-            "a violation on {key} failed verification; this is a bug in the checker, please report it with the history"
+            "a second search did not confirm a violation on {key}; either it ran out of budget, or this is a bug in the checker"
         )
     }
 

@@ -125,10 +125,9 @@ impl Shrinker {
         }
         let mut meter = Meter::new(self.budget.max(ATTEMPT_STEPS), self.bytes);
         meter.beam_width = usize::MAX;
-        matches!(
-            frontier(&ops, self.initial, &mut meter),
-            Decision::Violation { .. }
-        )
+        let decision = frontier(&ops, self.initial, &mut meter);
+        self.steps += meter.steps;
+        matches!(decision, Decision::Violation { .. })
     }
 }
 
