@@ -170,8 +170,8 @@ fn run_first(
     let further_topics = u16::try_from(topics.saturating_sub(1))?;
     if further_topics > 0 {
         match run_with(Join { further_topics }) {
-            Err(_) if !interrupted.load(Ordering::Relaxed) => say!(
-                "plimsoll: the application does not seem to join its input topics, so each input gets an id of its own"
+            Err(error) if !interrupted.load(Ordering::Relaxed) => say!(
+                "plimsoll: a control run that takes the application for a join of its input topics failed ({error:#}); trying again with an id for each input"
             ),
             result => return result,
         }
