@@ -308,12 +308,12 @@ mod tests {
         #[test]
         fn keeps_only_the_latest_record_of_each_key(log in logs()) {
             let before = read(&log);
-            let latest_records = |offset: &i64, key: &Bytes| {
+            let is_latest = |offset: &i64, key: &Bytes| {
                 !before.iter().any(|(later, other, _)| later > offset && other.as_ref() == Some(key))
             };
             let wanted: Records = before
                 .iter()
-                .filter(|(offset, key, _)| key.as_ref().is_none_or(|key| latest_records(offset, key)))
+                .filter(|(offset, key, _)| key.as_ref().is_none_or(|key| is_latest(offset, key)))
                 .cloned()
                 .collect();
             let compacted = compact(&log);

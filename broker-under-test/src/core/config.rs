@@ -87,9 +87,6 @@ impl Default for TopicDefaults {
 /// The default for [`NodeConfig::group_log_bytes`].
 pub(crate) const GROUP_LOG_BYTES: usize = 8 << 20;
 
-/// The default for [`NodeConfig::register_bytes`].
-pub const REGISTER_BYTES: usize = 32 << 20;
-
 /// The startup configuration of a node.
 #[derive(Clone, Debug)]
 pub struct NodeConfig {

@@ -79,8 +79,6 @@ pub struct FetchedPartition {
     /// Set if the follower's log has diverged (KIP-595): the leader's largest epoch at or below the
     /// last fetched epoch, and its end offset.
     pub diverging: Option<(i32, i64)>,
-    /// The current `(leader, leader epoch)`, returned with errors.
-    pub current_leader: (NodeId, i32),
 }
 
 impl FetchedPartition {
@@ -95,7 +93,6 @@ impl FetchedPartition {
             log_start: -1,
             records: Bytes::new(),
             diverging: None,
-            current_leader: (-1, -1),
         }
     }
 }

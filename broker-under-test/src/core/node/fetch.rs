@@ -369,9 +369,6 @@ impl Node {
                 if error == ErrorCode::OFFSET_OUT_OF_RANGE {
                     result.log_start = log_start.unwrap_or(-1);
                 }
-                if let Some(partition) = self.image.partition(&query.tp) {
-                    result.current_leader = (partition.leader, partition.leader_epoch);
-                }
             }
             FetchStatus::Diverging(epoch, end) => {
                 result.diverging = Some((epoch, end));

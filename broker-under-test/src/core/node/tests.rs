@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::*;
 use crate::core::bugs::Bugs;
-use crate::core::config::{GROUP_LOG_BYTES, REGISTER_BYTES, Timers, TopicDefaults};
+use crate::core::config::{GROUP_LOG_BYTES, Timers, TopicDefaults};
 use crate::core::io::LogId;
 use crate::core::messages::ClientResponse;
 use crate::core::messages::client::{CreateTopicsRequest, NewTopic, ProduceRequest};
@@ -48,7 +48,7 @@ fn config(controllers: &[(NodeId, &str)]) -> NodeConfig {
         replica_lag_max_messages: None,
         topic_defaults: TopicDefaults::default(),
         group_log_bytes: GROUP_LOG_BYTES,
-        register_bytes: REGISTER_BYTES,
+        register_bytes: 32 << 20,
         elr: false,
         bugs: Bugs::default(),
     }
@@ -84,9 +84,13 @@ impl Fixture {
     }
 
     fn create(&mut self, topic: NewTopic) {
+        assert_eq!(self.try_create(topic, false), ErrorCode::NONE);
+    }
+
+    fn try_create(&mut self, topic: NewTopic, validate_only: bool) -> ErrorCode {
         let request = CreateTopicsRequest {
             topics: vec![topic],
-            validate_only: false,
+            validate_only,
             timeout_ms: 5_000,
         };
         let ClientResponse::CreateTopics(results) =
@@ -94,7 +98,7 @@ impl Fixture {
         else {
             panic!("unexpected response type");
         };
-        assert_eq!(results[0].error, ErrorCode::NONE);
+        results[0].error
     }
 
     fn step(&mut self, input: Input) {
@@ -551,4 +555,67 @@ fn checkpoint_above_the_recovered_log_is_replaced_at_once() {
         let saves = |output: &Output| matches!(output, Output::Io { op: Op::SaveMeta { key: saved, .. }, .. } if *saved == key);
         assert_eq!(out.iter().any(saves), is_replaced);
     }
+}
+
+fn new_topic(name: &str) -> NewTopic {
+    NewTopic {
+        name: name.to_owned(),
+        partitions: 1,
+        replication_factor: 1,
+        assignments: Vec::new(),
+        configs: Vec::new(),
+    }
+}
+
+#[test]
+fn a_topic_needs_a_name_that_is_safe_as_a_directory() {
+    let mut fixture = Fixture::new();
+    for name in ["", ".", "..", "../x", "a/b", &"x".repeat(250)] {
+        let error = fixture.try_create(new_topic(name), false);
+        assert_eq!(error, ErrorCode::INVALID_TOPIC_EXCEPTION, "{name:?}");
+    }
+    fixture.create(new_topic(&"x".repeat(249)));
+}
+
+#[test]
+fn a_topic_needs_a_number_of_partitions_that_the_cluster_has_room_for() {
+    let mut fixture = Fixture::new();
+    // The cluster has one partition already.
+    for (partitions, expected) in [
+        (0, ErrorCode::INVALID_PARTITIONS),
+        (10_000, ErrorCode::INVALID_PARTITIONS),
+        (9_999, ErrorCode::NONE),
+    ] {
+        let topic = NewTopic {
+            partitions,
+            ..new_topic("other")
+        };
+        assert_eq!(fixture.try_create(topic, true), expected, "{partitions}");
+    }
+    let topics = &fixture.node.image.topics;
+    assert!(!topics.contains_key("other"), "it was only validated");
+}
+
+#[test]
+fn a_manual_assignment_needs_distinct_registered_brokers_for_each_partition() {
+    let mut fixture = Fixture::new();
+    let assigned = |assignments| NewTopic {
+        assignments,
+        ..new_topic("other")
+    };
+    for assignments in [
+        vec![(1, vec![1])],
+        vec![(0, vec![1]), (0, vec![1])],
+        vec![(0, vec![])],
+        vec![(0, vec![1, 1])],
+        vec![(0, vec![1, 7])],
+    ] {
+        let error = fixture.try_create(assigned(assignments.clone()), false);
+        assert_eq!(
+            error,
+            ErrorCode::INVALID_REPLICA_ASSIGNMENT,
+            "{assignments:?}"
+        );
+    }
+    fixture.create(assigned(vec![(1, vec![1]), (0, vec![1])]));
 }

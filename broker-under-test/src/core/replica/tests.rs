@@ -311,7 +311,6 @@ fn follower_truncates_to_epoch_end_instead_of_high_watermark() {
         log_start: 0,
         records: Bytes::new(),
         diverging: Some((0, 2)),
-        current_leader: (2, 1),
     };
     let fx = fixture.step(|replica, ctx, fx| replica.on_fetched(ctx, attempt, Some(response), fx));
     assert!(
@@ -339,7 +338,6 @@ fn noncontiguous_fetched_batch_is_rejected() {
         log_start: 0,
         records: stamp(&BatchBuilder::plain(0).build(&[b"a"]), 5, 0),
         diverging: None,
-        current_leader: (2, 1),
     };
     let fx = fixture.step(|replica, ctx, fx| replica.on_fetched(ctx, attempt, Some(response), fx));
     assert!(

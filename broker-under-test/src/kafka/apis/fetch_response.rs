@@ -155,7 +155,6 @@ mod tests {
             log_start: 3,
             records,
             diverging: None,
-            current_leader: (-1, -1),
         }
     }
 

@@ -260,7 +260,7 @@ fn with_keys(dir: &Path) -> SegmentLog {
 }
 
 fn offsets(log: &SegmentLog) -> Vec<i64> {
-    let all = log.read(0, 1_000, 1 << 20, true).unwrap();
+    let all = log.read(0, 1_000, 1 << 30, true).unwrap();
     let batches = batch::batches(&all).flatten();
     batches
         .flat_map(|(header, batch)| batch::records(&header, &batch))
@@ -291,6 +291,32 @@ fn compaction_keeps_latest_records_and_stops_at_the_high_watermark() {
     let (log, recovery) = SegmentLog::open(dir.path()).unwrap();
     assert_eq!((log.end(), recovery.notes), (100, vec![]));
     assert!(!recovery.log.lacks_records);
+}
+
+#[test]
+fn compaction_stops_where_its_key_map_is_full() {
+    let dir = tempfile::tempdir().unwrap();
+    let (mut log, _) = SegmentLog::open(dir.path()).unwrap();
+    let limits = SegmentLimits {
+        bytes: 4 << 20,
+        ms: 1_000,
+    };
+    // The large keys fill the map before it gets to the last copy of the small one.
+    for offset in 0..80_u8 {
+        let is_small = [0, 1, 70].contains(&offset);
+        let key = if is_small {
+            vec![0]
+        } else {
+            vec![offset; 1 << 20]
+        };
+        let batch = BatchBuilder::plain(0).build_with_keys(&[(Some(key), Some(vec![offset]))]);
+        let offset = i64::from(offset);
+        log.append(offset, &stamp(&batch, offset, 0), limits)
+            .unwrap();
+    }
+    let mut pass = compaction(&log, 80).unwrap();
+    while !pass.step(&mut log).unwrap() {}
+    assert_eq!(offsets(&log), (1..80).collect::<Vec<i64>>());
 }
 
 #[test]

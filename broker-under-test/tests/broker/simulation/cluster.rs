@@ -14,7 +14,7 @@ use std::rc::Rc;
 
 use bytes::Bytes;
 use plimsoll_broker::core::bugs::Bugs;
-use plimsoll_broker::core::config::{NodeConfig, REGISTER_BYTES, Timers, TopicDefaults};
+use plimsoll_broker::core::config::{NodeConfig, Timers, TopicDefaults};
 use plimsoll_broker::core::errors::ErrorCode;
 use plimsoll_broker::core::ids::{ConnId, NodeId, TopicPartition};
 use plimsoll_broker::core::io::{Event, LogId, MetaKey, Op, Output};
@@ -666,7 +666,7 @@ fn config(id: NodeId, plan: &RunSetup) -> NodeConfig {
         topic_defaults: plan.settings.topic_defaults.clone(),
         // Keep the cache small, so that entries often have to be read from disk.
         group_log_bytes: 2 << 10,
-        register_bytes: REGISTER_BYTES,
+        register_bytes: 32 << 20,
         elr: plan.settings.elr,
         bugs: plan.bugs.clone(),
     }

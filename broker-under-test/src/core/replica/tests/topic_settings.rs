@@ -79,7 +79,6 @@ fn complete_fetch(fixture: &mut Fixture, error: ErrorCode, log_start: i64) -> Ve
         log_start,
         records: Bytes::new(),
         diverging: None,
-        current_leader: (2, 1),
     };
     fixture.step(|replica, ctx, fx| replica.on_fetched(ctx, attempt, Some(response), fx))
 }
