@@ -8,7 +8,7 @@ use plimsoll_checkers_core::finding::{Anomaly, Finding};
 use plimsoll_checkers_core::history::request_log::RequestLog;
 use plimsoll_checkers_core::history::{History, Model};
 use plimsoll_checkers_core::measures::Latency;
-use plimsoll_checkers_core::verdict::{AnomalySummary, Counts, ModelVerdict, Totals, Validity};
+use plimsoll_checkers_core::verdict::{AnomalySummary, ModelVerdict, Totals, Validity};
 use plimsoll_checkers_key_value::StoreVerdict;
 use plimsoll_checkers_log::LogVerdict;
 use serde::Serialize;
@@ -164,11 +164,6 @@ impl AnyVerdict {
     /// Returns the number of findings per anomaly, permitted or not.
     pub fn anomaly_counts(&self) -> &BTreeMap<Anomaly, u64> {
         with_inner!(self, verdict => &verdict.anomaly_counts)
-    }
-
-    /// Returns the checker's other counts, under Jepsen's names.
-    pub fn counts(&self) -> &Counts {
-        with_inner!(self, verdict => &verdict.counts)
     }
 
     /// Returns the measurements that all workloads share.

@@ -2,7 +2,9 @@
 
 use bytes::Bytes;
 use plimsoll_broker::compaction::{CompactionIndex, Compactor};
-use plimsoll_broker::record::batch::{self, BatchBuilder, HEADER_BYTES, stamp, with_payload};
+use plimsoll_broker::record::batch::{
+    self, BatchBuilder, HEADER_BYTES, LENGTH_PREFIX_BYTES, stamp, with_payload,
+};
 use plimsoll_broker::record::compression::{Codec, DecompressedBatch};
 use plimsoll_broker::record::validation::{self, recompressed};
 
@@ -11,7 +13,8 @@ use crate::{HeapLimit, Target};
 
 /// Byte position of the batch length, which counts the bytes after that field.
 const LENGTH_AT: usize = 8;
-const LENGTH_PREFIX_BYTES: usize = LENGTH_AT + 4;
+/// Byte position of the half of the attributes that has the codec in its lowest three bits.
+const CODEC_AT: usize = 22;
 
 /// Decompression is limited to 32 MiB, and a growing buffer briefly needs three times that.
 pub const DECOMPRESSION_LIMIT: HeapLimit = HeapLimit {
@@ -81,8 +84,9 @@ pub fn fix_checksums(bytes: &[u8]) -> Vec<u8> {
         }
         let (batch, tail) = rest.split_at(size);
         let (header, records) = batch.split_at(HEADER_BYTES);
-        let count = [header[57], header[58], header[59], header[60]];
-        let codec = i16::from(header[22] & 7);
+        // The header ends with the number of records.
+        let count = header.last_chunk().copied().unwrap_or_default();
+        let codec = i16::from(header[CODEC_AT] & 7);
         output.extend(with_payload(
             header,
             records,

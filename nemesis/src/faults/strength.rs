@@ -14,8 +14,12 @@ const MAX_MS: u32 = 5000;
 pub struct Percent(u16);
 
 impl Percent {
-    /// Returns a whole `percent`, which must be from 1 to 100.
+    /// Returns a whole `percent`.
+    ///
+    /// # Panics
+    /// Unless it is from 1 to 100.
     pub const fn whole(percent: u16) -> Percent {
+        assert!(percent >= 1 && percent <= 100);
         Percent(percent * 100)
     }
 

@@ -76,8 +76,9 @@ mod tests {
         assert!(
             actions
                 .iter()
-                .all(|(_, late)| (ms(80)..=ms(140)).contains(late))
+                .all(|(_, late)| (ms(80)..=ms(120)).contains(late))
         );
+        assert!(actions.iter().any(|(_, late)| *late > ms(115)));
         assert!(actions.is_sorted_by_key(|(action, _)| action.due));
     }
 

@@ -220,7 +220,7 @@ pub fn is_retriable(code: i16) -> bool {
     has(code, Retriable)
 }
 
-/// Returns whether a leader has refused the batch itself, so that the same bytes would fail again.
+/// Returns whether a leader is known to have refused the batch itself, before it appended anything.
 pub fn is_bad_batch(code: i16) -> bool {
     has(code, BadBatch)
 }

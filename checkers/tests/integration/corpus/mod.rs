@@ -8,6 +8,9 @@
 //! | `data/kv/` | Porcupine's six key-value histories |
 //! | `data/knossos/cas-register/{good,bad}/` | Knossos's CAS register histories |
 //! | `cases/jepsen-verdicts.jsonl` | Jepsen's test cases as `{id, source, history, expected}` |
+//!
+//! They come from the tests of [Porcupine](https://github.com/anishathalye/porcupine),
+//! [Knossos](https://github.com/jepsen-io/knossos) and [Jepsen](https://github.com/jepsen-io/jepsen).
 
 mod explanations;
 mod jepsen_cases;

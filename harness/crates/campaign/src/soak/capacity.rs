@@ -9,8 +9,9 @@ use super::load::Load;
 const IDLE_SHARE_MIN: f64 = 0.05;
 /// With no idle time and more threads for each core, requests are so late that timers expire without a fault.
 const THREADS_PER_CORE_MAX: f64 = 6.0;
-/// The periods in a row after which the number of clusters changes. Starting a cluster takes fewer.
-const PATIENCE: u32 = 15;
+/// The periods of two seconds in a row after which the number of clusters changes. Starting a cluster takes
+/// fewer.
+const PERIODS_BEFORE_CHANGE: u32 = 15;
 
 /// The two kinds of work in a soak, which have separate limits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -129,13 +130,13 @@ impl Capacity {
             (self.is_overloaded, self.streak) = (is_overloaded, 0);
         }
         self.streak += 1;
-        if !self.streak.is_multiple_of(PATIENCE) {
+        if !self.streak.is_multiple_of(PERIODS_BEFORE_CHANGE) {
             return None;
         }
         let before = self.clusters.limit;
         if is_overloaded {
             self.clusters.set_limit(before - step(before));
-        } else if self.streak >= 4 * PATIENCE {
+        } else if self.streak >= 4 * PERIODS_BEFORE_CHANGE {
             // Growing is slower, because the smaller limit may be why the overload has ended.
             self.clusters.set_limit(before + step(before));
         }
@@ -153,7 +154,7 @@ impl Capacity {
             Some(format!(
                 "the overload has ended; running {limit} of {max} jobs"
             ))
-        } else if self.is_overloaded && self.streak == PATIENCE {
+        } else if self.is_overloaded && self.streak == PERIODS_BEFORE_CHANGE {
             Some(format!(
                 "{overload}, although the soak runs as little as it can"
             ))
@@ -209,7 +210,7 @@ mod tests {
         assert_eq!(room(&mut capacity), [2, 48]);
         assert!(pass(&mut capacity, 100, BUSY).is_empty());
         assert_eq!(room(&mut capacity), [2, 48]);
-        assert!(pass(&mut capacity, PATIENCE - 1, OVERLOADED).is_empty());
+        assert!(pass(&mut capacity, PERIODS_BEFORE_CHANGE - 1, OVERLOADED).is_empty());
         assert_eq!(room(&mut capacity), [2, 3]);
     }
 
@@ -232,7 +233,7 @@ mod tests {
                 "the machine is overloaded, with 9 threads competing for each core; running 1 of 2 jobs"
             ]
         );
-        assert!(pass(&mut capacity, PATIENCE, IDLE).is_empty());
+        assert!(pass(&mut capacity, PERIODS_BEFORE_CHANGE, IDLE).is_empty());
         assert_eq!(room(&mut capacity), [1, 0]);
         assert_eq!(pass(&mut capacity, 100, IDLE).len(), 1);
         assert_eq!(room(&mut capacity), [2, 0]);
@@ -242,7 +243,7 @@ mod tests {
     fn the_start_of_a_cluster_is_no_overload() {
         let mut capacity = Capacity::new(2, 0);
         for _ in 0..10 {
-            assert!(pass(&mut capacity, PATIENCE - 1, OVERLOADED).is_empty());
+            assert!(pass(&mut capacity, PERIODS_BEFORE_CHANGE - 1, OVERLOADED).is_empty());
             assert!(pass(&mut capacity, 1, BUSY).is_empty());
         }
     }

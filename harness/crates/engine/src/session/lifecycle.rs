@@ -107,7 +107,6 @@ impl<W: Workload> Session<W> {
                 cx.cluster.group.observe_instance(event, cx.now_ns);
             }
             Event::ProducerFailed(failure) => cx.record(failure.to_op()),
-            Event::Group(report) => cx.cluster.observe_group(report, cx.now_ns),
             Event::Step(step) => {
                 self.with_faults(|faults, context, out| faults.submit(*step, context, out))
             }

@@ -9,7 +9,7 @@ use plimsoll_nemesis::schedule::PlannedFault;
 use plimsoll_nemesis::schedule::script::Step;
 use serde::{Deserialize, Serialize};
 
-use super::group::{GroupReport, InstanceEvent};
+use super::group::InstanceEvent;
 use super::membership::MemberEvent;
 use super::node::NodeIndex;
 use super::topics::TopicReport;
@@ -149,8 +149,6 @@ pub enum Event {
     Instance(InstanceEvent),
     /// A producer's library has reported a fatal error.
     ProducerFailed(ProducerFailed),
-    /// The consumer group under test has been polled.
-    Group(GroupReport),
     /// The next step of a scenario that arrives while it runs.
     Step(Box<Step>),
     /// The time requested with [`Command::WakeAt`] has been reached.
