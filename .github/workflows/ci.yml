@@ -27,6 +27,7 @@ jobs:
           - { name: test, stages: build test }
           - { name: simulation, stages: simulation corpus }
           - { name: real-time, stages: install real-time }
+          - { name: kafka, stages: install kafka }
           - { name: containers, stages: install containers cleanup }
     steps:
       - uses: actions/checkout@v4

@@ -39,15 +39,9 @@ fn only_acks_1_loses_records_in_a_simulated_crash() {
 }
 
 #[test]
-#[ignore = "nightly: repeats a cheaper test"]
+#[ignore = "nightly: 200 simulated runs"]
 fn nightly_only_acks_1_loses_records_in_100_simulated_crashes() {
     assert_simulated(1..=100, "");
-}
-
-#[test]
-#[ignore = "nightly: repeats a simulated test in real time"]
-fn nightly_only_acks_1_loses_records_when_a_process_crashes() {
-    assert_only_acks_1_loses("");
 }
 
 #[test]

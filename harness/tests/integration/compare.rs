@@ -4,6 +4,7 @@
 use serde_json::{Value, json};
 
 use crate::binary::{assert_exit_code, stdout_json};
+use crate::prerequisites::require_java;
 use crate::sandbox::Sandbox;
 
 const SIMULATED: &str = "--simulate --seed 5 --rate 100 --partitions 2";
@@ -88,9 +89,15 @@ fn the_page_has_a_chart_and_a_timeline_for_each_run_with_faults() {
 }
 
 #[test]
-#[ignore = "nightly: takes two minutes"]
-fn nightly_a_plain_comparison_separates_the_settings_on_the_built_in_broker() {
-    assert_separates_the_settings(&compare(""));
+#[ignore = "requires Java and Maven"]
+fn job_on_kafka_a_comparison_shows_that_only_acks_1_loses_records() {
+    require_java();
+    let result = compare(
+        "--system kafka --acks 1,all --min-insync 2 --incident isolated-leader --rate 100 --partitions 2 --seed 1",
+    );
+    let lost = |index: usize| result["results"][index]["lost"].as_u64();
+    assert!(lost(0) > Some(0), "{result:#}");
+    assert_eq!(lost(1), Some(0), "{result:#}");
 }
 
 #[test]

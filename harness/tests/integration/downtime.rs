@@ -34,7 +34,7 @@ fn a_rolling_restart_is_brief_with_many_partitions() {
 }
 
 #[test]
-#[ignore = "nightly: repeats a cheaper test"]
+#[ignore = "nightly: simulates 200 partitions"]
 fn nightly_downtime_does_not_depend_on_the_number_of_partitions() {
     for incident in ["rolling-restart", "broker-crash"] {
         let [few, many] = [4, 200]

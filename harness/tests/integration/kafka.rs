@@ -3,8 +3,9 @@
 use std::path::Path;
 use std::process::{Command, Output};
 
-use crate::binary::{PLIMSOLL, stderr};
+use crate::binary::{PLIMSOLL, assert_exit_code, stderr, stdout_json};
 use crate::prerequisites::require_java;
+use crate::sandbox::Sandbox;
 
 fn test_kafka(args: &[&str], out: &Path) -> Output {
     require_java();
@@ -55,6 +56,23 @@ fn acknowledged_records_survive_a_leader_kill() {
     assert!(!test.contains("assumed"), "{test}");
     let log = out.path().join("latest/nodes/n2/broker.log");
     assert!(std::fs::read_to_string(log).unwrap().contains("Kafka"));
+}
+
+#[test]
+#[ignore = "requires Java and Maven"]
+fn job_on_kafka_a_soak_repeats_an_incident_and_writes_its_summary() {
+    require_java();
+    let sandbox = Sandbox::new();
+    let output = sandbox.run(
+        "soak --system kafka --scenario broker-crash --acks all --min-insync 2 --rate 100 --partitions 2 \
+         --runs 2 --jobs 1 --seed 1 --format json",
+    );
+    assert_exit_code(&output, 0);
+    let summary = stdout_json(&output);
+    assert_eq!(summary["result"], "passed", "{summary:#}");
+    assert_eq!(summary["runs"], 2, "{summary:#}");
+    let page = std::fs::read_to_string(sandbox.results().join("latest/summary.md")).unwrap();
+    assert!(page.contains("Apache Kafka"), "{page}");
 }
 
 #[test]

@@ -2,7 +2,8 @@
 //!
 //! The default tests need only Linux with user namespaces. A test that is slow or needs other
 //! software is `#[ignore]`d with the reason, and fails if it is run without its prerequisites.
-//! `.ci/run` runs the ignored tests too, except those whose name starts with `nightly_`.
+//! `.ci/run` runs the ignored tests too, except those whose name starts with `nightly_`. Those whose
+//! name starts with `job_on_kafka_` run a job of the README on Apache Kafka, one at a time.
 
 #![expect(clippy::unwrap_used, reason = "tests fail by panicking")]
 

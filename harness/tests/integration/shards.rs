@@ -98,7 +98,7 @@ fn lines(soak: &Path) -> Vec<(u64, u64, String, u64)> {
 
 #[test]
 #[ignore = "slow: many simulated runs"]
-fn nightly_soak_shards_execute_each_run_and_canary_once() {
+fn soak_shards_execute_each_run_and_canary_once() {
     let dir = tempfile::tempdir().unwrap();
     let suite = "[soak]\ncanary-every=3\nsimulate=true\ntime-limit='3s'\n[[soak.run]]\nname='a'\n[[soak.run]]\nname='b'\n\
                  acks='1'\n[[soak.canary]]\nbug='ignores-deposition'\n\
@@ -123,7 +123,7 @@ fn nightly_soak_shards_execute_each_run_and_canary_once() {
 
 #[test]
 #[ignore = "slow: many simulated runs"]
-fn nightly_merged_compare_shards_match_an_unsharded_comparison_after_resume() {
+fn merged_compare_shards_match_an_unsharded_comparison_after_resume() {
     let dir = tempfile::tempdir().unwrap();
     let line = "compare --simulate --acks 1 --acks all --fault-target leader --time-limit 5 \
                 --fault-interval 2 --runs 3 --jobs 1";

@@ -268,7 +268,7 @@ fn incomplete_scenario_is_unknown() {
 
 #[test]
 #[ignore = "slow: many simulated runs"]
-fn nightly_every_known_bug_is_found_by_its_documented_search() {
+fn every_known_bug_is_found_by_its_documented_search() {
     let dir = tempfile::tempdir().unwrap();
     let bugs = stdout_json(&plimsoll(dir.path(), "list bugs --format json"));
     let mut found = 0;
@@ -438,7 +438,7 @@ fn nightly_shrink_reduces_the_faults_and_preserves_the_violation() {
 
 #[test]
 #[ignore = "slow: many simulated runs"]
-fn nightly_a_search_with_random_faults_reports_no_false_positives() {
+fn a_search_with_random_faults_reports_no_false_positives() {
     let dir = tempfile::tempdir().unwrap();
     let line = "soak --simulate --faults process,network --time-limit 10 --runs 20 --seed 1000";
     let output = plimsoll(dir.path(), line);

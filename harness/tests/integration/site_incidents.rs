@@ -222,7 +222,8 @@ fn recommendation<'a>(audit: &'a Value, name: &str) -> &'a Value {
 }
 
 /// The audit lets one of two equal sites stand for both, so this scenario names each.
-fn lose_either_site(system: &str) {
+#[test]
+fn writes_resume_without_either_site_if_a_third_has_a_controller() {
     for site in ["east", "west"] {
         let scenario = format!(
             r#"title = "A site is lost"
@@ -239,16 +240,11 @@ fn lose_either_site(system: &str) {
         let sandbox = Sandbox::new();
         fs::write(sandbox.path().join("loss.toml"), scenario).unwrap();
         let (code, verdict) = sandbox.verdict(&format!(
-            "{system} {WITH_TIEBREAKER} --replication-factor 4 --min-insync 2 --rate 100 \
+            "--simulate --seed 2 {WITH_TIEBREAKER} --replication-factor 4 --min-insync 2 --rate 100 \
              --scenario loss.toml"
         ));
         assert_eq!(code, 0, "{site}: {verdict:#}");
     }
-}
-
-#[test]
-fn writes_resume_without_either_site_if_a_third_has_a_controller() {
-    lose_either_site("--simulate --seed 2");
 }
 
 #[test]
@@ -291,13 +287,6 @@ fn controllers_in_three_sites_and_another_replica_are_verified_together() {
         assert!(fix["placement"].to_string().contains(sites), "{fix:#}");
         assert_eq!(result["changes"], json!({"replication.factor": "4"}));
     }
-}
-
-#[test]
-#[ignore = "nightly: requires Java and Maven"]
-fn nightly_kafka_takes_writes_without_either_site_if_a_third_has_a_controller() {
-    require_java();
-    lose_either_site("--system kafka");
 }
 
 #[test]

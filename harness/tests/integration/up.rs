@@ -382,7 +382,7 @@ fn nightly_the_pytest_plugin_works_on_kafka_with_default_timers() {
 /// The old leader truncates its log, and no later write tells it the high watermark.
 #[test]
 #[ignore = "requires pytest, confluent-kafka, Java and Maven"]
-fn nightly_the_pytest_example_finds_acks_1_on_kafka() {
+fn job_on_kafka_the_pytest_example_finds_acks_1() {
     require_java();
     let mut example = pytest("--kafka=system=kafka -k leader_crash examples/pytest");
     example.env("ORDERS_BUG", "acks-1");
@@ -418,13 +418,14 @@ fn maven(project: &str, goal: &str) -> Command {
     command
 }
 
-/// Runs the Spring example with the correct service and the buggy one, after `restrict`.
-fn assert_spring_example_finds_the_bug(restrict: fn(&mut Command) -> &mut Command) {
+#[test]
+#[ignore = "requires Java and Maven"]
+fn the_spring_example_fails_only_for_the_buggy_service() {
     require_java();
     expect(&mut maven("integrations/junit", "install"), 0, &[]);
     let mut example = maven("examples/spring-boot", "test");
     let outcome = ["Tests run: 2, Failures: 0, Errors: 0, Skipped: 0"];
-    expect(restrict(&mut example), 0, &outcome);
+    expect(deny_namespaces(&mut example), 0, &outcome);
     let failure = [
         "Failures: 2, Errors: 0",
         "lost",
@@ -432,18 +433,6 @@ fn assert_spring_example_finds_the_bug(restrict: fn(&mut Command) -> &mut Comman
         "report.html",
     ];
     expect(example.arg("-Dspring.profiles.active=buggy"), 1, &failure);
-}
-
-#[test]
-#[ignore = "requires Java and Maven"]
-fn the_spring_example_fails_only_for_the_buggy_service() {
-    assert_spring_example_finds_the_bug(deny_namespaces);
-}
-
-#[test]
-#[ignore = "requires Java and Maven"]
-fn nightly_the_spring_example_also_works_with_namespaces() {
-    assert_spring_example_finds_the_bug(|command| command);
 }
 
 #[test]

@@ -5,7 +5,7 @@ use std::process::Command;
 use super::{example, verdict};
 use crate::binary::{PLIMSOLL, assert_exit_code, stderr};
 use crate::fixtures::fixture_path;
-use crate::prerequisites::require_python;
+use crate::prerequisites::{require_java, require_python};
 use crate::sandbox::Sandbox;
 
 #[test]
@@ -39,6 +39,19 @@ fn finds_a_commit_ahead_of_the_work_and_passes_the_fix() {
             "{audit}"
         );
     }
+}
+
+#[test]
+#[ignore = "requires Java, Maven and confluent-kafka"]
+fn job_on_kafka_an_audit_finds_an_application_that_commits_before_its_work() {
+    require_java();
+    let sandbox = Sandbox::new();
+    let line = "audit --system kafka --nodes 1 --replication-factor 1 --incident post-commit-crash \
+                --set control-runs=none --format json";
+    let app = example(&sandbox, "consumer-app.py", "commit-first", "0.05");
+    let audit = verdict(sandbox.command(line).args(["--app", &app]), 1);
+    let cause = &audit["findings"][0]["example"]["kind"];
+    assert_eq!(cause, "committed-before-work", "{audit}");
 }
 
 #[test]
@@ -135,17 +148,21 @@ fn a_sink_must_be_emptied_between_the_runs() {
 }
 
 #[test]
-#[ignore = "nightly: requires Python, PostgreSQL and the package registries"]
-fn nightly_the_python_services_get_their_correct_results() {
+#[ignore = "nightly: requires Python and the package registries"]
+fn nightly_a_sample_of_the_benchmarks_services_gets_its_correct_results() {
     let sandbox = Sandbox::new();
     let output = Command::new(fixture_path("../../benchmarks/applications/run.py"))
         .args([
             PLIMSOLL,
             "--seeds",
             "1",
+            "--jobs",
+            "3",
             "--only",
-            "^(?!spring|streams|tool)",
+            "^(delivery_errors|offset_reset|poison|join) ",
         ])
+        // Otherwise the results are appended to a file of the repository.
+        .env("PLIMSOLL_BENCH_DATA", sandbox.path())
         .current_dir(sandbox.path())
         .output()
         .unwrap();

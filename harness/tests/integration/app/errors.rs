@@ -116,7 +116,7 @@ fn conflicting_options_are_refused() {
 
 #[test]
 #[ignore = "requires confluent-kafka"]
-fn nightly_output_without_ids_is_reported() {
+fn output_without_ids_is_reported() {
     let sandbox = Sandbox::new();
     let app = example(&sandbox, "consumer-app.py", "commit-last", "0");
     assert_error(

@@ -72,7 +72,7 @@ fn survives_killed_leaders(client: &str) {
 
 #[test]
 #[ignore = "requires Java and Maven"]
-fn nightly_java_client_survives_killed_leaders() {
+fn java_client_survives_killed_leaders() {
     require_java();
     survives_killed_leaders("java");
 }

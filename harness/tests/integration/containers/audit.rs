@@ -8,7 +8,21 @@ use crate::binary::{assert_exit_code, plimsoll, stdout_json};
 use crate::site_incidents::{assert_destroyed, assert_only_one_side_writes};
 
 const AUDIT: &str = "audit --system compose:compose.yml --replication-factor 3 --format json \
-                     --set default-timers=false                      --incident coordinator-loss,lagging-followers";
+                     --set default-timers=false --incident coordinator-loss,lagging-followers";
+
+#[test]
+#[ignore = "requires Docker, Java and Maven"]
+fn job_on_kafka_an_audit_of_a_compose_file_finds_a_loss_and_its_fix() {
+    let fixture = Fixture::kafka("orders-cluster.yml", "4.4.0");
+    let before = fixture.inventory();
+    let options = "--replication-factor 3 --min-insync 2 --acks 1 --incident isolated-leader";
+    let audit = audit_once(&fixture, options, 1);
+    let isolation = incident(&audit, "isolated-leader");
+    assert_eq!(isolation["failures"][0]["kind"], "loss", "{audit:#}");
+    let fix = &isolation["recommendation"]["changes"];
+    assert_eq!(fix, &json!({ "acks": "all" }), "{audit:#}");
+    assert_eq!(fixture.inventory(), before);
+}
 
 #[test]
 #[ignore = "nightly: requires Docker, FUSE, Java, Maven and confluent-kafka"]

@@ -56,12 +56,12 @@ impl Fixture {
     pub fn kafka(file: &str, version: &str) -> Fixture {
         require_java();
         let fixture = Fixture::new(file);
-        // A short run downloads the jars.
+        let kafka = plimsoll_systems::Kafka::find(None, version).unwrap();
         fixture.shell(&format!(
-            r#"'{PLIMSOLL}' test --system kafka:{version} --nodes 1 --replication-factor 1 --faults none --time-limit 3
-            bash '{}' "${{XDG_CACHE_HOME:-$HOME/.cache}}/plimsoll/kafka-{version}/libs" $NAME
+            r#"bash '{}' '{}' $NAME
             sed -i "s/image: kafka-local/image: $NAME/" compose.yml"#,
-            real_world("build-kafka-image").display()
+            real_world("build-kafka-image").display(),
+            kafka.libs.display()
         ));
         fixture
     }

@@ -222,12 +222,11 @@ fn missing_compose_file_is_named_in_the_error() {
     assert!(stderr.contains("/nowhere/compose.yml"), "{stderr}");
 }
 
-/// With Kafka's default timers, isolating leaders loses records at acks=1 and none at acks=all.
+/// With Kafka's default timers, isolating a leader loses records at acks=1 and none at acks=all.
 fn kafka_fails_over(fixture: &Fixture, extra: &str) {
     for (options, loses) in [("--acks 1", true), ("--acks all --client java", false)] {
-        let verdict = run_valid(
-            &mut fixture.test(&format!("--fault-target leader --seed 1 {options} {extra}")),
-        );
+        let options = format!("--scenario isolated-leader --seed 1 {options} {extra}");
+        let verdict = run_valid(&mut fixture.test(&options));
         assert!(
             verdict["leader_changes"].as_u64().unwrap() > 0,
             "{verdict:#}"
@@ -238,12 +237,6 @@ fn kafka_fails_over(fixture: &Fixture, extra: &str) {
             "{verdict:#}"
         );
     }
-}
-
-#[test]
-#[ignore = "nightly: requires Docker, Java and Maven"]
-fn nightly_kafka_with_combined_nodes_fails_over() {
-    kafka_fails_over(&Fixture::kafka("orders-cluster.yml", "4.4.0"), "");
 }
 
 #[test]

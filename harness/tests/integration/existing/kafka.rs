@@ -99,9 +99,10 @@ fn acknowledged_values(run: &Run) -> BTreeSet<i64> {
         .collect()
 }
 
-fn rolling_restart_is_valid(kafka: &Kafka, name: &str, options: &str) {
-    let mut run = kafka.watch(name, options);
-    for node in 1..=3 {
+/// Restarts each of `nodes` during a watch of a cluster that has the topic `orders`.
+fn rolling_restart_is_valid(kafka: &Kafka, nodes: &[u32]) {
+    let mut run = kafka.watch("restart", "");
+    for node in nodes {
         kafka.control(&format!("stop {node}"));
         run.wait_for_isr(3, 2);
         kafka.control(&format!("up {node}"));
@@ -112,7 +113,10 @@ fn rolling_restart_is_valid(kafka: &Kafka, name: &str, options: &str) {
     let verdict = run.finish(0);
     assert_eq!(verdict["other_topics"]["hidden"]["names"][0], "orders");
     let changes = changes(&verdict);
-    for change in (1..=3).flat_map(|n| [format!("n{n} left-isr"), format!("n{n} joined")]) {
+    for change in nodes
+        .iter()
+        .flat_map(|n| [format!("n{n} left-isr"), format!("n{n} joined")])
+    {
         assert!(changes.contains(&change), "{change}: {}", run.stderr());
     }
     println!("{}", run.stderr());
@@ -153,6 +157,15 @@ fn unclean_election_loses_what_kcat_misses(kafka: &Kafka) {
 }
 
 #[test]
+#[ignore = "requires Java and Maven"]
+fn job_on_kafka_a_watch_follows_the_restart_of_a_broker() {
+    require_java();
+    let kafka = Kafka::start();
+    kafka.control("admin create orders 2 3");
+    rolling_restart_is_valid(&kafka, &[1]);
+}
+
+#[test]
 #[ignore = "requires Java, Maven and kcat"]
 fn nightly_a_rolling_restart_is_valid_and_an_unclean_election_is_not() {
     require_java();
@@ -163,7 +176,7 @@ fn nightly_a_rolling_restart_is_valid_and_an_unclean_election_is_not() {
     let before = kafka.control("admin snapshot");
     assert!(before.contains("end orders-0"));
 
-    rolling_restart_is_valid(&kafka, "raw", "");
+    rolling_restart_is_valid(&kafka, &[1, 2, 3]);
     assert!(
         before == kafka.control("admin snapshot"),
         "the cluster changed"

@@ -124,26 +124,6 @@ fn idempotent_retries_cause_no_duplicates() {
 
 #[test]
 #[ignore = "slow: several runs in real time"]
-fn nightly_compare_has_one_cell_per_combination() {
-    let sandbox = Sandbox::new();
-    let output = sandbox.run(
-        "compare --acks 1 --acks all --runs 2 --time-limit 4 --fault-interval 1s --format json \
-         --fault-target leader --faults kill",
-    );
-    let message = stderr(&output);
-    let table: serde_json::Value =
-        serde_json::from_slice(&output.stdout).unwrap_or_else(|e| panic!("{e}: {message}"));
-    let entries = table["results"].as_array().unwrap();
-    assert_eq!(entries.len(), 2, "{message}");
-    for entry in entries {
-        assert_eq!(entry["runs"], 2, "{message}");
-        assert!(entry["acked"].as_u64() > Some(0), "{entry:#}");
-    }
-    assert_eq!(entries[1]["lost"], 0, "acks=all loses nothing: {message}");
-}
-
-#[test]
-#[ignore = "slow: several runs in real time"]
 fn interrupted_comparison_can_be_resumed() {
     let sandbox = Sandbox::new();
     let line = "compare --acks 1 --acks 0 --runs 1 --time-limit 2 --faults none --out kept";

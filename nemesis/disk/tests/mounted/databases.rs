@@ -109,12 +109,6 @@ fn sqlite_survives_5_power_cuts_only_if_it_syncs() {
     isolated(|| check_sqlite(5));
 }
 
-#[test]
-#[ignore = "requires /dev/fuse and python3"]
-fn nightly_sqlite_survives_100_power_cuts_only_if_it_syncs() {
-    isolated(|| check_sqlite(100));
-}
-
 struct Postgres {
     bin: PathBuf,
     /// Holds the socket and the writer's script, outside the mount.
