@@ -1,3 +1,5 @@
+import time
+
 from orders import OrderService
 
 
@@ -7,9 +9,10 @@ def test_orders_survive_a_leader_crash(kafka):
     service.place("tea")
     service.flush()
     stall = kafka.pause("followers")
-    for order in ["milk", "sugar"]:  # A pending fetch can still replicate the first.
-        service.place(order)
-        service.flush(timeout=1)
+    service.place("milk")
+    time.sleep(0.6)  # A pending fetch can still replicate the milk, but expires before the sugar.
+    service.place("sugar")
+    service.flush(timeout=1)
     with kafka.kill(leader):
         stall.heal()
         kafka.wait_for_failover(leader)
