@@ -15,6 +15,7 @@ pub(crate) enum Failure {
 impl Failure {
     pub(crate) const KILL: Self = Self::Of(FaultKind::Kill);
     pub(crate) const PAUSE: Self = Self::Of(FaultKind::Pause);
+    pub(crate) const POWER: Self = Self::Of(FaultKind::Power);
 
     pub(crate) fn kind(self) -> FaultKind {
         match self {

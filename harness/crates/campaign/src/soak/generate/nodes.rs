@@ -1,6 +1,6 @@
 //! The templates of steps in which nodes fail. `A` is the leader when the part begins.
 
-use plimsoll_nemesis::faults::{FaultKind, Operation, OperationKind, TargetSelector};
+use plimsoll_nemesis::faults::{Operation, OperationKind, TargetSelector};
 use plimsoll_nemesis::schedule::script::Action;
 use plimsoll_nemesis::schedule::script::Condition::{
     CatchingUp, InIsr, IsrFull, IsrShrinks, Leader, LeaderChanges, NotLeader, OperationsDone,
@@ -11,15 +11,25 @@ use plimsoll_nemesis::schedule::script::Span::{Millis, PercentOfSession};
 use super::builder::{Builder, Injected};
 use super::failure::{A, Failure, Target};
 
-/// Takes a follower out of the ISR. It keeps its vote if the controllers need it.
-fn fall_behind(b: &mut Builder<'_>, follower: Target) -> Injected {
-    let fault = if b.can_lag() && (!b.has_quorum(1) || b.chance(0.3)) {
-        b.inject(Failure::Lag, follower)
+/// Chooses how a follower leaves the ISR. It keeps its vote if the controllers need it.
+fn absence_kind(b: &mut Builder<'_>) -> Failure {
+    if b.can_lag() && (!b.has_quorum(1) || b.chance(0.3)) {
+        Failure::Lag
     } else {
-        b.fail(follower)
-    };
+        b.ordinary_kind()
+    }
+}
+
+fn leave_isr(b: &mut Builder<'_>, kind: Failure, follower: Target) -> Injected {
+    let fault = b.inject(kind, follower);
     b.react(OutOfIsr(follower.role()));
     fault
+}
+
+/// Takes a follower out of the ISR with a random fault.
+fn fall_behind(b: &mut Builder<'_>, follower: Target) -> Injected {
+    let kind = absence_kind(b);
+    leave_isr(b, kind, follower)
 }
 
 /// Leaders fail in quick succession, each before it has replicated its log or repaired the others'.
@@ -92,10 +102,18 @@ pub(crate) fn catch_up(b: &mut Builder<'_>) {
 }
 
 /// The followers leave the ISR one after the other, and then the leader fails.
+///
+/// If the leader loses power, no follower is killed. A system may lose records once several replicas have
+/// crashed, but it should survive one crash (KIP-966). [`outage_in_turn`] has the several crashes.
 pub(crate) fn last_replica(b: &mut Builder<'_>) {
     b.label("last-replica");
+    let loses_power = b.stage.kinds.own.contains(&Failure::POWER);
     for follower in b.followers() {
-        fall_behind(b, follower);
+        let kind = match absence_kind(b) {
+            Failure::KILL if loses_power => Failure::PAUSE,
+            kind => kind,
+        };
+        leave_isr(b, kind, follower);
         b.await_writes(30);
     }
     let kind = b.own_kind();
@@ -108,7 +126,7 @@ pub(crate) fn last_replica(b: &mut Builder<'_>) {
 
 fn crash_kind(b: &mut Builder<'_>) -> Failure {
     let own = b.own_kind();
-    if own == Failure::Of(FaultKind::Power) {
+    if own == Failure::POWER {
         own
     } else if b.state.is_refused(Failure::KILL.need()) {
         Failure::PAUSE

@@ -173,6 +173,25 @@ fn a_broker_is_not_asked_to_shut_down_while_a_link_is_impaired() {
 }
 
 #[test]
+fn followers_are_killed_before_the_last_replica_fails_unless_it_loses_power() {
+    let kills_a_follower = |own: Failure| {
+        let (state, mut rng) = (SearchState::default(), ChaCha8Rng::seed_from_u64(1));
+        let mut subject = Subject::new(&"system=kafka".parse().unwrap()).unwrap();
+        let kinds = Kinds {
+            own: vec![own],
+            ordinary: vec![Failure::KILL],
+        };
+        let stage = subject.stage(&Overrides::default(), kinds).unwrap();
+        (0..20).any(|_| {
+            let part = Builder::new(&stage, &state, &mut rng).build(nodes::last_replica, false);
+            part.needs.iter().any(|need| need == "kill")
+        })
+    };
+    assert!(kills_a_follower(Failure::PAUSE));
+    assert!(!kills_a_follower(Failure::POWER));
+}
+
+#[test]
 fn settings_of_the_user_and_of_a_compose_file_are_not_varied() {
     for (given, fixed) in [
         (
