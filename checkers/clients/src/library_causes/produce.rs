@@ -197,14 +197,14 @@ impl<'a> Records<'a> {
         );
         let is_in_overtaken_epoch =
             |attempt: &Attempt<'a>| is_first_overtaken(&self.batches_beside(attempt.request));
-        let overtaker = attempts().find_map(|attempt| {
-            let batches = self.batches_beside(attempt.request);
-            overtaker(attempt.request, &batches).map(|batch| batch.position)
-        });
         let inference = match self.client_bug(violation, is_loss) {
-            Some(kind @ CauseKind::NeverAcknowledged) if is_loss && overtaker.is_some() => {
+            Some(kind @ CauseKind::NeverAcknowledged) if is_loss => {
+                let overtaker = attempts().find_map(|attempt| {
+                    let batches = self.batches_beside(attempt.request);
+                    overtaker(attempt.request, &batches).map(|batch| batch.position)
+                });
                 let inference = Inference {
-                    evidence: Some(IMPLICIT_ACK),
+                    evidence: overtaker.map(|_| IMPLICIT_ACK),
                     ..Inference::in_client(kind)
                 };
                 return inference.citing(positions.chain(overtaker));

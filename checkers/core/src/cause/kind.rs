@@ -39,7 +39,7 @@ pub enum CauseKind {
     MisreportedFailure,
     /// The producer sent so many batches past one that it had to retry that the broker no longer recognized the retry, and kept rejecting it as out of order.
     ForgottenBatch,
-    /// The first batch that the broker accepted from a new producer was not its first one, and the broker then rejected the retry of an earlier batch as out of order (KAFKA-15591).
+    /// A new producer's first batch failed, and the broker accepted a later one. The broker then rejected the retry of the first batch as out of order (KAFKA-15591).
     OvertakenFirstBatch,
 
     // What a client gave up after.
@@ -201,7 +201,7 @@ pub enum CauseKind {
     StaleSeek,
     /// The client moved to the result of a ListOffsets request, although a later seek, assignment or fetch had already set its position.
     StaleLookup,
-    /// The member jumped after a ListOffsets request had failed, with which its library was carrying out a seek.
+    /// The member asked for a seek, and the ListOffsets request for it failed. The library did not repeat the request, and moved to another offset.
     FailedLookup,
     /// A poll reported that the partition had no offset, although the member had a position. The member then moved to the beginning.
     StaleNoOffset,

@@ -84,7 +84,7 @@ error_codes! {
     TOPIC_AUTHORIZATION_FAILED = 29 [BeforeCoordinatorWrite],
     GROUP_AUTHORIZATION_FAILED = 30 [BeforeCoordinatorWrite],
     CLUSTER_AUTHORIZATION_FAILED = 31,
-    INVALID_TIMESTAMP = 32,
+    INVALID_TIMESTAMP = 32 [BadBatch],
     UNSUPPORTED_SASL_MECHANISM = 33,
     ILLEGAL_SASL_STATE = 34,
     UNSUPPORTED_VERSION = 35,
@@ -128,7 +128,7 @@ error_codes! {
     TOPIC_DELETION_DISABLED = 73,
     FENCED_LEADER_EPOCH = 74 [Retriable],
     UNKNOWN_LEADER_EPOCH = 75 [Retriable],
-    UNSUPPORTED_COMPRESSION_TYPE = 76,
+    UNSUPPORTED_COMPRESSION_TYPE = 76 [BadBatch],
     STALE_BROKER_EPOCH = 77,
     OFFSET_NOT_AVAILABLE = 78 [Retriable],
     MEMBER_ID_REQUIRED = 79,
@@ -139,7 +139,7 @@ error_codes! {
     ELECTION_NOT_NEEDED = 84 [Retriable],
     NO_REASSIGNMENT_IN_PROGRESS = 85,
     GROUP_SUBSCRIBED_TO_TOPIC = 86,
-    INVALID_RECORD = 87,
+    INVALID_RECORD = 87 [BadBatch],
     UNSTABLE_OFFSET_COMMIT = 88 [Retriable],
     THROTTLING_QUOTA_EXCEEDED = 89 [Retriable],
     PRODUCER_FENCED = 90 [BeforeCoordinatorWrite],
@@ -256,7 +256,7 @@ mod tests {
     #[test]
     fn only_listed_codes_are_definite_failures() {
         for code in -1..=140 {
-            let certain = [2, 10, 18, 19, 21, 45, 47].contains(&code);
+            let certain = [2, 10, 18, 19, 21, 32, 45, 47, 76, 87].contains(&code);
             let all = produce_outcome(code, -1);
             assert_eq!(all == Outcome::Fail, certain, "acks=all, code {code}");
             let one = produce_outcome(code, 1);

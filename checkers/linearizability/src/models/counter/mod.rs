@@ -45,12 +45,9 @@ pub(super) fn check(
     let counter = parse::read(history, initial)?;
     bounds::check(history, &counter, &mut verdict);
     verdict.refutable_reads = counter.reads.len() as u64;
-    let mut exact = true;
     if verdict.findings.is_empty() {
-        let mut steps = options.budget.steps;
-        exact = check_order(history, &counter, options, &mut steps, &mut verdict);
+        check_order(history, &counter, options, &mut verdict);
     }
-    verdict.details.insert("exact", Json::from(exact));
     verdict.level = match verdict.valid() {
         Validity::Valid if verdict.refutable_reads > 0 => Level::Linearizable,
         _ => Level::Unknown,
@@ -58,16 +55,16 @@ pub(super) fn check(
     Ok(verdict)
 }
 
-/// Searches for a linearization and returns whether the result is exact.
+/// Searches for a linearization. Without one, it adds a finding, or the reason why it has none.
 fn check_order(
     history: &History,
     counter: &Counter,
     options: &ModelOptions,
-    steps: &mut u64,
     verdict: &mut ModelVerdict,
-) -> bool {
-    let at = match order::find(counter, NEVER, steps, options.budget.bytes) {
-        SearchOutcome::Linearizable => return true,
+) {
+    let mut steps = options.budget.steps;
+    let at = match order::find(counter, NEVER, &mut steps, options.budget.bytes) {
+        SearchOutcome::Linearizable => return,
         SearchOutcome::None { end } => Some(end),
         SearchOutcome::OutOfBudget => None,
     };
@@ -81,11 +78,9 @@ fn check_order(
         violations.extend(pairs::contradiction(counter, until));
     }
     if let (Some(end), true) = (at, violations.is_empty()) {
-        match order::witness(counter, end, steps, options.budget.bytes) {
-            Some(violation) => violations.push(violation),
-            None => verdict.add_not_tested(
-                "a second search did not confirm a violation; either it ran out of budget, or this is a bug in the checker",
-            ),
+        match order::witness(counter, end, &mut steps, options.budget.bytes) {
+            Ok(violation) => violations.push(violation),
+            Err(reason) => verdict.add_not_tested(reason),
         }
     }
     for violation in violations {
@@ -106,7 +101,6 @@ fn check_order(
             .counts
             .insert("unchecked_read_count", sums.unchecked);
     }
-    at.is_some() || !verdict.findings.is_empty()
 }
 
 /// A finding whose ops are identified by their positions in the history.

@@ -48,14 +48,16 @@ pub(super) fn find(counter: &Counter, until: u32, steps: &mut u64, bytes: u64) -
     }
 }
 
-/// Returns a small set of reads up to `end` that has no linearization, or `None` if verification
-/// fails.
+/// Returns a small set of reads up to `end` that has no linearization.
+///
+/// # Errors
+/// The reason for an unknown verdict, if a second search does not confirm the violation.
 pub(super) fn witness(
     counter: &Counter,
     end: u32,
     steps: &mut u64,
     bytes: u64,
-) -> Option<CounterViolation> {
+) -> Result<CounterViolation, &'static str> {
     let reads = counter.reads.iter().filter(|read| read.ret <= end);
     let mut kept = Counter {
         initial: counter.initial,
@@ -82,7 +84,8 @@ pub(super) fn witness(
         .map(|read| read.value.to_string())
         .collect();
     let ops = kept.reads.iter().map(|read| read.ret);
-    general_search_refutes(&kept, end).then(|| CounterViolation {
+    confirm_violation(&kept, end)?;
+    Ok(CounterViolation {
         kind: Anomaly::NotLinearizable,
         ops: ops.collect(),
         at: end,
@@ -98,15 +101,19 @@ pub(super) fn witness(
     })
 }
 
-/// Cross-checks a witness with the general search. Returns false if that search runs out of budget.
-fn general_search_refutes(counter: &Counter, until: u32) -> bool {
+/// Cross-checks a witness with the general search.
+fn confirm_violation(counter: &Counter, until: u32) -> Result<(), &'static str> {
     let sums = CounterSpec::new(counter, until);
-
     let mut meter = Meter::new(VERIFICATION_STEPS, 1 << 28);
-    matches!(
-        search(&sums, &sums.spans, &mut meter),
-        SearchResult::Violation { .. }
-    )
+    match search(&sums, &sums.spans, &mut meter) {
+        SearchResult::Violation { .. } => Ok(()),
+        SearchResult::OutOfBudget => Err(
+            "a likely violation involves too many operations to be confirmed; test again with fewer clients or a shorter run",
+        ),
+        SearchResult::Linearizable(_) => Err(
+            "a second search refuted a violation; this is a bug in the checker, please report it",
+        ),
+    }
 }
 
 /// The amount that an op added, or the sum that it read.

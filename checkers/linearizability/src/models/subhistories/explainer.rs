@@ -113,7 +113,7 @@ impl<V: ValueSemantics> Explainer<'_, V> {
     pub fn unverified(&self, subhistory: &Subhistory) -> String {
         let key = subhistory.key.as_deref().unwrap_or("the register");
         format!(
-            "a second search did not confirm a violation on {key}; either it ran out of budget, or this is a bug in the checker"
+            "a second search did not confirm a violation on {key}; it probably ran out of budget, so test again with fewer clients or a shorter run"
         )
     }
 
