@@ -39,8 +39,14 @@ struct Fields(Table);
 impl Fields {
     /// Adds a key, unless its value is `None`, which TOML cannot represent.
     fn with(mut self, key: &str, value: impl Serialize) -> Self {
-        if let Ok(value) = Value::try_from(value) {
-            self.0.insert(key.to_owned(), value);
+        match Value::try_from(&value) {
+            Ok(value) => {
+                self.0.insert(key.to_owned(), value);
+            }
+            Err(error) => debug_assert!(
+                serde_json::to_value(&value).is_ok_and(|json| json.is_null()),
+                "{key} would be missing from the scenario: {error}"
+            ),
         }
         self
     }

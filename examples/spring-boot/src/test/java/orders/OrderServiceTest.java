@@ -3,7 +3,6 @@ package orders;
 import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
-import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.test.context.SpringBootTest;
@@ -23,14 +22,13 @@ class OrderServiceTest {
     }
 
     @Test
-    void ordersSurviveALeaderCrash(KafkaCluster kafka) {
+    void ordersSurviveALeaderCrash(KafkaCluster kafka) throws InterruptedException {
         service.place("tea").join();
         String leader = kafka.leader("orders", 0);
         var stall = kafka.pause("followers");
-        // A pending fetch can still replicate the first order.
-        for (String order : List.of("milk", "sugar")) {
-            service.place(order).completeOnTimeout(null, 1, SECONDS).join();
-        }
+        service.place("milk");
+        Thread.sleep(600); // A pending fetch can still replicate the milk, but expires before the sugar.
+        service.place("sugar").completeOnTimeout(null, 1, SECONDS).join();
         try (var crash = kafka.kill(leader)) {
             stall.close();
             kafka.waitForFailover(leader);
