@@ -6,18 +6,7 @@ use plimsoll_checkers::guarantees::Guarantees;
 use plimsoll_checkers::history::HistoryReader;
 use plimsoll_checkers::{check, evaluate};
 
-/// A small random number generator whose output does not depend on platform or library version.
-struct Rng(u64);
-
-impl Rng {
-    fn below(&mut self, limit: usize) -> usize {
-        self.0 = self
-            .0
-            .wrapping_mul(6_364_136_223_846_793_005)
-            .wrapping_add(1_442_695_040_888_963_407);
-        ((self.0 >> 33) % limit.max(1) as u64) as usize
-    }
-}
+use crate::rng::Rng;
 
 /// Boundary values that are likely to cause overflows.
 const NUMBERS: [&str; 8] = [
@@ -76,7 +65,7 @@ fn with_lines_moved(text: &[u8], rng: &mut Rng) -> Vec<u8> {
 #[test]
 fn mutated_histories_end_in_an_error_or_a_verdict() {
     let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/golden");
-    let mut rng = Rng(7);
+    let mut rng = Rng::new(7);
     let (mut verdicts, mut errors) = (0, 0);
     for entry in std::fs::read_dir(dir).unwrap() {
         let path = entry.unwrap().path();

@@ -6,17 +6,7 @@ use plimsoll_checkers::history::{History, Op, OpType, Process, Value};
 use plimsoll_checkers::models::{Level, Model, ModelOptions, ModelVerdict, check_model};
 use serde_json::{Value as Json, json};
 
-struct Rng(u64);
-
-impl Rng {
-    fn below(&mut self, bound: u64) -> u64 {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mut z = self.0;
-        z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        z = (z ^ (z >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        (z ^ (z >> 31)) % bound
-    }
-}
+use crate::rng::Rng;
 
 /// Builds one history event.
 fn line(process: u64, kind: OpType, f: &str, value: Json, key: Option<&str>) -> Op {
@@ -35,7 +25,7 @@ fn record<S>(
     mut state: S,
     step: impl Fn(&mut S, &mut Rng) -> Action,
 ) -> Vec<Op> {
-    let mut rng = Rng(seed);
+    let mut rng = Rng::new(seed);
     let mut lines: Vec<Op> = Vec::new();
     let mut open: Vec<Option<(usize, Option<Action>)>> = vec![None; 5];
     let mut names: Vec<u64> = (0..5).collect();
@@ -222,7 +212,7 @@ fn a_wrong_read_among_repeated_values_is_found() {
     // Without concurrency, any other value is a violation.
     let mut stored = Json::Null;
     let mut ops = Vec::new();
-    let mut rng = Rng(3);
+    let mut rng = Rng::new(3);
     for _ in 0..1_500 {
         let new = json!(rng.below(4));
         let (f, value) = match rng.below(2) {
@@ -261,13 +251,12 @@ fn finds_a_lost_update() {
 fn finds_missing_reordered_and_phantom_appends() {
     let ops = keys(1_500);
     assert_valid(&ops, Model::Kv);
-    let mut tried = 0;
-    for at in ok_positions(&ops, "get").into_iter().step_by(41) {
+    let mut long_reads = ok_positions(&ops, "get");
+    long_reads.retain(|&at| text(&ops[at]).as_str().unwrap().matches('>').count() >= 8);
+    assert!(long_reads.len() >= 10, "{}", long_reads.len());
+    for &at in long_reads.iter().step_by(long_reads.len() / 10) {
         let seen = text(&ops[at]).as_str().unwrap().to_owned();
         let pieces: Vec<&str> = seen.split_inclusive('>').collect();
-        if pieces.len() < 8 {
-            continue;
-        }
         let lacking = [&pieces[..2], &pieces[3..]].concat().concat();
         let swapped = [&pieces[..2], &[pieces[3], pieces[2]], &pieces[4..]]
             .concat()
@@ -275,9 +264,7 @@ fn finds_missing_reordered_and_phantom_appends() {
         for wrong in [lacking, swapped, format!("{seen}<0>"), pieces[..3].concat()] {
             assert_detected(&ops, at, json!(wrong), Model::Kv);
         }
-        tried += 1;
     }
-    assert!(tried > 3, "{tried}");
 }
 
 #[test]

@@ -8,21 +8,10 @@ use plimsoll_checkers::models::{Model, ModelOptions, ModelVerdict, check_model};
 use plimsoll_checkers::{Anomaly, Validity};
 use serde_json::{Value as Json, json};
 
+use crate::rng::Rng;
+
 /// The number of ops in each history.
 const OPS: usize = 900;
-
-/// A linear congruential generator, so that the histories are reproducible.
-struct Rng(u64);
-
-impl Rng {
-    fn below(&mut self, bound: u64) -> u64 {
-        self.0 = self
-            .0
-            .wrapping_mul(6_364_136_223_846_793_005)
-            .wrapping_add(1_442_695_040_888_963_407);
-        (self.0 >> 33) % bound
-    }
-}
 
 /// A request and its response, unless the response was lost.
 struct Action {
@@ -51,7 +40,7 @@ fn line(process: u64, kind: OpType, f: &str, value: Json) -> Op {
 /// Simulates four concurrent processes. `step` applies each op at some point while it is in flight.
 /// A process gets a new number after a lost response.
 fn record(mut step: impl FnMut(&mut Rng) -> Action) -> Vec<Op> {
-    let mut rng = Rng(11);
+    let mut rng = Rng::new(11);
     let mut lines: Vec<Op> = Vec::new();
     let mut numbers = [0, 1, 2, 3_u64];
     let mut open: [Option<(usize, Option<Action>)>; 4] = [const { None }; 4];

@@ -8,6 +8,8 @@ use plimsoll_checkers::history::Observation;
 use plimsoll_checkers::history::request_log::{Api, Request, RequestLog, Response};
 use plimsoll_checkers::models::Model;
 use plimsoll_engine::usage::UsageError;
+use rand::rngs::Xoshiro256PlusPlus;
+use rand::{RngExt, SeedableRng};
 
 use super::file::run;
 use super::output::CheckOutput;
@@ -299,14 +301,6 @@ fn a_history_without_guarantees_is_checked_strictly() {
     );
 }
 
-/// Returns a reproducible pseudorandom number below `limit` (SplitMix64).
-fn random_below(state: &mut u64, limit: usize) -> usize {
-    *state = state.wrapping_add(0x9e37_79b9_7f4a_7c15);
-    let mixed = (*state ^ (*state >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-    let mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-    ((mixed ^ (mixed >> 31)) % limit.max(1) as u64) as usize
-}
-
 /// Set `PLIMSOLL_FUZZ_SECONDS` to run for that long instead of a fixed number of rounds.
 #[test]
 fn mutated_compressed_histories_do_not_panic() {
@@ -318,18 +312,16 @@ fn mutated_compressed_histories_do_not_panic() {
     let plain = std::fs::read(golden("lost-write-invalid")).expect("a golden history");
     let compressed =
         [1, 3, 19].map(|level| zstd::stream::encode_all(&plain[..], level).expect("compressed"));
-    let mut state = 5;
+    let mut rng = Xoshiro256PlusPlus::seed_from_u64(5);
     let mut read = 0_u64;
     let mut rounds = 0_u64;
     while seconds.map_or(rounds < 400, |seconds| start.elapsed().as_secs() < seconds) {
-        let mut bytes = compressed[random_below(&mut state, compressed.len())].clone();
-        for _ in 0..=random_below(&mut state, 3) {
-            let at = random_below(&mut state, bytes.len());
-            match random_below(&mut state, 4) {
+        let mut bytes = compressed[rng.random_range(0..compressed.len())].clone();
+        for _ in 0..=rng.random_range(0..3) {
+            let at = rng.random_range(0..bytes.len().max(1));
+            match rng.random_range(0..4) {
                 0 => bytes.truncate(at),
-                1 => bytes
-                    .splice(at..at, [random_below(&mut state, 256) as u8])
-                    .for_each(drop),
+                1 => bytes.splice(at..at, [rng.random()]).for_each(drop),
                 _ => bytes
                     .iter_mut()
                     .skip(at)

@@ -8,7 +8,7 @@ use plimsoll_checkers::history::{
 };
 use serde_json::{Value as Json, json};
 
-use super::model::Rng;
+use crate::rng::Rng;
 
 const PARTITIONS: usize = 3;
 const CLIENTS: usize = 8;
@@ -46,7 +46,7 @@ fn send(partition: usize, value: i64, offset: Option<usize>) -> Value {
 impl MeasuredRun {
     pub fn new(seed: u64) -> Self {
         Self {
-            rng: Rng(seed),
+            rng: Rng::new(seed),
             ops: Vec::new(),
             time: 0,
             logs: Default::default(),
@@ -62,7 +62,7 @@ impl MeasuredRun {
     pub fn run(mut self, steps: usize) -> History {
         for _ in 0..steps {
             // Several events can share a timestamp.
-            let longest = [1, 1_000_000, 3_000_000_000][self.rng.below(3)];
+            let longest = [1_u64, 1_000_000, 3_000_000_000][self.rng.below(3)];
             self.time += self.rng.below(longest) as u64;
             match self.rng.below(20) {
                 0 => self.fault(),

@@ -5,30 +5,10 @@ use plimsoll_checkers::history::{
     Header, History, Op, OpType, Process, ReadInfo, SendMop, TopicInfo, Value,
 };
 
+use crate::rng::Rng;
+
 pub const KEY: &str = "log-0";
 pub const NODES: usize = 3;
-
-/// A small random number generator whose output does not depend on platform or library version.
-pub struct Rng(pub u64);
-
-impl Rng {
-    pub fn next(&mut self) -> u64 {
-        self.0 = self
-            .0
-            .wrapping_mul(6_364_136_223_846_793_005)
-            .wrapping_add(1_442_695_040_888_963_407);
-        let mixed = (self.0 >> 33) ^ self.0;
-        mixed.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 20
-    }
-
-    pub fn below(&mut self, limit: usize) -> usize {
-        (self.next() % limit as u64) as usize
-    }
-
-    pub fn with_percent_chance(&mut self, percent: u64) -> bool {
-        self.next() % 100 < percent
-    }
-}
 
 #[derive(Clone, Default)]
 struct Replica {
@@ -76,7 +56,7 @@ impl Model {
             ..Replica::default()
         };
         Self {
-            rng: Rng(seed),
+            rng: Rng::new(seed),
             acks,
             bug,
             nodes: vec![node; NODES],

@@ -11,7 +11,8 @@ use plimsoll_checkers::history::{Header, History, Op, OpType, Process, Value};
 use plimsoll_checkers::stream::LogStream;
 use plimsoll_checkers::{Anomaly, Validity, check, evaluate};
 
-use super::model::{KEY, Model, Rng};
+use super::model::{KEY, Model};
+use crate::rng::Rng;
 
 /// The anomaly that a mutation introduced, and the operations that its finding must cite.
 struct ExpectedFinding {
@@ -299,7 +300,7 @@ fn every_mutation_is_reported_with_its_operations() {
         assert!(check(&history).findings.is_empty(), "seed {seed}");
         for (kind, (name, mutate)) in MUTATIONS.iter().enumerate() {
             for attempt in 0..4 {
-                let mut rng = Rng(seed * 1000 + attempt);
+                let mut rng = Rng::new(seed * 1000 + attempt);
                 let mut ops = history.ops().to_vec();
                 let Some(expected) = mutate(&mut ops, &mut rng) else {
                     continue;
@@ -341,7 +342,7 @@ fn a_loss_does_not_hide_a_mutation_from_the_streaming_checker() {
         let header = history.header().expect("a header");
         for (name, mutate) in MUTATIONS {
             let mut ops = history.ops().to_vec();
-            if mutate(&mut ops, &mut Rng(seed)).is_some() {
+            if mutate(&mut ops, &mut Rng::new(seed)).is_some() {
                 let case = format!("seed {seed}: {name}");
                 super::streams::compare_losses(&case, &renumbered(header, ops));
             }

@@ -5,7 +5,8 @@ use plimsoll_checkers::history::{History, Op, OpType, Process, Value};
 use plimsoll_checkers::models::{Model, ModelOptions, check_model};
 use serde_json::Value as Json;
 
-use super::{Rng, cases};
+use super::cases;
+use crate::rng::Rng;
 
 #[derive(Debug, Clone)]
 struct KvOp {
@@ -116,7 +117,7 @@ fn record(ops: &mut [KvOp]) -> History {
 
 #[test]
 fn random_kv_histories_match_the_oracle() {
-    let mut rng = Rng(5);
+    let mut rng = Rng::new(5);
     let mut counts = [0_u64; 2];
     for _ in 0..cases(5_000) {
         let mut ops = random(&mut rng);

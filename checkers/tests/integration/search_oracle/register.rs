@@ -5,8 +5,9 @@ use plimsoll_checkers::search::register::{
     sequential as zones_sequential, unique,
 };
 
+use super::cases;
 use super::oracle::{explains, first_violation, sequential};
-use super::{Rng, cases};
+use crate::rng::Rng;
 
 fn compare(ops: &[RegisterOp], initial: u32) -> bool {
     let mut meter = Meter::new(1 << 40, 1 << 40);
@@ -112,7 +113,7 @@ fn random_unique(rng: &mut Rng) -> Vec<RegisterOp> {
 
 #[test]
 fn the_polynomial_algorithm_agrees_with_the_search_on_random_histories() {
-    let mut rng = Rng(3);
+    let mut rng = Rng::new(3);
     let mut counts = [0_u64; 2];
     for _ in 0..cases(10_000) {
         let ops = random_unique(&mut rng);
@@ -129,12 +130,12 @@ fn the_polynomial_algorithm_agrees_with_the_search_on_random_histories() {
 
 #[test]
 fn sequential_consistency_of_unique_values_agrees_with_the_oracle() {
-    let mut rng = Rng(4);
+    let mut rng = Rng::new(4);
     let mut counts = [0_u64; 2];
     for _ in 0..cases(5_000) {
         let mut ops = random_unique(&mut rng);
         ops.truncate(8);
-        let process: Vec<u64> = ops.iter().map(|_| u64::from(rng.below(3))).collect();
+        let process: Vec<u64> = ops.iter().map(|_| rng.below(3)).collect();
         let found = zones_sequential(&ops, &process, 0).expect("values written once");
         assert_eq!(
             found,
@@ -246,7 +247,7 @@ fn long(rng: &mut Rng) -> Vec<RegisterOp> {
 
 #[test]
 fn beam_search_matches_exhaustive_search() {
-    let mut rng = Rng(2);
+    let mut rng = Rng::new(2);
     let cases = cases(1_000);
     let mut valid = 0;
     for _ in 0..cases {
@@ -299,7 +300,7 @@ pub fn random(rng: &mut Rng) -> Vec<RegisterOp> {
 
 #[test]
 fn random_histories_match_the_oracle() {
-    let mut rng = Rng(1);
+    let mut rng = Rng::new(1);
     let cases = cases(10_000);
     let mut valid = 0;
     for _ in 0..cases {

@@ -5,9 +5,10 @@ use plimsoll_checkers::search::sequential::{
     SearchResult, Sequential, Span, search, search_depth_first,
 };
 
+use super::cases;
 use super::oracle::{explains, first_violation};
 use super::register::random;
-use super::{Rng, cases};
+use crate::rng::Rng;
 
 struct Register(Vec<RegisterOp>);
 
@@ -36,7 +37,7 @@ impl Sequential for Register {
 
 #[test]
 fn general_search_matches_the_oracle() {
-    let mut rng = Rng(6);
+    let mut rng = Rng::new(6);
     let mut counts = [0_u64; 2];
     for _ in 0..cases(5_000) {
         let register = Register(random(&mut rng));

@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 use plimsoll_checkers::history::OpType;
 use serde_json::{Value as Json, json};
 
-use super::Rng;
 use super::recorder::{NODES, Recorder, Request};
+use crate::rng::Rng;
 
 const KEYS: usize = 4;
 

@@ -5,9 +5,9 @@ use plimsoll_checkers::key_value::{ReadLevel, StoreVerdict};
 use plimsoll_checkers::models::Level;
 use serde_json::{Value as Json, json};
 
-use super::Rng;
 use super::cluster::{Cluster, Load, Mode, run};
 use super::recorder::Recorder;
+use crate::rng::Rng;
 use crate::sample_size::cases;
 
 const LOAD: Load = Load {
@@ -20,7 +20,7 @@ const LOAD: Load = Load {
 fn check(mode: Mode, load: Load, guarantees: Json, seed: u64) -> StoreVerdict {
     let mut recorder = Recorder::new("cas-register", "small", guarantees);
     let mut cluster = Cluster::new(mode);
-    run(&mut cluster, load, &mut recorder, &mut Rng(seed));
+    run(&mut cluster, load, &mut recorder, &mut Rng::new(seed));
     recorder.check()
 }
 

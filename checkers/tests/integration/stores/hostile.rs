@@ -4,9 +4,9 @@ use plimsoll_checkers::key_value::{StoreOptions, check_store};
 use plimsoll_checkers::{Timeline, formats};
 use serde_json::{Value as Json, json};
 
-use super::Rng;
 use super::cluster::{Cluster, Load, Mode, run};
 use super::recorder::{Recorder, Request};
+use crate::rng::Rng;
 use crate::sample_size::cases;
 
 /// Collects the JSON pointer of every nested value.
@@ -74,7 +74,12 @@ fn registers(seed: u64) -> Vec<Json> {
         steps: 150,
     };
     let mode = [Mode::Log, Mode::AsyncPrimary, Mode::Siblings][seed as usize % 3];
-    run(&mut Cluster::new(mode), load, &mut recorder, &mut Rng(seed));
+    run(
+        &mut Cluster::new(mode),
+        load,
+        &mut recorder,
+        &mut Rng::new(seed),
+    );
     lines(&recorder)
 }
 
@@ -102,7 +107,7 @@ fn adds(model: &str) -> Vec<Json> {
 
 #[test]
 fn corrupted_fields_never_cause_a_panic() {
-    let mut rng = Rng(5);
+    let mut rng = Rng::new(5);
     let (mut checked, mut refused) = (0_u64, 0_u64);
     for case in 0..cases(500) {
         let mut lines = match case % 3 {

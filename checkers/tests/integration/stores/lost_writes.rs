@@ -10,9 +10,9 @@ use plimsoll_checkers::history::OpType;
 use plimsoll_checkers::key_value::StoreVerdict;
 use serde_json::{Value as Json, json};
 
-use super::Rng;
 use super::oracle::{NEVER, Order, Step, explains};
 use super::recorder::{Recorder, Request};
+use crate::rng::Rng;
 use crate::sample_size::cases;
 
 struct Write {
@@ -121,7 +121,7 @@ fn check(with_cas: bool, rng: &mut Rng) -> (StoreVerdict, bool) {
 #[test]
 fn lost_blind_writes_match_the_oracle() {
     let mut counts = [0_u64; 2];
-    let mut rng = Rng(1);
+    let mut rng = Rng::new(1);
     for case in 0..cases(4_000) {
         let (verdict, is_kept) = check(false, &mut rng);
         let lost = verdict.anomaly_counts.contains_key(&Anomaly::LostWrite);
@@ -134,7 +134,7 @@ fn lost_blind_writes_match_the_oracle() {
 #[test]
 fn lost_write_rule_has_no_false_positives_with_cas() {
     let (mut found, mut missed) = (0_u64, 0_u64);
-    let mut rng = Rng(2);
+    let mut rng = Rng::new(2);
     for case in 0..cases(4_000) {
         let (verdict, is_kept) = check(true, &mut rng);
         let lost = verdict.anomaly_counts.contains_key(&Anomaly::LostWrite);

@@ -7,9 +7,9 @@ use plimsoll_checkers::history::OpType;
 use plimsoll_checkers::key_value::{ReadConsistency, ReadLevel};
 use serde_json::{Value as Json, json};
 
-use super::Rng;
 use super::oracle::{Action, NEVER, Order, Step, explains};
 use super::recorder::{Recorder, Request};
+use crate::rng::Rng;
 use crate::sample_size::cases;
 
 const CLIENTS: usize = 3;
@@ -165,7 +165,7 @@ fn agrees(
     mut make: impl FnMut(usize, &mut Rng) -> (ReadConsistency, bool, bool),
     max_unknown_ratio: f64,
 ) {
-    let mut rng = Rng(3);
+    let mut rng = Rng::new(3);
     let mut summary = [[0_u64; 3]; 2];
     for case in 0..cases(4_000) {
         let count = 2 + rng.below(7);

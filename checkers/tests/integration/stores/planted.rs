@@ -8,9 +8,9 @@ use plimsoll_checkers::key_value::StoreVerdict;
 use plimsoll_checkers::{Anomaly, Validity};
 use serde_json::{Value as Json, json};
 
-use super::Rng;
 use super::cluster::{Cluster, Load, Mode, run};
 use super::recorder::{NODES, Recorder, Request};
+use crate::rng::Rng;
 
 /// An operation that overlaps no other on its key: (client, f, argument, result).
 type Action = (&'static str, &'static str, Json, Json);
@@ -73,7 +73,7 @@ fn plant(recorder: &mut Recorder, actions: &[Action], stored: [&[i64]; 3], rng: 
 fn run_checker(level: &str, actions: &[Action], stored: [&[i64]; 3], seed: u64) -> StoreVerdict {
     let guarantees = json!({"level": level, "keeps_acknowledged": true, "converges": true});
     let mut recorder = Recorder::new("cas-register", "small", guarantees);
-    let mut rng = Rng(seed);
+    let mut rng = Rng::new(seed);
     run(&mut Cluster::new(Mode::Log), LOAD, &mut recorder, &mut rng);
     plant(&mut recorder, actions, stored, &mut rng);
     recorder.check()
@@ -229,7 +229,7 @@ fn reordered_writes_on_a_node_violate_the_write_guarantees() {
     let check = |actions: &[Action]| {
         let mut recorder = Recorder::new("cas-register", "small", guarantees.clone());
         recorder.round(0, &[BTreeMap::new(), BTreeMap::new(), BTreeMap::new()]);
-        plant(&mut recorder, actions, [&[B]; 3], &mut Rng(1));
+        plant(&mut recorder, actions, [&[B]; 3], &mut Rng::new(1));
         recorder.check()
     };
     let same_client = [
@@ -268,7 +268,7 @@ fn last_write_wins_loses_writes_under_clock_skew() {
         let mut recorder = Recorder::new("cas-register", "last-write-wins", guarantees.clone());
         let mut cluster = Cluster::new(Mode::LastWriteWins);
         cluster.clock_offsets = [0, 0, 1_000];
-        run(&mut cluster, load, &mut recorder, &mut Rng(seed));
+        run(&mut cluster, load, &mut recorder, &mut Rng::new(seed));
         lost += u64::from(recorder.check().violations.contains(&Anomaly::LostWrite));
     }
     assert!(lost > 30, "{lost}");

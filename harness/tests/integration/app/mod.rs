@@ -8,7 +8,7 @@ use std::process::Command;
 
 use serde_json::Value;
 
-use crate::binary::{assert_exit_code, stdout_json};
+use crate::binary::{assert_exit_code, stderr, stdout_json};
 use crate::fixtures::fixture_path;
 use crate::prerequisites::{require_java, require_python};
 use crate::sandbox::Sandbox;
@@ -159,6 +159,44 @@ fn reads_several_topics_and_needs_no_output_only_for_retries_that_still_wait() {
             "{text}"
         );
     }
+}
+
+#[test]
+#[ignore = "nightly: requires confluent-kafka"]
+fn nightly_several_inputs_share_their_ids_only_if_the_application_joins_them() {
+    const FALLBACK: &str = "trying again with an id for each input";
+    let python = require_python("confluent_kafka");
+    let join = fixture_path("../../benchmarks/applications/services/python/join.py");
+    let merge = fixture_path("apps/retrying.py");
+    let options =
+        format!("{SMALL} --input orders,payments --app-instances 1 --faults none --time-limit 3");
+    let order_ids = [
+        "--record-template",
+        r#"{"order":{id}}"#,
+        "--output-id",
+        "json:/order",
+    ];
+    let run = |app: &str, ids: &[&str]| {
+        let output = test_app(&Sandbox::new(), app, &options).args(ids).output();
+        output.unwrap()
+    };
+
+    let joined = run(&format!("{python:?} -B {join:?} correct"), &order_ids);
+    assert_exit_code(&joined, 0);
+    assert!(!stderr(&joined).contains(FALLBACK), "{}", stderr(&joined));
+
+    let merged = run(&format!("{python:?} {merge:?} keep"), &[]);
+    assert_exit_code(&merged, 0);
+    assert!(stderr(&merged).contains(FALLBACK), "{}", stderr(&merged));
+
+    // An application that does not start is neither, and the user must see why.
+    let broken = run("sh -c 'echo no license >&2; exit 7'", &[]);
+    assert!(!broken.status.success());
+    assert!(
+        stderr(&broken).contains("no license"),
+        "{}",
+        stderr(&broken)
+    );
 }
 
 #[test]

@@ -5,6 +5,8 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use rand::rngs::Xoshiro256PlusPlus;
+use rand::{RngExt, SeedableRng};
 use serde_json::Value;
 
 use crate::binary::stderr;
@@ -12,18 +14,6 @@ use crate::sandbox::Sandbox;
 
 /// Corruptions per run directory. `PLIMSOLL_DAMAGES` overrides it.
 const CORRUPTIONS: u64 = 60;
-
-/// A deterministic random number generator.
-struct SplitMix64(u64);
-
-impl SplitMix64 {
-    fn below(&mut self, limit: usize) -> usize {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mixed = (self.0 ^ (self.0 >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        let mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        ((mixed ^ (mixed >> 31)) % limit.max(1) as u64) as usize
-    }
-}
 
 type Files = BTreeMap<PathBuf, Vec<u8>>;
 
@@ -39,12 +29,13 @@ fn read_all(dir: &Path, files: &mut Files) {
 }
 
 /// Corrupts one random file. Returns a description, the path, and whether the file still exists.
-fn corrupt(files: &Files, rng: &mut SplitMix64) -> (String, PathBuf, bool) {
-    let pick = |rng: &mut SplitMix64| files.iter().nth(rng.below(files.len())).unwrap();
+fn corrupt(files: &Files, rng: &mut Xoshiro256PlusPlus) -> (String, PathBuf, bool) {
+    let pick =
+        |rng: &mut Xoshiro256PlusPlus| files.iter().nth(rng.random_range(0..files.len())).unwrap();
     let (path, original) = pick(rng);
     let mut bytes = original.clone();
-    let offset = rng.below(bytes.len());
-    let description = match rng.below(8) {
+    let offset = rng.random_range(0..bytes.len().max(1));
+    let description = match rng.random_range(0..8) {
         0 => {
             fs::remove_file(path).unwrap();
             return ("deleted".to_owned(), path.clone(), false);
@@ -64,11 +55,11 @@ fn corrupt(files: &Files, rng: &mut SplitMix64) -> (String, PathBuf, bool) {
             format!("truncated at {offset}")
         }
         4 => {
-            bytes.extend((0..=rng.below(5000)).map(|_| rng.below(256) as u8));
+            bytes.extend((0..=rng.random_range(0..5000)).map(|_| rng.random::<u8>()));
             "with garbage appended".to_owned()
         }
         _ => {
-            let bit = rng.below(8);
+            let bit = rng.random_range(0..8);
             bytes
                 .iter_mut()
                 .skip(offset)
@@ -109,7 +100,7 @@ fn assert_corruption_is_detected(sandbox: &Sandbox, run: &Path, seed: u64) {
     let mut files = Files::new();
     read_all(run, &mut files);
     let original = check(sandbox, run);
-    let mut rng = SplitMix64(seed);
+    let mut rng = Xoshiro256PlusPlus::seed_from_u64(seed);
     let mut tally: BTreeMap<&str, u64> = BTreeMap::new();
     for index in 0..count {
         let (description, path, exists) = corrupt(&files, &mut rng);
@@ -157,8 +148,8 @@ fn assert_corruption_is_detected(sandbox: &Sandbox, run: &Path, seed: u64) {
     let original_bytes = &files[&history];
     for _ in 0..count / 4 {
         let mut bytes = original_bytes.clone();
-        let offset = rng.below(bytes.len());
-        bytes[offset] ^= 1 << rng.below(8);
+        let offset = rng.random_range(0..bytes.len());
+        bytes[offset] ^= 1 << rng.random_range(0..8);
         fs::write(&history, bytes).unwrap();
         let after = check(sandbox, run);
         let same = after.verdict == original.verdict && after.code == original.code;

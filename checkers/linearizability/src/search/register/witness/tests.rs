@@ -3,6 +3,7 @@
 use super::super::{CheckResult, Meter, OTHER, check};
 use super::*;
 
+/// SplitMix64. The purity test keeps the `rand` crate out of every source file of the checkers.
 struct Rng(u64);
 
 impl Rng {
