@@ -62,8 +62,8 @@ impl MeasuredRun {
     pub fn run(mut self, steps: usize) -> History {
         for _ in 0..steps {
             // Several events can share a timestamp.
-            let longest = [1_u64, 1_000_000, 3_000_000_000][self.rng.below(3)];
-            self.time += self.rng.below(longest) as u64;
+            let longest = [1, 1_000_000, 3_000_000_000][self.rng.below(3)];
+            self.time += self.rng.below(longest);
             match self.rng.below(20) {
                 0 => self.fault(),
                 1 => self.observe(),
