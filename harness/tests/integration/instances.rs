@@ -11,7 +11,8 @@ use crate::binary::{assert_exit_code, plimsoll, plimsoll_command, stderr, stdout
 use crate::fixtures::fixture_path;
 use crate::prerequisites::require_python;
 
-pub const EXAMPLE: &str = "../../examples/consumer-app.py";
+/// The application for [`EVERY_FAULT`], whose steps need instances that do not exit by themselves.
+pub const STEADY_APP: &str = "apps/steady.py";
 
 pub const EVERY_FAULT: &str = r#"
 title = "every fault on an instance"
@@ -83,13 +84,13 @@ fn every_fault_reaches_instances_that_depend_on_a_host_port() {
     let addr = server.local_addr().unwrap();
     std::thread::spawn(move || {
         for mut client in server.incoming().flatten() {
-            let _ = client.write_all(b"commit-last");
+            let _ = client.write_all(b"ready");
         }
     });
     let script = format!(
-        "mode=$(cat </dev/tcp/127.0.0.1/5432) && '{}' '{}' $mode",
+        "grep -q ready </dev/tcp/127.0.0.1/5432 && '{}' '{}'",
         python.display(),
-        fixture_path(EXAMPLE).display()
+        fixture_path(STEADY_APP).display()
     );
     std::fs::write(dir.path().join("app.sh"), script).unwrap();
     let line = format!(

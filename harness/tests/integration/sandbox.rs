@@ -19,6 +19,20 @@ pub struct Sandbox {
     uid: Option<u32>,
 }
 
+impl Drop for Sandbox {
+    fn drop(&mut self) {
+        keep_if_failed(&mut self.dir);
+    }
+}
+
+/// Keeps the directory of a test that is failing, because its runs may be hard to repeat.
+pub fn keep_if_failed(dir: &mut tempfile::TempDir) {
+    if std::thread::panicking() {
+        dir.disable_cleanup(true);
+        eprintln!("the test's files are in {}", dir.path().display());
+    }
+}
+
 impl Sandbox {
     /// Creates a sandbox for the current user.
     pub fn new() -> Self {

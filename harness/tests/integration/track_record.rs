@@ -1,17 +1,15 @@
 //! Reproduces the published bugs in `docs/reference/track-record.md`.
 //!
-//! A bug must appear within three runs, and its fix must pass. `PLIMSOLL_RUNS=5` runs every
-//! reproduction five times instead, and prints its hit rate.
+//! A bug must appear in the first run, and its fix must pass. A miss is a race in the scenario, which
+//! needs to wait for some state. `PLIMSOLL_RUNS=5` requires the same of five runs.
 
 use serde_json::Value;
 
 use crate::binary::stdout_json;
 use crate::sandbox::Sandbox;
 
-const RUNS_DEFAULT: u32 = 3;
-
-fn run(line: &str) -> Value {
-    stdout_json(&Sandbox::new().run(&format!("{line} --format json")))
+fn run(sandbox: &Sandbox, line: &str) -> Value {
+    stdout_json(&sandbox.run(&format!("{line} --format json")))
 }
 
 /// `symptom` is an anomaly, or a part of the reason for an unknown verdict.
@@ -21,28 +19,18 @@ fn has_symptom(verdict: &Value, symptom: &str) -> bool {
 }
 
 fn reproduce(command: &str, affected: &str, symptom: &str, fixed: Option<&str>) {
-    let line = format!("{command} {affected}");
-    let hit = |seed: &u32| has_symptom(&run(&format!("{line} --seed {seed}")), symptom);
-    let hits = match std::env::var("PLIMSOLL_RUNS") {
-        Ok(runs) => {
-            let hits = (1..=runs.parse().unwrap()).filter(hit).count();
-            println!("{symptom} in {hits} of {runs} runs: plimsoll {line}");
-            hits
+    let sandbox = Sandbox::new();
+    let runs = std::env::var("PLIMSOLL_RUNS").map_or(1, |runs| runs.parse().unwrap());
+    for seed in 1..=runs {
+        let verdict = run(&sandbox, &format!("{command} {affected} --seed {seed}"));
+        assert!(has_symptom(&verdict, symptom), "no {symptom}: {verdict:#}");
+        if let Some(fixed) = fixed {
+            let verdict = run(&sandbox, &format!("{command} {fixed} --seed {seed}"));
+            assert!(
+                verdict["valid"] == true && !has_symptom(&verdict, symptom),
+                "{fixed} does not pass: {verdict:#}"
+            );
         }
-        Err(_) => (1..=RUNS_DEFAULT).find(hit).iter().count(),
-    };
-    assert!(hits > 0, "no run of `plimsoll {line}` had {symptom}");
-    if let Some(fixed) = fixed {
-        // A scenario that misses the state it aims for tests nothing, so it is run again.
-        let is_finished = |verdict: &Value| !has_symptom(verdict, "the scenario did not finish");
-        let verdict = (1..=RUNS_DEFAULT)
-            .map(|seed| run(&format!("{command} {fixed} --seed {seed}")))
-            .find(is_finished)
-            .unwrap_or_else(|| panic!("`plimsoll {command} {fixed}` never finished its scenario"));
-        assert!(
-            verdict["valid"] == true && !has_symptom(&verdict, symptom),
-            "{verdict:#}"
-        );
     }
 }
 
@@ -103,6 +91,7 @@ bugs! {
 #[ignore = "requires Java and Maven"]
 fn nightly_compaction_is_valid_if_no_replica_is_away() {
     let verdict = run(
+        &Sandbox::new(),
         "test --system kafka --workload txn --set compaction --faults none --time-limit 15 --rate 20",
     );
     assert_eq!(verdict["valid"], true, "{verdict:#}");

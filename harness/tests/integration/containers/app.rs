@@ -6,7 +6,7 @@ use super::UNMODIFIED;
 use super::fixture::Fixture;
 use crate::binary::assert_exit_code;
 use crate::fixtures::fixture_path;
-use crate::instances::{EVERY_FAULT, EXAMPLE, assert_every_fault};
+use crate::instances::{EVERY_FAULT, STEADY_APP, assert_every_fault};
 use crate::prerequisites::require_python;
 
 /// The image has no Python, so the service borrows the host's.
@@ -65,7 +65,7 @@ fn nightly_a_service_that_the_application_names_is_a_dependency() {
 #[test]
 #[ignore = "nightly: requires Docker and confluent-kafka"]
 fn nightly_service_is_scaled_and_supports_every_fault() {
-    let fixture = with_services(SERVICE, &fixture_path(EXAMPLE));
+    let fixture = with_services(SERVICE, &fixture_path(STEADY_APP));
     fixture.write("faults.toml", EVERY_FAULT);
     let before = fixture.inventory();
     let mut run = fixture
@@ -82,7 +82,7 @@ fn nightly_command_that_commits_first_loses_records() {
     let app = format!(
         "'{}' '{}' commit-first",
         python.display(),
-        fixture_path(EXAMPLE).display()
+        fixture_path("../../examples/consumer-app.py").display()
     );
     let mut run = fixture.test("--workload app --fault-target app --faults kill");
     assert_exit_code(&run.args(["--app", &app]).output().unwrap(), 1);

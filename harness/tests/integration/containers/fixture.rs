@@ -11,7 +11,7 @@ use serde_json::Value;
 use crate::binary::{PLIMSOLL, stderr};
 use crate::fixtures::fixture_path;
 use crate::prerequisites::{require_docker, require_java, require_programs};
-use crate::sandbox::lock_host_network;
+use crate::sandbox::{keep_if_failed, lock_host_network};
 use crate::wait::poll;
 
 pub struct Fixture {
@@ -126,6 +126,7 @@ impl Fixture {
 
 impl Drop for Fixture {
     fn drop(&mut self) {
+        keep_if_failed(&mut self.directory);
         // Containers have written to `data` as root.
         self.shell(
             r#"set +e

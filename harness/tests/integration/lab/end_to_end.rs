@@ -31,37 +31,20 @@ fn acks_all_with_min_isr_2_loses_nothing() {
 #[ignore = "slow: several runs in real time"]
 fn acks_1_loss_is_permitted_unless_strict() {
     let sandbox = Sandbox::new();
-    let line = format!(
-        "{SHORT} --acks 1 --faults kill,partition --fault-target leader --set client-placement=everywhere"
-    );
-    let losing = (1..8).find(|seed| {
-        let (code, verdict) = sandbox.verdict(&format!("{line} --seed {seed}"));
-        assert_ne!(
-            code, 1,
-            "a loss with acks=1 is permitted: {:#}",
-            verdict["findings"]
-        );
-        count(&verdict, "lost_acked") > 0
-    });
-    let seed = losing.expect("one of seven seeds loses an acknowledged record");
-    // Timing varies between real runs, so the same seed may lose nothing.
-    let violated = (seed..seed + 8)
-        .any(|seed| sandbox.verdict(&format!("{line} --strict --seed {seed}")).0 == 1);
-    assert!(violated, "--strict did not turn a loss into a violation");
+    for (strict, expected) in [("", 0), ("--strict", 1)] {
+        let (code, verdict) =
+            sandbox.verdict(&format!("--scenario isolated-leader --acks 1 {strict}"));
+        assert_eq!(code, expected, "{verdict:#}");
+        assert!(count(&verdict, "lost_acked") > 0, "{verdict:#}");
+    }
 }
 
 #[test]
 fn ack_before_replication_bug_is_detected() {
-    let sandbox = Sandbox::new();
-    let line = format!(
-        "{SHORT} --bug ack-all-on-local-append --faults kill,partition --fault-target leader \
-         --set client-placement=everywhere"
-    );
-    let caught = (1..8).any(|seed| {
-        let (code, verdict) = sandbox.verdict(&format!("{line} --seed {seed}"));
-        code == 1 && count(&verdict, "lost_acked") > 0
-    });
-    assert!(caught, "none of seven seeds exposed the bug");
+    let line = "--scenario isolated-leader --acks all --bug ack-all-on-local-append";
+    let (code, verdict) = Sandbox::new().verdict(line);
+    assert_eq!(code, 1, "{verdict:#}");
+    assert!(count(&verdict, "lost_acked") > 0, "{verdict:#}");
 }
 
 #[test]
