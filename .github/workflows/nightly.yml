@@ -1,4 +1,5 @@
-# Runs the tests that are too slow for each commit, in the shards of .ci/shards, and checks the deployment files.
+# Runs the tests that are too slow for each commit, in the shards of .ci/shards, and checks the deployment files,
+# the licenses of the dependencies and the oldest supported Rust.
 name: nightly
 
 on:
@@ -19,7 +20,7 @@ jobs:
       - name: List the stages
         id: list
         run: |
-          names=$(awk '/^[a-z]/ { print "nightly:" $1 }' .ci/shards | jq -Rnc '[inputs, "deploy"]')
+          names=$(awk '/^[a-z]/ { print "nightly:" $1 }' .ci/shards | jq -Rnc '[inputs, "deploy", "licenses", "old-rust"]')
           echo "names=$names" >>"$GITHUB_OUTPUT"
 
   stage:
@@ -36,7 +37,7 @@ jobs:
       - uses: actions/checkout@v4
       - name: Allow unprivileged user namespaces
         run: sudo sysctl -e -w kernel.apparmor_restrict_unprivileged_userns=0
-      # cargo-nextest and the tools that check the deployment files come from conda-forge.
+      # cargo-nextest and the tools of the other checks come from conda-forge.
       - uses: mamba-org/setup-micromamba@v2
       - run: sudo --preserve-env=PATH,HOME,CARGO_HOME,RUSTUP_HOME bash .ci/run install ${{ matrix.stage }}
       - if: failure()
