@@ -168,29 +168,27 @@ fn nightly_several_inputs_share_their_ids_only_if_the_application_joins_them() {
     let python = require_python("confluent_kafka");
     let join = fixture_path("../../benchmarks/applications/services/python/join.py");
     let merge = fixture_path("apps/retrying.py");
-    let options =
-        format!("{SMALL} --input orders,payments --app-instances 1 --faults none --time-limit 3");
-    let order_ids = [
-        "--record-template",
-        r#"{"order":{id}}"#,
-        "--output-id",
-        "json:/order",
-    ];
-    let run = |app: &str, ids: &[&str]| {
-        let output = test_app(&Sandbox::new(), app, &options).args(ids).output();
-        output.unwrap()
+    let run = |app: &str, inputs: &str| {
+        let options = format!("{SMALL} --app-instances 1 --faults none --time-limit 3 {inputs}");
+        test_app(&Sandbox::new(), app, &options).output().unwrap()
     };
 
-    let joined = run(&format!("{python:?} -B {join:?} correct"), &order_ids);
+    let joined = run(
+        &format!("{python:?} -B {join:?} correct"),
+        r#"--input orders,payments --record-template {"order":{id}} --output-id json:/order"#,
+    );
     assert_exit_code(&joined, 0);
     assert!(!stderr(&joined).contains(FALLBACK), "{}", stderr(&joined));
 
-    let merged = run(&format!("{python:?} {merge:?} keep"), &[]);
+    let merged = run(
+        &format!("{python:?} {merge:?} keep"),
+        "--input orders,refunds",
+    );
     assert_exit_code(&merged, 0);
     assert!(stderr(&merged).contains(FALLBACK), "{}", stderr(&merged));
 
     // An application that does not start is neither, and the user must see why.
-    let broken = run("sh -c 'echo no license >&2; exit 7'", &[]);
+    let broken = run("sh -c 'echo no license >&2; exit 7'", "--input a,b");
     assert!(!broken.status.success());
     assert!(
         stderr(&broken).contains("no license"),
