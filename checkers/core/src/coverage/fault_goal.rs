@@ -142,3 +142,34 @@ impl FaultCoverage {
 fn seconds(ms: u64) -> String {
     format!("{}.{} s", ms / 1000, ms % 1000 / 100)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::history::FaultGoal;
+
+    #[test]
+    fn a_failover_and_an_isr_shrink_each_meet_a_goal_that_allows_both() {
+        let goal = FaultGoal {
+            requires: Requirement::FailoverOrIsrShrink,
+            detection_ms: 1000,
+            suggested_time_limit_ms: 60_000,
+            needs_each_kind: false,
+        };
+        let header = Header {
+            fault_goal: Some(goal),
+            ..Header::new("", 1)
+        };
+        for (leader_changes, isr_shrinks, is_met) in
+            [(0, 0, false), (1, 0, true), (0, 1, true), (1, 1, true)]
+        {
+            let coverage = FaultCoverage {
+                faults: 1,
+                leader_changes,
+                isr_shrinks,
+                ..FaultCoverage::default()
+            };
+            assert_eq!(coverage.missed_goal(Some(&header)).is_none(), is_met);
+        }
+    }
+}

@@ -141,6 +141,13 @@ fn detects_a_missing_record_in_a_closed_block() {
 }
 
 #[test]
+fn detects_a_missing_closed_block() {
+    let block = offsets::BLOCK as usize;
+    let streamed = run(|log| drop(log.drain(block..2 * block)));
+    assert!(!streamed.suspicions.is_empty());
+}
+
+#[test]
 fn detects_reordered_records_in_a_closed_block() {
     let streamed = run(|log| log.swap(10, 11));
     assert!(!streamed.suspicions.is_empty());

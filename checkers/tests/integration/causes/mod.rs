@@ -1,8 +1,10 @@
 //! Each rule for permitting a loss, with a history that satisfies it and one that does not.
 
 mod changes;
+mod elections;
 
 use plimsoll_checkers::guarantees::{FaultClasses, Guarantees, Settings};
+use plimsoll_checkers::history::History;
 use plimsoll_checkers::{CauseKind, Component, LogVerdict, Validity, check, evaluate, formats};
 use serde_json::{Value, json};
 
@@ -93,16 +95,25 @@ impl Run {
 
     /// Ends with a log that has only the barrier, at `offset`.
     fn finish(self, leader: u8, offset: i64) -> LogVerdict {
+        self.send(90, "barrier", -1, (offset, -1), leader)
+            .read_barrier(offset)
+            .check(true)
+    }
+
+    fn read_barrier(self, offset: i64) -> Self {
         let reads = json!({"log-0": {"from": offset, "log_start": offset, "final": true}});
         let poll = |kind, value| json!({"process": 1, "type": kind, "f": "poll", "value": [value], "reads": reads});
-        self.send(90, "barrier", -1, (offset, -1), leader)
-            .op(91, poll("invoke", json!(["poll"])))
+        self.op(91, poll("invoke", json!(["poll"])))
             .op(91, poll("ok", json!(["poll", {"log-0": [[offset, -1]]}])))
-            .check(true)
     }
 
     /// Checks the history as it is. The run may have had disk faults only if `has_disk_faults`.
     fn check(self, has_disk_faults: bool) -> LogVerdict {
+        let (history, guarantees) = self.history(has_disk_faults);
+        evaluate(check(&history), &guarantees)
+    }
+
+    fn history(self, has_disk_faults: bool) -> (History, Guarantees) {
         let mut run = self;
         let settings: Settings = serde_json::from_value(run.settings).unwrap();
         let classes = FaultClasses {
@@ -122,7 +133,7 @@ impl Run {
                 .chain(&run.ops)
                 .map(|line| format!("{line}\n")),
         );
-        evaluate(check(&formats::read(text.as_bytes()).unwrap()), &guarantees)
+        (formats::read(text.as_bytes()).unwrap(), guarantees)
     }
 
     #[track_caller]

@@ -1,6 +1,6 @@
 //! Retention and compaction are not loss, and do not hide it.
 
-use plimsoll_checkers::guarantees::Guarantees;
+use plimsoll_checkers::guarantees::{Acks, FaultClasses, Guarantees, Settings};
 use plimsoll_checkers::stream::StreamReader;
 use plimsoll_checkers::{Anomaly, LogVerdict, Validity, check, check_full, evaluate, formats};
 use serde_json::{Value, json};
@@ -19,6 +19,13 @@ impl Log {
         })
     }
 
+    /// The same, but the acknowledgment of 10 has no offset.
+    fn without_first_offset(cleanup: &Value) -> Log {
+        let mut log = Log::new(cleanup);
+        log.0[2]["value"] = json!([["send", "log-0", 10]]);
+        log
+    }
+
     fn expiring() -> Log {
         Log::new(&json!({"retention_ms": 2000}))
     }
@@ -26,6 +33,16 @@ impl Log {
     /// 12 supersedes 10, and 13 supersedes 11.
     fn compacted() -> Log {
         Log::new(&json!({"compacted_keys": 2}))
+    }
+
+    fn with_unclean_elections(mut self) -> Log {
+        let settings = Settings {
+            unclean_elections: true,
+            ..super::model::settings(Acks::All)
+        };
+        let guarantees = Guarantees::resolve(&settings, FaultClasses::default(), false);
+        self.0[0]["guarantees"] = json!(guarantees);
+        self
     }
 
     fn line(mut self, kind: &str, f: &str, part: &Value, reads: &Value) -> Log {
@@ -64,7 +81,11 @@ impl Log {
                 json!({"from": start, "log_start": start, "replica": replica, "final": true});
             log = log.poll(&info, records);
         }
-        let text: String = log.0.iter().map(|line| line.to_string() + "\n").collect();
+        log.check()
+    }
+
+    fn check(self) -> LogVerdict {
+        let text: String = self.0.iter().map(|line| line.to_string() + "\n").collect();
         let (history, guarantees) = (
             formats::read(text.as_bytes()).unwrap(),
             Guarantees::unspecified(),
@@ -171,4 +192,61 @@ fn failed_final_reads_are_not_a_read_outage() {
         .line("fail", "poll", &json!(["poll"]), &json!({}))
         .finish(&[(0, &[(0, 10), (1, 11), (2, 12), (3, 13), BARRIER])]);
     assert_eq!(verdict.totals.reads_unavailable_ms, None);
+}
+
+#[test]
+fn a_record_without_an_offset_is_lost_unless_cleanup_can_have_removed_it() {
+    let rest = [(1, 11), (2, 12), (3, 13), BARRIER];
+    for (cleanup, log_start, expected) in [
+        (json!({"retention_ms": 2000}), 1, 0),
+        (json!({"compacted_keys": 2}), 0, 0),
+        (json!({"retention_ms": 60_000}), 1, 1),
+    ] {
+        let verdict = Log::without_first_offset(&cleanup).finish(&[(log_start, &rest)]);
+        assert_eq!(verdict.measures.lost_acked, expected, "{cleanup}");
+    }
+}
+
+#[test]
+fn after_an_unclean_election_only_a_later_read_shows_that_an_expired_record_was_replaced() {
+    let log = || Log::expiring().with_unclean_elections();
+    let (old, rest) = ([(0, 10), (1, 11)], [(2, &[(2, 12), (3, 13), BARRIER][..])]);
+    let is_lost = |log: Log| {
+        log.finish(&rest)
+            .measures
+            .lost
+            .iter()
+            .any(|lost| lost.value == 20)
+    };
+    assert!(!is_lost(log().consume(&old).ack("send", (1, 20))));
+    assert!(is_lost(log().ack("send", (1, 20)).consume(&old)));
+}
+
+#[test]
+fn without_a_final_read_a_consumer_may_skip_records_only_if_the_topic_is_compacted() {
+    for (cleanup, is_lost) in [(json!({"compacted_keys": 2}), false), (json!({}), true)] {
+        let verdict = Log::new(&cleanup).consume(&[(2, 12), (3, 13)]).check();
+        assert_eq!(
+            verdict.valid() == Validity::Invalid,
+            is_lost,
+            "{verdict:#?}"
+        );
+    }
+}
+
+#[test]
+fn a_partition_needs_a_final_read_only_if_something_was_sent_to_it() {
+    let whole = [(0, &[(0, 10), (1, 11), (2, 12), (3, 13), BARRIER][..])];
+    let none = json!({});
+    let read = Log::expiring()
+        .line("invoke", "poll", &json!(["poll"]), &none)
+        .line("ok", "poll", &json!(["poll", {"log-1": []}]), &none);
+    assert_eq!(read.finish(&whole).valid(), Validity::Valid);
+
+    // A broker could have stored a record although it reported a failure.
+    let send = json!(["send", "log-1", 1]);
+    let sent = Log::expiring()
+        .line("invoke", "send", &send, &none)
+        .line("fail", "send", &send, &none);
+    assert_eq!(sent.finish(&whole).valid(), Validity::Unknown);
 }

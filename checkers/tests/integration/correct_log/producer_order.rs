@@ -67,6 +67,19 @@ fn an_idempotent_producer_has_no_guarantees_once_its_state_may_have_expired() {
 }
 
 #[test]
+fn a_producer_that_keeps_writing_has_its_guarantees_however_long_the_run_lasts() {
+    let mut run = LibraryRun::new(&[1]);
+    run.step_ns = 10_000_000_000;
+    run.expire_after("producer_expiration_ms", 5000)
+        .ack(&[(0, 1)]);
+    run.step_ns = 1;
+    run.submit("a", &[2]).ack(&[(1, 2)]);
+    run.submit("a", &[3, 4]).ack(&[(2, 4), (3, 3)]);
+    let verdict = run.verdict(&[(0, 1), (1, 2), (2, 4), (3, 3)]);
+    assert_eq!(reordered(&verdict), (1, true));
+}
+
+#[test]
 fn a_retry_may_be_appended_again_once_retention_has_deleted_the_first_copy() {
     for (log_start, step_ns, is_permitted) in [
         (1, 3_000_000_000, true),

@@ -97,7 +97,7 @@ pub fn error_chain(error: &anyhow::Error) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::{Exit, error_chain};
+    use super::{Exit, Interrupted, error_chain, is_interruption};
 
     #[test]
     fn a_cause_is_printed_once() {
@@ -108,6 +108,13 @@ mod tests {
             error_chain(&error),
             "starting the broker: cannot listen: address in use"
         );
+    }
+
+    #[test]
+    fn only_an_error_that_a_signal_caused_is_an_interruption() {
+        let interrupted = anyhow::Error::new(Interrupted).context("starting the nodes");
+        assert!(is_interruption(&interrupted));
+        assert!(!is_interruption(&anyhow::anyhow!("address in use")));
     }
 
     #[test]

@@ -709,6 +709,21 @@ fn too_much_downtime_is_no_worse_than_writes_that_never_resumed() {
 }
 
 #[test]
+fn too_much_downtime_is_a_regression_unless_the_baseline_had_too_much() {
+    let limit = |ms| Thresholds {
+        max_downtime_ms: Some(ms),
+        ..Thresholds::default()
+    };
+    let down_for = |ms| run(|run| run.totals.unavailable_ms = Some(ms));
+    let (slow, slower) = (down_for(20_000), down_for(21_000));
+    assert_eq!(
+        regression((&slow, limit(10_000)), (&slow, limit(10_000))),
+        None
+    );
+    assert!(regression((&slow, limit(10_000)), (&slower, limit(20_000))).is_some());
+}
+
+#[test]
 fn a_regression_says_if_the_limit_has_become_stricter() {
     let strict = Thresholds::default();
     let loose = Thresholds {
