@@ -724,6 +724,18 @@ fn too_much_downtime_is_a_regression_unless_the_baseline_had_too_much() {
 }
 
 #[test]
+fn too_many_duplicates_are_a_regression_unless_the_baseline_had_too_many() {
+    let limit = |count| Thresholds {
+        max_duplicates: Some(count),
+        ..Thresholds::default()
+    };
+    let duplicating = |count| run(|run| run.totals.duplicates = Some(count));
+    let (many, more) = (duplicating(20), duplicating(21));
+    assert_eq!(regression((&many, limit(10)), (&many, limit(10))), None);
+    assert!(regression((&many, limit(10)), (&more, limit(20))).is_some());
+}
+
+#[test]
 fn a_regression_says_if_the_limit_has_become_stricter() {
     let strict = Thresholds::default();
     let loose = Thresholds {
