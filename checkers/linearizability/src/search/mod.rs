@@ -8,3 +8,6 @@
 
 pub mod register;
 pub mod sequential;
+mod verification;
+
+pub use verification::Verification;

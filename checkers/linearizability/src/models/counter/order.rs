@@ -13,8 +13,9 @@ use super::CounterViolation;
 use super::parse::Counter;
 use super::subsets::{Subset, SubsetSearch};
 use super::window::{Event, Events, SLOTS, Window};
+use crate::search::Verification;
 use crate::search::register::{Meter, NEVER, UNUSED, Usages};
-use crate::search::sequential::{SearchResult, Sequential, Span, search};
+use crate::search::sequential::{Sequential, Span, search};
 
 /// The result of the search.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -84,7 +85,9 @@ pub(super) fn witness(
         .map(|read| read.value.to_string())
         .collect();
     let ops = kept.reads.iter().map(|read| read.ret);
-    confirm_violation(&kept, end)?;
+    if let Some(reason) = verify(&kept, end).unknown_reason() {
+        return Err(reason);
+    }
     Ok(CounterViolation {
         kind: Anomaly::NotLinearizable,
         ops: ops.collect(),
@@ -102,18 +105,10 @@ pub(super) fn witness(
 }
 
 /// Cross-checks a witness with the general search.
-fn confirm_violation(counter: &Counter, until: u32) -> Result<(), &'static str> {
+fn verify(counter: &Counter, until: u32) -> Verification {
     let sums = CounterSpec::new(counter, until);
     let mut meter = Meter::new(VERIFICATION_STEPS, 1 << 28);
-    match search(&sums, &sums.spans, &mut meter) {
-        SearchResult::Violation { .. } => Ok(()),
-        SearchResult::OutOfBudget => Err(
-            "a likely violation involves too many operations to be confirmed; test again with fewer clients or a shorter run",
-        ),
-        SearchResult::Linearizable(_) => Err(
-            "a second search refuted a violation; this is a bug in the checker, please report it",
-        ),
-    }
+    search(&sums, &sums.spans, &mut meter).verification()
 }
 
 /// The amount that an op added, or the sum that it read.

@@ -109,14 +109,6 @@ impl<V: ValueSemantics> Explainer<'_, V> {
         (CauseKind::StaleRead, message)
     }
 
-    /// Returns the unknown reason for a violation that failed verification.
-    pub fn unverified(&self, subhistory: &Subhistory) -> String {
-        let key = subhistory.key.as_deref().unwrap_or("the register");
-        format!(
-            "a second search did not confirm a violation on {key}; it probably ran out of budget, so test again with fewer clients or a shorter run"
-        )
-    }
-
     fn op(&self, at: usize, subhistory: &Subhistory, op: u32) -> String {
         let position = subhistory.invoked[op as usize] as usize;
         let action = self

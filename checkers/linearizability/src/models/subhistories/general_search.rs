@@ -1,5 +1,6 @@
 //! Checks an object with the general search and reduces a violation to a small witness.
 
+use crate::search::Verification;
 use crate::search::register::{CheckResult, Meter, NEVER, Refutation};
 use crate::search::sequential::{SearchResult, Sequential, Span, search, search_depth_first};
 
@@ -38,12 +39,12 @@ pub(in crate::models) fn check<O: Reducible>(
         };
         Some(order.into_iter().map(|at| indices[at as usize]).collect())
     });
-    let (witness, verified) = witness(object, spans, end, explain_meter);
+    let (witness, verification) = witness(object, spans, end, explain_meter);
     CheckResult::Violation(Refutation {
         op,
         order,
         witness,
-        verified,
+        verification,
         conflict: None,
     })
 }
@@ -67,22 +68,22 @@ fn spans_at(spans: &[Span], indices: &[u32], moment: u32) -> Vec<Span> {
     indices.iter().map(span_at).map(truncated).collect()
 }
 
-/// Returns a small non-linearizable subset of the ops, and whether a final search confirmed it.
+/// Returns a small non-linearizable subset of the ops, and what a final search made of it.
 fn witness<O: Reducible>(
     object: &O,
     spans: &[Span],
     end: u32,
     explain_meter: &mut Meter,
-) -> (Vec<u32>, bool) {
+) -> (Vec<u32>, Verification) {
     let mut indices = started(object, spans, end);
     let mut left = explain_meter.steps_left.min(TOTAL_STEPS);
-    let refuted = |indices: &[u32], steps: u64, explain_meter: &mut Meter| {
+    let verify = |indices: &[u32], steps: u64, explain_meter: &mut Meter| {
         let mut meter = Meter::new(explain_meter.steps_left.min(steps), explain_meter.bytes);
         let truncated = spans_at(spans, indices, end);
         let found = search_depth_first(&object.restrict_to(indices), &truncated, &mut meter);
         explain_meter.steps += meter.steps;
         explain_meter.steps_left = explain_meter.steps_left.saturating_sub(meter.steps);
-        (matches!(found, SearchResult::Violation { .. }), meter.steps)
+        (found.verification(), meter.steps)
     };
     let mut size = indices.len().next_power_of_two() / 2;
     while size > 0 {
@@ -90,7 +91,8 @@ fn witness<O: Reducible>(
         while at < indices.len() && left > 0 {
             let rest = without(object, &indices, at..indices.len().min(at + size));
             let (still_invalid, steps) = if rest.len() < indices.len() {
-                refuted(&rest, ATTEMPT_STEPS, explain_meter)
+                let (verification, steps) = verify(&rest, ATTEMPT_STEPS, explain_meter);
+                (verification == Verification::Confirmed, steps)
             } else {
                 (false, 0)
             };
@@ -103,8 +105,8 @@ fn witness<O: Reducible>(
         }
         size /= 2;
     }
-    let (verified, _) = refuted(&indices, u64::MAX, explain_meter);
-    (indices, verified)
+    let (verification, _) = verify(&indices, u64::MAX, explain_meter);
+    (indices, verification)
 }
 
 /// Removes the ops in `run` that are reads, or writes that no remaining op can have observed.

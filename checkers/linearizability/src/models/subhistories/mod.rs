@@ -121,10 +121,13 @@ pub fn check_subhistories(
     found.sort_by_key(|(at, _)| *at);
     let explainer = Explainer { history, values };
     for (at, refutation) in &found {
-        if refutation.verified {
-            verdict.add(explainer.finding(*at, &subhistories[*at], refutation));
-        } else {
-            verdict.add_not_tested(explainer.unverified(&subhistories[*at]));
+        let subhistory = &subhistories[*at];
+        match (refutation.verification.unknown_reason(), &subhistory.key) {
+            (None, _) => {
+                verdict.add(explainer.finding(*at, subhistory, refutation));
+            }
+            (Some(reason), Some(key)) => verdict.add_not_tested(format!("on key {key}, {reason}")),
+            (Some(reason), None) => verdict.add_not_tested(reason),
         }
     }
     if undecided > 0 {

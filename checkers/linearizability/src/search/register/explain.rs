@@ -5,6 +5,7 @@ use super::prefix::prefix;
 use super::problem::{NEVER, NONE, RegisterOp};
 use super::zones::{Conflict, ZoneResult, unique};
 use super::{Decision, Meter, decide, order, witness};
+use crate::search::Verification;
 
 /// The result of a linearizability check, with the evidence for any violation.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -26,8 +27,8 @@ pub struct Refutation {
     pub order: Option<Vec<u32>>,
     /// A small subset of the ops that is also not linearizable.
     pub witness: Vec<u32>,
-    /// Whether a separate check confirmed the witness.
-    pub verified: bool,
+    /// What a separate check made of the witness.
+    pub verification: Verification,
     /// The conflict that the polynomial algorithm found, if all written values are unique.
     pub conflict: Option<Conflict>,
 }
@@ -77,7 +78,7 @@ impl Refutation {
             op: map_index(self.op),
             order: self.order.map(all),
             witness: all(self.witness),
-            verified: self.verified,
+            verification: self.verification,
             conflict: self.conflict.map(|conflict| conflict.reindexed(&map_index)),
         }
     }
@@ -162,7 +163,7 @@ pub fn explain_prefixes(
         op: map_index(last as u32),
         order: order.or_else(|| (end == 0).then(Vec::new)),
         witness,
-        verified,
+        verification: Verification::exact(verified),
         conflict: sole_conflict,
     })
 }
@@ -173,7 +174,7 @@ fn unverified(op: u32) -> Refutation {
         op,
         order: None,
         witness: vec![op],
-        verified: false,
+        verification: Verification::Refuted,
         conflict: None,
     }
 }
@@ -185,12 +186,12 @@ fn explain_repeated(ops: &[RegisterOp], initial: u32, op: u32, meter: &mut Meter
         let order = order(&truncated, initial, meter)?;
         Some(order.into_iter().map(|at| ids[at as usize]).collect())
     });
-    let (witness, verified) = witness::shrink(ops, initial, end, meter);
+    let (witness, verification) = witness::shrink(ops, initial, end, meter);
     Refutation {
         op,
         order,
         witness,
-        verified,
+        verification,
         conflict: None,
     }
 }

@@ -8,6 +8,7 @@ mod op_slots;
 mod states;
 mod wgl;
 
+use super::Verification;
 use super::register::Meter;
 use frontier::Frontier;
 use op_slots::OpSlots;
@@ -51,6 +52,17 @@ pub enum SearchResult {
     },
     /// The budget ran out.
     OutOfBudget,
+}
+
+impl SearchResult {
+    /// Returns what this result says about a witness that another search has found.
+    pub(crate) fn verification(&self) -> Verification {
+        match self {
+            Self::Violation { .. } => Verification::Confirmed,
+            Self::OutOfBudget => Verification::OutOfBudget,
+            Self::Linearizable(_) => Verification::Refuted,
+        }
+    }
 }
 
 /// Fingerprint seeds. A violation must be found with both, to guard against hash collisions.

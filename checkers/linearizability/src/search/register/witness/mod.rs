@@ -18,6 +18,7 @@ pub(super) use conflict::{conflict_ops, verify};
 
 use super::problem::{NEVER, NONE, RegisterOp};
 use super::{Decision, Meter, decide, frontier};
+use crate::search::Verification;
 
 /// The step limit for one reduction attempt.
 const ATTEMPT_STEPS: u64 = 2_000_000;
@@ -29,14 +30,13 @@ const TOTAL_STEPS: u64 = 100_000_000;
 const BRUTE_FORCE_VERIFY_OPS: usize = 9;
 const BRUTE_FORCE_REDUCE_OPS: usize = 6;
 
-/// Returns a witness for the violation at position `end`, and whether a separate search confirmed
-/// it.
+/// Returns a witness for the violation at position `end`, and what a separate search made of it.
 pub(super) fn shrink(
     ops: &[RegisterOp],
     initial: u32,
     end: u32,
     meter: &mut Meter,
-) -> (Vec<u32>, bool) {
+) -> (Vec<u32>, Verification) {
     let (truncated, ids) = super::prefix::prefix(ops, end);
     let mut shrinker = Shrinker {
         initial,
@@ -47,12 +47,12 @@ pub(super) fn shrink(
     };
     shrinker.drop_prefix();
     shrinker.remove_chunks();
-    let verified = shrinker.verify();
+    let verification = shrinker.verify();
     meter.steps += shrinker.steps;
     meter.steps_left = meter.steps_left.saturating_sub(shrinker.steps);
     let mut witness: Vec<u32> = shrinker.kept.iter().map(|(_, id)| *id).collect();
     witness.sort_unstable();
-    (witness, verified)
+    (witness, verification)
 }
 
 type Witness = Vec<(RegisterOp, u32)>;
@@ -118,16 +118,20 @@ impl Shrinker {
         }
     }
 
-    fn verify(&mut self) -> bool {
+    fn verify(&mut self) -> Verification {
         let ops: Vec<RegisterOp> = self.kept.iter().map(|(op, _)| *op).collect();
         if ops.len() <= BRUTE_FORCE_VERIFY_OPS {
-            return !some_order_explains(&ops, self.initial, 0);
+            return Verification::exact(!some_order_explains(&ops, self.initial, 0));
         }
         let mut meter = Meter::new(self.budget.max(ATTEMPT_STEPS), self.bytes);
         meter.beam_width = usize::MAX;
         let decision = frontier(&ops, self.initial, &mut meter);
         self.steps += meter.steps;
-        matches!(decision, Decision::Violation { .. })
+        match decision {
+            Decision::Violation { .. } => Verification::Confirmed,
+            Decision::OutOfBudget => Verification::OutOfBudget,
+            Decision::Linearizable => Verification::Refuted,
+        }
     }
 }
 

@@ -77,10 +77,45 @@ fn every_violation_has_a_verified_witness() {
         if let CheckResult::Violation(found) =
             check(&ops, 0, &mut meter, &mut Meter::new(1 << 40, 1 << 40))
         {
-            assert!(found.verified, "{found:?} {ops:?}");
+            assert_eq!(
+                found.verification,
+                Verification::Confirmed,
+                "{found:?} {ops:?}"
+            );
             assert!(found.order.is_some(), "{found:?}");
             sizes[found.witness.len()] += 1;
         }
     }
     assert!(sizes[1..5].iter().sum::<u32>() > 500, "{sizes:?}");
+}
+
+#[test]
+fn verification_tells_an_exhausted_budget_from_a_refuted_witness() {
+    // Concurrent writes of 1 to `count`, which are too many for brute force, and then a read.
+    let verify = |count: u32, value_read: u32| {
+        let writes = (1..=count).map(|to| RegisterOp {
+            inv: to,
+            ret: count + to,
+            from: NONE,
+            to,
+        });
+        let read = RegisterOp {
+            inv: 3 * count,
+            ret: 4 * count,
+            from: value_read,
+            to: NONE,
+        };
+        let kept = writes.chain([read]).zip(0..).collect();
+        Shrinker {
+            initial: 0,
+            kept,
+            budget: 0,
+            bytes: 1 << 30,
+            steps: 0,
+        }
+        .verify()
+    };
+    assert_eq!(verify(10, 0), Verification::Confirmed);
+    assert_eq!(verify(10, 5), Verification::Refuted);
+    assert_eq!(verify(2_000, 0), Verification::OutOfBudget);
 }
