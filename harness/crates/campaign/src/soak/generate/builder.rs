@@ -327,8 +327,8 @@ impl<'a> Builder<'a> {
         self.start(fault, None, Some(lasts));
     }
 
-    /// Injects a fault that lasts until it is healed.
-    pub(crate) fn inject(&mut self, kind: Failure, target: Target) -> Injected {
+    /// Returns the fault that [`Self::inject`] would use now. A shutdown that may hang becomes a kill.
+    pub(crate) fn injected_kind(&self, kind: Failure, target: Target) -> Failure {
         // A controlled shutdown never ends without a controller, and any silent node may be that.
         // On an impaired link, the heartbeats of a real broker can all time out.
         let is_real = self.is_real();
@@ -336,10 +336,15 @@ impl<'a> Builder<'a> {
             fault.kind.silences_node() || (is_real && fault.kind.kind().is_impairment())
         };
         let may_hang = target != Target::App && self.active.iter().any(hides_controller);
-        let kind = match kind {
+        match kind {
             Failure::Shutdown if may_hang => Failure::KILL,
             kind => kind,
-        };
+        }
+    }
+
+    /// Injects a fault that lasts until it is healed.
+    pub(crate) fn inject(&mut self, kind: Failure, target: Target) -> Injected {
+        let kind = self.injected_kind(kind, target);
         let name = format!("{}-{}", kind.name(), self.part.steps.len());
         let fault = self.fault(kind, target);
         self.start(fault, Some(name.clone()), None);

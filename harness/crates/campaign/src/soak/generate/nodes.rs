@@ -109,7 +109,8 @@ pub(crate) fn last_replica(b: &mut Builder<'_>) {
     b.label("last-replica");
     let loses_power = b.stage.kinds.own.contains(&Failure::POWER);
     for follower in b.followers() {
-        let kind = match absence_kind(b) {
+        let kind = absence_kind(b);
+        let kind = match b.injected_kind(kind, follower) {
             Failure::KILL if loses_power => Failure::PAUSE,
             kind => kind,
         };

@@ -179,10 +179,11 @@ fn followers_are_killed_before_the_last_replica_fails_unless_it_loses_power() {
         let mut subject = Subject::new(&"system=kafka".parse().unwrap()).unwrap();
         let kinds = Kinds {
             own: vec![own],
-            ordinary: vec![Failure::KILL],
+            // After a pause, a shutdown would be replaced with a kill.
+            ordinary: vec![Failure::KILL, Failure::Shutdown],
         };
         let stage = subject.stage(&Overrides::default(), kinds).unwrap();
-        (0..20).any(|_| {
+        (0..50).any(|_| {
             let part = Builder::new(&stage, &state, &mut rng).build(nodes::last_replica, false);
             part.needs.iter().any(|need| need == "kill")
         })
