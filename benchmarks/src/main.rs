@@ -12,7 +12,6 @@ mod broker;
 mod check;
 mod cluster;
 mod harness;
-mod index;
 mod java;
 mod null_server;
 mod raw_producer;
@@ -46,8 +45,6 @@ enum Command {
     Storage(broker::BrokerBenchArgs),
     /// Measure the time and memory to check log, group and transaction histories
     Check(check::CheckArgs),
-    /// Measure the results index with many runs
-    Index(index::IndexArgs),
     /// Measure how quickly each known bug is found, and count false positives
     Zoo(zoo::ZooArgs),
 }
@@ -75,7 +72,6 @@ fn run() -> anyhow::Result<Exit> {
         Command::Proxy(args) => broker::run_proxy(&args, dir.path()),
         Command::Storage(args) => broker::run_storage(&args, dir.path()),
         Command::Check(args) => check::run(&args, dir.path()),
-        Command::Index(args) => index::run(&args, dir.path()),
         Command::Zoo(args) => zoo::run(&args, dir.path()),
     }
 }
