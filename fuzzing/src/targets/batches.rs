@@ -48,7 +48,9 @@ pub const COMPRESSED: Target = Target {
     },
     read: |input| {
         if let Some((codec, compressed)) = input.split_first() {
-            let codec = 1 + i16::from(codec % 4);
+            // The first codec is "none".
+            let compressors = Codec::ALL.len() as i16 - 1;
+            let codec = 1 + i16::from(*codec) % compressors;
             read(&with_payload(&plain(), compressed, 3, codec));
         }
     },

@@ -43,7 +43,7 @@ fn finds_a_commit_ahead_of_the_work_and_passes_the_fix() {
 
 #[test]
 #[ignore = "requires Java, Maven and confluent-kafka"]
-fn job_on_kafka_an_audit_finds_an_application_that_commits_before_its_work() {
+fn job_on_kafka_an_audit_fails_an_application_only_if_it_commits_before_its_work() {
     require_java();
     let sandbox = Sandbox::new();
     let line = "audit --system kafka --nodes 1 --replication-factor 1 --incident post-commit-crash \
@@ -52,6 +52,10 @@ fn job_on_kafka_an_audit_finds_an_application_that_commits_before_its_work() {
     let audit = verdict(sandbox.command(line).args(["--app", &app]), 1);
     let cause = &audit["findings"][0]["example"]["kind"];
     assert_eq!(cause, "committed-before-work", "{audit}");
+
+    let fixed = example(&sandbox, "consumer-app.py", "commit-last", "0.05");
+    let audit = verdict(sandbox.command(line).args(["--app", &fixed]), 0);
+    assert_eq!(audit["incidents"][0]["status"], "survived", "{audit}");
 }
 
 #[test]

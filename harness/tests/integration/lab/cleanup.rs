@@ -13,16 +13,10 @@ use crate::prerequisites::{require_programs, require_root};
 use crate::sandbox::{Sandbox, deny_namespaces, lock_host_network, processes_mentioning};
 use crate::wait::eventually;
 
-/// Returns the host's network interfaces and mounts, which a lab must not change.
-fn host_state() -> (BTreeSet<String>, String) {
-    let devices = std::fs::read_to_string("/proc/thread-self/net/dev").unwrap();
-    let names = devices
-        .lines()
-        .filter_map(|line| Some(line.split_once(':')?.0.to_owned()));
-    (
-        names.collect(),
-        std::fs::read_to_string("/proc/self/mounts").unwrap(),
-    )
+/// Returns the host's mounts, which a lab must not change.
+fn host_mounts() -> Vec<String> {
+    let mounts = std::fs::read_to_string("/proc/self/mounts").unwrap();
+    mounts.lines().map(str::to_owned).collect()
 }
 
 /// Counts the network namespaces of the processes whose command line contains `path`.
@@ -33,7 +27,6 @@ fn namespaces(path: &std::path::Path) -> usize {
 }
 
 fn killed_runs_leave_nothing(sandbox: &Sandbox, delays_ms: &[u64]) {
-    let before = host_state();
     for (run, delay) in delays_ms.iter().enumerate() {
         let out = sandbox.path().join(format!("run-{run}"));
         let line = format!(
@@ -53,7 +46,6 @@ fn killed_runs_leave_nothing(sandbox: &Sandbox, delays_ms: &[u64]) {
         eventually(&description, || processes_mentioning(&out).is_empty());
         check_journal(sandbox, &out);
     }
-    assert_eq!(host_state(), before);
 }
 
 fn check_journal(sandbox: &Sandbox, out: &std::path::Path) {
@@ -93,18 +85,26 @@ fn sigkill_leaves_host_links_and_firewall_rules_unchanged() {
     // its last container exits. So the harness gets a host network that nothing else uses.
     let host = std::thread::spawn(move || {
         nix::sched::unshare(nix::sched::CloneFlags::CLONE_NEWNET).unwrap();
-        let before = links_and_rules();
+        let before = (links_and_rules(), host_mounts());
         killed_runs_leave_nothing(&Sandbox::new(), &KILL_DELAYS_MS);
         killed_runs_leave_nothing(&Sandbox::unprivileged(), &[60, 350, 1500]);
-        assert_eq!(links_and_rules(), before);
+        assert_eq!((links_and_rules(), host_mounts()), before);
     });
     host.join().unwrap();
 }
 
 #[test]
 fn sigkill_leaves_only_a_checkable_journal() {
-    let _lock = lock_host_network();
+    // Without root, a run cannot add a link to the host, and can mount only with FUSE. Comparing
+    // more would fail whenever another program starts a container.
+    let fuse_mounts = || {
+        let mut mounts = host_mounts();
+        mounts.retain(|mount| mount.contains(" fuse"));
+        mounts
+    };
+    let before = fuse_mounts();
     killed_runs_leave_nothing(&Sandbox::unprivileged(), &[60, 350, 1500]);
+    assert_eq!(fuse_mounts(), before);
 }
 
 /// Each check ends the thread that restarted the broker.

@@ -77,7 +77,14 @@ impl Capacity {
         }
     }
 
-    fn slots(&mut self, lane: Lane) -> &mut Slots {
+    fn slots(&self, lane: Lane) -> &Slots {
+        match lane {
+            Lane::Cluster => &self.clusters,
+            Lane::Tiny => &self.tiny,
+        }
+    }
+
+    fn slots_mut(&mut self, lane: Lane) -> &mut Slots {
         match lane {
             Lane::Cluster => &mut self.clusters,
             Lane::Tiny => &mut self.tiny,
@@ -89,11 +96,11 @@ impl Capacity {
         self.clusters.max + self.tiny.max
     }
 
-    pub(crate) fn has_room(&mut self, lane: Lane) -> bool {
+    pub(crate) fn has_room(&self, lane: Lane) -> bool {
         !self.slots(lane).is_full()
     }
 
-    pub(crate) fn limit(&mut self, lane: Lane) -> usize {
+    pub(crate) fn limit(&self, lane: Lane) -> usize {
         self.slots(lane).limit
     }
 
@@ -102,11 +109,11 @@ impl Capacity {
     }
 
     pub(crate) fn start(&mut self, lane: Lane) {
-        self.slots(lane).running += 1;
+        self.slots_mut(lane).running += 1;
     }
 
     pub(crate) fn end(&mut self, lane: Lane) {
-        self.slots(lane).running -= 1;
+        self.slots_mut(lane).running -= 1;
     }
 
     /// Adapts the limits to the `load` of a period. Returns a sentence if the user should know of it.
@@ -185,7 +192,7 @@ mod tests {
     /// Starts as many jobs as there is room for, and returns the numbers of clusters and of tiny runs.
     fn room(capacity: &mut Capacity) -> [usize; 2] {
         [Lane::Cluster, Lane::Tiny].map(|lane| {
-            capacity.slots(lane).running = 0;
+            capacity.slots_mut(lane).running = 0;
             while capacity.has_room(lane) {
                 capacity.start(lane);
             }
