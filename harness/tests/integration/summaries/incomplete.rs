@@ -59,7 +59,7 @@ fn handles_signals(pid: u32) -> bool {
     names.any(|name| name.trim() == "signals")
 }
 
-/// Sends SIGINT once `is_ready`, expects exit code 2 and returns stderr.
+/// Interrupts a campaign once `is_ready`, expects exit code 2 and returns stderr.
 fn interrupt(dir: &Path, line: &str, is_ready: impl Fn() -> bool) -> String {
     let child = Command::new(PLIMSOLL)
         .args(line.split_whitespace())
@@ -72,6 +72,9 @@ fn interrupt(dir: &Path, line: &str, is_ready: impl Fn() -> bool) -> String {
     while !(handles_signals(child.id()) && is_ready()) && Instant::now() < deadline {
         std::thread::sleep(Duration::from_millis(5));
     }
+    // The program `timeout` sends its signal twice. The pause keeps the kernel from merging the two.
+    send_signal(&child, Signal::SIGINT);
+    std::thread::sleep(Duration::from_millis(2));
     send_signal(&child, Signal::SIGINT);
     let output = child.wait_with_output().unwrap();
     assert_eq!(output.status.code(), Some(2), "{line}: {}", stderr(&output));

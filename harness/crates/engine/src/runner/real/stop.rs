@@ -12,8 +12,8 @@ use tokio::sync::oneshot;
 use crate::exit::Exit;
 use crate::signals::ShutdownSignals;
 
-/// A signal to the process group arrives twice: directly, and forwarded by the lab launcher.
-/// Signals within this window count as one.
+/// Signals within this window count as one. A signal to the process group arrives twice: directly, and
+/// forwarded by the lab launcher. The program `timeout` also sends one to both the process and its group.
 const DUPLICATE_WINDOW: Duration = Duration::from_millis(300);
 
 /// The action that a signal requests.
@@ -108,6 +108,20 @@ pub fn on_first_signal(notify: impl FnOnce() + Send + 'static) -> io::Result<()>
     on_signal_thread(async move |mut signals| {
         signals.next().await;
         notify();
+    })
+}
+
+/// Calls `stop` at the first signal. A second signal exits the process with [`Exit::Unknown`].
+///
+/// # Errors
+/// If the handlers or their thread cannot be created.
+pub fn stop_then_abort(stop: impl FnOnce() + Send + 'static) -> io::Result<()> {
+    on_signal_thread(async move |mut signals| {
+        signals.next().await;
+        stop();
+        signals.next().await;
+        say!("plimsoll: aborted");
+        exit(i32::from(Exit::Unknown.code()))
     })
 }
 
