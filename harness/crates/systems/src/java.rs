@@ -28,7 +28,7 @@ pub fn find(required_by: &str) -> anyhow::Result<PathBuf> {
 fn check_version(program: &Path, required_by: &str) -> anyhow::Result<u32> {
     let output = Command::new(program).arg("-version").output().with_context(|| {
         format!(
-            "{required_by} needs Java {VERSION_MIN} or later, and {} cannot be started; install a JDK (Debian: openjdk-17-jre-headless) or set JAVA_HOME",
+            "{required_by} needs Java {VERSION_MIN} or later, and {} cannot be started; install a JDK (Debian: openjdk-17-jdk-headless) or set JAVA_HOME",
             program.display()
         )
     })?;

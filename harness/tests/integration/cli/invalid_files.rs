@@ -250,3 +250,24 @@ fn data_directory_error_names_the_path_and_one_cause() {
     assert!(text.contains(&path), "{text}");
     assert_eq!(text.matches("File exists").count(), 1, "{text}");
 }
+
+#[test]
+fn a_missing_program_is_reported_with_its_package() {
+    let sandbox = Sandbox::new();
+    std::fs::write(sandbox.path().join("compose.yml"), "services: {}\n").unwrap();
+    for (line, package) in [
+        ("test --system compose:compose.yml", "docker.io"),
+        ("test --system kafka", "openjdk-17-jdk-headless"),
+        ("test --client confluent-kafka", "python3-pip"),
+        ("soak --client java", "openjdk-17-jdk-headless"),
+    ] {
+        let mut command = sandbox.command(line);
+        command.env("PATH", "/nonexistent").env_remove("JAVA_HOME");
+        command.env("PLIMSOLL_CACHE", sandbox.path().join("cache"));
+        let output = command.output().unwrap();
+        let text = stderr(&output);
+        assert_eq!(output.status.code(), Some(3), "{line}: {text}");
+        assert!(text.contains(package), "{line}: {text}");
+        assert!(text.matches("stopping because").count() <= 1, "{text}");
+    }
+}

@@ -352,7 +352,8 @@ impl<'a> SoakStrategy<'a> {
         self.consecutive_refusals = streak(RunStatus::Refused, self.consecutive_refusals);
         let outcomes = self.ledger.total.outcomes;
         let never_started = outcomes.only_failures() && outcomes.runs >= INITIAL_FAILURES_MAX;
-        if never_started || self.consecutive_refusals >= REFUSALS_MAX {
+        let is_hopeless = never_started || self.consecutive_refusals >= REFUSALS_MAX;
+        if is_hopeless && !self.is_stopping {
             say!(
                 "soak: stopping because no run could be completed; the last error was: {}",
                 record.finding

@@ -75,6 +75,12 @@ pub(crate) fn label_filter(label: &str, value: &str) -> String {
 
 /// Explains the failure of the first call to the engine.
 pub(crate) fn no_engine(error: anyhow::Error) -> anyhow::Error {
+    let cause = error.downcast_ref::<io::Error>();
+    if cause.is_some_and(|cause| cause.kind() == io::ErrorKind::NotFound) {
+        return anyhow!(
+            "docker: not found; install Docker and Compose (Debian: docker.io docker-compose)"
+        );
+    }
     let endpoint = match std::env::var("DOCKER_HOST") {
         Ok(host) if !host.is_empty() => format!("DOCKER_HOST={host}"),
         _ => "the default socket".to_owned(),

@@ -12,6 +12,7 @@ use std::thread::{Builder, JoinHandle};
 use std::time::Duration;
 
 use anyhow::Context;
+use plimsoll_engine::exit::error_chain;
 use plimsoll_engine::system::{Layout, NodeSet, RunningNodes};
 use plimsoll_kafka_client::Admin;
 use plimsoll_spec::RunSpec;
@@ -145,7 +146,7 @@ impl Owner {
     /// see the broker stop, find no failure, and take it for healthy.
     fn run(&self, report_start: &Sender<(Layout, NodeSet)>) {
         let fail = |error: anyhow::Error| {
-            self.failure.get_or_init(|| format!("{error:#}"));
+            self.failure.get_or_init(|| error_chain(&error));
         };
         match self.start_nodes() {
             Ok((info, running)) => self

@@ -306,7 +306,7 @@ fn resolve(
     }
     command.arg("config");
     let call = Call::start(command, "compose config").context(
-        "neither `docker compose` nor `docker-compose` is available; install Docker Compose",
+        "neither `docker compose` nor `docker-compose` is available; install Docker Compose (Debian: docker-compose)",
     )?;
     let yaml = call.wait(CALL_TIMEOUT, || Ok(interrupt.check()?))?.stdout;
     let model: Value =
