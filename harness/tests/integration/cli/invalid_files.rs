@@ -259,7 +259,7 @@ fn a_missing_program_is_reported_with_its_package() {
         ("test --system compose:compose.yml", "docker.io"),
         ("test --system kafka", "openjdk-17-jdk-headless"),
         ("test --client confluent-kafka", "python3-pip"),
-        ("soak --client java", "openjdk-17-jdk-headless"),
+        ("soak --client java --runs 20", "openjdk-17-jdk-headless"),
     ] {
         let mut command = sandbox.command(line);
         command.env("PATH", "/nonexistent").env_remove("JAVA_HOME");

@@ -95,6 +95,7 @@ fn sigkill_leaves_host_links_and_firewall_rules_unchanged() {
 
 #[test]
 fn sigkill_leaves_only_a_checkable_journal() {
+    let _lock = lock_host_network();
     // Without root, a run cannot add a link to the host, and can mount only with FUSE. Comparing
     // more would fail whenever another program starts a container.
     let fuse_mounts = || {
