@@ -137,12 +137,13 @@ impl TimelineBuilder {
     }
 
     fn observe_poll(&mut self, poll: NodePoll, time_ns: u64) {
-        if !self.is_bounded {
-            self.timeline.nodes.observe(&poll, time_ns);
-        }
         let took_ns = poll
             .took_ms
             .map_or(MONITOR_LAG_NS, |ms| ms.saturating_mul(1_000_000));
+        let requested_ns = time_ns.saturating_sub(took_ns);
+        if !self.is_bounded {
+            self.timeline.nodes.observe(&poll, requested_ns, time_ns);
+        }
         for mut state in poll.partitions {
             let own_id = if state.is_leader() {
                 state.leader_id
@@ -156,7 +157,7 @@ impl TimelineBuilder {
             self.update_leaders(&poll.node, &state, time_ns);
             if !self.is_bounded {
                 let view = View {
-                    requested_ns: time_ns.saturating_sub(took_ns),
+                    requested_ns,
                     time_ns,
                     state,
                 };

@@ -3,7 +3,7 @@
 //! In a cluster that others administer, a shorter log is the only sign that a disk was replaced.
 
 use std::collections::BTreeMap;
-use std::ops::RangeInclusive;
+use std::ops::{Range, RangeInclusive};
 
 use crate::history::events::NodePoll;
 use crate::statistics::seconds;
@@ -19,6 +19,8 @@ pub struct Nodes {
     back_ns: BTreeMap<String, Vec<u64>>,
     /// The last log end offset and its time, by node and partition.
     ends: BTreeMap<(String, String), (i64, u64)>,
+    /// The request times of the polls that reported an empty log, by node and partition.
+    empty_ns: BTreeMap<(String, String), Vec<u64>>,
     pub(crate) shortened: Vec<ShortenedLog>,
 }
 
@@ -73,7 +75,13 @@ impl Nodes {
         times.rfind(|time_ns| span_ns.contains(time_ns))
     }
 
-    pub(super) fn observe(&mut self, poll: &NodePoll, time_ns: u64) {
+    /// Returns whether a poll that was requested in `span_ns` found the log of `key` on `node` empty.
+    pub(crate) fn was_empty_in(&self, node: &str, key: &str, span_ns: Range<u64>) -> bool {
+        let times = self.empty_ns.get(&(node.to_owned(), key.to_owned()));
+        times.is_some_and(|times| times.iter().any(|time_ns| span_ns.contains(time_ns)))
+    }
+
+    pub(super) fn observe(&mut self, poll: &NodePoll, requested_ns: u64, time_ns: u64) {
         if poll.up == Some(false) {
             let times = self.down_ns.entry(poll.node.clone()).or_default();
             times.push(time_ns);
@@ -86,6 +94,10 @@ impl Nodes {
                 continue;
             };
             let id = (poll.node.clone(), replica.key.clone());
+            if end_after == 0 {
+                let times = self.empty_ns.entry(id.clone()).or_default();
+                times.push(requested_ns);
+            }
             if let Some((end_before, before_ns)) = self.ends.insert(id, (end_after, time_ns))
                 && let Some(&down_ns) = self
                     .down_ns

@@ -349,6 +349,55 @@ fn a_wipe_does_not_permit_a_record_that_an_in_sync_replica_never_had() {
 }
 
 #[test]
+fn a_record_can_be_lost_in_a_term_that_is_first_seen_together_with_the_next() {
+    for (fault, valid, kind) in [("wipe", Valid, DiskLoss), ("kill", Invalid, Unknown)] {
+        let verdict = Run::new(json!({}), ALL)
+            .has_record(11, 1, ALL)
+            .fault(12, fault, EVERY_NODE)
+            .send(16, "barrier", -1, (0, -1), 1)
+            .observe(17, 2, json!({"leader_epoch": 1, "leo": 1, "isr": [1, 2]}))
+            .observe(17, 1, json!({"leader_epoch": 2, "leo": 1, "isr": [1, 3]}))
+            .read_barrier(0)
+            .check(true);
+        let cause = &verdict.measures.causes[0];
+        assert_eq!((verdict.valid(), cause.kind), (valid, kind), "{cause:?}");
+    }
+}
+
+#[test]
+fn an_isr_that_was_too_small_for_a_later_write_does_not_show_who_was_in_sync() {
+    let run = |settings| Run::new(settings, &[1]).fault(12, "kill", &["n1"]);
+    let unclean = || run(json!({"min_insync": 2, "unclean_elections": true}));
+    unclean()
+        .leads(15, 2, 1, &[2])
+        .assert(2, Validity::Unknown, Unknown);
+    // The ISR was seen again after the write.
+    unclean()
+        .has_record(11, 1, &[1])
+        .leads(15, 2, 1, &[2])
+        .assert(2, Valid, UncleanElection);
+
+    let clean = || run(json!({"min_insync": 2})).leads(15, 2, 1, &[2]);
+    clean()
+        .fault(12, "power", &["n2"])
+        .assert(2, Validity::Unknown, Unknown);
+    // In sync or not, an intact replica must not lead without the record.
+    clean().assert(2, Invalid, UncleanElection);
+}
+
+#[test]
+fn a_bit_flip_does_not_permit_a_loss_from_a_log_that_was_emptied_after_it() {
+    let run = || {
+        Run::new(json!({}), &[1])
+            .fault(8, "bit-flip", &["n1"])
+            .fault(12, "kill", &["n1"])
+            .leads(15, 1, 1, &[1])
+    };
+    run().assert(1, Valid, DiskLoss);
+    run().leads(9, 1, 0, &[1]).assert(1, Invalid, Unknown);
+}
+
+#[test]
 fn the_cause_is_the_wipe_and_not_an_earlier_reassignment() {
     let run = Run::new(json!({"replication_factor": 1}), &[1]).fault(9, "reassign", &[]);
     let moved = run.observe(13, 2, json!({"leader_epoch": 1, "leo": 1, "isr": [2]}));

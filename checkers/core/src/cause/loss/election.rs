@@ -9,7 +9,7 @@
 use super::quorum::{after, storage_cause};
 use crate::cause::{CauseKind, LossCause};
 use crate::finding::Permitted;
-use crate::guarantees::{Flush, Settings};
+use crate::guarantees::{Acks, Flush, Replication, Settings};
 use crate::history::{DataLoss, FaultAction, FaultEffect};
 use crate::statistics::{and_list, seconds};
 use crate::timeline::{
@@ -52,8 +52,7 @@ impl Election<'_> {
     fn explain_observed(&self, eligible: &Isr) -> Option<LossCause> {
         let damage = self.damage(self.leader);
         if !eligible.members.contains(&self.leader) {
-            return (damage.is_some() || !self.had_record(METADATA_LAG_NS))
-                .then(|| self.unclean(eligible));
+            return self.explain_outside_isr(eligible, damage.is_some());
         }
         if let Some(damage) = damage {
             return Some(self.damaged(
@@ -77,6 +76,33 @@ impl Election<'_> {
             return Some(CauseKind::Unknown.because(Permitted::Undecided, evidence));
         }
         self.disk_loss_without_fault(eligible)
+    }
+
+    /// Explains the election of a replica that was not in the last ISR that the monitor saw.
+    fn explain_outside_isr(&self, eligible: &Isr, is_damaged: bool) -> Option<LossCause> {
+        if !is_damaged && self.had_record(METADATA_LAG_NS) {
+            return None;
+        }
+        let cause = self.unclean(eligible);
+        let may_be_permitted = is_damaged || self.may_be_unclean();
+        if cause.kind == CauseKind::UncleanElection
+            && may_be_permitted
+            && self.has_grown_unseen(eligible)
+        {
+            let evidence = format!(
+                "{}. It may have joined the ISR between two observations.",
+                self.summary()
+            );
+            return Some(CauseKind::Unknown.because(Permitted::Undecided, evidence));
+        }
+        Some(cause)
+    }
+
+    /// Returns whether `isr` was too small to accept the record, and was last seen before its send.
+    fn has_grown_unseen(&self, isr: &Isr) -> bool {
+        (self.settings.mode, self.settings.acks) == (Replication::Isr, Acks::All)
+            && isr.members.len() < self.min_insync()
+            && isr.confirmed_ns < self.sent_ns
     }
 
     /// Only in a cluster that others administer can a disk lose data without an injected fault.
@@ -168,13 +194,15 @@ impl Election<'_> {
         format!("{name} became leader of {} at {time}", self.key)
     }
 
-    /// Returns the size below which an ISR stops committing, if ELR makes use of that.
+    /// Returns the size below which an ISR stops committing.
+    fn min_insync(&self) -> usize {
+        let settings = &self.settings;
+        settings.min_insync.min(settings.replication_factor).into()
+    }
+
+    /// Returns [`Self::min_insync`] if ELR makes use of it.
     fn elr_minimum(&self) -> Option<usize> {
-        let minimum = self
-            .settings
-            .min_insync
-            .min(self.settings.replication_factor);
-        self.settings.elr.then_some(minimum.into())
+        self.settings.elr.then(|| self.min_insync())
     }
 
     /// Returns the replicas that had every committed record before the election.
@@ -212,7 +240,7 @@ impl Election<'_> {
             };
             let was_down =
                 fault.description.effect == FaultEffect::Crash && fault.from_ns < self.sent_ns;
-            destroys && !was_down && fault.has_target(&name)
+            destroys && !was_down && fault.has_target(&name) && !self.has_discarded(fault, &name)
         })?;
         // A change can be reported late, but nobody catches up from a leader that has stopped.
         let mut changes = self
@@ -227,6 +255,14 @@ impl Election<'_> {
                 && !pair[0].members.contains(&node)
         });
         (!has_rejoined).then_some(damage)
+    }
+
+    /// Returns whether `fault` corrupted records that `node` no longer had when this one was sent.
+    /// Otherwise a restart can cut the log at the corruption, which also removes all later records.
+    fn has_discarded(&self, fault: &FaultWindow, node: &str) -> bool {
+        let span_ns = fault.from_ns..self.sent_ns;
+        fault.description.does(FaultAction::CorruptRecords)
+            && self.timeline.nodes.was_empty_in(node, self.key, span_ns)
     }
 
     /// Returns whether the winner of a clean election lacked `offset` when the old leader stopped, and

@@ -371,12 +371,10 @@ impl Search<'_> {
                 term.seen_ns <= *time_ns
                     || term.from_ns <= *time_ns && self.is_led_by(term, node.as_ref())
             };
-            let terms = until_short(
-                &mut later
-                    .clone()
-                    .take_while(|index| has_begun(&self.terms[*index])),
-            )
-            .terms;
+            // One poll can reveal several terms. If one of them had begun, so had those before it.
+            let last_begun = later.clone().rfind(|index| has_begun(&self.terms[*index]));
+            let mut begun = later.clone().filter(|index| Some(*index) <= last_begun);
+            let terms = until_short(&mut begun).terms;
             let own = &self.terms[origin];
             // Otherwise the other record is older, and came back with a leader from its own time.
             let is_replaced = !terms.is_empty()
