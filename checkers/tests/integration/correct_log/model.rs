@@ -37,7 +37,7 @@ pub struct Model {
     bug: bool,
     nodes: Vec<Replica>,
     epoch: i32,
-    /// Log end of the leader when its epoch began.
+    /// Log end of the leader when its epoch began, or its high watermark before it last restarted.
     epoch_start: usize,
     leader: usize,
     isr: Vec<usize>,
@@ -295,6 +295,10 @@ impl Model {
         let replica = &mut self.nodes[node];
         if replica.down {
             replica.incarnation += 1;
+            if node == self.leader {
+                // Kafka starts a new epoch here, so a follower cannot join the ISR at a stale watermark.
+                self.epoch_start = self.epoch_start.max(replica.hw);
+            }
             // The checkpointed high watermark can be stale.
             replica.hw = replica.hw.saturating_sub(self.rng.below(3));
         }
