@@ -72,13 +72,21 @@ fn interrupt(dir: &Path, line: &str, is_ready: impl Fn() -> bool) -> String {
     while !(handles_signals(child.id()) && is_ready()) && Instant::now() < deadline {
         std::thread::sleep(Duration::from_millis(5));
     }
-    // The program `timeout` sends its signal twice. The pause keeps the kernel from merging the two.
-    send_signal(&child, Signal::SIGINT);
-    std::thread::sleep(Duration::from_millis(2));
-    send_signal(&child, Signal::SIGINT);
+    // The program `timeout` sends two signals at once. These two differ, so that the kernel does not merge
+    // them, and the stopped process gets them together even if this thread stalls.
+    for signal in [
+        Signal::SIGSTOP,
+        Signal::SIGINT,
+        Signal::SIGTERM,
+        Signal::SIGCONT,
+    ] {
+        send_signal(&child, signal);
+    }
     let output = child.wait_with_output().unwrap();
-    assert_eq!(output.status.code(), Some(2), "{line}: {}", stderr(&output));
-    stderr(&output)
+    let text = stderr(&output);
+    assert_eq!(output.status.code(), Some(2), "{line}: {text}");
+    assert!(!text.contains("plimsoll: aborted"), "{line}: {text}");
+    text
 }
 
 #[test]
