@@ -37,8 +37,9 @@ pub struct Model {
     bug: bool,
     nodes: Vec<Replica>,
     epoch: i32,
-    /// Log end of the leader when its epoch began, or its high watermark before it last restarted.
-    epoch_start: usize,
+    /// The least that a follower needs to join the ISR: the log end of the leader when its epoch began,
+    /// or its high watermark before it last restarted.
+    join_offset: usize,
     leader: usize,
     isr: Vec<usize>,
     waiting: Vec<PendingSend>,
@@ -61,7 +62,7 @@ impl Model {
             bug,
             nodes: vec![node; NODES],
             epoch: 0,
-            epoch_start: 0,
+            join_offset: 0,
             leader: 0,
             isr: vec![0, 1, 2],
             waiting: Vec::new(),
@@ -297,7 +298,7 @@ impl Model {
             replica.incarnation += 1;
             if node == self.leader {
                 // Kafka starts a new epoch here, so a follower cannot join the ISR at a stale watermark.
-                self.epoch_start = self.epoch_start.max(replica.hw);
+                self.join_offset = self.join_offset.max(replica.hw);
             }
             // The checkpointed high watermark can be stale.
             replica.hw = replica.hw.saturating_sub(self.rng.below(3));
@@ -316,7 +317,7 @@ impl Model {
         }
         // A new leader's watermark may lie below what was committed before it.
         let caught_up = self.common_prefix(node)
-            >= self.nodes[self.leader].hw.max(self.epoch_start)
+            >= self.nodes[self.leader].hw.max(self.join_offset)
             && self.nodes[node].epoch == self.epoch
             && self.connected(node);
         if self.isr.contains(&node) {
@@ -347,7 +348,7 @@ impl Model {
         let chosen = live[self.rng.below(live.len())];
         let old = self.leader;
         self.epoch += 1;
-        self.epoch_start = self.nodes[chosen].log.len();
+        self.join_offset = self.nodes[chosen].log.len();
         self.leader = chosen;
         if !self.connected(old) {
             self.isr.retain(|&member| member != old);
