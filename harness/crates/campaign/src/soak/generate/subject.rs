@@ -143,6 +143,10 @@ impl Subject {
             Setting::ClientConfig(_) if setting.text().contains("zstd") => {
                 kafka_is_at_least(&self.options, (2, 1))
             }
+            // A run with calls waits until its members have noticed every new topic, so it needs a short age.
+            Setting::ClientConfig(_) if setting.text().contains("metadata.max.age.ms") => {
+                !self.options.churn.makes_calls()
+            }
             // The built-in broker would end an idempotent producer's run on a recreated topic, because it is
             // stricter about sequence numbers.
             Setting::Churn(Churn::Topics) => {

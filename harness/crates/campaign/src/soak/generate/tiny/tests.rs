@@ -225,6 +225,14 @@ fn the_draws_have_large_bursts_deadlines_and_runs_without_a_fault() {
 }
 
 #[test]
+fn runs_with_calls_do_not_wait_minutes_for_their_metadata() {
+    for plan in plans("client=java workload=group churn=calls", 100, true) {
+        let text = plan.to_toml();
+        assert!(!text.contains("metadata.max.age.ms"), "{text}");
+    }
+}
+
+#[test]
 fn members_sometimes_close_while_they_cannot_find_their_coordinator() {
     let closes_without_coordinator = |plan: &Plan| {
         let mut steps = plan.steps();
