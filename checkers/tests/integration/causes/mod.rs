@@ -365,6 +365,21 @@ fn a_record_can_be_lost_in_a_term_that_is_first_seen_together_with_the_next() {
 }
 
 #[test]
+fn a_record_can_be_replaced_in_an_epoch_that_nobody_reported() {
+    for (fault, valid, kind) in [("wipe", Valid, DiskLoss), ("kill", Invalid, LeaderChange)] {
+        let verdict = Run::new(json!({}), ALL)
+            .has_record(11, 1, ALL)
+            .fault(12, fault, EVERY_NODE)
+            .send(16, "barrier", -1, (0, -1), 1)
+            .observe(17, 2, json!({"leader_epoch": 4, "leo": 1, "isr": ALL}))
+            .read_barrier(0)
+            .check(true);
+        let cause = &verdict.measures.causes[0];
+        assert_eq!((verdict.valid(), cause.kind), (valid, kind), "{cause:?}");
+    }
+}
+
+#[test]
 fn an_isr_that_was_too_small_for_a_later_write_does_not_show_who_was_in_sync() {
     let run = |settings| Run::new(settings, &[1]).fault(12, "kill", &["n1"]);
     let unclean = || run(json!({"min_insync": 2, "unclean_elections": true}));

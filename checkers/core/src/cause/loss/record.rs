@@ -367,12 +367,15 @@ impl Search<'_> {
             window
         };
         if let OffsetState::Replaced { time_ns, node } = &self.missing.offset_state {
-            let has_begun = |term: &Term| {
-                term.seen_ns <= *time_ns
-                    || term.from_ns <= *time_ns && self.is_led_by(term, node.as_ref())
+            let has_begun = |index: &usize| {
+                let term = &self.terms[*index];
+                // Any node can have led in an epoch that nobody reported. The next term stands for it.
+                let may_be_writer = self.is_led_by(term, node.as_ref())
+                    || term.follows_gap(&self.terms[*index - 1]);
+                term.seen_ns <= *time_ns || term.from_ns <= *time_ns && may_be_writer
             };
             // One poll can reveal several terms. If one of them had begun, so had those before it.
-            let last_begun = later.clone().rfind(|index| has_begun(&self.terms[*index]));
+            let last_begun = later.clone().rfind(has_begun);
             let mut begun = later.clone().filter(|index| Some(*index) <= last_begun);
             let terms = until_short(&mut begun).terms;
             let own = &self.terms[origin];
