@@ -146,6 +146,19 @@ fn checked_run(options: &str, seed: u64) -> LogVerdict {
     verdict
 }
 
+/// Simulates a run with every kind of fault, and asserts that it has no violation.
+fn run_of_correct_broker(settings: &str, seed: u64) -> LogVerdict {
+    let verdict = checked_run(&format!("{ALL_FAULTS} {settings}"), seed);
+    assert_ne!(
+        verdict.valid(),
+        Validity::Invalid,
+        "{settings} seed={seed}: {:?} {:?}",
+        verdict.violations,
+        verdict.measures.causes
+    );
+    verdict
+}
+
 fn assert_correct_broker_passes(seeds: Range<u64>, unknown_max: u64) {
     let settings = [
         "",
@@ -154,19 +167,19 @@ fn assert_correct_broker_passes(seeds: Range<u64>, unknown_max: u64) {
         "min-insync=1 unclean-elections",
         "fault-target=all idempotent retries=5",
     ];
-    let (mut kinds, mut unknown) = (BTreeSet::new(), 0);
+    let (mut kinds, mut unknown, mut wrong) = (BTreeSet::new(), 0, Vec::new());
     for (seed, settings) in seeds.zip(settings.iter().cycle()) {
-        let verdict = checked_run(&format!("{ALL_FAULTS} {settings}"), seed);
-        let causes = &verdict.measures.causes;
-        assert_ne!(
-            verdict.valid(),
-            Validity::Invalid,
-            "{settings} seed={seed}: {:?} {causes:?}",
-            verdict.violations
-        );
-        kinds.extend(causes.iter().map(|cause| cause.kind));
+        // A long search goes on after a wrong verdict, so that one run reports all of them.
+        let run = || run_of_correct_broker(settings, seed);
+        let Ok(verdict) = std::panic::catch_unwind(run) else {
+            wrong.push(seed);
+            continue;
+        };
+        kinds.extend(verdict.measures.causes.iter().map(|cause| cause.kind));
         unknown += u64::from(verdict.valid() == Validity::Unknown);
     }
+    println!("{unknown} runs are unknown");
+    assert!(wrong.is_empty(), "see above for the seeds {wrong:?}");
     assert!(kinds.len() >= 2, "only {kinds:?} were exercised");
     assert!(unknown <= unknown_max, "{unknown} runs are unknown");
 }
@@ -178,11 +191,34 @@ fn a_correct_broker_loses_records_only_for_true_causes() {
     assert_correct_broker_passes(0..20, 1);
 }
 
-#[test]
-#[ignore = "nightly: 10,000 simulated runs"]
-fn nightly_a_correct_broker_has_no_violation_under_any_fault() {
+/// Checks one quarter of 10,000 seeds. A single test for all of them would use one core for most of an hour.
+fn assert_quarter_of_seeds_passes(quarter: u64) {
     // Fewer than 2% may be unknown.
-    assert_correct_broker_passes(0..10_000, 199);
+    assert_correct_broker_passes(quarter * 2500..(quarter + 1) * 2500, 49);
+}
+
+#[test]
+#[ignore = "nightly: 2,500 simulated runs"]
+fn nightly_a_correct_broker_has_no_violation_under_any_fault_first_quarter() {
+    assert_quarter_of_seeds_passes(0);
+}
+
+#[test]
+#[ignore = "nightly: 2,500 simulated runs"]
+fn nightly_a_correct_broker_has_no_violation_under_any_fault_second_quarter() {
+    assert_quarter_of_seeds_passes(1);
+}
+
+#[test]
+#[ignore = "nightly: 2,500 simulated runs"]
+fn nightly_a_correct_broker_has_no_violation_under_any_fault_third_quarter() {
+    assert_quarter_of_seeds_passes(2);
+}
+
+#[test]
+#[ignore = "nightly: 2,500 simulated runs"]
+fn nightly_a_correct_broker_has_no_violation_under_any_fault_fourth_quarter() {
+    assert_quarter_of_seeds_passes(3);
 }
 
 #[test]
