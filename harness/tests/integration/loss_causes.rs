@@ -193,8 +193,8 @@ fn a_correct_broker_loses_records_only_for_true_causes() {
 
 /// Checks one quarter of 10,000 seeds. A single test for all of them would use one core for most of an hour.
 fn assert_quarter_of_seeds_passes(quarter: u64) {
-    // Fewer than 2% may be unknown.
-    assert_correct_broker_passes(quarter * 2500..(quarter + 1) * 2500, 49);
+    // At most 0.2% may be unknown.
+    assert_correct_broker_passes(quarter * 2500..(quarter + 1) * 2500, 5);
 }
 
 #[test]
