@@ -98,6 +98,8 @@ replication-factor = 1
 isolation = "none"
 rebalance = "consumer"
 static-membership = true
+# The id must still be taken when the next JVM has started, even on a busy machine.
+broker-config = "group.consumer.session.timeout.ms=30000"
 churn = "none"
 app-instances = 1
 partitions = 1
