@@ -126,7 +126,10 @@ fn nightly_kafka_streams_is_exactly_once_only_with_transactions() {
             "java -cp {:?} StreamsApp {guarantee}",
             project.join("target/*")
         );
-        let options = format!("{SMALL} --system kafka --fault-target app --expect exactly-once");
+        // A fault waits for an instance to start, and a verdict needs four faults even on a slow machine.
+        let options = format!(
+            "{SMALL} --system kafka --fault-target app --expect exactly-once --time-limit 120"
+        );
         let found = verdict(&mut test_app(&sandbox, &app, &options), code);
         assert_eq!(found["lost_acked"], 0);
         assert_eq!(found["duplicates"] == 0, code == 0);
