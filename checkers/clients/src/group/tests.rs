@@ -556,6 +556,27 @@ fn truncation_is_reported_instead_of_its_consequences() {
 }
 
 #[test]
+fn an_empty_log_was_truncated_unless_it_has_expired_or_was_not_read() {
+    for (case, end, error, has_vanished) in [
+        ("truncated", 0, None, true),
+        ("expired", 9, None, false),
+        ("not read", 0, Some("it has no leader"), false),
+    ] {
+        let read = PartitionRead {
+            key: KEY.to_owned(),
+            log_start: end,
+            hw: end,
+            lso: end,
+            error: error.map(str::to_owned),
+            ..PartitionRead::default()
+        };
+        let verdict = start("after").0.drain(true).push(read.to_op()).check();
+        let is_reported = verdict.violations.contains(&Anomaly::VanishedRead);
+        assert_eq!(is_reported, has_vanished, "{case}");
+    }
+}
+
+#[test]
 fn partition_is_stuck_only_if_its_owner_polls_in_vain() {
     start("after")
         .wait(6)

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 
 use plimsoll_checkers_core::cause::Component;
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
+use plimsoll_checkers_core::history::pipeline::PartitionRead;
 
 use super::Context;
 use super::partition::Partition;
@@ -35,7 +36,7 @@ pub(super) fn check(cx: &Context<'_>, partition: &Partition<'_>) -> Option<Findi
                 .iter()
                 .map(|&(offset, id)| (batch.poll, offset, id))
         })
-        .find(|&(_, offset, id)| has_vanished(partition, &expired_ids, offset, id))?;
+        .find(|&(_, offset, id)| has_vanished(partition, read, &expired_ids, offset, id))?;
     let nearest = partition
         .log
         .get(partition.rank(offset))
@@ -57,6 +58,7 @@ pub(super) fn check(cx: &Context<'_>, partition: &Partition<'_>) -> Option<Findi
 /// Retention and compaction remove offsets, but never replace a record or shorten the log.
 fn has_vanished(
     partition: &Partition<'_>,
+    read: &PartitionRead,
     expired_ids: &BTreeMap<i64, i64>,
     offset: i64,
     id: i64,
@@ -71,7 +73,9 @@ fn has_vanished(
     }
     match partition.log.get(partition.rank(offset)) {
         Some(stored) => stored.offset == offset && stored.id != id,
-        // The log ends before the offset. An empty log may have expired, or may not have been read.
-        None => !partition.log.is_empty(),
+        // The log ends before the offset.
+        None if !partition.log.is_empty() => true,
+        // A log whose records have all expired is empty too, but it keeps its end offset.
+        None => read.error.is_none() && offset >= read.hw,
     }
 }
