@@ -259,7 +259,11 @@ fn two_writes_of_a_key_in_flight_prevent_a_pass_unless_the_producer_is_idempoten
 
 #[test]
 fn a_rejection_counts_only_if_a_later_input_of_its_key_was_waiting() {
-    for (ids, is_missed) in [(&INPUTS[..2], false), (&INPUTS[..], true)] {
+    for (ids, is_missed) in [
+        (&[1, 2][..], false),
+        (&[1, 2, 4, 6], false),
+        (&INPUTS, true),
+    ] {
         let sends = [rejected(ids, 1, 2), applied(&INPUTS, 3, 4)];
         let verdict = check_sends(&sends, &INPUTS);
         assert_eq!(verdict.valid(), Valid);

@@ -3,7 +3,7 @@
 //! A retry is overtaken only if its write is rejected while a later output of the same key is ready. A
 //! producer without idempotence that has both in flight keeps their order only by chance.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use plimsoll_checkers_core::finding::Anomaly;
 use plimsoll_checkers_core::history::request_log::Reply;
@@ -12,7 +12,8 @@ use super::not_tested::MISSED_COUNT;
 use crate::requests::{Request, Requests};
 use crate::{Facts, InputKey, PipelineVerdict};
 
-/// Says if a fault rejected writes with a retriable error, and the order that was kept proves nothing.
+/// Marks the run as missed if no rejected write could have been overtaken, and also as inconclusive if the
+/// order was kept only by chance.
 pub(super) fn report(facts: &Facts<'_>, requests: &Requests, verdict: &mut PipelineVerdict) {
     let is_reordered = verdict
         .anomaly_counts
@@ -65,15 +66,19 @@ fn continues_key(facts: &Facts<'_>, send: &Request, next: &Request) -> bool {
 
 /// Returns whether a later input of a key in `send` had been written by the time that `send` ended.
 fn has_later_input(facts: &Facts<'_>, send: &Request) -> bool {
-    let keys = keys(facts, send);
-    let newest = send.fields.values.iter().copied().max().unwrap_or(0);
-    let mut later = facts.inputs.iter().filter(|input| input.id > newest);
-    later.any(|input| {
-        input.op.time < send.ended_ns
-            && facts.expected.count(input.id) > 0
-            && facts
-                .input_key(input.id)
-                .is_some_and(|key| keys.contains(&key))
+    let mut newest_by_key = BTreeMap::new();
+    for &id in &send.fields.values {
+        if let Some(key) = facts.input_key(id) {
+            let newest = newest_by_key.entry(key).or_insert(id);
+            *newest = id.max(*newest);
+        }
+    }
+    let is_later = |id: i64| {
+        let newest = facts.input_key(id).and_then(|key| newest_by_key.get(&key));
+        newest.is_some_and(|newest| id > *newest)
+    };
+    facts.inputs.iter().any(|input| {
+        input.op.time < send.ended_ns && facts.expected.count(input.id) > 0 && is_later(input.id)
     })
 }
 
