@@ -11,10 +11,12 @@ use super::blocks::ClientOp;
 
 /// The witness size beyond which the predecessors of cas operations are no longer added.
 const MAX_EXPANDED_OPS: usize = 24;
-/// The largest witness that is verified.
+/// The largest witness that is verified. The search counts each client's ops in a `u8`.
 const MAX_OPS: usize = 200;
 /// The maximum number of states to explore.
 const MAX_STATES: usize = 200_000;
+/// The interned value that a register has before its first write.
+const INITIAL: u32 = 0;
 
 /// Returns the witness and the writes that it observed, in invocation order.
 pub(super) fn with_writers(steps: &[ClientOp], witness: Vec<u32>) -> Vec<u32> {
@@ -82,7 +84,8 @@ pub(super) fn refutes(steps: &[ClientOp], ops: &[u32]) -> bool {
     };
     let mut by_client: BTreeMap<u32, Vec<CompactOp>> = BTreeMap::new();
     for step in ops.iter().map(|&at| &steps[at as usize]) {
-        let is_known = step.op.from == 0 || written.contains(&(step.subhistory, step.op.from));
+        let is_known =
+            step.op.from == INITIAL || written.contains(&(step.subhistory, step.op.from));
         let compact = CompactOp {
             subhistory: subhistories.binary_search(&step.subhistory).unwrap_or(0),
             from: if is_known || step.op.is_read() {
@@ -102,7 +105,7 @@ pub(super) fn refutes(steps: &[ClientOp], ops: &[u32]) -> bool {
         .sequences
         .extend(by_client.into_values().map(|sequence| (false, sequence)));
     let begin = vec![0; search.sequences.len()];
-    search.explains(begin, vec![0; subhistories.len()]) == Some(false)
+    search.explains(begin, vec![INITIAL; subhistories.len()]) == Some(false)
 }
 
 impl Search {
@@ -138,5 +141,42 @@ impl Search {
             }
         }
         Some(false)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use plimsoll_linearizability::search::register::RegisterOp;
+
+    use super::*;
+
+    /// Returns whether it is a violation if client 0 writes 1, and `reader` then reads `value`.
+    fn refutes_read(reader: u32, value: u32) -> bool {
+        let step = |client, invoked, from, to| ClientOp {
+            subhistory: 0,
+            client,
+            invoked,
+            op: RegisterOp {
+                inv: invoked,
+                ret: invoked + 1,
+                from,
+                to,
+            },
+        };
+        refutes(
+            &[step(0, 0, NONE, 1), step(reader, 2, value, NONE)],
+            &[0, 1],
+        )
+    }
+
+    #[test]
+    fn a_client_must_read_its_own_write() {
+        assert!(refutes_read(0, INITIAL));
+        assert!(!refutes_read(0, 1));
+    }
+
+    #[test]
+    fn another_client_may_read_a_stale_value() {
+        assert!(!refutes_read(1, INITIAL));
     }
 }
