@@ -102,7 +102,7 @@ fn has_lost_tail(run: &Measurements) -> bool {
 
 /// Returns whether the run's writes stop if any one replica is down.
 pub(crate) fn needs_every_replica(run: &Measurements) -> bool {
-    run.facts.acks_all && run.facts.min_insync == run.facts.replication_factor
+    run.facts.acks_all && run.facts.min_insync >= run.facts.replication_factor
 }
 
 /// How one measure of the best configuration compares with that of another.
@@ -124,7 +124,7 @@ pub(crate) fn cost(winners: &[Tradeoff<'_>], all: &[Tradeoff<'_>]) -> String {
     };
     let speed = Measure::ALL.map(|measure| (measure.name(), speed_change(measure, best, other)));
     let (mut parts, mut no_worse, mut unmeasured) = (Vec::new(), Vec::new(), Vec::new());
-    for (name, change) in speed.into_iter().chain(downtime_change(best, other)) {
+    for (name, change) in speed.into_iter().chain(downtime_changes(best, other)) {
         match change {
             Change::Worse(text) => parts.push(format!("{name} {text}")),
             Change::NoWorse => no_worse.push(name),
@@ -169,27 +169,42 @@ fn speed_change(measure: Measure, best: Tradeoff<'_>, other: Tradeoff<'_>) -> Ch
     Change::Worse(format!("{own} instead of {theirs}{caveat}"))
 }
 
-/// Returns the name of the time without writes that the two can be compared by, and how it differs.
-fn downtime_change(best: Tradeoff<'_>, other: Tradeoff<'_>) -> Option<(&'static str, Change)> {
+/// Returns the names of the times without writes that the two can be compared by, and how they differ.
+fn downtime_changes(best: Tradeoff<'_>, other: Tradeoff<'_>) -> Vec<(&'static str, Change)> {
     let (own, theirs) = (best.downtime(), other.downtime());
-    let change = if [own, theirs].contains(&Downtime::NotMeasured) {
-        Change::NotMeasured
-    } else if theirs.is_endless() {
-        Change::NoWorse
-    } else if own.is_endless() {
-        Change::Worse("for as long as a fault lasts".to_owned())
-    } else if [own, theirs].contains(&Downtime::UntilFailover) {
-        return None;
-    } else if [best, other]
-        .iter()
-        .any(|row| row.longest_down().is_some_and(was_stalled_on_purpose))
-    {
-        let change = time_change(&recoveries_ms(best), &recoveries_ms(other), after_ms, "");
-        return Some(("recovery time after a site is destroyed", change));
-    } else {
-        largest_rise(best, other)
-    };
-    Some(("downtime", change))
+    let downtime = |change| vec![("downtime", change)];
+    if [own, theirs].contains(&Downtime::NotMeasured) {
+        return downtime(Change::NotMeasured);
+    }
+    if (own.is_endless() && !theirs.is_endless()) || stops_where_other_resumes(best, other) {
+        return downtime(Change::Worse("for as long as a fault lasts".to_owned()));
+    }
+    let rise = largest_rise(best, other);
+    let has_risen = matches!(rise, Change::Worse(_));
+    if theirs.is_endless() {
+        return downtime(if has_risen { rise } else { Change::NoWorse });
+    }
+    if [own, theirs].contains(&Downtime::UntilFailover) {
+        return Vec::new();
+    }
+    let is_longest_on_purpose =
+        |row: Tradeoff<'_>| row.longest_down().is_some_and(was_stalled_on_purpose);
+    if !is_longest_on_purpose(best) && !is_longest_on_purpose(other) {
+        return downtime(rise);
+    }
+    let recovery = time_change(&recoveries_ms(best), &recoveries_ms(other), after_ms, "");
+    let mut changes = vec![("recovery time after a site is destroyed", recovery)];
+    if has_risen {
+        changes.extend(downtime(rise));
+    }
+    changes
+}
+
+/// Returns whether there is an incident in which the writes of `other` resume, and those of `best` do not.
+fn stops_where_other_resumes(best: Tradeoff<'_>, other: Tradeoff<'_>) -> bool {
+    best.results.iter().zip(other.results).any(|(own, theirs)| {
+        own.downtime().is_endless() && matches!(theirs.downtime(), Downtime::Millis(_))
+    })
 }
 
 /// Compares the downtimes in the incident in which that of `best` exceeds the other by the most. The

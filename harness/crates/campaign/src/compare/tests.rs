@@ -577,6 +577,27 @@ fn the_cost_has_the_largest_rise_in_downtime_within_one_incident() {
 }
 
 #[test]
+fn an_incident_that_stops_both_configurations_does_not_hide_the_cost_in_another() {
+    let slow = run(|run| run.totals.unavailable_ms = Some(30_000));
+    for (of_best, part) in [
+        (run(stall), "downtime for as long as a fault lasts"),
+        (slow, "downtime 30.0 s instead of 9.0 s in isolated-leader"),
+    ] {
+        let outcome = |key: &RunKey| match (key.incident.as_deref(), key.configuration) {
+            (None, _) => load_run(&[1.0]),
+            (Some("broker-crash"), _) => run(stall),
+            (Some("isolated-leader"), 0) => run(|run| lose(run, 7)),
+            (Some("isolated-leader"), _) => of_best.clone(),
+            _ => run(|_| {}),
+        };
+        let cost = inspect("retries=0 retries=1", outcome, |result| {
+            result.headline().cost
+        });
+        assert_contains(&cost, &[part]);
+    }
+}
+
+#[test]
 fn one_replica_does_not_look_safe_and_less_downtime_is_no_cost() {
     let (_, text) = compare(
         "replication-factor=1 replication-factor=3 min-insync=1",
@@ -649,23 +670,26 @@ fn idempotence_is_compared_by_duplicates() {
 
 #[test]
 fn a_choice_that_needs_every_replica_comes_with_the_recommendation_to_add_one() {
-    let (_, text) = compare("retries=0 retries=1", |key| match key.configuration {
-        0 => run(|run| {
-            lose(run, 7);
-            run.consumers_stalled_ms = Some(1);
-        }),
-        _ => run(|run| {
-            stall(run);
-            run.facts.min_insync = 3;
-        }),
-    });
-    assert_contains(
-        &text,
-        &[
-            "raise --replication-factor",
-            "downtime 9.0 s; reads stopped",
-        ],
-    );
+    // Kafka 4 caps a larger min.insync.replicas at the three replicas.
+    for min_insync in [3, 4] {
+        let (_, text) = compare("retries=0 retries=1", |key| match key.configuration {
+            0 => run(|run| {
+                lose(run, 7);
+                run.consumers_stalled_ms = Some(1);
+            }),
+            _ => run(|run| {
+                stall(run);
+                run.facts.min_insync = min_insync;
+            }),
+        });
+        assert_contains(
+            &text,
+            &[
+                "raise --replication-factor",
+                "downtime 9.0 s; reads stopped",
+            ],
+        );
+    }
 }
 
 #[test]
@@ -979,6 +1003,19 @@ fn compare_with_three_sites(layout: &str, outcome: &RunEnd) -> String {
         }
     });
     text
+}
+
+#[test]
+fn a_destroyed_site_does_not_hide_the_cost_in_another_incident() {
+    let (_, text) = compare(&format!("{THREE_SITES} {STRETCH}"), |key| {
+        match (key.incident.as_deref(), key.configuration) {
+            (Some("site-destroyed"), 0) => destruction(0, 18_300, 1700),
+            (Some("site-destroyed"), _) => destruction(9, 18_300, 1700),
+            (Some("link-cut"), 0) => run(|run| run.totals.unavailable_ms = Some(15_000)),
+            _ => run(|_| {}),
+        }
+    });
+    assert_contains(&text, &["downtime 15.0 s instead of 9.0 s in link-cut"]);
 }
 
 #[test]
