@@ -235,18 +235,25 @@ impl Description {
         Ok(description)
     }
 
-    /// Returns whether any file, command or variable refers to the variable `name`.
+    /// Returns whether any file, command, variable or condition refers to the variable `name`.
     pub fn uses(&self, name: &str) -> bool {
         let programs = std::iter::once(&self.program).chain(&self.controller);
-        let args = programs.flat_map(|program| program.prepare.iter().chain([&program.command]));
-        let texts = self.files.iter().map(|file| &file.text);
-        let vars = self.vars.iter().map(|(_, template)| template);
-        let mut all = args
+        let commands =
+            programs.flat_map(|program| program.prepare.iter().chain([&program.command]));
+        let mut templates = commands
             .flatten()
-            .chain(texts)
-            .chain(vars)
+            .chain(self.optional.iter().flat_map(|optional| &optional.args))
+            .chain(self.files.iter().flat_map(|file| [&file.path, &file.text]))
+            .chain(self.vars.iter().map(|(_, template)| template))
+            .chain(self.lists.iter().map(|(_, list)| &list.text))
             .chain(self.env.values());
-        all.any(|template| template.names().any(|used| used == name))
+        let mut conditions = self
+            .files
+            .iter()
+            .filter_map(|file| file.when.as_ref())
+            .chain(self.optional.iter().map(|optional| &optional.when));
+        templates.any(|template| template.names().any(|used| used == name))
+            || conditions.any(|used| used == name)
     }
 
     /// Overrides a variable with a literal value.

@@ -41,6 +41,23 @@ fn minimal_description_gets_defaults() {
 }
 
 #[test]
+fn conditions_optional_arguments_and_lists_use_their_variables() {
+    let uses_flush = |addition: &str| {
+        let description = Description::parse("mine.toml", &format!("{MINIMAL}{addition}"));
+        description.expect(addition).uses("flush_batch")
+    };
+    assert!(!uses_flush(""));
+    for addition in [
+        "[[file]]\npath = 'sync.conf'\nwhen = 'flush_batch'\ntext = 'always'",
+        "[[node.optional]]\nwhen = 'flush_batch'\nargs = ['--sync']",
+        "[[node.optional]]\nwhen = 'heap'\nargs = ['--sync={flush_batch}']",
+        "[lists]\npeers = { each = 'other', text = '{addr}?sync={flush_batch}' }",
+    ] {
+        assert!(uses_flush(addition), "{addition}");
+    }
+}
+
+#[test]
 fn an_error_names_the_file_the_line_and_the_field() {
     for (from, to, hints) in [
         (
