@@ -1,5 +1,6 @@
 //! Holds back the faults until the subject consumes, and explains why it does not.
 
+use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -322,20 +323,27 @@ fn describe_missing_output(cx: &PipelineContext, seconds: u64) -> String {
 fn describe_unconsumed_input(cx: &PipelineContext, seconds: u64) -> String {
     let input = cx.config.input_names();
     let observed = cx.observed.borrow();
-    let groups = if let Some(group) = &observed.group {
-        format!("group {group} has no commit and no output")
-    } else if let Some((group, is_rebalancing)) = observed.listed_groups.first_key_value() {
-        if *is_rebalancing {
-            format!("group {group} is still rebalancing")
-        } else {
-            format!("group {group} is not assigned that topic; check --input")
-        }
-    } else {
-        "no consumer group exists; check --input, and that it connects without TLS or SASL to KAFKA_BOOTSTRAP_SERVERS, {bootstrap} or, in the lab, localhost:9092".to_owned()
+    let groups = match &observed.group {
+        Some(group) => format!("group {group} has no commit and no output"),
+        None => describe_unassigned_groups(&observed.listed_groups),
     };
     format!(
         "did not consume topic {input} within {seconds} s (`settle-limit` extends that): {groups}"
     )
+}
+
+/// Says why none of the cluster's `groups` has the input. Each comes with whether it is rebalancing, and
+/// any of them may be the subject's.
+fn describe_unassigned_groups(groups: &BTreeMap<String, bool>) -> String {
+    if let Some((group, _)) = groups.iter().find(|(_, is_rebalancing)| **is_rebalancing) {
+        return format!("group {group} is still rebalancing");
+    }
+    let names = Vec::from_iter(groups.keys().map(String::as_str));
+    match names.as_slice() {
+        [] => "no consumer group exists; check --input, and that it connects without TLS or SASL to KAFKA_BOOTSTRAP_SERVERS, {bootstrap} or, in the lab, localhost:9092".to_owned(),
+        [group] => format!("group {group} is not assigned that topic; check --input"),
+        _ => format!("none of the groups {} is assigned that topic; check --input", names.join(", ")),
+    }
 }
 
 /// Returns the error for a subject that has not started to work. `written` are the topics that have
@@ -363,4 +371,24 @@ fn explain_silence(
         cx.subject.name(),
         cx.log_tail()
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_unrelated_group_is_not_taken_for_that_of_the_subject() {
+        for (is_rebalancing, expected) in [
+            (true, "group orders is still rebalancing"),
+            (false, "none of the groups billing, orders is assigned"),
+        ] {
+            let groups = [
+                ("billing".to_owned(), false),
+                ("orders".to_owned(), is_rebalancing),
+            ];
+            let text = describe_unassigned_groups(&groups.into());
+            assert!(text.starts_with(expected), "{text}");
+        }
+    }
 }
