@@ -5,6 +5,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::statistics::and_list;
+
 /// The properties of a kind of fault.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -90,6 +92,22 @@ pub enum DataLoss {
 }
 
 impl FaultDescription {
+    /// Says what the fault did to `targets`, as in "n1 and n2 were killed".
+    pub fn happened_to(&self, targets: &[String]) -> String {
+        let names = and_list(targets);
+        // A history records only the singular.
+        let singular = &self.past_tense;
+        if targets.len() == 1 {
+            format!("{names} {singular}")
+        } else if let Some(participle) = singular.strip_prefix("was ") {
+            format!("{names} were {participle}")
+        } else if let Some(verb) = singular.strip_suffix(" its disk") {
+            format!("{names} {verb} their disks")
+        } else {
+            format!("{names} {singular}")
+        }
+    }
+
     /// Describes a fault in a third-party or handwritten history, which records only its name.
     ///
     /// The list is frozen: a new fault records its description and needs no entry here.

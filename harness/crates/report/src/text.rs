@@ -56,7 +56,7 @@ pub(crate) fn breakdown<'a>(counts: impl IntoIterator<Item = (u64, &'a str)>) ->
 }
 
 /// Returns "was" or "were" to agree with `number`.
-pub(crate) fn was_or_were(number: u64) -> &'static str {
+pub fn was_or_were(number: u64) -> &'static str {
     if number == 1 { "was" } else { "were" }
 }
 

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use plimsoll_checkers::FaultWindow;
 use plimsoll_checkers::history::FaultEffect;
 use plimsoll_nemesis::faults::{FaultKind, RequestAction, TargetRole};
-use plimsoll_report::text::{and_list, capitalize, join, sentence};
+use plimsoll_report::text::{capitalize, join, sentence};
 use serde::{Deserialize, Serialize};
 
 /// A run with random faults can have thousands.
@@ -78,11 +78,7 @@ fn describe(fault: &FaultWindow) -> String {
     let what = if fault.targets.is_empty() {
         capitalize(&fault.description.label)
     } else {
-        format!(
-            "{} {}",
-            and_list(&fault.targets),
-            fault.description.past_tense
-        )
+        fault.description.happened_to(&fault.targets)
     };
     // The proof of a request fault is the first request that it hit, and what became of it.
     let detail = if fault.injection.first_api.is_some() {
@@ -124,6 +120,14 @@ mod tests {
         ] {
             assert_eq!(class(&window(name, role, api)), expected);
         }
+    }
+
+    #[test]
+    fn a_fault_with_several_targets_is_described_in_the_plural() {
+        let mut kill = window("kill", "all", None);
+        assert!(describe(&kill).contains("n1 was killed"));
+        kill.targets.push("n2".to_owned());
+        assert!(describe(&kill).contains("n1 and n2 were killed"));
     }
 
     #[test]

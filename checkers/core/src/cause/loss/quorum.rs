@@ -168,27 +168,11 @@ fn describe(faults: &[&FaultWindow]) -> String {
             [target] if fault.blocks_replication() => {
                 format!("{target} had its replication blocked at {time}")
             }
-            [target] => format!("{target} {} at {time}", description.past_tense),
-            targets => format!(
-                "{} {} at {time}",
-                and_list(targets),
-                plural(&description.past_tense)
-            ),
+            targets => format!("{} at {time}", description.happened_to(targets)),
         }
     });
     let more = (ordered.len() > LISTED_MAX).then(|| "more faults followed".to_owned());
     and_list(&Vec::from_iter(each.chain(more)))
-}
-
-/// Says of several nodes what `past_tense` says of one. A history records only the singular.
-fn plural(past_tense: &str) -> String {
-    if let Some(participle) = past_tense.strip_prefix("was ") {
-        format!("were {participle}")
-    } else if let Some(verb) = past_tense.strip_suffix(" its disk") {
-        format!("{verb} their disks")
-    } else {
-        past_tense.to_owned()
-    }
 }
 
 /// Puts the `faults` that preceded an event, if there are any, before its `message`.

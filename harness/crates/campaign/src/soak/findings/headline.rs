@@ -69,7 +69,7 @@ impl FindingGroup {
     pub fn fix(&self) -> String {
         if let Some(bug) = self.known_bug() {
             return format!(
-                "This matches the known bug {}. Its entry in plimsoll's track record lists the affected versions, and says whether a fix is known.",
+                "This matches a known bug: {}. Its entry in plimsoll's track record lists the affected versions, and says whether a fix is known.",
                 bug.name
             );
         }

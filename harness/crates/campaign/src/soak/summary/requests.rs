@@ -7,7 +7,7 @@ use plimsoll_nemesis::faults::Api;
 use plimsoll_report::document::{Block, Cell, Section, Table};
 use plimsoll_report::numbers::{count, counted};
 use plimsoll_report::row;
-use plimsoll_report::text::{and_list, join, text_if};
+use plimsoll_report::text::{and_list, join, text_if, was_or_were};
 use serde_json::{Value, json};
 
 use crate::driver::Medium;
@@ -77,17 +77,18 @@ fn workloads(coverage: &Coverage) -> String {
 fn totals(coverage: &Coverage, elapsed_ms: u64) -> String {
     let reached = |reach| {
         let faults = all_faults().filter(|fault| coverage.reach(*fault) == reach);
-        count(faults.count() as u64)
+        faults.count() as u64
     };
+    let with_verb = |number| format!("{} {}", count(number), was_or_were(number));
     let rate = per_minute(coverage, elapsed_ms);
     let rate = rate.map_or_else(String::new, |rate| format!(", or {} a minute", count(rate)));
     format!(
-        "In those runs, {} met a request{rate}. Of {} combinations of API and error, {} met a request, {} were tried but missed, and {} were not tried.",
+        "In those runs, {} met a request{rate}. Of {} combinations of API and error, {} met a request, {} tried but missed, and {} not tried.",
         counted(coverage.request_faults_met, "fault"),
         count(all_faults().count() as u64),
-        reached(Reach::Met),
-        reached(Reach::Missed),
-        reached(Reach::NotTried),
+        count(reached(Reach::Met)),
+        with_verb(reached(Reach::Missed)),
+        with_verb(reached(Reach::NotTried)),
     )
 }
 
