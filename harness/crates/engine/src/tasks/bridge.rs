@@ -132,6 +132,8 @@ impl Workload for Bridge {
         (reason, None)
     }
 
+    /// Tasks keep running after the heal phase, so it must not wait for their operations.
+    /// `Action::Finish` abandons those that are still open.
     fn is_idle(&self) -> bool {
         true
     }

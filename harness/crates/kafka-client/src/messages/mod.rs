@@ -379,7 +379,7 @@ pub enum Response {
         /// The assigned producer epoch.
         producer_epoch: i16,
     },
-    /// The response to [`Request::Produce`].
+    /// The response to [`Request::Produce`] or [`Request::ProduceBatch`].
     Produced {
         /// The Kafka error code, or 0.
         code: i16,

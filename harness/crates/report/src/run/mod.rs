@@ -58,7 +58,7 @@ pub struct RunReport<'h> {
     meta: RunMeta,
     /// Empty unless the workload is a log.
     losses: LossReport,
-    /// The same.
+    /// Empty unless the workload is a log.
     sites: SiteMeasures,
     /// Present only for a log whose writes do not wait for its followers.
     records_at_risk: Option<RecordsAtRisk>,

@@ -127,7 +127,8 @@ impl Topics {
         names
     }
 
-    /// Deletes the topics that are not `kept`, and waits until no broker has them.
+    /// Deletes the topics that are not `kept`, and waits a few seconds for them to disappear. A topic
+    /// that is still there then is not an error.
     ///
     /// # Errors
     /// If the cluster refuses.

@@ -190,14 +190,16 @@ fn inputs_in(time: Duration, input_time: Duration) -> usize {
     usize::try_from(inputs).unwrap_or(usize::MAX)
 }
 
-/// Returns the size of a deep backlog, which is meant to fill the queues of an application. Those are sized
-/// by its speed, as `several_seconds` of inputs are, or by the poll of each of its `partitions`.
+/// Returns the size of a deep backlog, which is meant to fill the queues of an application.
+///
+/// A queue usually holds either several seconds of work, as a control run has, or one poll of each
+/// partition. The backlog is the larger of the two, but at most [`DEEP_WORK_MAX`] of work.
 pub(super) fn deep_backlog_size(
-    several_seconds: usize,
+    control_run_inputs: usize,
     partitions: usize,
     input_time: Duration,
 ) -> usize {
-    let wanted = several_seconds.max(POLL_RECORDS * partitions);
+    let wanted = control_run_inputs.max(POLL_RECORDS * partitions);
     wanted.min(inputs_in(DEEP_WORK_MAX, input_time))
 }
 
@@ -269,7 +271,7 @@ mod tests {
 
     #[test]
     fn a_deep_backlog_fills_the_poll_of_each_partition_unless_that_takes_too_long() {
-        for (several_seconds, input_ms, expected) in [
+        for (control_run_inputs, input_ms, expected) in [
             (6_300, 1, 6_300),
             (1_500, 5, 2_000),
             (700, 10, 2_000),
@@ -277,7 +279,10 @@ mod tests {
             (100, 1_000, 20),
         ] {
             let input_time = Duration::from_millis(input_ms);
-            assert_eq!(deep_backlog_size(several_seconds, 4, input_time), expected);
+            assert_eq!(
+                deep_backlog_size(control_run_inputs, 4, input_time),
+                expected
+            );
         }
     }
 
