@@ -24,8 +24,12 @@ pub struct FaultWindow {
     pub targets: Vec<String>,
     /// Details recorded by the nemesis, for display.
     pub detail: String,
-    /// The injection time, in nanoseconds since the start of the run.
+    /// When the injection began, in nanoseconds since the start of the run.
     pub from_ns: u64,
+    /// When the fault was verified. It took effect at some time between `from_ns` and this one, which
+    /// for a container can be half a second later. A stored verdict does not have it.
+    #[serde(skip)]
+    pub installed_ns: u64,
     /// The heal time, in nanoseconds since the start of the run. `None` if no heal was recorded.
     pub to_ns: Option<u64>,
     /// The properties of this kind of fault.
@@ -55,6 +59,7 @@ impl FaultWindow {
             targets: event.targets,
             detail: event.detail,
             from_ns: op.time,
+            installed_ns: op.time,
             to_ns: None,
             description: FaultDescription::of(&op.f, description),
             injection,

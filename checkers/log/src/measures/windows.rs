@@ -114,6 +114,7 @@ mod tests {
             targets: Vec::new(),
             detail: String::new(),
             from_ns,
+            installed_ns: from_ns,
             injection: Box::default(),
             rejections: Vec::new(),
             to_ns,

@@ -300,6 +300,20 @@ fn a_power_loss_must_reach_the_copies_that_the_guarantee_relies_on() {
 }
 
 #[test]
+fn a_node_can_store_a_record_until_its_power_loss_is_verified() {
+    // The record is sent at 10 s. A node that was certainly down by then had no copy to lose.
+    for (verified_at, valid, kind) in [(11, Valid, PowerLoss), (9, Invalid, Unknown)] {
+        let power = |phase| json!({"id": 1, "phase": phase, "targets": ["n1"]});
+        Run::new(json!({}), &[1])
+            .nemesis(8, "power", power("started"))
+            .nemesis(verified_at, "power", power("installed"))
+            .nemesis(13, "power", power("healed"))
+            .leads(15, 1, 1, &[1])
+            .assert(1, valid, kind);
+    }
+}
+
+#[test]
 fn elr_survives_fewer_unclean_shutdowns_than_min_insync_replicas() {
     let run = |elr, other| {
         let run = Run::new(json!({"elr": elr, "min_insync": 2}), &[1, 2]).fault(11, other, &["n2"]);

@@ -239,7 +239,7 @@ impl Election<'_> {
                 DataLoss::Volatile | DataLoss::Any => true,
             };
             let was_down =
-                fault.description.effect == FaultEffect::Crash && fault.from_ns < self.sent_ns;
+                fault.description.effect == FaultEffect::Crash && fault.installed_ns < self.sent_ns;
             destroys && !was_down && fault.has_target(&name) && !self.has_discarded(fault, &name)
         })?;
         // A change can be reported late, but nobody catches up from a leader that has stopped.

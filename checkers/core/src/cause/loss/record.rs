@@ -342,7 +342,9 @@ impl Search<'_> {
         let sent_ns = self.missing.sent_ns;
         let mut faults = self.timeline.faults.during(sent_ns, first.time_ns);
         faults.any(|fault| {
-            fault.from_ns >= sent_ns && fault.description.stops_node() && fault.has_target(&name)
+            fault.installed_ns >= sent_ns
+                && fault.description.stops_node()
+                && fault.has_target(&name)
         })
     }
 

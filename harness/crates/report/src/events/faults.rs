@@ -110,6 +110,7 @@ fn jepsen_window(name: &str, op: &Op) -> FaultWindow {
             other => other.to_string(),
         },
         from_ns: op.time,
+        installed_ns: op.time,
         to_ns: None,
         injection: Box::default(),
         rejections: Vec::new(),
