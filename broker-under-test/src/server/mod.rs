@@ -61,8 +61,8 @@ use crate::storage::{IoContext, StorageError};
 
 const LOCK_TRIES: u32 = 40;
 const LOCK_RETRY: std::time::Duration = std::time::Duration::from_millis(50);
-/// Timeout for a controlled shutdown.
-const STOP_TIME_MAX: std::time::Duration = std::time::Duration::from_secs(10);
+/// How long a controlled shutdown may take, after which the broker stops anyway.
+pub const STOP_TIME_MAX: std::time::Duration = std::time::Duration::from_secs(10);
 
 /// The reason a broker failed to start or had to stop.
 #[derive(Debug, Error)]

@@ -39,6 +39,25 @@ fn seed_determines_the_history_byte_for_byte() {
     }
 }
 
+#[test]
+fn a_shutdown_that_no_controller_confirms_times_out() {
+    let dir = tempfile::tempdir().unwrap();
+    let scenario = r#"
+        title = "A broker shuts down without a controller"
+        steps = [
+          { wait = "writes" },
+          { inject = "kill", target = "controller" },
+          { inject = "kill", how = "term", target = "leader" },
+          { wait = "acknowledged", count = 1, optional = true, timeout = "1s" },
+          { heal = "all" },
+          { wait = "writes" },
+        ]"#;
+    std::fs::write(dir.path().join("shutdown.toml"), scenario).unwrap();
+    let line =
+        "scenario shutdown.toml --simulate --controllers 1 --rate 20 --time-limit 60 --seed 1";
+    assert_exit_code(&plimsoll(dir.path(), line), 0);
+}
+
 /// Returns whether the journal of a run in `results` records a healed fault.
 fn has_healed_a_fault(results: &Path) -> bool {
     let runs = std::fs::read_dir(results).into_iter().flatten().flatten();

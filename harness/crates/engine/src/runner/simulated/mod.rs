@@ -15,6 +15,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use plimsoll_broker::core::ids::NodeId;
 use plimsoll_broker::core::io;
+use plimsoll_broker::server::STOP_TIME_MAX;
 use plimsoll_broker::simulation::{Cluster, Side, SimEvent};
 use plimsoll_checkers::history::Op;
 use plimsoll_nemesis::faults::ClusterView;
@@ -114,6 +115,10 @@ enum Timer {
     InjectPending {
         fault: u64,
         triggered: bool,
+    },
+    /// Stops the nodes whose controlled shutdown has not completed, as a real broker stops itself.
+    ShutdownTimeout {
+        fault: u64,
     },
 }
 
@@ -232,14 +237,16 @@ impl Runner<'_> {
                 io::Event::Fatal(message) if !self.nemesis.explains_exit(node) => {
                     self.fail(format!("node {node} exited: {message}"))
                 }
-                io::Event::Fatal(_) | io::Event::MayStop => {
-                    let done = self.nemesis.finish_shutdown(&mut self.cluster, node);
-                    let event = done.map(|(id, step)| Event::Fault { id, step });
-                    self.events.extend(event);
-                }
+                io::Event::Fatal(_) | io::Event::MayStop => self.finish_shutdown(node),
                 io::Event::Info(_) | io::Event::Warning(_) => {}
             }
         }
+    }
+
+    fn finish_shutdown(&mut self, node: NodeId) {
+        let done = self.nemesis.finish_shutdown(&mut self.cluster, node);
+        let event = done.map(|(id, step)| Event::Fault { id, step });
+        self.events.extend(event);
     }
 
     fn on_timer(&mut self, timer: Timer) {
@@ -259,6 +266,11 @@ impl Runner<'_> {
                 self.events.extend(reply);
             }
             Timer::InjectPending { fault, triggered } => self.inject_pending(fault, triggered),
+            Timer::ShutdownTimeout { fault } => {
+                for node in self.nemesis.stopping_nodes(fault) {
+                    self.finish_shutdown(node);
+                }
+            }
         }
     }
 
@@ -355,6 +367,10 @@ impl Runner<'_> {
         let mut step = result.unwrap_or_else(|reason| FaultStep::Skipped { reason });
         if !triggered && let FaultStep::Installed(verified) = &mut step {
             verified.proof.push_str("; the trigger timed out");
+        }
+        if !self.nemesis.stopping_nodes(id).is_empty() {
+            let limit_ns = STOP_TIME_MAX.as_nanos() as u64;
+            self.set_timer(limit_ns, Timer::ShutdownTimeout { fault: id });
         }
         self.events.push_back(Event::Fault { id, step });
     }

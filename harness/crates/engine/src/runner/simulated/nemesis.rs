@@ -199,6 +199,12 @@ impl Nemesis {
         })
     }
 
+    /// Returns the nodes that the fault `id` has asked to shut down, and that are still running.
+    pub fn stopping_nodes(&self, id: u64) -> Vec<NodeId> {
+        let shutdown = self.stopping.iter().find(|shutdown| shutdown.id == id);
+        shutdown.map_or_else(Vec::new, |shutdown| shutdown.remaining.clone())
+    }
+
     /// Stops `node` after its controlled shutdown. Returns the fault if this was its last target.
     pub fn finish_shutdown(
         &mut self,
