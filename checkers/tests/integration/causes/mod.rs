@@ -301,8 +301,9 @@ fn a_power_loss_must_reach_the_copies_that_the_guarantee_relies_on() {
 
 #[test]
 fn a_node_can_store_a_record_until_its_power_loss_is_verified() {
-    // The record is sent at 10 s. A node that was certainly down by then had no copy to lose.
-    for (verified_at, valid, kind) in [(11, Valid, PowerLoss), (9, Invalid, Unknown)] {
+    // The record is sent at 10 s. A node that was certainly down by then had no copy to lose,
+    // and nobody observed which node led in its place.
+    for (verified_at, valid, kind) in [(11, Valid, PowerLoss), (9, Validity::Unknown, Unknown)] {
         let power = |phase| json!({"id": 1, "phase": phase, "targets": ["n1"]});
         Run::new(json!({}), &[1])
             .nemesis(8, "power", power("started"))
