@@ -36,8 +36,8 @@ jobs:
           if [ -e /proc/sys/kernel/apparmor_restrict_unprivileged_userns ]; then
             sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
           fi
-      # mdbook and lychee come from conda-forge.
-      - if: matrix.name == 'docs'
+      # mdbook, lychee and a second version of Compose come from conda-forge.
+      - if: matrix.name == 'docs' || matrix.name == 'containers'
         uses: mamba-org/setup-micromamba@v2
       - uses: actions/cache@v4
         with:
