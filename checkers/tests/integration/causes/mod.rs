@@ -315,6 +315,24 @@ fn a_node_can_store_a_record_until_its_power_loss_is_verified() {
 }
 
 #[test]
+fn a_follower_that_was_seen_down_before_the_send_had_no_copy_to_lose() {
+    // The record is sent at 10 s, while the power loss is not yet verified.
+    for (seen_down_at, valid) in [(11, Valid), (9, Invalid)] {
+        let power = |phase| json!({"id": 1, "phase": phase, "targets": ["n2"]});
+        let down = json!({"node": "n2", "up": false, "partitions": []});
+        let verdict = Run::new(json!({}), ALL)
+            .nemesis(8, "power", power("started"))
+            .nemesis(seen_down_at, "observe", down)
+            .nemesis(11, "power", power("installed"))
+            .nemesis(13, "power", power("healed"))
+            .fault(14, "kill", &["n1", "n3"])
+            .leads(15, 2, 1, &[2])
+            .finish(2, 0);
+        assert_eq!(verdict.valid(), valid, "{:?}", verdict.measures.causes);
+    }
+}
+
+#[test]
 fn elr_survives_fewer_unclean_shutdowns_than_min_insync_replicas() {
     let run = |elr, other| {
         let run = Run::new(json!({"elr": elr, "min_insync": 2}), &[1, 2]).fault(11, other, &["n2"]);

@@ -238,9 +238,10 @@ impl Election<'_> {
                 DataLoss::Unsynced => self.settings.flush == Flush::Never,
                 DataLoss::Volatile | DataLoss::Any => true,
             };
-            let was_down =
-                fault.description.effect == FaultEffect::Crash && fault.installed_ns < self.sent_ns;
-            destroys && !was_down && fault.has_target(&name) && !self.has_discarded(fault, &name)
+            destroys
+                && fault.has_target(&name)
+                && !self.had_crashed(fault, &name)
+                && !self.has_discarded(fault, &name)
         })?;
         // A change can be reported late, but nobody catches up from a leader that has stopped.
         let mut changes = self
@@ -255,6 +256,15 @@ impl Election<'_> {
                 && !pair[0].members.contains(&node)
         });
         (!has_rejoined).then_some(damage)
+    }
+
+    /// Returns whether `fault` had stopped `node` when the record was sent. The monitor can see that
+    /// before the fault is verified.
+    fn had_crashed(&self, fault: &FaultWindow, node: &str) -> bool {
+        let span_ns = fault.from_ns..=self.sent_ns;
+        fault.description.effect == FaultEffect::Crash
+            && (fault.installed_ns < self.sent_ns
+                || self.timeline.nodes.outage_in(node, span_ns).is_some())
     }
 
     /// Returns whether `fault` corrupted records that `node` no longer had when this one was sent.
