@@ -2,12 +2,12 @@
 
 use plimsoll_checkers_core::cause::CauseKind::{self, PartitionerIgnoresKey, UnstablePartitioner};
 use plimsoll_checkers_core::finding::Anomaly;
-use plimsoll_checkers_core::history::History;
 use plimsoll_checkers_core::history::error_code::NOT_LEADER_OR_FOLLOWER;
 use plimsoll_checkers_core::history::pipeline::{
     ControlRuns, Observation, Output, OutputKeys, Outputs, OutputsPerInput, Shape,
 };
 use plimsoll_checkers_core::history::request_log::{Request, RequestLog, Response};
+use plimsoll_checkers_core::history::{History, OpType};
 use plimsoll_checkers_core::verdict::ModelVerdict;
 use plimsoll_checkers_core::verdict::Validity::{Invalid, Unknown, Valid};
 use serde_json::json;
@@ -269,4 +269,27 @@ fn a_rejection_counts_only_if_a_later_input_of_its_key_was_waiting() {
         assert_eq!(verdict.valid(), Valid);
         assert_eq!(verdict.counts.contains_key(MISSED_COUNT), is_missed);
     }
+}
+
+#[test]
+fn a_rejected_replay_cannot_be_overtaken() {
+    let sends = [
+        applied(&INPUTS, 1, 2),
+        rejected(&[1, 2], 3, 4),
+        applied(&[1, 2], 5, 6),
+    ];
+    let verdict = check_sends(&sends, &[1, 2, 3, 4, 5, 6, 1, 2]);
+    assert!(verdict.counts.contains_key(MISSED_COUNT));
+}
+
+#[test]
+fn an_input_that_was_never_stored_cannot_overtake_a_retry() {
+    let log = RequestLog {
+        requests: [rejected(&INPUTS, 3, 4), applied(&INPUTS, 5, 6)].into(),
+        has_gaps: false,
+    };
+    let mut run = run("");
+    run.feed(&[7]).ops.last_mut().unwrap().kind = OpType::Fail;
+    let verdict = run.push(log.to_op()).finish(&INPUTS, &INPUTS).check();
+    assert!(verdict.counts.contains_key(MISSED_COUNT));
 }

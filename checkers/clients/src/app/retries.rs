@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use plimsoll_checkers_core::finding::Anomaly;
+use plimsoll_checkers_core::history::Outcome;
 use plimsoll_checkers_core::history::request_log::Reply;
 
 use super::not_tested::MISSED_COUNT;
@@ -28,7 +29,7 @@ pub(super) fn report(facts: &Facts<'_>, requests: &Requests, verdict: &mut Pipel
         verdict.add_not_tested("the producer is not idempotent and had several writes of one key in flight, so it kept their order only because no error hit the earlier one alone; set enable.idempotence=true");
     } else if !sends
         .iter()
-        .any(|send| is_rejected(send) && has_later_input(facts, send))
+        .any(|send| is_rejected(send) && has_later_input(facts, &sends, send))
     {
         verdict.counts.insert(MISSED_COUNT, 1);
         verdict.note("no output was rejected while a later input of its key was waiting, so no retry could be overtaken");
@@ -64,8 +65,8 @@ fn continues_key(facts: &Facts<'_>, send: &Request, next: &Request) -> bool {
     !is_retry && !keys(facts, send).is_disjoint(&keys(facts, next))
 }
 
-/// Returns whether a later input of a key in `send` had been written by the time that `send` ended.
-fn has_later_input(facts: &Facts<'_>, send: &Request) -> bool {
+/// Returns whether a later input of a key in `send` was waiting for an output when `send` ended.
+fn has_later_input(facts: &Facts<'_>, sends: &[&Request], send: &Request) -> bool {
     let mut newest_by_key = BTreeMap::new();
     for &id in &send.fields.values {
         if let Some(key) = facts.input_key(id) {
@@ -77,9 +78,27 @@ fn has_later_input(facts: &Facts<'_>, send: &Request) -> bool {
         let newest = facts.input_key(id).and_then(|key| newest_by_key.get(&key));
         newest.is_some_and(|newest| id > *newest)
     };
+    // The retry of a replay cannot change the order of outputs that are already stored.
+    let stored = acknowledged_outputs(sends, send.sent_ns);
     facts.inputs.iter().any(|input| {
-        input.op.time < send.ended_ns && facts.expected.count(input.id) > 0 && is_later(input.id)
+        input.op.time < send.ended_ns
+            && input.outcome != Outcome::Fail
+            && facts.expected.count(input.id) > stored.get(&input.id).copied().unwrap_or(0)
+            && is_later(input.id)
     })
+}
+
+/// Returns how many outputs of each input had been acknowledged before `time_ns`.
+fn acknowledged_outputs(sends: &[&Request], time_ns: u64) -> BTreeMap<i64, u32> {
+    let mut counts = BTreeMap::new();
+    for send in sends {
+        if send.is_acknowledged() && send.ended_ns < time_ns {
+            for &id in &send.fields.values {
+                *counts.entry(id).or_default() += 1;
+            }
+        }
+    }
+    counts
 }
 
 fn keys<'h>(facts: &Facts<'h>, send: &Request) -> BTreeSet<InputKey<'h>> {
