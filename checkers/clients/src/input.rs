@@ -1,12 +1,13 @@
 //! Checks that the broker stored each input once. The subject has no part in these anomalies.
 
-use plimsoll_checkers_core::cause::{Component, MissingRecord};
+use plimsoll_checkers_core::cause::{Component, MissingRecord, OffsetState};
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
 use plimsoll_checkers_core::guarantees::Scope;
 use plimsoll_checkers_core::history::Outcome;
 
 use super::{Facts, Input, PipelineVerdict, offsets_were};
 use crate::events::at;
+use crate::retention::is_too_new_to_expire;
 
 const EVIDENCE: &str = "The harness wrote and read the input topic itself, without retries.";
 
@@ -38,12 +39,18 @@ pub(super) fn check(facts: &Facts<'_>, verdict: &mut PipelineVerdict) {
     }
 }
 
-/// Returns whether `input` was acknowledged at an offset that the final read covered.
+/// Returns whether `input` was acknowledged, and the final read had to return it.
 pub(super) fn must_be_stored(facts: &Facts<'_>, input: &Input<'_>) -> bool {
-    let read = facts.input_log.results.get(input.partition);
-    input.outcome == Outcome::Ok
-        && !facts.is_compacted(input.partition)
-        && read.is_some_and(|read| read.error.is_none() && input.offset >= Some(read.log_start))
+    let (Some(read), Some(offset)) = (facts.input_log.results.get(input.partition), input.offset)
+    else {
+        return false;
+    };
+    if input.outcome != Outcome::Ok || read.error.is_some() || facts.is_compacted(input.partition) {
+        return false;
+    }
+    // An application may itself delete the inputs that it has processed.
+    offset >= read.log_start
+        || (facts.header.app.is_none() && is_too_new_to_expire(facts, input, read.op.time))
 }
 
 /// Returns whether the settings permit losing an acknowledged input, regardless of `--strict`.
@@ -88,7 +95,14 @@ fn missing_record(facts: &Facts<'_>, input: &Input<'_>) -> MissingRecord {
         .and_then(|record| facts.input(record.id))
         .filter(|other| other.outcome == Outcome::Ok)
         .map(|other| other.op);
-    MissingRecord::acknowledged(input.offset, input.sent_ns, input.op, replacement)
+    let mut missing =
+        MissingRecord::acknowledged(input.offset, input.sent_ns, input.op, replacement);
+    if let Some(read) = facts.input_log.results.get(input.partition)
+        && input.offset < Some(read.log_start)
+    {
+        missing.offset_state = OffsetState::Deleted(read.log_start);
+    }
+    missing
 }
 
 fn duplicate(input: &Input<'_>, copies: u32) -> Finding {

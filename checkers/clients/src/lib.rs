@@ -24,6 +24,7 @@ mod observed;
 mod probes;
 mod recommendation;
 mod requests;
+mod retention;
 mod stability;
 #[cfg(test)]
 mod test_run;

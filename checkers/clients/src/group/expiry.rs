@@ -3,41 +3,22 @@
 use std::ops::{Range, RangeInclusive};
 
 use plimsoll_checkers_core::finding::{Decision, Finding, Permitted};
-use plimsoll_checkers_core::history::Cleanup;
 use plimsoll_checkers_core::history::pipeline::GroupState;
 
 use super::Context;
 use super::partition::Partition;
 use crate::pairs;
-use crate::time::{SECOND_NS, ms_to_ns};
-
-/// Brokers measure age by the wall clock, and the harness sees a commit some time after it is made.
-const TOLERANCE_NS: u64 = 2 * SECOND_NS;
-
-/// Returns the age from which a broker may consider a retention limit reached.
-fn expiry_age_ns(limit_ms: u64) -> u64 {
-    ms_to_ns(limit_ms).saturating_sub(TOLERANCE_NS)
-}
+use crate::retention::{expiry_age_ns, is_too_new_to_expire};
 
 /// Returns whether one of these offsets had a record that was too new for retention at `time_ns`.
 pub(super) fn was_retained(cx: &Context<'_>, key: &str, offsets: Range<i64>, time_ns: u64) -> bool {
     if offsets.is_empty() || cx.facts.broker_loss.is_some() {
         return false;
     }
-    // The other kinds of cleanup can remove a record of any age.
-    let Some(Cleanup {
-        retention_ms: Some(retention_ms),
-        retention_records: None,
-        compacted_keys: None,
-        ..
-    }) = cx.facts.cleanup(key)
-    else {
-        return false;
-    };
     cx.facts.inputs.iter().any(|input| {
         input.partition == key
             && input.offset.is_some_and(|offset| offsets.contains(&offset))
-            && time_ns.saturating_sub(input.sent_ns) < expiry_age_ns(retention_ms)
+            && is_too_new_to_expire(cx.facts, input, time_ns)
     })
 }
 

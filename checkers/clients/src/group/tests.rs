@@ -140,8 +140,13 @@ impl Run {
     }
 }
 
-/// Returns the violations of a run whose log has only its last record left, with a retention of 5 s.
-fn after_retention(mut run: Run) -> Vec<Anomaly> {
+/// Returns the violations of a run whose records, except for the last one, expire before the final read.
+fn after_retention(run: Run) -> Vec<Anomaly> {
+    after_deletion(run.wait(5)).violations
+}
+
+/// Checks a run whose log has only its last record left, with a retention of 5 s.
+fn after_deletion(mut run: Run) -> ModelVerdict {
     run.0.header.topics.get_mut(KEY).unwrap().cleanup = Some(Cleanup {
         retention_ms: Some(5000),
         ..Cleanup::default()
@@ -154,7 +159,14 @@ fn after_retention(mut run: Run) -> Vec<Anomaly> {
         log_start: 8,
         ..PartitionRead::default()
     };
-    run.0.push(read.to_op()).check().violations
+    run.0.push(read.to_op()).check()
+}
+
+#[test]
+fn consumed_records_are_lost_if_they_are_deleted_before_they_expire() {
+    let run = || start("after").consume(A, 3..9);
+    assert!(after_retention(run()).is_empty());
+    assert_eq!(after_deletion(run()).violations, [Anomaly::LostWrite]);
 }
 
 #[test]
