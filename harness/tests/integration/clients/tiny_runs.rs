@@ -80,12 +80,13 @@ fn tiny_runs_share_a_broker_that_is_replaced_if_it_dies() {
 }
 
 /// The member closes, but the heartbeat with which it leaves is lost, so its instance id stays taken.
+/// Any number of ordinary heartbeats can precede that one, so the fault hits them all.
 const LOST_LEAVE: &str = r#"
 title = "A static member fails to leave"
 steps = [
   { clients = "start" },
   { wait = "consumed" },
-  { inject = "reset-connection", api = ["ConsumerGroupHeartbeat"], background = true, count = 2 },
+  { inject = "reset-connection", api = ["ConsumerGroupHeartbeat"], background = true, count = "all" },
   { clients = "close" },
 ]
 
