@@ -531,15 +531,3 @@ fn records_below_the_log_start_offset_were_deleted_and_not_truncated() {
         assert_eq!(found, (valid, LogStartMoved, component));
     }
 }
-
-#[test]
-fn a_broker_with_a_wrong_clock_may_delete_records_before_they_expire() {
-    for (fault, valid) in [("clock-jump", Validity::Unknown), ("pause", Invalid)] {
-        let verdict = Run::new(json!({}), ALL)
-            .has_record(11, 1, ALL)
-            .fault(12, fault, &["n1"])
-            .finish(1, 1);
-        let found = (verdict.valid(), verdict.measures.causes[0].kind);
-        assert_eq!(found, (valid, LogStartMoved), "{fault}");
-    }
-}

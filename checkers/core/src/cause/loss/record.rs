@@ -204,16 +204,16 @@ impl Timeline {
         let moved = format!(
             "The log start offset of {key} moved to {log_start}, which retention does not explain."
         );
-        // A clock keeps the time that it has gained, so a fault before the send counts too.
-        let mut faults = self.faults.during(0, u64::MAX);
-        let alternative = if self.is_shared {
-            "Another client may have sent DeleteRecords or changed the retention."
-        } else if faults.any(|fault| fault.description.effect == FaultEffect::Clock) {
-            "A broker had a wrong clock, by which the records may have expired."
+        if self.is_shared {
+            CauseKind::LogStartMoved.because(
+                Permitted::Undecided,
+                format!(
+                    "{moved} Another client may have sent DeleteRecords or changed the retention."
+                ),
+            )
         } else {
-            return CauseKind::LogStartMoved.because(Permitted::No, moved);
-        };
-        CauseKind::LogStartMoved.because(Permitted::Undecided, format!("{moved} {alternative}"))
+            CauseKind::LogStartMoved.because(Permitted::No, moved)
+        }
     }
 }
 
