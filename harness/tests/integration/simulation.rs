@@ -559,6 +559,17 @@ fn retention_does_not_hide_records_that_acks_0_lost() {
 }
 
 #[test]
+fn records_that_expire_early_by_a_wrong_clock_are_not_lost() {
+    let dir = tempfile::tempdir().unwrap();
+    let line = "test --simulate --rate 20 --seed 1 --time-limit 12 --fault-interval 1 \
+                --faults clock-jump --topic-config retention.ms=600000 --format json";
+    let output = plimsoll(dir.path(), line);
+    assert_exit_code(&output, 0);
+    let verdict: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
+    assert!(verdict["removed"]["by_retention"].as_u64().unwrap() > 0);
+}
+
+#[test]
 fn report_names_the_error_if_every_send_was_rejected() {
     let dir = tempfile::tempdir().unwrap();
     let line = "test --simulate --topic-config max.message.bytes=1000 --set record-size=2KiB --time-limit 2 --rate 20 --seed 1";
