@@ -79,8 +79,9 @@ bugs! {
 
 #[cfg(feature = "nats")]
 bugs! {
+    // 2.10.23 has the fix, but can leave a server out of a Raft group, and the run then has no verdict.
     nightly_nats_6888: "scenario new-stream-then-crash", "--system nats:2.10.22"
-        => "lost-write", Some("--system nats:2.10.23");
+        => "lost-write", Some("--system nats");
     nightly_nats_7564: "scenario replicated-but-unsynced --system nats:2.12.1", ""
         => "lost-write", Some("--flush batch");
     nightly_nats_7549: "scenario minority-corrupted", ""
