@@ -551,7 +551,7 @@ fn retention_does_not_hide_records_that_acks_0_lost() {
              --acks 0 --topic-config retention.ms=300 --format json --faults {faults}"
         );
         let output = plimsoll(dir.path(), &line);
-        let verdict: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
+        let verdict = stdout_json(&output);
         verdict["missing_unacknowledged"].as_u64().unwrap()
     };
     assert!(missing("kill,pause,partition") > 0);
@@ -565,7 +565,7 @@ fn records_that_expire_early_by_a_wrong_clock_are_not_lost() {
                 --faults clock-jump --topic-config retention.ms=600000 --format json";
     let output = plimsoll(dir.path(), line);
     assert_exit_code(&output, 0);
-    let verdict: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
+    let verdict = stdout_json(&output);
     assert!(verdict["removed"]["by_retention"].as_u64().unwrap() > 0);
 }
 
