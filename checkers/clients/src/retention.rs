@@ -17,7 +17,7 @@ pub(crate) fn expiry_age_ns(limit_ms: u64) -> u64 {
 pub(crate) fn is_too_new_to_expire(facts: &Facts<'_>, input: &Input<'_>, time_ns: u64) -> bool {
     // The other kinds of cleanup can remove a record of any age.
     let Some(Cleanup {
-        retention_ms: Some(retention_ms),
+        retention_ms,
         retention_records: None,
         compacted_keys: None,
         ..
@@ -25,5 +25,6 @@ pub(crate) fn is_too_new_to_expire(facts: &Facts<'_>, input: &Input<'_>, time_ns
     else {
         return false;
     };
-    time_ns.saturating_sub(input.sent_ns) < expiry_age_ns(retention_ms)
+    let age_ns = time_ns.saturating_sub(input.sent_ns);
+    retention_ms.is_none_or(|limit_ms| age_ns < expiry_age_ns(limit_ms))
 }

@@ -142,13 +142,13 @@ impl Run {
 
 /// Returns the violations of a run whose records, except for the last one, expire before the final read.
 fn after_retention(run: Run) -> Vec<Anomaly> {
-    after_deletion(run.wait(5)).violations
+    after_deletion(run.wait(5), Some(5000)).violations
 }
 
-/// Checks a run whose log has only its last record left, with a retention of 5 s.
-fn after_deletion(mut run: Run) -> ModelVerdict {
+/// Checks a run whose log has only its last record left.
+fn after_deletion(mut run: Run, retention_ms: Option<u64>) -> ModelVerdict {
     run.0.header.topics.get_mut(KEY).unwrap().cleanup = Some(Cleanup {
-        retention_ms: Some(5000),
+        retention_ms,
         ..Cleanup::default()
     });
     let end = run.0.drain(true).read(KEY, &IDS).ops.len();
@@ -166,7 +166,14 @@ fn after_deletion(mut run: Run) -> ModelVerdict {
 fn consumed_records_are_lost_if_they_are_deleted_before_they_expire() {
     let run = || start("after").consume(A, 3..9);
     assert!(after_retention(run()).is_empty());
-    assert_eq!(after_deletion(run()).violations, [Anomaly::LostWrite]);
+    let verdict = after_deletion(run(), Some(5000));
+    assert_eq!(verdict.violations, [Anomaly::LostWrite]);
+}
+
+#[test]
+fn no_record_expires_if_retention_is_unlimited() {
+    let run = start("after").consume(A, 3..9).wait(5);
+    assert_eq!(after_deletion(run, None).violations, [Anomaly::LostWrite]);
 }
 
 #[test]
