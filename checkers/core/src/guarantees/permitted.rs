@@ -146,7 +146,7 @@ pub(super) const AFTER_A_LOSS: &str =
     "it follows from the loss of an acknowledged record, which is reported separately";
 
 /// The reason for permitting [`Scope::Expired`].
-pub(super) const EXPIRED: &str = "the producer had written nothing for producer.id.expiration.ms or retention.ms, so the broker may have forgotten its sequence numbers";
+pub(super) const EXPIRED: &str = "the producer had written nothing for producer.id.expiration.ms, or retention had deleted its records, so the broker may have forgotten its sequence numbers";
 
 /// The reason for permitting [`Scope::Expected`].
 pub(super) const EXPECTED: &str = "producers share a log, transactions do not isolate writes from each other, and a fetch response can end at any record";

@@ -6,7 +6,8 @@
 //! - it is below the log start offset, and old enough or far enough from the end for retention, or
 //! - the topic is compacted, and a later record has the same key.
 //!
-//! Any retention limit counts that was in force while the record was stored.
+//! Any retention limit counts that was in force while the record was stored. Where possible, its age is
+//! taken at the first read that showed the log start beyond it.
 //!
 //! Source: Kafka's design documentation, "Log Compaction".
 
@@ -15,11 +16,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use plimsoll_checkers_core::finding::Anomaly;
 use plimsoll_checkers_core::guarantees::{Scope, Settings};
 use plimsoll_checkers_core::history::events::RecordsRemoved;
-use plimsoll_checkers_core::history::{Cleanup, History, Outcome, record_key};
+use plimsoll_checkers_core::history::{Cleanup, History, Op, Outcome, record_key};
 use plimsoll_checkers_core::timeline::Topics;
 
 use super::Partition;
-use super::cleanup_bounds::CleanupBounds;
+use super::cleanup_bounds::{CleanupBounds, Deletion};
 use super::records::{Absence, Send, widen};
 
 /// Brokers measure age by the wall clock, histories by a monotonic one.
@@ -32,6 +33,19 @@ struct OffsetRead {
     leader_epoch: i32,
     returned: u32,
     value: i64,
+}
+
+/// Returns the history position before which sends are old enough for `retention.ms` at `now_ns`. Each of
+/// the `policies` has the latest time at which it was in force.
+fn old_before(ops: &[Op], policies: &[(Cleanup, u64)], now_ns: u64) -> usize {
+    let under = |(policy, until_ns): &(Cleanup, u64)| {
+        let retention_ms = policy.retention_ms?;
+        let age_ms = |time_ns: u64| now_ns.min(*until_ns).saturating_sub(time_ns) / 1_000_000;
+        Some(ops.partition_point(|op| {
+            op.time <= *until_ns && age_ms(op.time) + CLOCK_TOLERANCE_MS >= retention_ms
+        }))
+    };
+    policies.iter().filter_map(under).max().unwrap_or(0)
 }
 
 impl Partition<'_> {
@@ -58,32 +72,42 @@ impl Partition<'_> {
         if !settings.is_some_and(|settings| settings.idempotent) {
             return false;
         }
-        let CleanupBounds {
-            policy, log_start, ..
-        } = self.cleanup;
-        let retention_ms = if log_start > 0 {
-            policy.retention_ms
-        } else {
-            None
-        };
-        let limits_ms = [policy.producer_expiration_ms, retention_ms];
-        let Some(limit_ms) = limits_ms.into_iter().flatten().min() else {
-            return false;
-        };
-        let is_old = |time_ns: u64| {
-            seen_ns.saturating_sub(time_ns) / 1_000_000 + CLOCK_TOLERANCE_MS >= limit_ms
-        };
         // Each raw client has a producer id of its own.
         let has_same_id = |other: &&Send| match send.producer {
             Some(_) => other.producer == send.producer,
             None => other.value == send.value,
         };
-        let own = self.sends.iter().filter(has_same_id);
-        let first_offset =
-            |earlier: &Send| earlier.read_offsets.map(|(low, _)| low).or(earlier.offset);
-        let mut before =
-            own.filter(|earlier| first_offset(earlier).is_some_and(|low| low < offset));
-        is_old(0) && before.all(|earlier| is_old(history.ops()[earlier.invoke as usize].time))
+        // The first offset and the send time of each record that the producer had appended before.
+        let earlier = self.sends.iter().filter(has_same_id).filter_map(|own| {
+            let first = own.lowest_read_offset().or(own.offset)?;
+            (first < offset).then(|| (first, history.ops()[own.invoke as usize].time))
+        });
+        let (last_offset, last_sent_ns) = earlier.fold((0, 0), |last, (first, sent_ns)| {
+            (first.max(last.0), sent_ns.max(last.1))
+        });
+        let idle_ms = seen_ns.saturating_sub(last_sent_ns) / 1_000_000;
+        let is_reached = |limit_ms: u64| idle_ms + CLOCK_TOLERANCE_MS >= limit_ms;
+        let policy = &self.cleanup.policy;
+        let may_delete =
+            policy.retention_records.is_some() || policy.retention_ms.is_some_and(is_reached);
+        policy.producer_expiration_ms.is_some_and(is_reached)
+            || (may_delete && last_offset < self.log_start_bound((offset, send.value)))
+    }
+
+    /// Returns how far the log start can have advanced when `record`, an offset and a value, was appended.
+    /// That is the highest one that any read had seen when one first returned the record.
+    fn log_start_bound(&self, record: (i64, i64)) -> i64 {
+        let with_log_start = self.reads.iter().filter_map(|read| {
+            let log_start = read.info?.log_start;
+            (read.ok && log_start >= 0).then_some((read, log_start))
+        });
+        let first_seen = (with_log_start.clone())
+            .filter(|(read, _)| read.records.contains(&record))
+            .map(|(read, _)| read.completion)
+            .min();
+        with_log_start
+            .filter(|(read, _)| first_seen.is_none_or(|first| read.completion <= first))
+            .fold(0, |highest, (_, log_start)| log_start.max(highest))
     }
 
     /// Takes over what the final read of the user's own records found to be removed.
@@ -161,14 +185,6 @@ impl Partition<'_> {
             .map(|read| ops[read.completion as usize].time)
             .max();
         let policies = topics.cleanups(policy, self.key);
-        let old_before = |(policy, until_ns): &(Cleanup, u64)| {
-            let retention_ms = policy.retention_ms?;
-            let last_ns = end_ns.unwrap_or(0).min(*until_ns);
-            let age_ms = |time_ns: u64| last_ns.saturating_sub(time_ns) / 1_000_000;
-            Some(ops.partition_point(|op| {
-                op.time <= *until_ns && age_ms(op.time) + CLOCK_TOLERANCE_MS >= retention_ms
-            }))
-        };
         let kept = policies
             .iter()
             .filter_map(|(policy, _)| policy.retention_records);
@@ -182,20 +198,51 @@ impl Partition<'_> {
             let weakest = topics.weakest(settings, self.key, (0, u64::MAX));
             weakest.unclean_elections && !settings.unclean_elections
         };
+        let reads_may_vanish = offsets_reused.is_some()
+            || header.guarantees.settings.as_ref().is_some_and(was_unclean);
+        // If offsets are reused, an earlier log start can be that of a log with other records. The clocks of
+        // an existing cluster can be ahead of ours, so that each deletion would look a little early.
+        let deletions = if reads_may_vanish || header.external.is_some() {
+            Vec::new()
+        } else {
+            self.deletions(ops, &policies)
+        };
         Some(CleanupBounds {
             policy: Cleanup {
                 retention_records: kept.min(),
                 ..policy
             },
             log_start: starts.max().unwrap_or(0),
-            old_before: policies.iter().filter_map(old_before).max().unwrap_or(0),
+            old_before: old_before(ops, &policies, end_ns.unwrap_or(0)),
+            deletions,
             last_offset: last_rank.map_or(0, |rank| self.offsets.number(rank)),
             newest: BTreeMap::new(),
-            reads_may_vanish: offsets_reused.is_some()
-                || header.guarantees.settings.as_ref().is_some_and(was_unclean),
+            reads_may_vanish,
             observed: BTreeSet::new(),
             overwritten: BTreeSet::new(),
         })
+    }
+
+    /// Returns each advance of the log start that a consumer saw, in order.
+    fn deletions(&self, ops: &[Op], policies: &[(Cleanup, u64)]) -> Vec<Deletion> {
+        let reads = self.reads.iter().filter(|read| read.ok && !read.is_final);
+        let starts = reads.filter_map(|read| Some((read.completion, read.info?.log_start)));
+        let mut starts = Vec::from_iter(starts.filter(|(_, log_start)| *log_start > 0));
+        starts.sort_unstable();
+        let mut deletions: Vec<Deletion> = Vec::new();
+        for (seen, log_start) in starts {
+            if deletions
+                .last()
+                .is_none_or(|last| last.log_start < log_start)
+            {
+                deletions.push(Deletion {
+                    log_start,
+                    seen,
+                    old_before: old_before(ops, policies, ops[seen as usize].time),
+                });
+            }
+        }
+        deletions
     }
 
     fn offset_reads(&self) -> BTreeMap<i64, OffsetRead> {

@@ -14,6 +14,8 @@ pub(crate) struct CleanupBounds {
     pub log_start: i64,
     /// Sends invoked before this history position are old enough for `retention.ms`.
     pub(super) old_before: usize,
+    /// The advances of the log start before the final reads, in order.
+    pub(super) deletions: Vec<Deletion>,
     /// The highest offset in any operation.
     pub(super) last_offset: i64,
     /// The highest surviving offset of each record key.
@@ -24,6 +26,16 @@ pub(crate) struct CleanupBounds {
     pub(super) observed: BTreeSet<i64>,
     /// The values whose offsets the final read found to have gone to other records.
     pub overwritten: BTreeSet<i64>,
+}
+
+/// The first read that showed the log to start at some offset.
+#[derive(Debug)]
+pub(super) struct Deletion {
+    pub log_start: i64,
+    /// The history position of the read's completion.
+    pub seen: u32,
+    /// Sends invoked before this history position were then old enough for `retention.ms`.
+    pub old_before: usize,
 }
 
 impl CleanupBounds {
@@ -43,7 +55,17 @@ impl CleanupBounds {
         let following = self.last_offset.abs_diff(offset);
         let kept = self.policy.retention_records;
         let is_due =
-            (send.invoke as usize) < self.old_before || kept.is_some_and(|kept| following >= kept);
+            self.was_old_when_deleted(offset, send) || kept.is_some_and(|kept| following >= kept);
         offset < self.log_start && is_due
+    }
+
+    fn was_old_when_deleted(&self, offset: i64, send: &Send) -> bool {
+        let first = (self.deletions).partition_point(|deletion| deletion.log_start <= offset);
+        let old_before = match self.deletions.get(first) {
+            // A deletion from before the send was that of another topic with the same name.
+            Some(deletion) if deletion.seen > send.invoke => deletion.old_before,
+            _ => self.old_before,
+        };
+        (send.invoke as usize) < old_before
     }
 }

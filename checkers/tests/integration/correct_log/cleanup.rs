@@ -151,6 +151,20 @@ fn records_deleted_within_the_retention_limits_are_lost() {
 }
 
 #[test]
+fn a_record_that_is_deleted_early_is_lost_even_if_it_is_old_by_the_final_read() {
+    let wait = |log: Log| (0..15).fold(log, |log, _| log.consume(&[]));
+    let see_deletion = |log: Log| log.poll(&json!({"from": 1, "log_start": 1}), &[(1, 11)]);
+    let log = || Log::new(&json!({"retention_ms": 30_000}));
+    let rest = [(1, &[(1, 11), (2, 12), (3, 13), BARRIER][..])];
+    assert_eq!(lost(&wait(see_deletion(log())).finish(&rest)), [10]);
+    let in_time = see_deletion(wait(log())).finish(&rest);
+    assert_eq!(in_time.valid(), Validity::Valid, "{in_time:#?}");
+    // The read may have been of another leader's log, which had an older record at that offset.
+    let unclean = wait(see_deletion(log().with_unclean_elections())).finish(&rest);
+    assert!(unclean.measures.lost.is_empty(), "{unclean:#?}");
+}
+
+#[test]
 fn an_overwritten_record_is_reported_after_its_offset_was_cleaned() {
     for (log, start) in [(Log::expiring as fn() -> Log, 2), (Log::compacted, 0)] {
         let overwritten = || log().ack("send", (1, 20));

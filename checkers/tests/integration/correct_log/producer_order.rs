@@ -105,6 +105,26 @@ fn a_retry_may_be_appended_again_once_retention_has_deleted_the_first_copy() {
 }
 
 #[test]
+fn a_retry_may_be_appended_again_only_if_the_first_copy_was_deleted_before_it() {
+    for limit in ["retention_ms", "retention_records"] {
+        for (log_start_at_retry, is_permitted) in [(1, true), (0, false)] {
+            let mut run = LibraryRun::new(&[1]);
+            run.step_ns = 3_000_000_000;
+            run.expire_after(limit, 1).ack(&[(0, 1)]).consume(&[(0, 1)]);
+            run.log_start = log_start_at_retry;
+            run.consume(&[(1, 1)]);
+            run.log_start = 1;
+            let verdict = run.verdict(&[(1, 1)]);
+            let found = (
+                verdict.permitted.contains(&Anomaly::Duplicate),
+                verdict.violations.contains(&Anomaly::Duplicate),
+            );
+            assert_eq!(found, (is_permitted, !is_permitted), "{limit}");
+        }
+    }
+}
+
+#[test]
 fn a_timed_out_record_may_arrive_late_but_may_not_overtake() {
     for (timed_out, acked, violation) in [(1, (0, 2), false), (2, (1, 1), true)] {
         let verdict = LibraryRun::new(&[1, 2])
