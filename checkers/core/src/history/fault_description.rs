@@ -50,6 +50,8 @@ pub enum FaultAction {
     Upgrade,
     /// It changes stored records in place.
     CorruptRecords,
+    /// It makes a disk slow, and none of its operations fails.
+    DelayDisk,
 }
 
 /// The effect of a fault on its target nodes.
@@ -163,6 +165,12 @@ impl FaultDescription {
         matches!(self.effect, FaultEffect::Crash | FaultEffect::Shutdown)
     }
 
+    /// Returns whether the target's processes may exit uncleanly. A broker does that after a disk error.
+    pub(crate) fn can_crash_node(&self) -> bool {
+        let fails_disk = self.effect == FaultEffect::Disk && !self.does(FaultAction::DelayDisk);
+        self.effect == FaultEffect::Crash || fails_disk || self.can_destroy_data()
+    }
+
     /// Returns whether the target's processes are suspended.
     pub fn freezes_node(&self) -> bool {
         self.effect == FaultEffect::Freeze
@@ -207,6 +215,7 @@ fn action_of(name: &str) -> Option<FaultAction> {
         "force-election" => FaultAction::ForceElection,
         "upgrade" => FaultAction::Upgrade,
         "bit-flip" => FaultAction::CorruptRecords,
+        "slow-disk" => FaultAction::DelayDisk,
         _ => return None,
     })
 }

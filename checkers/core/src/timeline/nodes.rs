@@ -2,7 +2,7 @@
 //!
 //! In a cluster that others administer, a shorter log is the only sign that a disk was replaced.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{Range, RangeInclusive};
 
 use crate::history::events::NodePoll;
@@ -13,6 +13,8 @@ use crate::statistics::seconds;
 pub struct Nodes {
     /// Node names by id. A node that does not report its id reveals it by leading.
     names: BTreeMap<i64, String>,
+    /// The nodes that the monitor polled.
+    polled: BTreeSet<String>,
     /// The times at which each node did not respond.
     down_ns: BTreeMap<String, Vec<u64>>,
     /// The times at which each node responded again.
@@ -50,6 +52,11 @@ impl Nodes {
         }
     }
 
+    /// Returns the names of the nodes that the monitor polled, including those without a replica.
+    pub(crate) fn polled(&self) -> impl Iterator<Item = &str> {
+        self.polled.iter().map(String::as_str)
+    }
+
     /// Returns the first time from `time_ns` on at which `node` was not known to be unresponsive.
     pub fn responsive_from(&self, node: &str, time_ns: u64) -> Option<u64> {
         let Some(down_ns) = self.outage_in(node, 0..=time_ns) else {
@@ -82,6 +89,7 @@ impl Nodes {
     }
 
     pub(super) fn observe(&mut self, poll: &NodePoll, requested_ns: u64, time_ns: u64) {
+        self.polled.insert(poll.node.clone());
         if poll.up == Some(false) {
             let times = self.down_ns.entry(poll.node.clone()).or_default();
             times.push(time_ns);

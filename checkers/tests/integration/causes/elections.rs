@@ -126,6 +126,29 @@ fn a_loss_had_one_replica_only_if_the_leader_was_alone_in_the_isr() {
 }
 
 #[test]
+fn a_broker_without_any_partition_could_have_held_a_second_copy() {
+    for (wiped, had_one_replica) in [(&["n1"][..], true), (&["n1", "n2"], false)] {
+        let verdict = Run::new(json!({"replication_factor": 1}), &[1])
+            .nemesis(2, "observe", json!({"node": "n2", "up": true}))
+            .has_record(11, 1, &[1])
+            .fault(20, "wipe", wiped)
+            .leads(23, 1, 1, &[1])
+            .assert(1, Valid, DiskLoss);
+        assert_eq!(verdict.measures.causes[0].had_one_replica, had_one_replica);
+    }
+}
+
+#[test]
+fn a_power_loss_of_the_last_in_sync_replica_does_not_permit_an_unclean_election() {
+    let run = || Run::new(json!({}), &[1]).fault(12, "power", &["n1"]);
+    run()
+        .leads(15, 2, 1, &[2])
+        .assert(2, Invalid, UncleanElection);
+    // In the missed epoch, n1 may have returned without the record and let n2 catch up.
+    run().leads(15, 2, 2, &[2]).assert(2, Valid, PowerLoss);
+}
+
+#[test]
 fn without_a_final_read_one_of_two_records_with_the_same_offset_may_have_survived() {
     for (high_watermark, is_violation) in [(0, false), (1, true)] {
         let verdict = killed(json!({"acks": 1}), ALL)

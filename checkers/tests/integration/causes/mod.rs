@@ -343,6 +343,8 @@ fn elr_survives_fewer_unclean_shutdowns_than_min_insync_replicas() {
     run(false, "partition").assert(1, Valid, PowerLoss);
     run(true, "partition").assert(1, Invalid, PowerLoss);
     run(true, "kill").assert(1, Valid, PowerLoss);
+    run(true, "io-error").assert(1, Valid, PowerLoss);
+    run(true, "slow-disk").assert(1, Invalid, PowerLoss);
 }
 
 #[test]

@@ -13,8 +13,7 @@ use crate::guarantees::{Acks, Flush, Replication, Settings};
 use crate::history::{DataLoss, FaultAction, FaultEffect};
 use crate::statistics::{and_list, seconds};
 use crate::timeline::{
-    FaultWindow, Isr, METADATA_LAG_NS, MONITOR_LAG_NS, PartitionLeaders, ShortenedLog, Term,
-    Timeline,
+    FaultWindow, Isr, METADATA_LAG_NS, MONITOR_LAG_NS, ShortenedLog, Term, Timeline,
 };
 
 /// The start of a term, seen from a record that an earlier term appended.
@@ -131,10 +130,7 @@ impl Election<'_> {
         if is_explained && self.is_only_replica(eligible) {
             return None;
         }
-        let last_led = self.before.iter().rposition(|term| term.leader.is_some())?;
-        let terms = &self.before[last_led..];
-        let mut pairs = terms.iter().zip(terms[1..].iter().chain([self.term]));
-        let (before, _) = pairs.find(|(before, after)| after.follows_gap(before))?;
+        let before = self.term_before_gap()?;
         let mut members = eligible.members.iter();
         let has_damaged_member =
             !is_explained && members.any(|member| self.damage(*member).is_some());
@@ -146,6 +142,15 @@ impl Election<'_> {
             );
             CauseKind::Unknown.because(Permitted::Undecided, evidence)
         })
+    }
+
+    /// Returns the term before a leader epoch that nobody reported, if one came after the last known leader.
+    fn term_before_gap(&self) -> Option<&Term> {
+        let last_led = self.before.iter().rposition(|term| term.leader.is_some())?;
+        let terms = &self.before[last_led..];
+        let mut pairs = terms.iter().zip(terms[1..].iter().chain([self.term]));
+        let (before, _) = pairs.find(|(before, after)| after.follows_gap(before))?;
+        Some(before)
     }
 
     /// Returns a sentence about an outage in which the new leader can have lost its copy.
@@ -323,6 +328,7 @@ impl Election<'_> {
         if damages.clone().all(|damage| damage.is_some())
             && let Some(damage) = damages.next().flatten()
             && !self.may_be_unclean()
+            && !self.passed_over_synced_copy(eligible)
         {
             return self.damaged(damage, eligible, Permitted::Yes);
         }
@@ -358,6 +364,19 @@ impl Election<'_> {
         }
     }
 
+    /// Returns whether a replica from outside the ISR took the place of a member that had only lost power.
+    ///
+    /// That member keeps what it had synced, and only ELR stops a controller from waiting for it. If the new
+    /// leader was damaged or an epoch was missed, it may instead have joined the ISR unobserved.
+    fn passed_over_synced_copy(&self, eligible: &Isr) -> bool {
+        let mut damages = eligible.members.iter().filter_map(|id| self.damage(*id));
+        self.settings.mode == Replication::Isr
+            && !self.settings.elr
+            && damages.any(|fault| fault.description.data_loss == DataLoss::Unsynced)
+            && self.damage(self.leader).is_none()
+            && self.term_before_gap().is_none()
+    }
+
     /// Decides whether the controller was entitled to elect a replica that had lost data.
     fn has_no_intact_candidate(&self, damage: &FaultWindow, eligible: &Isr) -> Permitted {
         let faults = &self.timeline.faults;
@@ -384,12 +403,7 @@ impl Election<'_> {
         // With ELR, a replica stays eligible until it shuts down uncleanly.
         let crashes = faults
             .around(eligible.confirmed_ns.min(damage.from_ns), seen_ns)
-            .filter(|fault| {
-                matches!(
-                    fault.description.effect,
-                    FaultEffect::Crash | FaultEffect::Disk
-                ) || fault.description.can_destroy_data()
-            });
+            .filter(|fault| fault.description.can_crash_node());
         let crashed =
             std::collections::BTreeSet::from_iter(crashes.flat_map(|fault| &fault.targets));
         let members = eligible.members.iter();
@@ -434,11 +448,9 @@ impl Election<'_> {
             return isr.members.iter().copied().any(is_intact);
         }
         // The partition never had a second copy, but any other broker could have held one.
-        let partitions = self.timeline.leaders.partitions.values();
-        partitions
-            .flat_map(PartitionLeaders::replicas)
-            .filter_map(|name| self.timeline.nodes.id(name))
-            .any(is_intact)
+        let nodes = &self.timeline.nodes;
+        let mut ids = nodes.polled().filter_map(|name| nodes.id(name));
+        ids.any(is_intact)
     }
 
     /// Returns the last leader, if it still led after it had become the only member of the ISR. An ISR

@@ -89,6 +89,7 @@ fn action(kind: FaultKind) -> Option<FaultAction> {
     Some(match kind {
         FaultKind::Rescale => FaultAction::AddInstance,
         FaultKind::BitFlip => FaultAction::CorruptRecords,
+        FaultKind::SlowDisk => FaultAction::DelayDisk,
         FaultKind::Request(RequestAction::DropResponse) => FaultAction::DropResponse,
         FaultKind::Request(RequestAction::DelayResponse) => FaultAction::DelayResponse,
         FaultKind::Request(RequestAction::ErrorResponse) => FaultAction::ReplaceResponse,
