@@ -164,6 +164,10 @@ fn explain(error: clap::Error, command: &str, keys: &[Key]) -> anyhow::Error {
         };
     }
     let name = flag.trim_start_matches('-');
+    // In a soak, --time-limit is the length of each run.
+    if (command, name) == ("soak", "duration") {
+        return unexpected("--time-budget".to_owned()).into();
+    }
     let meant = Key::synonyms(name).iter().filter_map(|key| {
         if keys.contains(key) {
             Some(key.to_string())

@@ -108,6 +108,7 @@ fn a_flag_in_the_wrong_place_is_pointed_to_the_right_one() {
         ),
         ("test --duration 5", "did you mean --time-limit?"),
         ("test --set duration=5", "did you mean time-limit?"),
+        ("soak --duration 5", "did you mean --time-budget?"),
         (
             "test --brokers 5",
             "--nodes or `plimsoll watch --bootstrap-server`?",

@@ -148,7 +148,12 @@ fn print_banner(dir: &SoakDir, suite: &Suite, ledger: &ledger::Ledger, tiny_runs
     let manifest = &dir.manifest;
     let completed = ledger.total.outcomes.runs;
     let title = text_if(!suite.title.is_empty(), format!(" ({})", suite.title));
-    match (manifest.source, manifest.options.first_of(&FAULT_OPTIONS)) {
+    // The defaults of a simulated search come after the options that the user gave.
+    let mut keys = manifest.options.iter().map(|setting| setting.key());
+    match (
+        manifest.source,
+        keys.find(|key| FAULT_OPTIONS.contains(key)),
+    ) {
         (Source::Generated, _) => match ledger.search_state.corpus_size() {
             0 => say!("soak: generating scenarios"),
             saved => say!("soak: generating scenarios, and building on {saved} from earlier runs"),

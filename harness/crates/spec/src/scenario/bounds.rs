@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use plimsoll_engine::session::key;
 use plimsoll_nemesis::faults::{TargetRole, TargetSelector};
-use plimsoll_nemesis::schedule::script::{Action, NodeGroup, Step, flatten};
+use plimsoll_nemesis::schedule::script::{Action, Condition, NodeGroup, Step, flatten};
 
 use super::file::Scenario;
 
@@ -41,6 +41,7 @@ impl Scenario {
                 .iter()
                 .find_map(|selector| target_error(selector, &bounds))
                 .or_else(|| replica_error(&step.action, &bounds))
+                .or_else(|| shrink_error(&step.action, &bounds))
                 .or_else(|| timing_error(&step.action, &bounds))
             {
                 return Some(format!(
@@ -135,6 +136,17 @@ fn replica_error(action: &Action, bounds: &RunBounds) -> Option<String> {
         .then(|| format!("lists {count} replicas, but the replication factor is {factor}"))
 }
 
+fn shrink_error(action: &Action, bounds: &RunBounds) -> Option<String> {
+    let Action::Wait(wait) = action else {
+        return None;
+    };
+    let must_shrink = matches!(wait.condition, Condition::IsrShrinks(_)) && !wait.is_optional;
+    (must_shrink && bounds.replication_factor == 1).then(|| {
+        "waits for the ISR to shrink, but a partition has only one replica; raise --replication-factor"
+            .to_owned()
+    })
+}
+
 fn timing_error(action: &Action, bounds: &RunBounds) -> Option<String> {
     let Action::At(at_ms) = *action else {
         return None;
@@ -189,16 +201,29 @@ mod tests {
     use super::*;
 
     fn bounds_error(step: &str) -> Option<String> {
+        error_with_replicas(step, 2)
+    }
+
+    fn error_with_replicas(step: &str, replication_factor: u16) -> Option<String> {
         let text = format!("title='t'\nsteps=[{{{step}}}]");
         let bounds = RunBounds {
             instances: Vec::new(),
             nodes: Some(vec!["n1".to_owned(), "n2".to_owned()]),
             partitions: ["log-0".to_owned(), "log-1".to_owned()].into(),
-            replication_factor: 2,
+            replication_factor,
             time_limit_ms: 5000,
         };
         let scenario = Scenario::parse("mine", &text).expect("it parses");
         scenario.on_topic("log").bounds_error(&bounds)
+    }
+
+    #[test]
+    fn an_isr_of_one_replica_cannot_shrink() {
+        let reason = error_with_replicas("wait='isr-shrinks'", 1).unwrap();
+        assert!(reason.contains("raise --replication-factor"), "{reason}");
+        let optional = "wait='isr-shrinks', optional=true";
+        assert_eq!(error_with_replicas(optional, 1), None);
+        assert_eq!(error_with_replicas("wait='isr-shrinks'", 2), None);
     }
 
     #[test]

@@ -192,9 +192,7 @@ impl StepParser {
         if fields.0.insert("kind".to_owned(), kind).is_some() {
             return Err(StepError::UnusedKey("kind".to_owned()));
         }
-        let raw = fields.0.try_into();
-        let fault =
-            fault(raw.map_err(|error: toml::de::Error| StepError::invalid(error.message()))?)?;
+        let fault = fault(fields.0.try_into().map_err(invalid_fault)?)?;
         if lasts == Some(Span::Millis(FOREVER_MS)) && fault.kind() != FaultKind::Kill {
             return Err(StepError::invalid("only a kill may last forever"));
         }
@@ -233,6 +231,12 @@ impl StepParser {
             )))
         }
     }
+}
+
+/// The parser of a fault lists its own keys. A user does not write `kind`, but may write those of the step.
+fn invalid_fault(error: toml::de::Error) -> StepError {
+    let step_keys = "one of `name`, `lasts`, `optional`";
+    StepError::Invalid(error.message().replace("one of `kind`", step_keys))
 }
 
 /// Checks that `role`, which is the value of `key`, selects one node.
@@ -402,6 +406,7 @@ mod tests {
             ("meanwhile=[{at=3}]", "use `sleep`"),
             ("meanwhile=[{meanwhile=[]}]", "cannot be nested"),
             ("inject='kill', targe='n1'", "targe"),
+            ("inject='kill', last=5", "one of `name`, `lasts`, "),
             ("inject='kil'", "did you mean kill?"),
             ("inject='force-election'", "write `operation = "),
             ("inject='partition'", "such as \"isolate-one\""),
