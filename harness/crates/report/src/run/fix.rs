@@ -1,7 +1,9 @@
 //! The `Fix` and the `Cost` of a headline, from the recommendations of the main findings.
 
 use plimsoll_checkers::guarantees::{Guarantees, SaferSetting, SaferSettings};
-use plimsoll_checkers::{AnyVerdict, CauseKind, Finding, LogVerdict, Permitted, Recommendation};
+use plimsoll_checkers::{
+    Anomaly, AnyVerdict, CauseKind, Finding, LogVerdict, Permitted, Recommendation,
+};
 
 use super::context::Context;
 use crate::document::Headline;
@@ -58,12 +60,23 @@ pub(super) fn is_covered(finding: &Finding, shows: Option<Recommendation>) -> bo
 fn against_every_loss(context: &Context<'_>) -> Option<SaferSettings> {
     let verdict = log_with_loss(context)?;
     if verdict.measures.lost_acked == 0 {
-        // Records that were sent with acks=0 have no findings.
-        let causes = [CauseKind::LeaderChange];
-        return verdict.guarantees.settings_against_loss(&causes);
+        return against_unacknowledged_loss(verdict);
     }
     let configured = verdict.guarantees.without_strict();
     configured.settings_against_events(&verdict.measures.causes)
+}
+
+/// Records that were sent with acks=0 have findings only if a consumer had read them. Those were committed,
+/// so acks=all alone would not have saved them.
+fn against_unacknowledged_loss(verdict: &LogVerdict) -> Option<SaferSettings> {
+    let uncommitted = (verdict.guarantees).settings_against_loss(&[CauseKind::LeaderChange])?;
+    let mut all = Vec::from(uncommitted);
+    for finding in &verdict.findings {
+        if finding.anomaly == Anomaly::VanishedRead {
+            all.extend(settings_of(finding.recommendation?)?.iter());
+        }
+    }
+    Some(all.into())
 }
 
 /// Returns the verdict of a log whose own records were lost or are missing, if the settings permit that.
