@@ -570,6 +570,38 @@ fn records_that_expire_early_by_a_wrong_clock_are_not_lost() {
 }
 
 #[test]
+fn the_partitions_of_a_topic_with_one_replica_are_spread_over_the_brokers() {
+    let dir = tempfile::tempdir().unwrap();
+    let line = "scenario disk-replacement --simulate --replication-factor 1 --partitions 3 \
+                --rate 100 --seed 2 --format json";
+    let verdict = stdout_json(&plimsoll(dir.path(), line));
+    let lost = verdict["lost"].as_array().unwrap();
+    assert!(!lost.is_empty());
+    assert!(lost.iter().all(|record| record["key"] == "log-0"));
+}
+
+#[test]
+fn a_soak_that_repeats_one_test_names_the_option_that_the_user_gave() {
+    let dir = tempfile::tempdir().unwrap();
+    let output = plimsoll(dir.path(), "soak --simulate --time-limit 2s --runs 1");
+    let banner = stderr(&output);
+    assert!(banner.contains("without --time-limit and"), "{banner}");
+}
+
+#[test]
+fn the_fix_for_acks_0_also_prevents_the_loss_of_committed_records() {
+    let dir = tempfile::tempdir().unwrap();
+    for (incident, fix) in [
+        ("isolated-leader", "Set acks=all."),
+        ("power-outage", "Set acks=all and flush.messages=1."),
+    ] {
+        let line = format!("scenario {incident} --simulate --acks 0 --rate 100 --seed 2");
+        let report = stderr(&plimsoll(dir.path(), &line));
+        assert!(report.contains(fix), "{report}");
+    }
+}
+
+#[test]
 fn report_names_the_error_if_every_send_was_rejected() {
     let dir = tempfile::tempdir().unwrap();
     let line = "test --simulate --topic-config max.message.bytes=1000 --set record-size=2KiB --time-limit 2 --rate 20 --seed 1";

@@ -15,6 +15,8 @@ const TIMEOUT_MS: u64 = 3000;
 pub struct Setup {
     creation: TopicCreation,
     attempts: usize,
+    /// The most brokers that a Metadata response has listed.
+    live_brokers: usize,
     /// The node last contacted and its response or error, reported if setup times out.
     last: Option<(NodeIndex, String)>,
 }
@@ -51,8 +53,11 @@ impl LogWorkload {
             .all(|side| side.knows_all_leaders(partitions))
     }
 
-    /// Saves a summary of a Metadata response in case setup times out.
+    /// Counts the brokers in a Metadata response, and saves a summary of it in case setup times out.
     pub(super) fn note_setup_metadata(&mut self, node: NodeIndex, result: &Reply, cx: &Cx) {
+        if let Ok(Response::Metadata(metadata)) = result {
+            self.setup.live_brokers = self.setup.live_brokers.max(metadata.brokers.len());
+        }
         if cx.phase() != Phase::Setup || !self.config.topic_exists {
             return;
         }
@@ -112,10 +117,26 @@ impl LogWorkload {
         if self.config.topic_exists || cx.phase() != Phase::Setup {
             return;
         }
+        if self.may_leave_out_brokers(cx) {
+            return self.create_topic_later(cx);
+        }
         let node = self.next_setup_node(cx);
         let request = Request::CreateTopic(self.config.topic.clone());
         let client = self.setup_client();
         cx.send(client, node, request, TIMEOUT_MS);
+    }
+
+    /// Returns whether a controller could accept the topic now, and place it only on the brokers that have
+    /// registered so far.
+    fn may_leave_out_brokers(&self, cx: &Cx) -> bool {
+        let (topic, brokers) = (&self.config.topic, cx.settings.brokers().count());
+        let has_choice = usize::try_from(topic.replication_factor).is_ok_and(|n| n < brokers);
+        has_choice && topic.broker_racks.is_empty() && self.setup.live_brokers < brokers
+    }
+
+    fn create_topic_later(&self, cx: &mut Cx) {
+        let timer = TimerKind::Client(self.setup_client());
+        cx.timers.set(timer, cx.now_ns + RETRY_NS);
     }
 
     pub(super) fn setup_reply(&mut self, result: Reply, cx: &mut Cx) {
@@ -138,8 +159,6 @@ impl LogWorkload {
             Err(CreationError::Retriable(reason)) => reason,
         };
         self.setup.last = Some((node, summary));
-        let client = self.setup_client();
-        cx.timers
-            .set(TimerKind::Client(client), cx.now_ns + RETRY_NS);
+        self.create_topic_later(cx);
     }
 }
