@@ -52,9 +52,11 @@ impl Nodes {
         }
     }
 
-    /// Returns the names of the nodes that the monitor polled, including those without a replica.
-    pub(crate) fn polled(&self) -> impl Iterator<Item = &str> {
-        self.polled.iter().map(String::as_str)
+    /// Returns the ids of the brokers that the monitor polled, including those without a replica.
+    ///
+    /// A dedicated controller has no id here, because it reports no replica and is not named `n<id>`.
+    pub(crate) fn broker_ids(&self) -> impl Iterator<Item = i64> {
+        self.polled.iter().filter_map(|name| self.id(name))
     }
 
     /// Returns the first time from `time_ns` on at which `node` was not known to be unresponsive.

@@ -20,8 +20,8 @@ use plimsoll_checkers_core::history::{Cleanup, History, Op, Outcome, record_key}
 use plimsoll_checkers_core::timeline::Topics;
 
 use super::Partition;
-use super::cleanup_bounds::{CleanupBounds, Deletion};
-use super::records::{Absence, Send, widen};
+use super::cleanup_bounds::{CleanupBounds, LogStartAdvance};
+use super::records::{Absence, Read, Send, widen};
 
 /// Brokers measure age by the wall clock, histories by a monotonic one.
 const CLOCK_TOLERANCE_MS: u64 = 1000;
@@ -35,17 +35,26 @@ struct OffsetRead {
     value: i64,
 }
 
+/// Returns whether a broker may take `age_ns` for at least `limit_ms`. `None` means no limit.
+fn is_reached(limit_ms: Option<u64>, age_ns: u64) -> bool {
+    limit_ms.is_some_and(|limit_ms| age_ns / 1_000_000 + CLOCK_TOLERANCE_MS >= limit_ms)
+}
+
+/// Returns whether retention may delete a record of this age.
+fn may_delete(policy: &Cleanup, age_ns: u64) -> bool {
+    policy.retention_records.is_some() || is_reached(policy.retention_ms, age_ns)
+}
+
 /// Returns the history position before which sends are old enough for `retention.ms` at `now_ns`. Each of
 /// the `policies` has the latest time at which it was in force.
 fn old_before(ops: &[Op], policies: &[(Cleanup, u64)], now_ns: u64) -> usize {
     let under = |(policy, until_ns): &(Cleanup, u64)| {
-        let retention_ms = policy.retention_ms?;
-        let age_ms = |time_ns: u64| now_ns.min(*until_ns).saturating_sub(time_ns) / 1_000_000;
-        Some(ops.partition_point(|op| {
-            op.time <= *until_ns && age_ms(op.time) + CLOCK_TOLERANCE_MS >= retention_ms
-        }))
+        ops.partition_point(|op| {
+            let age_ns = now_ns.min(*until_ns).saturating_sub(op.time);
+            op.time <= *until_ns && is_reached(policy.retention_ms, age_ns)
+        })
     };
-    policies.iter().filter_map(under).max().unwrap_or(0)
+    policies.iter().map(under).max().unwrap_or(0)
 }
 
 impl Partition<'_> {
@@ -72,6 +81,11 @@ impl Partition<'_> {
         if !settings.is_some_and(|settings| settings.idempotent) {
             return false;
         }
+        let policy = &self.cleanup.policy;
+        // Most runs are shorter than every limit, which saves the search of all sends below.
+        if !is_reached(policy.producer_expiration_ms, seen_ns) && !may_delete(policy, seen_ns) {
+            return false;
+        }
         // Each raw client has a producer id of its own.
         let has_same_id = |other: &&Send| match send.producer {
             Some(_) => other.producer == send.producer,
@@ -85,29 +99,32 @@ impl Partition<'_> {
         let (last_offset, last_sent_ns) = earlier.fold((0, 0), |last, (first, sent_ns)| {
             (first.max(last.0), sent_ns.max(last.1))
         });
-        let idle_ms = seen_ns.saturating_sub(last_sent_ns) / 1_000_000;
-        let is_reached = |limit_ms: u64| idle_ms + CLOCK_TOLERANCE_MS >= limit_ms;
-        let policy = &self.cleanup.policy;
-        let may_delete =
-            policy.retention_records.is_some() || policy.retention_ms.is_some_and(is_reached);
-        policy.producer_expiration_ms.is_some_and(is_reached)
-            || (may_delete && last_offset < self.log_start_bound((offset, send.value)))
+        let idle_ns = seen_ns.saturating_sub(last_sent_ns);
+        if is_reached(policy.producer_expiration_ms, idle_ns) {
+            return true;
+        }
+        may_delete(policy, idle_ns) && last_offset < self.log_start_bound((offset, send.value))
     }
 
     /// Returns how far the log start can have advanced when `record`, an offset and a value, was appended.
     /// That is the highest one that any read had seen when one first returned the record.
     fn log_start_bound(&self, record: (i64, i64)) -> i64 {
-        let with_log_start = self.reads.iter().filter_map(|read| {
-            let log_start = read.info?.log_start;
-            (read.ok && log_start >= 0).then_some((read, log_start))
-        });
-        let first_seen = (with_log_start.clone())
+        let first_seen = self
+            .reads_with_log_start()
             .filter(|(read, _)| read.records.contains(&record))
             .map(|(read, _)| read.completion)
             .min();
-        with_log_start
+        self.reads_with_log_start()
             .filter(|(read, _)| first_seen.is_none_or(|first| read.completion <= first))
             .fold(0, |highest, (_, log_start)| log_start.max(highest))
+    }
+
+    /// Returns the successful reads that reported a log start, with that offset.
+    fn reads_with_log_start(&self) -> impl Iterator<Item = (&Read<'_>, i64)> {
+        self.reads.iter().filter_map(|read| {
+            let log_start = read.info?.log_start;
+            (read.ok && log_start >= 0).then_some((read, log_start))
+        })
     }
 
     /// Takes over what the final read of the user's own records found to be removed.
@@ -202,10 +219,10 @@ impl Partition<'_> {
             || header.guarantees.settings.as_ref().is_some_and(was_unclean);
         // If offsets are reused, an earlier log start can be that of a log with other records. The clocks of
         // an existing cluster can be ahead of ours, so that each deletion would look a little early.
-        let deletions = if reads_may_vanish || header.external.is_some() {
+        let advances = if reads_may_vanish || header.external.is_some() {
             Vec::new()
         } else {
-            self.deletions(ops, &policies)
+            self.log_start_advances(ops, &policies)
         };
         Some(CleanupBounds {
             policy: Cleanup {
@@ -214,7 +231,7 @@ impl Partition<'_> {
             },
             log_start: starts.max().unwrap_or(0),
             old_before: old_before(ops, &policies, end_ns.unwrap_or(0)),
-            deletions,
+            advances,
             last_offset: last_rank.map_or(0, |rank| self.offsets.number(rank)),
             newest: BTreeMap::new(),
             reads_may_vanish,
@@ -224,25 +241,22 @@ impl Partition<'_> {
     }
 
     /// Returns each advance of the log start that a consumer saw, in order.
-    fn deletions(&self, ops: &[Op], policies: &[(Cleanup, u64)]) -> Vec<Deletion> {
-        let reads = self.reads.iter().filter(|read| read.ok && !read.is_final);
-        let starts = reads.filter_map(|read| Some((read.completion, read.info?.log_start)));
-        let mut starts = Vec::from_iter(starts.filter(|(_, log_start)| *log_start > 0));
-        starts.sort_unstable();
-        let mut deletions: Vec<Deletion> = Vec::new();
-        for (seen, log_start) in starts {
-            if deletions
-                .last()
-                .is_none_or(|last| last.log_start < log_start)
-            {
-                deletions.push(Deletion {
+    fn log_start_advances(&self, ops: &[Op], policies: &[(Cleanup, u64)]) -> Vec<LogStartAdvance> {
+        let mut reads = Vec::from_iter(self.reads_with_log_start());
+        reads.sort_by_key(|(read, _)| read.completion);
+        let mut advances = Vec::new();
+        let mut highest = 0;
+        for (read, log_start) in reads {
+            if !read.is_final && log_start > highest {
+                highest = log_start;
+                advances.push(LogStartAdvance {
                     log_start,
-                    seen,
-                    old_before: old_before(ops, policies, ops[seen as usize].time),
+                    seen: read.completion,
+                    old_before: old_before(ops, policies, ops[read.completion as usize].time),
                 });
             }
         }
-        deletions
+        advances
     }
 
     fn offset_reads(&self) -> BTreeMap<i64, OffsetRead> {

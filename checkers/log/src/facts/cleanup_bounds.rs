@@ -15,7 +15,7 @@ pub(crate) struct CleanupBounds {
     /// Sends invoked before this history position are old enough for `retention.ms`.
     pub(super) old_before: usize,
     /// The advances of the log start before the final reads, in order.
-    pub(super) deletions: Vec<Deletion>,
+    pub(super) advances: Vec<LogStartAdvance>,
     /// The highest offset in any operation.
     pub(super) last_offset: i64,
     /// The highest surviving offset of each record key.
@@ -30,7 +30,7 @@ pub(crate) struct CleanupBounds {
 
 /// The first read that showed the log to start at some offset.
 #[derive(Debug)]
-pub(super) struct Deletion {
+pub(super) struct LogStartAdvance {
     pub log_start: i64,
     /// The history position of the read's completion.
     pub seen: u32,
@@ -60,10 +60,10 @@ impl CleanupBounds {
     }
 
     fn was_old_when_deleted(&self, offset: i64, send: &Send) -> bool {
-        let first = (self.deletions).partition_point(|deletion| deletion.log_start <= offset);
-        let old_before = match self.deletions.get(first) {
-            // A deletion from before the send was that of another topic with the same name.
-            Some(deletion) if deletion.seen > send.invoke => deletion.old_before,
+        let first = (self.advances).partition_point(|advance| advance.log_start <= offset);
+        let old_before = match self.advances.get(first) {
+            // An advance from before the send was that of another topic with the same name.
+            Some(advance) if advance.seen > send.invoke => advance.old_before,
             _ => self.old_before,
         };
         (send.invoke as usize) < old_before

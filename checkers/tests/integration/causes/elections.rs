@@ -139,6 +139,17 @@ fn a_broker_without_any_partition_could_have_held_a_second_copy() {
 }
 
 #[test]
+fn a_dedicated_controller_could_not_have_held_a_second_copy() {
+    let verdict = Run::new(json!({"replication_factor": 1}), &[1])
+        .nemesis(2, "observe", json!({"node": "c1", "id": 2, "up": true}))
+        .has_record(11, 1, &[1])
+        .fault(20, "wipe", &["n1"])
+        .leads(23, 1, 1, &[1])
+        .assert(1, Valid, DiskLoss);
+    assert!(!verdict.measures.causes[0].had_one_replica);
+}
+
+#[test]
 fn a_power_loss_of_the_last_in_sync_replica_does_not_permit_an_unclean_election() {
     let run = || Run::new(json!({}), &[1]).fault(12, "power", &["n1"]);
     run()

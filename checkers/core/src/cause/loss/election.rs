@@ -448,9 +448,7 @@ impl Election<'_> {
             return isr.members.iter().copied().any(is_intact);
         }
         // The partition never had a second copy, but any other broker could have held one.
-        let nodes = &self.timeline.nodes;
-        let mut ids = nodes.polled().filter_map(|name| nodes.id(name));
-        ids.any(is_intact)
+        self.timeline.nodes.broker_ids().any(is_intact)
     }
 
     /// Returns the last leader, if it still led after it had become the only member of the ISR. An ISR
