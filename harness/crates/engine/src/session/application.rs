@@ -267,6 +267,20 @@ mod tests {
     }
 
     #[test]
+    fn a_report_from_before_a_step_does_not_turn_back_its_time() {
+        let mut group = GroupTracker::default();
+        let step_ns = 2 * SECOND;
+        group.now_ns = step_ns;
+        let report = GroupReport {
+            committed: [("input-0".to_owned(), 5)].into(),
+            ..GroupReport::default()
+        };
+        group.observe(report, step_ns - MS);
+        let unmet = group.unmet(ApplicationState::BeforeCommit, step_ns, 0);
+        assert_eq!(unmet.as_deref(), Some("no commit is due"));
+    }
+
+    #[test]
     fn a_commit_ends_the_wait_for_a_commit_interval_unless_it_came_at_once() {
         for (commit_ms, now_ms, is_over) in [
             (500, 3_000, false),

@@ -153,21 +153,22 @@ impl GroupTracker {
         }
     }
 
-    pub fn observe(&mut self, report: GroupReport, now_ns: u64) {
+    pub fn observe(&mut self, report: GroupReport, seen_ns: u64) {
         for (partition, &offset) in &report.committed {
             self.commits
                 .entry(partition.clone())
                 .or_default()
-                .observe(offset, now_ns);
+                .observe(offset, seen_ns);
         }
         if report.is_rebalancing || self.report.is_rebalancing {
-            self.disturbed_ns = now_ns;
+            self.disturbed_ns = seen_ns;
         }
         if report.is_rebalancing || report.members != self.report.members {
-            self.changed_ns = now_ns;
+            self.changed_ns = seen_ns;
         }
         self.report = report;
-        self.now_ns = now_ns;
+        // The report has waited in the session's queue, so a step may have begun since it was seen.
+        self.now_ns = self.now_ns.max(seen_ns);
     }
 
     /// Returns whether the workload has found a group.

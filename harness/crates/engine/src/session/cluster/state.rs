@@ -211,7 +211,7 @@ impl ObservedCluster {
     }
 
     /// Stores the state of the consumer group under test, by which faults are aimed and timed.
-    pub fn observe_group(&mut self, report: GroupReport, now_ns: u64) {
-        self.group.observe(report, now_ns);
+    pub fn observe_group(&mut self, report: GroupReport, seen_ns: u64) {
+        self.group.observe(report, seen_ns);
     }
 }
