@@ -1,6 +1,5 @@
 //! The one path from a spec to a verdict.
 
-use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 
 use anyhow::anyhow;
@@ -21,8 +20,8 @@ use crate::components::Components;
 use crate::control_runs::job_with_control_runs;
 use crate::deadline::Deadline;
 use crate::executor::Executor;
-use crate::failure::panic_message;
 use crate::job::{JOB_COMMAND, Job};
+use crate::panics::catch_panic;
 use crate::result::RunResult;
 use crate::up;
 use crate::workloads::library;
@@ -66,8 +65,8 @@ pub fn run_job_file(file: &Path, job: &Job, components: Components) -> anyhow::R
     }
     let args = Vec::from_iter(std::env::args_os().skip(1));
     let relaunch = || launch(&args, &job.first()?.options().app_forward, None);
-    let result = catch_unwind(AssertUnwindSafe(|| execute(job, components, &relaunch)))
-        .unwrap_or_else(|panic| Err(anyhow!("the harness panicked: {}", panic_message(&*panic))));
+    let result = catch_panic(|| execute(job, components, &relaunch))
+        .unwrap_or_else(|panic| Err(anyhow!("the harness panicked: {panic}")));
     if let (Err(error), Some(results)) = (&result, &job.results) {
         RunResult::from_error(error).append_to(results)?;
     }

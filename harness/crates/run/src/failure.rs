@@ -65,10 +65,3 @@ fn report(run: Run<'_>, error: &anyhow::Error) -> anyhow::Result<()> {
     }
     run.record.dir.seal().context("writing the run's manifest")
 }
-
-/// Returns the message of a caught panic.
-pub fn panic_message(panic: &dyn std::any::Any) -> &str {
-    let text = panic.downcast_ref::<String>().map(String::as_str);
-    text.or(panic.downcast_ref::<&str>().copied())
-        .unwrap_or("no message")
-}

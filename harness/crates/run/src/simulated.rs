@@ -1,7 +1,6 @@
 //! Simulates runs in memory, for searches that would otherwise spend their time on files.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::AtomicBool;
 
 use anyhow::Context;
@@ -25,11 +24,11 @@ use plimsoll_report::{Outcome, Stalls, decide_outcome};
 use plimsoll_spec::RunSpec;
 
 use crate::context::{Run, RunRecord};
-use crate::failure::panic_message;
 use crate::guarantees::guarantees;
 use crate::header::header;
 use crate::injected::InjectedFaults;
 use crate::measure::{fault_kinds, injected_kinds};
+use crate::panics::catch_panic;
 use crate::script::list_steps;
 use crate::situation::{Situation, Tracker, reached};
 use crate::workloads;
@@ -141,7 +140,7 @@ impl<'a> Simulation<'a> {
     /// # Errors
     /// If the run cannot be set up or its history is malformed.
     pub fn summarize(&self, observer: Observer<'_>) -> anyhow::Result<RunSummary> {
-        let check = AssertUnwindSafe(|| {
+        let check = || {
             if self
                 .effective
                 .options
@@ -153,11 +152,11 @@ impl<'a> Simulation<'a> {
             } else {
                 self.check_key_value(observer)
             }
-        });
-        let reason = match catch_unwind(check) {
+        };
+        let reason = match catch_panic(check) {
             Ok(Ok(summary)) => return Ok(summary),
             Ok(Err(error)) => error.downcast::<HarnessError>()?.0,
-            Err(panic) => format!("it panicked: {}", panic_message(&*panic)),
+            Err(panic) => format!("it panicked: {panic}"),
         };
         Ok(RunSummary {
             totals: Totals::default(),
