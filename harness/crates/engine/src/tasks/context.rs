@@ -2,7 +2,7 @@
 
 use std::cell::{Cell, OnceCell};
 use std::rc::Rc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use plimsoll_checkers::history::{Op, Outcome};
 use plimsoll_nemesis::schedule::script::Step;
@@ -26,14 +26,33 @@ pub(super) enum Action {
     Finish,
 }
 
+/// Converts instants to times in the history.
+struct HistoryClock {
+    origin: Instant,
+    /// The time of `origin` in the history.
+    origin_ns: u64,
+}
+
+impl HistoryClock {
+    /// This must not read the system's clock. A pause of the thread between two readings would move one
+    /// request past another, such as an output past the commit that had waited for it.
+    fn time_ns(&self, instant: Instant) -> u64 {
+        let nanos = |span: Duration| u64::try_from(span.as_nanos()).unwrap_or(u64::MAX);
+        if instant < self.origin {
+            self.origin_ns.saturating_sub(nanos(self.origin - instant))
+        } else {
+            self.origin_ns.saturating_add(nanos(instant - self.origin))
+        }
+    }
+}
+
 /// The state that the session publishes to the tasks.
 pub(super) struct Shared {
     settings: SessionSettings,
     /// `None` until the session's first event.
     phase: watch::Sender<Option<Phase>>,
     control: watch::Sender<ClientControl>,
-    /// An instant and its time in the history.
-    clock: OnceCell<(Instant, u64)>,
+    clock: OnceCell<HistoryClock>,
     next_process: Cell<u64>,
     pub is_idle: Cell<bool>,
     pub has_faults: Cell<bool>,
@@ -55,7 +74,10 @@ impl Shared {
     }
 
     pub fn start_clock(&self, now_ns: u64) {
-        self.clock.get_or_init(|| (Instant::now(), now_ns));
+        self.clock.get_or_init(|| HistoryClock {
+            origin: Instant::now(),
+            origin_ns: now_ns,
+        });
     }
 
     pub fn publish_control(&self, control: ClientControl) {
@@ -98,15 +120,13 @@ impl TaskContext {
 
     /// Returns the nanoseconds since the start of the run. It is never ahead of the history.
     pub fn now_ns(&self) -> u64 {
-        self.shared.clock.get().map_or(0, |(instant, at_ns)| {
-            u64::try_from(instant.elapsed().as_nanos()).map_or(u64::MAX, |ns| at_ns + ns)
-        })
+        self.time_ns(Instant::now())
     }
 
     /// Returns the time of `instant`, in nanoseconds since the start of the run.
     pub fn time_ns(&self, instant: Instant) -> u64 {
-        let ago_ns = u64::try_from(instant.elapsed().as_nanos()).unwrap_or(u64::MAX);
-        self.now_ns().saturating_sub(ago_ns)
+        let clock = self.shared.clock.get();
+        clock.map_or(0, |clock| clock.time_ns(instant))
     }
 
     /// Returns the current phase.
@@ -255,5 +275,22 @@ impl TaskContext {
     fn notify(&self, event: Event) {
         // Sending fails only after the run has ended.
         let _ = self.messages.send(Message::Event(event));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_instant_has_an_exact_time_whenever_it_is_converted() {
+        let start = Instant::now();
+        let at = |ns| start + Duration::from_nanos(ns);
+        let clock = HistoryClock {
+            origin: at(100),
+            origin_ns: 30,
+        };
+        let times_ns = [0, 99, 100, 101].map(|ns| clock.time_ns(at(ns)));
+        assert_eq!(times_ns, [0, 29, 30, 31]);
     }
 }
