@@ -242,12 +242,15 @@ impl Partition<'_> {
 
     /// Returns each advance of the log start that a consumer saw, in order.
     fn log_start_advances(&self, ops: &[Op], policies: &[(Cleanup, u64)]) -> Vec<LogStartAdvance> {
-        let mut reads = Vec::from_iter(self.reads_with_log_start());
+        let mut reads: Vec<_> = self
+            .reads_with_log_start()
+            .filter(|(read, log_start)| !read.is_final && *log_start > 0)
+            .collect();
         reads.sort_by_key(|(read, _)| read.completion);
         let mut advances = Vec::new();
         let mut highest = 0;
         for (read, log_start) in reads {
-            if !read.is_final && log_start > highest {
+            if log_start > highest {
                 highest = log_start;
                 advances.push(LogStartAdvance {
                     log_start,
