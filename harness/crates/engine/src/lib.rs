@@ -16,6 +16,7 @@ pub mod forward;
 pub mod journal;
 pub mod mutex;
 pub mod net;
+pub mod panics;
 pub mod run_dir;
 pub mod runner;
 pub mod session;

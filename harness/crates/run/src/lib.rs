@@ -26,7 +26,6 @@ mod injected;
 mod job;
 mod measure;
 mod missing_features;
-mod panics;
 mod progress;
 mod report_settings;
 mod resolved;

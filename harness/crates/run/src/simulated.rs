@@ -15,6 +15,7 @@ use plimsoll_checkers::{
     Anomaly, AnyVerdict, Finding, LogVerdict, LossCause, Totals, check, evaluate,
 };
 use plimsoll_clusters::{BoundWorkload, Cluster, Effective, Observer, ResolvedSystem, Simulator};
+use plimsoll_engine::panics::catch_panic;
 use plimsoll_engine::run_dir::RunDir;
 use plimsoll_engine::runner::HarnessError;
 use plimsoll_engine::runner::simulated::Journal;
@@ -28,7 +29,6 @@ use crate::guarantees::guarantees;
 use crate::header::header;
 use crate::injected::InjectedFaults;
 use crate::measure::{fault_kinds, injected_kinds};
-use crate::panics::catch_panic;
 use crate::script::list_steps;
 use crate::situation::{Situation, Tracker, reached};
 use crate::workloads;

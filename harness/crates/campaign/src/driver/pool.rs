@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::Builder;
 
 use anyhow::{Context, anyhow};
+use plimsoll_engine::panics::catch_panic;
 
 /// Chooses the jobs of a campaign and collects their results. Its methods never run concurrently.
 pub(crate) trait Strategy: Send {
@@ -122,8 +123,9 @@ impl<'a> Pool<'a> {
         let failure = std::sync::OnceLock::new();
         let work = || {
             while failure.get().is_none() && !self.interrupted.load(Ordering::Relaxed) {
-                let result = std::panic::catch_unwind(std::panic::AssertUnwindSafe(step));
-                match result.unwrap_or_else(|_| Err(anyhow!("a run panicked"))) {
+                match catch_panic(step)
+                    .unwrap_or_else(|panic| Err(anyhow!("a run panicked: {panic}")))
+                {
                     Ok(true) => {}
                     Ok(false) => break,
                     Err(error) => {
@@ -208,7 +210,8 @@ mod tests {
 
     #[test]
     fn an_error_or_panic_stops_the_pool() {
-        for (item, message) in [(1, "disk full"), (2, "a run panicked")] {
+        let panic = format!("a run panicked: expected by this test (at {}:", file!());
+        for (item, message) in [(1, "disk full"), (2, &panic)] {
             let continued = AtomicBool::new(false);
             let result =
                 Pool::new(1, &AtomicBool::new(false)).map(&[item, 3], &|item| match item {
@@ -216,7 +219,8 @@ mod tests {
                     2 => panic!("expected by this test"),
                     _ => Ok(continued.swap(true, Ordering::Relaxed)),
                 });
-            assert_eq!(result.expect_err(message).to_string(), message);
+            let error = result.expect_err(message).to_string();
+            assert!(error.starts_with(message), "{error}");
             assert!(!continued.into_inner());
         }
     }

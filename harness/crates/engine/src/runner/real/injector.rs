@@ -3,7 +3,6 @@
 
 use std::collections::BTreeSet;
 use std::io;
-use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::thread::JoinHandle;
 use std::time::Duration;
@@ -13,6 +12,7 @@ use plimsoll_nemesis::inject::{InjectError, Injection, Nemesis, Targets};
 use plimsoll_nemesis::schedule::PlannedFault;
 
 use super::{Message, Messages};
+use crate::panics::catch_panic;
 use crate::session::{Event, FaultStep};
 use crate::system::NodeSet;
 
@@ -54,8 +54,9 @@ impl Injector {
             .name("nemesis".to_owned())
             .spawn(move || {
                 // Otherwise the session would wait forever for a user-defined fault that panicked.
-                if catch_unwind(AssertUnwindSafe(|| worker.run(&receiver))).is_err() {
-                    let _ = failures.send(Message::Failed("the nemesis panicked".to_owned()));
+                if let Err(panic) = catch_panic(|| worker.run(&receiver)) {
+                    let _ =
+                        failures.send(Message::Failed(format!("the nemesis panicked: {panic}")));
                 }
             })?;
         Ok(Injector {

@@ -17,7 +17,7 @@ thread_local! {
 ///
 /// # Errors
 /// The message of the panic, and its location if it began on this thread.
-pub(crate) fn catch_panic<T>(work: impl FnOnce() -> T) -> anyhow::Result<T> {
+pub fn catch_panic<T>(work: impl FnOnce() -> T) -> anyhow::Result<T> {
     static HOOK: Once = Once::new();
     HOOK.call_once(record_locations);
     LOCATION.set(None);
