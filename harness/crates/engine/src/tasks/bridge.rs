@@ -15,7 +15,7 @@ use tokio::runtime::Handle;
 use super::AsyncWorkload;
 use super::context::{Action, Cx, Shared, TaskContext};
 use crate::ClientError;
-use crate::runner::real::{ClientNetwork, LocalFuture, Messages, Transport};
+use crate::runner::real::{ClientNetwork, HistoryClock, LocalFuture, Messages, Transport};
 use crate::session::{
     ClientId, Driver, NodeIndex, Payload, Phase, Session, SessionSettings, TimerKind, Workload,
 };
@@ -109,7 +109,6 @@ impl Workload for Bridge {
     fn on_timer(&mut self, _: ClientId, _: &mut Cx) {}
 
     fn advance(&mut self, cx: &mut Cx) {
-        self.shared.start_clock(cx.now_ns);
         self.shared.publish_control(cx.cluster.control);
         self.shared.enter(cx.phase());
         self.shared.is_idle.set(cx.cluster.is_idle);
@@ -159,8 +158,14 @@ impl Transport for Launcher {
         &'a mut self,
         network: &'a ClientNetwork,
         messages: &'a Messages,
+        clock: HistoryClock,
     ) -> LocalFuture<'a, Result<(), String>> {
-        let cx = TaskContext::new(Rc::clone(&self.shared), network.clone(), messages.clone());
+        let cx = TaskContext::new(
+            Rc::clone(&self.shared),
+            network.clone(),
+            messages.clone(),
+            clock,
+        );
         let workload = Rc::clone(&self.workload);
         cx.clone().spawn(async move {
             cx.reached(Phase::Setup).await;

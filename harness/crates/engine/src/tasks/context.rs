@@ -1,8 +1,8 @@
 //! The handle through which tasks record operations and follow the run.
 
-use std::cell::{Cell, OnceCell};
+use std::cell::Cell;
 use std::rc::Rc;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use plimsoll_checkers::history::{Op, Outcome};
 use plimsoll_nemesis::schedule::script::Step;
@@ -10,7 +10,7 @@ use tokio::sync::{oneshot, watch};
 
 use super::LocalFuture;
 use crate::exit::error_chain;
-use crate::runner::real::{ClientNetwork, Message, Messages, spawn_supervised};
+use crate::runner::real::{ClientNetwork, HistoryClock, Message, Messages, spawn_supervised};
 use crate::session::{
     ClientControl, ClientStage, Context, Event, ObservedCluster, Phase, SessionSettings,
     StepFailed, StepResult,
@@ -26,33 +26,12 @@ pub(super) enum Action {
     Finish,
 }
 
-/// Converts instants to times in the history.
-struct HistoryClock {
-    origin: Instant,
-    /// The time of `origin` in the history.
-    origin_ns: u64,
-}
-
-impl HistoryClock {
-    /// This must not read the system's clock. A pause of the thread between two readings would move one
-    /// request past another, such as an output past the commit that had waited for it.
-    fn time_ns(&self, instant: Instant) -> u64 {
-        let nanos = |span: Duration| u64::try_from(span.as_nanos()).unwrap_or(u64::MAX);
-        if instant < self.origin {
-            self.origin_ns.saturating_sub(nanos(self.origin - instant))
-        } else {
-            self.origin_ns.saturating_add(nanos(instant - self.origin))
-        }
-    }
-}
-
 /// The state that the session publishes to the tasks.
 pub(super) struct Shared {
     settings: SessionSettings,
     /// `None` until the session's first event.
     phase: watch::Sender<Option<Phase>>,
     control: watch::Sender<ClientControl>,
-    clock: OnceCell<HistoryClock>,
     next_process: Cell<u64>,
     pub is_idle: Cell<bool>,
     pub has_faults: Cell<bool>,
@@ -65,19 +44,11 @@ impl Shared {
             settings,
             phase: watch::Sender::new(None),
             control: watch::Sender::default(),
-            clock: OnceCell::new(),
             next_process: Cell::new(0),
             is_idle: Cell::new(false),
             has_faults: Cell::new(false),
             step_reply: Cell::new(None),
         }
-    }
-
-    pub fn start_clock(&self, now_ns: u64) {
-        self.clock.get_or_init(|| HistoryClock {
-            origin: Instant::now(),
-            origin_ns: now_ns,
-        });
     }
 
     pub fn publish_control(&self, control: ClientControl) {
@@ -97,14 +68,21 @@ pub struct TaskContext {
     shared: Rc<Shared>,
     network: Rc<ClientNetwork>,
     messages: Messages,
+    clock: HistoryClock,
 }
 
 impl TaskContext {
-    pub(super) fn new(shared: Rc<Shared>, network: ClientNetwork, messages: Messages) -> Self {
+    pub(super) fn new(
+        shared: Rc<Shared>,
+        network: ClientNetwork,
+        messages: Messages,
+        clock: HistoryClock,
+    ) -> Self {
         Self {
             shared,
             network: Rc::new(network),
             messages,
+            clock,
         }
     }
 
@@ -125,8 +103,7 @@ impl TaskContext {
 
     /// Returns the time of `instant`, in nanoseconds since the start of the run.
     pub fn time_ns(&self, instant: Instant) -> u64 {
-        let clock = self.shared.clock.get();
-        clock.map_or(0, |clock| clock.time_ns(instant))
+        self.clock.time_ns(instant)
     }
 
     /// Returns the current phase.
@@ -280,17 +257,29 @@ impl TaskContext {
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
     use super::*;
 
     #[test]
     fn an_instant_has_an_exact_time_whenever_it_is_converted() {
         let start = Instant::now();
         let at = |ns| start + Duration::from_nanos(ns);
-        let clock = HistoryClock {
-            origin: at(100),
-            origin_ns: 30,
-        };
-        let times_ns = [0, 99, 100, 101].map(|ns| clock.time_ns(at(ns)));
+        let shared = Rc::new(Shared::new(SessionSettings {
+            seed: 1,
+            topic: "log".to_owned(),
+            partitions: 1,
+            nodes: Vec::new(),
+            clients: Vec::new(),
+            rate: 1.0,
+            time_limit_ms: 1000,
+            setup_limit_ms: 1000,
+            settle_limit_ms: 1000,
+        }));
+        let (messages, _) = tokio::sync::mpsc::unbounded_channel();
+        let clock = HistoryClock { start: at(70) };
+        let cx = TaskContext::new(shared, ClientNetwork::default(), messages, clock);
+        let times_ns = [0, 99, 100, 101].map(|ns| cx.time_ns(at(ns)));
         assert_eq!(times_ns, [0, 29, 30, 31]);
     }
 }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use plimsoll_engine::runner::real::{
-    ClientNetwork, ClientPool, LocalFuture, Messages, Transport, spawn_supervised,
+    ClientNetwork, ClientPool, HistoryClock, LocalFuture, Messages, Transport, spawn_supervised,
 };
 use plimsoll_engine::session::{ClientId, NodeIndex, Payload};
 use plimsoll_kafka_client::KafkaClient;
@@ -66,6 +66,7 @@ impl Transport for LogTransport {
         &'a mut self,
         network: &'a ClientNetwork,
         messages: &'a Messages,
+        clock: HistoryClock,
     ) -> LocalFuture<'a, Result<(), String>> {
         Box::pin(async move {
             self.messages = Some(messages.clone());
@@ -79,9 +80,9 @@ impl Transport for LogTransport {
                 }
             }
             for (pool, _) in &mut self.workers {
-                pool.start(network, messages).await?;
+                pool.start(network, messages, clock).await?;
             }
-            self.pool.start(network, messages).await
+            self.pool.start(network, messages, clock).await
         })
     }
 

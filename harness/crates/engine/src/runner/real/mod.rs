@@ -4,6 +4,7 @@
 //! the order in which it observed them.
 
 mod client_thread;
+mod clock;
 mod connection;
 mod injector;
 mod monitor;
@@ -20,6 +21,7 @@ use plimsoll_checkers::history::{Observation, Op, Process};
 use plimsoll_nemesis::inject::Nemesis;
 use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 
+pub use self::clock::HistoryClock;
 use self::injector::Injector;
 pub use self::monitor::{Monitor, Probe, Probed, watch};
 pub use self::pool::ClientPool;
@@ -89,8 +91,9 @@ pub fn run(run: Run<'_>) -> Result<RunOutcome, HarnessError> {
 async fn run_async(mut run: Run<'_>) -> Result<RunOutcome, HarnessError> {
     let (sender, receiver) = unbounded_channel();
     run.nodes.instances().report_to(&sender);
+    let clock = HistoryClock { start: run.start };
     run.transport
-        .start(&run.network, &sender)
+        .start(&run.network, &sender, clock)
         .await
         .map_err(HarnessError)?;
     let stop = StopSignals::new()
@@ -106,7 +109,7 @@ async fn run_async(mut run: Run<'_>) -> Result<RunOutcome, HarnessError> {
         transport: run.transport,
         injector,
         instances: run.nodes.instances().clone(),
-        start: run.start,
+        clock,
         stop_time: run.stop_time,
         wake_ns: Some(0),
         stopped: false,
@@ -164,7 +167,7 @@ struct Runner {
     transport: Box<dyn Transport>,
     injector: Injector,
     instances: Instances,
-    start: Instant,
+    clock: HistoryClock,
     stop_time: Option<Instant>,
     wake_ns: Option<u64>,
     stopped: bool,
@@ -185,7 +188,8 @@ impl Runner {
         let mut batch = Vec::with_capacity(BATCH);
         let mut watch = tokio::time::interval(WATCH_INTERVAL);
         while self.end.is_none() {
-            let wake = self.start + Duration::from_nanos(self.wake_ns.unwrap_or(u64::MAX / 4));
+            let wake =
+                self.clock.start + Duration::from_nanos(self.wake_ns.unwrap_or(u64::MAX / 4));
             tokio::select! {
                 biased;
                 stop = stop.next() => match stop {
@@ -197,7 +201,7 @@ impl Runner {
                 },
                 _ = watch.tick() => {
                     for op in observations.into_iter().flat_map(Receiver::try_iter) {
-                        self.record(op, self.time_ns(Instant::now()));
+                        self.record(op, self.clock.time_ns(Instant::now()));
                     }
                     self.stop_at_violation();
                     self.stop_in_time();
@@ -267,16 +271,11 @@ impl Runner {
         if let Some(reason) = self.recorder.failure() {
             self.fail(format!("the journal cannot be written: {reason}"));
         }
-        watcher.watch(self.session.as_ref(), self.start.elapsed());
-    }
-
-    fn time_ns(&self, instant: Instant) -> u64 {
-        let elapsed = instant.saturating_duration_since(self.start);
-        u64::try_from(elapsed.as_nanos()).unwrap_or(u64::MAX)
+        watcher.watch(self.session.as_ref(), self.clock.start.elapsed());
     }
 
     fn abandon(&mut self, reason: &str) {
-        let now_ns = self.time_ns(Instant::now());
+        let now_ns = self.clock.time_ns(Instant::now());
         let mut commands = Vec::new();
         self.session.abandon(now_ns, reason, &mut commands);
         for command in commands {
@@ -293,7 +292,7 @@ impl Runner {
     /// All that a step records has the time `now`. If the clock were read again, a pause of this
     /// thread would make a poll seem to have begun after an acknowledgment that it preceded.
     fn step_at(&mut self, now: Instant, event: Event) {
-        let now_ns = self.time_ns(now);
+        let now_ns = self.clock.time_ns(now);
         let mut commands = Vec::new();
         self.session.step(now_ns, event, &mut commands);
         for command in commands {

@@ -12,6 +12,7 @@ use plimsoll_nemesis::lab::Netns;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
 use super::client_thread;
+use super::clock::HistoryClock;
 use super::connection::LazyConnection;
 use super::transport::{
     ClientNetwork, LocalFuture, Message, Messages, Transport, spawn_supervised,
@@ -77,6 +78,7 @@ impl<C: Client> Transport for ClientPool<C> {
         &'a mut self,
         network: &'a ClientNetwork,
         messages: &'a Messages,
+        _: HistoryClock,
     ) -> LocalFuture<'a, Result<(), String>> {
         let result = self.spawn_threads(network, messages);
         Box::pin(async {

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 use plimsoll_nemesis::lab::Netns;
 use tokio::sync::mpsc::UnboundedSender;
 
+use super::HistoryClock;
 use crate::session::{ClientId, Event, NodeIndex, NodeReport, Payload};
 
 /// An input of the runner's event loop.
@@ -54,6 +55,7 @@ pub trait Transport {
         &'a mut self,
         network: &'a ClientNetwork,
         messages: &'a Messages,
+        clock: HistoryClock,
     ) -> LocalFuture<'a, Result<(), String>>;
 
     /// Sends a request. Its result arrives later as an [`Event::Reply`].
