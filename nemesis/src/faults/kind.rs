@@ -1,4 +1,4 @@
-//! What follows from the row of a fault in the table.
+//! The properties of a fault, which are derived from its row in the fault table.
 
 use serde::{Serialize, Serializer};
 

@@ -12,8 +12,8 @@ use super::entry::Entry;
 /// The number of batches that a broker remembers for each producer and partition.
 const REMEMBERED_BATCHES: usize = 5;
 
-/// Returns whether the broker had appended the batch of `retry`, and so many of `batches` after it that it
-/// no longer remembers that.
+/// Returns whether the broker appended the batch of `retry` and then at least [`REMEMBERED_BATCHES`] later
+/// ones, so that it no longer recognizes the retry as a duplicate.
 pub(super) fn is_forgotten(retry: &Request, batches: &[Entry<'_>]) -> bool {
     let appended = batches
         .iter()

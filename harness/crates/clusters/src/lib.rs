@@ -1,7 +1,7 @@
 //! The clusters that a run can test: local processes, compose containers, an existing cluster and the
 //! simulator.
 //!
-//! Only this crate knows which kind a run has. Others use [`Cluster`] and its
+//! Only this crate opens a cluster. Others run tests through [`Cluster`] and its
 //! [`Capabilities`](plimsoll_spec::Capabilities).
 
 #[macro_use]

@@ -101,6 +101,7 @@ impl<'a> Admin<'a> {
     }
 
     /// Waits until a broker serves. Returns its own `node.id`, which may differ from the `id` we gave it.
+    /// Returns `id` if the broker serves, but its metadata does not come to list it.
     ///
     /// # Errors
     /// If the start limit passes, a node exits, or the broker does not speak the protocol.
@@ -172,7 +173,8 @@ impl<'a> Admin<'a> {
         }
     }
 
-    /// Returns the partitions of the topic, or an empty list if it does not exist.
+    /// Returns the partitions of the topic, or an empty list if it does not exist or the first broker does not
+    /// respond.
     ///
     /// # Errors
     /// If the run is interrupted or a node exits.

@@ -76,7 +76,7 @@ pub struct Finished {
     pub settings: BTreeMap<String, String>,
     /// The prefix of Kafka's variables in each compose service that has any.
     pub services: BTreeMap<String, String>,
-    /// What clients asked the built-in broker for in vain.
+    /// The features that clients requested and the built-in broker does not implement.
     pub missing_features: BTreeSet<MissingFeature>,
     /// The situations that the run reached.
     pub situations: BTreeSet<Situation>,

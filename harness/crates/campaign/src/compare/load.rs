@@ -19,7 +19,8 @@ pub(crate) const SCENARIO_FILE: &str = "load.toml";
 const UNTHROTTLED: f64 = 1e6;
 /// Larger records get smaller steps, so that a load run does not fill the disk.
 const STEP_BYTES_MAX: u64 = 64 << 20;
-/// A step ends up to thousands of records late, which would be too much with larger ones.
+/// The largest record size that gets a load run. A step can overshoot its limit by thousands of records, so
+/// larger records could fill the disk.
 const RECORD_BYTES_MAX: u64 = 64 << 10;
 
 /// The limits of a step, which ends at the first that it reaches.

@@ -36,7 +36,7 @@ impl Recorder {
         self.0.get_or_init(|| Arc::new(Shared::new(scope, nodes)));
     }
 
-    /// Returns what it records, unless it has not been started.
+    /// Returns what is recorded, or `None` before [`Self::start`].
     pub fn scope(&self) -> Option<Scope> {
         self.0.get().map(|shared| shared.scope)
     }
@@ -57,7 +57,7 @@ impl Recorder {
         events
     }
 
-    /// Returns the recorder of a new connection, unless it has not been started.
+    /// Returns the recorder of a new connection, or `None` before [`Self::start`].
     pub fn connect(&self, route: &Route) -> Option<ConnectionRecorder> {
         let shared = Arc::clone(self.0.get()?);
         Some(ConnectionRecorder::new(shared, route.clone()))

@@ -1,7 +1,7 @@
 //! Presents a verdict as a test suite with one case per anomaly.
 //!
-//! A violation is a failure. A run that is inconclusive, was interrupted or met a harness failure has an
-//! error. A permitted anomaly passes with a note. Every message begins with the words of an outcome.
+//! A violation is a failure. A run without one has an error if it is inconclusive, was interrupted or met a
+//! harness failure. A permitted anomaly passes with a note. Every message begins with the words of an outcome.
 
 use std::time::Duration;
 

@@ -38,7 +38,9 @@ pub(crate) struct Summary<'a> {
     /// The comparable soaks before this one, the oldest first.
     pub earlier_soaks: &'a [Night],
     pub elapsed_ms: u64,
+    /// The number of run directories in `kept/`.
     pub kept: usize,
+    /// How many of those had files deleted to stay within `--max-disk`.
     pub thinned: usize,
     pub phase: Phase,
 }
