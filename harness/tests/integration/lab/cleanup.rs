@@ -29,6 +29,7 @@ fn namespaces(path: &std::path::Path) -> usize {
 fn killed_runs_leave_nothing(sandbox: &Sandbox, delays_ms: &[u64]) {
     for (run, delay) in delays_ms.iter().enumerate() {
         let out = sandbox.path().join(format!("run-{run}"));
+        let journal = out.join("latest/history.jsonl");
         let line = format!(
             "test --time-limit 60 --fault-interval 1s --out {}",
             out.display()
@@ -40,20 +41,25 @@ fn killed_runs_leave_nothing(sandbox: &Sandbox, delays_ms: &[u64]) {
             .spawn()
             .unwrap();
         std::thread::sleep(Duration::from_millis(*delay));
+        // On a slow machine, every kill could otherwise come before there is a journal to check.
+        if run + 1 == delays_ms.len() {
+            eventually("the journal's header", || has_header(&journal));
+        }
         launcher.kill().unwrap();
         launcher.wait().unwrap();
         let description = format!("all processes to exit after a kill at {delay} ms");
         eventually(&description, || processes_mentioning(&out).is_empty());
-        check_journal(sandbox, &out);
+        if has_header(&journal) {
+            check_journal(sandbox, &journal);
+        }
     }
 }
 
-fn check_journal(sandbox: &Sandbox, out: &std::path::Path) {
-    let journal = out.join("latest/history.jsonl");
-    let text = std::fs::read(&journal).unwrap_or_default();
-    if !text.contains(&b'\n') {
-        return;
-    }
+fn has_header(journal: &std::path::Path) -> bool {
+    std::fs::read(journal).is_ok_and(|text| text.contains(&b'\n'))
+}
+
+fn check_journal(sandbox: &Sandbox, journal: &std::path::Path) {
     let checked = sandbox.run(&format!("check {} --format json", journal.display()));
     let code = checked.status.code();
     let message = stderr(&checked);

@@ -191,14 +191,14 @@ mod tests {
     }
 
     #[test]
-    fn recorded_operations_are_read_back_in_order() {
+    fn operations_are_read_back_in_order_and_their_times_never_decrease() {
         let dir = tempfile::tempdir().expect("create a directory");
         let path = dir.path().join("history.jsonl");
         let mut recorder = Recorder::create(&path, &header()).expect("a journal");
-        for process in 0..100 {
-            let process = Process::Client(process);
+        for number in 0..100 {
+            let process = Process::Client(number);
             let mut op = Op::new(process, OpType::Invoke, "poll", Value::Poll(None));
-            recorder.record(&mut op, 0);
+            recorder.record(&mut op, 100 - number);
         }
         recorder.close().expect("everything is written");
         let text = std::fs::read(&path).expect("exists");
@@ -208,6 +208,9 @@ mod tests {
         }
         let history = reader.finish().expect("a history");
         assert_eq!(history.ops().len(), 100);
-        assert!(history.ops().windows(2).all(|w| w[0].time <= w[1].time));
+        for (op, number) in history.ops().iter().zip(0..) {
+            assert_eq!(op.process, Process::Client(number));
+            assert_eq!((op.index, op.time), (number, 100));
+        }
     }
 }
