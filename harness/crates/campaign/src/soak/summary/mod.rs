@@ -77,7 +77,7 @@ impl Summary<'_> {
     }
 
     fn is_inconclusive(&self) -> bool {
-        self.phase != Phase::Finished || self.exit() == Exit::Unknown
+        self.phase != Phase::Finished || matches!(self.exit(), Exit::Unknown | Exit::HarnessFailure)
     }
 
     /// Prints the result, and returns the exit code.

@@ -161,6 +161,14 @@ fn the_headline_mentions_a_lack_of_faults_and_an_uncaught_canary() {
 }
 
 #[test]
+fn a_soak_in_which_the_harness_always_failed_is_inconclusive() {
+    let suite = Suite::parse("mine", "[[soak.run]]\nname='a'\n").expect("valid");
+    let mut ledger = Ledger::new(&suite, Shard::WHOLE);
+    ledger.add(&ended(RunStatus::HarnessFailure, 0, "a"));
+    assert!(summary(&ledger, &manifest()).is_inconclusive());
+}
+
+#[test]
 fn interrupted_soak_prints_the_resume_command() {
     let suite = Suite::parse("mine", "[[soak.run]]\nname='a'\n").expect("valid");
     let mut ledger = Ledger::new(&suite, Shard::WHOLE);
