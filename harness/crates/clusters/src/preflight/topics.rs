@@ -115,6 +115,12 @@ fn create_or_adopt(
         }
     }
     let settings = admin.describe(0, ConfigResource::Topic)?;
+    if settings.is_empty() && !existing.is_empty() {
+        say!(
+            "cannot read the settings of topic {}; if it is compacted, removed records will look lost",
+            topic.name
+        );
+    }
     if values(&settings, "cleanup.policy").any(|policy: String| policy.contains("compact")) {
         bail!(usage_error(&format!(
             "topic {} is compacted, so removed records would look lost; use cleanup.policy=delete",
