@@ -1,12 +1,13 @@
 """An `exec:` producer that acknowledges records without sending them.
 
-An optional argument makes it exit after that many records. A second one, `abort` or `fatal`,
-makes it abort or report fatal errors instead.
+An optional argument makes it exit after that many records. A second one makes it do something else:
+`abort`, `abort-mid-line`, or `fatal`, which reports fatal errors.
 """
 
 import json
 import os
 import sys
+import time
 
 hello = json.loads(sys.stdin.readline())
 if hello["plimsoll_producer"] != 1:
@@ -22,6 +23,11 @@ for line in sys.stdin:
         if sys.argv[2:] == ["fatal"]:
             print(json.dumps({"id": record["id"], "error": "out of luck", "kind": "fatal"}), flush=True)
             continue
+        if sys.argv[2:] == ["abort-mid-line"]:
+            print('{"id":', end="", flush=True)
+            # The files of a dying process are closed some time before its exit status is available.
+            os.close(1)
+            time.sleep(0.2)
         if len(sys.argv) > 2:
             os.abort()
         sys.exit("record limit reached")

@@ -135,8 +135,18 @@ fn client_exit_is_a_harness_failure_with_indeterminate_sends() {
 #[test]
 #[ignore = "requires Python"]
 fn a_producer_that_aborts_is_a_finding() {
+    assert_crash_is_found("abort");
+}
+
+#[test]
+#[ignore = "requires Python"]
+fn a_producer_that_aborts_in_the_middle_of_a_line_is_a_finding() {
+    assert_crash_is_found("abort-mid-line");
+}
+
+fn assert_crash_is_found(manner: &str) {
     let dir = tempfile::tempdir().unwrap();
-    let client = format!("{} 0 abort", fake_ack_client());
+    let client = format!("{} 0 {manner}", fake_ack_client());
     let output = run(dir.path(), &client, LOCAL);
     assert_exit_code(&output, 1);
     let verdict = stdout_json(&output);

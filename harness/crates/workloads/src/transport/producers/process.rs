@@ -130,6 +130,11 @@ impl Process {
                 },
                 line = self.lines.next() => match line? {
                     Some(line) => {
+                        // The output has ended in the middle of a line. Only the exit status says whether the
+                        // library crashed.
+                        if !line.ends_with('\n') {
+                            let _ = timeout(EXIT_TIMEOUT, self.child.process.wait()).await;
+                        }
                         if let Some(reply) = open.on_line(&line, self.plan.one_attempt)? {
                             let _ = messages.send(Message::Event(reply));
                         }
@@ -200,10 +205,7 @@ impl Process {
         } else {
             format!("{} ends with:\n{tail}", self.child.log.path.display())
         };
-        format!(
-            "the producer process in namespace {} {what}; {stderr}",
-            self.name
-        )
+        format!("the producer process {:?} {what}; {stderr}", self.name)
     }
 }
 
