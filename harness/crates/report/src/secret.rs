@@ -1,4 +1,4 @@
-//! Keeps the passwords in commands out of results and messages.
+//! Keeps the passwords in commands and client settings out of results and messages.
 //!
 //! [`redact`] finds secrets in a command by their syntax. A process may print one in any form, so
 //! [`hide_known`] removes the values themselves from its output.
@@ -12,7 +12,7 @@ pub const HIDDEN: &str = "[hidden]";
 const KNOWN_BYTES_MIN: usize = 4;
 const QUOTES: [char; 2] = ['"', '\''];
 
-/// The secrets of the commands that this process runs, longest first.
+/// The secrets that this process gives to other programs, longest first.
 static KNOWN: RwLock<Vec<String>> = RwLock::new(Vec::new());
 
 /// Returns whether the name suggests a credential.
@@ -63,12 +63,22 @@ pub fn remember(command: &str) {
         let value = command[range].trim_matches(['"', '\'', '\\']);
         // A JAAS string has a password of its own.
         remember(value);
-        let mut known = KNOWN.write().unwrap_or_else(PoisonError::into_inner);
-        if value.len() >= KNOWN_BYTES_MIN && !known.iter().any(|secret| secret == value) {
-            known.push(value.to_owned());
-            known.sort_by_key(|secret| std::cmp::Reverse(secret.len()));
+        remember_value(value);
+    }
+}
+
+/// Makes [`hide_known`] remove `value`, both verbatim and as it appears in JSON.
+pub fn remember_value(value: &str) {
+    let quoted = serde_json::Value::from(value).to_string();
+    let escaped = &quoted[1..quoted.len() - 1];
+    let mut known = KNOWN.write().unwrap_or_else(PoisonError::into_inner);
+    // Logs are redacted line by line, and a private key has several lines.
+    for form in value.lines().chain([escaped]) {
+        if form.len() >= KNOWN_BYTES_MIN && !known.iter().any(|secret| secret == form) {
+            known.push(form.to_owned());
         }
     }
+    known.sort_by_key(|secret| std::cmp::Reverse(secret.len()));
 }
 
 /// Returns whether any secret has been remembered.
@@ -289,5 +299,15 @@ mod tests {
     fn removes_a_remembered_secret_from_output() {
         remember(r#"JAAS='Module required password="hunter2";' PIN_KEY=1 app"#);
         assert_eq!(hide_known("1: wrong hunter2"), "1: wrong [hidden]");
+    }
+
+    #[test]
+    fn removes_a_value_from_json_and_each_of_its_lines_from_a_log() {
+        remember_value("MIIEvQIB\nADANBgkq");
+        assert_eq!(
+            hide_known(r#"{"key":"MIIEvQIB\nADANBgkq"}"#),
+            r#"{"key":"[hidden]"}"#
+        );
+        assert_eq!(hide_known("ADANBgkq\n"), "[hidden]\n");
     }
 }

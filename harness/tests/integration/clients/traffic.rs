@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::process::Output;
 
 use plimsoll_broker::record::batch::batches;
 use plimsoll_broker::record::compression::{Codec, DecompressedBatch};
@@ -121,12 +122,34 @@ fn secrets_are_redacted_even_if_the_producer_logs_them() {
         setting(dir.path(), "client config"),
         "auth.token=[hidden], linger.ms=5 (ignored: ssl.key.password)"
     );
-    let stored = files(&dir.path().join("results"))
+    assert_nowhere("hunter2", dir.path(), output);
+}
+
+#[test]
+fn secrets_are_redacted_from_the_errors_of_sends() {
+    let dir = tempfile::tempdir().unwrap();
+    fs::write(dir.path().join("p.properties"), "auth.token=hunter2\n").unwrap();
+    let refuse_every_record = r#"
+        read hello
+        echo '{"ready":"refusing"}'
+        sed -u -E 's/.*"id":([0-9]+).*/{"id":\1,"error":"wrong token hunter2"}/'
+    "#;
+    fs::write(dir.path().join("refuse.sh"), refuse_every_record).unwrap();
+    let line = format!("{SHORT} --client-config p.properties --set allow-unknown-config=true");
+    let output = run(dir.path(), "exec:sh refuse.sh", &line);
+    let history = fs::read_to_string(dir.path().join("results/latest/history.jsonl")).unwrap();
+    assert!(history.contains("wrong token [hidden]"), "{history}");
+    assert_nowhere("hunter2", dir.path(), output);
+}
+
+/// Asserts that neither the output of a run nor any of its files has `secret`.
+fn assert_nowhere(secret: &str, dir: &Path, output: Output) {
+    let stored = files(&dir.join("results"))
         .into_iter()
         .map(|path| fs::read(path).unwrap());
     for bytes in stored.chain([output.stdout, output.stderr]) {
         let bytes = zstd::decode_all(&bytes[..]).unwrap_or(bytes);
-        assert!(!String::from_utf8_lossy(&bytes).contains("hunter2"));
+        assert!(!String::from_utf8_lossy(&bytes).contains(secret));
     }
 }
 

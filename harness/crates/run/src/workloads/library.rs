@@ -8,6 +8,7 @@ use plimsoll_engine::session::{ClientId, ClientPlan, Role, Side};
 use plimsoll_engine::usage::{caused_by, unsupported};
 use plimsoll_nemesis::lab::pinned_netns;
 use plimsoll_nemesis::schedule::script::starts_clients;
+use plimsoll_report::secret;
 use plimsoll_spec::RunSpec;
 use plimsoll_spec::options::{
     Acks, Key, MAX_IN_FLIGHT, Options, producer_config, report_limit, security_settings,
@@ -159,7 +160,8 @@ pub fn group_config(options: &Options) -> GroupConfig {
     }
 }
 
-/// Returns how to run the client library for `clients`, or `None` for the raw client.
+/// Returns how to run the client library for `clients`, or `None` for the raw client. From then on, the
+/// secrets in the library's settings are removed from logs and messages.
 pub fn library_plan(run: Run<'_>, clients: &[ClientPlan]) -> Option<LibraryPlan> {
     let library = run.cluster.system.library.as_ref()?;
     let options = run.options;
@@ -169,8 +171,10 @@ pub fn library_plan(run: Run<'_>, clients: &[ClientPlan]) -> Option<LibraryPlan>
     let security = run.cluster.security();
     // A library that cannot use these settings was refused before the run began.
     config.extend(security_settings(&options.client, &security).unwrap_or_default());
-    let mut secrets = security.secrets();
-    secrets.extend(options.client_config.secrets());
+    // Libraries log their configuration, and quote it in errors.
+    for value in [security.secrets(), options.client_config.secrets()].concat() {
+        secret::remember_value(&value);
+    }
     Some(LibraryPlan {
         command: library.command.clone(),
         hello: Hello {
@@ -182,7 +186,6 @@ pub fn library_plan(run: Run<'_>, clients: &[ClientPlan]) -> Option<LibraryPlan>
         format: run.effective.record_format(),
         report_limit: report_limit(options),
         cancel_after_ms: options.client_config.cancel_after_ms(),
-        secrets,
         one_attempt: run.effective.retries() == 0,
         starts_on_demand: starts_on_demand(run),
         logs: run.record.dir.path().join(PRODUCER_LOG_DIR),

@@ -1,6 +1,7 @@
 //! Starts a client library's adapter that is not an instance, and logs its stderr.
 
 use std::fs;
+use std::path::PathBuf;
 use std::process::Stdio;
 
 use anyhow::{Result, anyhow};
@@ -9,15 +10,14 @@ use plimsoll_nemesis::lab::Netns;
 use tokio::process::{Child, ChildStdin, ChildStdout, Command};
 
 use super::LibraryPlan;
-use super::log::ProducerLog;
 
 /// A running adapter. Dropping it kills the process.
 pub(crate) struct LibraryChild {
     pub(super) process: Child,
     /// Declared after `process`, so that it is killed before its output is drained.
     pub(super) stderr: BoundedLog,
-    /// Declared last, so that the file is complete when it is redacted.
-    pub(super) log: ProducerLog,
+    /// The file that receives its stderr.
+    pub(super) log: PathBuf,
 }
 
 impl LibraryChild {
@@ -49,10 +49,6 @@ impl LibraryChild {
         let mut child = command.kill_on_drop(true).spawn().map_err(failed)?;
         let pipes = child.stdin.take().zip(child.stdout.take());
         let (stdin, stdout) = pipes.ok_or_else(no_program)?;
-        let log = ProducerLog {
-            path: log,
-            secrets: plan.secrets.clone(),
-        };
         Ok((
             Self {
                 process: child,

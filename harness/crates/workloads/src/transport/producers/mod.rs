@@ -6,7 +6,6 @@
 //! are indeterminate.
 
 mod child;
-mod log;
 mod open;
 mod process;
 mod stack_trace;
@@ -50,8 +49,6 @@ pub struct LibraryPlan {
     pub report_limit: Duration,
     /// How long a send may be open before the library is told to cancel it, in milliseconds.
     pub cancel_after_ms: Option<u64>,
-    /// Values in `hello` that must not be quoted from a process's output.
-    pub secrets: Vec<String>,
     /// Whether the library never retries a send.
     pub one_attempt: bool,
     /// Whether a step starts the library. Its process is started earlier, and waits for the handshake.

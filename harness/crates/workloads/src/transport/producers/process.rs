@@ -9,6 +9,7 @@ use plimsoll_engine::runner::real::{Message, Messages};
 use plimsoll_engine::session::{Event, InstanceEvent};
 use plimsoll_engine::system::{excerpt, log_tail};
 use plimsoll_nemesis::lab::Netns;
+use plimsoll_report::secret::hide_known;
 use tokio::io::AsyncWriteExt;
 use tokio::process::{Child, ChildStdin, ChildStdout};
 use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
@@ -67,7 +68,7 @@ impl Process {
             Ok(ProducerMessage::Ready { supports }) => check_support(&self.plan, &supports),
             _ => bail!(self.fail(&format!(
                 "printed this instead of a ready line: {}",
-                excerpt(&self.child.log.redact(&first))
+                excerpt(&first)
             ))),
         }
     }
@@ -156,8 +157,7 @@ impl Process {
     fn crash(&mut self) -> Option<Event> {
         let status = self.child.process.try_wait().ok()??;
         self.child.stderr.drain();
-        self.child.log.redact_file();
-        let log = std::fs::read(&self.child.log.path).ok();
+        let log = std::fs::read(&self.child.log).ok();
         let stderr = String::from_utf8_lossy(log.as_deref().unwrap_or_default());
         let exit = InstanceExit {
             instance: self.name.clone(),
@@ -185,25 +185,24 @@ impl Process {
         self.kill();
         Event::ProducerFailed(ProducerFailed {
             instance: self.name.clone(),
-            error: self.child.log.redact(error),
+            error: hide_known(error),
         })
     }
 
     fn kill(&mut self) {
         let _ = self.child.process.start_kill();
         self.child.stderr.drain();
-        self.child.log.redact_file();
     }
 
     /// Kills the process and describes its failure.
     fn fail(&mut self, what: &str) -> String {
         self.kill();
-        let what = self.child.log.redact(what);
-        let tail = log_tail(&self.child.log.path);
+        let what = hide_known(what);
+        let tail = log_tail(&self.child.log);
         let stderr = if tail.is_empty() {
             "its stderr is empty".to_owned()
         } else {
-            format!("{} ends with:\n{tail}", self.child.log.path.display())
+            format!("{} ends with:\n{tail}", self.child.log.display())
         };
         format!("the producer process {:?} {what}; {stderr}", self.name)
     }
