@@ -57,6 +57,12 @@ impl Cli {
 /// Runs one test and adds it to the index.
 fn test(given: &Overrides, components: Components) -> anyhow::Result<Exit> {
     let spec = resolve(&with_mirror(given.clone()))?;
+    // This is no error, because a config file may have these options for its runs without a scenario.
+    if spec.scenario().is_some()
+        && let Some(key) = given.first_of(&[Key::Faults, Key::FaultTarget])
+    {
+        say!("{key} has no effect, because the scenario chooses the faults");
+    }
     indexed(&spec.options().out, || {
         let result = plimsoll_run::run(&spec, components);
         // A repeated Ctrl-C must not replace the run's exit code. The process exits after the update.

@@ -88,7 +88,7 @@ pub fn run(program: Program) -> anyhow::Result<Exit> {
             program.offers(&name),
             UsageError(format!("only `plimsoll` itself has the command {name}"))
         );
-        let matches = matches.map_err(|error| explain(error, &name, &keys))?;
+        let matches = matches.map_err(|error| explain(error, &argv, &name, &keys))?;
         let file = ConfigFile::read(&root, &matches, &keys)?;
         let matches =
             root.try_get_matches_from_mut(with_arguments(&argv, &name, &file.arguments))?;
@@ -147,7 +147,7 @@ fn with_arguments(argv: &[String], name: &str, arguments: &[String]) -> Vec<Stri
 
 /// Replaces clap's error if the unknown flag is an option that has no flag, or none in this command,
 /// or is another tool's name for an option. It also replaces the error for a value without its flag.
-fn explain(error: clap::Error, command: &str, keys: &[Key]) -> anyhow::Error {
+fn explain(error: clap::Error, argv: &[String], command: &str, keys: &[Key]) -> anyhow::Error {
     let flag = match (error.kind(), error.get(ContextKind::InvalidArg)) {
         (ErrorKind::UnknownArgument, Some(ContextValue::String(flag))) if !keys.is_empty() => flag,
         _ => return error.into(),
@@ -158,7 +158,7 @@ fn explain(error: clap::Error, command: &str, keys: &[Key]) -> anyhow::Error {
         ))
     };
     if !flag.starts_with('-') {
-        return match with_flag(flag, command, keys) {
+        return match with_switch(flag, argv).or_else(|| with_flag(flag, command, keys)) {
             Some(meant) => unexpected(meant).into(),
             None => error.into(),
         };
@@ -188,6 +188,15 @@ fn explain(error: clap::Error, command: &str, keys: &[Key]) -> anyhow::Error {
         Some(key) => UsageError(not_accepted(key, command)).into(),
         None => error.into(),
     }
+}
+
+/// Returns `word` joined to the flag before it, if it is the value of a switch, which needs an equals sign.
+fn with_switch(word: &str, argv: &[String]) -> Option<String> {
+    if !word.split(',').all(|value| value.parse::<bool>().is_ok()) {
+        return None;
+    }
+    let flag = argv.iter().take_while(|arg| *arg != word).last()?;
+    (flag.starts_with("--") && !flag.contains('=')).then(|| format!("{flag}={word}"))
 }
 
 /// Returns `word` after the flag that `command` takes it with, if it is a TOML file or a scenario.

@@ -136,6 +136,10 @@ fn own_help(command: &str) -> &'static [(Key, &'static str)] {
                 "Number of replicas per partition [default: default.replication.factor of a Compose cluster, or else 3]",
             ),
         ],
+        "scenario" => &[(
+            Key::TimeLimit,
+            "How long the scenario may take [default: its own limit, or else 30m]",
+        )],
         "cap" => &[(Key::Seed, "Seed for the random choices [default: 1]")],
         "watch" => &[
             (

@@ -482,6 +482,17 @@ fn cluster_recovers_from_controller_partitions() {
 }
 
 #[test]
+fn a_scenario_says_which_options_it_ignores_and_which_cut_it_short() {
+    let dir = tempfile::tempdir().unwrap();
+    let line = "scenario broker-crash --simulate --faults power --time-limit 5s --seed 1";
+    let output = plimsoll(dir.path(), line);
+    assert_exit_code(&output, 2);
+    let text = stderr(&output);
+    assert!(text.contains("--faults has no effect"), "{text}");
+    assert!(text.contains("If the run reached --time-limit"), "{text}");
+}
+
+#[test]
 fn options_for_real_runs_are_rejected() {
     let dir = tempfile::tempdir().unwrap();
     for (options, hint) in [

@@ -81,6 +81,14 @@ fn usage_errors_include_a_hint() {
     assert_usage_error("shrink x --runs 5", "--real");
     assert_usage_error("compare --acks 1 --acks 7", "acks");
     assert_usage_error("compare --runs many", "--runs");
+    assert_usage_error(
+        "compare --unclean-elections false,true",
+        "mean --unclean-elections=false,true?",
+    );
+    assert_usage_error(
+        "scenario replace-broker --simulate",
+        "the scenario sets --system",
+    );
     assert_usage_error("compare --nope 1", "unexpected argument '--nope'");
     assert_usage_error(
         "compare --incident long-pause --faults kill",

@@ -15,9 +15,10 @@ const AFTER_HARNESS_FAILURE: &str = "Correct this error, and repeat the run. `pl
     checks whether this machine has what a run needs.";
 const WITHOUT_RECOMMENDATION: &str = "To find out why that happened, see the timeline and the logs \
     in the run's directory. Then repeat the run.";
-const AFTER_UNFINISHED_SCENARIO: &str = "A scenario cannot finish if it waits for something that the \
-    settings rule out, such as writes that the cluster must refuse. Add `optional = true` to each \
-    such step. If that is not the reason, see the timeline and the logs in the run's directory.";
+const AFTER_UNFINISHED_SCENARIO: &str = "If the run reached --time-limit, raise that. A scenario also \
+    cannot finish if it waits for something that the settings rule out, such as writes that the \
+    cluster must refuse. Add `optional = true` to each such step. If neither is the reason, see the \
+    timeline and the logs in the run's directory.";
 
 /// Returns the headline of a run in which the harness failed before any client operation.
 pub(super) fn failed_start(context: &Context<'_>) -> Option<Headline> {

@@ -34,6 +34,7 @@ pub(super) struct Layers<'a> {
     pub options: Options,
     pub explicit: Overrides,
     given: &'a Overrides,
+    from_scenario: Overrides,
     /// The replacements of declared defaults.
     defaults: Overrides,
 }
@@ -45,6 +46,7 @@ impl<'a> Layers<'a> {
             options: explicit.options(),
             explicit,
             given,
+            from_scenario: Overrides::default(),
             defaults: Overrides::default(),
         }
     }
@@ -72,7 +74,8 @@ impl<'a> Layers<'a> {
         // The user's sites replace the scenario's, and so does what they imply.
         let replaced = Vec::from_iter(self.given.first_of(&[Key::Sites]));
         let options = scenario.options.clone().without(&replaced);
-        self.add(&options.with_implied_nodes());
+        self.add(&options.clone().with_implied_nodes());
+        self.from_scenario = options;
         Ok(Some(scenario))
     }
 
@@ -95,12 +98,16 @@ impl<'a> Layers<'a> {
                 .get(key)
                 .is_some_and(|setting| defaults.get(key).as_ref() != Some(setting))
         };
-        match refused.iter().find(|(key, _)| is_changed(*key)) {
-            Some((key, reason)) => Err(unsupported(format!(
-                "{key} does not apply to {subject}: {reason}"
-            ))),
-            None => Ok(()),
+        let Some(&(key, reason)) = refused.iter().find(|(key, _)| is_changed(*key)) else {
+            return Ok(());
+        };
+        let refusal = format!("{key} does not apply to {subject}: {reason}");
+        if self.from_scenario.contains(key) && !self.given.contains(key) {
+            return Err(unsupported(format!(
+                "the scenario sets {key}, and {refusal}"
+            )));
         }
+        Err(unsupported(refusal))
     }
 
     /// Applies the restrictions and the options of the system description.
