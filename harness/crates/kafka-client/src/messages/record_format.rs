@@ -75,7 +75,7 @@ impl RecordFormat {
     pub fn payload(self, number: i64) -> String {
         let mut payload = number.to_string();
         let missing = (self.size.unwrap_or(0) as usize).saturating_sub(payload.len());
-        payload.extend(padding(number).take(missing).map(char::from));
+        payload.extend(padding(number, missing).map(char::from));
         payload
     }
 }
@@ -106,22 +106,27 @@ pub fn parse_number(payload: &[u8]) -> Option<i64> {
     let end = payload.iter().position(|byte| *byte == b' ');
     let (digits, rest) = payload.split_at(end.unwrap_or(payload.len()));
     let number = std::str::from_utf8(digits).ok()?.parse().ok()?;
-    padding(number)
-        .zip(rest)
-        .all(|(expected, byte)| expected == *byte)
-        .then_some(number)
+    let is_intact = padding(number, rest.len()).eq(rest.iter().copied());
+    is_intact.then_some(number)
 }
 
-/// A space, then pseudorandom letters: constant padding would compress to nothing.
-fn padding(number: i64) -> impl Iterator<Item = u8> {
+/// Returns `length` bytes: a space, pseudorandom letters and a period.
+///
+/// Constant padding would compress to nothing. The period shows a reader, which does not know the record's
+/// size, that the value was not cut short.
+fn padding(number: i64, length: usize) -> impl Iterator<Item = u8> {
     let mut state = number.unsigned_abs();
-    std::iter::once(b' ').chain(std::iter::repeat_with(move || {
+    let letters = std::iter::repeat_with(move || {
         // Knuth's MMIX linear congruential generator.
         state = state
             .wrapping_mul(6_364_136_223_846_793_005)
             .wrapping_add(1_442_695_040_888_963_407);
         b'a' + (state.to_be_bytes()[0] >> 4)
-    }))
+    });
+    std::iter::once(b' ')
+        .chain(letters.take(length.saturating_sub(2)))
+        .chain([b'.'])
+        .take(length)
 }
 
 #[cfg(test)]
@@ -139,6 +144,22 @@ mod tests {
         payload[99] ^= 1;
         assert_eq!(parse_number(&payload), None);
         assert_eq!(RecordFormat::default().payload(17), "17");
+    }
+
+    #[test]
+    fn a_value_of_any_size_is_identified_only_with_all_of_its_padding() {
+        for size in 2..20 {
+            let format = RecordFormat {
+                size: Some(size),
+                ..RecordFormat::default()
+            };
+            let payload = format.payload(17).into_bytes();
+            assert_eq!(payload.len(), size as usize);
+            assert_eq!(parse_number(&payload), Some(17));
+            for length in "17 x".len()..payload.len() {
+                assert_eq!(parse_number(&payload[..length]), None);
+            }
+        }
     }
 
     fn varied_records() -> Vec<Record> {
