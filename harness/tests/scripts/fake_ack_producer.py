@@ -1,7 +1,8 @@
 """An `exec:` producer that acknowledges records without sending them.
 
 An optional argument makes it exit after that many records. A second one makes it do something else:
-`abort`, `abort-mid-line`, or `fatal`, which reports fatal errors.
+`abort`, `abort-mid-line`, or `fatal`, which reports fatal errors. It aborts after it has
+responded to a close.
 """
 
 import json
@@ -19,6 +20,9 @@ remaining = int(sys.argv[1]) if len(sys.argv) > 1 else -1
 offsets = {}
 for line in sys.stdin:
     record = json.loads(line)
+    if record.get("op") == "close":
+        print(json.dumps({"id": record["id"], "ok": {}}), flush=True)
+        os.abort()
     if remaining == 0:
         if sys.argv[2:] == ["fatal"]:
             print(json.dumps({"id": record["id"], "error": "out of luck", "kind": "fatal"}), flush=True)

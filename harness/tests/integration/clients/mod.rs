@@ -144,6 +144,18 @@ fn a_producer_that_aborts_in_the_middle_of_a_line_is_a_finding() {
     assert_crash_is_found("abort-mid-line");
 }
 
+#[test]
+#[ignore = "requires Python"]
+fn a_producer_that_aborts_after_its_close_is_a_finding() {
+    let dir = tempfile::tempdir().unwrap();
+    let steps =
+        "steps = [{ wait = 'acknowledged', count = 5 }, { clients = 'close' }, { sleep = '3s' }]";
+    std::fs::write(dir.path().join("close.toml"), steps).unwrap();
+    let options = "--set isolation=none --scenario close.toml --seed 1";
+    let verdict = stdout_json(&run(dir.path(), &fake_ack_client(), options));
+    assert_eq!(verdict["anomaly_counts"]["client-crash"], 1, "{verdict:#}");
+}
+
 fn assert_crash_is_found(manner: &str) {
     let dir = tempfile::tempdir().unwrap();
     let client = format!("{} 0 {manner}", fake_ack_client());

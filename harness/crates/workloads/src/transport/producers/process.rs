@@ -90,8 +90,9 @@ impl Process {
         let mut open = OpenSends::new(self.plan.cancel_after_ms);
         let first = first.and_then(|order| open.add(order));
         let ended = self.exchange(first, &mut queue, &mut open, &messages).await;
+        let is_closed = open.is_closed();
         if let Err(what) = ended {
-            match self.crash() {
+            match crash(&self.name, &mut self.child) {
                 Some(crash) => stop_run(crash, queue, open, &messages).await,
                 None => drop(messages.send(Message::Failed(self.fail(&what.to_string())))),
             }
@@ -100,6 +101,10 @@ impl Process {
         }
         drop(self.stdin);
         let _ = timeout(EXIT_TIMEOUT, self.child.process.wait()).await;
+        // A library can also crash while it frees its resources, after it has responded to the close.
+        if is_closed && let Some(crash) = crash(&self.name, &mut self.child) {
+            let _ = messages.send(Message::Event(crash));
+        }
     }
 
     async fn exchange(
@@ -153,33 +158,6 @@ impl Process {
         }
     }
 
-    /// Returns the exit of the process if it has crashed.
-    fn crash(&mut self) -> Option<Event> {
-        let status = self.child.process.try_wait().ok()??;
-        self.child.stderr.drain();
-        let log = std::fs::read(&self.child.log).ok();
-        let stderr = String::from_utf8_lossy(log.as_deref().unwrap_or_default());
-        let exit = InstanceExit {
-            instance: self.name.clone(),
-            incarnation: 1,
-            status: status.to_string(),
-            code: status.code(),
-            signal: status.signal(),
-            expected: false,
-            shutdown_ms: None,
-            log_bytes: log.as_ref().map(|log| log.len() as u64),
-            is_library_crash: is_library_crash(status.code(), &stderr),
-        };
-        exit.is_crash().then(|| {
-            Event::Instance(InstanceEvent {
-                instance: exit.instance.clone(),
-                is_spare: false,
-                incarnation: exit.incarnation,
-                exit: Some(exit),
-            })
-        })
-    }
-
     /// Kills the process after a fatal error, so that it writes nothing during the final read.
     fn give_up(&mut self, error: &str) -> Event {
         self.kill();
@@ -206,6 +184,33 @@ impl Process {
         };
         format!("the producer process {:?} {what}; {stderr}", self.name)
     }
+}
+
+/// Returns the exit of the process `name` if it has crashed.
+fn crash(name: &str, child: &mut LibraryChild) -> Option<Event> {
+    let status = child.process.try_wait().ok()??;
+    child.stderr.drain();
+    let log = std::fs::read(&child.log).ok();
+    let stderr = String::from_utf8_lossy(log.as_deref().unwrap_or_default());
+    let exit = InstanceExit {
+        instance: name.to_owned(),
+        incarnation: 1,
+        status: status.to_string(),
+        code: status.code(),
+        signal: status.signal(),
+        expected: false,
+        shutdown_ms: None,
+        log_bytes: log.as_ref().map(|log| log.len() as u64),
+        is_library_crash: is_library_crash(status.code(), &stderr),
+    };
+    exit.is_crash().then(|| {
+        Event::Instance(InstanceEvent {
+            instance: exit.instance.clone(),
+            is_spare: false,
+            incarnation: exit.incarnation,
+            exit: Some(exit),
+        })
+    })
 }
 
 /// Records why the producer is gone and stops the run, which still reads the log. Until then, every
