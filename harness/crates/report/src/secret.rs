@@ -60,25 +60,33 @@ pub fn refuse_hidden(subject: &str, command: &str) -> Result<(), String> {
 /// Makes [`hide_known`] remove the secrets of `command`.
 pub fn remember(command: &str) {
     for range in find(command) {
-        let value = command[range].trim_matches(['"', '\'', '\\']);
-        // A JAAS string has a password of its own.
-        remember(value);
-        remember_value(value);
+        remember_value(command[range].trim_matches(['"', '\'', '\\']));
     }
 }
 
 /// Makes [`hide_known`] remove `value`, both verbatim and as it appears in JSON.
 pub fn remember_value(value: &str) {
+    // A JAAS string or a URL has a password of its own.
+    remember(value);
     let quoted = serde_json::Value::from(value).to_string();
     let escaped = &quoted[1..quoted.len() - 1];
     let mut known = KNOWN.write().unwrap_or_else(PoisonError::into_inner);
     // Logs are redacted line by line, and a private key has several lines.
-    for form in value.lines().chain([escaped]) {
+    for form in value.lines().chain([escaped, &escape_non_ascii(escaped)]) {
         if form.len() >= KNOWN_BYTES_MIN && !known.iter().any(|secret| secret == form) {
             known.push(form.to_owned());
         }
     }
     known.sort_by_key(|secret| std::cmp::Reverse(secret.len()));
+}
+
+/// Escapes `text` as Python's JSON encoder does by default.
+fn escape_non_ascii(text: &str) -> String {
+    let escape = |unit: u16| match u8::try_from(unit) {
+        Ok(byte) if byte.is_ascii() => char::from(byte).to_string(),
+        _ => format!("\\u{unit:04x}"),
+    };
+    text.encode_utf16().map(escape).collect()
 }
 
 /// Returns whether any secret has been remembered.
@@ -309,5 +317,11 @@ mod tests {
             r#"{"key":"[hidden]"}"#
         );
         assert_eq!(hide_known("ADANBgkq\n"), "[hidden]\n");
+    }
+
+    #[test]
+    fn removes_the_password_inside_a_value_even_from_ascii_json() {
+        remember_value("https://bob:pässwort@registry");
+        assert_eq!(hide_known(r"pässwort p\u00e4sswort"), "[hidden] [hidden]");
     }
 }
