@@ -148,9 +148,11 @@ fn a_producer_that_aborts_in_the_middle_of_a_line_is_a_finding() {
 #[ignore = "requires Python"]
 fn a_producer_that_aborts_after_its_close_is_a_finding() {
     let dir = tempfile::tempdir().unwrap();
-    let steps =
-        "steps = [{ wait = 'acknowledged', count = 5 }, { clients = 'close' }, { sleep = '3s' }]";
-    std::fs::write(dir.path().join("close.toml"), steps).unwrap();
+    let scenario = r#"
+        title = "The producer closes"
+        steps = [{ wait = "acknowledged", count = 5 }, { clients = "close" }, { sleep = "3s" }]
+    "#;
+    std::fs::write(dir.path().join("close.toml"), scenario).unwrap();
     let options = "--set isolation=none --scenario close.toml --seed 1";
     let verdict = stdout_json(&run(dir.path(), &fake_ack_client(), options));
     assert_eq!(verdict["anomaly_counts"]["client-crash"], 1, "{verdict:#}");

@@ -137,7 +137,8 @@ fn secrets_are_redacted_from_the_errors_of_sends() {
     fs::write(dir.path().join("refuse.sh"), refuse_every_record).unwrap();
     let line = format!("{SHORT} --client-config p.properties --set allow-unknown-config=true");
     let output = run(dir.path(), "exec:sh refuse.sh", &line);
-    let history = fs::read_to_string(dir.path().join("results/latest/history.jsonl")).unwrap();
+    let history = fs::read(dir.path().join("results/latest/history.jsonl.zst")).unwrap();
+    let history = String::from_utf8(zstd::decode_all(&history[..]).unwrap()).unwrap();
     assert!(history.contains("wrong token [hidden]"), "{history}");
     assert_nowhere("hunter2", dir.path(), output);
 }
