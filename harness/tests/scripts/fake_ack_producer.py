@@ -22,6 +22,8 @@ for line in sys.stdin:
     record = json.loads(line)
     if record.get("op") == "close":
         print(json.dumps({"id": record["id"], "ok": {}}), flush=True)
+        # A run that did not wait for the exit would have ended by then.
+        time.sleep(1)
         os.abort()
     if remaining == 0:
         if sys.argv[2:] == ["fatal"]:

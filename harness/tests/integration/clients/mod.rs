@@ -150,7 +150,7 @@ fn a_producer_that_aborts_after_its_close_is_a_finding() {
     let dir = tempfile::tempdir().unwrap();
     let scenario = r#"
         title = "The producer closes"
-        steps = [{ wait = "acknowledged", count = 5 }, { clients = "close" }, { sleep = "3s" }]
+        steps = [{ wait = "acknowledged", count = 5 }, { clients = "close" }]
     "#;
     std::fs::write(dir.path().join("close.toml"), scenario).unwrap();
     let options = "--set isolation=none --scenario close.toml --seed 1";

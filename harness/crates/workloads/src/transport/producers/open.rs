@@ -45,6 +45,8 @@ pub(super) struct OpenSends {
     /// The reported error after which the producer cannot send.
     pub fatal_error: Option<String>,
     close_id: Option<u64>,
+    /// The response to the close and its recipient, until [`Self::complete_close`].
+    close_response: Option<(Reply, Result<Response, ClientError>)>,
 }
 
 impl OpenSends {
@@ -85,8 +87,14 @@ impl OpenSends {
 
     /// Returns whether the process has responded to a close, after which it exits.
     pub fn is_closed(&self) -> bool {
-        self.close_id
-            .is_some_and(|id| !self.direct.contains_key(&id))
+        self.close_response.is_some()
+    }
+
+    /// Passes on the response to the close, if there is one. The run may end as soon as it has that.
+    pub fn complete_close(&mut self) {
+        if let Some((reply, result)) = self.close_response.take() {
+            let _ = reply.send(result);
+        }
     }
 
     /// Converts a delivery report into a session event, or passes it on. Any other line is a protocol error.
@@ -109,7 +117,12 @@ impl OpenSends {
                     Some((client, _)) => Ok(Some(Event::reply(client, result))),
                     None => {
                         let unknown = || format!("reported record {id}, which is not open");
-                        let _ = self.direct.remove(&id).with_context(unknown)?.send(result);
+                        let reply = self.direct.remove(&id).with_context(unknown)?;
+                        if self.close_id == Some(id) {
+                            self.close_response = Some((reply, result));
+                        } else {
+                            let _ = reply.send(result);
+                        }
                         Ok(None)
                     }
                 }
@@ -120,6 +133,7 @@ impl OpenSends {
     /// Ends every send as indeterminate, and returns the events for the session.
     pub fn abandon(&mut self, reason: &str) -> Vec<Event> {
         let unknown = || Err::<Response, _>(ClientError::Indeterminate(reason.to_owned()));
+        self.complete_close();
         self.direct.clear();
         let sends = std::mem::take(&mut self.sends).into_values();
         sends
@@ -207,6 +221,8 @@ mod tests {
         assert!(!open.is_closed());
         open.on_line(r#"{"id":1,"ok":{}}"#, false).unwrap();
         assert!(open.is_closed());
+        assert!(result.try_recv().is_err(), "the process may still crash");
+        open.complete_close();
         assert!(matches!(result.try_recv(), Ok(Ok(_))));
     }
 

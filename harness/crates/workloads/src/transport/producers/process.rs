@@ -90,21 +90,23 @@ impl Process {
         let mut open = OpenSends::new(self.plan.cancel_after_ms);
         let first = first.and_then(|order| open.add(order));
         let ended = self.exchange(first, &mut queue, &mut open, &messages).await;
-        let is_closed = open.is_closed();
         if let Err(what) = ended {
             match crash(&self.name, &mut self.child) {
-                Some(crash) => stop_run(crash, queue, open, &messages).await,
+                Some(crash) => stop_run(crash, queue, &mut open, &messages).await,
                 None => drop(messages.send(Message::Failed(self.fail(&what.to_string())))),
             }
         } else if let Some(error) = open.fatal_error.take() {
-            stop_run(self.give_up(&error), queue, open, &messages).await;
+            stop_run(self.give_up(&error), queue, &mut open, &messages).await;
         }
         drop(self.stdin);
         let _ = timeout(EXIT_TIMEOUT, self.child.process.wait()).await;
         // A library can also crash while it frees its resources, after it has responded to the close.
-        if is_closed && let Some(crash) = crash(&self.name, &mut self.child) {
+        if open.is_closed()
+            && let Some(crash) = crash(&self.name, &mut self.child)
+        {
             let _ = messages.send(Message::Event(crash));
         }
+        open.complete_close();
     }
 
     async fn exchange(
@@ -215,7 +217,7 @@ fn crash(name: &str, child: &mut LibraryChild) -> Option<Event> {
 
 /// Records why the producer is gone and stops the run, which still reads the log. Until then, every
 /// send is indeterminate.
-async fn stop_run(cause: Event, mut queue: SendQueue, mut open: OpenSends, messages: &Messages) {
+async fn stop_run(cause: Event, mut queue: SendQueue, open: &mut OpenSends, messages: &Messages) {
     let send = |event| drop(messages.send(Message::Event(event)));
     send(cause);
     send(Event::Stop);
