@@ -71,7 +71,7 @@ impl RecordFormat {
         }
     }
 
-    /// Returns the number in decimal, padded to the record size.
+    /// Returns the number in decimal, padded to the record size. Padding has at least two bytes.
     pub fn payload(self, number: i64) -> String {
         let mut payload = number.to_string();
         let missing = (self.size.unwrap_or(0) as usize).saturating_sub(payload.len());
@@ -110,7 +110,7 @@ pub fn parse_number(payload: &[u8]) -> Option<i64> {
     is_intact.then_some(number)
 }
 
-/// Returns `length` bytes: a space, pseudorandom letters and a period.
+/// Returns `length` bytes, but never just one: a space, pseudorandom letters and a period.
 ///
 /// Constant padding would compress to nothing. The period shows a reader, which does not know the record's
 /// size, that the value was not cut short.
@@ -126,7 +126,7 @@ fn padding(number: i64, length: usize) -> impl Iterator<Item = u8> {
     std::iter::once(b' ')
         .chain(letters.take(length.saturating_sub(2)))
         .chain([b'.'])
-        .take(length)
+        .filter(move |_| length > 0)
 }
 
 #[cfg(test)]
@@ -147,8 +147,20 @@ mod tests {
     }
 
     #[test]
+    fn a_number_that_nearly_fills_the_record_gets_whole_padding_or_none() {
+        let format = RecordFormat {
+            size: Some(3),
+            ..RecordFormat::default()
+        };
+        for (number, payload) in [(1, "1 ."), (17, "17 ."), (170, "170"), (1700, "1700")] {
+            assert_eq!(format.payload(number), payload);
+            assert_eq!(parse_number(payload.as_bytes()), Some(number));
+        }
+    }
+
+    #[test]
     fn a_value_of_any_size_is_identified_only_with_all_of_its_padding() {
-        for size in 2..20 {
+        for size in "17 .".len() as u32..20 {
             let format = RecordFormat {
                 size: Some(size),
                 ..RecordFormat::default()
@@ -156,7 +168,7 @@ mod tests {
             let payload = format.payload(17).into_bytes();
             assert_eq!(payload.len(), size as usize);
             assert_eq!(parse_number(&payload), Some(17));
-            for length in "17 x".len()..payload.len() {
+            for length in "17 ".len()..payload.len() {
                 assert_eq!(parse_number(&payload[..length]), None);
             }
         }
