@@ -158,7 +158,7 @@ fn explain(error: clap::Error, argv: &[String], command: &str, keys: &[Key]) -> 
         ))
     };
     if !flag.starts_with('-') {
-        return match with_switch(flag, argv).or_else(|| with_flag(flag, command, keys)) {
+        return match with_switch(flag, argv, keys).or_else(|| with_flag(flag, command, keys)) {
             Some(meant) => unexpected(meant).into(),
             None => error.into(),
         };
@@ -191,12 +191,14 @@ fn explain(error: clap::Error, argv: &[String], command: &str, keys: &[Key]) -> 
 }
 
 /// Returns `word` joined to the flag before it, if it is the value of a switch, which needs an equals sign.
-fn with_switch(word: &str, argv: &[String]) -> Option<String> {
+fn with_switch(word: &str, argv: &[String], keys: &[Key]) -> Option<String> {
     if !word.split(',').all(|value| value.parse::<bool>().is_ok()) {
         return None;
     }
     let flag = argv.iter().take_while(|arg| *arg != word).last()?;
-    (flag.starts_with("--") && !flag.contains('=')).then(|| format!("{flag}={word}"))
+    // An option that is not a switch would have taken the word as its value.
+    let key = flag.strip_prefix("--")?.parse().ok()?;
+    keys.contains(&key).then(|| format!("{flag}={word}"))
 }
 
 /// Returns `word` after the flag that `command` takes it with, if it is a TOML file or a scenario.

@@ -85,6 +85,7 @@ fn usage_errors_include_a_hint() {
         "compare --unclean-elections false,true",
         "mean --unclean-elections=false,true?",
     );
+    assert_usage_error("audit --no-reruns true", "unexpected argument 'true' found");
     assert_usage_error(
         "scenario replace-broker --simulate",
         "the scenario sets --system",
