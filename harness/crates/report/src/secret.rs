@@ -8,8 +8,8 @@ use std::sync::{PoisonError, RwLock};
 
 /// The text that replaces a secret.
 pub const HIDDEN: &str = "[hidden]";
-/// A shorter value would match unrelated output.
-const KNOWN_BYTES_MIN: usize = 4;
+/// A shorter text occurs in unrelated output too.
+const DISTINCTIVE_BYTES_MIN: usize = 4;
 const QUOTES: [char; 2] = ['"', '\''];
 
 /// The secrets that this process gives to other programs, longest first.
@@ -57,10 +57,14 @@ pub fn refuse_hidden(subject: &str, command: &str) -> Result<(), String> {
     }
 }
 
-/// Makes [`hide_known`] remove the secrets of `command`.
+/// Makes [`hide_known`] remove the secrets of `command`. Its syntax only suggests what is secret, so
+/// short values such as that of `USE_KEY=1` are left out.
 pub fn remember(command: &str) {
     for range in find(command) {
-        remember_value(command[range].trim_matches(['"', '\'', '\\']));
+        let value = command[range].trim_matches(['"', '\'', '\\']);
+        if is_distinctive(value) {
+            remember_value(value);
+        }
     }
 }
 
@@ -72,12 +76,17 @@ pub fn remember_value(value: &str) {
     let escaped = &quoted[1..quoted.len() - 1];
     let mut known = KNOWN.write().unwrap_or_else(PoisonError::into_inner);
     // Logs are redacted line by line, and a private key has several lines.
-    for form in value.lines().chain([escaped, &escape_non_ascii(escaped)]) {
-        if form.len() >= KNOWN_BYTES_MIN && !known.iter().any(|secret| secret == form) {
+    let lines = value.lines().filter(|line| is_distinctive(line));
+    for form in lines.chain([value, escaped, &escape_non_ascii(escaped)]) {
+        if !form.trim().is_empty() && !known.iter().any(|secret| secret == form) {
             known.push(form.to_owned());
         }
     }
     known.sort_by_key(|secret| std::cmp::Reverse(secret.len()));
+}
+
+fn is_distinctive(text: &str) -> bool {
+    text.len() >= DISTINCTIVE_BYTES_MIN
 }
 
 /// Escapes `text` as Python's JSON encoder does by default.
@@ -97,12 +106,30 @@ pub fn any_known() -> bool {
         .is_empty()
 }
 
-/// Replaces the remembered secrets in the output of a process.
+/// Replaces the remembered secrets in the output of a process. A short one is replaced only as a whole word.
 pub fn hide_known(output: &str) -> String {
     let known = KNOWN.read().unwrap_or_else(PoisonError::into_inner);
     known.iter().fold(output.to_owned(), |text, secret| {
-        text.replace(secret, HIDDEN)
+        if is_distinctive(secret) {
+            text.replace(secret, HIDDEN)
+        } else {
+            hide_word(&text, secret)
+        }
     })
+}
+
+/// Replaces `word` wherever no letter or digit is next to it.
+fn hide_word(text: &str, word: &str) -> String {
+    let mut hidden = text.to_owned();
+    for (start, _) in text.rmatch_indices(word) {
+        let end = start + word.len();
+        let is_part = text[..start].ends_with(char::is_alphanumeric)
+            || text[end..].starts_with(char::is_alphanumeric);
+        if !is_part {
+            hidden.replace_range(start..end, HIDDEN);
+        }
+    }
+    hidden
 }
 
 fn is_in_name(c: char) -> bool {
@@ -317,6 +344,15 @@ mod tests {
             r#"{"key":"[hidden]"}"#
         );
         assert_eq!(hide_known("ADANBgkq\n"), "[hidden]\n");
+    }
+
+    #[test]
+    fn removes_a_short_value_but_keeps_the_words_that_contain_it() {
+        remember_value("pw");
+        assert_eq!(
+            hide_known("pw upward pwd 'pw'"),
+            "[hidden] upward pwd '[hidden]'"
+        );
     }
 
     #[test]

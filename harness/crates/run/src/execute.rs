@@ -165,6 +165,9 @@ fn execute(
         for (_, command) in test.secret_options() {
             secret::remember(&command);
         }
+        for value in test.options().client_config.secrets() {
+            secret::remember_value(&value);
+        }
     }
     components.check(spec)?;
     let mut system = ResolvedSystem::find(spec.options(), components.system.clone())?;

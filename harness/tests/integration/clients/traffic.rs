@@ -126,6 +126,22 @@ fn secrets_are_redacted_even_if_the_producer_logs_them() {
 }
 
 #[test]
+fn even_a_short_secret_is_redacted_from_the_log_of_a_member() {
+    let dir = tempfile::tempdir().unwrap();
+    fs::write(dir.path().join("p.properties"), "auth.token=pw\n").unwrap();
+    fs::write(dir.path().join("echo.sh"), "head -n 1 >&2").unwrap();
+    let line = format!(
+        "{SHORT} --workload group --client-config p.properties --set allow-unknown-config=true"
+    );
+    let output = run(dir.path(), "exec:sh echo.sh", &line);
+    let stored = files(&dir.path().join("results"));
+    let log = stored.iter().find(|path| path.ends_with("app-1.log"));
+    let log = fs::read_to_string(log.expect(&stderr(&output))).unwrap();
+    assert!(log.contains(r#""auth.token":"[hidden]""#), "{log}");
+    assert_nowhere(r#""pw""#, dir.path(), output);
+}
+
+#[test]
 fn secrets_are_redacted_from_the_errors_of_sends() {
     let dir = tempfile::tempdir().unwrap();
     fs::write(dir.path().join("p.properties"), "auth.token=hunter2\n").unwrap();

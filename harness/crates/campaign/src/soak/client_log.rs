@@ -39,18 +39,17 @@ pub(crate) struct LogLine {
     pub count: u64,
 }
 
-/// The log files of a run's clients.
+/// The log files of a run's clients. The run has removed the secrets of their settings.
 pub(crate) struct ClientLogs {
     files: Vec<PathBuf>,
-    secrets: Vec<String>,
 }
 
 impl ClientLogs {
-    /// Finds the files in `dir`. Their excerpts never have one of the `secrets`.
-    pub(crate) fn new(dir: Option<&Path>, secrets: Vec<String>) -> Self {
+    /// Finds the files in `dir`.
+    pub(crate) fn new(dir: Option<&Path>) -> Self {
         let mut files = Vec::from_iter(dir.into_iter().flat_map(entries));
         files.sort();
-        Self { files, secrets }
+        Self { files }
     }
 
     /// Condenses the logs of the clients that sent the `cited` requests, or else of all.
@@ -66,7 +65,7 @@ impl ClientLogs {
             .iter()
             .filter(|file| !has_cited || is_cited(file));
         let logs = Vec::from_iter(files.filter_map(|file| std::fs::read(file).ok()));
-        condense(&self.text(&logs.join(&b'\n')))
+        condense(&String::from_utf8_lossy(&logs.join(&b'\n')))
     }
 
     /// Returns the last lines that a process wrote before its `exit`.
@@ -76,16 +75,9 @@ impl ClientLogs {
             .iter()
             .find(|file| is_log_of(file, &exit.instance))?;
         let log = std::fs::read(file).ok()?;
-        let text = self.text(log.get(..usize::try_from(exit.log_bytes?).ok()?)?);
+        let text = String::from_utf8_lossy(log.get(..usize::try_from(exit.log_bytes?).ok()?)?);
         let skipped = text.lines().count().saturating_sub(LAST_LINES_MAX);
         Some(join(text.lines().skip(skipped).map(printable), "\n"))
-    }
-
-    fn text(&self, log: &[u8]) -> String {
-        let text = String::from_utf8_lossy(log).into_owned();
-        self.secrets
-            .iter()
-            .fold(text, |text, secret| text.replace(secret, "[hidden]"))
     }
 }
 
@@ -184,7 +176,7 @@ fn only_the_logs_of_the_cited_clients_are_condensed() {
     let dir = tempfile::tempdir().unwrap();
     std::fs::write(dir.path().join("app-1.log"), "first").unwrap();
     std::fs::write(dir.path().join("app-2.log"), "second").unwrap();
-    let logs = ClientLogs::new(Some(dir.path()), Vec::new());
+    let logs = ClientLogs::new(Some(dir.path()));
     for (client, expected) in [("app-2", &["second"][..]), ("other", &["first", "second"])] {
         let request = Request {
             client: client.to_owned(),
@@ -205,15 +197,15 @@ fn only_the_logs_of_the_cited_clients_are_condensed() {
 #[test]
 fn the_last_lines_of_a_crash_are_not_those_of_the_next_process() {
     let dir = tempfile::tempdir().unwrap();
-    let crashed = "connection failed\n".repeat(99) + "assert: hunter2\n";
+    let crashed = "connection failed\n".repeat(99) + "assert: token=hunter2\n";
     std::fs::write(dir.path().join("app-1.log"), format!("{crashed}started\n")).unwrap();
     let exit =
         serde_json::json!({"instance": "app-1", "expected": false, "log_bytes": crashed.len()});
-    let logs = ClientLogs::new(Some(dir.path()), vec!["hunter2".to_owned()]);
+    let logs = ClientLogs::new(Some(dir.path()));
     let text = logs
         .last_lines(&serde_json::from_value(exit).unwrap())
         .unwrap();
-    assert!(text.ends_with("failed\nassert: [hidden]"), "{text}");
+    assert!(text.ends_with("failed\nassert: token=[hidden]"), "{text}");
     assert_eq!(text.lines().count(), LAST_LINES_MAX);
 }
 

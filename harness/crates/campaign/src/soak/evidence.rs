@@ -8,7 +8,7 @@ use plimsoll_nemesis::schedule::script::Step;
 use plimsoll_report::Effect;
 use plimsoll_report::text::{join, text_if};
 use plimsoll_run::{ClientFacts, Finished, InjectedFaults};
-use plimsoll_spec::options::{Options, Overrides};
+use plimsoll_spec::options::Overrides;
 use plimsoll_spec::scenario::Scenario;
 use serde::{Deserialize, Serialize};
 
@@ -52,10 +52,9 @@ impl Evidence {
         run: &Finished,
         verdict: &StoredVerdict,
         positions: &BTreeMap<String, usize>,
-        options: &Options,
     ) -> Self {
         let dir = run.client.as_ref().map(|client| run.dir.join(&client.logs));
-        let logs = ClientLogs::new(dir.as_deref(), options.client_config.secrets());
+        let logs = ClientLogs::new(dir.as_deref());
         let narrative = run.verdict["loss_report"]["narrative"].as_str();
         let decision = join([run.headline.as_str(), narrative.unwrap_or_default()], " ");
         let loss = permitted_loss(verdict);

@@ -210,7 +210,7 @@ fn add_results(
     if !record.signatures.is_empty() {
         record.evidence = Some(Evidence {
             tested: already_tested(&options),
-            ..Evidence::new(run, verdict, &positions, &options)
+            ..Evidence::new(run, verdict, &positions)
         });
     }
 }

@@ -161,7 +161,7 @@ pub fn group_config(options: &Options) -> GroupConfig {
 }
 
 /// Returns how to run the client library for `clients`, or `None` for the raw client. From then on, the
-/// secrets in the library's settings are removed from logs and messages.
+/// secrets in the cluster's security settings are removed from logs and messages.
 pub fn library_plan(run: Run<'_>, clients: &[ClientPlan]) -> Option<LibraryPlan> {
     let library = run.cluster.system.library.as_ref()?;
     let options = run.options;
@@ -172,7 +172,7 @@ pub fn library_plan(run: Run<'_>, clients: &[ClientPlan]) -> Option<LibraryPlan>
     // A library that cannot use these settings was refused before the run began.
     config.extend(security_settings(&options.client, &security).unwrap_or_default());
     // Libraries log their configuration, and quote it in errors.
-    for value in [security.secrets(), options.client_config.secrets()].concat() {
+    for value in security.secrets() {
         secret::remember_value(&value);
     }
     Some(LibraryPlan {

@@ -6,6 +6,7 @@ use std::process::{Command, Stdio};
 use anyhow::{Context, bail};
 use plimsoll_engine::system::die_with_thread;
 use plimsoll_engine::usage::UsageError;
+use plimsoll_report::secret::{hide_known, remember_value};
 use plimsoll_workloads::clients::library::{ErrorKind, Hello, Ready, adapter_failure};
 
 use super::AdapterProgram;
@@ -18,7 +19,10 @@ impl AdapterProgram {
     /// A usage error if the library rejects a setting, or another error if the adapter fails.
     /// Neither quotes any of `secrets`.
     pub fn describe(&self, hello: &Hello, secrets: &[String]) -> anyhow::Result<Ready> {
-        let ask = || self.run_handshake(hello, secrets);
+        for secret in secrets {
+            remember_value(secret);
+        }
+        let ask = || self.run_handshake(hello);
         // Even the hash of a secret would let someone test guesses.
         let line = if secrets.is_empty() {
             cache::remember((&self.command, serde_json::to_string(hello)?), ask)?
@@ -29,7 +33,7 @@ impl AdapterProgram {
     }
 
     /// Returns the ready line.
-    fn run_handshake(&self, hello: &Hello, secrets: &[String]) -> anyhow::Result<String> {
+    fn run_handshake(&self, hello: &Hello) -> anyhow::Result<String> {
         let title = &self.title;
         let (program, arguments) = self.command.split_first().context("the command is empty")?;
         let mut command = Command::new(program);
@@ -47,11 +51,7 @@ impl AdapterProgram {
             let _ = writeln!(stdin, "{}", serde_json::to_string(hello)?);
         }
         let output = child.wait_with_output()?;
-        let redact = |text: &str| {
-            secrets.iter().fold(text.trim().to_owned(), |text, secret| {
-                text.replace(secret, "[hidden]")
-            })
-        };
+        let redact = |text: &str| hide_known(text.trim());
         let line = String::from_utf8_lossy(&output.stdout);
         if let Some(failure) = line.lines().find_map(adapter_failure) {
             bail!("{title} {}", redact(&failure));

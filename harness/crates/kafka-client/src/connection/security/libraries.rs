@@ -45,7 +45,7 @@ impl Security {
         Ok(settings.map(|(name, value)| (name.into(), value)).collect())
     }
 
-    /// Returns the values to redact from a library's output, longest first.
+    /// Returns the values to redact from a library's output.
     pub fn secrets(&self) -> Vec<String> {
         let mut settings = self.properties();
         settings.extend(
@@ -57,9 +57,7 @@ impl Security {
         let endings = ["password", "secret", "jaas.config", ".key", "key.pem"];
         let is_secret = |name: &str| endings.iter().any(|end| name.to_lowercase().ends_with(end));
         settings.retain(|name, value| is_secret(name) && !value.is_empty());
-        let mut secrets: Vec<String> = settings.into_values().collect();
-        secrets.sort_by_key(|secret| std::cmp::Reverse(secret.len()));
-        secrets
+        settings.into_values().collect()
     }
 
     fn properties(&self) -> Settings {
