@@ -105,6 +105,10 @@ fn without_fetch(context: &Context<'_>, input: &Input<'_>) -> CauseKind {
         // The sender of a request may have heard of the failure too late.
         Some(last) if is_request && last.ended_ns > input.op.time => CauseKind::AcceptedBeforeAck,
         Some(last) if is_given_up(context, last) => CauseKind::IgnoredDeliveryError,
+        // It responded between two attempts, and died before the next one.
+        Some(last) if is_request && !matches!(last.reply(), Reply::Ok) => {
+            CauseKind::AcceptedBeforeAck
+        }
         None if is_request && context.facts.info.output.is_some() => CauseKind::AcceptedBeforeAck,
         None if is_stored && is_passed_after_restart(context, input) => CauseKind::SkippedAtRestart,
         _ => CauseKind::Unknown,

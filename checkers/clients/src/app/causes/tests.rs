@@ -239,6 +239,26 @@ fn a_stored_input_was_skipped_at_a_restart_only_if_no_process_had_passed_it() {
 }
 
 #[test]
+fn a_request_was_accepted_too_early_unless_its_send_had_failed_for_good() {
+    for (before, after, expected) in [
+        ("", "kill; start", AcceptedBeforeAck),
+        ("", "reset 2; kill; start", AcceptedBeforeAck),
+        ("reset 2", "kill; start", AcceptedBeforeAck),
+        ("reject 2", "kill; start", IgnoredDeliveryError),
+        ("reset 2", "", IgnoredDeliveryError),
+    ] {
+        let input = json!({"unit": "request", "acceptance": ""});
+        let settings = json!({"expect": "at-least-once", "ordered": false, "input": input});
+        let mut run = TestRun::new("app", settings);
+        run.play("start; send 1").feed(&[1]);
+        run.play(before).feed(&[2]).play(after);
+        run.play("send 3 4").feed(&[3, 4]);
+        let found = causes(&mut run, &[1, 3, 4]);
+        assert_eq!(found, [expected], "{before}, then {after}");
+    }
+}
+
+#[test]
 fn an_input_that_failed_unsent_has_the_cause_of_one_that_was_sent() {
     for failure in ["fetch 2 3; reset 2", "fetch 2; reject 2; fetch 3"] {
         let mut run = run("at-least-once", "fetch 1; send 1");
