@@ -3,7 +3,7 @@
 use plimsoll_checkers_core::cause::CauseKind;
 use plimsoll_checkers_core::history::pipeline::{
     CommittedOffsets, Consuming, ControlRuns, Diverted, Drain, GroupMember, GroupState,
-    InstanceLog, Malformed, Observation, Offsets, Output, Outputs, OutputsPerInput, Restart,
+    InstanceLog, Malformed, Observation, Offsets, Output, Outputs, OutputsPerInput, Restart, Shape,
     SideRole,
 };
 use plimsoll_checkers_core::history::{History, Op, OpType, Process, SendMop, Value};
@@ -11,6 +11,7 @@ use plimsoll_checkers_core::verdict::Validity::{self, Invalid, Unknown, Valid};
 use serde_json::{Value as Json, json};
 
 use super::*;
+use crate::facts::SINK;
 use crate::test_run::TestRun;
 
 const INPUTS: [i64; 10] = [1, 2, 3, 4, 5, 6, 7, 8, 9, 10];
@@ -572,6 +573,24 @@ fn a_partition_is_stuck_only_if_it_stands_still_for_long_while_another_drains() 
         // A later crash ends the stall, and must not hide it.
         run.fault("kill", "app-1").finish(&[1, 2, 3], &[1, 2, 3, 4]);
         assert_verdict(run.read("input-1", &[4]), valid, violations);
+    }
+}
+
+#[test]
+fn a_backlog_that_reached_a_database_is_not_stuck_although_it_is_never_committed() {
+    let stuck = &[Anomaly::StuckPartition][..];
+    for (script, valid, violations) in [("", Valid, &[][..]), ("kill; start", Invalid, stuck)] {
+        let mut run = standstill(40, 1);
+        run.header.pipeline.as_mut().unwrap().output = None;
+        let control_runs = ControlRuns {
+            has_ids: true,
+            shape: Shape::Each(1),
+            commit_interval_ms: Some(200),
+            ..ControlRuns::default()
+        };
+        run.push(control_runs.to_op()).play(script).drain(true);
+        run.read("input-0", &[1, 2, 3]).read("input-1", &[4]);
+        assert_verdict(run.read(SINK, &[1, 2, 3, 4]), valid, violations);
     }
 }
 

@@ -310,6 +310,9 @@ impl<'f, 'h> StallFinder<'f, 'h> {
             && facts.output_log.complete
             && facts.expected.may_have_ids();
         if !has_timed_outputs {
+            if self.is_processed_unaided(plateau, calm) {
+                return None;
+            }
             // Then only the control runs show that processing would have led to a commit.
             return self.commit_interval_ns().and(old.next());
         }
@@ -320,6 +323,23 @@ impl<'f, 'h> StallFinder<'f, 'h> {
             return None;
         }
         old.find(|input| facts.expected.count(input.id) > 0 && !at_end.contains(&input.id))
+    }
+
+    /// Returns whether the whole backlog has its outputs in the end, although nothing after `calm` could
+    /// have ended a stall. Then only the last commits are missing.
+    fn is_processed_unaided(&self, plateau: &Plateau<'_>, calm: Calm) -> bool {
+        let facts = self.facts;
+        let is_later = |disturbance: &Disturbance| disturbance.from_ns >= calm.to_ns;
+        if !facts.drained
+            || !facts.expected.may_have_ids()
+            || plateau.moved_ns.is_some()
+            || self.disturbances.iter().any(is_later)
+        {
+            return false;
+        }
+        let outputs = BTreeSet::from_iter(facts.output_log.ids());
+        let mut backlog = self.backlog(plateau).iter();
+        backlog.all(|input| facts.expected.count(input.id) == 0 || outputs.contains(&input.id))
     }
 
     /// Returns the ids that the output topic had at `time_ns`.
