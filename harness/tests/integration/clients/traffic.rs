@@ -136,7 +136,8 @@ fn even_a_short_secret_is_redacted_from_the_log_of_a_member() {
     let output = run(dir.path(), "exec:sh echo.sh", &line);
     let stored = files(&dir.path().join("results"));
     let log = stored.iter().find(|path| path.ends_with("app-1.log"));
-    let log = fs::read_to_string(log.expect(&stderr(&output))).unwrap();
+    let log = log.unwrap_or_else(|| panic!("{}", stderr(&output)));
+    let log = fs::read_to_string(log).unwrap();
     assert!(log.contains(r#""auth.token":"[hidden]""#), "{log}");
     assert_nowhere(r#""pw""#, dir.path(), output);
 }
