@@ -191,6 +191,7 @@ impl TestRun {
                     json!({"instance": "app-1", "expected": true, "shutdown_ms": shutdown_ms});
                 self.push(event("instance-exit", exit));
             }
+            "pause" => _ = self.fault("pause", "app-1"),
             "failover" => _ = self.fault("kill", "n1"),
             "outage" => _ = self.play("down; up"),
             "down" | "up" => {

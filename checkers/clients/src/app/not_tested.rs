@@ -119,7 +119,8 @@ impl Work<'_> {
         }
         let target = target?;
         if fault.description.freezes_node() {
-            Some(self.is_in_flight(Some(target), fault.from_ns..=fault.end_ns()))
+            let has_work = self.is_in_flight(Some(target), fault.from_ns..=fault.end_ns());
+            Some(has_work && !self.has_pending_unfenced_offsets(target, fault.from_ns))
         } else if !fault.description.stops_node() {
             None
         } else if let Some(withheld) = self.withheld_commit(target) {
@@ -149,6 +150,21 @@ impl Work<'_> {
             });
             is_in_fault && self.is_in_flight(Some(index), exit_ns..=exit_ns)
         })
+    }
+
+    /// Returns whether `process` had sent offsets without a generation by `time_ns`, in a transaction that it
+    /// committed later. A new owner waits for pending offsets (KIP-447), so it cannot repeat that work, and a
+    /// freeze at this time hides that nothing fences the old owner.
+    fn has_pending_unfenced_offsets(&self, process: usize, time_ns: u64) -> bool {
+        let (earlier, _) = self.requests.split_at(time_ns);
+        let last_offsets = earlier
+            .iter()
+            .rfind(|request| request.process == process && request.api == Api::TxnOffsetCommit);
+        last_offsets
+            .filter(|offsets| offsets.outcome() != Outcome::Fail)
+            .filter(|offsets| offsets.sent_generation().is_none())
+            .and_then(|offsets| self.requests.transaction_end(offsets))
+            .is_some_and(|end| end.sent_ns > time_ns && !end.is_abort())
     }
 
     /// Returns the time from the start of `fault` until the group had taken in the new instance.

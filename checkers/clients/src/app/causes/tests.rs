@@ -557,6 +557,26 @@ fn a_crash_counts_only_if_it_met_unfinished_work() {
 }
 
 #[test]
+fn a_pause_does_not_count_if_pending_offsets_hid_that_they_were_unfenced() {
+    // The second number of `offsets` is the generation.
+    for (script, is_missed) in [
+        ("offsets 2; pause; commit-txn", true),
+        ("pause; offsets 2; commit-txn", false),
+        ("offsets 2; commit-txn; pause", false),
+        ("offsets 2 1; pause; commit-txn", false),
+        ("offsets 2; pause; commit-expired-txn", false),
+    ] {
+        let mut run = run("exactly-once", "fetch 1 2 3 4; send 1 2");
+        let verdict = run.play(script).finish(&INPUTS, &INPUTS).check();
+        assert_eq!(
+            verdict.counts.contains_key(MISSED_COUNT),
+            is_missed,
+            "{script}"
+        );
+    }
+}
+
+#[test]
 fn weak_acks_matter_only_for_outputs_that_must_not_be_lost() {
     for (expect, script, acks) in [
         ("at-least-once", "fetch 1; send-weak 1", Some(1)),
