@@ -15,6 +15,10 @@ use crate::{Facts, Input, PipelineVerdict};
 /// The count that a verdict has if its crashes, pauses and rebalances met no work in flight.
 pub const MISSED_COUNT: &str = "missed_count";
 
+const LATE_PAUSE: &str = "the instance was paused only after it had sent its offsets, so no other instance \
+    could repeat its work, but those offsets had no generation to fence it; send them with the consumer's \
+    group metadata";
+
 pub(super) fn report(
     facts: &Facts<'_>,
     requests: Option<&Requests>,
@@ -44,12 +48,14 @@ fn report_missed_work(facts: &Facts<'_>, requests: &Requests, verdict: &mut Pipe
         return;
     }
     let work = Work { facts, requests };
-    let met_work: Vec<bool> = facts
-        .faults()
-        .filter_map(|fault| work.is_met_by(fault))
-        .collect();
-    if !met_work.is_empty() && !met_work.contains(&true) && !work.is_met_by_own_exit() {
-        verdict.counts.insert(MISSED_COUNT, met_work.len() as u64);
+    let timings = Vec::from_iter(facts.faults().filter_map(|fault| work.timing(fault)));
+    if timings.is_empty() || timings.contains(&Timing::Busy) || work.is_met_by_own_exit() {
+        return;
+    }
+    verdict.counts.insert(MISSED_COUNT, timings.len() as u64);
+    if timings.contains(&Timing::AfterUnfencedOffsets) {
+        verdict.add_not_tested(LATE_PAUSE);
+    } else {
         verdict.note("no crash, pause or rebalance met an unfinished input that needs an output");
     }
 }
@@ -101,6 +107,17 @@ fn is_given_up(requests: &Requests, input: &Input<'_>, next: i64) -> bool {
     commit.sent_ns < first.sent_ns && !is_merged
 }
 
+/// When a crash, pause or rebalance interrupted an instance.
+#[derive(Clone, Copy, PartialEq)]
+enum Timing {
+    /// The instance held an unfinished input that needs an output.
+    Busy,
+    /// It had nothing to lose.
+    Idle,
+    /// It was busy, but froze too late to show that nothing fences it.
+    AfterUnfencedOffsets,
+}
+
 /// The inputs that the application had fetched and not yet finished, over time.
 struct Work<'f> {
     facts: &'f Facts<'f>,
@@ -108,19 +125,36 @@ struct Work<'f> {
 }
 
 impl Work<'_> {
+    /// Returns when `fault` came, or `None` if it interrupts no instance.
+    fn timing(&self, fault: &FaultWindow) -> Option<Timing> {
+        if !self.is_met_by(fault)? {
+            return Some(Timing::Idle);
+        }
+        let frozen = self
+            .target(fault)
+            .filter(|_| fault.description.freezes_node());
+        if frozen.is_some_and(|process| self.has_pending_unfenced_offsets(process, fault.from_ns)) {
+            Some(Timing::AfterUnfencedOffsets)
+        } else {
+            Some(Timing::Busy)
+        }
+    }
+
+    /// Returns the index of the process that `fault` hit.
+    fn target(&self, fault: &FaultWindow) -> Option<usize> {
+        self.requests.processes.iter().rposition(|process| {
+            fault.has_target(&process.instance) && process.start_ns <= fault.from_ns
+        })
+    }
+
     /// Returns whether `fault` interrupted unfinished work, or `None` if it interrupts no instance.
     fn is_met_by(&self, fault: &FaultWindow) -> Option<bool> {
-        let processes = &self.requests.processes;
-        let target = processes.iter().rposition(|process| {
-            fault.has_target(&process.instance) && process.start_ns <= fault.from_ns
-        });
         if self.facts.adds_instance(fault) {
             return Some(self.is_in_flight(None, self.rebalance(fault)));
         }
-        let target = target?;
+        let target = self.target(fault)?;
         if fault.description.freezes_node() {
-            let has_work = self.is_in_flight(Some(target), fault.from_ns..=fault.end_ns());
-            Some(has_work && !self.has_pending_unfenced_offsets(target, fault.from_ns))
+            Some(self.is_in_flight(Some(target), fault.from_ns..=fault.end_ns()))
         } else if !fault.description.stops_node() {
             None
         } else if let Some(withheld) = self.withheld_commit(target) {
@@ -129,7 +163,7 @@ impl Work<'_> {
                 .filter_map(|input| self.requests.commit_past(input));
             Some(commits.any(|commit| commit.id == withheld.id))
         } else {
-            let exit_ns = processes[target].end_ns();
+            let exit_ns = self.requests.processes[target].end_ns();
             Some(self.is_in_flight(Some(target), fault.from_ns.min(exit_ns)..=exit_ns))
         }
     }

@@ -577,6 +577,17 @@ fn a_pause_does_not_count_if_pending_offsets_hid_that_they_were_unfenced() {
 }
 
 #[test]
+fn a_pause_that_came_too_late_is_not_blamed_on_an_idle_application() {
+    let mut run = run("exactly-once", "fetch 1 2 3 4; send 1 2");
+    run.play("offsets 2; pause; commit-txn");
+    let verdict = run.finish(&INPUTS, &INPUTS).check();
+    let reason = verdict.reason().unwrap();
+    assert!(reason.contains("no generation to fence it"), "{reason}");
+    let notes = format!("{:?}", verdict.notes);
+    assert!(!notes.contains("unfinished input"), "{notes}");
+}
+
+#[test]
 fn weak_acks_matter_only_for_outputs_that_must_not_be_lost() {
     for (expect, script, acks) in [
         ("at-least-once", "fetch 1; send-weak 1", Some(1)),
