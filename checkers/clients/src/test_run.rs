@@ -20,6 +20,8 @@ pub(super) struct TestRun {
     pub header: Header,
     pub ops: Vec<Op>,
     pub input_end: i64,
+    /// The instance that takes the next steps of a script.
+    instance: &'static str,
 }
 
 impl TestRun {
@@ -34,6 +36,7 @@ impl TestRun {
             header: serde_json::from_value(header).unwrap(),
             ops: Vec::new(),
             input_end: 0,
+            instance: "app-1",
         };
         run.push(Consuming { first_id: 1 }.to_op());
         run
@@ -143,6 +146,14 @@ impl TestRun {
         self
     }
 
+    /// Like [`Self::play`], for `app-2`. It can start and send requests.
+    pub fn play_second(&mut self, script: &str) -> &mut Self {
+        self.instance = "app-2";
+        self.play(script);
+        self.instance = "app-1";
+        self
+    }
+
     /// Records one request for several partitions. Each has the number that `verb` takes in a script.
     pub fn request_for(&mut self, verb: &str, partitions: &[(&str, i64)]) -> &mut Self {
         let entries = partitions.iter().map(|&(partition, number)| Request {
@@ -152,12 +163,12 @@ impl TestRun {
         self.log(entries.collect())
     }
 
-    /// Records that `app-1` sends a request with these entries now.
+    /// Records that the instance sends a request with these entries now.
     fn log(&mut self, mut requests: Vec<Request>) -> &mut Self {
         let id = self.ops.len() as u64;
         for entry in &mut requests {
             entry.id = id;
-            entry.client = "app-1".to_owned();
+            entry.client = self.instance.to_owned();
             entry.sent_ns = id * STEP_NS;
             entry.ended_ns = entry.sent_ns + 1;
         }
@@ -172,7 +183,7 @@ impl TestRun {
             "start" => {
                 _ = self.push(event(
                     "instance-start",
-                    json!({"instance": "app-1", "incarnation": 1}),
+                    json!({"instance": self.instance, "incarnation": 1}),
                 ))
             }
             "kill" => {

@@ -56,33 +56,35 @@ pub(super) struct Completion {
 }
 
 impl Completion {
-    /// Returns `None` if a commit of `input` has no output to wait for.
+    /// Returns `None` if `commit`, which passed `input`, has no output to wait for.
     pub fn of(
         facts: &Facts<'_>,
         requests: &Requests,
         matching: Matching,
         input: &Input<'_>,
+        commit: &Request,
     ) -> Option<Self> {
         let fetch = *requests.fetches(input.id).first()?;
         if facts.expected.malformed.contains(&input.id) {
             return None;
         }
         match matching {
-            Matching::ById => Self::by_id(facts, requests, input.id),
+            Matching::ById => Self::by_id(facts, requests, input.id, commit),
             Matching::ByTime => Some(Self::by_time(requests, fetch)),
         }
     }
 
-    fn by_id(facts: &Facts<'_>, requests: &Requests, id: i64) -> Option<Self> {
+    fn by_id(facts: &Facts<'_>, requests: &Requests, id: i64, commit: &Request) -> Option<Self> {
         let sends = requests.sends(id);
         let required = match facts.expected.shape() {
             None | Some(Shape::Each(_) | Shape::Varying) => facts.expected.count(id) as usize,
             // The outputs that did come are all that is known.
             Some(_) => 0,
         };
+        let topics = due_topics(requests, id, commit);
         Some(Self {
-            forwarded_ns: complete_ns(&sends, required, forwarded_ns)?,
-            acknowledged_ns: complete_ns(&sends, required, acknowledged_ns)?,
+            forwarded_ns: complete_ns(&sends, required, &topics, forwarded_ns)?,
+            acknowledged_ns: complete_ns(&sends, required, &topics, acknowledged_ns)?,
         })
     }
 
@@ -97,11 +99,29 @@ impl Completion {
     }
 }
 
-/// Returns when `required` of the `sends` had their `time_ns`, and also one in each topic that got an output.
+/// Returns the topics that got an output of the input `id` for which `commit` had to wait.
+///
+/// The outputs of an earlier owner show nothing about that. After a freeze, it may send one that the new
+/// owner had merged with a later output of the same key, as the cache of Kafka Streams does.
+fn due_topics<'r>(requests: &'r Requests, id: i64, commit: &Request) -> BTreeSet<Option<&'r str>> {
+    let fetches = requests.fetches(id);
+    let is_earlier_owner = |process: usize| {
+        let mut own = fetches.iter().filter(|fetch| fetch.process == process);
+        process != commit.process && own.any(|fetch| fetch.sent_ns < commit.sent_ns)
+    };
+    let sends = requests.sends(id).into_iter();
+    sends
+        .filter(|send| acknowledged_ns(send).is_some() && !is_earlier_owner(send.process))
+        .map(topic)
+        .collect()
+}
+
+/// Returns when `required` of the `sends` had their `time_ns`, and also one in each of the `topics`.
 /// Further copies may be duplicates. It is `None` if there is nothing to wait for.
 fn complete_ns(
     sends: &[&Request],
     required: usize,
+    topics: &BTreeSet<Option<&str>>,
     time_ns: impl Fn(&Request) -> Option<u64> + Copy,
 ) -> Option<u64> {
     let mut times_ns: Vec<u64> = sends.iter().copied().filter_map(time_ns).collect();
@@ -109,12 +129,7 @@ fn complete_ns(
     let last_index = required.checked_sub(1);
     let enough_ns = last_index.map(|index| times_ns.get(index).copied().unwrap_or(u64::MAX));
 
-    let acknowledged = sends
-        .iter()
-        .copied()
-        .filter(|send| acknowledged_ns(send).is_some());
-    let topics: BTreeSet<Option<&str>> = acknowledged.map(topic).collect();
-    let first_times_ns = topics.into_iter().filter_map(|name| {
+    let first_times_ns = topics.iter().filter_map(|&name| {
         let own = sends.iter().copied().filter(|send| topic(send) == name);
         own.filter_map(time_ns).min()
     });

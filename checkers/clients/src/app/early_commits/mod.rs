@@ -55,7 +55,7 @@ impl EarlyCommits {
                 continue;
             };
             found.all.insert(commit.id);
-            let Some(completion) = Completion::of(facts, requests, matching, input) else {
+            let Some(completion) = Completion::of(facts, requests, matching, input, commit) else {
                 continue;
             };
             let is_early = effective_ns(requests, commit) < completion.acknowledged_ns;

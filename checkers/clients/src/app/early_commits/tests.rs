@@ -52,6 +52,34 @@ fn a_commit_is_early_if_it_passes_an_input_without_an_acknowledged_output() {
 }
 
 #[test]
+fn a_commit_need_not_wait_for_an_output_that_only_a_frozen_owner_sends() {
+    // Inputs 1 and 3 have one key, so a cache may merge them into one output.
+    let check = |run: &mut TestRun| {
+        let control_runs = ControlRuns {
+            shape: Shape::Latest,
+            has_ids: true,
+            ..ControlRuns::default()
+        };
+        run.push(control_runs.to_op());
+        count(&run.finish(&INPUTS, &INPUTS).check(), EARLY_COMMIT_COUNT)
+    };
+    let merged = "start; fetch 1 3; send 2 3; commit 3";
+
+    let mut by_frozen_owner = run("at-least-once", "pause");
+    by_frozen_owner.play_second(merged).play("send 1");
+    assert_eq!(check(&mut by_frozen_owner), 0);
+
+    let mut by_committer = run("at-least-once", "pause");
+    by_committer.play_second(merged).play_second("send 1");
+    assert_eq!(check(&mut by_committer), 1);
+
+    for recovery in ["start; send 1", "start; fetch 1 3; send 1"] {
+        let mut by_successor = run("at-least-once", "send 2 3; commit 3; kill");
+        assert_eq!(check(by_successor.play(recovery)), 1, "{recovery}");
+    }
+}
+
+#[test]
 fn an_input_whose_output_is_still_missing_is_not_called_recovered() {
     for (outputs, is_recovered) in [(&INPUTS[..], true), (&[1], false)] {
         // With such control runs, a missing output is no violation.
