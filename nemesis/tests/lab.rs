@@ -13,7 +13,7 @@ use plimsoll_nemesis::faults::{
 use plimsoll_nemesis::inject::{
     CompositeNemesis, FaultResult, ImpairedLink, ImpairmentNemesis, InjectError, Injection,
     KillNemesis, Nemesis, Nftables, NodeFault, PartitionBackend, PartitionNemesis, PauseNemesis,
-    PerNode, Target, TargetNode, Targets,
+    PerNode, SiteLatency, Target, TargetNode, Targets,
 };
 use plimsoll_nemesis::lab::{self, Fabric, Lab, LabPlan, Netns};
 use plimsoll_nemesis::schedule::PlannedFault;
@@ -301,6 +301,59 @@ fn every_impairment_preset_is_verified_and_healed() {
             assert!(!healed.links.is_empty());
             assert!(healed.links.iter().all(touched), "{impairment}: {healed:?}");
         }
+    });
+}
+
+#[test]
+fn a_busy_link_between_sites_delivers_no_packet_early() {
+    const CONNECTIONS: usize = 16;
+    const BURSTS: usize = 2000;
+    in_lab(|| {
+        let lab = build_on(Fabric::Switch);
+        let (n1, n2) = (lab.netns("n1").expect("n1"), lab.netns("n2").expect("n2"));
+        let latency = SiteLatency {
+            delay: Duration::from_millis(2),
+            links: vec![("n1".to_owned(), "n2".to_owned())],
+        };
+        let switch = lab.switch().expect("a switch");
+        latency
+            .install(&switch, [n1, n2].into_iter())
+            .expect("a delay");
+        let listener = listen(n2, 9092);
+        // A single connection would merge its writes into few packets.
+        let connections = (0..CONNECTIONS).map(|_| {
+            let sender = connect(n1, n2.addr(), 9092, TIMEOUT).expect("the link is up");
+            sender.set_nodelay(true).expect("no delay");
+            (sender, listener.accept().expect("a connection").0)
+        });
+        let (senders, receivers): (Vec<_>, Vec<_>) = connections.unzip();
+        let start = Instant::now();
+        let measuring = std::thread::spawn(move || {
+            let mut sent_ns = [0; 16];
+            let latencies_ns =
+                receivers
+                    .iter()
+                    .cycle()
+                    .take(BURSTS * CONNECTIONS)
+                    .map(|mut receiver| {
+                        receiver.read_exact(&mut sent_ns).expect("a send time");
+                        start.elapsed().as_nanos() - u128::from_be_bytes(sent_ns)
+                    });
+            latencies_ns.min()
+        });
+        for _ in 0..BURSTS {
+            for mut sender in &senders {
+                let now_ns = start.elapsed().as_nanos().to_be_bytes();
+                sender.write_all(&now_ns).expect("the write succeeds");
+            }
+            // A backlog would make every packet late.
+            std::thread::sleep(Duration::from_micros(700));
+        }
+        let fastest_ns = measuring.join().expect("the receiver");
+        assert!(
+            fastest_ns >= Some(latency.delay.as_nanos()),
+            "{fastest_ns:?}"
+        );
     });
 }
 

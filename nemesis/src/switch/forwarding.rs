@@ -112,7 +112,6 @@ impl Forwarder {
     fn receive(&mut self, from: usize, buffer: &mut [u8]) -> io::Result<()> {
         let shared = Arc::clone(&self.shared);
         let mut rules = shared.rules();
-        let now = Instant::now();
         for _ in 0..FRAMES_PER_TURN {
             let Some(length) = self.ports[from].receive(buffer)? else {
                 return Ok(());
@@ -123,7 +122,8 @@ impl Forwarder {
                 Destination::Broadcast => self.flood(from, frame)?,
                 Destination::Unicast(mac) => {
                     if let Some(to) = self.by_mac.get(&mac).copied() {
-                        self.forward(from, to, frame, &mut rules, now)?;
+                        // The frame may have been sent during this turn, and its delay cannot start earlier.
+                        self.forward(from, to, frame, &mut rules, Instant::now())?;
                     }
                 }
             }
