@@ -367,7 +367,7 @@ fn a_command_that_hangs_after_the_start_fails_at_the_start_limit() {
 }
 
 /// Returns the client operations of a run.
-fn client_ops(dir: &Path) -> Vec<Value> {
+pub fn client_ops(dir: &Path) -> Vec<Value> {
     let history = history(dir);
     let ops = history
         .lines()

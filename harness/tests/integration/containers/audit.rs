@@ -5,6 +5,7 @@ use serde_json::json;
 use super::fixture::{Fixture, run_valid, wait_until};
 use crate::audit::{assert_stopped_without, incident};
 use crate::binary::{assert_exit_code, plimsoll, stdout_json};
+use crate::public_api::client_ops;
 use crate::site_incidents::{assert_destroyed, assert_only_one_side_writes};
 
 const AUDIT: &str = "audit --system compose:compose.yml --replication-factor 3 --format json \
@@ -22,6 +23,44 @@ fn job_on_kafka_an_audit_of_a_compose_file_finds_a_loss_and_its_fix() {
     let fix = &isolation["recommendation"]["changes"];
     assert_eq!(fix, &json!({ "acks": "all" }), "{audit:#}");
     assert_eq!(fixture.inventory(), before);
+}
+
+/// Docker gives a starting container the lowest free address. `placeholder` holds a low one until the
+/// brokers are up, so a broker that restarts moves to it.
+const SITES_THAT_MOVE: &str = r#"
+x-late: &late
+  depends_on: {placeholder: {condition: service_started}}
+services:
+  placeholder:
+    image: ${IMAGE}
+    entrypoint: [/busybox, sh, -c]
+    command: ["for host in a b c; do until /busybox ping -c 1 $$host; do /busybox sleep 1; done; done"]
+    depends_on: {init: {condition: service_completed_successfully}}
+  a: {<<: *late, labels: {plimsoll.rack: east}}
+  b: {<<: *late, labels: {plimsoll.rack: west}}
+  c: {<<: *late, labels: {plimsoll.rack: north}}
+"#;
+
+#[test]
+#[ignore = "requires Docker"]
+fn the_clients_of_a_site_reach_brokers_that_moved_in_an_earlier_incident() {
+    let fixture = Fixture::built_in("built-in-cluster.yml");
+    fixture.write("sites.yml", SITES_THAT_MOVE);
+    let options = "--compose-override sites.yml --replication-factor 3 --min-insync 2 --rate 100 \
+                   --incident rack-outage,link-cut";
+    audit_once(&fixture, options, 0);
+    let ops = client_ops(&fixture.path("results/latest/incidents/link-cut"));
+    // The final reads belong to no site, and take another path.
+    let is_from_site = |client: &str| client.starts_with(['c', 'p']);
+    for node in ["n21", "n22", "n23"] {
+        let mut answered = ops
+            .iter()
+            .filter(|op| op["type"] == "ok" && op["node"] == node);
+        assert!(
+            answered.any(|op| op["client"].as_str().is_some_and(is_from_site)),
+            "{node}"
+        );
+    }
 }
 
 #[test]

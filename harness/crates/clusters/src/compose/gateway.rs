@@ -14,6 +14,7 @@ use std::time::Duration;
 
 use plimsoll_engine::mutex::lock;
 use plimsoll_engine::net::socket::Io;
+use plimsoll_nemesis::lab::Attachment;
 use plimsoll_proxy::Endpoints;
 use plimsoll_proxy::{accept, connect};
 use tokio::io::Interest;
@@ -23,6 +24,7 @@ use super::client_cuts::ClientLink;
 use super::container::Container;
 use super::discovery::Route;
 use super::helper::Helper;
+use super::inspect::ContainerInfo;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -41,27 +43,38 @@ pub(crate) struct Upstream {
 }
 
 impl Upstream {
-    pub(crate) async fn new(container: Container, helper: Helper, route: Route) -> Upstream {
-        let socket = route.socket;
-        let mut addresses = container
-            .attachment()
-            .unwrap_or_default()
-            .addresses
-            .into_iter();
+    /// `discovered` is the container as it was when `route` was found. It may have restarted since.
+    pub(crate) async fn new(
+        container: Container,
+        discovered: &ContainerInfo,
+        helper: Helper,
+        route: Route,
+    ) -> Upstream {
+        let mut addresses = discovered.addresses.iter();
         let network = addresses
-            .find(|(_, addr)| addr == socket.ip())
-            .map(|(name, _)| name);
-        let direct = helper.is_local
-            && network.is_some()
-            && connect(socket.into(), CONNECT_TIMEOUT).await.is_ok();
-        Upstream {
+            .find(|(_, addr)| *addr == route.socket.ip())
+            .map(|(name, _)| name.clone());
+        let mut upstream = Upstream {
             container,
             helper,
             network,
             route,
-            direct,
+            direct: false,
             spares: Mutex::default(),
-        }
+        };
+        let addr = upstream.address(&upstream.container.attachment().unwrap_or_default());
+        upstream.direct = upstream.helper.is_local
+            && upstream.network.is_some()
+            && connect(addr.into(), CONNECT_TIMEOUT).await.is_ok();
+        upstream
+    }
+
+    /// Returns the socket's address in the container's current `attachment`.
+    fn address(&self, attachment: &Attachment) -> SocketAddrV4 {
+        let socket = self.route.socket;
+        let network = self.network.as_ref();
+        let current = network.and_then(|name| attachment.addresses.get(name));
+        SocketAddrV4::new(*current.unwrap_or(socket.ip()), socket.port())
     }
 
     /// Forwards connections forever. With `endpoints`, broker addresses in responses are replaced.
@@ -98,16 +111,8 @@ impl Upstream {
         if let Some((_, broker)) = spare.filter(|(pid, _)| *pid == attachment.pid) {
             return relay(client, broker, endpoints).await;
         }
-        let current = self
-            .network
-            .as_ref()
-            .and_then(|name| attachment.addresses.get(name));
-        let Route {
-            socket,
-            host,
-            security,
-        } = &self.route;
-        let addr = SocketAddrV4::new(*current.unwrap_or(socket.ip()), socket.port());
+        let Route { host, security, .. } = &self.route;
+        let addr = self.address(&attachment);
         let connect = || async {
             Ok::<Box<dyn Io>, _>(if self.direct {
                 Box::new(connect(addr.into(), CONNECT_TIMEOUT).await?)
@@ -115,7 +120,7 @@ impl Upstream {
                 Box::new(self.helper.connect(attachment.pid, addr).await?)
             })
         };
-        let broker = security.open(host, socket.port(), connect).await;
+        let broker = security.open(host, addr.port(), connect).await;
         let broker = broker.inspect_err(|error| tracing::debug!("gateway to {addr}: {error}"));
         let broker: Box<dyn Io> = Box::new(broker.map_err(io::Error::other)?);
         if !security.is_plaintext() && client.ready(Interest::READABLE).await?.is_read_closed() {

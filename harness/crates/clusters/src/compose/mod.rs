@@ -349,7 +349,13 @@ impl ComposeCluster {
                 .iter()
                 .find(|container| container.name() == spec.name);
             if let Some((container, route)) = container.zip(route(member)) {
-                let upstream = Upstream::new(container.clone(), self.helper.clone(), route).await;
+                let upstream = Upstream::new(
+                    container.clone(),
+                    &member.container,
+                    self.helper.clone(),
+                    route,
+                )
+                .await;
                 let link = home.map(|home| self.client_cuts.link(home, container.name()));
                 tokio::spawn(upstream.serve(listener.try_into()?, endpoints.clone(), link));
             }
