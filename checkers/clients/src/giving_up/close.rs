@@ -33,12 +33,16 @@ pub(super) fn check(
     if requests.iter().any(is_rejected) {
         return None;
     }
-    let awaited = requests
-        .into_iter()
-        .filter(|request| !is_background(request));
-    let last_end_ns = awaited.map(|request| request.ended_ns).max();
+    let mut awaited = requests;
+    awaited.retain(|request| !is_background(request));
+    // A consumer that has given up still ends its fetch sessions (KIP-227), without waiting for a response.
+    let mut gave_up_ns = end.time;
+    while let Some(fetch) = awaited.pop_if(|request| is_unanswered_fetch(request, invocation)) {
+        gave_up_ns = fetch.sent_ns;
+    }
+    let last_end_ns = awaited.iter().map(|request| request.ended_ns).max();
     let idle_since_ns = invocation.time.max(last_end_ns.unwrap_or(0));
-    let idle_ns = end.time.saturating_sub(idle_since_ns);
+    let idle_ns = gave_up_ns.saturating_sub(idle_since_ns);
     if !has_expired(limits.request_timeout_ms, idle_ns) {
         return None;
     }
@@ -53,7 +57,7 @@ pub(super) fn check(
         at(end)
     );
     let evidence = format!(
-        "For the last {} of its close, the client was not waiting for any response, so no broker held it up.",
+        "For {} before it gave up, the client was not waiting for any response, so no broker held it up.",
         seconds(idle_ns)
     );
     let finding = Finding::from_events(Anomaly::NeedlessFailure, message, [invocation, end]);
@@ -62,6 +66,11 @@ pub(super) fn check(
             .caused_by(Component::Client, evidence)
             .through(CauseKind::InClose),
     )
+}
+
+/// Returns whether `request` is a Fetch of the close that began at `invocation`, and got no response.
+fn is_unanswered_fetch(request: &Request, invocation: &Op) -> bool {
+    request.api == Api::Fetch && request.received.is_none() && request.sent_ns >= invocation.time
 }
 
 /// A library refreshes its metadata and prefetches records, whatever its close is waiting for.

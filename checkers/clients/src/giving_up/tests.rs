@@ -449,6 +449,21 @@ fn a_close_that_times_out_without_waiting_for_a_broker_is_a_violation_of_the_cli
 }
 
 #[test]
+fn a_last_fetch_excuses_a_close_only_if_it_may_have_waited_for_it() {
+    let unanswered_fetch = |run: Run| {
+        let lose = |request: &mut Request| (request.response, request.received) = (None, None);
+        run.real(Api::Fetch, 0).edit(lose)
+    };
+    let after_the_timeout = unanswered_fetch(closing().wait(2));
+    assert_eq!(
+        after_the_timeout.fail_close().violations,
+        [Anomaly::NeedlessFailure]
+    );
+    let before_the_timeout = unanswered_fetch(closing().wait(1)).wait(2);
+    assert_eq!(before_the_timeout.fail_close().violations, []);
+}
+
+#[test]
 fn a_close_may_fail_at_once_or_after_it_has_waited_for_a_broker() {
     let not_found = |run: Run| run.injected(Api::FindCoordinator, COORDINATOR_NOT_AVAILABLE, 1);
     let slow_leave = closing()
