@@ -6,10 +6,10 @@
 use plimsoll_checkers_core::cause::{CauseKind, Component};
 use plimsoll_checkers_core::finding::{Anomaly, Finding};
 use plimsoll_checkers_core::history::request_log::{Api, Request};
-use plimsoll_checkers_core::history::{FaultAction, Op};
+use plimsoll_checkers_core::history::{ClientLimits, FaultAction, Op};
 use plimsoll_checkers_core::statistics::seconds;
 
-use super::justification::{has_expired, own_requests};
+use super::justification::{has_expired, is_negligible, own_requests};
 use crate::Facts;
 use crate::events::{at, member};
 
@@ -35,9 +35,8 @@ pub(super) fn check(
     }
     let mut awaited = requests;
     awaited.retain(|request| !is_background(request));
-    // A consumer that has given up still ends its fetch sessions (KIP-227), without waiting for a response.
     let mut gave_up_ns = end.time;
-    while let Some(fetch) = awaited.pop_if(|request| is_unanswered_fetch(request, invocation)) {
+    while let Some(fetch) = awaited.pop_if(|request| is_parting(request, invocation, &limits)) {
         gave_up_ns = fetch.sent_ns;
     }
     let last_end_ns = awaited.iter().map(|request| request.ended_ns).max();
@@ -68,9 +67,15 @@ pub(super) fn check(
     )
 }
 
-/// Returns whether `request` is a Fetch of the close that began at `invocation`, and got no response.
-fn is_unanswered_fetch(request: &Request, invocation: &Op) -> bool {
-    request.api == Api::Fetch && request.received.is_none() && request.sent_ns >= invocation.time
+/// Returns whether `request` is a Fetch that the close at `invocation` sent and abandoned at once.
+///
+/// A consumer that has given up still ends its fetch sessions (KIP-227), without waiting for a response.
+fn is_parting(request: &Request, invocation: &Op, limits: &ClientLimits) -> bool {
+    let open_ns = request.ended_ns.saturating_sub(request.sent_ns);
+    request.api == Api::Fetch
+        && request.sent_ns >= invocation.time
+        && request.received.is_none()
+        && is_negligible(limits.request_timeout_ms, open_ns)
 }
 
 /// A library refreshes its metadata and prefetches records, whatever its close is waiting for.

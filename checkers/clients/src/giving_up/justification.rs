@@ -130,6 +130,11 @@ pub(super) fn has_expired(timeout_ms: u64, waited_ns: u64) -> bool {
     waited_ns >= ms_to_ns(timeout_ms) / 100 * EXPIRED_PERCENT
 }
 
+/// Returns whether a wait is within the inaccuracy that [`has_expired`] allows a timer of `timeout_ms`.
+pub(super) fn is_negligible(timeout_ms: u64, waited_ns: u64) -> bool {
+    waited_ns <= ms_to_ns(timeout_ms) / 100 * (100 - EXPIRED_PERCENT)
+}
+
 /// Iterates over the requests of `client`, or over all if the proxy could not tell its requests apart.
 pub(crate) fn requests_of<'h>(
     log: &'h RequestLog,

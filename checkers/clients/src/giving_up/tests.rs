@@ -461,6 +461,10 @@ fn a_last_fetch_excuses_a_close_only_if_it_may_have_waited_for_it() {
     );
     let before_the_timeout = unanswered_fetch(closing().wait(1)).wait(2);
     assert_eq!(before_the_timeout.fail_close().violations, []);
+    let awaited = unanswered_fetch(closing().wait(2))
+        .edit(|request| request.ended_ns += 1_000_000_000)
+        .wait(1);
+    assert_eq!(awaited.fail_close().violations, []);
 }
 
 #[test]
