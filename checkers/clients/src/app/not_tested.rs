@@ -12,7 +12,8 @@ use crate::requests::{Request, Requests, fetched_ids};
 use crate::time::Period;
 use crate::{Facts, Input, PipelineVerdict};
 
-/// The count that a verdict has if its crashes, pauses and rebalances met no work in flight.
+/// The count that a verdict has if its faults missed what they were aimed at. For example, the application
+/// was idle at each crash, or a pause came too late.
 pub const MISSED_COUNT: &str = "missed_count";
 
 const LATE_PAUSE: &str = "the instance was paused only after it had sent its offsets, so no other instance \

@@ -583,6 +583,7 @@ fn a_pause_that_came_too_late_is_not_blamed_on_an_idle_application() {
     let verdict = run.finish(&INPUTS, &INPUTS).check();
     let reason = verdict.reason().unwrap();
     assert!(reason.contains("no generation to fence it"), "{reason}");
+    assert_eq!(verdict.valid(), Validity::Unknown);
     let notes = format!("{:?}", verdict.notes);
     assert!(!notes.contains("unfinished input"), "{notes}");
 }

@@ -81,7 +81,7 @@ impl Completion {
             // The outputs that did come are all that is known.
             Some(_) => 0,
         };
-        let topics = due_topics(requests, id, commit);
+        let topics = due_topics(&sends, &requests.fetches(id), commit);
         Some(Self {
             forwarded_ns: complete_ns(&sends, required, &topics, forwarded_ns)?,
             acknowledged_ns: complete_ns(&sends, required, &topics, acknowledged_ns)?,
@@ -99,18 +99,22 @@ impl Completion {
     }
 }
 
-/// Returns the topics that got an output of the input `id` for which `commit` had to wait.
+/// Returns the topics of those `sends` of an input for which `commit` had to wait, given its `fetches`.
 ///
 /// The outputs of an earlier owner show nothing about that. After a freeze, it may send one that the new
 /// owner had merged with a later output of the same key, as the cache of Kafka Streams does.
-fn due_topics<'r>(requests: &'r Requests, id: i64, commit: &Request) -> BTreeSet<Option<&'r str>> {
-    let fetches = requests.fetches(id);
+fn due_topics<'r>(
+    sends: &[&'r Request],
+    fetches: &[&Request],
+    commit: &Request,
+) -> BTreeSet<Option<&'r str>> {
     let is_earlier_owner = |process: usize| {
         let mut own = fetches.iter().filter(|fetch| fetch.process == process);
         process != commit.process && own.any(|fetch| fetch.sent_ns < commit.sent_ns)
     };
-    let sends = requests.sends(id).into_iter();
     sends
+        .iter()
+        .copied()
         .filter(|send| acknowledged_ns(send).is_some() && !is_earlier_owner(send.process))
         .map(topic)
         .collect()
