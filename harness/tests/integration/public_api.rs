@@ -375,6 +375,11 @@ pub fn client_ops(dir: &Path) -> Vec<Value> {
     ops.filter(|op: &Value| op["process"].is_u64()).collect()
 }
 
+/// Returns the header of the history in `dir`.
+pub fn header(dir: &Path) -> Value {
+    serde_json::from_str(history(dir).lines().next().unwrap()).unwrap()
+}
+
 fn history(dir: &Path) -> String {
     let journal = std::fs::File::open(dir.join("history.jsonl.zst")).unwrap();
     String::from_utf8(zstd::decode_all(journal).unwrap()).unwrap()

@@ -5,7 +5,7 @@ use serde_json::json;
 use super::fixture::{Fixture, run_valid, wait_until};
 use crate::audit::{assert_stopped_without, incident};
 use crate::binary::{assert_exit_code, plimsoll, stdout_json};
-use crate::public_api::client_ops;
+use crate::public_api::{client_ops, header};
 use crate::site_incidents::{assert_destroyed, assert_only_one_side_writes};
 
 const AUDIT: &str = "audit --system compose:compose.yml --replication-factor 3 --format json \
@@ -49,9 +49,10 @@ fn the_clients_of_a_site_reach_brokers_that_moved_in_an_earlier_incident() {
     let options = "--compose-override sites.yml --replication-factor 3 --min-insync 2 --rate 100 \
                    --incident rack-outage,link-cut";
     audit_once(&fixture, options, 0);
-    let ops = client_ops(&fixture.path("results/latest/incidents/link-cut"));
+    let run = fixture.path("results/latest/incidents/link-cut");
+    let (header, ops) = (header(&run), client_ops(&run));
     // The final reads belong to no site, and take another path.
-    let is_from_site = |client: &str| client.starts_with(['c', 'p']);
+    let is_from_site = |client: &str| header["clients"][client]["site"].is_string();
     for node in ["n21", "n22", "n23"] {
         let mut answered = ops
             .iter()
