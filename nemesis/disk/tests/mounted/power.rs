@@ -63,6 +63,10 @@ fn mapped_pages_that_a_killed_process_flushes_are_lost() {
             ..DiskConfig::default()
         };
         let mounted = Mounted::over(dir, &config);
+        fs::write(mounted.path("aged"), "data").unwrap();
+        sleep(Duration::from_secs(1));
+        mounted.disk.cut_power().unwrap();
+        // The kernel may flush a dirty page at any time. Before the cut, that would rightly make it durable.
         let script = "import mmap, os, time
 m = mmap.mmap(os.open('index', os.O_RDWR), 3); m[:] = b'new'; print(); time.sleep(60)";
         let mut node = mounted
@@ -75,9 +79,6 @@ m = mmap.mmap(os.open('index', os.O_RDWR), 3); m[:] = b'new'; print(); time.slee
             .next()
             .unwrap()
             .unwrap();
-        fs::write(mounted.path("aged"), "data").unwrap();
-        sleep(Duration::from_secs(1));
-        mounted.disk.cut_power().unwrap();
         node.kill().unwrap();
         node.wait().unwrap();
         sleep(Duration::from_millis(300));
